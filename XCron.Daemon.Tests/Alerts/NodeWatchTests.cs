@@ -29,8 +29,8 @@ internal sealed class NodeWatchTests
             OldestOverdueMs = () => _overdueMs, FreeDiskShare = () => _freeDisk, Members = () => _members,
         };
         var options = new AlertOptions { To = [Address] };
-        _watch = new NodeWatch(_log.Tasks, new MemoryGateway(_log), Self, options, figures, _clock);
-        _watchOfNobody = new NodeWatch(_log.Tasks, new MemoryGateway(_log), Self, new AlertOptions(), figures, _clock);
+        _watch = new NodeWatch(_log.Tasks, new MemoryProposer(_log), Self, options, figures, _clock);
+        _watchOfNobody = new NodeWatch(_log.Tasks, new MemoryProposer(_log), Self, new AlertOptions(), figures, _clock);
         _log.Apply(TaskCommands.EncodeAlert(new RecordAlert { Address = Address.Hash, Configured = { Address.Hash } }));
     }
 
@@ -106,7 +106,7 @@ internal sealed class NodeWatchTests
             OldestOverdueMs = static () => 0, FreeDiskShare = static () => null, Members = static () => [],
         };
         var station = new AlertStation(
-            _log.Tasks, new MemoryGateway(_log), Self, new AlertOptions { To = [Address] }, figures,
+            _log.Tasks, new MemoryProposer(_log), Self, new AlertOptions { To = [Address] }, figures,
             static (_, _) => Task.FromResult(new CallbackAnswer { IsOk = true }), _clock, NullLogger.Instance);
         for (var i = 0; i < 10; i++)
             Assert.That(await station.TestAsync(station.Addresses[0], CancellationToken.None), Is.Not.Null);

@@ -1,4 +1,5 @@
 using XCron.Daemon.Api;
+using XCron.Daemon.Api.Endpoints;
 using XCron.Daemon.Tasks;
 using XCron.Proto.Tasks;
 

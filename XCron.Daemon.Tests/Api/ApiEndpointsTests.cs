@@ -187,7 +187,7 @@ internal sealed class ApiEndpointsTests
     public async Task A_write_that_was_not_applied_has_its_code(
         ProposeOutcome ending, int code, int status, string inMessage)
     {
-        _host.Gateway.Ending = ending;
+        _host.Replica.Ending = ending;
 
         var answers = new[]
         {
@@ -220,7 +220,7 @@ internal sealed class ApiEndpointsTests
     [Test]
     public async Task A_defect_is_reported_under_the_uuid_of_the_answer()
     {
-        _host.Gateway.Ending = new ProposeOutcome.Applied(new LogIndex(1), new Term(1), new ApplyResult(77));
+        _host.Replica.Ending = new ProposeOutcome.Applied(new LogIndex(1), new Term(1), new ApplyResult(77));
 
         var create = await _host.PostAsync(Create, Good);
         var delete = await _host.PostAsync("/xcron/deleteTask", """{"name":"x"}""");
@@ -238,14 +238,14 @@ internal sealed class ApiEndpointsTests
     }
 
     [Test]
-    public async Task A_create_is_answered_when_the_gateway_is_done_and_not_before()
+    public async Task A_create_is_answered_when_it_is_applied_and_not_before()
     {
-        _host.Gateway.Gate = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        _host.Replica.Gate = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         var context = ApiHost.Request("POST", Create, Good);
 
         var handling = _host.Endpoints.HandleAsync(context);
         var wasCompleted = handling.IsCompleted;
-        _host.Gateway.Gate.SetResult();
+        _host.Replica.Gate.SetResult();
         await handling;
 
         Assert.That(wasCompleted, Is.False);

@@ -3,6 +3,7 @@ using System.Text;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 using XCron.Daemon.Api;
+using XCron.Daemon.Api.Endpoints;
 using XCron.Daemon.Diagnostics;
 using XCron.Daemon.Overview;
 using XCron.Daemon.Tasks;
@@ -23,13 +24,13 @@ internal sealed class ApiHost
         int maxRequestBytes = ApiServices.DefaultMaxRequestBytes, SchedulerState? state = null, ApiKeys? keys = null,
         List<string>? audit = null)
     {
-        Gateway = new InMemoryGateway(state is null ? Tasks.Apply : new AppliedLog(state).Apply);
+        Replica = new InMemoryReplica(state is null ? Tasks.Apply : new AppliedLog(state).Apply);
         ITaskReader tasks = state is null ? Tasks : state;
         var runs = new RecentRuns(tasks);
         state?.Observe(runs);
         Services = new ApiServices
         {
-            Gateway = Gateway,
+            Replica = Replica,
             Tasks = tasks,
             Runs = runs,
             Coming = new ComingRuns(tasks, Time),
@@ -66,7 +67,7 @@ internal sealed class ApiHost
 
     public FixedCluster Cluster { get; } = new();
 
-    public InMemoryGateway Gateway { get; }
+    public InMemoryReplica Replica { get; }
 
     public ApiServices Services { get; }
 
@@ -146,8 +147,8 @@ internal sealed class ApiHost
         return answer;
     }
 
-    /// <summary>The one task of the last command submitted.</summary>
-    public CreateTask LastCreated() => TaskCommand.Parser.ParseFrom(Gateway.Submitted[^1]).Create.Tasks.Single();
+    /// <summary>The one task of the last command proposed.</summary>
+    public CreateTask LastCreated() => TaskCommand.Parser.ParseFrom(Replica.Proposed[^1]).Create.Tasks.Single();
 
     public TaskDefinition LastDefinition() => TaskDefinition.Parser.ParseFrom(LastCreated().Definition);
 

@@ -95,7 +95,7 @@ internal sealed class ApiKeysTests
 
         Assert.That(answer.Code, Is.EqualTo(code));
         Assert.That(answer.Status, Is.EqualTo(code == 0 ? 200 : 403));
-        Assert.That(_host.Gateway.Submitted, Has.Count.EqualTo(code == 0 ? 1 : 0));
+        Assert.That(_host.Replica.Proposed, Has.Count.EqualTo(code == 0 ? 1 : 0));
     }
 
     [Test]

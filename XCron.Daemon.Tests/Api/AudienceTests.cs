@@ -1,4 +1,5 @@
 using XCron.Daemon.Api;
+using XCron.Daemon.Api.Endpoints;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Tests.Api;
@@ -119,7 +120,7 @@ internal sealed class AudienceTests
             Assert.That((sent.Method, sent.Body.ToStringUtf8()), Is.EqualTo(("PUT", """{"a": 1}""")));
             Assert.That(sent.Headers.Single().Value, Is.EqualTo("b"));
             Assert.That(sent.TimeoutMs, Is.EqualTo(30_000), "no longer than that");
-            Assert.That(host.Gateway.Submitted, Is.Empty);
+            Assert.That(host.Replica.Proposed, Is.Empty);
         }
     }
 

@@ -154,13 +154,13 @@ internal sealed class ChangeTaskEndpointsTests
     public async Task A_resume_is_computed_anew_where_the_task_changed_meanwhile_and_not_for_ever()
     {
         await CreateAsync("\"paused\":true");
-        _host.Gateway.Ending = new ProposeOutcome.Applied(new LogIndex(9), new Term(1), new ApplyResult(4));
+        _host.Replica.Ending = new ProposeOutcome.Applied(new LogIndex(9), new Term(1), new ApplyResult(4));
 
         var answer = await _host.PostAsync("/xcron/resumeTask", ById);
 
         Assert.That(answer.Code, Is.EqualTo(1040));
         Assert.That(answer.Message, Does.Contain("kept changing"));
-        Assert.That(_host.Gateway.Submitted, Has.Count.EqualTo(1 + 8));
+        Assert.That(_host.Replica.Proposed, Has.Count.EqualTo(1 + 8));
     }
 
     private TaskRecord Record => _state.Find(new TaskId(1001))!;

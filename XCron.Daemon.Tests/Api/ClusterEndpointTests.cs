@@ -82,8 +82,8 @@ internal sealed class ClusterEndpointTests
     public async Task Stats_are_read_behind_a_barrier_unless_they_may_be_stale()
     {
         await _host.GetAsync("/xcron/stats");
-        Assert.That(_host.Gateway.Barriers, Is.EqualTo(1));
-        _host.Gateway.HasBarrier = false;
+        Assert.That(_host.Replica.Barriers, Is.EqualTo(1));
+        _host.Replica.HasBarrier = false;
 
         var fresh = await _host.GetAsync("/xcron/stats");
         var stale = await _host.GetAsync("/xcron/stats?consistency=stale");

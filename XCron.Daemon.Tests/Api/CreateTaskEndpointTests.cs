@@ -296,7 +296,7 @@ internal sealed class CreateTaskEndpointTests
             Assert.That(answer.Code, Is.EqualTo(code), answer.Text);
             Assert.That(answer.Status, Is.EqualTo(code == 1005 ? 403 : 400));
             Assert.That(answer.Message, Does.Contain(inMessage));
-            Assert.That(_host.Gateway.Submitted, Is.Empty);
+            Assert.That(_host.Replica.Proposed, Is.Empty);
             Assert.That(_host.Defects, Is.Empty);
         }
     }

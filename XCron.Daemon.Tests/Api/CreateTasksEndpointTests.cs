@@ -34,7 +34,7 @@ internal sealed class CreateTasksEndpointTests
 
         int[] codes = [0, 1000, 1000, 0, 1020, 0, 1040, 1002, 0];
         var results = answer.Data.GetProperty("results").EnumerateArray().ToArray();
-        var command = TaskCommand.Parser.ParseFrom(_host.Gateway.Submitted.Single());
+        var command = TaskCommand.Parser.ParseFrom(_host.Replica.Proposed.Single());
         using (Assert.EnterMultipleScope())
         {
             Assert.That(results.Select(result => result.GetProperty("code").GetInt32()), Is.EqualTo(codes));
@@ -61,7 +61,7 @@ internal sealed class CreateTasksEndpointTests
             Assert.That(most.Data.GetProperty("results").GetArrayLength(), Is.EqualTo(1000));
             Assert.That(tooMany.Code, Is.EqualTo(1000));
             Assert.That(tooMany.Message, Does.Contain("at most 1000"));
-            Assert.That(host.Gateway.Submitted, Has.Count.EqualTo(1));
+            Assert.That(host.Replica.Proposed, Has.Count.EqualTo(1));
         }
     }
 
@@ -78,18 +78,18 @@ internal sealed class CreateTasksEndpointTests
     [TestCase("""{"tasks":[]} x""", 1000)]
     [TestCase("""{"tasks":[""" + Good + "," + Good + "}", 1000, Description = "broken after valid tasks")]
     [TestCase("""{"tasks":[{"nope":1},{"a":]}""", 1000)]
-    public async Task Without_a_valid_task_nothing_is_submitted(string body, int code)
+    public async Task Without_a_valid_task_nothing_is_proposed(string body, int code)
     {
         var answer = await _host.PostAsync(Path, body);
 
         Assert.That(answer.Code, Is.EqualTo(code), answer.Text);
-        Assert.That(_host.Gateway.Submitted, Is.Empty);
+        Assert.That(_host.Replica.Proposed, Is.Empty);
     }
 
     [Test]
     public async Task A_batch_that_is_not_written_fails_as_a_whole()
     {
-        _host.Gateway.Ending = new ProposeOutcome.Unknown();
+        _host.Replica.Ending = new ProposeOutcome.Unknown();
 
         var answer = await _host.PostAsync(Path, Batch(2));
 

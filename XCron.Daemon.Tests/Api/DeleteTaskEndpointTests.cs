@@ -83,7 +83,7 @@ internal sealed class DeleteTaskEndpointTests
         await _host.PostAsync(Path, """{"task_id":"5"}""");
 
         Assert.That(
-            _host.Gateway.Submitted.Skip(1).Select(command => TaskCommand.Parser.ParseFrom(command).Delete),
+            _host.Replica.Proposed.Skip(1).Select(command => TaskCommand.Parser.ParseFrom(command).Delete),
             Is.EqualTo(new[] { new DeleteTask { Name = "nobody" }, new DeleteTask { TaskId = 5 } }));
     }
 }

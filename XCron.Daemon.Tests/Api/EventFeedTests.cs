@@ -1,6 +1,7 @@
 using System.Text;
 using System.Threading.Channels;
 using XCron.Daemon.Api;
+using XCron.Daemon.Api.Endpoints;
 using XCron.Daemon.Tests.Cluster;
 using XCron.Raft;
 

@@ -47,7 +47,7 @@ internal sealed class EveryCallTests
         {
             Assert.That(answer.Code, Is.EqualTo(1000), answer.Text);
             Assert.That(answer.Message, Does.StartWith($"{field} is {shown}; must be "));
-            Assert.That(_host.Gateway.Submitted, Is.Empty);
+            Assert.That(_host.Replica.Proposed, Is.Empty);
         }
     }
 
@@ -104,7 +104,7 @@ internal sealed class EveryCallTests
 
         var bytes = await _host.SendAsync(ApiHost.Request("POST", call.Path, [.. "{\""u8, 0xC0, 0xAF, .. "\":1}"u8]));
         Assert.That(bytes.Message, Does.Contain("not valid UTF-8 at byte 3"));
-        Assert.That(_host.Gateway.Submitted, Is.Empty);
+        Assert.That(_host.Replica.Proposed, Is.Empty);
         Assert.That(_host.Defects, Is.Empty);
     }
 

@@ -139,7 +139,7 @@ internal sealed class ExportImportTests
         var export = await ExportAsync(_host);
         var (otherState, other) = NewHost();
         await other.PostAsync("/xcron/createTask", Creates[1]);
-        var submitted = other.Gateway.Submitted.Count;
+        var proposed = other.Replica.Proposed.Count;
 
         var import = await other.PostAsync("/xcron/import?dry_run=true", export);
 
@@ -148,7 +148,7 @@ internal sealed class ExportImportTests
             Assert.That(import.Data.GetProperty("dry_run").GetBoolean());
             Assert.That(import.Data.GetProperty("created").GetInt32(), Is.EqualTo(Creates.Length - 2));
             Assert.That(CodesOf(import), Is.EqualTo((int[])[1040, 1040]), "one's id is taken, and one's name");
-            Assert.That(other.Gateway.Submitted, Has.Count.EqualTo(submitted));
+            Assert.That(other.Replica.Proposed, Has.Count.EqualTo(proposed));
             Assert.That(AllOf(otherState).Count, Is.EqualTo(1));
         }
     }
@@ -449,7 +449,7 @@ internal sealed class ExportImportTests
         {
             Assert.That(import.Data.GetProperty("created").GetInt32(), Is.EqualTo(400), import.Text);
             Assert.That(CodesOf(import), Is.EqualTo((int[])[1041, 1000]));
-            Assert.That(host.Gateway.Submitted.Select(command => command.Length), Is.All.AtMost(1100));
+            Assert.That(host.Replica.Proposed.Select(command => command.Length), Is.All.AtMost(1100));
         }
     }
 
@@ -467,7 +467,7 @@ internal sealed class ExportImportTests
     {
         var lines = Enumerable.Range(1, 300).Select(id =>
             $$"""{"task_id":"{{id}}","task":{"type":2,"format":"+1s","callback":{"url":"http://a.test"} } }""");
-        _host.Gateway.EndingAfter = (1, new ProposeOutcome.Unknown());
+        _host.Replica.EndingAfter = (1, new ProposeOutcome.Unknown());
 
         var import = await _host.PostAsync("/xcron/import", string.Join('\n', lines));
 
@@ -488,7 +488,7 @@ internal sealed class ExportImportTests
     [Test]
     public async Task Without_a_barrier_an_export_is_1050_and_a_stale_one_needs_none()
     {
-        _host.Gateway.HasBarrier = false;
+        _host.Replica.HasBarrier = false;
 
         Assert.That((await _host.GetAsync("/xcron/export")).Code, Is.EqualTo(1050));
         Assert.That(await ExportAsync(_host, "?consistency=stale"), Is.Empty);

@@ -1,4 +1,5 @@
 using XCron.Daemon.Api;
+using XCron.Daemon.Api.Endpoints;
 using XCron.Raft;
 
 namespace XCron.Daemon.Tests.Api;

@@ -35,7 +35,7 @@ internal sealed class ListTasksEndpointTests
             Assert.That(IdsOf(second), Is.EqualTo((long[])[30, 40]));
             Assert.That(IdsOf(third), Is.EqualTo((long[])[50]));
             Assert.That(CursorOf(third), Is.Null);
-            Assert.That(_host.Gateway.Barriers, Is.EqualTo(3));
+            Assert.That(_host.Replica.Barriers, Is.EqualTo(3));
         }
     }
 
@@ -120,7 +120,7 @@ internal sealed class ListTasksEndpointTests
     [Test]
     public async Task Without_a_barrier_it_is_1050_and_a_stale_listing_needs_none()
     {
-        _host.Gateway.HasBarrier = false;
+        _host.Replica.HasBarrier = false;
 
         Assert.That((await _host.GetAsync(Path)).Code, Is.EqualTo(1050));
         Assert.That((await _host.GetAsync($"{Path}?consistency=stale")).Code, Is.Zero);

@@ -42,7 +42,7 @@ internal sealed class QueryTaskEndpointTests
             "min_backoff":0.5,"max_backoff":300},"tags":{"a":"1","b":"2"},"last_run":null,
             "recent":[],"owner":"10.0.0.1:8899"}
             """.ReplaceLineEndings("")));
-        Assert.That(_host.Gateway.Barriers, Is.EqualTo(1));
+        Assert.That(_host.Replica.Barriers, Is.EqualTo(1));
     }
 
     [Test]
@@ -174,7 +174,7 @@ internal sealed class QueryTaskEndpointTests
     [Test]
     public async Task Without_a_barrier_only_a_stale_read_is_answered()
     {
-        _host.Gateway.HasBarrier = false;
+        _host.Replica.HasBarrier = false;
 
         var linearizable = await _host.GetAsync(Path + "?task_id=1001");
         var stale = await _host.GetAsync(Path + "?task_id=1001&consistency=stale");
@@ -184,7 +184,7 @@ internal sealed class QueryTaskEndpointTests
             Assert.That(linearizable.Code, Is.EqualTo(1050));
             Assert.That(linearizable.Status, Is.EqualTo(503));
             Assert.That(stale.Code, Is.Zero);
-            Assert.That(_host.Gateway.Barriers, Is.EqualTo(1));
+            Assert.That(_host.Replica.Barriers, Is.EqualTo(1));
         }
     }
 

@@ -32,7 +32,7 @@ internal sealed class RepeatedCreateTests
             Assert.That(
                 batch.Data.GetProperty("results").EnumerateArray().Skip(1).Select(result => result.GetRawText()),
                 Is.All.EqualTo("""{"code":0,"task_id":"1001","existing":true}"""));
-            Assert.That(_host.Gateway.Submitted, Has.Count.EqualTo(1), "nothing is written again");
+            Assert.That(_host.Replica.Proposed, Has.Count.EqualTo(1), "nothing is written again");
         }
     }
 
@@ -126,7 +126,7 @@ internal sealed class RepeatedCreateTests
     {
         await _host.PostAsync(Path, AtOnce);
         _host.Time.NowMs += 60_000;
-        _host.Gateway.HasBarrier = false;
+        _host.Replica.HasBarrier = false;
 
         var named = await _host.PostAsync(Path, AtOnce);
         var nameless = await _host.PostAsync(Path, AtOnce.Replace("\"name\":\"pay\",", ""));

@@ -147,5 +147,5 @@ internal sealed class RunFailedEndpointTests
             data.GetProperty("refused").GetInt32());
     }
 
-    private async Task ApplyAsync(byte[] command) => await _host.Gateway.SubmitAsync(command);
+    private async Task ApplyAsync(byte[] command) => await _host.Replica.ProposeAsync(command);
 }

@@ -39,7 +39,7 @@ internal sealed class ShortOfMemoryTests
             Assert.That(results[0].GetProperty("code").GetInt32(), Is.EqualTo(1051));
             Assert.That(results[1].GetProperty("task_id").GetString(), Is.EqualTo("1001"));
             Assert.That(import.Code, Is.EqualTo(1051));
-            Assert.That(_host.Gateway.Submitted, Has.Count.EqualTo(1));
+            Assert.That(_host.Replica.Proposed, Has.Count.EqualTo(1));
         }
     }
 

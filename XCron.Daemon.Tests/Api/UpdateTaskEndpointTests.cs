@@ -220,12 +220,12 @@ internal sealed class UpdateTaskEndpointTests
     [Test]
     public async Task What_changes_nothing_is_not_written()
     {
-        var writes = _host.Gateway.Submitted.Count;
+        var writes = _host.Replica.Proposed.Count;
 
         var answer = await _host.PostAsync(Path, """{"task_id":"1001","callback":{"url":"http://a.test/x"}}""");
 
         Assert.That(answer.Code, Is.Zero);
-        Assert.That(_host.Gateway.Submitted, Has.Count.EqualTo(writes));
+        Assert.That(_host.Replica.Proposed, Has.Count.EqualTo(writes));
     }
 
     [TestCase(Path, """{"name":"settle","jitter":1}""")]
@@ -235,8 +235,8 @@ internal sealed class UpdateTaskEndpointTests
     public async Task A_write_that_cannot_look_first_says_that_nothing_was_written(string path, string body)
     {
         _host.Time.NowMs += 86_400_000;
-        _host.Gateway.HasBarrier = false;
-        var writes = _host.Gateway.Submitted.Count;
+        _host.Replica.HasBarrier = false;
+        var writes = _host.Replica.Proposed.Count;
 
         var answer = await _host.PostAsync(path, body);
 
@@ -244,14 +244,14 @@ internal sealed class UpdateTaskEndpointTests
         {
             Assert.That(answer.Code, Is.EqualTo(1050));
             Assert.That(answer.Message, Does.Contain("nothing was written").And.Not.Contain("stale"));
-            Assert.That(_host.Gateway.Submitted, Has.Count.EqualTo(writes));
+            Assert.That(_host.Replica.Proposed, Has.Count.EqualTo(writes));
         }
     }
 
     [Test]
     public async Task An_update_that_no_majority_acknowledged_says_that_its_outcome_is_unknown()
     {
-        _host.Gateway.Ending = new ProposeOutcome.Unknown();
+        _host.Replica.Ending = new ProposeOutcome.Unknown();
 
         var answer = await _host.PostAsync(Path, """{"name":"settle","jitter":1}""");
 

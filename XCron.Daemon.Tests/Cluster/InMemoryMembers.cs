@@ -69,7 +69,8 @@ internal sealed class InMemoryMembers(NodeId self, Membership membership) : IMem
     public Func<ReadOnlyMemory<byte>, ProposeOutcome> Submit { get; set; } =
         static _ => new ProposeOutcome.Rejected(RejectReason.NoLeader);
 
-    public ValueTask<ProposeOutcome> SubmitAsync(ReadOnlyMemory<byte> command) => ValueTask.FromResult(Submit(command));
+    public ValueTask<ProposeOutcome> ProposeAsync(ReadOnlyMemory<byte> command) =>
+        ValueTask.FromResult(Submit(command));
 
     /// <summary>Whether a majority confirms what this node says.</summary>
     public bool HasMajority { get; set; } = true;

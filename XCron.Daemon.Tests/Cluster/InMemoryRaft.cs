@@ -59,7 +59,7 @@ internal sealed class InMemoryRaft : IRaftAccess
         Changed?.Invoke();
     }
 
-    public ValueTask<ProposeOutcome> SubmitAsync(ReadOnlyMemory<byte> command)
+    public ValueTask<ProposeOutcome> ProposeAsync(ReadOnlyMemory<byte> command)
     {
         Proposals++;
         return Propose(command);

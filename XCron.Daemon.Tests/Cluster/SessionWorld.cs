@@ -137,7 +137,7 @@ internal sealed class SessionWorld
             return did;
         }
 
-        public async ValueTask<ProposeOutcome> SubmitAsync(ReadOnlyMemory<byte> command)
+        public async ValueTask<ProposeOutcome> ProposeAsync(ReadOnlyMemory<byte> command)
         {
             Proposed.Add(_world.NowMs);
             ProposeOutcome.Applied? applied = null;

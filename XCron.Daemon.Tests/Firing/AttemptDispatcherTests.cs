@@ -22,13 +22,13 @@ internal sealed class AttemptDispatcherTests : IDisposable
     private readonly Queue<Func<Task>> _started = new();
     private readonly List<string> _told = [];
     private readonly FiringStation _firing;
-    private readonly MemoryGateway _gateway;
+    private readonly MemoryProposer _proposer;
     private int _sent;
     private int _shortages;
 
     public AttemptDispatcherTests()
     {
-        _gateway = new MemoryGateway(_log);
+        _proposer = new MemoryProposer(_log);
         var target = new FakeTarget((_, _) =>
         {
             if (_shortages-- > 0)
@@ -37,7 +37,7 @@ internal sealed class AttemptDispatcherTests : IDisposable
             return Task.FromResult(new HttpResponseMessage(HttpStatusCode.OK));
         });
         _firing = new FiringStation(
-            _log.Tasks, _gateway, static () => true, Self, new FiringOptions(), _clock, new CountingMetrics(),
+            _log.Tasks, _proposer, static () => true, Self, new FiringOptions(), _clock, new CountingMetrics(),
             new Listener<FiringStation>(_told), 1, target, Begin);
         _log.Observe(_firing);
     }
@@ -74,7 +74,7 @@ internal sealed class AttemptDispatcherTests : IDisposable
         {
             Assert.That(_sent, Is.Zero);
             Assert.That(_told.Where(static line => line.Contains("attempts are waiting")), Has.Exactly(1).Items);
-            Assert.That(_gateway.Barriers, Is.LessThanOrEqualTo(1), "a look at a clock needs nobody else");
+            Assert.That(_proposer.Barriers, Is.LessThanOrEqualTo(1), "a look at a clock needs nobody else");
         }
 
         _clock.Advance(HourMs - 20_000);

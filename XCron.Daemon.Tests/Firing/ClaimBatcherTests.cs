@@ -16,14 +16,14 @@ internal sealed class ClaimBatcherTests : IDisposable
     private readonly MemoryLog _log = new();
     private readonly DueQueue _due = new();
     private readonly TimingInbox _timing = new(Self);
-    private readonly SlowGateway _gateway = new();
+    private readonly SlowReplica _proposer = new();
     private readonly ClaimBatcher _claims;
 
     public ClaimBatcherTests()
     {
         _log.AssignAll(Self);
         _claims = new ClaimBatcher(
-            _log.Tasks, _gateway, static () => true, Self,
+            _log.Tasks, _proposer, static () => true, Self,
             new FiringOptions(), _due, _timing, _clock,
             new Random(1), new CountingMetrics(), NullLogger.Instance);
     }
@@ -36,7 +36,7 @@ internal sealed class ClaimBatcherTests : IDisposable
         for (var id = 1; id <= 5; id++)
         {
             await ClaimAsync(id);
-            Assert.That(_gateway.UnderWay, Has.Count.EqualTo(id), "each waits for the log, and for no other");
+            Assert.That(_proposer.UnderWay, Has.Count.EqualTo(id), "each waits for the log, and for no other");
         }
     }
 
@@ -49,7 +49,7 @@ internal sealed class ClaimBatcherTests : IDisposable
         _clock.Advance(60_000);
         var isHeldBack = !last.IsCompleted;
 
-        _gateway.UnderWay[0].SetResult(new ProposeOutcome.Unknown());
+        _proposer.UnderWay[0].SetResult(new ProposeOutcome.Unknown());
         await last;
 
         Assert.That(isHeldBack);
@@ -69,11 +69,11 @@ internal sealed class ClaimBatcherTests : IDisposable
         return _claims.RunOnceAsync();
     }
 
-    private sealed class SlowGateway : ICommandGateway
+    private sealed class SlowReplica : IReplica
     {
         public List<TaskCompletionSource<ProposeOutcome>> UnderWay { get; } = [];
 
-        public ValueTask<ProposeOutcome> SubmitAsync(ReadOnlyMemory<byte> command)
+        public ValueTask<ProposeOutcome> ProposeAsync(ReadOnlyMemory<byte> command)
         {
             UnderWay.Add(new TaskCompletionSource<ProposeOutcome>(TaskCreationOptions.RunContinuationsAsynchronously));
             return new ValueTask<ProposeOutcome>(UnderWay[^1].Task);

@@ -64,5 +64,5 @@ internal sealed class EarlySweepTests
     }
 
     private Task SweepAsync(OwnerSession session, long bytes) =>
-        new EarlySweep(_log.Tasks, new MemoryGateway(_log), session).RunAsync(bytes, CancellationToken.None);
+        new EarlySweep(_log.Tasks, new MemoryProposer(_log), session).RunAsync(bytes, CancellationToken.None);
 }

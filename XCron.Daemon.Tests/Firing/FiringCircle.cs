@@ -72,7 +72,7 @@ internal sealed class FiringCircle
                 _sides[_random.Next(2)].Node.StateReplaced();
             var side = _sides[_random.Next(2)];
             if (!side.IsCut && _random.Next(10) == 0)
-                side.Gateway.ApplyLate();
+                side.Proposer.ApplyLate();
             if (!side.IsCut && _random.Next(2) == 0)
                 side.Replica.Follow(_random.Next(6));
             await StepOneAsync(side);
@@ -88,7 +88,7 @@ internal sealed class FiringCircle
         foreach (var side in _sides)
         {
             Heal(side);
-            side.Gateway.ApplyLate();
+            side.Proposer.ApplyLate();
         }
 
         // The last steps finish what is on its way; nothing new falls due.
@@ -285,19 +285,19 @@ internal sealed class FiringCircle
         public Side(FiringCircle circle, ulong id)
         {
             Replica = new MemoryReplica(circle._log);
-            Gateway = new MemoryGateway(circle._log, Replica)
+            Proposer = new MemoryProposer(circle._log, Replica)
             {
                 NextFault = () => Fault(circle),
                 Barrier = () => Barrier(circle),
             };
             var target = new FakeTarget((request, _) => Task.FromResult(circle.Answer(this, request)));
             Node = new SteppedNode(
-                id, Replica, Gateway, circle._clock, circle._seed + (int)id, target, () => MaySend(circle));
+                id, Replica, Proposer, circle._clock, circle._seed + (int)id, target, () => MaySend(circle));
         }
 
         public MemoryReplica Replica { get; }
 
-        public MemoryGateway Gateway { get; }
+        public MemoryProposer Proposer { get; }
 
         public SteppedNode Node { get; }
 
@@ -315,13 +315,17 @@ internal sealed class FiringCircle
         private bool MaySend(FiringCircle circle) => Replica.Applied >= BackSince
             && (!IsCut || circle._clock.GetTimestamp() - CutSince < OwnerTimeoutMs / 2);
 
-        private MemoryGateway.Fault Fault(FiringCircle circle)
+        private MemoryProposer.Fault Fault(FiringCircle circle)
         {
             if (IsCut)
-                return circle._random.Next(2) == 0 ? MemoryGateway.Fault.Rejected : MemoryGateway.Fault.UnknownAndLost;
+            {
+                var isRejected = circle._random.Next(2) == 0;
+                return isRejected ? MemoryProposer.Fault.Rejected : MemoryProposer.Fault.UnknownAndLost;
+            }
+
             return circle._isCalm || circle._random.Next(3) > 0
-                ? MemoryGateway.Fault.None
-                : (MemoryGateway.Fault)circle._random.Next(1, 5);
+                ? MemoryProposer.Fault.None
+                : (MemoryProposer.Fault)circle._random.Next(1, 5);
         }
 
         private bool Barrier(FiringCircle circle)

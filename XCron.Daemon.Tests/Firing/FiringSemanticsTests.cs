@@ -18,7 +18,7 @@ internal sealed class FiringSemanticsTests : IDisposable
     private readonly ManualClock _clock = new(Start);
     private readonly MemoryLog _log = new();
     private readonly MemoryReplica _replica;
-    private readonly MemoryGateway _gateway;
+    private readonly MemoryProposer _proposer;
     private readonly SteppedNode _node;
     private readonly List<string> _sent = [];
     private HttpStatusCode _answer = HttpStatusCode.OK;
@@ -35,8 +35,8 @@ internal sealed class FiringSemanticsTests : IDisposable
             return Task.FromResult(new HttpResponseMessage(_answer));
         });
         _replica = new MemoryReplica(_log);
-        _gateway = new MemoryGateway(_log, _replica);
-        _node = new SteppedNode(1, _replica, _gateway, _clock, 1, target, () => _maySend);
+        _proposer = new MemoryProposer(_log, _replica);
+        _node = new SteppedNode(1, _replica, _proposer, _clock, 1, target, () => _maySend);
         _log.AssignAll(_node.Self);
     }
 
@@ -111,14 +111,14 @@ internal sealed class FiringSemanticsTests : IDisposable
         definition.MaxAttempts = 1;
         _log.Create(7, Start, definition);
         await _node.FollowAndClaimAsync();
-        _gateway.NextFault = () =>
+        _proposer.NextFault = () =>
         {
             _clock.Set(Start - 10 * Second);
-            return MemoryGateway.Fault.None;
+            return MemoryProposer.Fault.None;
         };
 
         await _node.SendAsync();
-        _gateway.NextFault = static () => MemoryGateway.Fault.None;
+        _proposer.NextFault = static () => MemoryProposer.Fault.None;
         await _node.SendAsync();
         Assert.That(_sent, Is.Empty, "it is not due by this clock");
         _clock.Set(Start);

@@ -149,18 +149,18 @@ internal sealed class FiringStationTests
     private static FiringStation Station(MemoryLog log, IFiringMetrics metrics, FakeTarget target)
     {
         var station = new FiringStation(
-            log.Tasks, new LockedGateway(log), static () => true, Self, new FiringOptions(), TimeProvider.System,
+            log.Tasks, new LockedReplica(log), static () => true, Self, new FiringOptions(), TimeProvider.System,
             metrics, NullLogger.Instance, seed: 1, target);
         log.Observe(station);
         return station;
     }
 
     /// <summary>The applier is one thread at a time, as in a node.</summary>
-    private sealed class LockedGateway(MemoryLog log) : ICommandGateway
+    private sealed class LockedReplica(MemoryLog log) : IReplica
     {
         private readonly Lock _applier = new();
 
-        public ValueTask<ProposeOutcome> SubmitAsync(ReadOnlyMemory<byte> command)
+        public ValueTask<ProposeOutcome> ProposeAsync(ReadOnlyMemory<byte> command)
         {
             lock (_applier)
                 return ValueTask.FromResult<ProposeOutcome>(log.Apply(command));

@@ -36,7 +36,7 @@ internal sealed class ImportedRunsTests : IDisposable
             return Task.FromResult(new HttpResponseMessage(_answer));
         });
         var replica = new MemoryReplica(_log);
-        _node = new SteppedNode(1, replica, new MemoryGateway(_log, replica), _clock, 1, target);
+        _node = new SteppedNode(1, replica, new MemoryProposer(_log, replica), _clock, 1, target);
         _log.AssignAll(_node.Self);
         _sourceLog.Apply(Sessions.Renew(Elsewhere));
     }
@@ -184,7 +184,7 @@ internal sealed class ImportedRunsTests : IDisposable
             Assert.That(import.Data.GetProperty("unchanged").GetInt32(), Is.EqualTo(1 - created), import.Text);
         }
 
-        foreach (var command in other.Gateway.Submitted)
+        foreach (var command in other.Proposer.Proposed)
             _log.Apply(command);
     }
 

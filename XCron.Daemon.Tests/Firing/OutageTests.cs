@@ -33,7 +33,7 @@ internal sealed class OutageTests : IDisposable
             return Task.FromResult(_answer());
         });
         var replica = new MemoryReplica(_log);
-        _node = new SteppedNode(1, replica, new MemoryGateway(_log, replica), _clock, 1, target);
+        _node = new SteppedNode(1, replica, new MemoryProposer(_log, replica), _clock, 1, target);
         _log.AssignAll(_node.Self);
     }
 

@@ -13,7 +13,7 @@ internal sealed class SendCheckTests
 
     private ManualClock _clock = null!;
     private MemoryLog _log = null!;
-    private MemoryGateway _gateway = null!;
+    private MemoryProposer _proposer = null!;
     private bool _maySend;
     private Action _whenAsked = null!;
     private SendCheck _check = null!;
@@ -25,8 +25,8 @@ internal sealed class SendCheckTests
         (_maySend, _whenAsked) = (true, static () => { });
         _clock = new ManualClock(StartMs);
         _log = new MemoryLog();
-        _gateway = new MemoryGateway(_log);
-        _check = new SendCheck(_log.Tasks, _gateway, MaySend, Self, _clock);
+        _proposer = new MemoryProposer(_log);
+        _check = new SendCheck(_log.Tasks, _proposer, MaySend, Self, _clock);
         _log.AssignAll(Self);
         var id = _log.Create(7, StartMs, Definitions.OneShot());
         Claim(Self, ClaimAction.Start);

@@ -16,7 +16,7 @@ internal sealed class SteppedNode : IStateObserver, IDisposable
     private readonly List<AttemptTicket> _put = [];
 
     public SteppedNode(
-        ulong node, MemoryReplica replica, MemoryGateway gateway, ManualClock clock, int seed, FakeTarget target,
+        ulong node, MemoryReplica replica, MemoryProposer proposer, ManualClock clock, int seed, FakeTarget target,
         Func<bool>? maySend = null)
     {
         _replica = replica;
@@ -29,11 +29,11 @@ internal sealed class SteppedNode : IStateObserver, IDisposable
         Timing = new TimingLoop(replica.Tasks, Self, _timingInbox, _due, Attempts, clock, logger);
         maySend ??= static () => true;
         Claims = new ClaimBatcher(
-            replica.Tasks, gateway, maySend, Self, options, _due, _timingInbox, clock,
+            replica.Tasks, proposer, maySend, Self, options, _due, _timingInbox, clock,
             new Random(seed), metrics, logger);
         Results = new ResultBatcher(
-            replica.Tasks, gateway, Self, options, Attempts, clock, new Random(seed), metrics, logger);
-        var check = new SendCheck(replica.Tasks, gateway, maySend, Self, clock);
+            replica.Tasks, proposer, Self, options, Attempts, clock, new Random(seed), metrics, logger);
+        var check = new SendCheck(replica.Tasks, proposer, maySend, Self, clock);
         _sender = new CallbackSender(target, options, clock, logger);
         _maker = new AttemptMaker(
             replica.Tasks, check, Attempts, _sender, new RetryPolicy(new Random(seed)), Results,

@@ -42,7 +42,7 @@ internal sealed class ProcessRaft(ProcessClock clock, SimulatedTimeouts timeouts
 
     public void Attach(NodeAssembly node) => _node = node;
 
-    public ValueTask<ProposeOutcome> SubmitAsync(ReadOnlyMemory<byte> command)
+    public ValueTask<ProposeOutcome> ProposeAsync(ReadOnlyMemory<byte> command)
     {
         var proposal = Node.Proposals.Rent();
         proposal.Begin(command, Node.Clock.NowMs, CommandUrgency.Of(command.Span));

@@ -174,7 +174,7 @@ internal sealed class SchedulerProcess : IDisposable
     {
         return new ApiServices
         {
-            Gateway = Raft,
+            Replica = Raft,
             Tasks = State,
             Runs = new RecentRuns(State),
             Coming = new ComingRuns(State, _clock),

@@ -38,7 +38,7 @@ internal sealed class VirtualFiring : IDisposable
         Agenda = new Agenda(_time);
         var self = new OwnerSession(new NodeId(1), 11);
         _firing = new FiringStation(
-            Log.Tasks, new MemoryGateway(Log), static () => true, self, options, _clock,
+            Log.Tasks, new MemoryProposer(Log), static () => true, self, options, _clock,
             new CountingMetrics(), NullLogger.Instance, Seed, new FakeTarget(answer), StartBeside);
         Log.Observe(_firing);
         Log.AssignAll(self);

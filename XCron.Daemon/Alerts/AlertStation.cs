@@ -29,7 +29,7 @@ internal sealed class AlertStation
     private long _failed;
 
     /// <param name="tasks">The state.</param>
-    /// <param name="gateway">Writes incidents and sent messages to the log.</param>
+    /// <param name="replica">Writes incidents and sent messages to the log.</param>
     /// <param name="self">This process.</param>
     /// <param name="options">The addresses, and when runs are late.</param>
     /// <param name="figures">Returns the state of the nodes.</param>
@@ -38,7 +38,7 @@ internal sealed class AlertStation
     /// <param name="logger">Where traces go.</param>
     public AlertStation(
         ITaskReader tasks,
-        ICommandGateway gateway,
+        IReplica replica,
         OwnerSession self,
         AlertOptions options,
         NodeFigures figures,
@@ -47,11 +47,11 @@ internal sealed class AlertStation
         ILogger logger)
     {
         (_options, _send, _time, _logger) = (options, send, time, logger);
-        _watch = new NodeWatch(tasks, gateway, self, options, figures, time);
+        _watch = new NodeWatch(tasks, replica, self, options, figures, time);
         _notifiers =
         [
             .. options.To.Select(to => new Notifier(
-                to, tasks, gateway, self, options, (message, id, stop) => SendAsync(to, message, id, stop), time,
+                to, tasks, replica, self, options, (message, id, stop) => SendAsync(to, message, id, stop), time,
                 logger)),
         ];
     }

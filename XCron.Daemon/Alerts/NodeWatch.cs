@@ -12,7 +12,7 @@ namespace XCron.Daemon.Alerts;
 /// </summary>
 internal sealed class NodeWatch(
     ITaskReader tasks,
-    ICommandGateway gateway,
+    IReplica replica,
     OwnerSession self,
     AlertOptions options,
     NodeFigures figures,
@@ -61,7 +61,7 @@ internal sealed class NodeWatch(
         // If the last address was removed from the configuration, there is no notifier, and no message is waiting any
         // more.
         if (options.To.Count == 0 && tasks.Alerts.Addresses.Count > 0)
-            await gateway.SubmitAsync(TaskCommands.EncodeAlert(new RecordAlert()));
+            await replica.ProposeAsync(TaskCommands.EncodeAlert(new RecordAlert()));
     }
 
     private async Task SayWhoIsGoneAsync(ILookup<ulong, IncidentKind> open, IReadOnlyList<MemberHealth> members)
@@ -80,7 +80,7 @@ internal sealed class NodeWatch(
         foreach (var (node, kind) in tasks.Alerts.Incidents.Where(IsOfNode).Select(static i => (i.Subject, i.Kind)))
         {
             if (members.All(member => member.Id.Value != node))
-                await SubmitAsync(new() { Kind = kind, NodeId = node, Over = true, Detail = "is no longer a member" });
+                await ProposeAsync(new() { Kind = kind, NodeId = node, Over = true, Detail = "is no longer a member" });
         }
     }
 
@@ -94,7 +94,7 @@ internal sealed class NodeWatch(
         var isOpen = open[node.Id.Value].Contains(kind);
         if (isOpen ? !ends : !begins)
             return;
-        await SubmitAsync(new()
+        await ProposeAsync(new()
         {
             Kind = kind,
             NodeId = node.Id.Value,
@@ -105,10 +105,10 @@ internal sealed class NodeWatch(
     }
 
     /// <summary>If this fails, the next call reports it again.</summary>
-    private async Task SubmitAsync(ReportIncident report)
+    private async Task ProposeAsync(ReportIncident report)
     {
         report.NowMs = time.GetUtcNow().ToUnixTimeMilliseconds();
-        await gateway.SubmitAsync(TaskCommands.EncodeIncident(report));
+        await replica.ProposeAsync(TaskCommands.EncodeIncident(report));
     }
 }
 

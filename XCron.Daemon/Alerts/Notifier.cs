@@ -14,7 +14,7 @@ namespace XCron.Daemon.Alerts;
 internal sealed class Notifier(
     AlertAddress to,
     ITaskReader tasks,
-    ICommandGateway gateway,
+    IReplica replica,
     OwnerSession self,
     AlertOptions options,
     Func<AlertMessage, string, CancellationToken, Task<CallbackAnswer>> send,
@@ -70,7 +70,7 @@ internal sealed class Notifier(
             return;
 
         // Another node may have taken over and sent the message. Only the log shows this.
-        if (!await gateway.ReadBarrierAsync(stopping) || tasks.Ownership.Of(Shard) != self)
+        if (!await replica.ReadBarrierAsync(stopping) || tasks.Ownership.Of(Shard) != self)
             return;
         state = tasks.Alerts;
         if (AlertMessage.Compose(state, ToldOf(state), options) is { } message)
@@ -128,7 +128,7 @@ internal sealed class Notifier(
 
     private async Task RecordAsync(RecordAlert record)
     {
-        if (await gateway.SubmitAsync(TaskCommands.EncodeAlert(record)) is ProposeOutcome.Applied)
+        if (await replica.ProposeAsync(TaskCommands.EncodeAlert(record)) is ProposeOutcome.Applied)
             _unrecorded = null;
     }
 }

@@ -1,3 +1,5 @@
+using XCron.Daemon.Api.Endpoints;
+
 namespace XCron.Daemon.Api;
 
 /// <summary>

@@ -1,4 +1,5 @@
 using Microsoft.AspNetCore.Connections;
+using XCron.Daemon.Api.Endpoints;
 using XCron.Daemon.Diagnostics;
 using XCron.Daemon.Overview;
 using XCron.Daemon.Tasks;
@@ -26,10 +27,10 @@ internal sealed class ApiEndpoints
     {
         ArgumentNullException.ThrowIfNull(services);
         _services = services;
-        var intake = new TaskValidator(services);
-        Add(ApiCalls.CreateTask, new CreateTaskEndpoint(services, intake));
-        Add(ApiCalls.CreateTasks, new CreateTasksEndpoint(services, intake));
-        Add(ApiCalls.UpdateTask, new UpdateTaskEndpoint(services, intake));
+        var validator = new TaskValidator(services);
+        Add(ApiCalls.CreateTask, new CreateTaskEndpoint(services, validator));
+        Add(ApiCalls.CreateTasks, new CreateTasksEndpoint(services, validator));
+        Add(ApiCalls.UpdateTask, new UpdateTaskEndpoint(services, validator));
         Add(ApiCalls.DeleteTask, new DeleteTaskEndpoint(services));
         Add(ApiCalls.PauseTask, new PauseTaskEndpoint(services));
         Add(ApiCalls.ResumeTask, new ResumeTaskEndpoint(services));
@@ -43,7 +44,7 @@ internal sealed class ApiEndpoints
         Add(ApiCalls.ListRuns, new ListRunsEndpoint(services));
         Add(ApiCalls.PreviewSchedule, new PreviewScheduleEndpoint(services));
         Add(ApiCalls.Export, new ExportEndpoint(services));
-        Add(ApiCalls.Import, new ImportEndpoint(services, intake));
+        Add(ApiCalls.Import, new ImportEndpoint(services, validator));
         Add(ApiCalls.Cluster, new ClusterEndpoint(services));
         Add(ApiCalls.AddPeer, new MemberEndpoint(services, MemberAction.Add));
         Add(ApiCalls.RemovePeer, new MemberEndpoint(services, MemberAction.Remove));
@@ -54,7 +55,7 @@ internal sealed class ApiEndpoints
         Add(ApiCalls.Events, new EventsEndpoint(Events));
         Add(ApiCalls.Timeline, new TimelineEndpoint(services));
         Add(ApiCalls.Targets, new TargetsEndpoint(services));
-        Add(ApiCalls.TestCallback, new TestCallbackEndpoint(services, intake));
+        Add(ApiCalls.TestCallback, new TestCallbackEndpoint(services, validator));
         Add(ApiCalls.ListAlerts, new ListAlertsEndpoint(services));
         Add(ApiCalls.TestAlert, new TestAlertEndpoint(services));
         Add(ApiCalls.WhoAmI, new WhoAmIEndpoint(services));
@@ -179,7 +180,7 @@ internal sealed record ApiServices
 {
     public const int DefaultMaxRequestBytes = 256 * 1024;
 
-    public required ICommandGateway Gateway { get; init; }
+    public required IReplica Replica { get; init; }
 
     public required ITaskReader Tasks { get; init; }
 

@@ -240,7 +240,7 @@ internal static class ReadConsistency
     {
         Stale => null,
         null or Linearizable =>
-            await services.Gateway.ReadBarrierAsync(cancellationToken) ? null : NoBarrier,
+            await services.Replica.ReadBarrierAsync(cancellationToken) ? null : NoBarrier,
         _ => ApiError.BadRequest($"{Parameter.Name} is {Shown.Text(consistency)}; must be {Parameter.Expected}"),
     };
 }

@@ -1,4 +1,5 @@
 using System.Text.Json;
+using XCron.Daemon.Api.Endpoints;
 
 namespace XCron.Daemon.Api;
 

@@ -6,7 +6,7 @@ namespace XCron.Daemon.Cluster;
 /// <summary>
 /// The parts of the local Raft node that are needed here. Thread-safe. Reading a property never blocks.
 /// </summary>
-internal interface IRaftAccess : ICommandGateway
+internal interface IRaftAccess : IReplica
 {
     NodeId Self { get; }
 

@@ -16,7 +16,7 @@ namespace XCron.Daemon.Cluster;
 /// state: if the session ended and was opened again in between, the state then shows all claims of others.
 /// </remarks>
 internal sealed class Lease(
-    ICommandGateway gateway, ITaskReader tasks, OwnerSession self, TimeSpan ownerTimeout, TimeProvider time)
+    IReplica replica, ITaskReader tasks, OwnerSession self, TimeSpan ownerTimeout, TimeProvider time)
     : IStateObserver
 {
     private const int RenewalsInTimeout = 4;
@@ -142,7 +142,7 @@ internal sealed class Lease(
         await _renewing.ConfigureAwait(
             ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
         if (tasks.Ownership.Find(self.Node) is { } live && live.Session == self)
-            await gateway.SubmitAsync(TaskCommands.EncodeEnd(live));
+            await replica.ProposeAsync(TaskCommands.EncodeEnd(live));
     }
 
     public void SessionRenewed(LiveSession session)
@@ -221,9 +221,9 @@ internal sealed class Lease(
     /// <summary>Returns only when this renewal was applied here, or certainly never will be.</summary>
     private async Task RenewAsync(CancellationToken stopping)
     {
-        if (!_isInDoubt || await gateway.ReadBarrierAsync(stopping))
+        if (!_isInDoubt || await replica.ReadBarrierAsync(stopping))
         {
-            var outcome = await gateway.SubmitAsync(TaskCommands.EncodeRenew(Next()));
+            var outcome = await replica.ProposeAsync(TaskCommands.EncodeRenew(Next()));
             _isInDoubt = outcome is not ProposeOutcome.Applied;
         }
 

@@ -104,7 +104,7 @@ internal sealed class Liveness(
             if (id == raft.Self || !IsSilent(id))
                 continue;
 
-            var outcome = await raft.SubmitAsync(TaskCommands.EncodeEnd(session));
+            var outcome = await raft.ProposeAsync(TaskCommands.EncodeEnd(session));
             if (outcome is ProposeOutcome.Applied && !tasks.Ownership.IsAlive(session.Session))
                 trace.SessionEnded(id, session.Hold.TotalSeconds);
         }

@@ -18,7 +18,7 @@ internal sealed class MemberChanges(
 {
     private static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(50);
 
-    private readonly LeaderOffice _office = new(raft, dialer, options, timeProvider, tasks);
+    private readonly MembershipCoordinator _coordinator = new(raft, dialer, options, timeProvider, tasks);
 
     /// <param name="action">The change.</param>
     /// <param name="host">The member concerned, as "host:port" of its peer port.</param>
@@ -36,7 +36,7 @@ internal sealed class MemberChanges(
                 _ => MemberRequest.Types.Action.TransferLeader,
             },
         };
-        return SubmitAsync(request, cancellationToken);
+        return ProposeAsync(request, cancellationToken);
     }
 
     /// <summary>
@@ -45,13 +45,13 @@ internal sealed class MemberChanges(
     public async Task<MemberReply> AnswerAsync(MemberRequest request, CancellationToken cancellationToken)
     {
         if (request.Forwarded)
-            return await _office.CarryOutAsync(request, cancellationToken);
+            return await _coordinator.CarryOutAsync(request, cancellationToken);
 
         // The asking node retries by itself and needs the whole reply.
         if (request.Action == MemberRequest.Types.Action.Vouch)
             return await AskLeaderAsync(request, cancellationToken);
 
-        var answer = await SubmitAsync(request, cancellationToken);
+        var answer = await ProposeAsync(request, cancellationToken);
         return answer switch
         {
             MemberAnswer.Done => MemberReplies.Done,
@@ -61,7 +61,7 @@ internal sealed class MemberChanges(
         };
     }
 
-    private async Task<MemberAnswer> SubmitAsync(MemberRequest request, CancellationToken cancellationToken)
+    private async Task<MemberAnswer> ProposeAsync(MemberRequest request, CancellationToken cancellationToken)
     {
         using var late = new CancellationTokenSource(options.RequestTimeout, timeProvider);
         using var ending = CancellationTokenSource.CreateLinkedTokenSource(late.Token, cancellationToken);
@@ -88,7 +88,7 @@ internal sealed class MemberChanges(
     private async Task<MemberReply> AskLeaderAsync(MemberRequest request, CancellationToken cancellationToken)
     {
         if (raft.IsLeader)
-            return await _office.CarryOutAsync(request, cancellationToken);
+            return await _coordinator.CarryOutAsync(request, cancellationToken);
 
         var leader = raft.Leader;
         if (leader == NodeId.None || raft.Membership.Find(leader) is not { } member)
@@ -165,7 +165,8 @@ internal sealed class Removals(
     private async Task DrainAsync(NodeId id, ITaskReader state, CancellationToken cancellationToken)
     {
         var start = timeProvider.GetTimestamp();
-        if (await raft.SubmitAsync(TaskCommands.EncodeDrain(id, DrainedRenewals)) is not ProposeOutcome.Applied drained)
+        var drain = TaskCommands.EncodeDrain(id, DrainedRenewals);
+        if (await raft.ProposeAsync(drain) is not ProposeOutcome.Applied drained)
             return;
 
         while (timeProvider.GetElapsedTime(start) < options.RequestTimeout / 2

@@ -12,7 +12,7 @@ namespace XCron.Daemon.Firing;
 /// </summary>
 internal sealed class ClaimBatcher(
     ITaskReader tasks,
-    ICommandGateway gateway,
+    IReplica replica,
     Func<bool> maySend,
     OwnerSession self,
     FiringOptions options,
@@ -140,7 +140,7 @@ internal sealed class ClaimBatcher(
 
     private async Task ProposeAsync(ClaimRuns command, List<ClaimRelease> claimed)
     {
-        var outcome = await gateway.SubmitAsync(TaskCommands.EncodeClaims(command));
+        var outcome = await replica.ProposeAsync(TaskCommands.EncodeClaims(command));
         metrics.ClaimsProposed(command.Claims.Count, outcome is ProposeOutcome.Applied);
         if (outcome is ProposeOutcome.Applied)
         {

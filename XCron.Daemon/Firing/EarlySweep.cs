@@ -9,7 +9,7 @@ namespace XCron.Daemon.Firing;
 /// Removes finished tasks early if memory is low, the oldest first. All nodes have the same tasks and choose the same
 /// ones. Each node removes those in its own shards.
 /// </summary>
-internal sealed class EarlySweep(ITaskReader tasks, ICommandGateway gateway, OwnerSession self)
+internal sealed class EarlySweep(ITaskReader tasks, IReplica replica, OwnerSession self)
 {
     private const int MaxClaims = 1000;
 
@@ -30,7 +30,7 @@ internal sealed class EarlySweep(ITaskReader tasks, ICommandGateway gateway, Own
                 Revision = task.Revision,
                 Action = ClaimAction.Sweep,
             }));
-            if (await gateway.SubmitAsync(command) is not ProposeOutcome.Applied)
+            if (await replica.ProposeAsync(command) is not ProposeOutcome.Applied)
                 return;
         }
     }

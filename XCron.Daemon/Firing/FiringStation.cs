@@ -31,7 +31,7 @@ internal sealed class FiringStation : IStateObserver, IDisposable, IAsyncDisposa
     private bool _isStarted;
 
     /// <param name="tasks">The state.</param>
-    /// <param name="gateway">Where claims and results go.</param>
+    /// <param name="replica">Where claims and results go.</param>
     /// <param name="maySend">Whether this session may send callbacks now.</param>
     /// <param name="self">This process.</param>
     /// <param name="options">The limits.</param>
@@ -44,7 +44,7 @@ internal sealed class FiringStation : IStateObserver, IDisposable, IAsyncDisposa
     /// <param name="longestSleepMs">See <see cref="TimingLoop.LongestSleepMs"/>.</param>
     public FiringStation(
         ITaskReader tasks,
-        ICommandGateway gateway,
+        IReplica replica,
         Func<bool> maySend,
         OwnerSession self,
         FiringOptions options,
@@ -67,13 +67,13 @@ internal sealed class FiringStation : IStateObserver, IDisposable, IAsyncDisposa
             LongestSleepMs = longestSleepMs,
         };
         Claims = new ClaimBatcher(
-            tasks, gateway, maySend, self, options, _due, _timingInbox, time,
+            tasks, replica, maySend, self, options, _due, _timingInbox, time,
             new Random(seeds.Next()), metrics, logger);
         Results = new ResultBatcher(
-            tasks, gateway, self, options, _attempts, time, new Random(seeds.Next()), metrics, logger);
+            tasks, replica, self, options, _attempts, time, new Random(seeds.Next()), metrics, logger);
         _sender = new CallbackSender(
             handler ?? CallbackSender.CreateHandler(options, time, logger), options, time, logger);
-        var check = new SendCheck(tasks, gateway, maySend, self, time);
+        var check = new SendCheck(tasks, replica, maySend, self, time);
         var retries = new RetryPolicy(new Random(seeds.Next()));
         var maker = new AttemptMaker(tasks, check, _attempts, _sender, retries, Results, options, time, metrics);
         Dispatcher = new AttemptDispatcher(tasks, check, _attempts, maker, options, time, logger, _start);

@@ -12,7 +12,7 @@ namespace XCron.Daemon.Firing;
 /// </summary>
 internal sealed class ResultBatcher(
     ITaskReader tasks,
-    ICommandGateway gateway,
+    IReplica replica,
     OwnerSession self,
     FiringOptions options,
     AttemptInbox attempts,
@@ -129,7 +129,7 @@ internal sealed class ResultBatcher(
 
     private async Task RecordAsync(FinishAttempts command)
     {
-        var outcome = await gateway.SubmitAsync(TaskCommands.EncodeFinish(command));
+        var outcome = await replica.ProposeAsync(TaskCommands.EncodeFinish(command));
         var isApplied = outcome is ProposeOutcome.Applied;
         metrics.ResultsProposed(command.Attempts.Count, isApplied);
         var wait = TimeSpan.Zero;

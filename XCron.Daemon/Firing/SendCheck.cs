@@ -10,12 +10,12 @@ namespace XCron.Daemon.Firing;
 /// taken over its runs.
 /// </summary>
 /// <param name="tasks">The state.</param>
-/// <param name="gateway">Where announcements go.</param>
+/// <param name="replica">Where announcements go.</param>
 /// <param name="maySend">Whether this session may send now.</param>
 /// <param name="self">This session.</param>
 /// <param name="time">The clock, so that nothing is sent early.</param>
 internal sealed class SendCheck(
-    ITaskReader tasks, ICommandGateway gateway, Func<bool> maySend, OwnerSession self, TimeProvider time)
+    ITaskReader tasks, IReplica replica, Func<bool> maySend, OwnerSession self, TimeProvider time)
 {
     /// <summary>
     /// Whether this node is stopping or being removed, so that other nodes send the attempts that it has not started.
@@ -61,7 +61,7 @@ internal sealed class SendCheck(
             Attempt = ticket.Attempt,
             Outcome = AttemptOutcome.Sending,
         };
-        var outcome = await gateway.SubmitAsync(TaskCommands.EncodeFinish(self, [sending]));
+        var outcome = await replica.ProposeAsync(TaskCommands.EncodeFinish(self, [sending]));
 
         // This took some time, so check again.
         return outcome is ProposeOutcome.Applied { Result.Code: 1 } && Look(ticket, out _) == SendVerdict.Clear;

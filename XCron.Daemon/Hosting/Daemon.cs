@@ -265,7 +265,7 @@ internal static class FirstFailure
 
 /// <summary>
 /// Runs the most important code paths a few times at the start, so that the first user does not have to wait for the
-/// just-in-time compiler: creating a task, up to the gateway, which refuses it here, and a callback to this process's
+/// just-in-time compiler: creating a task, up to the replica, which refuses it here, and a callback to this process's
 /// own health check.
 /// </summary>
 internal static class Warmup
@@ -283,7 +283,7 @@ internal static class Warmup
         limit.CancelAfter(Limit);
         try
         {
-            await CreateAsync(new ApiEndpoints(services with { Gateway = new RefusingGateway() }), limit.Token);
+            await CreateAsync(new ApiEndpoints(services with { Replica = new RefusingReplica() }), limit.Token);
             await CallAsync(health, limit.Token);
         }
         catch (Exception failure) when (failure is OperationCanceledException or HttpRequestException)
@@ -323,12 +323,12 @@ internal static class Warmup
         }
     }
 
-    private sealed class RefusingGateway : ICommandGateway
+    private sealed class RefusingReplica : IReplica
     {
         private static readonly ProposeOutcome Refused =
             new ProposeOutcome.Rejected(RejectReason.Overloaded);
 
-        public ValueTask<ProposeOutcome> SubmitAsync(ReadOnlyMemory<byte> command) => ValueTask.FromResult(Refused);
+        public ValueTask<ProposeOutcome> ProposeAsync(ReadOnlyMemory<byte> command) => ValueTask.FromResult(Refused);
 
         public ValueTask<bool> ReadBarrierAsync(CancellationToken cancellationToken) => ValueTask.FromResult(false);
     }

@@ -76,9 +76,9 @@ internal sealed class RaftAccess(NodeId self, TimeSpan requestTimeout, TimeProvi
     public Task<TransferOutcome> TransferLeadershipAsync(NodeId target, CancellationToken cancellationToken) =>
         Node.TransferLeadershipAsync(target, cancellationToken);
 
-    public ValueTask<ProposeOutcome> SubmitAsync(ReadOnlyMemory<byte> command) => _node is { } node
+    public ValueTask<ProposeOutcome> ProposeAsync(ReadOnlyMemory<byte> command) => _node is { } node
         ? node.ProposeAsync(command, CommandUrgency.Of(command.Span))
-        : SubmitLaterAsync(command);
+        : ProposeLaterAsync(command);
 
     public ValueTask<bool> ReadBarrierAsync(CancellationToken cancellationToken) => _node is { } node
         ? node.ReadBarrierAsync(cancellationToken)
@@ -102,9 +102,9 @@ internal sealed class RaftAccess(NodeId self, TimeSpan requestTimeout, TimeProvi
 
     private RaftNode Node => _node ?? throw new InvalidOperationException("The node has not started.");
 
-    private async ValueTask<ProposeOutcome> SubmitLaterAsync(ReadOnlyMemory<byte> command) =>
+    private async ValueTask<ProposeOutcome> ProposeLaterAsync(ReadOnlyMemory<byte> command) =>
         await IsAttachedAsync(CancellationToken.None)
-            ? await SubmitAsync(command)
+            ? await ProposeAsync(command)
             : new ProposeOutcome.Rejected(RejectReason.NoLeader);
 
     private async ValueTask<bool> ReadLaterAsync(CancellationToken cancellationToken) =>

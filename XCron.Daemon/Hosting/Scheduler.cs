@@ -1,5 +1,6 @@
 using XCron.Daemon.Alerts;
 using XCron.Daemon.Api;
+using XCron.Daemon.Api.Endpoints;
 using XCron.Daemon.Cluster;
 using XCron.Daemon.Configuration;
 using XCron.Daemon.Diagnostics;
@@ -325,7 +326,7 @@ internal sealed class Scheduler : IAsyncDisposable
         var keys = new ApiKeys(options.Auth.ApiKeys, options.Auth.Open);
         return new ApiServices
         {
-            Gateway = _raft,
+            Replica = _raft,
             Tasks = _state,
             Cluster = _clusterView,
             Runs = new RecentRuns(_state),

@@ -4,7 +4,7 @@ using XCron.Daemon.Diagnostics;
 using XCron.Daemon.Overview;
 using XCron.Daemon.Tasks;
 
-namespace XCron.Daemon.Api;
+namespace XCron.Daemon.Api.Endpoints;
 
 /// <summary>GET /xcron/stats: returns counts and rates.</summary>
 internal sealed class StatsEndpoint(ApiServices services) : IApiEndpoint

@@ -3,14 +3,14 @@ using XCron.Raft;
 
 namespace XCron.Daemon.Tasks;
 
-/// <summary>Proposes all commands that change the state. Works on every node. Thread-safe.</summary>
-internal interface ICommandGateway
+/// <summary>This node's replica of the log. Every change of the state is proposed here. Thread-safe.</summary>
+internal interface IReplica
 {
     /// <summary>
     /// Proposes an encoded TaskCommand. Its bytes must not be changed any more. Completes with the result when this
     /// node has applied the command, or after the request timeout. Does not throw because of the state of the cluster.
     /// </summary>
-    ValueTask<ProposeOutcome> SubmitAsync(ReadOnlyMemory<byte> command);
+    ValueTask<ProposeOutcome> ProposeAsync(ReadOnlyMemory<byte> command);
 
     /// <summary>
     /// Waits until this node has applied every write that was acknowledged on any node before the call. Returns false

@@ -2,10 +2,10 @@ using System.Text.Json;
 using XCron.Daemon.Tasks;
 using XCron.Proto.Tasks;
 
-namespace XCron.Daemon.Api;
+namespace XCron.Daemon.Api.Endpoints;
 
 /// <summary>POST /xcron/testCallback: sends a callback once from this node. Nothing is stored.</summary>
-internal sealed class TestCallbackEndpoint(ApiServices services, TaskValidator intake) : IApiEndpoint
+internal sealed class TestCallbackEndpoint(ApiServices services, TaskValidator validator) : IApiEndpoint
 {
     private const int MostAtOnce = 8;
     private const long LongestMs = 30_000;
@@ -75,7 +75,7 @@ internal sealed class TestCallbackEndpoint(ApiServices services, TaskValidator i
         {
             var json = new StrictJson(body);
             var fields = new TaskFields();
-            error = ReadFields(ref json, ref fields) ? intake.CompleteRest(ref fields) : json.Error;
+            error = ReadFields(ref json, ref fields) ? validator.CompleteRest(ref fields) : json.Error;
             fields.TimeoutMs = Math.Min(fields.TimeoutMs, LongestMs);
             return error is null
                 ? EncodedDefinition.Decode(CreateCommandEncoder.EncodeDefinition(in fields))

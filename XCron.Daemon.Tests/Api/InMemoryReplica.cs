@@ -4,9 +4,9 @@ using XCron.Raft;
 namespace XCron.Daemon.Tests.Api;
 
 /// <summary>A cluster of one that applies at once, unless the test says how a proposal is to end.</summary>
-internal sealed class InMemoryGateway(Func<byte[], ApplyResult> apply) : ICommandGateway
+internal sealed class InMemoryReplica(Func<byte[], ApplyResult> apply) : IReplica
 {
-    public List<byte[]> Submitted { get; } = [];
+    public List<byte[]> Proposed { get; } = [];
 
     /// <summary>How every proposal ends, instead of being applied.</summary>
     public ProposeOutcome? Ending { get; set; }
@@ -21,15 +21,15 @@ internal sealed class InMemoryGateway(Func<byte[], ApplyResult> apply) : IComman
 
     public int Barriers { get; private set; }
 
-    public async ValueTask<ProposeOutcome> SubmitAsync(ReadOnlyMemory<byte> command)
+    public async ValueTask<ProposeOutcome> ProposeAsync(ReadOnlyMemory<byte> command)
     {
-        Submitted.Add(command.ToArray());
+        Proposed.Add(command.ToArray());
         if (Gate is not null)
             await Gate.Task;
-        if (EndingAfter is { } after && Submitted.Count > after.Count)
+        if (EndingAfter is { } after && Proposed.Count > after.Count)
             return after.Ending;
         return Ending ?? new ProposeOutcome.Applied(
-            new LogIndex(Submitted.Count), new Term(1), apply(Submitted[^1]));
+            new LogIndex(Proposed.Count), new Term(1), apply(Proposed[^1]));
     }
 
     public ValueTask<bool> ReadBarrierAsync(CancellationToken cancellationToken)

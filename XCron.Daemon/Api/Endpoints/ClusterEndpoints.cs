@@ -5,7 +5,7 @@ using System.Text.Json;
 using XCron.Daemon.Tasks;
 using XCron.Raft;
 
-namespace XCron.Daemon.Api;
+namespace XCron.Daemon.Api.Endpoints;
 
 /// <summary>GET /xcron/cluster: the cluster as this node sees it.</summary>
 internal sealed class ClusterEndpoint(ApiServices services) : IApiEndpoint

@@ -2,7 +2,7 @@ using System.Text.Json;
 using XCron.Daemon.Tasks;
 using XCron.Proto.Tasks;
 
-namespace XCron.Daemon.Api;
+namespace XCron.Daemon.Api.Endpoints;
 
 /// <summary>GET /xcron/listAlerts: the alert addresses, the current incidents, and the last messages.</summary>
 internal sealed class ListAlertsEndpoint(ApiServices services) : IApiEndpoint

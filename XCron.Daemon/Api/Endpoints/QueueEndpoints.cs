@@ -5,7 +5,7 @@ using XCron.Daemon.Tasks;
 using XCron.Proto.Tasks;
 using XCron.Raft;
 
-namespace XCron.Daemon.Api;
+namespace XCron.Daemon.Api.Endpoints;
 
 /// <summary>POST /xcron/setQueue: creates a queue, or changes the given fields.</summary>
 internal sealed class SetQueueEndpoint(ApiServices services) : IApiEndpoint
@@ -56,7 +56,7 @@ internal sealed class SetQueueEndpoint(ApiServices services) : IApiEndpoint
             error = body.Error ?? QueryParameters.ReadNone(context.Request.QueryString) ?? Read(body.Json.Span, queue);
         if (error is null)
         {
-            var outcome = await services.Gateway.SubmitAsync(TaskCommands.EncodeQueue(queue));
+            var outcome = await services.Replica.ProposeAsync(TaskCommands.EncodeQueue(queue));
             error = outcome is ProposeOutcome.Applied { Result.Code: ResultCode.TooManyQueues }
                 ? TooMany
                 : WriteOutcome.Of(outcome);
@@ -148,7 +148,7 @@ internal sealed class DeleteQueueEndpoint(ApiServices services) : IApiEndpoint
 
         if (error is null)
         {
-            var outcome = await services.Gateway.SubmitAsync(TaskCommands.EncodeDeleteQueue(name));
+            var outcome = await services.Replica.ProposeAsync(TaskCommands.EncodeDeleteQueue(name));
             error = outcome is ProposeOutcome.Applied applied
                 ? Refusal(applied.Result.Code, name)
                 : WriteOutcome.Of(outcome);

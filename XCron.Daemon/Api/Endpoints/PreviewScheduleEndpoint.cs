@@ -4,7 +4,7 @@ using XCron.Daemon.Schedules;
 using XCron.Daemon.Tasks;
 using XCron.Proto.Tasks;
 
-namespace XCron.Daemon.Api;
+namespace XCron.Daemon.Api.Endpoints;
 
 /// <summary>GET /xcron/previewSchedule: shows when an expression runs next, and describes it in words.</summary>
 internal sealed class PreviewScheduleEndpoint(ApiServices services) : IApiEndpoint

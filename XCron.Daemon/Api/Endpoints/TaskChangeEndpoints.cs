@@ -5,7 +5,7 @@ using XCron.Daemon.Tasks;
 using XCron.Proto.Tasks;
 using XCron.Raft;
 
-namespace XCron.Daemon.Api;
+namespace XCron.Daemon.Api.Endpoints;
 
 /// <summary>POST /xcron/deleteTask.</summary>
 internal sealed class DeleteTaskEndpoint(ApiServices services) : IApiEndpoint
@@ -26,7 +26,7 @@ internal sealed class DeleteTaskEndpoint(ApiServices services) : IApiEndpoint
         }
 
         var command = key.Name is null ? TaskCommands.EncodeDelete(key.Id) : TaskCommands.EncodeDelete(key.Name);
-        var outcome = await services.Gateway.SubmitAsync(command);
+        var outcome = await services.Replica.ProposeAsync(command);
 
         // Wait even if the task does not exist: an earlier request may have just deleted it, and its response was lost.
         if (outcome is ProposeOutcome.Applied)
@@ -54,7 +54,7 @@ internal sealed class PauseTaskEndpoint(ApiServices services) : IApiEndpoint
         }
 
         var command = TaskCommands.EncodePause(key.Id, key.Name);
-        var outcome = await services.Gateway.SubmitAsync(command);
+        var outcome = await services.Replica.ProposeAsync(command);
         await ChangeAnswerWriter.AnswerAsync(context, requestId, key, outcome);
     }
 }
@@ -76,7 +76,7 @@ internal sealed class ResumeTaskEndpoint(ApiServices services) : IApiEndpoint
 
         for (var looks = 0; error is null && looks < MaxLooks; looks++)
         {
-            if (!await services.Gateway.ReadBarrierAsync(context.RequestAborted))
+            if (!await services.Replica.ReadBarrierAsync(context.RequestAborted))
             {
                 error = WriteOutcome.OfBarrier;
                 break;
@@ -89,7 +89,7 @@ internal sealed class ResumeTaskEndpoint(ApiServices services) : IApiEndpoint
                 break;
 
             var command = TaskCommands.EncodeResume(TaskResume.Make(record!, services));
-            var outcome = await services.Gateway.SubmitAsync(command);
+            var outcome = await services.Replica.ProposeAsync(command);
             if (outcome is ProposeOutcome.Applied { Result.Code: ResultCode.Changed })
                 continue;
             await ChangeAnswerWriter.AnswerAsync(context, requestId, key, outcome);
@@ -173,7 +173,7 @@ internal sealed class RunTaskEndpoint(ApiServices services) : IApiEndpoint
         }
 
         var command = TaskCommands.EncodeRun(key.Id, key.Name, nowMs, which.ScheduledMs, which.Again);
-        var outcome = await services.Gateway.SubmitAsync(command);
+        var outcome = await services.Replica.ProposeAsync(command);
         await ChangeAnswerWriter.AnswerAsync(context, requestId, key, outcome);
     }
 }

@@ -6,7 +6,7 @@ using System.Threading.Channels;
 using XCron.Daemon.Overview;
 using XCron.Daemon.Tasks;
 
-namespace XCron.Daemon.Api;
+namespace XCron.Daemon.Api.Endpoints;
 
 /// <summary>
 /// Collects changes and sends them to all readers twice a second. Readers without a filter get the same bytes. Collects

@@ -5,7 +5,7 @@ using XCron.Daemon.Overview;
 using XCron.Daemon.Tasks;
 using XCron.Raft;
 
-namespace XCron.Daemon.Api;
+namespace XCron.Daemon.Api.Endpoints;
 
 /// <summary>
 /// POST /xcron/runFailed: repeats failed runs, each with its own scheduled time. Skips runs that were already repeated,
@@ -52,7 +52,7 @@ internal sealed class RunFailedEndpoint(ApiServices services) : IApiEndpoint
         ApiError? error;
         using (var body = await RequestBody.ReadAsync(context.Request, services.MaxRequestBytes))
             error = body.Error ?? QueryParameters.ReadNone(context.Request.QueryString) ?? Read(body.Json.Span, which);
-        if (error is null && !await services.Gateway.ReadBarrierAsync(context.RequestAborted))
+        if (error is null && !await services.Replica.ReadBarrierAsync(context.RequestAborted))
             error = WriteOutcome.OfBarrier;
         var tally = new Tally();
         if (error is null)
@@ -79,7 +79,7 @@ internal sealed class RunFailedEndpoint(ApiServices services) : IApiEndpoint
         {
             cancellationToken.ThrowIfCancellationRequested();
             var nowMs = services.Time.GetUtcNow().ToUnixTimeMilliseconds();
-            var outcomes = await Task.WhenAll(some.Select(run => services.Gateway.SubmitAsync(
+            var outcomes = await Task.WhenAll(some.Select(run => services.Replica.ProposeAsync(
                 TaskCommands.EncodeRunAgain(run.Task, RunId.Format(run.Task, run.Ended!.Sequence), nowMs)).AsTask()));
             for (var place = 0; place < some.Length; place++)
             {

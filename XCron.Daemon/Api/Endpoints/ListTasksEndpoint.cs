@@ -6,7 +6,7 @@ using XCron.Daemon.Overview;
 using XCron.Daemon.Tasks;
 using XCron.Daemon.Tasks.Store;
 
-namespace XCron.Daemon.Api;
+namespace XCron.Daemon.Api.Endpoints;
 
 /// <summary>GET /xcron/listTasks: returns matching tasks, page by page.</summary>
 internal sealed class ListTasksEndpoint(ApiServices services) : IApiEndpoint

@@ -5,10 +5,10 @@ using XCron.Daemon.Schedules;
 using XCron.Daemon.Tasks;
 using XCron.Proto.Tasks;
 
-namespace XCron.Daemon.Api;
+namespace XCron.Daemon.Api.Endpoints;
 
 /// <summary>Reads the lines of an import, as strictly as createTask reads a task.</summary>
-internal sealed class TaskLineReader(ApiServices services, TaskValidator intake)
+internal sealed class TaskLineReader(ApiServices services, TaskValidator validator)
 {
     private static readonly ApiError TwoBodies =
         ApiError.BadRequest("body_text and task.callback.body are both given; use only one of them");
@@ -96,10 +96,10 @@ internal sealed class TaskLineReader(ApiServices services, TaskValidator intake)
         var createTimeMs = extras.Has(TaskLine.CreateTime) ? extras.CreateTimeMs : nowMs;
         fields.DueMs = extras.FirstLeftMs;
         var isFromNow = fields.DueMs == 0 && fields.Type == TaskType.Periodic;
-        if (intake.Complete(ref fields, isFromNow ? nowMs : createTimeMs) is { } error)
+        if (validator.Complete(ref fields, isFromNow ? nowMs : createTimeMs) is { } error)
             return ImportLine.Of(error);
         var task = Encode(in fields, in extras, createTimeMs);
-        if (intake.CheckSize(task.Definition.Length) is { } tooLarge)
+        if (validator.CheckSize(task.Definition.Length) is { } tooLarge)
             return ImportLine.Of(tooLarge);
         return ImportedRuns.Refusal(task) is { } refusal
             ? ImportLine.Of(ApiError.BadRequest(refusal))

@@ -3,13 +3,13 @@ using XCron.Daemon.Tasks;
 using XCron.Proto.Tasks;
 using XCron.Raft;
 
-namespace XCron.Daemon.Api;
+namespace XCron.Daemon.Api.Endpoints;
 
 /// <summary>
 /// POST /xcron/import: creates tasks with their existing ids, line by line as they arrive. The same line again changes
 /// nothing, so an interrupted import can simply be repeated.
 /// </summary>
-internal sealed class ImportEndpoint(ApiServices services, TaskValidator intake) : IApiEndpoint
+internal sealed class ImportEndpoint(ApiServices services, TaskValidator validator) : IApiEndpoint
 {
     private const int MaxBatchTasks = 256;
     private const int DryRun = 0;
@@ -32,7 +32,7 @@ internal sealed class ImportEndpoint(ApiServices services, TaskValidator intake)
     private static readonly ApiError NoSuchQueue = ApiError.BadRequest(
         "task.queue does not exist; create it with setQueue first");
 
-    private readonly TaskLineReader _lines = new(services, intake);
+    private readonly TaskLineReader _lines = new(services, validator);
     private readonly int _mostLineBytes = TaskSize.MostLineBytes(services.MaxRequestBytes);
 
     public string Method => HttpMethods.Post;
@@ -44,7 +44,7 @@ internal sealed class ImportEndpoint(ApiServices services, TaskValidator intake)
         if (error is null && values[DryRun] is not (null or "true" or "false"))
             error = QueryParameters.Refuse(Parameters, DryRun, values[DryRun]!);
         var isDryRun = values[DryRun] == "true";
-        if (error is null && isDryRun && !await services.Gateway.ReadBarrierAsync(context.RequestAborted))
+        if (error is null && isDryRun && !await services.Replica.ReadBarrierAsync(context.RequestAborted))
             error = WriteOutcome.OfBarrier;
         error ??= await ReadAsync(context, isDryRun, tally);
         await (error is not null
@@ -70,7 +70,7 @@ internal sealed class ImportEndpoint(ApiServices services, TaskValidator intake)
                 }
 
                 var isFull = !batch.Fits(task.Task!, services.MaxRequestBytes);
-                if (isFull && await SubmitAsync(batch, tally) is { } error)
+                if (isFull && await ProposeAsync(batch, tally) is { } error)
                     return StoppedAt(lines.Number, tally, error);
                 batch.Add(task.Task!, lines.Number);
             }
@@ -80,10 +80,10 @@ internal sealed class ImportEndpoint(ApiServices services, TaskValidator intake)
             var error = exception is BadHttpRequestException { StatusCode: StatusCodes.Status429TooManyRequests }
                 ? ClientMemory.Refusal
                 : ApiError.BadRequest($"the body could not be read: {exception.Message}");
-            return StoppedAt(lines.Number, tally, await SubmitAsync(batch, tally) ?? error);
+            return StoppedAt(lines.Number, tally, await ProposeAsync(batch, tally) ?? error);
         }
 
-        return await SubmitAsync(batch, tally) is { } last ? StoppedAt(lines.Number, tally, last) : null;
+        return await ProposeAsync(batch, tally) is { } last ? StoppedAt(lines.Number, tally, last) : null;
     }
 
     /// <summary>The task of a line, or null if there is nothing to import.</summary>
@@ -127,13 +127,13 @@ internal sealed class ImportEndpoint(ApiServices services, TaskValidator intake)
         services.Tasks.Find(new TaskId(task.TaskId)) is { } known
         && SameDefinition.Is(task.Definition.Span, known.Definition);
 
-    private async Task<ApiError?> SubmitAsync(Batch batch, ImportTally tally)
+    private async Task<ApiError?> ProposeAsync(Batch batch, ImportTally tally)
     {
         if (batch.Tasks.Count == 0)
             return null;
         if (services.RefuseGrowth() is { } refusal)
             return refusal;
-        var outcome = await services.Gateway.SubmitAsync(TaskCommands.EncodeImport(batch.Tasks));
+        var outcome = await services.Replica.ProposeAsync(TaskCommands.EncodeImport(batch.Tasks));
         if (outcome is not ProposeOutcome.Applied applied)
             return WriteOutcome.Of(outcome);
         var codes = TaskCommands.DecodeImported(applied.Result.Data.Span);

@@ -7,7 +7,7 @@ using XCron.Raft;
 namespace XCron.Daemon.Cluster;
 
 /// <summary>Carries out changes of the cluster's members. Works only on the leader.</summary>
-internal sealed class LeaderOffice(
+internal sealed class MembershipCoordinator(
     IMemberAccess raft,
     IPeerDialer dialer,
     PeerOptions options,

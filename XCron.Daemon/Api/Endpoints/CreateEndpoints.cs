@@ -5,12 +5,12 @@ using System.Text.Json;
 using XCron.Daemon.Tasks;
 using XCron.Raft;
 
-namespace XCron.Daemon.Api;
+namespace XCron.Daemon.Api.Endpoints;
 
 /// <summary>POST /xcron/createTask.</summary>
-internal sealed class CreateTaskEndpoint(ApiServices services, TaskValidator intake) : IApiEndpoint
+internal sealed class CreateTaskEndpoint(ApiServices services, TaskValidator validator) : IApiEndpoint
 {
-    private readonly RepeatedCreate _repeated = new(services, intake);
+    private readonly RepeatedCreate _repeated = new(services, validator);
 
     public string Method => HttpMethods.Post;
 
@@ -42,7 +42,7 @@ internal sealed class CreateTaskEndpoint(ApiServices services, TaskValidator int
             return;
         }
 
-        var outcome = await services.Gateway.SubmitAsync(command);
+        var outcome = await services.Replica.ProposeAsync(command);
         if (outcome is not ProposeOutcome.Applied applied)
         {
             await Answer.ErrorAsync(context, requestId, WriteOutcome.Of(outcome)!);
@@ -69,7 +69,7 @@ internal sealed class CreateTaskEndpoint(ApiServices services, TaskValidator int
             var fields = new TaskFields();
             var isRead = json.OpenDocument() && TaskFieldsReader.Read(ref json, ref fields) && json.CloseDocument();
             var nowMs = services.Time.GetUtcNow().ToUnixTimeMilliseconds();
-            error = isRead ? intake.Complete(ref fields, nowMs) ?? services.RefuseGrowth() : json.Error;
+            error = isRead ? validator.Complete(ref fields, nowMs) ?? services.RefuseGrowth() : json.Error;
             return error is null ? CreateCommandEncoder.EncodeOne(in fields, nowMs) : null;
         }
         catch (JsonException exception)
@@ -86,7 +86,7 @@ internal sealed class CreateTaskEndpoint(ApiServices services, TaskValidator int
 }
 
 /// <summary>POST /xcron/createTasks: creates many tasks with one log entry. Each task has its own result.</summary>
-internal sealed class CreateTasksEndpoint(ApiServices services, TaskValidator intake) : IApiEndpoint
+internal sealed class CreateTasksEndpoint(ApiServices services, TaskValidator validator) : IApiEndpoint
 {
     private const int MaxTasks = 1000;
     private const int Tasks = 0;
@@ -104,7 +104,7 @@ internal sealed class CreateTasksEndpoint(ApiServices services, TaskValidator in
     private static readonly FieldTable Elements =
         new("tasks.", [new("element", FieldType.Object, "an object with the fields of createTask")]);
 
-    private readonly RepeatedCreate _repeated = new(services, intake);
+    private readonly RepeatedCreate _repeated = new(services, validator);
 
     public string Method => HttpMethods.Post;
 
@@ -126,7 +126,7 @@ internal sealed class CreateTasksEndpoint(ApiServices services, TaskValidator in
         CreateOutcome[] created = [];
         if (command is not null)
         {
-            var outcome = await services.Gateway.SubmitAsync(command);
+            var outcome = await services.Replica.ProposeAsync(command);
             error = WriteOutcome.Of(outcome);
             if (outcome is ProposeOutcome.Applied applied)
             {
@@ -204,7 +204,7 @@ internal sealed class CreateTasksEndpoint(ApiServices services, TaskValidator in
             var atStart = json;
             var fields = new TaskFields();
             var isRead = json.Object(Elements, 0) && TaskFieldsReader.Read(ref json, ref fields);
-            var error = isRead ? intake.Complete(ref fields, nowMs) ?? services.RefuseGrowth() : json.Error;
+            var error = isRead ? validator.Complete(ref fields, nowMs) ?? services.RefuseGrowth() : json.Error;
             if (error is { MayBeRetry: true })
                 late.Add((settled.Count, new LateCreate(atStart.CopyOfValue(), error)));
             settled.Add(error is null ? null : new CreateOutcome(default, false, error));
@@ -281,7 +281,7 @@ internal readonly record struct CreateOutcome(TaskId Task, bool IsExisting, ApiE
 /// Handles creates that are repeated after the time of the task has passed. If a client got no response to the first
 /// create, it repeats the call. It must then get the existing task, and not an error because it is too late.
 /// </summary>
-internal sealed class RepeatedCreate(ApiServices services, TaskValidator intake)
+internal sealed class RepeatedCreate(ApiServices services, TaskValidator validator)
 {
     /// <summary>For each request, returns the existing task, or the reason why there is none.</summary>
     public async ValueTask<CreateOutcome[]> FindAsync(
@@ -291,7 +291,7 @@ internal sealed class RepeatedCreate(ApiServices services, TaskValidator intake)
 
         // Another node may have acknowledged the first create, and this node may not have applied it yet.
         var hasBarrier = Array.TrueForAll(names, static name => name is null)
-            || await services.Gateway.ReadBarrierAsync(cancellationToken);
+            || await services.Replica.ReadBarrierAsync(cancellationToken);
         return [.. late.Zip(names, (create, name) => Find(create, name, hasBarrier))];
     }
 
@@ -344,7 +344,7 @@ internal sealed class RepeatedCreate(ApiServices services, TaskValidator intake)
     private bool IsSame(ReadOnlySpan<byte> task, TaskRecord record)
     {
         var fields = new TaskFields();
-        return Read(task, ref fields) && intake.Complete(ref fields, record.CreateTimeMs) is null
+        return Read(task, ref fields) && validator.Complete(ref fields, record.CreateTimeMs) is null
             && SameDefinition.Is(CreateCommandEncoder.EncodeDefinition(in fields), record.Definition);
     }
 

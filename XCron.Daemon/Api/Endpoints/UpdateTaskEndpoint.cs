@@ -6,15 +6,15 @@ using XCron.Daemon.Tasks;
 using XCron.Proto.Tasks;
 using XCron.Raft;
 
-namespace XCron.Daemon.Api;
+namespace XCron.Daemon.Api.Endpoints;
 
 /// <summary>POST /xcron/updateTask: changes the given fields and keeps the others.</summary>
-internal sealed class UpdateTaskEndpoint(ApiServices services, TaskValidator intake) : IApiEndpoint
+internal sealed class UpdateTaskEndpoint(ApiServices services, TaskValidator validator) : IApiEndpoint
 {
     /// <summary>How often the command is computed again because the task has changed in the meantime.</summary>
     private const int MaxLooks = 8;
 
-    private readonly TaskUpdate _update = new(intake);
+    private readonly TaskUpdate _update = new(validator);
 
     public string Method => HttpMethods.Post;
 
@@ -26,7 +26,7 @@ internal sealed class UpdateTaskEndpoint(ApiServices services, TaskValidator int
             TaskUpdate.ReadKey(body.Json.Span, out key);
         for (var looks = 0; error is null && looks < MaxLooks; looks++)
         {
-            if (!await services.Gateway.ReadBarrierAsync(context.RequestAborted))
+            if (!await services.Replica.ReadBarrierAsync(context.RequestAborted))
             {
                 error = WriteOutcome.OfBarrier;
                 break;
@@ -55,7 +55,7 @@ internal sealed class UpdateTaskEndpoint(ApiServices services, TaskValidator int
                 break;
             }
 
-            var outcome = await services.Gateway.SubmitAsync(
+            var outcome = await services.Replica.ProposeAsync(
                 TaskCommands.EncodeUpdate(update));
             if (outcome is ProposeOutcome.Applied { Result.Code: ResultCode.Changed })
                 continue;
@@ -92,7 +92,7 @@ internal sealed class UpdateTaskEndpoint(ApiServices services, TaskValidator int
 /// Makes the command of an update: the fields given, laid over those of the task, and judged together as those of a new
 /// one are. Where the schedule is another afterwards, it counts from now.
 /// </summary>
-internal sealed class TaskUpdate(TaskValidator intake)
+internal sealed class TaskUpdate(TaskValidator validator)
 {
     private const uint KeyFields = (1u << CreateFields.TaskId) | (1u << CreateFields.Name);
 
@@ -134,7 +134,7 @@ internal sealed class TaskUpdate(TaskValidator intake)
         var isChanged = !isSameGrid || IsMoved(in fields, definition, record);
         if (error is null && isChanged)
             error = FindDue(ref fields, record, isSameGrid, nowMs);
-        error ??= intake.CompleteRest(ref fields);
+        error ??= validator.CompleteRest(ref fields);
         if (error is not null)
             return null;
 
@@ -147,7 +147,7 @@ internal sealed class TaskUpdate(TaskValidator intake)
 
         // What is too large already, since max_request_bytes was larger, may be changed as long as it does not grow.
         if (update.Definition.Length > record.Definition.Length)
-            error = intake.CheckSize(update.Definition.Length);
+            error = validator.CheckSize(update.Definition.Length);
         if (error is not null)
             return null;
         if (isChanged)
@@ -220,7 +220,7 @@ internal sealed class TaskUpdate(TaskValidator intake)
     private ApiError? FindDue(ref TaskFields fields, TaskRecord record, bool isSameGrid, long nowMs)
     {
         if (fields.Type == TaskType.Periodic || !isSameGrid)
-            return intake.CompleteSchedule(ref fields, nowMs) ?? CheckRuns(in fields, record, isSameGrid);
+            return validator.CompleteSchedule(ref fields, nowMs) ?? CheckRuns(in fields, record, isSameGrid);
 
         // A one-shot's time was judged when it was given; only jitter moves it now.
         fields.FirstDueMs = record.NextDueMs;

@@ -6,7 +6,7 @@ namespace XCron.Daemon.Tests.Firing;
 /// <summary>
 /// Passes commands to the log, and answers when the node's own state has them. A test says what goes wrong on the way.
 /// </summary>
-internal sealed class MemoryGateway(MemoryLog log, MemoryReplica? replica = null) : ICommandGateway
+internal sealed class MemoryProposer(MemoryLog log, MemoryReplica? replica = null) : IReplica
 {
     private static readonly ProposeOutcome Rejected =
         new ProposeOutcome.Rejected(RejectReason.NoLeader);
@@ -17,13 +17,13 @@ internal sealed class MemoryGateway(MemoryLog log, MemoryReplica? replica = null
 
     public Func<bool> Barrier { get; set; } = static () => true;
 
-    public int Submitted { get; private set; }
+    public int Proposed { get; private set; }
 
     public int Barriers { get; private set; }
 
-    public ValueTask<ProposeOutcome> SubmitAsync(ReadOnlyMemory<byte> command)
+    public ValueTask<ProposeOutcome> ProposeAsync(ReadOnlyMemory<byte> command)
     {
-        Submitted++;
+        Proposed++;
         switch (NextFault())
         {
             case Fault.None:

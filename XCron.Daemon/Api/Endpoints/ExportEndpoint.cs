@@ -5,7 +5,7 @@ using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.AspNetCore.Server.Kestrel.Core.Features;
 using XCron.Daemon.Tasks;
 
-namespace XCron.Daemon.Api;
+namespace XCron.Daemon.Api.Endpoints;
 
 /// <summary>GET /xcron/export: returns all tasks at one moment, one per line, as fast as the client reads.</summary>
 internal sealed class ExportEndpoint(ApiServices services) : IApiEndpoint

@@ -4,7 +4,7 @@ using XCron.Daemon.Tasks;
 using XCron.Daemon.Tasks.Store;
 using XCron.Proto.Tasks;
 
-namespace XCron.Daemon.Api;
+namespace XCron.Daemon.Api.Endpoints;
 
 /// <summary>GET /xcron/queryTask.</summary>
 internal sealed class QueryTaskEndpoint(ApiServices services) : IApiEndpoint

@@ -3,7 +3,7 @@ using XCron.Daemon.Tasks;
 using XCron.Daemon.Tasks.Store;
 using XCron.Proto.Tasks;
 
-namespace XCron.Daemon.Api;
+namespace XCron.Daemon.Api.Endpoints;
 
 /// <summary>
 /// Filters tasks. Reads only the needed fields of the definitions, because it may have to check very many tasks.

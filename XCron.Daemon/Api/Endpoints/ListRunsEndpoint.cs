@@ -7,7 +7,7 @@ using XCron.Daemon.Overview;
 using XCron.Daemon.Tasks;
 using XCron.Raft;
 
-namespace XCron.Daemon.Api;
+namespace XCron.Daemon.Api.Endpoints;
 
 /// <summary>
 /// GET /xcron/listRuns: the runs of one task, or the latest runs of all tasks. Runs in progress come first, followed by
