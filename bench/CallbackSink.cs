@@ -8,7 +8,7 @@ namespace bench;
 internal sealed class CallbackSink : IAsyncDisposable
 {
     private readonly WebApplication _app;
-    private readonly ConcurrentQueue<long> _arrivals = new();
+    private readonly ConcurrentQueue<(long Task, long LateMs)> _arrivals = new();
     private int _count;
 
     private CallbackSink(WebApplication app) => _app = app;
@@ -42,7 +42,11 @@ internal sealed class CallbackSink : IAsyncDisposable
     public long[] Lateness() => LatenessSince(0);
 
     /// <summary>Returns the same without the first callbacks.</summary>
-    public long[] LatenessSince(int first) => [.. _arrivals.Skip(first).Order()];
+    public long[] LatenessSince(int first) =>
+        [.. _arrivals.Skip(first).Select(static arrival => arrival.LateMs).Order()];
+
+    /// <summary>Returns how many different tasks were called.</summary>
+    public int CountTasks() => _arrivals.DistinctBy(static arrival => arrival.Task).Count();
 
     public async ValueTask DisposeAsync() => await _app.DisposeAsync();
 
@@ -50,7 +54,8 @@ internal sealed class CallbackSink : IAsyncDisposable
     {
         var nowMs = TimeProvider.System.GetUtcNow().ToUnixTimeMilliseconds();
         var due = decimal.Parse(context.Request.Headers["X-Xcron-Scheduled-Time"]!, CultureInfo.InvariantCulture);
-        _arrivals.Enqueue(nowMs - (long)(due * 1000));
+        var task = long.Parse(context.Request.Headers["X-Xcron-Task-Id"]!, CultureInfo.InvariantCulture);
+        _arrivals.Enqueue((task, nowMs - (long)(due * 1000)));
         Interlocked.Increment(ref _count);
         return Task.CompletedTask;
     }

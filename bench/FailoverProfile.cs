@@ -1,19 +1,19 @@
-using System.Globalization;
 using System.Text.Json;
 
 namespace bench;
 
 /// <summary>
-/// Measures how soon a daemon is ready after its start. Then kills or stops the leader of three daemons, and measures
-/// how long creates on the other two take and how late the runs are. Prints one line for each time.
+/// Measures how soon a daemon is ready after its start. Then kills, stops and restarts the nodes of a cluster of three,
+/// and measures how long creates on the other two take, how late the runs are, and how many elections there are.
 /// </summary>
 internal static class FailoverProfile
 {
-    private const int RunsPerSecond = 50;
-    private const int SecondsOfRuns = 15;
-    private const int CreatesPerSecond = 50;
-    private const int SecondsBefore = 6;
+    private const int CreatesPerSecond = 100;
     private const string Usage = "usage: failover [--times N] [--server PATH]";
+
+    /// <summary>Long enough that the other nodes have to take over.</summary>
+    private static readonly TimeSpan Dead = TimeSpan.FromSeconds(3);
+
     private static readonly TimeSpan SettleTime = TimeSpan.FromSeconds(3);
     private static readonly TimeSpan Limit = TimeSpan.FromSeconds(30);
 
@@ -22,12 +22,27 @@ internal static class FailoverProfile
         if (ProfileOptions.Read(arguments, Usage, "--times") is not { Server: var binary } options)
             return 2;
 
-        Console.WriteLine($"{binary ?? "compiled at run time"}; {RunsPerSecond} runs per second");
-        for (var i = 0; i < options.Number("--times", 7); i++)
+        Console.WriteLine($"{binary ?? "compiled at run time"}; {2 * CreatesPerSecond} creates and runs per second");
+        await StartOneAsync(binary);
+        var servers = ServerProcess.Daemons(3, binary);
+        try
         {
-            await StartOneAsync(binary);
-            await EndLeaderAsync(binary, "KILL");
-            await EndLeaderAsync(binary, "TERM");
+            await Task.Delay(SettleTime, TimeProvider.System);
+            (string Signal, string Role)[] events =
+                [("KILL", "leader"), ("KILL", "follower"), ("TERM", "leader"), ("TERM", "follower")];
+            foreach (var (signal, role) in events)
+            {
+                var rounds = new List<Round>();
+                var times = options.Number("--times", 7);
+                while (rounds.Count < times)
+                    rounds.Add(await RestartAsync(servers, signal, role, phase: (double)rounds.Count / times));
+                Report($"SIG{signal} to a {role}, {times} times", rounds);
+            }
+        }
+        finally
+        {
+            foreach (var server in servers)
+                server.Dispose();
         }
 
         return 0;
@@ -38,65 +53,68 @@ internal static class FailoverProfile
         using var server = ServerProcess.Daemons(1, binary)[0];
         var took = await server.RestartAsync("TERM");
         await Task.Delay(SettleTime, TimeProvider.System);
-        Say($"ready {took.TotalMilliseconds:0} ms after the start; "
+        Console.WriteLine($"ready {took.TotalMilliseconds:0} ms after the start; "
             + $"memory when idle: {new ServerFigures(server).ResidentMegabytes():0} MB");
     }
 
     /// <summary>
-    /// Runs three daemons with due runs, sends a signal to the leader, and creates tasks on the other two in the
-    /// meantime.
+    /// Restarts one node while the others create tasks that are due a second later. The phase, from 0 to 1, moves the
+    /// signal to different moments between two renewals of the node's session.
     /// </summary>
-    private static async Task EndLeaderAsync(string? binary, string signal)
+    private static async Task<Round> RestartAsync(ServerProcess[] servers, string signal, string role, double phase)
     {
-        var servers = ServerProcess.Daemons(3, binary);
-        try
-        {
-            using var client = new HttpClient { Timeout = Limit };
-            await using var sink = await CallbackSink.StartAsync();
-            var leader = await LeaderAsync(client, servers);
-            await Task.Delay(SettleTime, TimeProvider.System);
-            using var toLeader = new HttpClient { BaseAddress = new Uri($"http://127.0.0.1:{leader.Port}") };
-            var first = TimeProvider.System.GetUtcNow().ToUnixTimeSeconds() + 3;
-            const int Runs = RunsPerSecond * SecondsOfRuns;
-            await new TaskLoad(toLeader, sink.Url).RunAsync(Runs, i => first + i / RunsPerSecond);
-            await Task.Delay(TimeSpan.FromSeconds(SecondsBefore), TimeProvider.System);
+        await using var sink = await CallbackSink.StartAsync();
+        var (victim, term) = await FindAsync(servers, role);
+        var others = servers.Where(server => server != victim).Select(server =>
+            new HttpClient { BaseAddress = new Uri($"http://127.0.0.1:{server.Port}"), Timeout = Limit }).ToArray();
+        var probes = Array.ConvertAll(others, other => LatencyProbe.Start(other, CreatesPerSecond, "+1s", sink.Url));
+        await Task.Delay(TimeSpan.FromSeconds(1.1 + (phase / 2)), TimeProvider.System);
 
-            var others = servers.Where(server => server != leader).Select(server =>
-                new HttpClient { BaseAddress = new Uri($"http://127.0.0.1:{server.Port}"), Timeout = Limit }).ToArray();
-            var probes = Array.ConvertAll(others, other => LatencyProbe.Start(other, CreatesPerSecond));
-            await Task.Delay(TimeSpan.FromSeconds(1), TimeProvider.System);
-            leader.Signal(signal);
-            await sink.WaitForAsync(Runs, Limit);
-            foreach (var probe in probes)
-                await probe.DisposeAsync();
-            foreach (var other in others)
-                other.Dispose();
+        await victim.RestartAsync(signal, signal == "KILL" ? Dead : TimeSpan.Zero);
 
-            var samples = probes.SelectMany(static probe => probe.Samples).ToArray();
-            var failures = probes.SelectMany(static probe => probe.Failures).ToArray();
-            var late = sink.Lateness();
-            Say($"leader stopped with SIG{signal}: {samples.Length} creates on other nodes, {failures.Length} failed, "
-                + $"the slowest took {samples.Max(static sample => sample.Milliseconds):0} ms; {late.Length} of {Runs} "
-                + $"runs were sent, the latest {late[^1]} ms late, early {late.Count(ms => ms < 0)}");
-            foreach (var failure in failures.Take(3))
-                Say($"  {failure}");
-        }
-        finally
-        {
-            foreach (var server in servers)
-                server.Dispose();
-        }
+        foreach (var probe in probes)
+            await probe.DisposeAsync();
+        foreach (var other in others)
+            other.Dispose();
+        var creates = probes.SelectMany(static probe => probe.Samples).Select(static one => one.Milliseconds).ToArray();
+        var failed = probes.Sum(static probe => probe.Failures.Count);
+        await sink.WaitForAsync(creates.Length - failed, Limit);
+
+        // If some runs were sent twice, the count was reached before the last runs.
+        await sink.WaitForAsync(creates.Length - failed + sink.Count - sink.CountTasks(), Limit);
+        var elections = (await FindAsync(servers, role)).Term - term;
+        return new Round(creates, failed, sink.CountTasks(), sink.Lateness(), elections);
     }
 
-    private static async Task<ServerProcess> LeaderAsync(HttpClient client, ServerProcess[] servers)
+    private static async Task<(ServerProcess Server, long Term)> FindAsync(ServerProcess[] servers, string role)
     {
+        using var client = new HttpClient { Timeout = Limit };
         var answer = await client.GetStringAsync(new Uri($"http://127.0.0.1:{servers[0].Port}/xcron/cluster"));
         using var json = JsonDocument.Parse(answer);
-        var host = json.RootElement.GetProperty("data").GetProperty("members").EnumerateArray()
-            .First(member => member.GetProperty("role").GetString() == "leader").GetProperty("http_host").GetString()!;
-        return servers.First(server => host.EndsWith($":{server.Port}", StringComparison.Ordinal));
+        var cluster = json.RootElement.GetProperty("data");
+        var host = cluster.GetProperty("members").EnumerateArray()
+            .First(member => member.GetProperty("role").GetString() == role).GetProperty("http_host").GetString()!;
+        var server = servers.First(server => host.EndsWith($":{server.Port}", StringComparison.Ordinal));
+        return (server, cluster.GetProperty("term").GetInt64());
     }
 
-    private static void Say(string line) =>
-        Console.WriteLine(string.Create(CultureInfo.InvariantCulture, $"  {line}"));
+    private static void Report(string title, List<Round> rounds)
+    {
+        Console.WriteLine($"""
+            {title}: {rounds.Sum(round => round.Elections)} elections
+              creates: {rounds.Sum(round => round.CreateMs.Length):N0}, {rounds.Sum(round => round.Failed)} failed
+              the slowest create: {Spread(round => round.CreateMs.Max())}
+              runs: {rounds.Sum(round => round.Runs):N0}, {rounds.Sum(round => round.LateMs.Length - round.Runs)} twice
+              early runs: {rounds.Sum(round => round.LateMs.Count(ms => ms < 0))}
+              the latest run: {Spread(round => round.LateMs[^1])}
+            """);
+
+        string Spread(Func<Round, double> milliseconds)
+        {
+            var sorted = rounds.Select(milliseconds).Order().ToArray();
+            return $"{sorted[sorted.Length / 2]:N0} ms (median), {sorted[^1]:N0} ms at most";
+        }
+    }
+
+    private sealed record Round(double[] CreateMs, int Failed, int Runs, long[] LateMs, long Elections);
 }

@@ -12,15 +12,17 @@ internal sealed class LatencyProbe : IAsyncDisposable
 
     private readonly HttpClient _client;
     private readonly int _perSecond;
+    private readonly string _task;
     private readonly CancellationTokenSource _stop = new();
     private readonly ConcurrentQueue<Sample> _samples = new();
     private readonly Task _running;
     private int _underWay;
 
-    private LatencyProbe(HttpClient client, int perSecond)
+    private LatencyProbe(HttpClient client, int perSecond, string task)
     {
         _client = client;
         _perSecond = perSecond;
+        _task = task;
         _running = RunAsync();
     }
 
@@ -30,7 +32,9 @@ internal sealed class LatencyProbe : IAsyncDisposable
     /// <summary>The responses and errors of failed requests.</summary>
     public ConcurrentQueue<string> Failures { get; } = new();
 
-    public static LatencyProbe Start(HttpClient client, int perSecond) => new(client, perSecond);
+    public static LatencyProbe Start(
+        HttpClient client, int perSecond, string delay = "+30d", string url = "http://127.0.0.1:9/probe") =>
+        new(client, perSecond, $$$"""{"type":2,"format":"{{{delay}}}","callback":{"url":"{{{url}}}"}}""");
 
     /// <exception cref="IOException">A create was not acknowledged.</exception>
     public void RequireSuccess()
@@ -71,8 +75,7 @@ internal sealed class LatencyProbe : IAsyncDisposable
     private async Task CreateAsync(long dueTimestamp)
     {
         Interlocked.Increment(ref _underWay);
-        const string Task = """{"type":2,"format":"+30d","callback":{"url":"http://127.0.0.1:9/probe"}}""";
-        using var content = new StringContent(Task, Encoding.UTF8, "application/json");
+        using var content = new StringContent(_task, Encoding.UTF8, "application/json");
         using var answer = await _client.PostAsync(new Uri("/xcron/createTask", UriKind.Relative), content);
         var text = await answer.Content.ReadAsStringAsync();
         if (!answer.IsSuccessStatusCode)

@@ -64,6 +64,9 @@ internal static class ScaleProfile
 
         var load = new TaskLoad(client, sink.Url, queues);
         await load.MakeQueuesAsync();
+        await BurstAsync(load, sink); // warms up the receiver
+        Say($"empty, {DueAtOnce:N0} due in one second: {await BurstAsync(load, sink)}");
+        Say($"empty, creates: {Percentiles(await ProbeAsync(client))}");
         var inAMonth = TimeProvider.System.GetUtcNow().AddDays(30).ToUnixTimeSeconds();
         var sample = Math.Min(tasks, 50_000);
         var logBefore = await figures.LogBytesAsync(client);
@@ -80,6 +83,7 @@ internal static class ScaleProfile
         await Task.Delay(Idle, TimeProvider.System);
         Say($"memory after {Idle.TotalSeconds:0} s: {figures.ResidentMegabytes():0} MB");
 
+        Say($"{DueAtOnce:N0} due in one second: {await BurstAsync(load, sink)}");
         await ListAsync(client);
         await SnapshotAsync(figures, client);
         Say($"memory after a snapshot: {figures.ResidentMegabytes():0} MB");
@@ -90,22 +94,36 @@ internal static class ScaleProfile
                 + $"{figures.ProcessorSeconds():0.00} s of processor time, memory {figures.ResidentMegabytes():0} MB");
         }
 
-        var dueSeconds = TimeProvider.System.GetUtcNow().ToUnixTimeSeconds() + 8;
+        Say($"{DueAtOnce:N0} due in one second: {await BurstAsync(load, sink)}");
+    }
+
+    private static async Task<string> BurstAsync(TaskLoad load, CallbackSink sink)
+    {
+        var before = sink.Count;
+        var dueSeconds = TimeProvider.System.GetUtcNow().ToUnixTimeSeconds() + 4;
         await load.RunAsync(DueAtOnce, _ => dueSeconds);
-        await sink.WaitForAsync(DueAtOnce, FireLimit);
-        Say($"{DueAtOnce:N0} due in one second: {Lateness(sink)}");
+        await sink.WaitForAsync(before + DueAtOnce, FireLimit);
+        return Lateness(sink, before);
+    }
+
+    private static async Task<LatencyProbe.Sample[]> ProbeAsync(HttpClient client)
+    {
+        await using var probe = LatencyProbe.Start(client, ProbesPerSecond);
+        await Task.Delay(ProbeTime, TimeProvider.System);
+        probe.RequireSuccess();
+        return [.. probe.Samples];
     }
 
     private static async Task DueWithinAsync(string span, int seconds, int tasks, int queues, string? binary)
     {
-        const int LeastRate = 6000;
+        const int LeastRate = 50_000;
         using var server = ServerProcess.Daemons(1, binary)[0];
         using var client = new HttpClient { BaseAddress = new Uri($"http://127.0.0.1:{server.Port}") };
         var figures = new ServerFigures(server);
         await using var sink = await CallbackSink.StartAsync();
         var load = new TaskLoad(client, sink.Url, queues);
         await load.MakeQueuesAsync();
-        var first = TimeProvider.System.GetUtcNow().ToUnixTimeSeconds() + tasks / LeastRate + 10;
+        var first = TimeProvider.System.GetUtcNow().ToUnixTimeSeconds() + tasks / LeastRate + 3;
         await load.RunAsync(tasks, i => first + (long)i * seconds / tasks);
         var spare = first - TimeProvider.System.GetUtcNow().ToUnixTimeSeconds();
         if (spare < 0)
@@ -149,14 +167,7 @@ internal static class ScaleProfile
     /// </summary>
     private static async Task SnapshotAsync(ServerFigures figures, HttpClient client)
     {
-        LatencyProbe.Sample[] without;
-        await using (var probe = LatencyProbe.Start(client, ProbesPerSecond))
-        {
-            await Task.Delay(ProbeTime, TimeProvider.System);
-            probe.RequireSuccess();
-            without = [.. probe.Samples];
-        }
-
+        var without = await ProbeAsync(client);
         using var stop = new CancellationTokenSource();
         var filling = FillLogAsync(client, stop.Token);
         while (!figures.IsSnapshotBeingWritten())
@@ -190,9 +201,9 @@ internal static class ScaleProfile
         }
     }
 
-    private static string Lateness(CallbackSink sink)
+    private static string Lateness(CallbackSink sink, int first = 0)
     {
-        var late = sink.Lateness();
+        var late = sink.LatenessSince(first);
         return late.Length == 0
             ? "none came"
             : string.Create(

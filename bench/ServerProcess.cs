@@ -7,7 +7,7 @@ namespace bench;
 /// <summary>A server in its own process, which ends with the benchmark.</summary>
 internal sealed class ServerProcess : IDisposable
 {
-    private static readonly TimeSpan ReadyLimit = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan ReadyLimit = TimeSpan.FromSeconds(60);
 
     private readonly ProcessStartInfo _start;
     private readonly DirectoryInfo _directory;
@@ -69,22 +69,16 @@ internal sealed class ServerProcess : IDisposable
     /// <summary>
     /// Stops the process with a signal, such as TERM, and starts it again. Returns the time until it was ready.
     /// </summary>
-    public async Task<TimeSpan> RestartAsync(string signal)
+    public async Task<TimeSpan> RestartAsync(string signal, TimeSpan downtime = default)
     {
-        Signal(signal);
+        using var kill = Process.Start("kill", [$"-{signal}", $"{_process.Id}"]);
         await _process.WaitForExitAsync();
         _process.Dispose();
+        await Task.Delay(downtime, TimeProvider.System);
         var start = Stopwatch.GetTimestamp();
         _process = Start();
         Ready($"http://127.0.0.1:{MonitorPort}/readyz");
         return Stopwatch.GetElapsedTime(start);
-    }
-
-    /// <summary>Sends a signal and does not wait for its effect.</summary>
-    public void Signal(string signal)
-    {
-        using var kill = Process.Start("kill", [$"-{signal}", $"{_process.Id}"]);
-        kill.WaitForExit();
     }
 
     public void Dispose()

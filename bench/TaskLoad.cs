@@ -36,12 +36,13 @@ internal sealed class TaskLoad(HttpClient client, string callbackUrl, int queues
         }
     }
 
-    /// <summary>Makes the queues, without limits.</summary>
+    /// <summary>Makes the queues, with limits that are checked but never reached.</summary>
     public async Task MakeQueuesAsync()
     {
         for (var i = 0; i < queues; i++)
         {
-            using var content = new StringContent($"{{\"name\":\"{QueueOf(i)}\"}}", Encoding.UTF8, "application/json");
+            var queue = $$"""{"name":"{{QueueOf(i)}}","max_per_second":1000000,"max_concurrent":1000000}""";
+            using var content = new StringContent(queue, Encoding.UTF8, "application/json");
             using var answer = await client.PostAsync(new Uri("/xcron/setQueue", UriKind.Relative), content);
             answer.EnsureSuccessStatusCode();
         }
