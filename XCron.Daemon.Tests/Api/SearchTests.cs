@@ -1,4 +1,6 @@
 using System.Text.Json;
+using XCron.Daemon.Api.Endpoints;
+using XCron.Daemon.Tasks;
 
 namespace XCron.Daemon.Tests.Api;
 
@@ -54,16 +56,7 @@ internal sealed class SearchTests
         Assert.That(NamesOf(whole), Is.EqualTo(expected));
 
         // The same, a task a page.
-        var names = new List<string>();
-        string? cursor = null;
-        do
-        {
-            var page = await Host.GetAsync($"{Path}?{query}&limit=1{(cursor is null ? "" : $"&cursor={cursor}")}");
-            names.AddRange(NamesOf(page));
-            cursor = page.Data.GetProperty("next_cursor").GetString();
-        }
-        while (cursor is not null);
-        Assert.That(names, Is.EqualTo(expected));
+        Assert.That((await PagesAsync($"{query}&limit=1")).SelectMany(NamesOf), Is.EqualTo(expected));
     }
 
     [Test]
@@ -80,6 +73,26 @@ internal sealed class SearchTests
         Assert.That(some.Data.GetProperty("complete").GetBoolean(), Is.False);
         Assert.That(NamesOf(some), Has.Length.EqualTo(2));
         Assert.That(all.Data.GetRawText(), Is.EqualTo(few.Data.GetRawText()).And.Not.Contain("complete"));
+    }
+
+    [Test]
+    public async Task A_search_that_runs_out_of_time_continues_at_its_cursor_and_finds_every_task_once()
+    {
+        const string Fields = """ "type":2,"format":"+1h","callback":{"url":"http://shop/"} """;
+        var others = string.Join(',', Enumerable.Repeat($"{{{Fields}}}", 999));
+        var batches = 5 * TaskSearch.RangeInShard * ShardId.Count / 2 / 1000;
+        var needles = Enumerable.Range(0, batches).Select(static number => $"needle/{number}").ToArray();
+        foreach (var name in needles)
+            await Host.PostAsync("/xcron/createTasks", $$"""{"tasks":[{{others}},{"name":"{{name}}",{{Fields}}}]}""");
+        var inTime = await Host.GetAsync($"{Path}?q=needle&limit=1000");
+        Host.Time.StepMs = 100;
+
+        var pages = await PagesAsync("q=needle&limit=1000");
+
+        Assert.That(NamesOf(inTime), Is.EqualTo(needles));
+        Assert.That(pages, Has.Count.EqualTo(3), "two and a half ranges");
+        Assert.That(pages.SelectMany(NamesOf), Is.EqualTo(needles));
+        Assert.That((await PagesAsync("q=needle&limit=50")).SelectMany(NamesOf), Is.EqualTo(needles));
     }
 
     [TestCase("partial=yes", "partial is \"yes\"; must be \"true\"")]
@@ -133,6 +146,14 @@ internal sealed class SearchTests
                 .Where(static run => run.TryGetProperty("answer", out _))
                 .Select(static run => run.GetProperty("answer").GetString()!),
         ];
+    }
+
+    private async Task<List<ApiAnswer>> PagesAsync(string query)
+    {
+        List<ApiAnswer> pages = [await Host.GetAsync($"{Path}?{query}")];
+        while (pages[^1].Data.GetProperty("next_cursor").GetString() is { } cursor)
+            pages.Add(await Host.GetAsync($"{Path}?{query}&cursor={cursor}"));
+        return pages;
     }
 
     private static string[] NamesOf(ApiAnswer answer) =>

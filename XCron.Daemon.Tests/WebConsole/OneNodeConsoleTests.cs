@@ -44,6 +44,25 @@ internal sealed class OneNodeConsoleTests
     }
 
     [Test]
+    public async Task A_long_search_does_not_say_that_nothing_matches_before_it_has_ended()
+    {
+        var mayEnd = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        await _page.Page.RouteAsync("**/xcron/listTasks*", async route =>
+        {
+            var isLast = route.Request.Url.Contains("cursor=half", StringComparison.Ordinal);
+            await (isLast ? mayEnd.Task : Task.CompletedTask);
+            var cursor = isLast ? "null" : "\"half\"";
+            await route.FulfillAsync(new() { Body = $$"""{"data":{"next_cursor":{{cursor}},"tasks":[]},"code":0}""" });
+        });
+
+        await _page.GoToAsync("/tasks?q=needle");
+
+        await _page.SeesAsync("Searching…");
+        mayEnd.SetResult();
+        await _page.SeesAsync("No matching tasks.");
+    }
+
+    [Test]
     public async Task A_repeating_task_is_explained_tried_created_and_seen_to_fire()
     {
         await _page.GoToAsync("/");

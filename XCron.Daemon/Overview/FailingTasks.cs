@@ -74,13 +74,15 @@ internal sealed class FirstFew<TItem, TPlace>(int most)
     // The head is the last of the kept items. An item that comes before it replaces it.
     private readonly PriorityQueue<TItem, TPlace> _kept = new(LastFirst);
 
+    public bool IsFull => _kept.Count == most;
+
     /// <summary>Returns whether an item at this place would be among the first found so far.</summary>
     public bool Wants(in TPlace place) =>
-        _kept.Count < most || (_kept.TryPeek(out _, out var last) && place.CompareTo(last) < 0);
+        !IsFull || (_kept.TryPeek(out _, out var last) && place.CompareTo(last) < 0);
 
     public void Add(TItem item, in TPlace place)
     {
-        if (_kept.Count < most)
+        if (!IsFull)
             _kept.Enqueue(item, place);
         else if (Wants(place))
             _kept.DequeueEnqueue(item, place);

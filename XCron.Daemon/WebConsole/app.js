@@ -3,7 +3,7 @@
 import { may, NodeGone, signIn } from './core/api.js';
 import { h } from './core/elements.js';
 import { language, otherLanguage, switchLanguage, text } from './core/language.js';
-import { connection, follow } from './core/live.js';
+import { connection, follow, pause } from './core/live.js';
 import { drawNotices } from './core/notices.js';
 import { navigate, redraw, refresh, start } from './core/router.js';
 import { time } from './core/time.js';
@@ -71,7 +71,7 @@ function followKey(event) {
 }
 
 /** Whether the API lets this reader in. It is asked again until it answers. @returns {Promise<boolean>} */
-const isAdmitted = () => signIn().then(() => true, failure => failure instanceof NodeGone && isAdmitted());
+const isAdmitted = () => signIn().then(() => true, failure => failure instanceof NodeGone && pause().then(isAdmitted));
 
 document.documentElement.lang = language;
 addEventListener('keydown', followKey);

@@ -17,6 +17,9 @@ internal sealed class ListTasksEndpoint(ApiServices services) : IApiEndpoint
     private static readonly int Partial = Order + 3;
     private static readonly int Consistency = Order + 4;
 
+    /// <summary>After this time, a search returns what it has found so far.</summary>
+    private static readonly TimeSpan LongestSearch = TimeSpan.FromMilliseconds(50);
+
     public static readonly FieldTable Parameters = new(
         "",
         [
@@ -26,8 +29,8 @@ internal sealed class ListTasksEndpoint(ApiServices services) : IApiEndpoint
             new("cursor", FieldType.Text, "the data.next_cursor of the previous page, with the same order"),
             new("partial", FieldType.Text, "\"true\"")
             {
-                Doc = "Returns after 0.1 s with the tasks found so far. If the search did not finish, data.complete is "
-                    + "false; the same call without partial finds all tasks.",
+                Doc = "Returns within 0.1 s with the tasks found so far. In the order id, continue with the cursor. In "
+                    + "other orders, data.complete is then false; the same call without partial finds all tasks.",
             },
             ReadConsistency.Parameter,
         ]);
@@ -54,19 +57,23 @@ internal sealed class ListTasksEndpoint(ApiServices services) : IApiEndpoint
             return;
         }
 
-        // The state knows the failing tasks, and there are only a few.
-        using var scan = filter!.HasFailed && services.Runs.ReadFailingTasks() is { } failing
-            ? new TaskScan(services.Tasks, failing)
-            : new TaskScan(services.Tasks, order == TaskOrder.Id ? after?.Id ?? default : default);
-        var started = services.Time.GetTimestamp();
-        var page = TaskPage.Read(
-            scan,
-            filter,
-            after,
-            order,
-            limit,
-            values[Partial] is null ? null : () => services.Time.GetElapsedTime(started) < TaskPage.LongestLook);
+        var page = Find(new TaskSearch(filter!, order, after, limit), isPartial: values[Partial] is not null);
         await Answer.DataAsync(context, requestId, (page, Audience.Of(context.Request, services.Keys)), Write);
+    }
+
+    private TaskPage Find(TaskSearch search, bool isPartial)
+    {
+        var started = services.Time.GetTimestamp();
+
+        // The state knows the failing tasks, and there are only a few.
+        var failing = search.Filter.HasFailed ? services.Runs.ReadFailingTasks() : null;
+        if (failing is null && search.Order == TaskOrder.Id)
+            return search.ReadById(services.Tasks, isPartial || search.Filter.Part is not null ? HasTime : null);
+
+        using var scan = failing is null ? new TaskScan(services.Tasks) : new TaskScan(services.Tasks, failing);
+        return search.Read(scan, isPartial ? HasTime : null);
+
+        bool HasTime() => services.Time.GetElapsedTime(started) < LongestSearch;
     }
 
     private static ApiError? ReadPartial(string? value) =>
@@ -223,9 +230,15 @@ internal sealed record TaskPage(List<TaskRecord> Tasks, TaskPlace? Next)
 {
     /// <summary>False if there was not enough time to check all tasks.</summary>
     public bool IsComplete { get; init; } = true;
+}
 
-    /// <summary>The time limit of a search with partial results.</summary>
-    public static readonly TimeSpan LongestLook = TimeSpan.FromMilliseconds(50);
+/// <summary>Finds the tasks of one page: the first matching ones after a position. Use it only once.</summary>
+internal sealed class TaskSearch(TaskFilter filter, TaskOrder order, TaskPlace? after, int limit)
+{
+    /// <summary>
+    /// A range of ids has about this many tasks in each shard. Searching it in all shards takes some 5 ms.
+    /// </summary>
+    public const int RangeInShard = 256;
 
     /// <summary>With a time limit, check the clock after this many tasks.</summary>
     private const int BetweenLooksAtTheClock = 1024;
@@ -233,44 +246,85 @@ internal sealed record TaskPage(List<TaskRecord> Tasks, TaskPlace? Next)
     /// <summary>The highest size of all definitions on a page.</summary>
     private const int MaxBytes = 2 * 1024 * 1024;
 
-    /// <summary>Checks all tasks and keeps the first ones after the position. Stops if hasTime returns false.</summary>
-    public static TaskPage Read(
-        TaskScan tasks, TaskFilter filter, TaskPlace? after, TaskOrder order, int limit, Func<bool>? hasTime = null)
+    // One more than is shown tells whether there is another page.
+    private readonly FirstFew<(TaskRecord Task, TaskPlace Place), TaskPlace> _first = new(limit + 1);
+    private readonly byte[] _name = new byte[TaskPlace.MostNameBytes];
+
+    public TaskFilter Filter => filter;
+
+    public TaskOrder Order => order;
+
+    /// <summary>Checks all tasks of the scan. If the time is up before that, the page is incomplete.</summary>
+    public TaskPage Read(TaskScan scan, Func<bool>? hasTime)
     {
-        // One more than is shown tells whether there is another page.
-        var first = new FirstFew<(TaskRecord Task, TaskPlace Place), TaskPlace>(limit + 1);
-        var name = new byte[TaskPlace.MostNameBytes];
-        for (var looks = 1; tasks.MoveNext(); looks++)
+        for (var looks = 1; scan.MoveNext(); looks++)
         {
             if (looks % BetweenLooksAtTheClock == 0 && hasTime?.Invoke() == false)
-            {
-                return Take(first, limit) with { Next = null, IsComplete = false };
-            }
-
-            var task = new TaskFrame(tasks.Frame);
-            var place = TaskPlace.Of(task, order, name);
-            if (after is not null && place.CompareTo(after.Value) <= 0)
-                continue;
-            if (!first.Wants(place))
-            {
-                // The ids in a shard rise, so the rest is not needed either.
-                if (order == TaskOrder.Id)
-                    tasks.SkipShard();
-            }
-            else if (filter.Matches(task))
-            {
-                place = place with { Name = place.Name.ToArray() };
-                first.Add((task.ToRecord(), place), place);
-            }
+                return Take() with { Next = null, IsComplete = false };
+            Offer(new TaskFrame(scan.Frame));
         }
 
-        return Take(first, limit);
+        return Take();
+    }
+
+    /// <summary>
+    /// Checks one range of ids after another until the page is full. If the time is up before that, the page is short,
+    /// and the next one begins with the next range.
+    /// </summary>
+    public TaskPage ReadById(ITaskReader tasks, Func<bool>? hasTime)
+    {
+        for (var start = after?.Id ?? default; ;)
+        {
+            var end = EndOfRange(tasks, start);
+            using var scan = new TaskScan(tasks, start);
+            while (scan.MoveNext())
+            {
+                // The ids in a shard rise, so if one is too high, all further ones are.
+                var task = new TaskFrame(scan.Frame);
+                if (task.Id.Value > end?.Value || !Offer(task))
+                    scan.SkipShard();
+            }
+
+            if (end is null || _first.IsFull)
+                return Take();
+            start = end.Value;
+            if (hasTime?.Invoke() == false)
+                return Take(searchedTo: new TaskPlace(order, 0, default, start));
+        }
+    }
+
+    /// <summary>Null for the last range. Ids are spread evenly, so one shard can stand for all.</summary>
+    private static TaskId? EndOfRange(ITaskReader tasks, TaskId start)
+    {
+        using var scan = new TaskScan(tasks, start);
+        for (var count = 1; scan.MoveNext() && ShardId.Of(TaskFrame.IdOf(scan.Frame)).Value == 0; count++)
+        {
+            if (count == RangeInShard)
+                return TaskFrame.IdOf(scan.Frame);
+        }
+
+        return null;
+    }
+
+    /// <summary>Keeps the task if it belongs on the page. False if the page is full of earlier tasks.</summary>
+    private bool Offer(in TaskFrame task)
+    {
+        var place = TaskPlace.Of(task, order, _name);
+        if (!_first.Wants(place))
+            return false;
+        if ((after is null || place.CompareTo(after.Value) > 0) && filter.Matches(task))
+        {
+            place = place with { Name = place.Name.ToArray() };
+            _first.Add((task.ToRecord(), place), place);
+        }
+
+        return true;
     }
 
     /// <summary>Returns as many tasks as fit on a page.</summary>
-    private static TaskPage Take(FirstFew<(TaskRecord Task, TaskPlace Place), TaskPlace> first, int limit)
+    private TaskPage Take(TaskPlace? searchedTo = null)
     {
-        var found = first.Take();
+        var found = _first.Take();
         var tasks = new List<TaskRecord>(found.Count);
         var bytes = 0;
         foreach (var (task, _) in found)
@@ -281,6 +335,6 @@ internal sealed record TaskPage(List<TaskRecord> Tasks, TaskPlace? Next)
             tasks.Add(task);
         }
 
-        return new TaskPage(tasks, null);
+        return new TaskPage(tasks, searchedTo);
     }
 }

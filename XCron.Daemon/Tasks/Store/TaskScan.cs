@@ -45,11 +45,9 @@ internal sealed class TaskScan(ITaskReader tasks, TaskId after = default) : IDis
         return true;
     }
 
-    /// <summary>Skips the rest of the shard. Does nothing if the tasks were given as a list.</summary>
+    /// <summary>Skips the rest of the shard. Not for tasks that were given as a list.</summary>
     public void SkipShard()
     {
-        if (_only is not null)
-            return;
         _shard++;
         _last = _after;
         _pieceBytes = FirstBytes;

@@ -38,7 +38,7 @@ export async function follow(tell, stateChanged) {
       become(failure instanceof NodeGone ? 'gone' : 'polling');
       if (connection.state === 'polling') tell();
     }
-    await pause(RetryAfter);
+    await pause();
   }
 }
 
@@ -85,5 +85,5 @@ function untilVisible() {
   });
 }
 
-/** @param {number} milliseconds */
-const pause = milliseconds => new Promise(resolve => setTimeout(resolve, milliseconds));
+/** Waits before a node is asked again. */
+export const pause = () => new Promise(resolve => setTimeout(resolve, RetryAfter));

@@ -38,12 +38,19 @@ export class Question {
 
   /**
    * Never fails. A late answer to an older question is ignored. @param {Parameters<typeof get>[1]} [parameters]
-   * @returns Whether this is still the newest question.
+   * @param {() => void} [show] Called for every answer, including unfinished ones.
    */
-  async ask(parameters = {}) {
-    const isNewest = await this.#learn(parameters);
+  async ask(parameters = {}, show = redraw) {
+    await this.#learn(parameters, show);
     redraw();
-    return isNewest;
+  }
+
+  /**
+   * Yields the answer. A question that needs several calls first yields unfinished ones.
+   * @param {Record<string, any>} parameters @returns {AsyncGenerator<any>}
+   */
+  async *answers(parameters) {
+    yield get(this.call, parameters);
   }
 
   /**
@@ -56,21 +63,28 @@ export class Question {
     else if (this.goodFor === 0 || performance.now() >= this.#restsUntil) await this.#learn(parameters);
   }
 
-  /** @param {Parameters<typeof get>[1]} parameters */
-  async #learn(parameters) {
+  /** @param {Record<string, any>} parameters @param {() => void} [show] Without it, only the last answer counts. */
+  async #learn(parameters, show) {
     const turn = ++this.#asked;
     const began = performance.now();
+    this.#restsUntil = Infinity;
     try {
-      const data = await get(this.call, parameters);
-      if (turn === this.#asked) Object.assign(this, { data, error: '' });
+      let data;
+      for await (data of this.answers(parameters)) {
+        if (turn !== this.#asked) return;
+        if (!show) continue;
+        this.data = data;
+        show();
+      }
+      Object.assign(this, { data, error: '' });
     } catch (failure) {
       // Of a node that is gone the page tells as a whole, and goes on showing what it has.
       if (turn === this.#asked && failure instanceof ApiError) this.error = failure.message;
     }
     const ended = performance.now();
     Question.#quickest = Math.min(Question.#quickest, ended - began);
-    const rest = RestForWork * (ended - began - Question.#quickest);
+    const isUnfinished = this.data && 'complete' in this.data;
+    const rest = isUnfinished ? 0 : RestForWork * (ended - began - Question.#quickest);
     this.#restsUntil = ended + Math.min(LongestRest, Math.max(this.goodFor, rest));
-    return turn === this.#asked;
   }
 }

@@ -77,7 +77,7 @@ export function openTask(id) {
             h('ol', { id: 'runs', class: 'runs' }, shown.map(run =>
               drawRun(run, act(() => makeUpFor([{ ...task, ...run }])))))),
           h('aside', {},
-            task.next_run_time && task.timezone && drawTimes(times, task.timezone),
+            task.type === Repeating && task.next_run_time && task.timezone && drawTimes(times, task.timezone),
             drawFacts(task),
             drawCode(text.task.request, curlLine('createTask', requestOf(valuesOf(task)))))),
       ];

@@ -14,19 +14,41 @@ import { drawHistory, drawSchedule, drawStatus, linkTo, nameOf } from '../parts/
 /** @typedef {import('../core/answers.js').Task} Task */
 
 const PageSize = 50;
+const MostInOneCall = 1000;
 
 /** A choice among the states that is none of the task itself. */
 const LastRunFailed = 'last_run_failed';
 
+/**
+ * A search among very many tasks returns what it has found so far. This continues it until the page is full.
+ * @extends {Question<'listTasks'>}
+ */
+class Search extends Question {
+  /** @override @param {Record<string, any>} parameters */
+  async *answers({ limit, ...filter }) {
+    /** @type {Task[]} */
+    const tasks = [];
+    const find = (/** @type {object} */ how) =>
+      get('listTasks', { ...filter, limit: Math.min(limit - tasks.length, MostInOneCall), ...how });
+    let page = await find({ partial: 'true' });
+    if (page.complete === false) {
+      yield page;
+      page = await find({});
+    }
+    while (tasks.push(...page.tasks) < limit && page.next_cursor) {
+      yield { tasks: [...tasks], complete: false };
+      page = await find({ cursor: page.next_cursor });
+    }
+    yield { ...page, tasks };
+  }
+}
+
 /** @returns {import('../core/router.js').Page} */
 export function openTasks() {
   const words = text.tasks;
-  const list = new Question('listTasks', 1000);
+  const list = new Search('listTasks', 1000);
   const queues = new Question('listQueues');
   let size = PageSize;
-
-  /** Whether the last search took several questions; such a one is not made again by itself. */
-  let isLong = false;
 
   /** What is looked for; it stands in the address too, so that a search can be kept and sent to others. */
   const wanted = Object.fromEntries(new URLSearchParams(location.search));
@@ -35,28 +57,14 @@ export function openTasks() {
   const selected = new Map();
 
   const filter = () => ({
-    q: wanted.q, tag: wanted.tag, type: wanted.type, queue: wanted.queue, order: wanted.order,
+    q: wanted.q, tag: wanted.tag, type: wanted.type, queue: wanted.queue, order: wanted.order, limit: size,
     ...wanted.state === LastRunFailed ? { last_run: 'failed' } : { state: wanted.state },
   });
 
-  /** A search among very many tasks answers with what it has found so far. It goes on until a page is full. */
-  const search = async () => {
-    isLong = false;
-    const isNewest = await list.ask({ ...filter(), limit: size, partial: 'true' });
+  const search = () => list.ask(filter(), () => {
     release('tasks');
-    if (isNewest && list.data?.complete === false) await list.ask({ ...filter(), limit: size });
-    release('tasks');
-    let found = list.data;
-    while (found?.next_cursor && found.tasks.length < size && found === list.data) {
-      isLong = true;
-      const more = { ...filter(), limit: size - found.tasks.length, cursor: found.next_cursor };
-      const { tasks, next_cursor } = await get('listTasks', more).catch(() => ({ tasks: [], next_cursor: null }));
-      if (found !== list.data) return;
-      found = list.data = { tasks: [...found.tasks, ...tasks], next_cursor };
-      release('tasks');
-      redraw();
-    }
-  };
+    redraw();
+  });
 
   /** @param {string} name @param {string} value */
   const want = (name, value) => {
@@ -112,10 +120,7 @@ export function openTasks() {
 
   return {
     title: () => words.title,
-    refresh: () => Promise.all([
-      queues.data || queues.ask(),
-      !list.data ? search() : !isLong && list.refresh({ ...filter(), limit: size }),
-    ]),
+    refresh: () => Promise.all([queues.data || queues.ask(), list.data ? list.refresh(filter()) : search()]),
     draw() {
       const known = (queues.data?.queues ?? []).map(({ name }) => [name, name]);
       const tasks = holdStill('tasks', list.data?.tasks ?? [], task => task.task_id);
@@ -136,7 +141,8 @@ export function openTasks() {
           known.length > 1 && drawChoice('queue', { '': words.anyQueue, ...Object.fromEntries(known) }),
           drawChoice('order', words.orders)),
         list.error && h('p', { class: 'error', role: 'alert' }, list.error),
-        list.data && tasks.length === 0 && h('p', { class: 'nothing' }, words.noneFits),
+        list.data && tasks.length === 0
+          && h('p', { class: 'nothing' }, list.data.complete === false ? words.searching : words.noneFits),
         tasks.length > 0 && h('table', { id: 'tasks' },
           h('thead', {}, h('tr', {},
             may.write && h('td', {}),

@@ -135,6 +135,7 @@ export const chinese = {
     },
     types: { '': '全部类型', 1: '周期任务', 2: '一次性任务' },
     orders: { '': '最早创建在前', name: '按名称', next_run: '按下次执行', last_failure: '按最近失败' },
+    searching: '正在搜索…',
     noneFits: '没有符合条件的任务。',
     withoutTag: tag => `去掉标签 ${tag}`,
     select: name => `选择 ${name}`,

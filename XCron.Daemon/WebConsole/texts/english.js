@@ -140,6 +140,7 @@ export const english = {
     },
     types: { '': 'Repeating and once', 1: 'Repeating', 2: 'Once' },
     orders: { '': 'Oldest first', name: 'By name', next_run: 'By next run', last_failure: 'By last failure' },
+    searching: 'Searching…',
     noneFits: 'No matching tasks.',
     withoutTag: /** @type {With} */ (tag => `Remove the filter for the tag ${tag}`),
     select: /** @type {With} */ (name => `Select ${name}`),
