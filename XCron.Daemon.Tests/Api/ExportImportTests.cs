@@ -38,6 +38,7 @@ internal sealed class ExportImportTests
           "callback": {"url": "http://a.test/x"}
         }
         """,
+        """{"type":2,"format":"2027-07-01T08:00","timezone":"Asia/Tokyo","callback":{"url":"http://a.test/x"}}""",
         """{"type":1,"format":"@every 90s","jitter":60,"queue":"pay","callback":{"url":"http://a.test/x"}}""",
         """{"type":2,"format":"+1h","jitter":3600,"paused":true,"alert":false,"callback":{"url":"http://a.test/x"}}""",
     ];

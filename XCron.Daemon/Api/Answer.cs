@@ -243,7 +243,7 @@ internal static class ApiCode
     {
         Ok => "success",
         BadRequest => "not JSON, or a field is missing, unknown, of the wrong type or out of range",
-        BadTimestamp => "not a 10-digit unix timestamp",
+        BadTimestamp => "not a 10-digit unix timestamp, a date and time, or a delay",
         PastTimestamp => "in the past",
         BadUrl => "callback.url is missing or not an absolute http(s) URL",
         TargetNotAllowed => "the [callback] rules do not allow the target of callback.url",

@@ -68,7 +68,7 @@ internal static class AnswerFields
             OrNull("next_run_time", FieldType.Text, $"When it runs next; null if nothing is planned. {Time}"),
             Always("callback", FieldType.Object, "The request that it sends.") with { Fields = static () => Callback! },
             Maybe("name", FieldType.Text, "The task's name."),
-            Maybe("timezone", FieldType.Text, "The IANA time zone of the expression."),
+            Maybe("timezone", FieldType.Text, "The IANA time zone of the format."),
             Maybe("misfire", FieldType.Text, "What happens to missed runs: fire_once, skip or fire_all."),
             Maybe("overlap", FieldType.Text, "What happens if the previous run has not ended: queue, skip or allow."),
             Maybe("deadline", FieldType.Number, "A run is skipped if it cannot start within this number of seconds."),

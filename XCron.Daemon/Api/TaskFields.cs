@@ -142,7 +142,7 @@ internal static class CreateFields
             new(
                 "format",
                 FieldType.Text,
-                "a string: for type 1 a cron expression, for type 2 a unix timestamp or a delay")
+                "a string: for type 1 a cron expression, for type 2 a unix timestamp, a date and time, or a delay")
             {
                 IsRequired = true,
             },
@@ -158,7 +158,8 @@ internal static class CreateFields
             },
             new("timezone", FieldType.Text, "a string, an IANA time zone such as \"Europe/Berlin\"")
             {
-                Doc = "For type 1. By default the node's default_timezone, which is then stored with the task.",
+                Doc = "For type 1, by default the node's default_timezone, which is then stored with the task. For "
+                    + "type 2, the zone of a date and time without an offset.",
             },
             new("retry", FieldType.Object, "an object of max_attempts, min_backoff and max_backoff")
             {

@@ -57,8 +57,13 @@ internal sealed class TaskValidator(ApiServices services)
     /// <summary>The options that a one-time task cannot have.</summary>
     public static ApiError? CheckOneShot(in TaskFields fields)
     {
-        if (fields.HasTask(CreateFields.Timezone))
-            return ApiError.BadRequest("timezone is given, but a one-time task has no time zone; leave it out");
+        if (fields.HasTask(CreateFields.Timezone) && !OneShotTime.IsLocal(fields.Format))
+        {
+            return ApiError.BadRequest(
+                "timezone is given, but a one-time task has no time zone unless its format is a date and time without "
+                + "an offset; leave it out");
+        }
+
         if (fields.HasTask(CreateFields.Misfire))
         {
             return ApiError.BadRequest(
@@ -76,7 +81,7 @@ internal sealed class TaskValidator(ApiServices services)
 
     private static ApiError? CompleteOneShot(ref TaskFields fields, long nowMs)
     {
-        if (OneShotTime.Read(fields.Format, nowMs, out fields.FirstDueMs) is { } error)
+        if (OneShotTime.Read(fields.Format, fields.Timezone, nowMs, out fields.FirstDueMs) is { } error)
             return error;
         if (fields.DueMs != 0)
             fields.FirstDueMs = fields.DueMs;

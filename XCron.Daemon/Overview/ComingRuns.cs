@@ -336,14 +336,15 @@ internal readonly record struct ScheduleKey(ReadOnlyMemory<byte> Terms, long Nex
         {
             switch (reader.ReadTag())
             {
+                case DefinitionTag.Type:
+                    if (reader.ReadVarint() == (ulong)TaskType.OneShot)
+                        return null;
+                    break;
                 case DefinitionTag.Timezone:
-                    // Only periodic tasks have a time zone.
                     var timezone = reader.ReadBytes();
                     definition.Overlaps(timezone, out var offset);
                     termsBytes = offset + timezone.Length;
                     break;
-                case DefinitionTag.Url when termsBytes == 0:
-                    return null;
                 case DefinitionTag.EndAtMs:
                     endAtMs = (long)reader.ReadVarint();
                     break;

@@ -139,7 +139,7 @@ internal static class ScheduleParser
         return count;
     }
 
-    private static ScheduleParse.UnknownTimezone RefuseTimezone(string timezone)
+    public static ScheduleParse.UnknownTimezone RefuseTimezone(string timezone)
     {
         var shown = Shorten(timezone);
         var hint = ZoneCatalog.FindNear(timezone) is { } near ? $", perhaps {near}" : ", such as Asia/Shanghai or UTC";

@@ -125,9 +125,10 @@ internal sealed class TaskAnswer(ApiServices services)
     {
         if (definition.Name.Length > 0)
             json.WriteString("name"u8, definition.Name);
+        if (definition.Timezone.Length > 0)
+            json.WriteString("timezone"u8, definition.Timezone);
         if (definition.Type == TaskType.Periodic)
         {
-            json.WriteString("timezone"u8, definition.Timezone);
             json.WriteString("misfire"u8, MisfireName(definition.Misfire));
             json.WriteString("overlap"u8, OverlapName(definition.Overlap));
         }

@@ -184,6 +184,8 @@ internal sealed class TaskUpdate(TaskValidator validator)
         fields.SeenTask |= 1u << CreateFields.Type | 1u << CreateFields.Format;
         if (definition.Timezone.Length > 0 && !BringsZone(in fields, definition))
             fields.SeenTask |= 1u << CreateFields.Timezone;
+        if (!fields.HasTask(CreateFields.Timezone))
+            fields.Timezone = default;
         fields.SeenCallback |= 1u << CreateFields.Url;
         if (!definition.Body.IsEmpty)
             fields.SeenCallback |= 1u << CreateFields.Body;
@@ -191,11 +193,13 @@ internal sealed class TaskUpdate(TaskValidator validator)
         return fields.Type == TaskType.OneShot ? TaskValidator.CheckOneShot(in fields) : null;
     }
 
-    /// <summary>Whether a new expression has a zone of its own, which takes the place of the task's.</summary>
+    /// <summary>Whether a new format has its own zone or offset, which replaces the zone of the task.</summary>
     private static bool BringsZone(in TaskFields fields, TaskDefinition definition)
     {
         var format = Encoding.UTF8.GetString(fields.Format);
-        return format != definition.Format && ScheduleParser.NamesTimezone(format);
+        return fields.Type == TaskType.OneShot
+            ? !OneShotTime.IsLocal(fields.Format)
+            : format != definition.Format && ScheduleParser.NamesTimezone(format);
     }
 
     /// <summary>Whether the expression is due at the same times as before. A delay counts from now each time.</summary>
