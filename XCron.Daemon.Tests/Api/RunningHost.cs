@@ -89,6 +89,18 @@ internal sealed class RunningHost
         Assert.That(recorded.Code, Is.EqualTo(1));
     }
 
+    /// <summary>Skips the next due time, because it overlaps.</summary>
+    public void Skip(long task)
+    {
+        var record = State.Find(new TaskId(task))!;
+        var granted = _log.Apply(TaskCommands.EncodeClaims(Node, record.NextDueMs, [new ClaimRun
+        {
+            TaskId = task, Revision = record.Revision, Action = ClaimAction.SkipDue, Reason = SkipReason.Overlap,
+            ScheduledMs = record.NextDueMs, NextDueMs = record.NextDueMs + 3_600_000, Missed = 1,
+        }]));
+        Assert.That(granted.Code, Is.EqualTo(1));
+    }
+
     /// <summary>A whole run.</summary>
     public void Run(long task, int httpStatus = 200, long tookMs = 20, long lateMs = 0, string answer = "")
     {

@@ -116,6 +116,15 @@ internal sealed class SearchTests
     }
 
     [Test]
+    public async Task A_failing_task_is_still_failing_after_a_skipped_due_time()
+    {
+        _running.Skip(_running.State.FindByName("report")!.Id.Value);
+        _running.Skip(_running.State.FindByName("Pay/settle-night")!.Id.Value);
+
+        Assert.That(NamesOf(await Host.GetAsync($"{Path}?last_run=failed")), Is.EqualTo(new[] { "report" }));
+    }
+
+    [Test]
     public async Task A_task_shows_how_its_last_runs_ended()
     {
         var task = (await Host.GetAsync("/xcron/queryTask?name=price")).Data;

@@ -143,6 +143,41 @@ internal sealed class QueueLimitTests : IDisposable
     }
 
     [Test]
+    public void A_limit_that_is_set_during_a_flood_holds_for_the_rest_of_it([Values] bool isRate, [Values] bool pauses)
+    {
+        _answerMs = static () => 100;
+        Set(new SetQueue { Name = "pay" });
+        CreateMany(1, 600, Queued, "pay");
+        _firing.GoOn(TimeSpan.FromMilliseconds(_dueMs - _firing.NowMs + 50));
+        Set(new SetQueue { Name = "pay", Paused = pauses });
+        _firing.GoOn(TimeSpan.FromSeconds(pauses ? 2 : 0));
+        var before = _calls.Count;
+
+        Set(new SetQueue
+        {
+            Name = "pay", Paused = false, MaxPerSecond = isRate ? 30 : 0, MaxConcurrent = isRate ? 0 : 3,
+        });
+        _firing.GoOn(TimeSpan.FromSeconds(25));
+
+        Assert.That(_calls.Select(static call => call.Id), Is.EquivalentTo(Enumerable.Range(1, 600)));
+        Assert.That(MostWithin(TimesOf(Queued)[before..], 10_000), Is.InRange(270, 315));
+    }
+
+    [Test]
+    public void A_due_time_that_overlaps_is_skipped_even_if_the_running_callback_fills_the_queue()
+    {
+        _answerMs = static () => 15_000;
+        Set(new SetQueue { Name = "pay", MaxConcurrent = 1 });
+        var task = Definitions.Periodic("@every 10s", Misfire.FireOnce, Queued);
+        (task.Queue, task.Overlap, task.TimeoutMs) = ("pay", Overlap.Skip, 30_000);
+        _firing.Log.Create(1, _dueMs, task);
+
+        _firing.GoOn(TimeSpan.FromSeconds(69));
+
+        Assert.That(TimesOf(Queued).Select(ms => (ms - _dueMs) / 1000), Is.EqualTo(new[] { 0, 20, 40 }));
+    }
+
+    [Test]
     public void After_a_target_that_stood_still_the_callbacks_do_not_go_out_all_at_once()
     {
         var standsUntil = _dueMs + 10_000;

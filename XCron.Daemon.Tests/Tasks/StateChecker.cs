@@ -109,7 +109,7 @@ internal sealed class StateChecker(string context) : IStateObserver
             var running = tasks.Select(static task => task.Runs).OfType<OpenRuns>()
                 .Sum(static runs => runs.CountClaimed() - runs.CountReturned());
             Require(queue.Running == running, "running of a queue");
-            Require(queue.Failed == tasks.Count(static t => t.LastRun is { Status: RunStatus.Failed }), "failed");
+            Require(queue.Failed == tasks.Count(static t => t.HasFailed), "failed");
         }
 
         foreach (var record in all)

@@ -21,8 +21,8 @@ internal sealed class AttemptMaker(
     {
         switch (check.Look(ticket, out var record))
         {
-            case SendVerdict.Clear when IsQueuePaused(record!):
-                // It was claimed before the pause, and waits in its queue again.
+            case SendVerdict.Clear when tasks.Queues.Of(record!) is { } queue && HoldsBack(queue):
+                // It was claimed before the pause or the limit was set, and waits in its queue again.
                 await ReturnAsync(ticket, stopping);
                 return AttemptStep.Over;
             case SendVerdict.Clear:
@@ -89,6 +89,10 @@ internal sealed class AttemptMaker(
         await results.AddAsync(Result(record, definition, answer, startMs), stopping);
         return AttemptStep.Over;
     }
+
+    private bool HoldsBack(TaskQueue queue) => queue.Limits is var limits && (limits.IsPaused
+        || (limits.MaxConcurrent > 0 && queue.Running > limits.MaxConcurrent)
+        || (limits.MaxPerSecond > 0 && inbox.PaceOf(queue.Name).IsOverbooked(limits.MaxPerSecond)));
 
     private bool IsQueuePaused(TaskRecord record) => tasks.Queues.Of(record) is { Limits.IsPaused: true };
 

@@ -23,20 +23,15 @@ internal sealed class ClaimPlanner(OwnerSession self, FiringOptions options)
         if (record.Runs is not { } runs)
             return PlanIdle(record, terms, schedule, nowMs);
 
-        foreach (var run in runs.AsSpan())
+        if (FindLost(runs, owners) is { } lost)
         {
-            // An attempt of another session belongs to it while it is alive. Treat it like an attempt of this session.
-            if (!run.ClaimedBy.IsNone && run.ClaimedBy != self
-                && owners?.IsAlive(run.ClaimedBy) != true)
-            {
-                if (ClaimRules.MaySendAgain(record, run))
-                    return Claim(record, ClaimAction.Reclaim, run.Sequence);
+            if (ClaimRules.MaySendAgain(record, lost))
+                return Claim(record, ClaimAction.Reclaim, lost.Sequence);
 
-                // The run may have been sent, and must not be sent twice, so it ends.
-                var giveUp = Claim(record, ClaimAction.GiveUp, run.Sequence);
-                giveUp.ExpireAtMs = options.ExpireAtMs(nowMs);
-                return giveUp;
-            }
+            // The run may have been sent, and must not be sent twice, so it ends.
+            var giveUp = Claim(record, ClaimAction.GiveUp, lost.Sequence);
+            giveUp.ExpireAtMs = options.ExpireAtMs(nowMs);
+            return giveUp;
         }
 
         // A manual run is not dropped for the next due time, so it starts before that.
@@ -53,6 +48,24 @@ internal sealed class ClaimPlanner(OwnerSession self, FiringOptions options)
         }
 
         return null;
+    }
+
+    /// <summary>
+    /// Finds an attempt that no living session has. Those that were given back come last, because they may have to wait
+    /// for the places that the others have in their queue.
+    /// </summary>
+    private OpenRun? FindLost(OpenRuns runs, Ownership? owners)
+    {
+        OpenRun? returned = null;
+        foreach (var run in runs.AsSpan())
+        {
+            if (run.ClaimedBy == OwnerSession.Gone)
+                returned ??= run;
+            else if (!run.ClaimedBy.IsNone && run.ClaimedBy != self && owners?.IsAlive(run.ClaimedBy) != true)
+                return run;
+        }
+
+        return returned;
     }
 
     private ClaimRun? PlanIdle(TaskRecord record, in ScheduleTerms terms, ISchedule? schedule, long nowMs)

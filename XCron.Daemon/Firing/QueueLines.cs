@@ -31,11 +31,28 @@ internal sealed class QueueLines(ITaskReader tasks, OwnerSession self, AttemptIn
 
     public void Gained(ShardId shard) => _since[shard.Value] = time.GetTimestamp();
 
+    /// <summary>
+    /// Returns whether the next claim of a task needs a free place, and since when the task is due. A task must not
+    /// wait for the place of its own attempt, to take it over from a lost owner or to skip a due time that overlaps it.
+    /// </summary>
+    public (bool NeedsPlace, long DueMs) PositionOf(TaskRecord task, long wakeMs)
+    {
+        var (needsPlace, dueMs) = (true, task.QueuedDueMs != 0 ? task.QueuedDueMs : wakeMs);
+        foreach (var run in task.Runs is null ? [] : task.Runs.AsSpan())
+        {
+            if (run.ClaimedBy == OwnerSession.Gone)
+                dueMs = run.NotBeforeMs;
+            else if (!run.ClaimedBy.IsNone)
+                needsPlace &= run.ClaimedBy == self && EncodedDefinition.OverlapOf(task.Definition) == Overlap.Allow;
+        }
+
+        return (needsPlace, dueMs);
+    }
+
     /// <summary>Adds a due task to the line of its queue.</summary>
     /// <param name="id">The task's.</param>
     /// <param name="queue">The queue's name, in UTF-8.</param>
-    /// <param name="needsPlace">False for an attempt that already has a place in the state and only has to be
-    /// repeated.</param>
+    /// <param name="needsPlace">See <see cref="PositionOf"/>.</param>
     /// <param name="dueMs">Since when it is due.</param>
     public void Wait(long id, ReadOnlySpan<byte> queue, bool needsPlace, long dueMs)
     {
@@ -122,7 +139,7 @@ internal sealed class QueueLines(ITaskReader tasks, OwnerSession self, AttemptIn
         {
             var task = line.Waiting.Min;
             if (task.NeedsPlace && queue.Limits.MaxConcurrent > 0
-                && queue.PlacesTaken + line.Turns >= queue.Limits.MaxConcurrent)
+                && queue.Running + line.Turns >= queue.Limits.MaxConcurrent)
             {
                 WaitsForPlaces = true;
                 return int.MaxValue;
@@ -219,6 +236,13 @@ internal sealed class QueuePace(TimeProvider time)
         }
     }
 
+    /// <summary>Whether more is claimed than may go out at once. This happens if the limit is new or lower.</summary>
+    public bool IsOverbooked(double perSecond)
+    {
+        lock (_lock)
+            return _unsent > BurstOf(perSecond);
+    }
+
     public void Claimed()
     {
         lock (_lock)
@@ -252,10 +276,12 @@ internal sealed class QueuePace(TimeProvider time)
         }
     }
 
+    private static double BurstOf(double perSecond) => perSecond < LeastForBursts ? 1 : 1 + (perSecond * BurstSeconds);
+
     private void Accrue()
     {
         var now = time.GetTimestamp();
-        var most = _perSecond < LeastForBursts ? 1 : 1 + (_perSecond * BurstSeconds);
+        var most = BurstOf(_perSecond);
         _tokens = Math.Min(most, _tokens + (_perSecond * time.GetElapsedTime(_asOf, now).TotalSeconds));
         _asOf = now;
     }

@@ -319,11 +319,8 @@ internal sealed class TimingLoop(
         // A finished task that is only to be removed does not wait for its queue.
         var queue = task is { IsFinished: true, Runs: null } ? default : EncodedDefinition.QueueOf(task.Definition);
         var wakeMs = task.WakeAtMs(self);
-
-        // An attempt of a lost owner already has its place in the queue. It must not wait behind tasks that wait for
-        // this place.
-        var needsPlace = queue.IsEmpty || task.Runs?.HasForeign(self) != true;
-        Arm(task.Id.Value, wakeMs, queue, needsPlace, task.QueuedDueMs != 0 ? task.QueuedDueMs : wakeMs);
+        var (needsPlace, dueMs) = queue.IsEmpty ? (true, wakeMs) : _lines.PositionOf(task, wakeMs);
+        Arm(task.Id.Value, wakeMs, queue, needsPlace, dueMs);
     }
 
     private void Arm(long id, long wakeMs, ReadOnlySpan<byte> queue, bool needsPlace, long dueMs)

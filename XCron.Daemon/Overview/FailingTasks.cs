@@ -32,17 +32,9 @@ internal sealed class FailingTasks
         }
     }
 
-    /// <param name="task">The task.</param>
-    /// <param name="status">The result of its last run.</param>
-    /// <param name="endMs">When.</param>
-    public void Note(TaskId task, RunStatus status, long endMs)
+    /// <summary>A run of the task failed at this time.</summary>
+    public void Add(TaskId task, long endMs)
     {
-        if (status != RunStatus.Failed)
-        {
-            Remove(task);
-            return;
-        }
-
         ref var sinceMs = ref CollectionsMarshal.GetValueRefOrAddDefault(_sinceMs, task, out var isKnown);
         if (isKnown && sinceMs <= endMs)
             return;

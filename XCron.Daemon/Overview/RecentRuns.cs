@@ -45,10 +45,11 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver
         lock (_lock)
         {
             Keep(_latest, ended);
-            if (run.Status == RunStatus.Failed)
-                Keep(_failed, ended);
             _outcomes.Add(run.ScheduledMs, run.Status, isLate);
-            _failing.Note(before.Id, run.Status, run.EndMs);
+            if (run.Status != RunStatus.Failed)
+                return;
+            Keep(_failed, ended);
+            _failing.Add(before.Id, run.EndMs);
         }
     }
 
@@ -57,7 +58,7 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver
         lock (_lock)
         {
             NoteOpen(id, record);
-            if (record is null)
+            if (record is not { HasFailed: true })
                 _failing.Remove(id);
         }
     }
@@ -171,7 +172,7 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver
         var outcomes = new OutcomeCounts();
         foreach (var record in view.Tasks(onlyOld: true))
         {
-            if (record.Runs is not null || record.LastRun is { Status: RunStatus.Failed })
+            if (record.Runs is not null || record.HasFailed)
                 NoteNow(record);
             foreach (var run in record.History?.ToList() ?? [])
             {
@@ -201,13 +202,14 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver
     private void NoteNow(TaskRecord seen)
     {
         var firstFailure = (seen.History?.ToList() ?? [])
-            .TakeWhile(static run => run.Status == RunStatus.Failed).LastOrDefault();
+            .TakeWhile(static run => run.Status != RunStatus.Ok)
+            .LastOrDefault(static run => run.Status == RunStatus.Failed);
         lock (_lock)
         {
             var record = tasks.Find(seen.Id);
             NoteOpen(seen.Id, record);
-            if (firstFailure is not null && record?.LastRun is { Status: RunStatus.Failed })
-                _failing.Note(seen.Id, RunStatus.Failed, firstFailure.EndMs);
+            if (firstFailure is not null && record is { HasFailed: true })
+                _failing.Add(seen.Id, firstFailure.EndMs);
         }
     }
 

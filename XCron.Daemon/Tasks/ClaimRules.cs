@@ -48,9 +48,8 @@ internal static class ClaimHandler
             return true;
         }
 
-        // An attempt of a lost owner already has its place.
-        if (ClaimRules.OpensAttempt(claim.Action) && tables.Queues.Of(record) is { } queue && !queue.HasPlace
-            && (claim.Action != ClaimAction.Reclaim || queue.Limits.IsPaused))
+        if (ClaimRules.OpensAttempt(claim.Action) && tables.Queues.Of(record) is { HasPlace: false } queue
+            && (queue.Limits.IsPaused || !ClaimRules.HasPlace(record, claim)))
             return false;
         if (ClaimRules.Grant(record, claim, session, tables.Owners.Current, nowMs) is not { } after)
             return false;
@@ -81,6 +80,10 @@ internal static class ClaimRules
     public static bool OpensAttempt(ClaimAction action) =>
         action is ClaimAction.Start or ClaimAction.StartBeside or ClaimAction.StartQueued or ClaimAction.Retry
             or ClaimAction.Reclaim;
+
+    /// <summary>An attempt of a lost owner still has its place in its queue. One that was given back has not.</summary>
+    public static bool HasPlace(TaskRecord record, ClaimRun claim) =>
+        claim.Action == ClaimAction.Reclaim && RunOf(record, claim)?.ClaimedBy != OwnerSession.Gone;
 
     public static bool MaySweep(TaskRecord record, long nowMs) =>
         record.IsFinished && record.Runs is null && record.ExpireAtMs != 0 && record.ExpireAtMs <= nowMs;

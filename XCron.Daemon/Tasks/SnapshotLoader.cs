@@ -98,7 +98,7 @@ internal static class SnapshotLoader
             {
                 var record = SnapshotFormat.RecordOf(RecordParser.Parse(TaskFrame.MessageOf(frameBytes)));
                 RequireRuns(record);
-                queue?.Count(record, 1);
+                queue?.Count(null, record);
                 result.BytesToCome += TaskGrowth.Of(record);
             }
 

@@ -19,7 +19,6 @@ internal sealed class TaskQueue(string name)
     private long _tasks;
     private long _open;
     private long _running;
-    private long _returned;
     private long _failed;
     private long _waiting;
 
@@ -43,12 +42,6 @@ internal sealed class TaskQueue(string name)
     /// <summary>The number of claimed attempts, which are the callbacks in progress.</summary>
     public long Running => Volatile.Read(ref _running);
 
-    /// <summary>
-    /// How many of the places that <see cref="QueueLimits.MaxConcurrent"/> allows are taken. An attempt that was given
-    /// back before it was sent keeps its place.
-    /// </summary>
-    public long PlacesTaken => Running + Volatile.Read(ref _returned);
-
     /// <summary>Tasks whose last run failed.</summary>
     public long Failed => Volatile.Read(ref _failed);
 
@@ -61,19 +54,20 @@ internal sealed class TaskQueue(string name)
         set => Volatile.Write(ref _waiting, value);
     }
 
-    /// <summary>Whether another attempt can be claimed. This is the only place that decides it.</summary>
+    /// <summary>Whether another attempt can be claimed. The rate is not in the log: QueuePace keeps it.</summary>
     public bool HasPlace => Limits is var limits && !limits.IsPaused
-        && (limits.MaxConcurrent == 0 || PlacesTaken < limits.MaxConcurrent);
+        && (limits.MaxConcurrent == 0 || Running < limits.MaxConcurrent);
 
-    /// <summary>Counts a task, or removes it from the counts.</summary>
-    public void Count(TaskRecord task, int sign)
+    /// <summary>Counts a change of a task, with one write for each number. Null: not in this queue.</summary>
+    public void Count(TaskRecord? before, TaskRecord? after)
     {
-        Volatile.Write(ref _tasks, _tasks + sign);
-        Volatile.Write(ref _open, _open + (task.Runs is null ? 0 : sign));
-        var returned = task.Runs?.CountReturned() ?? 0;
-        Volatile.Write(ref _returned, _returned + (sign * returned));
-        Volatile.Write(ref _running, _running + (sign * ((task.Runs?.CountClaimed() ?? 0) - returned)));
-        Volatile.Write(ref _failed, _failed + (task.LastRun is { Status: RunStatus.Failed } ? sign : 0));
+        Add(ref _tasks, static task => 1);
+        Add(ref _open, static task => task.Runs is null ? 0 : 1);
+        Add(ref _running, static task => task.Runs is { } runs ? runs.CountClaimed() - runs.CountReturned() : 0);
+        Add(ref _failed, static task => task.HasFailed ? 1 : 0);
+
+        void Add(ref long sum, Func<TaskRecord, int> count) =>
+            Volatile.Write(ref sum, sum + (after is null ? 0 : count(after)) - (before is null ? 0 : count(before)));
     }
 
     /// <summary>Adds a task that was never run.</summary>
@@ -165,12 +159,11 @@ internal sealed class QueueTable
         if (_queues.Count == 0)
             return;
 
-        // Add first and subtract afterwards, so that a concurrent reader may see one attempt too many, but never too
-        // few.
-        if (after is not null)
-            Of(after)?.Count(after, 1);
-        if (before is not null)
-            Of(before)?.Count(before, -1);
+        var former = before is null ? null : Of(before);
+        var queue = after is null ? null : after.Definition == before?.Definition ? former : Of(after);
+        queue?.Count(queue == former ? before : null, after);
+        if (queue != former)
+            former?.Count(before, null);
     }
 
     private TaskQueue? Find(ReadOnlySpan<byte> name)

@@ -96,6 +96,14 @@ internal sealed record TaskRecord
         return ReferenceEquals(Runs.First, run) ? this : this with { Runs = OpenRuns.With(Runs, run) };
     }
 
+    /// <summary>Whether its last run failed. Skipped due times do not count.</summary>
+    public bool HasFailed => FailCount > 0 && LastRun?.Status switch
+    {
+        RunStatus.Skipped =>
+            History!.ToList().Find(static run => run.Status != RunStatus.Skipped) is { Status: RunStatus.Failed },
+        var status => status == RunStatus.Failed,
+    };
+
     /// <summary>The answer to a change, with the state of the task before the change.</summary>
     public ChangeAnswer ToChangeAnswer() => new(Id, RunSequence) { Running = Runs is not null };
 

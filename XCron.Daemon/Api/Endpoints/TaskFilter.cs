@@ -48,7 +48,7 @@ internal sealed class TaskFilter
         new("url_prefix", FieldType.Text, "the beginning of callback.url, as it was given"),
         new("q", FieldType.Text, $"1 to {MaxPartChars} characters")
         {
-            Doc = "A part of the name, of callback.url or of a tag. Case does not matter.",
+            Doc = "A part of the name, of callback.url or of a tag. The case of A to Z does not matter.",
         },
         new("last_run", FieldType.Text, "\"failed\"") { Doc = "Only tasks whose last run failed." },
         new("queue", FieldType.Text, QueueAnswer.ExpectedName) { Doc = "Only tasks in this queue." },
@@ -137,12 +137,12 @@ internal sealed class TaskFilter
 
     public bool Matches(TaskRecord task) =>
         (State is null || TaskAnswer.StateOf(task, Time!) == State) &&
-        (!HasFailed || task.LastRun is { Status: RunStatus.Failed }) &&
+        (!HasFailed || task.HasFailed) &&
         (!NeedsDefinition || Matches(task.Definition));
 
     public bool Matches(in TaskFrame task) =>
         (State is null || TaskAnswer.StateOf(task, Time!) == State) &&
-        (!HasFailed || task.HasFailed) &&
+        (!HasFailed || (task.FailCount > 0 && task.ToRecord().HasFailed)) &&
         (!NeedsDefinition || Matches(task.Definition));
 
     private bool Matches(ReadOnlySpan<byte> definition)

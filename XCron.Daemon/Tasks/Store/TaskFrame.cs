@@ -20,12 +20,9 @@ internal readonly ref struct TaskFrame
     private const uint ExpireAtTag = (TaskRecordMessage.ExpireAtMsFieldNumber << 3) | WireTag.Varint;
     private const uint FailCountTag = (TaskRecordMessage.FailCountFieldNumber << 3) | WireTag.Varint;
     private const uint OpenRunTag = (TaskRecordMessage.OpenRunFieldNumber << 3) | WireTag.Bytes;
-    private const uint LastRunTag = (TaskRecordMessage.LastRunFieldNumber << 3) | WireTag.Bytes;
     private const uint NextDelayTag = (TaskRecordMessage.NextDelayMsFieldNumber << 3) | WireTag.Varint;
-    private const uint RunStatusTag = (FinishedRunMessage.StatusFieldNumber << 3) | WireTag.Varint;
 
     private readonly ReadOnlySpan<byte> _message;
-    private readonly ReadOnlySpan<byte> _lastRun;
     private readonly long _createTimeMs;
 
     /// <param name="frames">One or more frames. Reads the first one.</param>
@@ -76,10 +73,6 @@ internal readonly ref struct TaskFrame
                     reader.ReadBytes();
                     IsNew = false;
                     break;
-                case LastRunTag:
-                    _lastRun = reader.ReadBytes();
-                    IsNew = false;
-                    break;
                 case var other:
                     reader.Skip(other);
                     IsNew = false;
@@ -114,24 +107,6 @@ internal readonly ref struct TaskFrame
 
     /// <summary>Whether a run is open.</summary>
     public bool IsRunning { get; }
-
-    /// <summary>Whether the last ended run has failed.</summary>
-    public bool HasFailed
-    {
-        get
-        {
-            var reader = new WireReader(_lastRun);
-            while (!reader.AtEnd)
-            {
-                var tag = reader.ReadTag();
-                if (tag == RunStatusTag)
-                    return (RunStatus)reader.ReadVarint() == RunStatus.Failed;
-                reader.Skip(tag);
-            }
-
-            return false;
-        }
-    }
 
     /// <summary>
     /// Whether this is a new task, encoded in the same way as here. All others must be checked by a strict parser.
