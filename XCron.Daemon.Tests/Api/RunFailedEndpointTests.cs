@@ -1,3 +1,4 @@
+using XCron.Daemon.Overview;
 using XCron.Daemon.Tasks;
 using XCron.Daemon.Tests.Tasks;
 using XCron.Proto.Tasks;
@@ -40,6 +41,19 @@ internal sealed class RunFailedEndpointTests
             Assert.That(open.Select(static run => run.Attempt), Is.All.Zero, "each waits for its turn");
             Assert.That(_state.FindByName("b")!.Runs, Is.Null, "of another queue");
         }
+    }
+
+    [Test]
+    public async Task One_call_repeats_more_failed_runs_than_listRuns_shows()
+    {
+        var running = new RunningHost();
+        for (var task = 0; task < RecentRuns.Kept + 2; task++)
+            running.Run(await running.CreateAsync(""), httpStatus: task == 1 ? 404 : 503);
+        running.Host.Time.NowMs += 3_600_000;
+
+        var answer = await running.Host.PostAsync(Call, """{"error":"HTTP 503"}""");
+
+        Assert.That(Counts(answer), Is.EqualTo((RecentRuns.Kept + 1, 0, 0)));
     }
 
     [Test]
@@ -87,7 +101,7 @@ internal sealed class RunFailedEndpointTests
         var gone = await _host.PostAsync(Call, """{"since":"1"}""");
 
         Assert.That((none.Code, none.Message), Is.EqualTo(
-            (1000, "the request has no field; must have at least one of since, until, url_prefix, queue")));
+            (1000, "the request has no field; must have at least one of since, until, url_prefix, queue, error")));
         Assert.That(gone.Data.GetProperty("refused").GetInt32(), Is.EqualTo(1));
         Assert.That($"{gone.Data.GetProperty("errors")[0].GetProperty("message")}", Does.StartWith("there is no"));
     }

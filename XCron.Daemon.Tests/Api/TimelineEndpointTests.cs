@@ -63,7 +63,7 @@ internal sealed class TimelineEndpointTests
 
         var steps = await StepsAsync(1_800_000_000, 1_800_010_800, 3600);
 
-        Assert.That(steps[1].GetRawText(), Is.EqualTo("""{"time":"1800003600","late":1}"""));
+        Assert.That(steps[1].GetRawText(), Is.EqualTo("""{"time":"1800003600","late":1,"overdue":1}"""));
     }
 
     [Test]

@@ -12,7 +12,7 @@ internal sealed class ThreeNodeConsoleTests : ThreeDaemons
     private const int MostMs = 15_000;
 
     [Test]
-    public async Task It_shows_who_leads_hands_over_says_how_to_add_a_node_and_that_one_is_dead()
+    public async Task It_shows_who_leads_hands_over_adds_a_node_and_shows_that_one_is_dead()
     {
         var (leader, _) = await Daemons.LeaderAsync(Daemons[0]);
         var others = Daemons.All.Where(daemon => daemon != leader).ToArray();
@@ -26,6 +26,9 @@ internal sealed class ThreeNodeConsoleTests : ThreeDaemons
 
         await Card(others[0]).GetByText("Make leader").ClickAsync();
         await Expect(Card(others[0]).Locator(".role")).ToHaveTextAsync("leader", new() { Timeout = MostMs });
+
+        var added = await Daemons.StartOneAsync((await page.Page.InnerTextAsync(".adding pre")).Split(' ')[1..]);
+        await Expect(Card(added).Locator(".role")).ToHaveTextAsync("follower", new() { Timeout = MostMs });
 
         await others[1].KillAsync();
         await Expect(Card(others[1]).Locator(".role")).ToHaveTextAsync("down", new() { Timeout = MostMs });

@@ -127,6 +127,8 @@ internal static class AnswerFields
                     Always("url", FieldType.Text, "What is called."),
                     Maybe("queue", FieldType.Text, "The task's queue, unless that is the default one."),
                     .. RunFields,
+                    List("earlier_attempts", "In the runs of one task: recent failed attempts, newest first.", Run)
+                        with { IsRequired = false },
                 ])
             {
                 Schema = "Run",
@@ -287,6 +289,7 @@ internal static class AnswerFields
                     Maybe("skipped", FieldType.Integer, "Runs that were skipped."),
                     Maybe("running", FieldType.Integer, "Runs in progress."),
                     Maybe("late", FieldType.Integer, "Runs that started late, or are overdue."),
+                    Maybe("overdue", FieldType.Integer, "Late runs that have not started yet."),
                     Maybe("due", FieldType.Integer, "Future runs."),
                 ])),
             Maybe("complete", FieldType.Boolean, "False if the future runs of some tasks are not counted yet."),

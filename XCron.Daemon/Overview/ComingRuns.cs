@@ -201,11 +201,14 @@ internal sealed class DueTable(long madeMs)
     {
         if (task.Phase == TaskPhase.Paused)
             return;
-        if (task.QueuedDueMs != 0)
+
+        // A run that waits for its queue is not overdue.
+        if (task.QueuedDueMs != 0 && !IsInQueue(task))
             Count(task.QueuedDueMs, 1);
         if (task.NextDueMs == 0 || PlaceOf(task.NextDueMs) >= _due.Length)
             return;
-        Count(task.NextDueMs, 1);
+        if (task.NextDueMs > madeMs || !IsInQueue(task))
+            Count(task.NextDueMs, 1);
         if (ScheduleKey.Of(task, _terms) is not { } key)
             return;
         if (_repeating.TryGetValue(key, out var same))
@@ -249,6 +252,8 @@ internal sealed class DueTable(long madeMs)
                 due[(int)to] += _due[place];
         }
     }
+
+    private static bool IsInQueue(in TaskFrame task) => !EncodedDefinition.QueueOf(task.Definition).IsEmpty;
 
     private long PlaceOf(long dueMs) => (dueMs / StepMs) - _firstStep;
 

@@ -18,6 +18,9 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver
     /// <summary>How many current runs are kept. If there are more, the state still counts them.</summary>
     private const int MostOpen = 10_000;
 
+    /// <summary>How many of the latest attempts are kept that failed and were to be retried.</summary>
+    private const int AttemptsKept = 5000;
+
     /// <summary>A run that starts later than this after its scheduled time counts as late.</summary>
     private const long OnTimeMs = 1000;
 
@@ -27,6 +30,7 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver
     private readonly Queue<TaskRun> _latest = new(Kept);
     private readonly Queue<TaskRun> _failed = new(Kept);
     private readonly Dictionary<TaskId, TaskRecord> _open = [];
+    private readonly Queue<(TaskId Task, FinishedRun Attempt)> _attempts = new();
     private readonly FailingTasks _failing = new();
     private readonly OutcomeCounts _outcomes = new();
     private int _replaced;
@@ -51,6 +55,12 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver
             Keep(_failed, ended);
             _failing.Add(before.Id, run.EndMs);
         }
+    }
+
+    public void AttemptFailed(TaskId task, FinishedRun attempt)
+    {
+        lock (_lock)
+            Keep(_attempts, (task, attempt), AttemptsKept);
     }
 
     public void TaskChanged(TaskId id, TaskRecord? record)
@@ -143,6 +153,16 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver
         return runs;
     }
 
+    /// <summary>Returns the kept attempts of a task by the number of their run, newest first.</summary>
+    public ILookup<long, FinishedRun> ReadAttempts(TaskId task)
+    {
+        lock (_lock)
+        {
+            return _attempts.Where(kept => kept.Task == task).Reverse()
+                .ToLookup(static kept => kept.Attempt.Sequence, static kept => kept.Attempt);
+        }
+    }
+
     /// <summary>Adds the outcomes of the runs whose scheduled times are in each of the steps.</summary>
     public void AddOutcomes(long fromMs, long stepMs, Span<Outcomes> steps)
     {
@@ -150,9 +170,9 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver
             _outcomes.AddTo(fromMs, stepMs, steps);
     }
 
-    private static void Keep(Queue<TaskRun> runs, TaskRun run)
+    private static void Keep<T>(Queue<T> runs, T run, int most = Kept)
     {
-        if (runs.Count == Kept)
+        if (runs.Count == most)
             runs.Dequeue();
         runs.Enqueue(run);
     }

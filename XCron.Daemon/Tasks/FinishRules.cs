@@ -22,6 +22,8 @@ internal static class FinishHandler
                 continue;
 
             tables.Change(record, after);
+            if (after.Runs?.Find(attempt.RunSequence) is { ClaimedBy.IsNone: true, LastAttempt: { } failed })
+                tables.Observers.AttemptFailed(record.Id, failed);
             recorded++;
         }
 

@@ -52,6 +52,11 @@ internal interface IStateObserver
     {
     }
 
+    /// <summary>An attempt has failed, and its run waits for a retry.</summary>
+    void AttemptFailed(TaskId task, FinishedRun attempt)
+    {
+    }
+
     /// <summary>A session began, ended or drains, or shards have new owners.</summary>
     void OwnersChanged()
     {
@@ -99,6 +104,12 @@ internal sealed class StateObservers
     {
         foreach (var observer in _observers)
             observer.TaskMoved(id);
+    }
+
+    public void AttemptFailed(TaskId task, FinishedRun attempt)
+    {
+        foreach (var observer in _observers)
+            observer.AttemptFailed(task, attempt);
     }
 
     public void RunEnded(TaskRecord before, FinishedRun run)

@@ -24,7 +24,7 @@ internal sealed class EventFeed(ApiServices services, Action<Utf8JsonWriter> wri
 
     /// <summary>
     /// The highest number of runs and of tasks in a message. If there are more, it has the newest runs and the first
-    /// tasks.
+    /// tasks, and ends with a reset.
     /// </summary>
     private const int MostTold = 25;
 
@@ -192,11 +192,13 @@ internal sealed class EventFeed(ApiServices services, Action<Utf8JsonWriter> wri
     {
         var message = new ArrayBufferWriter<byte>(InitialBytes);
         using var json = new Utf8JsonWriter(message, Options);
-        foreach (var (before, run) in changes.Ended.Where(ended => IsWanted(ended.Before)).TakeLast(MostTold))
+        var runs = changes.Ended.Where(ended => IsWanted(ended.Before)).ToList();
+        foreach (var (before, run) in runs.TakeLast(MostTold))
             Write(message, json, "run", TaskRun.Of(before, run), _runAnswer.Write);
 
         // A deleted task has no data that could be filtered.
-        foreach (var task in changes.Tasks.Where(task => task.Value is null || IsWanted(task.Value)).Take(MostTold))
+        var tasks = changes.Tasks.Where(task => task.Value is null || IsWanted(task.Value)).ToList();
+        foreach (var task in tasks.Take(MostTold))
         {
             if (task.Value is { Runs: { } open } record)
             {
@@ -208,6 +210,9 @@ internal sealed class EventFeed(ApiServices services, Action<Utf8JsonWriter> wri
         }
 
         message.Write(common);
+        if (Math.Max(runs.Count, tasks.Count) > MostTold
+            || Math.Max(changes.Ended.Count, changes.Tasks.Count) == MostGathered)
+            message.Write(Reset);
         return message.WrittenMemory;
 
         // Filters by the newest state of the task, even for an ended run.

@@ -79,7 +79,7 @@ internal sealed class ListRunsEndpoint(ApiServices services) : IApiEndpoint
         var isOfOneTask = values[TaskIdIs] is not null || values[Name] is not null;
         if (isOfOneTask && TaskKey.Read(values[TaskIdIs], values[Name], out key) is { } badKey)
             return badKey;
-        if (values[Status] is { } status 
+        if (values[Status] is { } status
             and not ("ok" or "failed" or "skipped" or RunAnswer.Running or RunAnswer.Waiting or Due))
             return QueryParameters.Refuse(Parameters, Status, status);
         var (sinceMs, untilMs) = (0L, long.MaxValue);
@@ -155,8 +155,9 @@ internal sealed class ListRunsEndpoint(ApiServices services) : IApiEndpoint
             runs.AddRange(services.Coming.Find(ask.ToDueQuery(services.Time.GetUtcNow().ToUnixTimeMilliseconds())));
         json.WriteStartObject();
         json.WriteStartArray("runs"u8);
+        var attempts = ask.Record is null ? null : services.Runs.ReadAttempts(ask.Record.Id);
         foreach (var run in runs.Take(ask.Limit))
-            _answer.Write(json, run);
+            _answer.Write(json, run, attempts?[run.Place.Sequence]);
         json.WriteEndArray();
         json.WriteString("next_cursor"u8, runs.Count > ask.Limit ? WriteCursor(runs[ask.Limit - 1].Place) : null);
         json.WriteEndObject();
@@ -212,7 +213,10 @@ internal sealed class RunAnswer(ApiServices services)
     public const string Waiting = "waiting";
 
     /// <summary>Writes a run with the fields of its task.</summary>
-    public void Write(Utf8JsonWriter json, TaskRun run)
+    public void Write(Utf8JsonWriter json, TaskRun run) => Write(json, run, attempts: null);
+
+    /// <summary>Also writes those of the attempts that came before the last one.</summary>
+    public void Write(Utf8JsonWriter json, TaskRun run, IEnumerable<FinishedRun>? attempts)
     {
         json.WriteStartObject();
         json.WriteString("task_id"u8, run.Task.ToString());
@@ -228,6 +232,16 @@ internal sealed class RunAnswer(ApiServices services)
             WriteFields(json, run.Task, ended);
         else
             WriteDue(json, run);
+
+        var last = run.Open?.Attempt ?? run.Ended?.Attempt;
+        if (attempts?.Where(attempt => attempt.Attempt < last).ToArray() is { Length: > 0 } earlier)
+        {
+            json.WriteStartArray("earlier_attempts"u8);
+            foreach (var attempt in earlier)
+                Write(json, run.Task, attempt);
+            json.WriteEndArray();
+        }
+
         json.WriteEndObject();
     }
 

@@ -296,6 +296,7 @@ internal sealed class TimelineEndpoint(ApiServices services) : IApiEndpoint
             WriteCount(json, "skipped", ended.Skipped);
             WriteCount(json, "running", timeline.Running[step]);
             WriteCount(json, "late", ended.Late + timeline.Overdue[step]);
+            WriteCount(json, "overdue", timeline.Overdue[step]);
             WriteCount(json, "due", timeline.Due[step]);
             json.WriteEndObject();
         }

@@ -3,6 +3,7 @@ using System.Text;
 using System.Text.Json;
 using XCron.Daemon.Overview;
 using XCron.Daemon.Tasks;
+using XCron.Daemon.Tasks.Store;
 using XCron.Raft;
 
 namespace XCron.Daemon.Api.Endpoints;
@@ -17,6 +18,7 @@ internal sealed class RunFailedEndpoint(ApiServices services) : IApiEndpoint
     private const int Until = 1;
     private const int UrlPrefix = 2;
     private const int Queue = 3;
+    private const int Error = 4;
 
     /// <summary>The number of concurrent commands, which share a few log entries.</summary>
     private const int AtOnce = 256;
@@ -39,6 +41,7 @@ internal sealed class RunFailedEndpoint(ApiServices services) : IApiEndpoint
                 Doc = "Only runs that called a URL with this beginning.",
             },
             new("queue", FieldType.Text, QueueAnswer.ExpectedName) { Doc = "Only runs of tasks in this queue." },
+            new("error", FieldType.Text, "the error of a run, as listRuns shows it"),
         ]);
 
     private static readonly ApiError NoFilter =
@@ -67,15 +70,7 @@ internal sealed class RunFailedEndpoint(ApiServices services) : IApiEndpoint
     /// </summary>
     private async Task<ApiError?> RunAsync(Which which, Tally tally, CancellationToken cancellationToken)
     {
-        // Start with the oldest, so that the runs of a task keep their order.
-        var runs = services.Runs.Read();
-        var failed = runs.Where(which.Matches).OrderBy(static run => run.ScheduledMs).ToArray();
-
-        // A task remembers fewer runs. It no longer knows a run that was repeated if there were many others since.
-        var last = LastRuns(runs);
-        var open = Array.FindAll(failed, run => run.Place.Sequence == last[(run.Task, run.ScheduledMs)]);
-        tally.CountExisting(failed.Length - open.Length);
-        foreach (var some in open.Chunk(AtOnce))
+        foreach (var some in RunsByTask().SelectMany(runs => ToRepeat(runs, which, tally)).Chunk(AtOnce))
         {
             cancellationToken.ThrowIfCancellationRequested();
             var nowMs = services.Time.GetUtcNow().ToUnixTimeMilliseconds();
@@ -92,17 +87,36 @@ internal sealed class RunFailedEndpoint(ApiServices services) : IApiEndpoint
         return null;
     }
 
-    /// <summary>Returns the last run for each scheduled time.</summary>
-    private static Dictionary<(TaskId, long), long> LastRuns(List<TaskRun> runs)
+    /// <summary>
+    /// The known runs of each task that has failed, however many tasks these are. The recent runs of the cluster add
+    /// those that a task has forgotten, and the URL that a run had before an update.
+    /// </summary>
+    private IEnumerable<TaskRun[]> RunsByTask()
     {
-        var last = new Dictionary<(TaskId, long), long>();
-        foreach (var run in runs)
+        var recent = services.Runs.Read().GroupBy(static run => run.Task).ToDictionary(static runs => runs.Key);
+        using var scan = new TaskScan(services.Tasks);
+        while (scan.MoveNext())
         {
-            var key = (run.Task, run.ScheduledMs);
-            last[key] = Math.Max(run.Place.Sequence, last.GetValueOrDefault(key));
+            if (new TaskFrame(scan.Frame).FailCount == 0)
+                continue;
+            var task = new TaskFrame(scan.Frame).ToRecord();
+            yield return recent.Remove(task.Id, out var runs)
+                ? [.. runs.UnionBy(TaskRun.AllOf(task), static run => run.Place.Sequence)]
+                : [.. TaskRun.AllOf(task)];
         }
 
-        return last;
+        foreach (var runs in recent.Values)
+            yield return [.. runs];
+    }
+
+    /// <summary>The wanted runs of one task that are the last ones for their scheduled time, oldest first.</summary>
+    private static TaskRun[] ToRepeat(TaskRun[] runs, Which which, Tally tally)
+    {
+        var last = runs.GroupBy(static run => run.ScheduledMs)
+            .Select(static same => same.MaxBy(static run => run.Place.Sequence)!);
+        TaskRun[] wanted = [.. last.Where(which.Matches).OrderBy(static run => run.ScheduledMs)];
+        tally.CountExisting(runs.Count(which.Matches) - wanted.Length);
+        return wanted;
     }
 
     private static ApiError? Read(ReadOnlySpan<byte> body, Which which)
@@ -125,6 +139,7 @@ internal sealed class RunFailedEndpoint(ApiServices services) : IApiEndpoint
                     Until => UnixTime.TryParse(text, out which.UntilMs),
                     UrlPrefix => (which.UrlPrefix = text).Length > 0,
                     Queue => TaskFieldsReader.IsName(utf8) && (which.Queue = text).Length > 0,
+                    Error => (which.Error = text).Length > 0,
                     _ => throw new UnreachableException($"field {field}"),
                 };
                 if (!isRight)
@@ -165,10 +180,12 @@ internal sealed class RunFailedEndpoint(ApiServices services) : IApiEndpoint
         public long UntilMs = long.MaxValue;
         public string UrlPrefix = "";
         public string? Queue;
+        public string? Error;
 
         public bool Matches(TaskRun run) =>
             run.Ended is { Status: RunStatus.Failed } && run.ScheduledMs >= SinceMs && run.ScheduledMs < UntilMs
-            && run.Url.StartsWith(UrlPrefix, StringComparison.Ordinal) && (Queue is null || run.Queue == Queue);
+            && run.Url.StartsWith(UrlPrefix, StringComparison.Ordinal) && (Queue is null || run.Queue == Queue)
+            && (Error is null || run.Ended.Error == Error);
     }
 
     private sealed class Tally

@@ -17,6 +17,7 @@ export interface Run {
   node: string | null;
   /** The first bytes of what a failed call was answered. */
   answer?: string;
+  earlier_attempts?: Run[];
   /** Where runs of several tasks are listed; so are the next two. */
   task_id?: string;
   name?: string;
@@ -55,6 +56,7 @@ export interface Slot {
   skipped?: number;
   running?: number;
   late?: number;
+  overdue?: number;
   due?: number;
 }
 

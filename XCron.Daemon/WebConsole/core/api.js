@@ -51,7 +51,7 @@ export function get(call, parameters = {}) {
 
 /** @param {string} call @param {object} body @returns {Promise<any>} The answer's data. */
 export function post(call, body) {
-  return ask(`/xcron/${call}`, { method: 'POST', body: JSON.stringify(body) });
+  return ask(`/xcron/${call}`, { method: 'POST', body: toJson(body) });
 }
 
 /** @param {string} path @param {RequestInit} request @returns {Promise<Response>} */
@@ -67,23 +67,35 @@ export async function send(path, request) {
 }
 
 /**
- * Reads JSON so that numbers which JavaScript would change, such as 12345678901234567890, are written again as they
- * were: a callback's body may hold an amount of money, and editing a task must not touch it.
- * @param {string} json @returns {any}
+ * The console keeps a callback's body as text. It may hold an amount of money, and JavaScript would turn 19.90 into
+ * 19.9, round long numbers and reorder keys.
+ * @param {any} request @param {number} [indent]
  */
-export function parseExact(json) {
-  const { rawJSON } = /** @type {any} */ (JSON);
-  const keep = (/** @type {string} */ _, /** @type {any} */ value, /** @type {any} */ context) =>
-    typeof value === 'number' && rawJSON && !Number.isSafeInteger(Math.trunc(value)) ? rawJSON(context.source) : value;
-  return JSON.parse(json, /** @type {any} */ (keep));
+export function toJson(request, indent) {
+  const body = request.callback?.body;
+  if (!body) return JSON.stringify(request, null, indent);
+  return JSON.stringify({ ...request, callback: { ...request.callback, body: 0 } }, null, indent)
+    .replace(/("body": ?)0/, (_, name) => name + body);
+}
+
+/** @param {string} json A response with one task. @returns Its callback's body, as it is written there. */
+function bodyIn(json) {
+  const rest = json.slice(json.indexOf('"body":{') + '"body":'.length);
+  let depth = 0;
+  for (const { 0: token, index } of rest.matchAll(/"(?:[^"\\]|\\.)*"|[{}]/g)) {
+    if (token === '{') depth++;
+    if (token === '}' && --depth === 0) return rest.slice(0, index + 1);
+  }
+  return '';
 }
 
 /** @param {string} path @param {RequestInit} request */
 async function ask(path, request) {
   const response = await send(path, { signal: AbortSignal.timeout(15_000), ...request });
-  const answer = await response.text().then(parseExact).catch(() => {
+  const [json, answer] = await response.text().then(json => [json, JSON.parse(json)]).catch(() => {
     throw new NodeGone(); // a proxy's own page, or half an answer
   });
   if (answer.code !== 0) throw new ApiError(answer.code, answer.message);
+  if (answer.data?.callback?.body) answer.data.callback.body = bodyIn(json);
   return answer.data;
 }

@@ -56,6 +56,7 @@ async function readStream(tell) {
   try {
     const response = await send('/xcron/events', { signal: ending.signal });
     if (response.status === 401) location.reload(); // the key fits no more: back to the door
+    if (response.status >= 502) throw new NodeGone(); // from a proxy
     if (!response.ok || !response.body) throw new Error(`HTTP ${response.status}`);
     tell();
     const reader = response.body.pipeThrough(new TextDecoderStream()).getReader();

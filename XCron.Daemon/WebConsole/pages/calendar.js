@@ -35,7 +35,7 @@ export function openCalendar() {
 
     async refresh() {
       const from = new Date(now() * 1000).setHours(0, 0, 0, 0) / 1000;
-      await week.refresh({ from, to: from + Days * 24 * Hour, step: Hour });
+      await week.refresh({ from, to: from + (Days * 24 + 1) * Hour, step: Hour });
     },
 
     draw() {
@@ -51,7 +51,8 @@ export function openCalendar() {
           h('h2', {}, `${date(chosen)} ${clock(chosen)} – ${clock(chosen + Hour)}`),
           runs.error && h('p', { class: 'error' }, runs.error),
           runs.data?.runs.length === 0 && h('p', { class: 'quiet' }, words.free),
-          h('div', { id: 'hour' }, drawRunList(coming))),
+          h('div', { id: 'hour' }, drawRunList(coming)),
+          runs.data?.next_cursor && h('p', { class: 'quiet' }, words.first(number(MostRuns)))),
       ];
     },
   };
@@ -69,20 +70,23 @@ function drawWeek(steps, chosen, choose) {
   const drawHour = step => {
     const from = Number(step.time);
     const due = step.due ?? 0;
-    return h('td', { key: step.time }, from + Hour > now() && h('button', {
+    return from + Hour > now() && h('button', {
       class: `shade${Math.ceil(due / most * Shades)}`, onclick: () => choose(from),
       title: `${exact(from)}: ${number(due)}`, 'aria-label': `${date(from)} ${clock(from)}: ${short(due)}`,
       'aria-pressed': String(from === chosen),
-    }, due > 0 && short(due)));
+    }, due > 0 && short(due));
   };
 
-  const days = Array.from({ length: steps.length / 24 }, (_, day) => steps.slice(day * 24, day * 24 + 24));
+  // By the local clock: a day on which it changes has 23 or 25 hours.
+  const local = (/** @type {Slot} */ step) => new Date(Number(step.time) * 1000);
+  const days = [...Map.groupBy(steps, step => local(step).getDate()).values()].slice(0, Days);
+  const hours = [...Array(24).keys()];
   return h('div', { class: 'scrolled' }, h('table', { class: 'calendar' },
-    h('thead', {}, h('tr', {}, h('td', {}), days[0].map((step, hour) => h('th', { scope: 'col' },
-      h('span', { class: hour % 3 > 0 && 'hidden' }, clock(Number(step.time)).slice(0, 2)))))),
+    h('thead', {}, h('tr', {}, h('td', {}), hours.map(hour => h('th', { scope: 'col' },
+      h('span', { class: hour % 3 > 0 && 'hidden' }, String(hour).padStart(2, '0')))))),
     h('tbody', {}, days.map(day => h('tr', { key: day[0].time },
       h('th', { scope: 'row' }, date(Number(day[0].time))),
-      day.map(drawHour))))));
+      hours.map(hour => h('td', {}, day.filter(step => local(step).getHours() === hour).map(drawHour))))))));
 }
 
 /** @param {number} count @returns {string} "940", "1.2k", "31k" */

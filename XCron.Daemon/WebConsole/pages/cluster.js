@@ -6,7 +6,7 @@ import { text } from '../core/language.js';
 import { confirmLoss, say } from '../core/notices.js';
 import { Question } from '../core/question.js';
 import { duration, number, time } from '../core/time.js';
-import { each } from '../parts/actions.js';
+import { attempt } from '../parts/actions.js';
 import { drawCode } from '../parts/curl.js';
 
 /** @typedef {import('../core/answers.js').Member} Member */
@@ -97,7 +97,7 @@ function drawActions(member) {
 
   /** @param {string} call @param {string} done */
   const change = async (call, done) => {
-    if (await each(call, [{ host: member.host }])) say(done);
+    if (await attempt(call, { host: member.host })) say(done);
   };
   const removeMember = async () => {
     const question = { title: words.removeTitle(member.host), loss: words.removeLoss, action: words.remove };

@@ -6,7 +6,7 @@ import { text } from '../core/language.js';
 import { Question } from '../core/question.js';
 import { holdStill } from '../core/still.js';
 import { now, number, time } from '../core/time.js';
-import { makeUpFor } from '../parts/actions.js';
+import { runFailed } from '../parts/actions.js';
 import { linkTo } from '../parts/runs.js';
 
 /** @typedef {import('../core/answers.js').Run} Run */
@@ -14,7 +14,7 @@ import { linkTo } from '../parts/runs.js';
 /**
  * @typedef {object} Group
  * @property {string} key
- * @property {string} target
+ * @property {string} target The URL up to the end of its host.
  * @property {Run[]} runs Newest first.
  * @property {Map<string, Run>} latest The last one of each task.
  */
@@ -50,7 +50,7 @@ function groupsOf(runs) {
   /** @type {Map<string, Group>} */
   const groups = new Map();
   for (const run of runs) {
-    const target = new URL(run.url ?? location.href).host;
+    const target = run.url?.match(/^.*?\/\/[^/?]*[/?]?/)?.[0] ?? location.href;
     const key = `${target} ${run.error}`;
     /** @type {Group} */
     const group = groups.get(key) ?? { key, target, runs: [], latest: new Map() };
@@ -67,14 +67,15 @@ function drawGroup({ key, target, runs, latest }) {
   const words = text.failures;
   const [last, first] = [runs[0], runs[runs.length - 1]];
   const tasks = number(latest.size);
+  const again = () => runFailed({ url_prefix: target, error: last.error, since: String(Math.floor(now() - Day)) });
   return h('section', { key, class: 'group' },
     h('header', {},
       h('div', {},
-        h('h2', {}, target, ' ', h('span', { class: 'error' }, last.error)),
+        h('h2', {}, new URL(target).host, ' ', h('span', { class: 'error' }, last.error)),
         h('p', { class: 'quiet' }, words.extent(number(runs.length), tasks), runs.length > 1
           ? [words.since, time(first.scheduled_time), words.last, time(last.scheduled_time)]
           : [words.at, time(last.scheduled_time)])),
-      may.write && h('button', { onclick: () => makeUpFor([...latest.values()]) }, words.again(tasks))),
+      may.write && h('button', { onclick: again }, runs.length > 1 ? words.again : text.task.again)),
     last.answer && h('pre', { tabindex: 0 }, last.answer),
     h('ul', { class: 'names' },
       [...latest.values()].slice(0, NamesShown).map(run => h('li', { key: run.task_id }, linkTo(run))),

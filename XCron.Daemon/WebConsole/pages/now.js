@@ -92,7 +92,7 @@ export function openNow() {
  */
 function drawHeadline({ failing, tasks }, hour, cluster) {
   const words = text.now;
-  const ran = (hour?.ok ?? 0) + (hour?.failed ?? 0);
+  const ran = (hour?.ok ?? 0) + (hour?.failed ?? 0) + (hour?.overdue ?? 0);
   const silent = cluster?.members.filter(member => !member.up) ?? [];
 
   /** @type {[string, import('../core/elements.js').Content][]} */
@@ -110,6 +110,7 @@ function drawHeadline({ failing, tasks }, hour, cluster) {
     lines.push(...states.map(state => /** @type {[string, string]} */ (
       [state, words.tasks(number(tasks[state]), text.state[state])])));
   }
+  if (hour?.skipped) lines.push(['late', words.tasks(number(hour.skipped), text.outcome.skipped)]);
 
   const [[kind, first], ...others] = lines;
   return h('header', { class: 'headline' },

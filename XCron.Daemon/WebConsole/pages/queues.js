@@ -8,7 +8,7 @@ import { Question } from '../core/question.js';
 import { redraw } from '../core/router.js';
 import { holdStill } from '../core/still.js';
 import { number } from '../core/time.js';
-import { each } from '../parts/actions.js';
+import { attempt } from '../parts/actions.js';
 import { input } from '../parts/form.js';
 import { drawStatus } from '../parts/runs.js';
 
@@ -68,7 +68,7 @@ export function openQueues() {
 
   /** @param {string} name @param {boolean} paused */
   const setPaused = async (name, paused) => {
-    if (!await each('setQueue', [{ name, paused }])) return;
+    if (!await attempt('setQueue', { name, paused })) return;
     say((paused ? text.done.paused : text.done.resumed)(name), { undo: () => setPaused(name, !paused) });
     await question.ask();
   };
@@ -76,7 +76,7 @@ export function openQueues() {
   const remove = async () => {
     const name = form?.values.queue_name ?? '';
     const asked = { title: text.remove.title(name), loss: words.loss, action: text.action.remove };
-    if (!await confirmLoss(asked) || !await each('deleteQueue', [{ name }])) return;
+    if (!await confirmLoss(asked) || !await attempt('deleteQueue', { name })) return;
     form = null;
     say(text.done.removed(name));
     await question.ask();

@@ -10,7 +10,7 @@ import { ahead, dateAndClock, duration, exact, now, number, time, zone } from '.
 import { makeUpFor, pause, remove, resume, runAgain } from '../parts/actions.js';
 import { curlLine, drawCode } from '../parts/curl.js';
 import { drawLength, drawSchedule, drawStatus, nameOf } from '../parts/runs.js';
-import { requestOf, valuesOf } from '../parts/task-request.js';
+import { moment, requestOf, valuesOf } from '../parts/task-request.js';
 
 /** @typedef {import('../core/answers.js').Task} Task */
 /** @typedef {import('../core/answers.js').Run} Run */
@@ -22,15 +22,13 @@ const TimesShown = 10;
 export function openTask(id) {
   const question = new Question('queryTask');
   const runs = new Question('listRuns');
-  const times = new Question('previewSchedule');
+  const times = new Question('listRuns');
 
-  const refresh = async () => {
-    await Promise.all([question.refresh({ task_id: id }), runs.refresh({ task_id: id })]);
-    const task = question.data;
-    if (task?.type !== Repeating || !task.next_run_time || times.data?.times[0] === task.next_run_time) return;
-    const after = Number(task.next_run_time) - 1;
-    await times.ask({ format: task.format, timezone: task.timezone, count: TimesShown, after });
-  };
+  const refresh = () => Promise.all([
+    question.refresh({ task_id: id }),
+    runs.refresh({ task_id: id }),
+    times.refresh({ task_id: id, status: 'due', limit: TimesShown }),
+  ]);
 
   /** @param {() => Promise<unknown>} action */
   const act = action => async () => {
@@ -56,10 +54,10 @@ export function openTask(id) {
     draw() {
       const task = question.data;
       if (question.error) return h('p', { class: 'nothing' }, question.error);
-      if (!task || !runs.isAnswered) return [];
+      if (!task || !runs.isAnswered || !times.isAnswered) return [];
 
       // The first bytes of an answer make a run higher: it stands still as it was.
-      const shown = holdStill('runs', runs.data?.runs ?? [], run => `${keyOf(run)} ${run.status}`);
+      const shown = holdStill('runs', runs.data?.runs ?? [], run => `${keyOf(run)} ${run.status} ${run.attempt}`);
       return [
         h('header', { class: 'title' },
           h('div', {},
@@ -74,10 +72,13 @@ export function openTask(id) {
             h('h2', {}, text.task.runs),
             runs.error && h('p', { class: 'error' }, runs.error),
             shown.length === 0 ? h('p', { class: 'quiet' }, text.task.noRuns) : drawDurations(shown),
-            h('ol', { id: 'runs', class: 'runs' }, shown.map(run =>
-              drawRun(run, act(() => makeUpFor([{ ...task, ...run }])))))),
+            h('ol', { id: 'runs', class: 'runs' }, shown.map(run => [
+              drawRun(run, act(() => makeUpFor(task, run))),
+              run.earlier_attempts?.map(attempt => drawRun(attempt)),
+            ]))),
           h('aside', {},
             task.type === Repeating && task.next_run_time && task.timezone && drawTimes(times, task.timezone),
+            task.type === Repeating && may.write && drawMakeUp(task),
             drawFacts(task),
             drawCode(text.task.request, curlLine('createTask', requestOf(valuesOf(task)))))),
       ];
@@ -88,15 +89,25 @@ export function openTask(id) {
 /** @param {Run} run */
 const keyOf = run => `${run.run_id} ${run.scheduled_time}`;
 
-/** @param {Run} run @param {() => void} again */
-const drawRun = (run, again) => h('li', { key: keyOf(run), class: run.status },
-  time(run.scheduled_time),
+/** @param {Task} task */
+const drawMakeUp = task => h('details', {}, h('summary', {}, text.task.makeUp), h('form', {
+  class: 'buttons',
+  onsubmit(/** @type {any} */ event) {
+    event.preventDefault();
+    makeUpFor(task, { scheduled_time: moment.read(event.target[0].value) });
+  },
+}, h('input', { type: 'datetime-local', step: 1, required: true, 'aria-label': text.task.makeUp }),
+h('button', {}, text.action.run)));
+
+/** @param {Run} run @param {() => void} [again] None for an earlier attempt. */
+const drawRun = (run, again) => h('li', { key: `${keyOf(run)} ${run.attempt}`, class: again ? run.status : 'earlier' },
+  time(again ? run.scheduled_time : run.start_time),
   drawStatus(run.status),
   h('span', { class: run.error ? 'error' : 'quiet', title: run.error }, run.error ?? run.http_status),
-  h('span', { class: 'quiet wide-only' }, run.attempt > 1 && text.task.attempts(run.attempt)),
+  h('span', { class: 'quiet wide-only' }, (run.attempt > 1 || !again) && text.task.attempt(run.attempt)),
   h('span', { class: 'quiet wide-only' }, drawLength(run)),
   h('span', { class: 'quiet wide-only' }, run.node),
-  may.write && h('button', {
+  may.write && again && h('button', {
     class: 'plain', title: text.task.againWhy, disabled: !run.end_time, onclick: again,
   }, text.task.again),
   run.answer && h('pre', { tabindex: 0 }, run.answer));
@@ -120,20 +131,18 @@ function drawDurations(runs) {
 
 /**
  * On the task's clock, and on the reader's where that is another one.
- * @param {Question<'previewSchedule'>} times @param {string} timeZone
+ * @param {Question<'listRuns'>} times @param {string} timeZone
  */
 function drawTimes(times, timeZone) {
   const isForeign = timeZone !== zone;
-
-  // Their rows are there before them, so that what stands below does not move.
-  const shown = times.data?.times ?? Array.from({ length: TimesShown }, () => null);
+  const shown = times.data?.runs.map(run => run.scheduled_time) ?? [];
   return h('section', {},
     h('h2', {}, text.task.times),
     times.error && h('p', { class: 'error' }, times.error),
     h('table', { class: 'times' },
       isForeign && h('thead', {}, h('tr', {}, h('th', {}, timeZone), h('th', {}, zone))),
       h('tbody', {}, shown.map(unix => h('tr', {},
-        isForeign && h('td', {}, unix && dateAndClock(Number(unix), timeZone)),
+        isForeign && h('td', {}, dateAndClock(Number(unix), timeZone)),
         h('td', {}, time(unix, dateAndClock)))))));
 }
 

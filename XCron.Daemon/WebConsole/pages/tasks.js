@@ -114,7 +114,7 @@ export function openTasks() {
       h('button', { class: 'tag wide-only', onclick: () => want('tag', tag) }, tag))),
     h('td', { class: 'wide-only quiet', title: task.description }, drawSchedule(task)),
     h('td', { class: 'wide-only' }, drawHistory(task.recent ?? [])),
-    h('td', {}, task.next_run_time && task.state !== 'waiting'
+    h('td', {}, task.next_run_time && task.state === 'scheduled'
       ? [time(task.next_run_time), ' ', h('small', { class: 'wide-only' }, ahead(task.next_run_time))]
       : drawStatus(task.state)));
 

@@ -6,61 +6,58 @@ import { confirmLoss, say, sayFailure } from '../core/notices.js';
 import { number } from '../core/time.js';
 import { nameOf } from './runs.js';
 
-/** @typedef {{ task_id: string, name?: string, callback?: { url: string } }} Task */
+/** @typedef {{ task_id: string, name?: string, state?: string, callback?: { url: string } }} Task */
 
 /** @param {Task[]} tasks */
 const named = tasks => tasks.length === 1 ? nameOf(tasks[0]) : text.tasks.count(number(tasks.length));
 
-/** @param {Task[]} tasks */
-const idsOf = tasks => tasks.map(({ task_id }) => ({ task_id }));
+/**
+ * Makes a call, and says why if it is refused.
+ * @param {string} call @param {object} body @returns {Promise<any>} Its data, or nothing.
+ */
+export const attempt = (call, body) => post(call, body).then(data => data ?? {}, sayFailure);
 
 /**
- * Makes one call for each task, and says why where one is refused.
- * @param {string} call @param {object[]} bodies @returns {Promise<boolean>} Whether any was done.
+ * Makes one call for each task. The notice and its undo cover only the tasks that have changed.
+ * @param {string} call @param {Task[]} tasks @param {(what: string) => string} words
+ * @param {(done: Task[]) => unknown} [undo]
  */
-export async function each(call, bodies) {
-  const results = await Promise.allSettled(bodies.map(body => post(call, body)));
-  const refused = results.filter(result => result.status === 'rejected');
-  if (refused.length > 0) sayFailure(refused[0].reason);
-  return refused.length < bodies.length;
+async function change(call, tasks, words, undo) {
+  const answers = await Promise.all(tasks.map(({ task_id }) => attempt(call, { task_id })));
+  const done = tasks.filter((_, place) => answers[place]).map(({ state, ...task }) => task);
+  if (done.length > 0) say(words(named(done)), { undo: undo && (() => undo(done)) });
+  return done.length > 0 || tasks.length === 0;
 }
 
-/** @param {Task[]} tasks */
-export async function pause(tasks) {
-  const isDone = await each('pauseTask', idsOf(tasks));
-  if (isDone) say(text.done.paused(named(tasks)), { undo: () => resume(tasks) });
-  return isDone;
-}
+/** @param {Task[]} tasks @returns {Promise<boolean>} */
+export const pause = tasks =>
+  change('pauseTask', tasks.filter(task => task.state !== 'paused'), text.done.paused, resume);
 
 /** @param {Task[]} tasks */
-export async function resume(tasks) {
-  const isDone = await each('resumeTask', idsOf(tasks));
-  if (isDone) say(text.done.resumed(named(tasks)), { undo: () => pause(tasks) });
-  return isDone;
-}
+export const resume = tasks => change('resumeTask', tasks, text.done.resumed, pause);
 
 /** One more run now. @param {Task[]} tasks */
-export const runAgain = tasks => start(tasks, idsOf(tasks));
+export const runAgain = tasks => change('runTask', tasks, text.done.started);
 
 /**
- * Makes up for runs, each under its own time. One that was sent is named: otherwise there is one run for each time.
- * @param {import('../core/answers.js').Run[]} runs With their tasks.
+ * Makes up for a run under its own time. One that was sent is named: otherwise there is one run for each time.
+ * @param {Task} task @param {Partial<import('../core/answers.js').Run>} run
  */
-export const makeUpFor = runs => start(/** @type {Task[]} */ (runs),
-  runs.map(({ task_id, run_id, status, scheduled_time }) =>
-    run_id && status !== 'skipped' ? { task_id, again: run_id } : { task_id, scheduled_time }));
+export async function makeUpFor(task, { run_id, status, scheduled_time }) {
+  const which = run_id && status !== 'skipped' ? { again: run_id } : { scheduled_time };
+  const answer = await attempt('runTask', { task_id: task.task_id, ...which });
+  if (answer) say(answer.existing ? text.done.existing : text.done.started(nameOf(task)));
+}
 
-/** @param {Task[]} tasks @param {object[]} bodies */
-async function start(tasks, bodies) {
-  const isDone = await each('runTask', bodies);
-  if (isDone) say(text.done.started(named(tasks)));
-  return isDone;
+/** @param {object} filter Of runFailed. */
+export async function runFailed(filter) {
+  const answer = await attempt('runFailed', filter);
+  if (answer) say(text.done.repeated([answer.started, answer.existing, answer.refused].map(number)));
+  if (answer?.refused) sayFailure(answer.errors[0].message);
 }
 
 /** @param {Task[]} tasks */
 export async function remove(tasks) {
   const question = { title: text.remove.title(named(tasks)), loss: text.remove.loss, action: text.action.remove };
-  const isDone = await confirmLoss(question) && await each('deleteTask', idsOf(tasks));
-  if (isDone) say(text.done.removed(named(tasks)));
-  return isDone;
+  return await confirmLoss(question) && change('deleteTask', tasks, text.done.removed);
 }

@@ -1,13 +1,13 @@
 // Requests to the API as lines to paste into a terminal: the page teaches the API.
 
-import { key, may } from '../core/api.js';
+import { key, may, toJson } from '../core/api.js';
 import { h } from '../core/elements.js';
 import { text } from '../core/language.js';
 import { say } from '../core/notices.js';
 
 /** @param {string} call @param {object} body @returns {string} */
 export function curlLine(call, body) {
-  const json = JSON.stringify(body, null, 2).replaceAll("'", "'\\''");
+  const json = toJson(body, 2).replaceAll("'", "'\\''");
   const authorization = key.get() ? " -H 'Authorization: Bearer YOUR_KEY'" : '';
   return `curl ${location.origin}/xcron/${call}${authorization} \\\n  -d '${json}'`;
 }

@@ -1,7 +1,5 @@
 // A task as the fields of a form, and as the request that creates or changes it.
 
-import { parseExact } from '../core/api.js';
-
 /** @typedef {Record<string, string>} Values What stands in the form, by field. */
 
 /** @typedef {{ read: (text: string) => any, show: (value: any) => string }} Kind */
@@ -10,7 +8,10 @@ const words = { read: (/** @type {string} */ text) => text, show: String };
 
 const amount = { read: Number, show: String };
 
-const json = { read: parseExact, show: (/** @type {any} */ value) => JSON.stringify(value, null, 2) };
+const json = { read: JSON.parse, show: JSON.stringify };
+
+/** Checked, and kept as text. */
+const exactJson = { read: (/** @type {string} */ text) => (JSON.parse(text), text), show: String };
 
 /** "name: value", one a line. */
 const pairs = {
@@ -48,7 +49,7 @@ const Fields = {
   name: { kind: words },
   url: { kind: words, within: 'callback' },
   method: { kind: words, within: 'callback', usual: 'POST' },
-  body: { kind: json, within: 'callback', usual: '{}' },
+  body: { kind: exactJson, within: 'callback', usual: '{}' },
   headers: { kind: pairs, within: 'callback' },
   timeout: { kind: amount, within: 'callback', usual: '30' },
   max_attempts: { kind: amount, within: 'retry', usual: '5' },

@@ -115,8 +115,9 @@ function drawLabels(from, to, place) {
 function drawColumn(slot, width, most) {
   const all = total(slot);
   const height = Math.max(4, Math.sqrt(all / most) * (Ground - Top));
-  const late = Math.min(slot.late ?? 0, slot.ok ?? 0);
-  const counts = { ...slot, late, ok: (slot.ok ?? 0) - late };
+  const { ok = 0, overdue = 0 } = slot;
+  const late = Math.min((slot.late ?? 0) - overdue, ok);
+  const counts = { ...slot, late: late + overdue, ok: ok - late };
   let y = Ground;
   return Outcomes.filter(outcome => counts[outcome]).map(outcome => {
     const part = Math.round(Math.max(outcome === 'failed' ? 4 : 1, height * (counts[outcome] ?? 0) / all));
@@ -125,8 +126,9 @@ function drawColumn(slot, width, most) {
   });
 }
 
-/** Each run once: late ones are among those that succeeded or failed. @param {Slot} slot */
-const total = slot => (slot.ok ?? 0) + (slot.failed ?? 0) + (slot.running ?? 0) + (slot.skipped ?? 0) + (slot.due ?? 0);
+/** Each run once: late ones are among those that succeeded, failed or are overdue. @param {Slot} slot */
+const total = ({ ok = 0, failed = 0, running = 0, skipped = 0, overdue = 0, due = 0 }) =>
+  ok + failed + running + skipped + overdue + due;
 
 /** @param {Slot[]} slots @param {number} time @returns {string} "10:31:20: 12 succeeded, 3 failed" */
 function describe(slots, time) {

@@ -24,7 +24,7 @@ export const english = {
     failing: /** @type {With} */ (tasks => (tasks === '1' ? '1 task is failing' : `${tasks} tasks are failing`)),
     since: ', since ',
     late: (/** @type {string} */ late, /** @type {string} */ all) =>
-      `${late} of ${all} runs in the last hour started late`,
+      `${late} of ${all} runs in the last hour were late`,
     silent: /** @type {With} */ (host => `Node ${host} is down`),
     full: /** @type {With} */ (host => `The disk of node ${host} is nearly full`),
     noLeader: 'The cluster has no leader: most of its nodes are missing',
@@ -91,6 +91,9 @@ export const english = {
     resumed: /** @type {With} */ (what => `Resumed ${what}`),
     started: /** @type {With} */ (what => `Started ${what}`),
     removed: /** @type {With} */ (what => `Deleted ${what}`),
+    existing: 'This time already has its run',
+    repeated: (/** @type {string[]} */ [started, existing, refused]) =>
+      `${started} started, ${existing} already repeated, ${refused} refused`,
     copied: 'Copied',
   },
 
@@ -152,7 +155,8 @@ export const english = {
     next: 'Next ',
     runs: 'Runs',
     noRuns: 'No runs yet.',
-    attempts: (/** @type {number} */ count) => `${count} attempts`,
+    attempt: (/** @type {number} */ number) => `attempt ${number}`,
+    makeUp: 'Make up for a missed run',
     durations: /** @type {With} */ (longest => `How long the runs took, at most ${longest}`),
     again: 'Run again',
     againWhy: 'Run once more, with the scheduled time of this run',
@@ -245,13 +249,14 @@ export const english = {
     since: ', since ',
     last: ', the last at ',
     at: ', at ',
-    again: /** @type {With} */ (tasks => (tasks === '1' ? 'Run again' : `Run all ${tasks} again`)),
+    again: 'Run all again',
     others: /** @type {With} */ (count => `and ${count} more`),
   },
 
   calendar: {
     title: 'Calendar',
     peak: /** @type {With} */ (count => `Upcoming runs per hour, at most ${count}. Select an hour to list them.`),
+    first: /** @type {With} */ (count => `These are the first ${count}.`),
     free: 'Nothing is due in this hour.',
     empty: 'Nothing is due in the next seven days.',
   },

@@ -6,9 +6,11 @@ using static Microsoft.Playwright.Assertions;
 
 namespace XCron.Daemon.Tests.WebConsole;
 
-/// <summary>What a person does with the console of one node, without reading anything first.</summary>
+/// <summary>What a person does with the console, without reading anything first, on one node and on three.</summary>
 [Category("EndToEnd")]
-internal sealed class OneNodeConsoleTests
+[TestFixture(1)]
+[TestFixture(3)]
+internal sealed class ConsoleStoryTests(int nodes)
 {
     private DaemonGroup _daemons = null!;
     private DaemonProcess _daemon = null!;
@@ -22,7 +24,9 @@ internal sealed class OneNodeConsoleTests
         _receiver.Answer = static callback =>
             callback.Path == "/broken" ? HttpStatusCode.ServiceUnavailable : HttpStatusCode.OK;
         _daemons = new DaemonGroup();
-        _daemon = await _daemons.StartOneAsync(["--alerts.to", $"{_receiver.Url}/hook,{_receiver.Url}/broken"]);
+        string[] alerts = ["--alerts.to", $"{_receiver.Url}/hook,{_receiver.Url}/broken"];
+        await (nodes == 1 ? _daemons.StartOneAsync(alerts) : _daemons.StartThreeAsync(_ => alerts));
+        _daemon = _daemons[0];
     }
 
     [OneTimeTearDown]
@@ -97,6 +101,64 @@ internal sealed class OneNodeConsoleTests
         await _page.ClickAsync("Run now");
 
         await _page.SeesAsync("succeeded");
+    }
+
+    [Test]
+    public async Task A_body_is_sent_exactly_as_written_also_from_a_duplicate()
+    {
+        const string Body = """{"price":19.90,"2":"$& \"}","1":{"id":12345678901234567890}}""";
+        await _page.GoToAsync("/new");
+        await _page.FillAsync("URL to call", $"{_receiver.Url}/exact");
+        await _page.FillAsync("Body", Body);
+        await _page.ClickAsync("Create task");
+        await _page.ClickAsync("Duplicate");
+        await _page.ClickAsync("Create task");
+
+        await _page.ClickAsync("Run now");
+
+        await _page.SeesAsync("succeeded");
+        Assert.That(_receiver.Callbacks.Last(static call => call.Path == "/exact").Body, Is.EqualTo(Body));
+    }
+
+    [Test]
+    public async Task Every_attempt_is_shown_and_the_failures_of_a_target_are_repeated_with_one_click()
+    {
+        await using var target = await CallbackReceiver.StartAsync();
+        target.Answer = static call =>
+            call.Headers["X-Xcron-Attempt"] == "1" ? HttpStatusCode.BadGateway : HttpStatusCode.GatewayTimeout;
+        var id = await CreateAsync("retried", $"{target.Url}/pay", attempts: 2);
+
+        await _page.GoToAsync($"/tasks/{id}");
+        await _page.SeesAsync("HTTP 504");
+        await _page.SeesAsync("HTTP 502");
+        await _page.Page.GetByText("Make up for a missed run").ClickAsync();
+        await _page.FillAsync("Make up for a missed run", "2025-01-01T08:00");
+        await _page.Page.Locator("details button").ClickAsync();
+        await _page.SeesAsync("1 Jan 2025");
+        target.Answer = static _ => HttpStatusCode.OK;
+        await _page.ClickAsync("Failures");
+        await _page.Page.Locator(".group", new() { HasText = "HTTP 504" }).GetByText("Run again").ClickAsync();
+
+        await _page.SeesAsync("1 started, 0 already repeated");
+    }
+
+    [Test]
+    public async Task Undo_of_a_pause_does_not_resume_a_task_that_was_paused_before()
+    {
+        await CreateAsync("undo/running", _receiver.Url);
+        await CreateAsync("undo/stopped", _receiver.Url);
+        await _daemon.PostAsync("/xcron/pauseTask", """{"name":"undo/stopped"}""");
+        await _page.GoToAsync("/tasks?q=undo/");
+        await _page.Page.Locator("tbody .status.paused").WaitForAsync();
+        foreach (var box in await _page.Page.Locator("tbody input").AllAsync())
+            await box.CheckAsync();
+
+        await _page.ClickAsync("Pause");
+        await _page.ClickAsync("Undo");
+
+        await _page.SeesAsync("Resumed undo/running");
+        var task = (await _daemon.GetAsync("/xcron/queryTask?name=undo/stopped")).GetProperty("data");
+        Assert.That(task.GetProperty("state").GetString(), Is.EqualTo("paused"));
     }
 
     [Test]
@@ -229,12 +291,13 @@ internal sealed class OneNodeConsoleTests
     }
 
     /// <summary>A repeating task that has run once; returns its id.</summary>
-    private async Task<string> CreateAsync(string name, string url)
+    private async Task<string> CreateAsync(string name, string url, int attempts = 1)
     {
         var answer = await _daemon.PostAsync(
             "/xcron/createTask",
             $$"""
-            {"type":1,"format":"@daily","name":"{{name}}","callback":{"url":"{{url}}"},"retry":{"max_attempts":1} }
+            {"type":1,"format":"@daily","name":"{{name}}","callback":{"url":"{{url}}"},
+             "retry":{"max_attempts":{{attempts}},"min_backoff":0.1} }
             """);
         var id = answer.GetProperty("data").GetProperty("task_id").GetString()!;
         await _daemon.PostAsync("/xcron/runTask", $$"""{"task_id":"{{id}}"}""");
