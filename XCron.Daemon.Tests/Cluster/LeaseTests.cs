@@ -8,6 +8,25 @@ namespace XCron.Daemon.Tests.Cluster;
 internal sealed class LeaseTests
 {
     [Test]
+    public async Task A_renewal_that_is_in_the_state_but_was_not_heard_yet_is_not_ended()
+    {
+        var world = new SessionWorld(3);
+        world.GoOn(3000);
+        var (judge, other) = (world.Nodes[0], world.Nodes[1]);
+        var clock = new Api.FixedTime();
+        var late = new Liveness(judge, judge.State, judge.Lease, SessionWorld.OwnerTimeout, clock, Traces.None);
+        late.SessionRenewed(judge.State.Ownership.Find(other.Self)!);
+        world.GoOn(1200);
+        clock.NowMs += 10_000;
+
+        var ending = Task.CompletedTask;
+        judge.Do(() => ending = late.EndSilentAsync());
+
+        world.GoOn(100, () => Assert.That(world.Log.Tasks.Ownership.Live.Count(), Is.EqualTo(3)));
+        await ending;
+    }
+
+    [Test]
     public void A_session_is_renewed_four_times_in_an_owner_timeout()
     {
         var world = new SessionWorld(3);

@@ -218,7 +218,7 @@ internal sealed class Lease(
         return _isHurried || next < TimeSpan.Zero ? TimeSpan.Zero : next;
     }
 
-    /// <summary>Returns only when this renewal was applied here, or certainly never will be.</summary>
+    /// <summary>After a renewal that was not applied, the next one waits until this node follows the log.</summary>
     private async Task RenewAsync(CancellationToken stopping)
     {
         if (!_isInDoubt || await replica.ReadBarrierAsync(stopping))

@@ -53,8 +53,7 @@ internal sealed class Liveness(
     public HeardSession? Find(NodeId id) => _heard.GetValueOrDefault(id);
 
     /// <summary>Whether this process has not heard a node for longer than its session holds, or never.</summary>
-    public bool IsSilent(NodeId id) =>
-        Find(id) is not { } heard || time.GetElapsedTime(heard.Timestamp) > heard.Session.Hold;
+    public bool IsSilent(NodeId id) => Find(id) is not { } heard || HasRunOut(heard);
 
     public void SessionRenewed(LiveSession session)
     {
@@ -95,13 +94,11 @@ internal sealed class Liveness(
     /// </summary>
     public async Task EndSilentAsync()
     {
-        if (!lease.MayJudge)
-            return;
-
-        foreach (var session in tasks.Ownership.Live)
+        foreach (var id in tasks.Ownership.Live.Select(static live => live.Session.Node))
         {
-            var id = session.Session.Node;
-            if (id == raft.Self || !IsSilent(id))
+            // The command must name the renewal whose age was measured. The state can already have a newer one.
+            if (id == raft.Self || Find(id) is not { Session: var session } heard || !HasRunOut(heard)
+                || !lease.MayJudge)
                 continue;
 
             var outcome = await raft.ProposeAsync(TaskCommands.EncodeEnd(session));
@@ -109,6 +106,8 @@ internal sealed class Liveness(
                 trace.SessionEnded(id, session.Hold.TotalSeconds);
         }
     }
+
+    private bool HasRunOut(HeardSession heard) => time.GetElapsedTime(heard.Timestamp) > heard.Session.Hold;
 
     /// <summary>Returns how long to wait. A session that begins in the meantime cannot expire before that.</summary>
     private TimeSpan UntilNext()
