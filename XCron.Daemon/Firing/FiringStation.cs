@@ -25,10 +25,14 @@ internal sealed class FiringStation : IStateObserver, IDisposable, IAsyncDisposa
     private readonly CancellationTokenSource _aborting;
     private readonly TaskCompletionSource _timingEnded = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly TaskCompletionSource _failure = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly long _startMs;
     private Task _claimsRunning = Task.CompletedTask;
     private Task _dispatcherRunning = Task.CompletedTask;
     private Task _resultsRunning = Task.CompletedTask;
     private bool _isStarted;
+
+    // Written by the applier, taken by the alerts.
+    private long _lateAtStartMs;
 
     /// <param name="tasks">The state.</param>
     /// <param name="replica">Where claims and results go.</param>
@@ -57,6 +61,7 @@ internal sealed class FiringStation : IStateObserver, IDisposable, IAsyncDisposa
         int longestSleepMs = TimingLoop.MaxSleepMs)
     {
         (_tasks, _self, _logger) = (tasks, self, logger);
+        _startMs = time.GetUtcNow().ToUnixTimeMilliseconds();
         _start = start ?? Task.Run;
         _aborting = new CancellationTokenSource(Timeout.InfiniteTimeSpan, time);
         var seeds = new Random(seed);
@@ -112,6 +117,12 @@ internal sealed class FiringStation : IStateObserver, IDisposable, IAsyncDisposa
 
     /// <summary>Whether this machine lacks something that it needs to send callbacks.</summary>
     public bool IsShort => Dispatcher.WasShort || ShortageException.OfNow() is not null;
+
+    /// <summary>
+    /// How late the runs were that this process has made up for since the last call, right after its start. After an
+    /// outage they can be hours late, and still be sent before anybody has looked at <see cref="OldestOverdueMs"/>.
+    /// </summary>
+    public long TakeLateAtStartMs() => Interlocked.Exchange(ref _lateAtStartMs, 0);
 
     /// <summary>This session may send again. Continue with attempts that were put aside and with due tasks.</summary>
     public void GoOn()
@@ -201,14 +212,27 @@ internal sealed class FiringStation : IStateObserver, IDisposable, IAsyncDisposa
 
     public void AttemptGranted(OwnerSession session, TaskRecord record)
     {
-        if (session == _self)
-            _attempts.Offer(record, record.Run!);
+        const long CatchingUpMs = 60_000;
+        if (session != _self)
+            return;
+
+        var run = record.Run!;
+        _attempts.Offer(record, run);
+        var lateMs = _startMs - run.NotBeforeMs;
+        if (lateMs > Volatile.Read(ref _lateAtStartMs) && run.Attempt == 1 && run.ClaimedMs - _startMs < CatchingUpMs
+            && _tasks.Queues.Of(record) is not { Limits.AreNone: false })
+            Volatile.Write(ref _lateAtStartMs, lateMs);
     }
 
-    /// <summary>All nodes see this at the same point in the log. Only the owner of the task reports it.</summary>
+    /// <summary>
+    /// All nodes see this at the same point in the log. The sender reports it, or else the owner of the task. While the
+    /// last node stops, there is no owner.
+    /// </summary>
     public void RunEnded(TaskRecord before, FinishedRun run)
     {
-        if (_tasks.Ownership.Of(before) == _self && before.Runs?.Find(run.Sequence) is { } open)
+        var owners = _tasks.Ownership;
+        if (before.Runs?.Find(run.Sequence) is { } open
+            && (owners.IsAlive(open.ClaimedBy) ? open.ClaimedBy : owners.Of(before)) == _self)
             RunTrace.Ended(before, open, run, _logger);
     }
 

@@ -37,7 +37,7 @@ internal sealed class ClusterView(
     /// <summary>Returns the values that alerts watch.</summary>
     public NodeFigures ForAlerts(FiringStation firing) => new()
     {
-        OldestOverdueMs = () => firing.OldestOverdueMs,
+        OldestOverdueMs = () => Math.Max(firing.OldestOverdueMs, firing.TakeLateAtStartMs()),
         FreeDiskShare = () => (double?)machine().DiskFreeBytes / machine().DiskTotalBytes,
         Members = () => [.. Read().Members.Select(static one => new MemberHealth(one.Id, one.Host, one.IsUp))],
     };
