@@ -34,6 +34,24 @@ internal sealed class GrowingClusterTests : DaemonFixture
     }
 
     [Test]
+    public async Task A_node_that_stays_a_learner_sends_callbacks_and_is_not_needed_for_a_majority()
+    {
+        var voter = await Daemons.StartOneAsync();
+        var learner = await Daemons.StartOneAsync(["--peer.join", voter.Address, "--peer.learner", "true"]);
+        for (var i = 0; i < 40; i++)
+            await learner.CreateOneShotAsync((NowMs / 1000) + 2, Receiver.Url);
+
+        await Eventually.HoldsAsync(
+            async () => (await voter.GetAsync("/xcron/listRuns?status=ok")).GetProperty("data").GetProperty("runs")
+                .EnumerateArray().Any(run => run.GetProperty("node").GetString() == learner.Address),
+            () => learner.Output);
+        await learner.KillAsync();
+
+        await voter.AssertHasTasksAsync([await voter.CreateOneShotAsync(InAnHour, Receiver.Url)]);
+        Assert.That(Voters(await voter.MembersAsync()), Is.EqualTo(1));
+    }
+
+    [Test]
     public async Task One_node_grows_to_three_without_a_restart_and_survives_its_own_loss()
     {
         var first = await Daemons.StartOneAsync();

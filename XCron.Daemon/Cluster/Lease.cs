@@ -77,6 +77,9 @@ internal sealed class Lease(
     /// <summary>How much memory tasks may use on this node.</summary>
     public long TaskMemoryBytes { get; init; }
 
+    /// <summary>Whether this node is not to get a vote.</summary>
+    public bool StaysLearner { get; init; }
+
     /// <summary>Whether callbacks may be sent now.</summary>
     public bool MaySend => time.GetTimestamp() < Volatile.Read(ref _until) || IsAlone();
 
@@ -261,6 +264,7 @@ internal sealed class Lease(
                 Busy = IsBusy(),
                 Rules = ShardRules.Newest,
                 TaskMemoryBytes = TaskMemoryBytes,
+                StaysLearner = StaysLearner,
                 NowMs = time.GetUtcNow().ToUnixTimeMilliseconds(),
             };
 

@@ -216,10 +216,11 @@ internal sealed class RemovedNodes
 }
 
 /// <summary>
-/// Makes every learner a voter when it has caught up, because xcron has no permanent learners. Runs on every node, but
-/// acts only on the leader.
+/// Makes a learner a voter when it has caught up and its session asks for a vote. Runs on every node, but acts only on
+/// the leader.
 /// </summary>
-internal sealed class LearnerPromotion(IMemberAccess raft, TimeProvider timeProvider, PeersTrace trace)
+internal sealed class LearnerPromotion(
+    IMemberAccess raft, ITaskReader tasks, TimeProvider timeProvider, PeersTrace trace)
 {
     private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(250);
 
@@ -254,7 +255,8 @@ internal sealed class LearnerPromotion(IMemberAccess raft, TimeProvider timeProv
         var learners = raft.Membership.Members.Where(member => member.Suffrage == Suffrage.Learner).ToArray();
         foreach (var learner in learners.Where(learner => raft.IsCaughtUp(learner.Id)))
         {
-            if (await raft.PromoteAsync(learner.Id, cancellationToken) is ChangeOutcome.Changed)
+            if (tasks.Ownership.Find(learner.Id) is { LastRenewal.StaysLearner: false }
+                && await raft.PromoteAsync(learner.Id, cancellationToken) is ChangeOutcome.Changed)
                 trace.LearnerPromoted(learner.Id, learner.Address);
         }
 

@@ -83,6 +83,10 @@ internal static class ConfigurationKeys
         + "first copies the data, and becomes a voting member when it has caught up. After that, this setting is "
         + "ignored. Empty: the node does not join a cluster.");
 
+    public static readonly TypedKey<bool> Learner = new("peer.learner", Defaults.Peer.Learner, ValueKinds.Flag(),
+        "Whether a node that joins stays a learner. It serves clients and sends callbacks, but gets no vote. A node "
+        + "that already has a vote keeps it.");
+
     public static readonly TypedKey<string> Self = new("peer.self", Defaults.Peer.Self, ValueKinds.OptionalHost(),
         "The address at which the other nodes reach this one. Needed only if xcron cannot detect which address in "
         + "peer_hosts belongs to this machine. Empty: xcron detects it.");
@@ -221,10 +225,10 @@ internal static class ConfigurationKeys
     public static IReadOnlyList<ConfigurationKey> All { get; } =
     [
         Env, HttpPort, MonitorPort, PeerPort, Bind, RaftDir, DefaultTimezone, RequestTimeout, MaxRequestBytes,
-        MaxTaskMemoryBytes, OwnerTimeout, CompletedRetention, MisfireThreshold, DrainTimeout, PeerHosts, Join, Self,
-        SharedSecret, ElectionTimeout, HeartbeatInterval, SegmentBytes, SnapshotLogBytes, MaxConcurrent, MaxPerHost,
-        Allow, Deny, SigningSecrets, TargetCa, ClientCert, ClientKey, AlertsTo, LateAfter, ConsoleUrl, ApiKeys, Open,
-        PeerCert, PeerKey, PeerCa, HttpCert, HttpKey, Level, Audit,
+        MaxTaskMemoryBytes, OwnerTimeout, CompletedRetention, MisfireThreshold, DrainTimeout, PeerHosts, Join, Learner,
+        Self, SharedSecret, ElectionTimeout, HeartbeatInterval, SegmentBytes, SnapshotLogBytes, MaxConcurrent,
+        MaxPerHost, Allow, Deny, SigningSecrets, TargetCa, ClientCert, ClientKey, AlertsTo, LateAfter, ConsoleUrl,
+        ApiKeys, Open, PeerCert, PeerKey, PeerCa, HttpCert, HttpKey, Level, Audit,
     ];
 
     /// <summary>The tables of the file.</summary>

@@ -184,6 +184,7 @@ internal static class ConfigurationLoader
         {
             PeerHosts = values.Get(ConfigurationKeys.PeerHosts),
             Join = values.Get(ConfigurationKeys.Join),
+            Learner = values.Get(ConfigurationKeys.Learner),
             Self = self,
             SharedSecret = values.Get(ConfigurationKeys.SharedSecret),
         },

@@ -71,6 +71,9 @@ internal static class OptionsRules
             yield return Sentence(values, [Join, PeerHosts],
                 "[peer] join and peer_hosts are both given; use only one of them: peer_hosts for a new cluster, join "
                 + "for an existing one.");
+        if (join.Count == 0 && values.Get(Learner))
+            yield return Sentence(values, [Learner, Join],
+                "[peer] learner is true, but join is empty; a learner must join an existing cluster.");
         if (join.Count == 1 && join[0] == self)
             yield return Sentence(values, [Join, Self],
                 $"[peer] join has only \"{self}\", which is this node itself; must have other nodes of the cluster.");

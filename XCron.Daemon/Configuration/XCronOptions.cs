@@ -88,6 +88,9 @@ internal sealed class PeerSection
     /// <summary>Nodes of an existing cluster to join, in the same form; empty if this node does not join one.</summary>
     public IReadOnlyList<string> Join { get; init; } = [];
 
+    /// <summary>Whether a node that joins gets no vote.</summary>
+    public bool Learner { get; init; }
+
     /// <summary>This node's address, as its peers use it. After loading, it is never empty.</summary>
     public string Self { get; init; } = "";
 

@@ -89,6 +89,7 @@ internal sealed class Scheduler : IAsyncDisposable
             IsBusy = () => _firing!.IsBusy,
             IsUnfit = () => _firing!.IsShort || _time.IsInDoubt || _liveness!.IsClockInDoubt,
             TaskMemoryBytes = taskMemory.Bytes,
+            StaysLearner = options.Peer.Learner,
         };
         _liveness = new Liveness(_raft, _state, _lease, options.OwnerTimeout, TimeProvider.System, _peersTrace);
         _recalls = new Recalls(_state, Session, _time);
@@ -176,7 +177,7 @@ internal sealed class Scheduler : IAsyncDisposable
             _liveness.RunAsync(_stopping.Token),
             admission.RunAsync(wasMember, mark.TrySet, _stopping.Token),
             search.RunAsync(_stopping.Token),
-            new LearnerPromotion(_raft, _time, _peersTrace).RunAsync(_stopping.Token),
+            new LearnerPromotion(_raft, _state, _time, _peersTrace).RunAsync(_stopping.Token),
             _memory.RunAsync(_stopping.Token),
             _alerts.RunAsync(_stopping.Token),
         ];

@@ -280,7 +280,7 @@ export const chinese = {
     title: '集群',
     summary: (nodes, leader) =>
       nodes === 1 ? '只有一个节点。有三个节点时，失去一个也不受影响。' : `${nodes} 个节点，主节点为 ${leader}`,
-    role: { leader: '主节点', follower: '从节点', candidate: '竞选中', learner: '同步中', silent: '失去联系' },
+    role: { leader: '主节点', follower: '从节点', candidate: '竞选中', learner: '学习节点', silent: '失去联系' },
     self: ' · 提供本页面',
     upSince: '启动于 ',
     silentSince: '失去联系始于 ',
