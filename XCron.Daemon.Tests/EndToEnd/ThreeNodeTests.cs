@@ -76,21 +76,12 @@ internal sealed class ThreeNodeTests : ThreeDaemons
         var (leader, _) = await Daemons.LeaderAsync(Daemons[0]);
         var others = Daemons.All.Where(daemon => daemon != leader).ToArray();
 
+        var underWay = Task.WhenAll(
+            Enumerable.Range(0, 40).Select(i => others[i % 2].CreateOneShotAsync(due, Receiver.Url)));
         await leader.KillAsync();
         var outage = Stopwatch.GetTimestamp();
-        while (true)
-        {
-            var answer = await others[0].PostAsync(
-                "/xcron/createTask",
-                $$"""{"type":2,"format":"{{due}}","callback":{"url":"{{Receiver.Url}}"},"name":"after-the-kill"}""");
-            if (answer.GetProperty("code").GetInt32() == 0)
-            {
-                ids.Add(answer.GetProperty("data").GetProperty("task_id").GetString()!);
-                break;
-            }
-
-            Assert.That(Stopwatch.GetElapsedTime(outage).TotalSeconds, Is.LessThan(10), answer.ToString());
-        }
+        ids.Add(await others[0].CreateOneShotAsync(due, Receiver.Url));
+        ids.AddRange(await underWay);
 
         var back = Stopwatch.GetElapsedTime(outage);
         await Receiver.WaitForAsync(ids.Count, TimeSpan.FromSeconds(20));

@@ -30,6 +30,21 @@ internal sealed class MemberOperationsTests
     }
 
     [Test]
+    public async Task Several_members_are_added_by_one_change()
+    {
+        await _node.ReadBarrierAsync();
+        var status = _node.Status;
+        var learner = Learner with { Suffrage = Suffrage.Learner };
+        Member[] members = [.. status.Membership.Members, learner, learner with { Id = new(78), Address = "[::1]:9" }];
+
+        var outcome = await _node
+            .ChangeMembersAsync(new Membership(status.Membership.ClusterId, members), status.MembershipIndex)
+            .WaitAsync(Limit);
+
+        Assert.That(((ChangeOutcome.Changed)outcome).Membership.Members, Is.EquivalentTo(members));
+    }
+
+    [Test]
     public async Task A_learner_is_added_and_the_status_and_the_stream_of_memberships_show_it()
     {
         var memberships = _node.WatchMembershipAsync().GetAsyncEnumerator();

@@ -42,6 +42,20 @@ internal sealed class SnapshotTriggerTests
         Assert.That(_taken, Is.EqualTo(2));
     }
 
+    [Test]
+    public async Task A_caller_who_asks_while_one_is_written_gets_the_next_one()
+    {
+        Apply(LogBytes / EntryBytes);
+        var done = new TaskCompletionSource<LogIndex>();
+        _trigger.Request(done, _machine, new LogIndex(_applied), new Term(1));
+
+        _trigger.Ended(Sample.Mark(_applied - 10, 1));
+        Apply(1);
+        _trigger.Ended(Sample.Mark(_applied, 1));
+
+        Assert.That((_taken, (await done.Task).Value), Is.EqualTo((2, _applied)));
+    }
+
     private void Apply(int entries)
     {
         for (var i = 0; i < entries; i++)

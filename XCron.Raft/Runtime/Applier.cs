@@ -106,6 +106,7 @@ internal sealed class Applier : Station<ApplierJob>
                 break;
             case ApplierJob.SnapshotEnded ended:
                 _snapshots.Ended(ended.Mark);
+                _snapshots.TakeIfDue(_stateMachine, _applied, _appliedTerm);
                 break;
             default:
                 throw new System.Diagnostics.UnreachableException(job.GetType().Name);

@@ -23,6 +23,9 @@ internal sealed class SnapshotTrigger
     private long _bytesSince;
     private bool _isWriting;
 
+    // How many of the waiting callers asked before the current snapshot was taken. The others wait for the next one.
+    private int _served;
+
     /// <param name="logBytes">How many payload bytes are applied between two snapshots.</param>
     /// <param name="start">The position and the membership of the state machine at the start.</param>
     /// <param name="proposals">The newest proposals there.</param>
@@ -82,7 +85,7 @@ internal sealed class SnapshotTrigger
         // The log may have filled the disk. In the meantime, deleted data may have made the snapshot small enough.
         if (mark is null)
             _bytesSince = Math.Max(_bytesSince, _logBytes - (_logBytes / RetryShare));
-        foreach (var done in _waiting)
+        foreach (var done in _waiting[.._served])
         {
             if (mark is null)
                 done.TrySetException(new IOException("The snapshot could not be written. The log messages say why."));
@@ -90,7 +93,7 @@ internal sealed class SnapshotTrigger
                 done.TrySetResult(mark.Index);
         }
 
-        _waiting.Clear();
+        _waiting.RemoveRange(0, _served);
     }
 
     public void Restored(SnapshotMark mark)
@@ -111,6 +114,7 @@ internal sealed class SnapshotTrigger
     {
         _bytesSince = 0;
         _isWriting = true;
+        _served = _waiting.Count;
         var mark = new SnapshotMark(applied, term, _membership, _membershipIndex) { Proposals = Proposals };
         _write(mark, stateMachine.Capture());
     }

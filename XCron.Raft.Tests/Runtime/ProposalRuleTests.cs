@@ -1,0 +1,96 @@
+using XCron.Raft.Core;
+using XCron.Raft.Runtime;
+using XCron.Raft.Tests.Core;
+using XCron.Raft.Tests.Storage;
+
+namespace XCron.Raft.Tests.Runtime;
+
+/// <summary>The rules by which a proposal is applied at most once, and its caller is told the truth.</summary>
+internal sealed class ProposalRuleTests
+{
+    private const long Process = 77;
+
+    [TestCase(2, 0, 1)]
+    [TestCase(2, 1, 0)]
+    [TestCase(9, 0, 0)]
+    public void A_leader_takes_a_proposal_once_and_only_from_a_member_in_its_term(int from, int termsAgo, int taken)
+    {
+        var leader = new CoreCluster(3).Elect(1);
+        var before = leader.Last;
+        var request = new Message.ProposeRequest
+        {
+            From = Make.Id(from), To = leader.Id, Term = new Term(leader.Term - termsAgo), Process = Process, After = 0,
+            Proposals = [new Proposed(1, default, new byte[8])],
+        };
+
+        leader.Receive(request, request);
+
+        Assert.That(leader.Last - before, Is.EqualTo(taken));
+    }
+
+    [Test]
+    public void A_refusal_is_final_only_if_no_earlier_leader_got_the_proposal()
+    {
+        var node = new CoreNode(3, Make.State(Make.Cluster(3), [1]));
+        node.Receive(Say.Heartbeat(1, 3, term: 2));
+        node.Propose();
+        node.Receive(Say.Heartbeat(2, 3, term: 3));
+        node.Propose();
+
+        node.Receive(new Message.ProposeRefusal
+        {
+            From = Make.Id(2), To = node.Id, Term = new Term(3), Process = node.Core.Proposals.Process,
+            Refused = [(1, RejectReason.Overloaded), (2, RejectReason.Overloaded)],
+        });
+
+        Assert.That(node.Refused.Keys, Is.EqualTo(new long[] { 2 }));
+    }
+
+    [Test]
+    public void A_proposal_is_rejected_when_a_later_one_is_applied_without_it()
+    {
+        var (outcomes, proposals) = ThreeProposals();
+        var taken = new List<Proposal?>();
+
+        outcomes.Take([EntryOf(Process, 2)], taken);
+
+        Assert.That(taken, Is.EqualTo(new[] { proposals[1] }));
+        Assert.That(proposals.Select(OutcomeOf).ToArray(), Is.EqualTo(new[] { "Rejected", null, null }));
+    }
+
+    [Test]
+    public void After_a_snapshot_the_proposals_in_it_are_unknown_and_later_ones_stay_open()
+    {
+        var (outcomes, proposals) = ThreeProposals();
+
+        outcomes.Restored(Sample.Mark(10, 1) with { Proposals = [EntryOf(Process, 2).Proposal] });
+
+        Assert.That(proposals.Select(OutcomeOf).ToArray(), Is.EqualTo(new[] { "Unknown", "Unknown", null }));
+    }
+
+    [Test]
+    public void An_entry_from_a_copy_of_the_directory_completes_no_proposal()
+    {
+        var (outcomes, _) = ThreeProposals();
+        var copies = Enumerable.Range(0, 3).Select(static _ => ProposalId.NextProcess(Process));
+
+        outcomes.Take([EntryOf(Process + 1, 2)], []);
+
+        Assert.That(outcomes.Count, Is.EqualTo(3));
+        Assert.That(copies.Distinct().Count(), Is.GreaterThan(1), "copies start as different processes");
+    }
+
+    private static (AwaitedOutcomes, Proposal[]) ThreeProposals()
+    {
+        var outcomes = new AwaitedOutcomes(Make.Id(1)) { Process = Process };
+        var proposals = Enumerable.Range(1, 3).Select(number => new Proposal(new()) { Number = number }).ToArray();
+        Array.ForEach(proposals, outcomes.Add);
+        return (outcomes, proposals);
+    }
+
+    private static LogEntry EntryOf(long process, long number) =>
+        Make.Command(5, 1) with { Proposal = new ProposalId(Make.Id(1), process, number) };
+
+    private static string? OutcomeOf(Proposal proposal) =>
+        proposal.Outcome is { IsCompleted: true } outcome ? outcome.Result.GetType().Name : null;
+}
