@@ -90,7 +90,7 @@ internal static class DamagedNode
         int? exitCode;
         try
         {
-            exitCode = Renew(recovery, await quarantine.RunAsync(stopping), logger);
+            exitCode = JoinAnew(recovery, await quarantine.RunAsync(stopping), logger);
         }
         catch (OperationCanceledException) when (stopping.IsCancellationRequested)
         {
@@ -102,7 +102,7 @@ internal static class DamagedNode
         return exitCode;
     }
 
-    private static int? Renew(RaftRecovery recovery, Membership known, ILogger logger)
+    private static int? JoinAnew(RaftRecovery recovery, Membership known, ILogger logger)
     {
         switch (recovery.JoinAnew(known))
         {
