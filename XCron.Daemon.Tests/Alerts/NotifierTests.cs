@@ -72,11 +72,11 @@ internal sealed class NotifierTests
     {
         var node = Node(First);
         End(1, ok: false);
-        node.Replica.NextFault = static () => MemoryProposer.Fault.UnknownAndLost;
+        node.Proposer.NextFault = static () => MemoryProposer.Fault.UnknownAndLost;
         await TurnAsync(node, 60);
         Assert.That(_heard, Has.Count.EqualTo(1));
 
-        node.Replica.NextFault = static () => MemoryProposer.Fault.None;
+        node.Proposer.NextFault = static () => MemoryProposer.Fault.None;
         await TurnAsync(node, 2);
         Assert.That(_log.Tasks.Alerts.Addresses.Single().Told, Is.EqualTo(1));
     }
@@ -86,10 +86,10 @@ internal sealed class NotifierTests
     {
         var first = Node(First);
         End(1, ok: false);
-        first.Replica.NextFault = static () => MemoryProposer.Fault.Rejected;
+        first.Proposer.NextFault = static () => MemoryProposer.Fault.Rejected;
         await TurnAsync(first, 12);
         _log.AssignAll(Second);
-        first.Replica.NextFault = static () => MemoryProposer.Fault.None;
+        first.Proposer.NextFault = static () => MemoryProposer.Fault.None;
         await TurnAsync(first, 1);
         await TurnAsync(Node(Second), 30);
 
@@ -101,7 +101,7 @@ internal sealed class NotifierTests
     {
         var node = Node(First);
         End(1, ok: false);
-        node.Replica.Barrier = static () => false;
+        node.Proposer.Barrier = static () => false;
         await TurnAsync(node, 60);
 
         Assert.That(_heard, Is.Empty);
@@ -167,10 +167,10 @@ internal sealed class NotifierTests
     {
         Assert.That(AlertAddress.TryParse(address, out var to));
         var replica = new MemoryReplica(_log);
-        var replica = new MemoryProposer(_log, replica);
+        var proposer = new MemoryProposer(_log, replica);
         var notifier = new Notifier(
-            to!, replica.Tasks, replica, self, new AlertOptions { To = [to!] }, HearAsync, _clock, NullLogger.Instance);
-        return new TestNode(replica, async () =>
+            to!, replica.Tasks, proposer, self, new AlertOptions { To = [to!] }, HearAsync, _clock, NullLogger.Instance);
+        return new TestNode(proposer, async () =>
         {
             _clock.Advance(TurnMs);
             replica.Follow();
@@ -215,5 +215,5 @@ internal sealed class NotifierTests
         }]));
     }
 
-    private sealed record TestNode(MemoryProposer Replica, Func<Task> TurnAsync);
+    private sealed record TestNode(MemoryProposer Proposer, Func<Task> TurnAsync);
 }

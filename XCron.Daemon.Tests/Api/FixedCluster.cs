@@ -1,4 +1,3 @@
-using XCron.Daemon.Api;
 using XCron.Daemon.Api.Endpoints;
 using XCron.Raft;
 

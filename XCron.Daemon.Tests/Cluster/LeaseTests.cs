@@ -1,3 +1,4 @@
+using XCron.Daemon.Cluster;
 using XCron.Daemon.Tasks;
 using XCron.Daemon.Tests.Firing;
 using XCron.Proto.Tasks;
@@ -22,7 +23,7 @@ internal sealed class LeaseTests
         var ending = Task.CompletedTask;
         judge.Do(() => ending = late.EndSilentAsync());
 
-        world.GoOn(100, () => Assert.That(world.Log.Tasks.Ownership.Live.Count(), Is.EqualTo(3)));
+        world.GoOn(100, () => Assert.That(world.Log.Tasks.Ownership.Live.Length, Is.EqualTo(3)));
         await ending;
     }
 

@@ -344,7 +344,10 @@ internal sealed class MemberChangesTests
         CancellationToken cancellationToken)
     {
         _raft.Become(Of(1, "a:1"), Of(4, "d:1", Suffrage.Learner), Of(5, "e:1", Suffrage.Learner));
-        var promotion = new LearnerPromotion(_raft, _time, Traces.None);
+        var log = new MemoryLog();
+        log.Apply(Sessions.Renew(new OwnerSession(new NodeId(4), 1)));
+        log.Apply(Sessions.Renew(new OwnerSession(new NodeId(5), 1)));
+        var promotion = new LearnerPromotion(_raft, log.Tasks, _time, Traces.None);
         _raft.CaughtUp.Add(new NodeId(5));
 
         _raft.Lead(new NodeId(2));

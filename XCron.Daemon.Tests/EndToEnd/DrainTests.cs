@@ -54,6 +54,18 @@ internal sealed class DrainTests : DaemonFixture
     }
 
     [Test]
+    public async Task A_run_that_fails_while_the_only_node_stops_is_in_its_log()
+    {
+        var daemon = await Daemons.StartOneAsync();
+        Receiver.Answer = static _ => System.Net.HttpStatusCode.BadGateway;
+        await CallAsync(daemon, TimeSpan.FromSeconds(1));
+
+        await daemon.StopAsync(Limit);
+
+        Assert.That(daemon.Output, Does.Contain("failed for good"));
+    }
+
+    [Test]
     public async Task One_node_serves_while_it_waits_for_a_callback_and_ends_when_that_has()
     {
         var daemon = await Daemons.StartOneAsync();

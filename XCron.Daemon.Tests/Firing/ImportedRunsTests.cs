@@ -184,7 +184,7 @@ internal sealed class ImportedRunsTests : IDisposable
             Assert.That(import.Data.GetProperty("unchanged").GetInt32(), Is.EqualTo(1 - created), import.Text);
         }
 
-        foreach (var command in other.Proposer.Proposed)
+        foreach (var command in other.Replica.Proposed)
             _log.Apply(command);
     }
 

@@ -36,7 +36,7 @@ internal sealed class ProcessMembers
             InForce = () => _raft.Membership.WithEpoch(_raft.Epoch),
         };
         _changes = new MemberChanges(_raft, dialer, options, clock, process.State);
-        _promotion = new LearnerPromotion(_raft, clock, Traces.None);
+        _promotion = new LearnerPromotion(_raft, process.State, clock, Traces.None);
         string[] hosts = [.. world.Machines.Select(static machine => machine.Address)];
         _admission = new Admission(
             _raft, dialer, options, hosts, clock, new Random(random.Next()), Traces.None);

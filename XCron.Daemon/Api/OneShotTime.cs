@@ -49,8 +49,8 @@ internal static partial class OneShotTime
             return null;
         return new ApiError(
             ApiCode.PastTimestamp,
-            $"format is {Encoding.UTF8.GetString(format)}, which was {pastSeconds} seconds ago; must not be more than " +
-            $"{PastToleranceSeconds} seconds in the past (now is {nowMs / MsPerSecond})")
+            $"format is {Encoding.UTF8.GetString(format)}, which was {pastSeconds} seconds ago; must not be " +
+            $"more than {PastToleranceSeconds} seconds in the past (now is {nowMs / MsPerSecond})")
         {
             MayBeRetry = true,
         };

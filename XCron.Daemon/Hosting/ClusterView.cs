@@ -1,5 +1,4 @@
 using XCron.Daemon.Alerts;
-using XCron.Daemon.Api;
 using XCron.Daemon.Api.Endpoints;
 using XCron.Daemon.Cluster;
 using XCron.Daemon.Diagnostics;

@@ -84,7 +84,7 @@ internal sealed class SnapshotTrigger
 
         // The log may have filled the disk. In the meantime, deleted data may have made the snapshot small enough.
         if (mark is null)
-            _bytesSince = Math.Max(_bytesSince, _logBytes - (_logBytes / RetryShare));
+            _bytesSince = Math.Max(_bytesSince, _logBytes - Math.Max(1, _logBytes / RetryShare));
         foreach (var done in _waiting[.._served])
         {
             if (mark is null)
