@@ -169,7 +169,8 @@ internal sealed class NotifierTests
         var replica = new MemoryReplica(_log);
         var proposer = new MemoryProposer(_log, replica);
         var notifier = new Notifier(
-            to!, replica.Tasks, proposer, self, new AlertOptions { To = [to!] }, HearAsync, _clock, NullLogger.Instance);
+            to!, replica.Tasks, proposer, self, new AlertOptions { To = [to!] }, HearAsync, _clock,
+            NullLogger.Instance);
         return new TestNode(proposer, async () =>
         {
             _clock.Advance(TurnMs);

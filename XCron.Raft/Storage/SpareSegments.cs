@@ -2,15 +2,21 @@ namespace XCron.Raft.Storage;
 
 /// <summary>
 /// Spare files for new segments. They have their full length, so that a sync does not change metadata. They are created
-/// in small steps, or left over from deleted segments. There are at most two. Only for the writer's thread.
+/// in small steps, or left over from deleted segments. Only for the writer's thread.
 /// </summary>
 internal sealed class SpareSegments : IDisposable
 {
-    private const int MaxSpares = 2;
+    // A snapshot frees five segments at once with the default sizes. Deleting them and filling new ones with zeros
+    // delays the writes of the log. But if disk space is scarce, only two are kept.
+    private const int MaxSpares = 6;
+    private const int MaxSparesIfScarce = 2;
+    private const int PlentySegments = 256;
+
     private const string Prefix = "spare-";
     private const string OversizeName = "spare-oversize";
 
     private static readonly byte[] Zeros = new byte[256 * 1024];
+    private static readonly string[] Names = [.. Enumerable.Range(0, MaxSpares).Select(number => $"{Prefix}{number}")];
 
     private readonly IDisk _disk;
     private readonly long _segmentBytes;
@@ -115,6 +121,9 @@ internal sealed class SpareSegments : IDisposable
     /// </summary>
     public bool TryRecycle(LogSegment segment)
     {
+        var spares = _ready.Count + (_unfinished is null ? 0 : 1);
+        if (spares >= MaxSparesIfScarce && _disk.FreeBytes < PlentySegments * _segmentBytes)
+            return false;
         if (segment.Header.FileBytes != _segmentBytes || FreeName() is not { } name)
             return false;
 
@@ -142,7 +151,7 @@ internal sealed class SpareSegments : IDisposable
     {
         var file = _disk.Open(name);
         var spare = new Spare(name, file, _segmentBytes, Recycled: true);
-        if (IsSpareName(name) && file.Length == _segmentBytes)
+        if (Names.Contains(name) && file.Length == _segmentBytes)
             _ready.Add(spare);
         else
             Remove(spare);
@@ -185,19 +194,8 @@ internal sealed class SpareSegments : IDisposable
         _disk.Delete(spare.Name);
     }
 
-    private static bool IsSpareName(string name) => name is "spare-0" or "spare-1";
-
-    private string? FreeName()
-    {
-        for (var i = 0; i < MaxSpares; i++)
-        {
-            var name = i == 0 ? "spare-0" : "spare-1";
-            if (_ready.TrueForAll(spare => spare.Name != name) && _unfinished?.Name != name)
-                return name;
-        }
-
-        return null;
-    }
+    private string? FreeName() =>
+        Array.Find(Names, name => _unfinished?.Name != name && _ready.TrueForAll(spare => spare.Name != name));
 }
 
 /// <summary>A file that is ready to become a segment.</summary>
