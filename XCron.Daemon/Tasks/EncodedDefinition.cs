@@ -32,42 +32,42 @@ internal static class EncodedDefinition
     public static bool TryRead(
         ReadOnlySpan<byte> definition, out TaskType type, out ReadOnlySpan<byte> name, out bool isPaused)
     {
+        (type, isPaused) = (TaskType.Unspecified, false);
+        name = default;
         try
         {
-            var head = Read(definition);
-            (type, isPaused) = (head.Type, head.IsPaused);
-            name = head.Name;
+            ReadHead(definition, ref type, ref name, ref isPaused);
             return Utf8.IsValid(name);
         }
         catch (InvalidDataException)
         {
-            (type, isPaused) = (TaskType.Unspecified, false);
-            name = default;
             return false;
         }
     }
 
-    public static TaskType TypeOf(ReadOnlySpan<byte> definition) => Read(definition).Type;
+    public static TaskType TypeOf(ReadOnlySpan<byte> definition) => (TaskType)Number(definition, DefinitionTag.Type);
 
     /// <summary>Returns the name; empty if the task has none.</summary>
-    public static string NameOf(ReadOnlySpan<byte> definition) => Encoding.UTF8.GetString(Read(definition).Name);
+    public static string NameOf(ReadOnlySpan<byte> definition) => Encoding.UTF8.GetString(Utf8NameOf(definition));
 
     /// <inheritdoc cref="NameOf"/>
-    public static ReadOnlySpan<byte> Utf8NameOf(ReadOnlySpan<byte> definition) => Read(definition).Name;
+    public static ReadOnlySpan<byte> Utf8NameOf(ReadOnlySpan<byte> definition) => Bytes(definition, DefinitionTag.Name);
 
-    public static Overlap OverlapOf(ReadOnlySpan<byte> definition) => Read(definition).Overlap;
+    public static Overlap OverlapOf(ReadOnlySpan<byte> definition) =>
+        (Overlap)Number(definition, DefinitionTag.Overlap);
 
     /// <summary>In UTF-8; empty for the default queue.</summary>
-    public static ReadOnlySpan<byte> QueueOf(ReadOnlySpan<byte> definition) => Read(definition).Queue;
+    public static ReadOnlySpan<byte> QueueOf(ReadOnlySpan<byte> definition) => Bytes(definition, DefinitionTag.Queue);
 
     /// <summary>Returns the body; empty if there is none.</summary>
-    public static ReadOnlySpan<byte> BodyOf(ReadOnlySpan<byte> definition) => Read(definition).Body;
+    public static ReadOnlySpan<byte> BodyOf(ReadOnlySpan<byte> definition) => Bytes(definition, DefinitionTag.Body);
 
     /// <summary>Whether max_attempts is 1. An attempt that may have been sent is then never repeated.</summary>
-    public static bool IsSentAtMostOnce(ReadOnlySpan<byte> definition) => Read(definition).MaxAttempts == 1;
+    public static bool IsSentAtMostOnce(ReadOnlySpan<byte> definition) =>
+        Number(definition, DefinitionTag.MaxAttempts) == 1;
 
     /// <summary>Whether to send no alerts when the task fails.</summary>
-    public static bool IsWithoutAlert(ReadOnlySpan<byte> definition) => Read(definition).IsWithoutAlert;
+    public static bool IsWithoutAlert(ReadOnlySpan<byte> definition) => Number(definition, DefinitionTag.NoAlert) != 0;
 
     public static ScheduleTerms TermsOf(ReadOnlySpan<byte> definition)
     {
@@ -117,89 +117,43 @@ internal static class EncodedDefinition
     }
 
     /// <summary>Returns the time zone in UTF-8; empty for one-time tasks.</summary>
-    public static ReadOnlySpan<byte> TimezoneOf(ReadOnlySpan<byte> definition)
-    {
-        var reader = new WireReader(definition);
-        while (!reader.AtEnd)
-        {
-            var tag = reader.ReadTag();
-            if (tag == DefinitionTag.Timezone)
-                return reader.ReadBytes();
-            if (tag != DefinitionTag.Type)
-                reader.Skip(tag);
-            else if (reader.ReadVarint() == (ulong)TaskType.OneShot)
-                return [];
-        }
-
-        return [];
-    }
+    public static ReadOnlySpan<byte> TimezoneOf(ReadOnlySpan<byte> definition) =>
+        TypeOf(definition) == TaskType.OneShot ? [] : Bytes(definition, DefinitionTag.Timezone);
 
     /// <summary>Returns the callback URL; empty if there is none.</summary>
-    public static string UrlOf(ReadOnlySpan<byte> definition)
+    public static string UrlOf(ReadOnlySpan<byte> definition) =>
+        Encoding.UTF8.GetString(Bytes(definition, DefinitionTag.Url));
+
+    private static void ReadHead(
+        ReadOnlySpan<byte> definition, ref TaskType type, ref ReadOnlySpan<byte> name, ref bool isPaused)
     {
-        var reader = new WireReader(definition);
-        while (!reader.AtEnd)
+        for (var reader = new WireReader(definition); !reader.AtEnd;)
         {
             var tag = reader.ReadTag();
-            if (tag == DefinitionTag.Url)
-                return Encoding.UTF8.GetString(reader.ReadBytes());
-            reader.Skip(tag);
+            if (tag == DefinitionTag.Type)
+                type = (TaskType)(int)reader.ReadVarint();
+            else if (tag == DefinitionTag.Name)
+                name = reader.ReadBytes();
+            else if (tag == DefinitionTag.Paused)
+                isPaused = reader.ReadVarint() != 0;
+            else
+                reader.Skip(tag);
         }
-
-        return "";
     }
 
-    private static Head Read(ReadOnlySpan<byte> definition)
+    private static ReadOnlySpan<byte> Bytes(ReadOnlySpan<byte> definition, uint tag) =>
+        Find(definition, tag) is { AtEnd: false } value ? value.ReadBytes() : [];
+
+    private static int Number(ReadOnlySpan<byte> definition, uint tag) =>
+        Find(definition, tag) is { AtEnd: false } value ? (int)value.ReadVarint() : 0;
+
+    /// <summary>Returns a reader at the value of a field, or at the end if the definition does not have it.</summary>
+    private static WireReader Find(ReadOnlySpan<byte> definition, uint wanted)
     {
-        var head = default(Head);
         var reader = new WireReader(definition);
-        while (!reader.AtEnd)
-        {
-            switch (reader.ReadTag())
-            {
-                case DefinitionTag.Type:
-                    head.Type = (TaskType)(int)reader.ReadVarint();
-                    break;
-                case DefinitionTag.Name:
-                    head.Name = reader.ReadBytes();
-                    break;
-                case DefinitionTag.Body:
-                    head.Body = reader.ReadBytes();
-                    break;
-                case DefinitionTag.MaxAttempts:
-                    head.MaxAttempts = (int)reader.ReadVarint();
-                    break;
-                case DefinitionTag.Overlap:
-                    head.Overlap = (Overlap)(int)reader.ReadVarint();
-                    break;
-                case DefinitionTag.Paused:
-                    head.IsPaused = reader.ReadVarint() != 0;
-                    break;
-                case DefinitionTag.NoAlert:
-                    head.IsWithoutAlert = reader.ReadVarint() != 0;
-                    break;
-                case DefinitionTag.Queue:
-                    head.Queue = reader.ReadBytes();
-                    break;
-                case var tag:
-                    reader.Skip(tag);
-                    break;
-            }
-        }
-
-        return head;
-    }
-
-    private ref struct Head
-    {
-        public TaskType Type;
-        public ReadOnlySpan<byte> Name;
-        public ReadOnlySpan<byte> Body;
-        public ReadOnlySpan<byte> Queue;
-        public int MaxAttempts;
-        public Overlap Overlap;
-        public bool IsPaused;
-        public bool IsWithoutAlert;
+        while (!reader.AtEnd && reader.ReadTag() is var tag && tag != wanted)
+            reader.Skip(tag);
+        return reader;
     }
 }
 

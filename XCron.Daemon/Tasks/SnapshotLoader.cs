@@ -10,6 +10,8 @@ namespace XCron.Daemon.Tasks;
 /// </summary>
 internal static class SnapshotLoader
 {
+    private const int BlocksAhead = 3;
+
     private static readonly StrictParser<SnapshotHeader> HeaderParser = new(SnapshotHeader.Parser);
     private static readonly StrictParser<TaskRecordMessage> RecordParser = new(TaskRecordMessage.Parser);
 
@@ -36,28 +38,25 @@ internal static class SnapshotLoader
 
         var gauges = new long[CounterNames.GaugeCount];
         var lastShard = 0;
-        var adding = Task.CompletedTask;
+        var checking = new Queue<Task<CheckedBlock>>();
         try
         {
             for (var left = header.TaskCount; left > 0;)
             {
-                var block = Check(tables.Queues, await frames.NextAsync(left, cancellationToken));
-                left -= block.Frames.Count;
-                for (var gauge = 0; gauge < gauges.Length; gauge++)
-                    gauges[gauge] += block.Gauges[gauge];
-                await adding;
-
-                // Read and check the next block while this one is added to the store. A small snapshot has only one
-                // block.
-                if (left > 0)
-                    adding = Task.Run(() => Add(tables, block, ref lastShard), cancellationToken);
-                else
-                    Add(tables, block, ref lastShard);
+                // Other threads check the next blocks while this one adds them in order. A small snapshot has only one
+                // block, and needs no other thread.
+                var next = await frames.NextAsync(left, cancellationToken);
+                left -= next.Count;
+                checking.Enqueue(left > 0
+                    ? Task.Run(() => Check(tables.Queues, next), cancellationToken)
+                    : Task.FromResult(Check(tables.Queues, next)));
+                while (checking.Count > (left > 0 ? BlocksAhead : 0))
+                    Add(tables, await checking.Dequeue(), gauges, ref lastShard);
             }
         }
         finally
         {
-            await adding.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await ((Task)Task.WhenAll(checking)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
 
         await frames.RequireEndAsync(cancellationToken);
@@ -108,8 +107,10 @@ internal static class SnapshotLoader
         return result;
     }
 
-    private static void Add(StateTables tables, CheckedBlock block, ref int lastShard)
+    private static void Add(StateTables tables, CheckedBlock block, long[] gauges, ref int lastShard)
     {
+        for (var gauge = 0; gauge < gauges.Length; gauge++)
+            gauges[gauge] += block.Gauges[gauge];
         tables.ExpectBytes(block.BytesToCome);
         for (var rest = block.Frames.Bytes; !rest.IsEmpty;)
         {

@@ -16,6 +16,8 @@ internal sealed class TaskQueue(string name)
 
     // Volatile: the whole object is replaced, so that readers see consistent limits.
     private volatile QueueLimits _limits = new();
+
+    // Interlocked: several threads count the tasks of a snapshot.
     private long _tasks;
     private long _open;
     private long _running;
@@ -67,11 +69,11 @@ internal sealed class TaskQueue(string name)
         Add(ref _failed, static task => task.HasFailed ? 1 : 0);
 
         void Add(ref long sum, Func<TaskRecord, int> count) =>
-            Volatile.Write(ref sum, sum + (after is null ? 0 : count(after)) - (before is null ? 0 : count(before)));
+            Interlocked.Add(ref sum, (after is null ? 0 : count(after)) - (before is null ? 0 : count(before)));
     }
 
     /// <summary>Adds a task that was never run.</summary>
-    public void CountNew() => Volatile.Write(ref _tasks, _tasks + 1);
+    public void CountNew() => Interlocked.Increment(ref _tasks);
 }
 
 /// <summary>The limits of a queue.</summary>

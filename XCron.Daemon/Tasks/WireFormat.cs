@@ -1,5 +1,5 @@
-using System.Buffers.Binary;
 using System.Numerics;
+using System.Runtime.CompilerServices;
 using Google.Protobuf;
 
 namespace XCron.Daemon.Tasks;
@@ -8,6 +8,10 @@ namespace XCron.Daemon.Tasks;
 /// Reads the wire format of protobuf without creating objects. Used for creates, because the generated classes would
 /// copy the definition twice. All methods throw <see cref="InvalidDataException"/> if the bytes end too early.
 /// </summary>
+/// <remarks>
+/// Every member is inlined or static, so that the reader stays in registers. As calls, they took 40 % of a restart in
+/// "bench scale".
+/// </remarks>
 internal ref struct WireReader(ReadOnlySpan<byte> bytes)
 {
     private const int MaxVarintBytes = 10;
@@ -16,87 +20,71 @@ internal ref struct WireReader(ReadOnlySpan<byte> bytes)
 
     public readonly bool AtEnd => _rest.IsEmpty;
 
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public uint ReadTag()
     {
         var tag = ReadVarint();
-        if (tag is 0 or > uint.MaxValue)
-            throw new InvalidDataException($"{tag} is no tag of a field.");
-        return (uint)tag;
+        return tag is 0 or > uint.MaxValue ? throw NoTag(tag) : (uint)tag;
     }
 
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public ulong ReadVarint()
     {
-        if (_rest.Length <= sizeof(ulong))
-            return ReadVarintByteByByte();
-
-        // Each byte has 7 bits of the number. The first byte below 0x80 is the last one.
-        var bytes = BinaryPrimitives.ReadUInt64LittleEndian(_rest);
-        var length = (BitOperations.TrailingZeroCount(~bytes & 0x8080_8080_8080_8080) / 8) + 1;
-        if (length == 1)
+        if (_rest is [< 0x80 and var only, ..])
         {
             _rest = _rest[1..];
-            return bytes & 0x7f;
+            return only;
         }
 
-        if (length > sizeof(ulong) && _rest[sizeof(ulong)] >= 0x80)
-            return ReadVarintByteByByte();
-
-        // Join neighbours: 7 bits and 7 bits, then 14 and 14, then 28 and 28. The ids of tasks have a ninth byte.
-        var value = length > sizeof(ulong) ? bytes : bytes & (ulong.MaxValue >> (64 - (8 * length)));
-        value = (value & 0x007f_007f_007f_007f) | ((value & 0x7f00_7f00_7f00_7f00) >> 1);
-        value = (value & 0x0000_3fff_0000_3fff) | ((value & 0x3fff_0000_3fff_0000) >> 2);
-        value = (value & 0x0000_0000_0fff_ffff) | ((value & 0x0fff_ffff_0000_0000) >> 4);
-        if (length > sizeof(ulong))
-            value |= (ulong)_rest[sizeof(ulong)] << 56;
+        var (value, length) = DecodeVarint(_rest);
         _rest = _rest[length..];
         return value;
     }
 
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public ReadOnlySpan<byte> ReadBytes() => Take(ReadVarint());
 
     /// <summary>Skips the value of a field.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public void Skip(uint tag)
     {
-        switch (tag & 7)
-        {
-            case WireTag.Varint:
-                ReadVarint();
-                break;
-            case WireTag.Fixed64:
-                Take(sizeof(ulong));
-                break;
-            case WireTag.Bytes:
-                ReadBytes();
-                break;
-            case WireTag.Fixed32:
-                Take(sizeof(uint));
-                break;
-            default:
-                throw new InvalidDataException($"Field {tag >> 3} has the unknown wire type {tag & 7}.");
-        }
+        if ((tag & 7) == WireTag.Varint)
+            ReadVarint();
+        else
+            Take((tag & 7) == WireTag.Bytes ? ReadVarint() : FixedBytesOf(tag));
     }
 
-    private ulong ReadVarintByteByByte()
+    private static (ulong Value, int Length) DecodeVarint(ReadOnlySpan<byte> bytes)
     {
+        // Each byte has 7 bits of the number. The first byte below 0x80 is the last one.
         var value = 0UL;
-        for (var i = 0; i < _rest.Length && i < MaxVarintBytes; i++)
+        for (var i = 0; i < bytes.Length && i < MaxVarintBytes; i++)
         {
-            var next = _rest[i];
-            value |= (ulong)(next & 0x7f) << (7 * i);
-            if (next < 0x80)
-            {
-                _rest = _rest[(i + 1)..];
-                return value;
-            }
+            value |= (ulong)(bytes[i] & 0x7f) << (7 * i);
+            if (bytes[i] < 0x80)
+                return (value, i + 1);
         }
 
         throw new InvalidDataException("A number has no end.");
     }
 
+    private static ulong FixedBytesOf(uint tag) => (tag & 7) switch
+    {
+        WireTag.Fixed64 => sizeof(ulong),
+        WireTag.Fixed32 => sizeof(uint),
+        _ => throw new InvalidDataException($"Field {tag >> 3} has the unknown wire type {tag & 7}."),
+    };
+
+    private static InvalidDataException NoTag(ulong tag) => new($"{tag} is no tag of a field.");
+
+    private static InvalidDataException TooShort(ulong count, int left) =>
+        new($"A field of {count} bytes begins {left} bytes before the end.");
+
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private ReadOnlySpan<byte> Take(ulong count)
     {
         if (count > (ulong)_rest.Length)
-            throw new InvalidDataException($"A field of {count} bytes begins {_rest.Length} bytes before the end.");
+            throw TooShort(count, _rest.Length);
 
         var taken = _rest[..(int)count];
         _rest = _rest[(int)count..];

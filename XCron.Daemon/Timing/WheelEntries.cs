@@ -16,6 +16,10 @@ internal sealed class WheelEntries
     private const int PartBits = 8;
     private const int FirstBuckets = 16;
 
+    // Consecutive keys get consecutive buckets, 64 at a time. With ten million timers, each create otherwise misses the
+    // processor's cache several times, which took 12 % of the time in "bench scale".
+    private const int RunBits = 6;
+
     private readonly List<WheelEntry[]> _pages = [];
 
     // The first entry of each bucket, which is linked to the others. There is one bucket for every one or two entries.
@@ -119,10 +123,11 @@ internal sealed class WheelEntries
 
     private static int PartOf(long key) => (int)(HashOf(key) >> (64 - PartBits));
 
-    private static int BucketOf(long key, int[] buckets) => (int)(HashOf(key) >> 28) & (buckets.Length - 1);
+    private static int BucketOf(long key, int[] buckets) =>
+        ((int)(HashOf(key) >> 28) + (int)(key & ((1 << RunBits) - 1))) & (buckets.Length - 1);
 
     /// <summary>Fibonacci hashing (Knuth, TAOCP vol. 3, §6.4). Use the highest bits, which are mixed best.</summary>
-    private static ulong HashOf(long key) => (ulong)key * 11400714819323198485UL;
+    private static ulong HashOf(long key) => (ulong)(key >> RunBits) * 11400714819323198485UL;
 }
 
 /// <summary>One timer of a <see cref="TimingWheel"/>: 28 bytes in an array. Links are indexes.</summary>

@@ -2,6 +2,7 @@ using System.Buffers;
 using System.Runtime.CompilerServices;
 using System.Text;
 using System.Text.Json;
+using Microsoft.Extensions.ObjectPool;
 using XCron.Daemon.Tasks;
 using XCron.Raft;
 
@@ -104,6 +105,8 @@ internal sealed class CreateTasksEndpoint(ApiServices services, TaskValidator va
     private static readonly FieldTable Elements =
         new("tasks.", [new("element", FieldType.Object, "an object with the fields of createTask")]);
 
+    // These buffers are large objects, which stay in memory for long as garbage.
+    private readonly ObjectPool<ArrayBufferWriter<byte>> _buffers = ObjectPool.Create<ArrayBufferWriter<byte>>();
     private readonly RepeatedCreate _repeated = new(services, validator);
 
     public string Method => HttpMethods.Post;
@@ -161,10 +164,10 @@ internal sealed class CreateTasksEndpoint(ApiServices services, TaskValidator va
         List<(int Place, LateCreate Create)> late,
         out ApiError? error)
     {
+        var tasks = _buffers.Get();
         try
         {
             var json = new StrictJson(body);
-            var tasks = new ArrayBufferWriter<byte>(Math.Max(body.Length, 1));
             uint seen = 0;
             if (json.OpenDocument() && json.NextField(Fields, ref seen) == Tasks && json.Array(Fields, Tasks))
             {
@@ -183,6 +186,11 @@ internal sealed class CreateTasksEndpoint(ApiServices services, TaskValidator va
             error = StrictJson.NotJson(exception);
             return null;
         }
+        finally
+        {
+            tasks.ResetWrittenCount();
+            _buffers.Return(tasks);
+        }
     }
 
     private void EncodeEach(
@@ -192,6 +200,7 @@ internal sealed class CreateTasksEndpoint(ApiServices services, TaskValidator va
         List<(int Place, LateCreate Create)> late)
     {
         var nowMs = services.Time.GetUtcNow().ToUnixTimeMilliseconds();
+        var noRoom = services.RefuseGrowth();
         while (json.NextElement())
         {
             if (settled.Count == MaxTasks)
@@ -204,7 +213,7 @@ internal sealed class CreateTasksEndpoint(ApiServices services, TaskValidator va
             var atStart = json;
             var fields = new TaskFields();
             var isRead = json.Object(Elements, 0) && TaskFieldsReader.Read(ref json, ref fields);
-            var error = isRead ? validator.Complete(ref fields, nowMs) ?? services.RefuseGrowth() : json.Error;
+            var error = isRead ? validator.Complete(ref fields, nowMs) ?? noRoom : json.Error;
             if (error is { MayBeRetry: true })
                 late.Add((settled.Count, new LateCreate(atStart.CopyOfValue(), error)));
             settled.Add(error is null ? null : new CreateOutcome(default, false, error));
