@@ -116,7 +116,7 @@ public sealed class RaftOptions
 
     /// <summary>
     /// How many bytes of applied entries are kept in memory for peers that are a little behind. Older entries are read
-    /// from the log file, which is usually still in the page cache. The default is only 1 MiB, because each garbage
+    /// from the log file, which is usually still in the page cache. The default is 512 KiB, because each garbage
     /// collection has to copy entries that live longer. With 32 MiB, "bench raft three" needs 350 MB instead of 120 MB,
     /// and all threads are stopped for 7 % of the time instead of 3 %.
     /// </summary>
@@ -124,7 +124,7 @@ public sealed class RaftOptions
     {
         get;
         init => field = Positive(value);
-    } = 1L << 20;
+    } = 512L << 10;
 
     /// <summary>The clock. Must be thread-safe. The default is the system's clock.</summary>
     internal TimeProvider TimeProvider { get; init; } = TimeProvider.System;

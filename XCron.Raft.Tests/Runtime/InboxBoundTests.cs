@@ -23,6 +23,7 @@ internal sealed class InboxBoundTests
         for (var i = 0; i < 20_000; i++)
         {
             var outcome = _cluster.Propose(_node);
+            _cluster.Time.Advance(2); // longer than a leader gathers proposals
             _node.Process!.Loop.RunOnce();
             if (outcome() is ProposeOutcome.Rejected { Reason: RejectReason.Overloaded })
                 refused++;

@@ -80,6 +80,45 @@ internal sealed class ProposalRuleTests
         Assert.That(copies.Distinct().Count(), Is.GreaterThan(1), "copies start as different processes");
     }
 
+    [Test]
+    public void A_busy_leader_gathers_proposals_for_two_milliseconds_at_most_and_an_idle_one_not_at_all()
+    {
+        var cluster = new StationCluster(3);
+        var leader = cluster.Elect();
+        var loop = leader.Process!.Loop;
+
+        long[] appended = [Turn(proposals: 3, ms: 0), Turn(1, 0), Turn(2, 0), Turn(1, 0), Turn(0, ms: 2)];
+
+        Assert.That(appended, Is.EqualTo(new long[] { 3, 0, 3, 0, 1 }));
+
+        long Turn(int proposals, int ms)
+        {
+            var before = loop.Core.Log.LastIndex;
+            for (var i = 0; i < proposals; i++)
+                cluster.Propose(leader);
+            cluster.Time.Advance(ms);
+            loop.RunOnce();
+            return loop.Core.Log.LastIndex - before;
+        }
+    }
+
+    [Test]
+    public void A_follower_hears_at_once_that_its_proposal_is_committed_although_it_has_not_flushed_and_more_follow()
+    {
+        var cluster = new CoreCluster(3);
+        var leader = cluster.Elect(1);
+        leader.HoldsDisk = cluster[2].HoldsDisk = true;
+        cluster[2].Propose();
+        cluster.Settle();
+        leader.Propose();
+        cluster.Settle();
+
+        leader.Flush(1);
+        cluster.Settle();
+
+        Assert.That((cluster[2].Commit, cluster[3].Commit), Is.EqualTo((leader.Last - 1, leader.Last - 2)));
+    }
+
     private static (AwaitedOutcomes, Proposal[]) ThreeProposals()
     {
         var outcomes = new AwaitedOutcomes(Make.Id(1)) { Process = Process };

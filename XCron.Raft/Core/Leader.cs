@@ -153,9 +153,11 @@ internal sealed class Leader : Role
                 break;
             case Message.ProposeRequest request:
                 Take(request);
+                peer.Awaited = _core.Log.LastIndex;
                 break;
             case Message.ReadIndexRequest request:
                 _reads.Add(new ReadRounds.Read(request.From, request.ReadId));
+                peer.Awaited = _core.Log.LastIndex;
                 break;
         }
     }
@@ -178,10 +180,7 @@ internal sealed class Leader : Role
         {
             _replication.SendTo(peer);
 
-            // Tells the peers immediately, even if they have not flushed the entries, because their clients are waiting
-            // for this.
-            var isNews = peer.CommitSent < LogIndex.Min(_core.Log.Commit, peer.Next.Previous);
-            if (isNews && peer.State == PeerState.Replicate)
+            if (peer.State == PeerState.Replicate && WaitsForCommit(peer))
                 _heartbeats.SendTo(peer, isNews: true);
         }
 
@@ -222,6 +221,14 @@ internal sealed class Leader : Role
         if (_peers.TryGet(id, out var peer) && peer.State == PeerState.Replicate)
             peer.BecomeProbe(peer.Match.Next);
     }
+
+    /// <summary>
+    /// Whether to tell a peer of the commit index now, even if it has not flushed the entries. While more entries are
+    /// on their way, the next append or commit tells it soon enough, unless it has callers of its own.
+    /// </summary>
+    private bool WaitsForCommit(PeerProgress peer) =>
+        peer.CommitSent < LogIndex.Min(_core.Log.Commit, peer.Next.Previous)
+        && (_core.Log.Commit == _core.Log.LastIndex || peer.CommitSent < LogIndex.Max(peer.Awaited, _firstOfTerm));
 
     private void Commit()
     {

@@ -49,6 +49,9 @@ internal sealed class PeerProgress(NodeId id, LogIndex next, long nowMs)
     /// <summary>The last commit index that was sent to it.</summary>
     public LogIndex CommitSent { get; set; }
 
+    /// <summary>The end of the log at its last proposal or read. Its callers wait for entries up to here.</summary>
+    public LogIndex Awaited { get; set; }
+
     /// <summary>
     /// The last entry that had been sent at the last check. If it is still not answered at the next check, it may be
     /// lost.

@@ -27,6 +27,7 @@ internal sealed class NodeLoop : Station<NodeInput>
     private readonly LoopClock _clock;
     private readonly ILogger _logger;
     private readonly List<Effect> _effects = [];
+    private readonly List<Proposal> _gathered = [];
 
     // Messages that must not be sent before a write is durable, in the order of the writes.
     private readonly Queue<Effect.Send> _held = new();
@@ -78,7 +79,7 @@ internal sealed class NodeLoop : Station<NodeInput>
     }
 
     /// <summary>For inputs from outside the node. False if the loop is overloaded or has ended.</summary>
-    public bool TryPostFromOutside(NodeInput input) => 
+    public bool TryPostFromOutside(NodeInput input) =>
         TryPost(input, OutsideCapacity, isPatient: input is Proposal);
 
     /// <summary>
@@ -86,8 +87,8 @@ internal sealed class NodeLoop : Station<NodeInput>
     /// to wait for the disk anyway. In "bench raft one", this reduces futex calls per proposal from 0.7 to 0.2. On a
     /// full or hanging disk a write can wait for hours.
     /// </summary>
-    protected override bool LetsPatientWait =>
-        _core.Role is Leader && _core.Log.PendingSequence != 0 && _core.Disk < DiskHealth.Full;
+    protected override bool LetsPatientWait => _gathered.Count > 0
+        || (_core.Role is Leader && _core.Log.PendingSequence != 0 && _core.Disk < DiskHealth.Full);
 
     // When the core has been informed, this deadline no longer applies.
     private long DiskDeadlineMs => _core.Disk == DiskHealth.Stalled ? long.MaxValue : _disk.DeadlineMs;
@@ -100,6 +101,7 @@ internal sealed class NodeLoop : Station<NodeInput>
         foreach (var input in batch)
             Take(input, nowMs);
         FollowDisk(nowMs);
+        ProposeGathered(nowMs);
 
         _effects.Clear();
         _core.Drain(_effects);
@@ -119,7 +121,7 @@ internal sealed class NodeLoop : Station<NodeInput>
     {
         var left = new List<NodeInput>();
         TakeRest(ref left);
-        foreach (var input in left)
+        foreach (var input in left.Concat(_gathered))
         {
             if (input is Proposal proposal)
                 proposal.Complete(new ProposeOutcome.Rejected(RejectReason.Stopping));
@@ -129,6 +131,7 @@ internal sealed class NodeLoop : Station<NodeInput>
                 transfer.Done.TrySetResult(new TransferOutcome.Refused(TransferRefusal.Stopping, NodeId.None));
         }
 
+        _gathered.Clear();
         _changes.EndAll();
 
         GiveUpOlder(long.MaxValue, RejectReason.Stopping);
@@ -142,7 +145,7 @@ internal sealed class NodeLoop : Station<NodeInput>
         switch (input)
         {
             case Proposal proposal:
-                Propose(proposal);
+                _gathered.Add(proposal);
                 break;
             case NodeInput.Received when _isDiskBehind:
                 RaftMetrics.MessagesDropped.Add(1);
@@ -192,11 +195,26 @@ internal sealed class NodeLoop : Station<NodeInput>
                 break;
             case NodeInput.DiskSpace space:
                 _disk.SpaceIs(space.Health, nowMs);
-                FollowDisk(nowMs); // before the next proposal
+                FollowDisk(nowMs);
                 break;
             default:
                 throw new UnreachableException(input.GetType().Name);
         }
+    }
+
+    /// <summary>
+    /// A small batch costs every node as many messages and flushes as a large one. So a leader holds proposals back for
+    /// a moment while they are fewer than its uncommitted entries. A leader with little to do never waits.
+    /// </summary>
+    private void ProposeGathered(long nowMs)
+    {
+        if (_gathered.Count > 0 && _gathered.Count < _core.Log.LastIndex - _core.Log.Commit && _core.Role is Leader
+            && nowMs - _gathered[0].StartMs <= GatherMs)
+            return;
+
+        foreach (var proposal in _gathered)
+            Propose(proposal);
+        _gathered.Clear();
     }
 
     private void Propose(Proposal proposal)

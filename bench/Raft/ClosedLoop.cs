@@ -6,6 +6,10 @@ internal static class ClosedLoop
     public const int Writers = 200;
     public const int EntryBytes = 250;
 
+    // Latencies are counted in steps. A list of them would add 20 MB to the memory that is measured.
+    private const int Steps = 100_000;
+    private static readonly TimeSpan Step = TimeSpan.FromMicroseconds(10);
+
     // Wait until the JIT has optimized everything. After 3 s, it still used a third of the processor time.
     private static readonly TimeSpan WarmUp = TimeSpan.FromSeconds(12);
     private static readonly TimeSpan Measured = TimeSpan.FromSeconds(4);
@@ -14,20 +18,25 @@ internal static class ClosedLoop
     public static async Task<Measurement> RunAsync(Func<ReadOnlyMemory<byte>, ValueTask> propose)
     {
         var start = TimeProvider.System.GetTimestamp();
-        var writers = new Task<List<long>>[Writers];
+        var counts = new int[Steps];
+        var writers = new Task[Writers];
         for (var i = 0; i < writers.Length; i++)
-            writers[i] = Task.Run(() => WriteAsync(propose, start));
+            writers[i] = Task.Run(() => WriteAsync(propose, start, counts));
         await Task.Delay(WarmUp, TimeProvider.System);
         var usedBefore = Cost.SoFar;
-        var ticks = new List<long>();
-        foreach (var writer in writers)
-            ticks.AddRange(await writer);
-        return Measurement.Of(Measured, Cost.SoFar - usedBefore, [.. ticks]);
+        await Task.WhenAll(writers);
+        var (used, all) = (Cost.SoFar - usedBefore, counts.Sum());
+        return new Measurement(all / Measured.TotalSeconds, At(0.5), At(0.99), used / all);
+
+        TimeSpan At(double share)
+        {
+            var faster = 0;
+            return Step * (1 + Array.FindIndex(counts, count => (faster += count) >= share * all));
+        }
     }
 
-    private static async Task<List<long>> WriteAsync(Func<ReadOnlyMemory<byte>, ValueTask> propose, long start)
+    private static async Task WriteAsync(Func<ReadOnlyMemory<byte>, ValueTask> propose, long start, int[] counts)
     {
-        var ticks = new List<long>(4096);
         while (true)
         {
             var begun = TimeProvider.System.GetTimestamp();
@@ -35,9 +44,10 @@ internal static class ClosedLoop
             var ended = TimeProvider.System.GetTimestamp();
             var elapsed = TimeProvider.System.GetElapsedTime(start, ended);
             if (elapsed > WarmUp + Measured)
-                return ticks;
+                return;
+            var steps = (int)(TimeProvider.System.GetElapsedTime(begun, ended) / Step);
             if (elapsed > WarmUp)
-                ticks.Add(ended - begun);
+                Interlocked.Increment(ref counts[Math.Min(steps, Steps - 1)]);
         }
     }
 }
