@@ -109,7 +109,7 @@ internal sealed class ExportImportTests
         Assert.That(
             import.Data.GetRawText(),
             Is.EqualTo("""
-                {"dry_run":false,"lines":7,"created":0,"unchanged":7,"finished":0,"failed":0,"errors":[]}
+                {"dry_run":false,"lines":8,"created":0,"unchanged":8,"finished":0,"failed":0,"errors":[]}
                 """.Trim()));
         Assert.That(_state.StateHash(), Is.EqualTo(hash));
     }

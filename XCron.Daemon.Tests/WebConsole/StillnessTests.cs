@@ -129,8 +129,10 @@ internal sealed class StillnessTests
     /// <summary>Waits until the page has asked once more, and had the time to draw the answer.</summary>
     private async Task HearAsync(string call)
     {
-        await _page.Page.WaitForResponseAsync($"**/xcron/{call}*");
-        await _page.Page.WaitForResponseAsync($"**/xcron/{call}*");
+        // A page can make the same call twice in one refresh.
+        var responses = 0;
+        await _page.Page.WaitForResponseAsync(
+            response => response.Url.Contains($"/xcron/{call}", StringComparison.Ordinal) && ++responses > 2);
     }
 
     private static async Task<(float X, float Y)> PlaceOfAsync(ILocator element)

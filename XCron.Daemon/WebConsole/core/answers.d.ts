@@ -1,11 +1,11 @@
 // What the API answers, as far as the console reads it: types for tsc, which no browser loads. docs/api.md describes
 // the calls and /openapi/v1.json their fields. Times are strings of unix seconds, durations are numbers of seconds.
 
-export type RunStatus = 'ok' | 'failed' | 'skipped' | 'running' | 'waiting' | 'due';
+type RunStatus = 'ok' | 'failed' | 'skipped' | 'running' | 'waiting' | 'due';
 
-export type TaskState = 'scheduled' | 'waiting' | 'running' | 'paused' | 'completed' | 'failed' | 'expired';
+type TaskState = 'scheduled' | 'waiting' | 'running' | 'paused' | 'completed' | 'failed' | 'expired';
 
-export interface Run {
+interface Run {
   run_id: string | null;
   scheduled_time: string;
   start_time: string | null;
@@ -24,7 +24,7 @@ export interface Run {
   url?: string;
 }
 
-export interface Task {
+interface Task {
   task_id: string;
   name?: string;
   /** Repeating, or once. */
@@ -48,7 +48,7 @@ export interface Task {
 }
 
 /** How many runs a stretch of time had, or will have. Late ones are among the others. */
-export interface Slot {
+interface Slot {
   /** When it begins. */
   time: string;
   ok?: number;
@@ -60,14 +60,14 @@ export interface Slot {
   due?: number;
 }
 
-export interface Target {
+interface Target {
   target: string;
   p50: number;
   p99: number;
   failing_since: string | null;
 }
 
-export interface Member {
+interface Member {
   id: string;
   host: string;
   role: 'leader' | 'follower' | 'candidate' | 'learner';
@@ -81,7 +81,7 @@ export interface Member {
   machine: Machine | null;
 }
 
-export interface Machine {
+interface Machine {
   cpu: number;
   memory_total: number;
   memory_available: number;
@@ -89,7 +89,7 @@ export interface Machine {
   disk_free: number;
 }
 
-export interface Queue {
+interface Queue {
   name: string;
   max_concurrent: number | null;
   max_per_second: number | null;
@@ -101,13 +101,13 @@ export interface Queue {
   failed: number;
 }
 
-export interface Cluster {
+interface Cluster {
   leader: string | null;
   self: string;
   members: Member[];
 }
 
-export interface Stats {
+interface Stats {
   tasks: Record<TaskState, number>;
   /** Tasks whose last run failed. */
   failing: { tasks: number, since: string | null };
@@ -115,7 +115,7 @@ export interface Stats {
 }
 
 /** Something that people are told of, and that is not over. */
-export interface Incident {
+interface Incident {
   kind: 'task_failing' | 'more_failing' | 'runs_late' | 'member_gone' | 'disk_nearly_full';
   /** The task's, or the node's address. */
   name: string | null;
@@ -126,7 +126,7 @@ export interface Incident {
 }
 
 /** What was said to an address. */
-export interface Message {
+interface Message {
   time: string;
   address: string | null;
   title: string;
@@ -135,7 +135,7 @@ export interface Message {
 }
 
 /** By call. */
-export interface Answers {
+interface Answers {
   listTasks: { tasks: Task[], next_cursor: string | null, complete?: false };
   listRuns: { runs: Run[], next_cursor?: string | null };
   listQueues: { queues: Queue[] };

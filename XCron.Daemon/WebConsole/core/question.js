@@ -9,13 +9,13 @@ const LongestRest = 30_000;
 
 /**
  * What a page shows of one call: its last answer, and why there is no newer one.
- * @template {keyof import('./answers.js').Answers} Call
+ * @template {keyof Answers} Call
  */
 export class Question {
   /** The shortest time that any answer took: what is longer is the server's work, not the way to it. */
   static #quickest = Infinity;
 
-  /** @type {import('./answers.js').Answers[Call] | null} */
+  /** @type {Answers[Call] | null} */
   data = null;
   error = '';
   #asked = 0;

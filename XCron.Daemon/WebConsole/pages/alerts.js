@@ -8,8 +8,6 @@ import { redraw } from '../core/router.js';
 import { number, time } from '../core/time.js';
 import { drawCode } from '../parts/curl.js';
 
-/** @typedef {import('../core/answers.js').Incident} Incident */
-
 /** @typedef {{ status: 'running' | 'ok' | 'failed', error?: string | null }} Test */
 
 const Example = '[alerts]\nto = ["https://ops.example.com/hook"]';
@@ -72,7 +70,7 @@ const drawAddress = (key, address, test, send) => h('li', { key },
     h('span', { 'aria-live': 'polite' }, test && drawOutcome(test.status)),
     may.write && h('button', { disabled: test?.status === 'running', onclick: send }, text.alerts.test)));
 
-/** @param {import('../core/answers.js').Message} message */
+/** @param {Message} message */
 const drawMessage = ({ time: sent, address, title, status, error }) => h('li', { key: `${sent} ${address}` },
   h('span', { class: 'name', title }, title),
   error && h('span', { class: 'error', title: error }, error),

@@ -8,8 +8,6 @@ import { holdStill } from '../core/still.js';
 import { clock, date, exact, now, number } from '../core/time.js';
 import { drawRunList } from '../parts/runs.js';
 
-/** @typedef {import('../core/answers.js').Slot} Slot */
-
 const Hour = 3600;
 const Days = 7;
 const Shades = 5;

@@ -9,8 +9,6 @@ import { duration, number, time } from '../core/time.js';
 import { attempt } from '../parts/actions.js';
 import { drawCode } from '../parts/curl.js';
 
-/** @typedef {import('../core/answers.js').Member} Member */
-
 const Gigabyte = 1e9;
 const Unknown = '–';
 

@@ -175,7 +175,7 @@ const drawTest = tried => [
   tried.answer && h('pre', { tabindex: 0 }, tried.answer),
 ];
 
-/** @param {Form} form @param {import('../core/answers.js').Queue[]} queues */
+/** @param {Form} form @param {Queue[]} queues */
 function drawOptions(form, queues) {
   const whole = { type: 'number', min: 1, step: 1 };
   const seconds = { type: 'number', min: 0, step: 'any' };

@@ -9,8 +9,6 @@ import { now, number, time } from '../core/time.js';
 import { runFailed } from '../parts/actions.js';
 import { linkTo } from '../parts/runs.js';
 
-/** @typedef {import('../core/answers.js').Run} Run */
-
 /**
  * @typedef {object} Group
  * @property {string} key

@@ -13,8 +13,6 @@ import { drawHistory, drawRunList, linkTo } from '../parts/runs.js';
 import { axisSpan, drawTimeAxis, Step } from '../parts/time-axis.js';
 import { isNearlyFull } from './cluster.js';
 
-/** @typedef {import('../core/answers.js').Task} Task */
-
 const Rows = 6;
 const Hour = 3600;
 
@@ -86,9 +84,9 @@ export function openNow() {
 
 /**
  * The first line answers the first question. Under it stands whatever else is wrong; while nothing is, what there is.
- * @param {import('../core/answers.js').Stats} stats
- * @param {import('../core/answers.js').Slot | undefined} hour
- * @param {import('../core/answers.js').Cluster | null} cluster
+ * @param {Stats} stats
+ * @param {Slot | undefined} hour
+ * @param {Cluster | null} cluster
  */
 function drawHeadline({ failing, tasks }, hour, cluster) {
   const words = text.now;
@@ -166,7 +164,7 @@ function drawTargets(targets) {
         h('span', { title: text.now.slowest(duration(target.p50)) }, duration(target.p99)))))));
 }
 
-/** @param {import('../core/answers.js').Member[]} members */
+/** @param {Member[]} members */
 function drawNodes(members) {
   return h('section', {},
     h('h2', {}, text.now.nodes),

@@ -12,8 +12,6 @@ import { attempt } from '../parts/actions.js';
 import { input } from '../parts/form.js';
 import { drawStatus } from '../parts/runs.js';
 
-/** @typedef {import('../core/answers.js').Queue} Queue */
-
 /** The queue of tasks that name none: it has no limits and cannot be paused. */
 const Default = 'default';
 

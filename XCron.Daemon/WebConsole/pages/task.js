@@ -12,9 +12,6 @@ import { curlLine, drawCode } from '../parts/curl.js';
 import { drawLength, drawSchedule, drawStatus, nameOf } from '../parts/runs.js';
 import { moment, requestOf, valuesOf } from '../parts/task-request.js';
 
-/** @typedef {import('../core/answers.js').Task} Task */
-/** @typedef {import('../core/answers.js').Run} Run */
-
 const Repeating = 1;
 const TimesShown = 10;
 

@@ -11,8 +11,6 @@ import { pause, remove, resume, runAgain } from '../parts/actions.js';
 import { drawFirstTask } from '../parts/curl.js';
 import { drawHistory, drawSchedule, drawStatus, linkTo, nameOf } from '../parts/runs.js';
 
-/** @typedef {import('../core/answers.js').Task} Task */
-
 const PageSize = 50;
 const MostInOneCall = 1000;
 

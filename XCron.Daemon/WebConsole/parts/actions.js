@@ -41,7 +41,7 @@ export const runAgain = tasks => change('runTask', tasks, text.done.started);
 
 /**
  * Makes up for a run under its own time. One that was sent is named: otherwise there is one run for each time.
- * @param {Task} task @param {Partial<import('../core/answers.js').Run>} run
+ * @param {Task} task @param {Partial<Run>} run
  */
 export async function makeUpFor(task, { run_id, status, scheduled_time }) {
   const which = run_id && status !== 'skipped' ? { again: run_id } : { scheduled_time };

@@ -4,8 +4,6 @@ import { h } from '../core/elements.js';
 import { text } from '../core/language.js';
 import { duration, time, zone } from '../core/time.js';
 
-/** @typedef {import('../core/answers.js').Run} Run */
-
 const Repeating = 1;
 const MostSquares = 20;
 const SquareEvery = 8;
@@ -20,7 +18,7 @@ export function drawHistory(statuses) {
     h('rect', { class: status, x: end - 6 - place * SquareEvery, y: 1, width: 6, height: 10, rx: 1.5 })));
 }
 
-/** @param {import('../core/answers.js').RunStatus | import('../core/answers.js').TaskState} status */
+/** @param {RunStatus | TaskState} status */
 export const drawStatus = status =>
   h('span', { class: `status ${status}` }, { ...text.state, ...text.outcome }[status]);
 
@@ -40,7 +38,7 @@ export const linkTo = task =>
   h('a', { class: 'name', href: `/tasks/${task.task_id}`, title: nameOf(task) }, nameOf(task));
 
 /** When a task runs, in words. Where a time of day is on another clock than the reader's, that one is named.
- * @param {import('../core/answers.js').Task} task
+ * @param {Task} task
  */
 export const drawSchedule = ({ type, description = '', timezone }) => type !== Repeating ? text.edit.once : [
   description.replace(/\.$/, ''),

@@ -5,8 +5,6 @@ import { h } from '../core/elements.js';
 import { text } from '../core/language.js';
 import { clock, clockWithSeconds, now, number } from '../core/time.js';
 
-/** @typedef {import('../core/answers.js').Slot} Slot */
-
 export const Step = 10;
 const LongestSide = 900;
 const LabelEvery = 300;
