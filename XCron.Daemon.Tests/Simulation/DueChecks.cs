@@ -42,7 +42,11 @@ internal sealed class DueChecks(
             var counted = Counted(task, runs).Count();
             if (era.Definition.MaxRuns > 0 && eras.Count == 1 && counted > era.Definition.MaxRuns)
                 wrong($"{counted} runs of {task.Id} (story {task.Story}); max_runs {era.Definition.MaxRuns}");
-            for (var i = 0; i < era.Dues.Count && era.Dues[i] < era.ToMs; i++)
+
+            // While it makes up for missed times, a task can reach max_runs. It does not owe the later ones.
+            var isUsedUp = era.Definition.MaxRuns > 0 && counted >= era.Definition.MaxRuns;
+            var toMs = isUsedUp ? Math.Min(era.ToMs, served.Max() + 1) : era.ToMs;
+            for (var i = 0; i < era.Dues.Count && era.Dues[i] < toMs; i++)
                 CheckDue(task, era, i, served, free);
             CheckEnd(task, era, Counted(task, runs));
         }

@@ -105,11 +105,14 @@ internal sealed class QueueChecks(History history, SimulatedTimeouts timeouts, A
         foreach (var happened in history.Log.Where(happened => queued.Contains(happened.Task)))
         {
             var before = taken;
-            taken += (happened.After?.Runs?.CountClaimed() ?? 0) - (happened.Before?.Runs?.CountClaimed() ?? 0);
+            taken += PlacesOf(happened.After) - PlacesOf(happened.Before);
             if (taken > before && taken > NarrowQueue.AtOnce)
                 wrong($"{taken} attempts of one queue; max_concurrent is {NarrowQueue.AtOnce}: {happened}");
         }
     }
+
+    private static int PlacesOf(TaskRecord? task) =>
+        task?.Runs is { } runs ? runs.CountClaimed() - runs.CountReturned() : 0;
 
     private void CheckRate(TargetCall[] calls)
     {
