@@ -1,6 +1,7 @@
 namespace XCron.Daemon.Tests.Simulation;
 
 /// <summary>Whole schedulers whose tasks fail while nodes die, most often the one that tells people.</summary>
+[Parallelizable]
 internal sealed class AlertSimulationTests
 {
     private const int Tasks = 60;

@@ -7,6 +7,7 @@ namespace XCron.Daemon.Tests.Simulation;
 /// comes twice, while the leader changes within that hour, again and again. By the naive cron each due time is served
 /// once and no other is.
 /// </summary>
+[Parallelizable]
 internal sealed class DaylightSavingFailoverTests
 {
     private const long HourMs = 3_600_000;

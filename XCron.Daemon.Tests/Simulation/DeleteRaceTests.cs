@@ -4,6 +4,7 @@ namespace XCron.Daemon.Tests.Simulation;
 /// faults.md 17: ten thousand orders, each paid, and its task so deleted, within 5 ms of the due time, on whatever
 /// node; quietly, and with the leader killed in the midst of it.
 /// </summary>
+[Parallelizable]
 internal sealed class DeleteRaceTests
 {
     private const int Pairs = 2500;

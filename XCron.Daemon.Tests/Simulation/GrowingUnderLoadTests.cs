@@ -5,6 +5,7 @@ namespace XCron.Daemon.Tests.Simulation;
 /// empty disk and gets a snapshot. Nothing is lost or sent twice, and no create waits for an election.
 /// </summary>
 [FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
+[Parallelizable]
 internal sealed class GrowingUnderLoadTests
 {
     private const long ElectionTimeoutMs = 1000;

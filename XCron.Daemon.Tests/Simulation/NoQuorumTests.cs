@@ -4,6 +4,7 @@ namespace XCron.Daemon.Tests.Simulation;
 /// faults.md 6: three schedulers that hear nobody for five minutes. Nothing is sent meanwhile, nothing promised; then
 /// every one-shot runs, each crontab line as its misfire rule says, and nothing twice.
 /// </summary>
+[Parallelizable]
 internal sealed class NoQuorumTests
 {
     private const int OneShots = 100;

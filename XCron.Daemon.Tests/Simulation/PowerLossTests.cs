@@ -4,6 +4,7 @@ namespace XCron.Daemon.Tests.Simulation;
 /// faults.md 8: every node loses its power, and what was not synced, at each millisecond of a burst of creates and
 /// deletes. What was acknowledged has happened.
 /// </summary>
+[Parallelizable]
 internal sealed class PowerLossTests
 {
     private const int Tasks = 60;

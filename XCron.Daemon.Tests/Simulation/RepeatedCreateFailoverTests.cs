@@ -4,6 +4,7 @@ namespace XCron.Daemon.Tests.Simulation;
 /// faults.md 18: a client creates a task under a name, hears nothing because the leader dies, at whatever millisecond,
 /// and asks again elsewhere, and once more, until it is answered.
 /// </summary>
+[Parallelizable]
 internal sealed class RepeatedCreateFailoverTests
 {
     private const int DelayMs = 10;

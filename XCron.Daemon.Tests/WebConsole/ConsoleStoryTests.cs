@@ -270,8 +270,10 @@ internal sealed class ConsoleStoryTests(int nodes)
     }
 
     [Test]
-    public async Task No_page_has_a_barrier_for_anybody([Values("en-GB", "zh-CN")] string language)
+    public async Task No_page_has_a_barrier_for_anybody()
     {
+        // This takes half a minute, so each size of cluster checks one language.
+        var language = nodes == 1 ? "zh-CN" : "en-GB";
         var id = await CreateAsync($"barriers/{language}", $"{_receiver.Url}/broken");
         await using var page = await Browser.OpenAsync(_daemon.HttpAddress, language);
 
