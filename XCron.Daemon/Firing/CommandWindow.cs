@@ -27,9 +27,15 @@ internal sealed class CommandWindow(TimeProvider time, Random random)
     public async Task AddAsync(Task command)
     {
         _underWay.Add(command);
-        var patience = _underWay.Count < Most ? Patience : Timeout.InfiniteTimeSpan;
-        await await Task.WhenAny([.. _underWay, Task.Delay(patience, time, CancellationToken.None)]);
-        _underWay.RemoveAll(static task => task.IsCompletedSuccessfully);
+
+        // Wait for this command, not for any. Otherwise each one that ends is replaced, and the window never shrinks.
+        await Task.WhenAny(
+            _underWay.Count < Most ? [command, Task.Delay(Patience, time, CancellationToken.None)] : _underWay);
+        foreach (var ended in _underWay.FindAll(static task => task.IsCompleted))
+        {
+            _underWay.Remove(ended);
+            await ended;
+        }
     }
 
     /// <summary>Waits for all commands, which end within the request timeout.</summary>

@@ -23,11 +23,11 @@ internal sealed class FiringOptions
     /// <summary>The highest number of concurrent attempts to the same host and port.</summary>
     public int MaxPerHost { get; init; } = 64;
 
-    /// <summary>The highest number of claims in one command. Each needs about 50 bytes.</summary>
-    public int MaxClaimsPerCommand { get; init; } = 4096;
+    /// <summary>The highest number of claims in one command. Creates wait while it is applied.</summary>
+    public int MaxClaimsPerCommand { get; init; } = 1024;
 
     /// <summary>Results in one command.</summary>
-    public int MaxResultsPerCommand { get; init; } = 4096;
+    public int MaxResultsPerCommand { get; init; } = 1024;
 
     /// <summary>The size of one command of results.</summary>
     public int MaxCommandBytes { get; init; } = 1 << 20;
