@@ -17,6 +17,7 @@ internal sealed class QueueLines(ITaskReader tasks, OwnerSession self, AttemptIn
     private readonly Dictionary<string, QueueLine> _lines = new(StringComparer.Ordinal);
     private readonly Dictionary<long, (QueueLine Line, WaitingTask Task)> _waiting = [];
     private readonly Dictionary<long, QueueLine> _turns = [];
+    private readonly List<WaitingTask> _taken = [];
 
     // When this session became the owner of each shard. Its sending rate is measured from then on.
     private readonly long[] _since = new long[ShardId.Count];
@@ -91,9 +92,14 @@ internal sealed class QueueLines(ITaskReader tasks, OwnerSession self, AttemptIn
         foreach (var line in _lines.Values)
         {
             if (line.Waiting.Count > 0 && tasks.Queues.Find(line.Queue) is { Limits.IsPaused: false } queue)
-                nextMs = Math.Min(nextMs, TakeTurns(line, queue, turns));
+                nextMs = Math.Min(nextMs, TakeTurns(line, queue));
         }
 
+        // Oldest first across all queues, so that the backlog of one is not claimed before the tasks of another.
+        _taken.Sort();
+        foreach (var task in _taken)
+            turns.Add(task.Id);
+        _taken.Clear();
         return nextMs;
     }
 
@@ -130,7 +136,7 @@ internal sealed class QueueLines(ITaskReader tasks, OwnerSession self, AttemptIn
         return changes;
     }
 
-    private int TakeTurns(QueueLine line, TaskQueue queue, List<long> turns)
+    private int TakeTurns(QueueLine line, TaskQueue queue)
     {
         var pace = attempts.PaceOf(line.Queue);
         var most = pace.Ready(
@@ -148,7 +154,7 @@ internal sealed class QueueLines(ITaskReader tasks, OwnerSession self, AttemptIn
             Leave(task.Id);
             _turns[task.Id] = line;
             line.Turns++;
-            turns.Add(task.Id);
+            _taken.Add(task);
         }
 
         return line.Waiting.Count == 0 ? int.MaxValue : waitMs;
@@ -171,7 +177,9 @@ internal sealed class QueueLines(ITaskReader tasks, OwnerSession self, AttemptIn
     private readonly record struct WaitingTask(bool NeedsPlace, long DueMs, long Id) : IComparable<WaitingTask>
     {
         public int CompareTo(WaitingTask other) =>
-            (NeedsPlace, DueMs, Id).CompareTo((other.NeedsPlace, other.DueMs, other.Id));
+            NeedsPlace != other.NeedsPlace ? NeedsPlace.CompareTo(other.NeedsPlace)
+            : DueMs != other.DueMs ? DueMs.CompareTo(other.DueMs)
+            : Id.CompareTo(other.Id);
     }
 }
 
