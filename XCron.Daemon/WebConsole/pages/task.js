@@ -131,8 +131,8 @@ function drawDurations(runs) {
  * @param {Question<'listRuns'>} times @param {string} timeZone
  */
 function drawTimes(times, timeZone) {
-  const isForeign = timeZone !== zone;
   const shown = times.data?.runs.map(run => run.scheduled_time) ?? [];
+  const isForeign = shown.some(unix => dateAndClock(Number(unix), timeZone) !== dateAndClock(Number(unix)));
   return h('section', {},
     h('h2', {}, text.task.times),
     times.error && h('p', { class: 'error' }, times.error),
