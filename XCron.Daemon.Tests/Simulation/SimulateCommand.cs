@@ -10,7 +10,7 @@ namespace XCron.Daemon.Tests.Simulation;
 /// </summary>
 internal sealed class SimulateCommand
 {
-    public const string Usage = "usage: simulate [--seeds N] [--from S] [--history FILE]";
+    public const string Usage = "usage: simulate [--seeds N] [--from S] [--step N] [--history FILE]";
 
     private const int MaxFailuresShown = 10;
 
@@ -23,6 +23,9 @@ internal sealed class SimulateCommand
     private int Seeds { get; set; } = 200;
 
     private int From { get; set; } = 1;
+
+    /// <summary>Every third seed simulates weeks. "--from 1 --step 3" leaves these out, and is much faster.</summary>
+    private int Step { get; set; } = 1;
 
     private string? HistoryFile { get; set; }
 
@@ -42,7 +45,7 @@ internal sealed class SimulateCommand
     public int Run()
     {
         var start = Stopwatch.GetTimestamp();
-        Parallel.For(From, From + Seeds, RunOne);
+        Parallel.For(0, Seeds, number => RunOne(From + (number * Step)));
         foreach (var failure in _failures.Take(MaxFailuresShown))
             Console.WriteLine(failure);
         var minutes = Stopwatch.GetElapsedTime(start).TotalMinutes;
@@ -91,6 +94,9 @@ internal sealed class SimulateCommand
                 return true;
             case "--from" when int.TryParse(value, CultureInfo.InvariantCulture, out var from) && from >= 0:
                 From = from;
+                return true;
+            case "--step" when int.TryParse(value, CultureInfo.InvariantCulture, out var step) && step > 0:
+                Step = step;
                 return true;
             case "--history":
                 HistoryFile = value;
