@@ -8,7 +8,7 @@ internal sealed class CommandWindowTests
     [Test]
     public void After_a_slow_command_the_window_shrinks_to_one_again()
     {
-        var (clock, context) = (new ManualClock(), new ProcessContext());
+        var (clock, context) = (new ManualClock(0), new ProcessContext());
         var window = new CommandWindow(clock, new Random(1));
         var (slow, next) = (new TaskCompletionSource(), new TaskCompletionSource());
         var adding = Task.CompletedTask;

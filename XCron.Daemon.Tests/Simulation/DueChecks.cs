@@ -48,18 +48,18 @@ internal sealed class DueChecks(
             var toMs = isUsedUp ? Math.Min(era.ToMs, served.Max() + 1) : era.ToMs;
             for (var i = 0; i < era.Dues.Count && era.Dues[i] < toMs; i++)
                 CheckDue(task, era, i, served, free);
-            CheckEnd(task, era, Counted(task, runs));
+            CheckEnd(task, era, Counted(task, runs, era.ReplacedMs));
         }
 
         CheckOpen(task);
     }
 
-    /// <summary>Without those that were given up at their deadline before they began.</summary>
+    /// <summary>Without those that were given up at their deadline before they began, up to a time.</summary>
     private static IEnumerable<(LogEvent By, OpenRun Run)> Counted(
-        TaskChronicle task, IEnumerable<(LogEvent By, OpenRun Run)> runs)
+        TaskChronicle task, IEnumerable<(LogEvent By, OpenRun Run)> runs, long untilMs = long.MaxValue)
     {
         var skipped = task.Log
-            .Where(static happened => happened.Kind == LogKind.Finish
+            .Where(happened => happened.Kind == LogKind.Finish && happened.AtMs <= untilMs
                 && happened.After?.LastRun is { Status: RunStatus.Skipped } last
                 && last.Sequence == happened.Recorded.Run)
             .Select(static happened => happened.Recorded.Run).ToHashSet();
