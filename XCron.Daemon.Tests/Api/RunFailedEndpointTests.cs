@@ -69,26 +69,25 @@ internal sealed class RunFailedEndpointTests
     }
 
     [Test]
-    public async Task A_repeated_run_is_existing_even_if_the_task_has_forgotten_the_failed_one()
+    public async Task A_run_that_its_task_has_forgotten_is_repeated_once_however_late_another_command_for_it_comes()
     {
-        await FailAsync("a", "http://a.test/x", "default", times: RunHistory.Kept + 1);
-        var first = await _host.PostAsync(Call, """{"since":"1"}""");
-        while (_state.FindByName("a")!.Runs?.FindNotBegun() is { } run)
+        var times = await FailAsync("a", "http://a.test/x", "default", times: RunHistory.Kept + 1);
+        var oldest = $$"""{"until":"{{times[1] / 1000}}"}""";
+        var first = await _host.PostAsync(Call, oldest);
+        var command = _host.Replica.Proposed[^1];
+        var run = _state.FindByName("a")!.Run!;
+        await ClaimAsync("a", new ClaimRun { Action = ClaimAction.Retry, RunSequence = run.Sequence });
+        await EndAsync("a", AttemptOutcome.Succeeded);
+
+        for (var later = 0; later <= RunHistory.Kept; later++)
         {
-            await ClaimAsync("a", new ClaimRun { Action = ClaimAction.Retry, RunSequence = run.Sequence });
-            await EndAsync("a", AttemptOutcome.Succeeded);
+            await ApplyAsync(command);
+            Assert.That(_state.FindByName("a")!.Runs, Is.Null, $"after {later} other runs");
+            await FailAsync("a", "http://a.test/x", "default", times: 1);
         }
 
-        var second = await _host.PostAsync(Call, """{"since":"1"}""");
-
-        using (Assert.EnterMultipleScope())
-        {
-            Assert.That(Counts(first), Is.EqualTo((16, 0, 5)), "at most 16 at a time, and one is too old");
-            Assert.That(Counts(second), Is.EqualTo((4, 16, 1)));
-            Assert.That($"{second.Data.GetProperty("errors")[0].GetProperty("message")}", Is.EqualTo(
-                "only the last 20 runs of a task can be repeated, and this is none of them; to make up for an older "
-                + "run, call runTask with its scheduled_time"));
-        }
+        Assert.That((Counts(first), run.ScheduledMs), Is.EqualTo(((1, 0, 0), times[0])));
+        Assert.That(Counts(await _host.PostAsync(Call, oldest)), Is.EqualTo((0, 1, 0)));
     }
 
     [Test]

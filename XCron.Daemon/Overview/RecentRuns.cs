@@ -35,6 +35,9 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver
     private readonly OutcomeCounts _outcomes = new();
     private int _replaced;
 
+    // The numbers of the kept failed runs that this process has seen end, with no run for the same time since.
+    private readonly Dictionary<(TaskId Task, long ScheduledMs), long> _unrepeated = [];
+
     /// <summary>Completes when the histories of a loaded state have been read.</summary>
     public Task Seeded { get; private set; } = Task.CompletedTask;
 
@@ -50,8 +53,13 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver
         {
             Keep(_latest, ended);
             _outcomes.Add(run.ScheduledMs, run.Status, isLate);
+            if (run.Status == RunStatus.Ok)
+                _unrepeated.Remove((before.Id, run.ScheduledMs));
             if (run.Status != RunStatus.Failed)
                 return;
+            if (_failed.Count == Kept && _failed.Peek() is var oldest && IsUnrepeated(oldest))
+                _unrepeated.Remove((oldest.Task, oldest.ScheduledMs));
+            _unrepeated[(before.Id, run.ScheduledMs)] = run.Sequence;
             Keep(_failed, ended);
             _failing.Add(before.Id, run.EndMs);
         }
@@ -71,6 +79,12 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver
             if (record is not { HasFailed: true })
                 _failing.Remove(id);
         }
+    }
+
+    public void StateReplacing()
+    {
+        lock (_lock)
+            _unrepeated.Clear();
     }
 
     public void StateReplaced()
@@ -151,6 +165,13 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver
         }
 
         return runs;
+    }
+
+    /// <summary>Whether it is certain that no run for the same time has ended since this failed one.</summary>
+    public bool IsUnrepeated(TaskRun failed)
+    {
+        lock (_lock)
+            return _unrepeated.GetValueOrDefault((failed.Task, failed.ScheduledMs)) == failed.Place.Sequence;
     }
 
     /// <summary>Returns the kept attempts of a task by the number of their run, newest first.</summary>

@@ -100,9 +100,16 @@ internal static class RunTaskHandler
         var runs = RunsOf(record);
         var former = runs.Find(run => RunId.Format(record.Id, run.Sequence) == command.Again);
         if (command.Again.Length > 0 && former == default)
-            return new ApplyResult(ResultCode.UnknownRun);
+        {
+            if (command.UnrepeatedAt == 0)
+                return new ApplyResult(ResultCode.UnknownRun);
 
-        var scheduledMs = command.Again.Length > 0 ? former.ScheduledMs : command.ScheduledMs;
+            // If another call has repeated the run since the proposer looked, the history must still show that.
+            if (record.RunCount + record.MissedCount - command.UnrepeatedAt is < 0 or > RunHistory.Kept / 2)
+                return new ApplyResult(ResultCode.Changed);
+        }
+
+        var scheduledMs = former != default ? former.ScheduledMs : command.ScheduledMs;
         var known = runs.Find(run => run.ScheduledMs == scheduledMs
             && (run.Sequence > former.Sequence || (run.IsOpen && run == former)));
         if (known != default)

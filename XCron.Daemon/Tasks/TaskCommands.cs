@@ -38,12 +38,7 @@ internal static class TaskCommands
         return new TaskCommand { Run = run }.ToByteArray();
     }
 
-    /// <summary>Repeats a failed run. The new run waits for open runs of the task.</summary>
-    public static byte[] EncodeRunAgain(TaskId id, string again, long nowMs) =>
-        new TaskCommand
-        {
-            Run = new RunTask { TaskId = id.Value, NowMs = nowMs, Again = again, Waits = true },
-        }.ToByteArray();
+    public static byte[] EncodeRun(RunTask run) => new TaskCommand { Run = run }.ToByteArray();
 
     public static byte[] EncodeUpdate(UpdateTask update) => new TaskCommand { Update = update }.ToByteArray();
 

@@ -4,6 +4,7 @@ using System.Text.Json;
 using XCron.Daemon.Overview;
 using XCron.Daemon.Tasks;
 using XCron.Daemon.Tasks.Store;
+using XCron.Proto.Tasks;
 using XCron.Raft;
 
 namespace XCron.Daemon.Api.Endpoints;
@@ -24,6 +25,11 @@ internal sealed class RunFailedEndpoint(ApiServices services) : IApiEndpoint
     private const int AtOnce = 256;
 
     private const int MostErrors = 10;
+
+    // A task can have only so many open runs. The call waits with the others until none has ended for 10 s.
+    private const int MostWaiting = 100_000;
+    private const int MostIdleLooks = 100;
+    private static readonly TimeSpan LookAgain = TimeSpan.FromMilliseconds(100);
 
     public static readonly FieldTable Fields = new(
         "",
@@ -70,21 +76,69 @@ internal sealed class RunFailedEndpoint(ApiServices services) : IApiEndpoint
     /// </summary>
     private async Task<ApiError?> RunAsync(Which which, Tally tally, CancellationToken cancellationToken)
     {
-        foreach (var some in RunsByTask().SelectMany(runs => ToRepeat(runs, which, tally)).Chunk(AtOnce))
+        var all = RunsByTask().SelectMany(runs => ToRepeat(runs, which, tally));
+        var error = await StartAsync(all, tally, cancellationToken);
+        for (var idleLooks = 0; error is null && tally.Waiting.Count > 0 && idleLooks < MostIdleLooks;)
+        {
+            await Task.Delay(LookAgain, services.Time, cancellationToken);
+            TaskRun[] waiting = [.. tally.Waiting.OrderBy(static run => (run.Task.Value, run.ScheduledMs))];
+            tally.Waiting.Clear();
+            error = await StartAsync(waiting, tally, cancellationToken);
+            idleLooks = tally.Waiting.Count < waiting.Length ? 0 : idleLooks + 1;
+        }
+
+        foreach (var run in tally.Waiting)
+            tally.Refuse(run, ResultCode.TooManyRuns);
+        return error;
+    }
+
+    private async Task<ApiError?> StartAsync(
+        IEnumerable<TaskRun> runs, Tally tally, CancellationToken cancellationToken)
+    {
+        foreach (var some in CommandsFor(runs, tally).Chunk(AtOnce))
         {
             cancellationToken.ThrowIfCancellationRequested();
-            var nowMs = services.Time.GetUtcNow().ToUnixTimeMilliseconds();
-            var outcomes = await Task.WhenAll(some.Select(run => services.Replica.ProposeAsync(
-                TaskCommands.EncodeRunAgain(run.Task, RunId.Format(run.Task, run.Ended!.Sequence), nowMs)).AsTask()));
+            var outcomes = await Task.WhenAll(some.Select(one => services.Replica.ProposeAsync(one.Command).AsTask()));
             for (var place = 0; place < some.Length; place++)
             {
                 if (outcomes[place] is not ProposeOutcome.Applied applied)
                     return WriteOutcome.Of(outcomes[place]);
-                tally.Count(some[place], applied.Result);
+                tally.Count(some[place].Run, applied.Result);
             }
         }
 
         return null;
+    }
+
+    /// <summary>Returns commands for as many runs of each task as it has room for. The others wait.</summary>
+    private IEnumerable<(TaskRun Run, byte[] Command)> CommandsFor(IEnumerable<TaskRun> runs, Tally tally)
+    {
+        var (task, room, ended) = (default(TaskId), 0, 0L);
+        foreach (var run in runs)
+        {
+            if (run.Task != task)
+            {
+                // Read the task before IsUnrepeated, which is then at least as new.
+                var record = services.Tasks.Find(task = run.Task);
+                room = record is null ? int.MaxValue : OpenRuns.Most - (record.Runs?.Count ?? 0);
+                ended = record is null ? 0 : record.RunCount + record.MissedCount;
+            }
+
+            if (room-- <= 0)
+            {
+                tally.Wait(run);
+                continue;
+            }
+
+            var nowMs = services.Time.GetUtcNow().ToUnixTimeMilliseconds();
+            var command = new RunTask
+            {
+                TaskId = task.Value, NowMs = nowMs, Again = RunId.Format(task, run.Ended!.Sequence), Waits = true,
+            };
+            if (run.ScheduledMs <= nowMs && services.Runs.IsUnrepeated(run))
+                (command.ScheduledMs, command.UnrepeatedAt) = (run.ScheduledMs, ended);
+            yield return (run, TaskCommands.EncodeRun(command));
+        }
     }
 
     /// <summary>
@@ -200,6 +254,9 @@ internal sealed class RunFailedEndpoint(ApiServices services) : IApiEndpoint
         /// <summary>The first few.</summary>
         public List<(string Run, string Message)> Errors { get; } = [];
 
+        /// <summary>Runs to try again in this call.</summary>
+        public List<TaskRun> Waiting { get; } = [];
+
         public void CountExisting(int runs) => Existing += runs;
 
         public void Count(TaskRun run, ApplyResult result)
@@ -208,13 +265,31 @@ internal sealed class RunFailedEndpoint(ApiServices services) : IApiEndpoint
             {
                 var isExisting = ChangeAnswer.Decode(result.Data.Span).Existing;
                 (Started, Existing) = isExisting ? (Started, Existing + 1) : (Started + 1, Existing);
-                return;
             }
+            else if (result.Code is ResultCode.TooManyRuns or ResultCode.Changed)
+            {
+                Wait(run);
+            }
+            else
+            {
+                Refuse(run, result.Code);
+            }
+        }
 
+        public void Wait(TaskRun run)
+        {
+            if (Waiting.Count < MostWaiting)
+                Waiting.Add(run);
+            else
+                Refuse(run, ResultCode.TooManyRuns);
+        }
+
+        public void Refuse(TaskRun run, long code)
+        {
             Refused++;
             if (Errors.Count < MostErrors)
             {
-                var error = ChangeRefusal.Of(result.Code, new TaskKey(run.Task, null));
+                var error = ChangeRefusal.Of(code, new TaskKey(run.Task, null));
                 Errors.Add((RunId.Format(run.Task, run.Ended!.Sequence), error.Message));
             }
         }
