@@ -57,6 +57,19 @@ internal sealed class RunFailedEndpointTests
     }
 
     [Test]
+    public async Task A_one_time_task_that_was_run_by_hand_after_its_failure_is_not_charged_again()
+    {
+        var running = new RunningHost();
+        var task = await running.CreateAsync("pay", when: "\"type\":2,\"format\":\"+1s\"");
+        running.Run(task, httpStatus: 503);
+        running.Host.Time.NowMs += 60_000;
+        await running.Host.PostAsync("/xcron/runTask", """{"name":"pay"}""");
+        running.End(task);
+
+        Assert.That(Counts(await running.Host.PostAsync(Call, """{"since":"1"}""")), Is.EqualTo((0, 1, 0)));
+    }
+
+    [Test]
     public async Task Only_runs_of_the_time_that_is_given_are_made_again()
     {
         var times = await FailAsync("a", "http://a.test/x", "default", times: 3);

@@ -12,7 +12,8 @@ internal sealed class AfterOutageTests : DaemonFixture
         var daemon = await Daemons.StartOneAsync();
         Receiver.Answer = static _ => HttpStatusCode.BadGateway;
         await daemon.PostAsync("/xcron/createTask", $$$"""
-            {"type":2,"format":"+1d","name":"a","retry":{"max_attempts":1},"callback":{"url":"{{{Receiver.Url}}}"}}
+            {"type":1,"format":"@every 9h","name":"a","retry":{"max_attempts":1},
+             "callback":{"url":"{{{Receiver.Url}}}"}}
             """);
         var times = Enumerable.Range(1_700_000_000, 45).ToArray();
         foreach (var (before, time) in times.Index())

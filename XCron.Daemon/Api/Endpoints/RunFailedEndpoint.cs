@@ -163,10 +163,14 @@ internal sealed class RunFailedEndpoint(ApiServices services) : IApiEndpoint
             yield return [.. runs];
     }
 
-    /// <summary>The wanted runs of one task that are the last ones for their scheduled time, oldest first.</summary>
+    /// <summary>
+    /// The wanted runs of one task that are the last ones for their scheduled time, oldest first. All runs of a
+    /// one-time task do the same work, so a later one has repeated the others, whatever its time.
+    /// </summary>
     private static TaskRun[] ToRepeat(TaskRun[] runs, Which which, Tally tally)
     {
-        var last = runs.GroupBy(static run => run.ScheduledMs)
+        var last = runs.Where(static run => run.Ended?.Status != RunStatus.Skipped)
+            .GroupBy(static run => run.Type == TaskType.OneShot ? 0 : run.ScheduledMs)
             .Select(static same => same.MaxBy(static run => run.Place.Sequence)!);
         TaskRun[] wanted = [.. last.Where(which.Matches).OrderBy(static run => run.ScheduledMs)];
         tally.CountExisting(runs.Count(which.Matches) - wanted.Length);
