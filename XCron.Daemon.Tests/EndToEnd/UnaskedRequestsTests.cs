@@ -29,6 +29,20 @@ internal sealed class UnaskedRequestsTests : DaemonFixture
     public void EndProxy() => _proxy.Dispose();
 
     [Test]
+    public async Task No_certificate_is_downloaded_for_a_collector_of_telemetry()
+    {
+        await using var collector = new IncompleteTarget();
+        await Daemons.StartThreeAsync(
+            prepare: (daemon, _) => daemon.Environment["OTEL_EXPORTER_OTLP_ENDPOINT"] = collector.Url);
+
+        await Eventually.HoldsAsync(
+            () => Task.FromResult(collector.WasIssuerAsked || Daemons[0].Output.Contains("SSL connection")),
+            () => Daemons[0].Output);
+
+        Assert.That(collector.WasIssuerAsked, Is.False);
+    }
+
+    [Test]
     public async Task Three_nodes_call_whom_a_task_names_and_nobody_else()
     {
         await using var bad = new IncompleteTarget();

@@ -1,6 +1,7 @@
 using System.Collections;
 using System.Diagnostics.Tracing;
 using System.Globalization;
+using System.Net;
 using OpenTelemetry;
 using OpenTelemetry.Metrics;
 using OpenTelemetry.Resources;
@@ -48,6 +49,8 @@ internal static class TelemetryExport
         if (!variables.Any(IsEndpoint))
             return;
 
+        HttpClient.DefaultProxy = new CollectorsOnly(
+            [.. variables.Where(IsEndpoint).Select(static variable => variable.Value!)], HttpClient.DefaultProxy);
         builder.Services.AddSingleton<ExportFailures>();
         telemetry
             .WithTracing(traces => traces.AddSource(SourceName))
@@ -66,6 +69,27 @@ internal static class TelemetryExport
     private static bool IsEndpoint(KeyValuePair<string, string?> variable) =>
         variable.Key.StartsWith("OTEL_EXPORTER_OTLP_", StringComparison.Ordinal)
         && variable.Key.EndsWith("ENDPOINT", StringComparison.Ordinal) && !string.IsNullOrWhiteSpace(variable.Value);
+}
+
+/// <summary>
+/// Lets HTTP clients that xcron cannot configure reach the collectors and nothing else. The exporter's client would
+/// download missing certificates from addresses that the other side names. The clients of xcron use no proxy.
+/// </summary>
+internal sealed class CollectorsOnly(string[] endpoints, IWebProxy system) : IWebProxy
+{
+    // A request fails before it connects if its proxy has an unknown scheme.
+    private static readonly Uri Nowhere = new("refused://xcron");
+    private static readonly string[] DefaultEndpoints = ["http://localhost:4317", "http://localhost:4318"];
+
+    public ICredentials? Credentials { get; set; } = system.Credentials;
+
+    public Uri? GetProxy(Uri destination) => IsCollector(destination) ? system.GetProxy(destination) : Nowhere;
+
+    public bool IsBypassed(Uri host) => IsCollector(host) && system.IsBypassed(host);
+
+    private bool IsCollector(Uri address) => endpoints.Concat(DefaultEndpoints).Any(endpoint =>
+        Uri.TryCreate(endpoint, UriKind.Absolute, out var collector)
+        && (collector.Host, collector.Port) == (address.Host, address.Port));
 }
 
 /// <summary>Logs why the export fails. OpenTelemetry reports this only to event listeners.</summary>
