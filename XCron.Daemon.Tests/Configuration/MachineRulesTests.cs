@@ -33,7 +33,9 @@ internal sealed class MachineRulesTests
     [Test]
     public void Without_libssl_a_node_that_encrypts_nothing_starts()
     {
-        var outcome = ConfigurationLoader.Load(new ProcessEnvironment { WorkingDirectory = "/", HasOpenSsl = false });
+        // The xcron.toml that comes with xcron names every setting, most of them empty.
+        var root = Raft.Tests.TidyTests.SourceFile.Root;
+        var outcome = ConfigurationLoader.Load(new ProcessEnvironment { WorkingDirectory = root, HasOpenSsl = false });
 
         Assert.That(outcome, Is.InstanceOf<ConfigurationOutcome.Run>());
     }

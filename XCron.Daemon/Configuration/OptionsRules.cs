@@ -104,10 +104,15 @@ internal static class MachineRules
                 + "package tzdata, or set TZDIR to the directory of the database.";
         }
 
-        ConfigurationKey[] encrypted = [PeerCert, HttpCert, TargetCa, ClientCert, SigningSecrets, AlertsTo, ApiKeys];
-        foreach (var key in encrypted)
+        (ConfigurationKey Key, int Length)[] encrypted =
+        [
+            .. new[] { PeerCert, HttpCert, TargetCa, ClientCert }.Select(key => (key, values.Get(key).Length)),
+            (SigningSecrets, values.Get(SigningSecrets).Count), (AlertsTo, values.Get(AlertsTo).Count),
+            (ApiKeys, values.Get(ApiKeys).Count),
+        ];
+        foreach (var (key, length) in encrypted)
         {
-            if (!environment.HasOpenSsl && values.WhereWritten(key) is { } where)
+            if (!environment.HasOpenSsl && length > 0 && values.WhereWritten(key) is { } where)
                 yield return $"{where}: {key.Label} needs {OpenSsl.Missing}.";
         }
 
