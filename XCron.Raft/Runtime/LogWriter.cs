@@ -12,7 +12,10 @@ internal sealed class LogWriter : Station<LogWriterJob>
 {
     private const int Capacity = 1 << 16; // the loop lets nothing in that asks for more long before
     private const int FullDiskRetryMs = 500;
-    private const int IdleMs = 100;
+
+    // Confirming the last batch takes two flushes, for which the next batch would wait. On a slow disk, that looked
+    // like a disk that hangs. So it is done only when no batch has come for a while.
+    private const int IdleMs = 1000;
 
     private readonly WriteAheadLog _log;
     private readonly Func<NodeInput, bool> _tell;
