@@ -63,16 +63,23 @@ internal sealed class AttemptMaker(
         if (run.IsUnsent && !await check.AnnounceAsync(ticket))
             return AttemptStep.Later;
 
-        using var span = RunTrace.StartAttempt(record, definition);
-
         // If its queue held it back, the lateness counts from its turn.
         var isInQueue = !EncodedDefinition.QueueOf(record.Definition).IsEmpty;
-        if (isInQueue)
-            inbox.SetSent(ticket, true);
+        if (isInQueue && inbox.SetSent(ticket, true) is { Ticks: > 0 } wait)
+        {
+            await Task.Delay(wait, time, stopping);
+            (startMs, started) = (time.GetUtcNow().ToUnixTimeMilliseconds(), time.GetTimestamp());
+            if (!MaySend())
+            {
+                inbox.SetSent(ticket, false);
+                return AttemptStep.Later;
+            }
+        }
+
+        using var span = RunTrace.StartAttempt(record, definition);
         var answer = damage
             ?? await sender.SendAsync(
-                record, definition, RunTrace.Parent(span, record.Id, run.Sequence),
-                () => check.Look(ticket, out _) == SendVerdict.Clear && !IsQueuePaused(record), stopping);
+                record, definition, RunTrace.Parent(span, record.Id, run.Sequence), MaySend, stopping);
         RunTrace.End(span, answer);
         if (answer.IsCutOff)
             throw new OperationCanceledException(stopping);
@@ -88,6 +95,8 @@ internal sealed class AttemptMaker(
         metrics.AttemptFinished(answer.IsOk, time.GetElapsedTime(started).TotalSeconds);
         await results.AddAsync(Result(record, definition, answer, startMs), stopping);
         return AttemptStep.Over;
+
+        bool MaySend() => check.Look(ticket, out _) == SendVerdict.Clear && !IsQueuePaused(record);
     }
 
     private bool HoldsBack(TaskQueue queue) => queue.Limits is var limits && (limits.IsPaused

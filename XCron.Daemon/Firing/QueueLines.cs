@@ -106,8 +106,13 @@ internal sealed class QueueLines(ITaskReader tasks, OwnerSession self, AttemptIn
     /// <summary>A task has returned from claiming, whatever the result was.</summary>
     public void Released(long id)
     {
-        if (_turns.Remove(id, out var line))
-            line.Turns--;
+        if (!_turns.Remove(id, out var line))
+            return;
+        line.Turns--;
+        if (line.Timed?.Task != id)
+            return;
+        attempts.PaceOf(line.Queue).ClaimTook(time.GetElapsedTime(line.Timed.Value.Since));
+        line.Timed = null;
     }
 
     /// <summary>
@@ -154,6 +159,7 @@ internal sealed class QueueLines(ITaskReader tasks, OwnerSession self, AttemptIn
             Leave(task.Id);
             _turns[task.Id] = line;
             line.Turns++;
+            line.Timed ??= (task.Id, time.GetTimestamp());
             _taken.Add(task);
         }
 
@@ -171,6 +177,9 @@ internal sealed class QueueLines(ITaskReader tasks, OwnerSession self, AttemptIn
 
         /// <summary>Tasks whose turn it is and that are not released yet.</summary>
         public int Turns { get; set; }
+
+        /// <summary>The one of them whose claim is being timed.</summary>
+        public (long Task, long Since)? Timed { get; set; }
     }
 
     /// <summary>In the order of their turns.</summary>
@@ -180,117 +189,5 @@ internal sealed class QueueLines(ITaskReader tasks, OwnerSession self, AttemptIn
             NeedsPlace != other.NeedsPlace ? NeedsPlace.CompareTo(other.NeedsPlace)
             : DueMs != other.DueMs ? DueMs.CompareTo(other.DueMs)
             : Id.CompareTo(other.Id);
-    }
-}
-
-/// <summary>
-/// Limits the rate of a queue with a token bucket (RFC 2697). A callback takes its token when it is sent, not when it
-/// is claimed. So after a delay by a slow disk or target, callbacks do not go out all at once. Runs are only claimed if
-/// there are tokens for them. Thread-safe.
-/// </summary>
-internal sealed class QueuePace(TimeProvider time)
-{
-    /// <summary>The size of a burst, in seconds of the rate. This is 2.5 % of what ten seconds allow.</summary>
-    private const double BurstSeconds = 0.25;
-
-    /// <summary>
-    /// Below this rate, a burst of more than one callback would exceed the limit by more than 5 % in ten seconds.
-    /// </summary>
-    private const double LeastForBursts = 2;
-
-    /// <summary>Turns are given for this many seconds at a time, so that one command can claim several runs.</summary>
-    private const double TurnSeconds = 0.02;
-
-    private readonly Lock _lock = new();
-    private double _perSecond;
-    private double _tokens;
-    private long _asOf;
-    private long _since;
-
-    // Claimed, and not yet sent.
-    private int _unsent;
-
-    /// <summary>How many more runs can be claimed now.</summary>
-    /// <param name="perSecond">The limit of the queue, or 0.</param>
-    /// <param name="since">When this session became the owner of the queue. The bucket was empty then, because the
-    /// previous owner may have used all tokens.</param>
-    /// <param name="turns">The number of tasks that are being claimed.</param>
-    /// <param name="waiting">The number of waiting tasks.</param>
-    /// <param name="waitMs">When there will be more.</param>
-    public int Ready(double perSecond, long since, int turns, int waiting, out int waitMs)
-    {
-        lock (_lock)
-        {
-            if (perSecond == 0)
-            {
-                (_perSecond, waitMs) = (0, int.MaxValue);
-                return int.MaxValue;
-            }
-
-            if (_since != since || _perSecond == 0)
-                (_since, _asOf, _tokens, _perSecond) = (since, Math.Max(since, _asOf), 0, perSecond);
-            Accrue();
-            _perSecond = perSecond;
-            var ready = _tokens - _unsent - turns;
-            var wanted = Math.Min(waiting, Math.Max(1, Math.Floor(perSecond * TurnSeconds)));
-            if (ready >= wanted)
-            {
-                waitMs = (int)Math.Ceiling(1000 * TurnSeconds);
-                return (int)ready;
-            }
-
-            waitMs = (int)Math.Clamp(Math.Ceiling(1000 * (wanted - ready) / perSecond), 1, int.MaxValue);
-            return 0;
-        }
-    }
-
-    /// <summary>Whether more is claimed than may go out at once. This happens if the limit is new or lower.</summary>
-    public bool IsOverbooked(double perSecond)
-    {
-        lock (_lock)
-            return _unsent > BurstOf(perSecond);
-    }
-
-    public void Claimed()
-    {
-        lock (_lock)
-            _unsent++;
-    }
-
-    /// <summary>The attempt has ended or has a new owner, and was not sent.</summary>
-    public void GivenUp()
-    {
-        lock (_lock)
-            _unsent--;
-    }
-
-    public void Sent()
-    {
-        lock (_lock)
-        {
-            Accrue();
-            _unsent--;
-            _tokens -= _perSecond == 0 ? 0 : 1;
-        }
-    }
-
-    /// <summary>The attempt could not be sent after all and waits again.</summary>
-    public void NotSent()
-    {
-        lock (_lock)
-        {
-            _unsent++;
-            _tokens += _perSecond == 0 ? 0 : 1;
-        }
-    }
-
-    private static double BurstOf(double perSecond) => perSecond < LeastForBursts ? 1 : 1 + (perSecond * BurstSeconds);
-
-    private void Accrue()
-    {
-        var now = time.GetTimestamp();
-        var most = BurstOf(_perSecond);
-        _tokens = Math.Min(most, _tokens + (_perSecond * time.GetElapsedTime(_asOf, now).TotalSeconds));
-        _asOf = now;
     }
 }

@@ -1,0 +1,140 @@
+namespace XCron.Daemon.Firing;
+
+/// <summary>
+/// Limits the rate of a queue with a token bucket (RFC 2697). A callback takes its token when it is sent, not when it
+/// is claimed. So after a delay by a slow disk or target, callbacks do not go out all at once. Runs are only claimed if
+/// there are tokens for them, or will be when a slow disk has written their claims. Thread-safe.
+/// </summary>
+internal sealed class QueuePace(TimeProvider time)
+{
+    /// <summary>The size of a burst, in seconds of the rate. This is 2.5 % of what ten seconds allow.</summary>
+    private const double BurstSeconds = 0.25;
+
+    /// <summary>
+    /// Below this rate, a burst of more than one callback would exceed the limit by more than 5 % in ten seconds.
+    /// </summary>
+    private const double LeastForBursts = 2;
+
+    /// <summary>Turns are given for this many seconds at a time, so that one command can claim several runs.</summary>
+    private const double TurnSeconds = 0.02;
+
+    /// <summary>A burst covers claims that are faster than this.</summary>
+    private const double SlowClaimSeconds = 0.1;
+
+    private const double MostAheadSeconds = 5;
+
+    private readonly Lock _lock = new();
+    private double _perSecond;
+    private double _tokens;
+    private long _asOf;
+    private long _since;
+
+    // Claimed, and not yet sent.
+    private int _unsent;
+
+    private double _lastClaimSeconds;
+
+    // For how many seconds of the rate runs are claimed ahead, now and at most since nothing was unsent.
+    private double _aheadSeconds;
+    private double _mostAheadSeconds;
+
+    /// <summary>How many more runs can be claimed now.</summary>
+    /// <param name="perSecond">The limit of the queue, or 0.</param>
+    /// <param name="since">When this session became the owner of the queue. The bucket was empty then, because the
+    /// previous owner may have used all tokens.</param>
+    /// <param name="turns">The number of tasks that are being claimed.</param>
+    /// <param name="waiting">The number of waiting tasks.</param>
+    /// <param name="waitMs">When there will be more.</param>
+    public int Ready(double perSecond, long since, int turns, int waiting, out int waitMs)
+    {
+        lock (_lock)
+        {
+            if (perSecond == 0)
+            {
+                (_perSecond, waitMs) = (0, int.MaxValue);
+                return int.MaxValue;
+            }
+
+            if (_since != since || _perSecond == 0)
+                (_since, _asOf, _tokens, _perSecond) = (since, Math.Max(since, _asOf), 0, perSecond);
+            Accrue();
+            _perSecond = perSecond;
+            _mostAheadSeconds = Math.Max(_aheadSeconds, _unsent + turns == 0 ? 0 : _mostAheadSeconds);
+            var ready = _tokens + (perSecond * _aheadSeconds) - _unsent - turns;
+            var wanted = Math.Min(waiting, Math.Max(1, Math.Floor(perSecond * TurnSeconds)));
+            if (ready >= wanted)
+            {
+                waitMs = (int)Math.Ceiling(1000 * TurnSeconds);
+                return (int)ready;
+            }
+
+            waitMs = (int)Math.Clamp(Math.Ceiling(1000 * (wanted - ready) / perSecond), 1, int.MaxValue);
+            return 0;
+        }
+    }
+
+    /// <summary>Whether more is claimed than may go out at once. This happens if the limit is new or lower.</summary>
+    public bool IsOverbooked(double perSecond)
+    {
+        lock (_lock)
+            return _unsent > BurstOf(perSecond) + (perSecond * _mostAheadSeconds);
+    }
+
+    /// <summary>The disk counts as slow after two slow claims in a row. One may have waited for an election.</summary>
+    public void ClaimTook(TimeSpan took)
+    {
+        lock (_lock)
+        {
+            var usual = Math.Min(took.TotalSeconds, _lastClaimSeconds);
+            _aheadSeconds = usual < SlowClaimSeconds ? 0 : Math.Min(usual, MostAheadSeconds);
+            _lastClaimSeconds = took.TotalSeconds;
+        }
+    }
+
+    public void Claimed()
+    {
+        lock (_lock)
+            _unsent++;
+    }
+
+    /// <summary>The attempt has ended or has a new owner, and was not sent.</summary>
+    public void GivenUp()
+    {
+        lock (_lock)
+            _unsent--;
+    }
+
+    /// <summary>Takes a token. Returns how long the callback must wait for it, if it was claimed ahead.</summary>
+    public TimeSpan Send()
+    {
+        lock (_lock)
+        {
+            Accrue();
+            _unsent--;
+            if (_perSecond == 0)
+                return TimeSpan.Zero;
+            _tokens--;
+            return TimeSpan.FromSeconds(Math.Clamp(-_tokens / _perSecond, 0, _mostAheadSeconds));
+        }
+    }
+
+    /// <summary>The attempt could not be sent after all and waits again.</summary>
+    public void NotSent()
+    {
+        lock (_lock)
+        {
+            _unsent++;
+            _tokens += _perSecond == 0 ? 0 : 1;
+        }
+    }
+
+    private static double BurstOf(double perSecond) => perSecond < LeastForBursts ? 1 : 1 + (perSecond * BurstSeconds);
+
+    private void Accrue()
+    {
+        var now = time.GetTimestamp();
+        var most = BurstOf(_perSecond);
+        _tokens = Math.Min(most, _tokens + (_perSecond * time.GetElapsedTime(_asOf, now).TotalSeconds));
+        _asOf = now;
+    }
+}
