@@ -101,7 +101,7 @@ internal sealed class AlertMessage
         (IncidentKind.TaskFailing, true) => "succeeds again",
         (_, true) when incident.Detail.Length > 0 => incident.Detail,
         (IncidentKind.RunsLate, false) => "sends runs late",
-        (IncidentKind.RunsLate, true) => "sends runs on time again",
+        (IncidentKind.RunsLate, true) => "sent runs late, and is on time again",
         (IncidentKind.MemberGone, false) => "is gone",
         (IncidentKind.MemberGone, true) => "is back",
         (IncidentKind.DiskNearlyFull, false) => "has a disk that is nearly full",

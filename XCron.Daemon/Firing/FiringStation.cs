@@ -219,8 +219,8 @@ internal sealed class FiringStation : IStateObserver, IDisposable, IAsyncDisposa
         var run = record.Run!;
         _attempts.Offer(record, run);
         var lateMs = _startMs - run.NotBeforeMs;
-        if (lateMs > Volatile.Read(ref _lateAtStartMs) && run.Attempt == 1 && run.ClaimedMs - _startMs < CatchingUpMs
-            && _tasks.Queues.Of(record) is not { Limits.AreNone: false })
+        if (lateMs > Volatile.Read(ref _lateAtStartMs) && run is { Attempt: 1, IsByHand: false }
+            && run.ClaimedMs - _startMs < CatchingUpMs && _tasks.Queues.Of(record) is not { Limits.AreNone: false })
             Volatile.Write(ref _lateAtStartMs, lateMs);
     }
 
