@@ -116,6 +116,8 @@ internal sealed class DrainTests : DaemonFixture
 
         var run = (await daemon.GetAsync($"/xcron/queryTask?task_id={id}")).GetProperty("data").GetProperty("last_run");
         Assert.That(run.GetProperty("error").GetString(), Does.StartWith("may have been sent"));
+        var again = (await daemon.PostAsync("/xcron/runFailed", """{"since":"1"}""")).GetProperty("data");
+        Assert.That(again.GetProperty("refused").GetInt32(), Is.EqualTo(1), "not by runFailed either");
         Assert.That(Receiver.Callbacks, Has.Count.EqualTo(1));
     }
 

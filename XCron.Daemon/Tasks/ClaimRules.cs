@@ -68,6 +68,10 @@ internal static class ClaimHandler
 /// </summary>
 internal static class ClaimRules
 {
+    /// <summary>The error of a run that is sent at most once and whose outcome is unknown.</summary>
+    public const string MayHaveBeenSent =
+        "may have been sent: its node was lost before the outcome was recorded; not sent again (max_attempts 1)";
+
     public static void RequireKnown(ClaimRun claim)
     {
         if (claim.Action is < ClaimAction.Start or > ClaimAction.GiveUp)
@@ -135,8 +139,7 @@ internal static class ClaimRules
             ScheduledMs = run.ScheduledMs,
             Attempt = run.Attempt,
             Status = RunStatus.Failed,
-            Error = "may have been sent: its node was lost before the outcome was recorded; not sent again "
-                + "(max_attempts 1)",
+            Error = MayHaveBeenSent,
             StartMs = run.ClaimedMs,
             EndMs = nowMs,
             NodeId = run.ClaimedBy.Node.Value,

@@ -174,7 +174,12 @@ internal sealed class RunFailedEndpoint(ApiServices services) : IApiEndpoint
             .Select(static same => same.MaxBy(static run => run.Place.Sequence)!);
         TaskRun[] wanted = [.. last.Where(which.Matches).OrderBy(static run => run.ScheduledMs)];
         tally.CountExisting(runs.Count(which.Matches) - wanted.Length);
-        return wanted;
+
+        // These tasks would rather have no callback than two.
+        var inDoubt = wanted.ToLookup(run => which.Error is null && run.Ended!.Error == ClaimRules.MayHaveBeenSent);
+        foreach (var run in inDoubt[true])
+            tally.Refuse(run, "this run may have been sent; to repeat it anyway, select it by its error");
+        return [.. inDoubt[false]];
     }
 
     private static ApiError? Read(ReadOnlySpan<byte> body, Which which)
@@ -288,14 +293,14 @@ internal sealed class RunFailedEndpoint(ApiServices services) : IApiEndpoint
                 Refuse(run, ResultCode.TooManyRuns);
         }
 
-        public void Refuse(TaskRun run, long code)
+        public void Refuse(TaskRun run, long code) =>
+            Refuse(run, ChangeRefusal.Of(code, new TaskKey(run.Task, null)).Message);
+
+        public void Refuse(TaskRun run, string why)
         {
             Refused++;
             if (Errors.Count < MostErrors)
-            {
-                var error = ChangeRefusal.Of(code, new TaskKey(run.Task, null));
-                Errors.Add((RunId.Format(run.Task, run.Ended!.Sequence), error.Message));
-            }
+                Errors.Add((RunId.Format(run.Task, run.Ended!.Sequence), why));
         }
     }
 }
