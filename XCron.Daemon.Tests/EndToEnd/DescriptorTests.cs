@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.Net.Sockets;
 using System.Text;
 
@@ -12,6 +13,27 @@ internal sealed class DescriptorTests : DaemonFixture
     private const int Idle = 1000;
 
     private static readonly string[] SmallSegments = ["--raft.segment_bytes", "1048576"];
+
+    [Test]
+    public async Task A_node_that_cannot_open_the_root_certificates_says_so_and_goes_on()
+    {
+        if (DaemonProcess.ThisVersion.Length > 1)
+            Assert.Ignore("needs the native binary in XCRON_TEST_SERVER: dotnet cannot load code without descriptors");
+        var daemon = await Daemons.StartOneAsync(SmallSegments);
+
+        await LimitAsync(0);
+        await Eventually.HoldsAsync(
+            () => Task.FromResult(daemon.Output.Contains("root certificates")), () => daemon.Output);
+        await LimitAsync(UsualSoftLimit);
+
+        await daemon.WaitUntilReadyAsync();
+
+        async Task LimitAsync(int files)
+        {
+            using var limit = Process.Start("prlimit", ["--pid", $"{daemon.ProcessId}", $"--nofile={files}:"]);
+            await limit.WaitForExitAsync();
+        }
+    }
 
     [Test]
     public async Task A_thousand_idle_connections_to_each_port_stop_neither_callbacks_nor_creates_nor_the_log()

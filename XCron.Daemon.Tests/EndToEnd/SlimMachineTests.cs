@@ -67,6 +67,9 @@ internal sealed class SlimMachineTests : DaemonFixture
             () => Daemons[0].Output);
         var waiting = await Daemons[2].GetAsync($"/xcron/queryTask?task_id={encrypted}");
         Assert.That(waiting.GetProperty("data").GetProperty("state").GetString(), Is.EqualTo("running"));
+
+        // After 10 s, a node would read the root certificates.
+        await Task.Delay(TimeSpan.FromSeconds(11), TimeProvider.System);
         Assert.That(Daemons.All.Select(static daemon => daemon.IsRunning), Is.All.True);
     }
 }

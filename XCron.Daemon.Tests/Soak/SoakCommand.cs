@@ -140,6 +140,10 @@ internal static class SoakCommand
             var failing = SoakAlerts.CreateAsync(api, _cluster, receiver.Url, howLong, stop);
             var queueing = _queue.RunAsync(api, _cluster, receiver.Url, howLong, stop);
             await SoakAsync(actions, workload, watch, stop);
+
+            // The queue and the alerts go on until the end, which can be an hour away.
+            foreach (var finding in _findings)
+                await Console.Error.WriteLineAsync($"soak: no more faults, because {finding}");
             await Task.WhenAll(failing, queueing);
             if (_findings.Count == 0)
                 await actions.AllReadyAsync(stop);

@@ -5,7 +5,6 @@ using System.Net;
 using OpenTelemetry;
 using OpenTelemetry.Metrics;
 using OpenTelemetry.Resources;
-using XCron.Daemon.Tls;
 
 namespace XCron.Daemon.Diagnostics;
 

@@ -6,8 +6,8 @@ using System.Security.Authentication;
 using System.Security.Cryptography;
 using System.Text;
 using System.Text.Unicode;
+using XCron.Daemon.Diagnostics;
 using XCron.Daemon.Tasks;
-using XCron.Daemon.Tls;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Firing;

@@ -2,7 +2,7 @@ using System.Diagnostics;
 using System.Net;
 using System.Net.Sockets;
 using System.Threading.Channels;
-using XCron.Daemon.Tls;
+using XCron.Daemon.Diagnostics;
 
 namespace XCron.Daemon.Firing;
 

@@ -6,7 +6,6 @@ using Microsoft.AspNetCore.Http.Features;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
 using XCron.Daemon.Diagnostics;
-using XCron.Daemon.Tls;
 
 namespace XCron.Daemon.Hosting;
 

@@ -3,6 +3,7 @@ using System.Net;
 using System.Net.Security;
 using System.Net.Sockets;
 using System.Security.Cryptography.X509Certificates;
+using XCron.Daemon.Diagnostics;
 using static XCron.Daemon.Tls.CertificateChain;
 
 namespace XCron.Daemon.Tls;

@@ -1,6 +1,7 @@
 using System.Net.Security;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
+using XCron.Daemon.Diagnostics;
 
 namespace XCron.Daemon.Tls;
 
@@ -55,7 +56,8 @@ internal sealed class TlsStation : IDisposable
 
     private void Look()
     {
-        RefreshRoots();
+        if (OpenSsl.IsThere)
+            RefreshRoots();
         foreach (var (setting, certificate) in FirstToEnd())
         {
             var left = TimeLeft(certificate);
@@ -76,11 +78,19 @@ internal sealed class TlsStation : IDisposable
     /// .NET reads the machine's root certificates again when they are needed and older than 5 minutes. This takes 0.2 s
     /// of processor time, and every handshake waits for it. Doing it here avoids that wait for most callbacks.
     /// </summary>
-    private static void RefreshRoots()
+    private void RefreshRoots()
     {
-        using var store = new X509Store(StoreName.Root, StoreLocation.LocalMachine, OpenFlags.ReadOnly);
-        foreach (var root in store.Certificates)
-            root.Dispose();
+        try
+        {
+            using var store = new X509Store(StoreName.Root, StoreLocation.LocalMachine, OpenFlags.ReadOnly);
+            foreach (var root in store.Certificates)
+                root.Dispose();
+        }
+        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException or CryptographicException)
+        {
+            // For example, no file descriptor is left. An exception of a timer would end the process.
+            TlsTrace.RootsNotRead(_logger, failure.Message);
+        }
     }
 
     private bool MayWarn(string setting, string thumbprint)
@@ -256,38 +266,8 @@ internal static partial class TlsTrace
     [LoggerMessage(4105, LogLevel.Error,
         "The new certificate files for {Port} are wrong, so the old ones stay in use: {Reason}")]
     public static partial void ChangeRefused(ILogger logger, string port, string reason);
-}
 
-/// <summary>
-/// Limits repeated log messages to one per minute, because a refused node tries again every second. Thread-safe.
-/// </summary>
-internal sealed class LogThrottle(TimeProvider time)
-{
-    // Otherwise, anyone who can reach the port could fill the memory or the log.
-    private const int MaxSubjects = 64;
-
-    private static readonly TimeSpan Interval = TimeSpan.FromMinutes(1);
-
-    private readonly Lock _gate = new();
-    private readonly Dictionary<string, long> _said = new(StringComparer.Ordinal);
-
-    public bool MaySay(string subject)
-    {
-        lock (_gate)
-        {
-            if (_said.TryGetValue(subject, out var at) && time.GetElapsedTime(at) < Interval)
-                return false;
-
-            if (_said.Count >= MaxSubjects)
-            {
-                foreach (var old in _said.Where(said => time.GetElapsedTime(said.Value) >= Interval).ToArray())
-                    _said.Remove(old.Key);
-                if (_said.Count >= MaxSubjects)
-                    return false;
-            }
-
-            _said[subject] = time.GetTimestamp();
-            return true;
-        }
-    }
+    [LoggerMessage(4109, LogLevel.Warning,
+        "The root certificates of this machine cannot be read now. xcron tries again in 10 s: {Reason}")]
+    public static partial void RootsNotRead(ILogger logger, string reason);
 }
