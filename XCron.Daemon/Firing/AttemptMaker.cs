@@ -69,10 +69,15 @@ internal sealed class AttemptMaker(
         {
             await Task.Delay(wait, time, stopping);
             (startMs, started) = (time.GetUtcNow().ToUnixTimeMilliseconds(), time.GetTimestamp());
-            if (!MaySend())
+
+            // If the queue has a new owner, that one uses the rate now.
+            if (!MaySend() || !check.IsOwned(ticket))
             {
                 inbox.SetSent(ticket, false);
-                return AttemptStep.Later;
+                if (check.IsOwned(ticket))
+                    return AttemptStep.Later;
+                await ReturnAsync(ticket, stopping);
+                return AttemptStep.Over;
             }
         }
 
