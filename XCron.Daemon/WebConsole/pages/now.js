@@ -49,16 +49,18 @@ export function openNow() {
 
     async refresh() {
       const hourAgo = Math.ceil(now() / Step) * Step - Hour;
+
+      // The headline comes first: some of the other calls make the server read every task.
+      await stats.refresh();
       await Promise.all([
-        stats.refresh(),
         axis.refresh(axisSpan()),
         lastHour.refresh({ from: hourAgo, to: hourAgo + Hour, step: Hour }),
         failing.refresh({ last_run: 'failed', order: 'last_failure', limit: Rows }),
-        next.refresh({ order: 'next_run', limit: Rows }),
         targets.refresh(),
         cluster.refresh(),
       ]);
       if (axis.data) setClock(axis.data.now);
+      await next.refresh({ order: 'next_run', limit: Rows });
     },
 
     draw() {
