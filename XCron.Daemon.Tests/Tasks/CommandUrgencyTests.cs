@@ -31,7 +31,7 @@ internal sealed class CommandUrgencyTests
                 [TaskCommand.KindOneofCase.Delete] = ProposalUrgency.Elevated,
                 [TaskCommand.KindOneofCase.Pause] = ProposalUrgency.Elevated,
                 [TaskCommand.KindOneofCase.Incident] = ProposalUrgency.Elevated,
-                [TaskCommand.KindOneofCase.Alert] = ProposalUrgency.Elevated,
+                [TaskCommand.KindOneofCase.Alert] = ProposalUrgency.Urgent,
                 [TaskCommand.KindOneofCase.SetQueue] = ProposalUrgency.Elevated,
             }));
     }

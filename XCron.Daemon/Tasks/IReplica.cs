@@ -21,8 +21,8 @@ internal interface IReplica
 
 /// <summary>
 /// Decides which commands are still accepted when disk space is low. The most important ones are renewals of sessions,
-/// and the claims and results of existing tasks. Commands that stop callbacks have their own share of the space. The
-/// urgency depends only on the command, not on the caller.
+/// claims, and the results of callbacks and alerts, which would otherwise be sent twice. Commands that stop callbacks
+/// have their own share of the space. The urgency depends only on the command, not on the caller.
 /// </summary>
 internal static class CommandUrgency
 {
@@ -35,10 +35,10 @@ internal static class CommandUrgency
         return kind switch
         {
             TaskCommand.RenewFieldNumber or TaskCommand.EndFieldNumber => ProposalUrgency.Vital,
-            TaskCommand.ClaimFieldNumber or TaskCommand.FinishFieldNumber or TaskCommand.DrainFieldNumber =>
-                ProposalUrgency.Urgent,
+            TaskCommand.ClaimFieldNumber or TaskCommand.FinishFieldNumber or TaskCommand.DrainFieldNumber
+                or TaskCommand.AlertFieldNumber => ProposalUrgency.Urgent,
             TaskCommand.DeleteFieldNumber or TaskCommand.PauseFieldNumber or TaskCommand.SetQueueFieldNumber
-                or TaskCommand.IncidentFieldNumber or TaskCommand.AlertFieldNumber => ProposalUrgency.Elevated,
+                or TaskCommand.IncidentFieldNumber => ProposalUrgency.Elevated,
             _ => ProposalUrgency.Ordinary,
         };
     }

@@ -14,6 +14,9 @@ internal sealed class SnapshotKeeper(
 {
     private readonly CancellationTokenSource _stopping = new();
 
+    // Whether the last snapshot failed. There is only one at a time.
+    private bool _hasFailed;
+
     /// <summary>Set once, before the first view. The applier and this object refer to each other.</summary>
     public Func<ApplierJob, bool> TellApplier { get; set; } = static _ => false;
 
@@ -69,11 +72,13 @@ internal sealed class SnapshotKeeper(
         }
         catch (IOException failure)
         {
-            // The log still has all entries, and the next trigger tries again.
-            RaftTrace.SnapshotFailed(logger, mark.Index.Value, failure.Message);
+            // The log still has all entries, and the next trigger tries again. Only the first failure is logged.
+            if (!_hasFailed)
+                RaftTrace.SnapshotFailed(logger, mark.Index.Value, failure.Message);
         }
         finally
         {
+            _hasFailed = written is null;
             TellApplier(new ApplierJob.SnapshotEnded(written));
         }
     }
