@@ -1,7 +1,7 @@
 using System.Buffers;
-using System.Text;
 using Google.Protobuf;
 using XCron.Daemon.Api;
+using XCron.Daemon.Api.Endpoints;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Tests.Api;
@@ -17,7 +17,7 @@ internal sealed class CreateCommandEncoderTests
         for (var task = 0; task < 20; task++)
         {
             var create = RandomTask(random, out var definition);
-            var fields = FieldsOf(definition);
+            var fields = DefinitionFields.Of(definition);
             fields.FirstDueMs = create.FirstDueMs;
             fields.MostDelayMs = create.MostDelayMs;
 
@@ -33,35 +33,6 @@ internal sealed class CreateCommandEncoderTests
         var many = CreateCommandEncoder.EncodeBatch(batch.WrittenSpan);
         Assert.That(many, Is.EqualTo(expected.ToByteArray()), $"seed {seed}");
     }
-
-    private static TaskFields FieldsOf(TaskDefinition definition) => new()
-    {
-        Type = definition.Type,
-        Format = Encoding.UTF8.GetBytes(definition.Format),
-        Timezone = Encoding.UTF8.GetBytes(definition.Timezone),
-        Name = Encoding.UTF8.GetBytes(definition.Name),
-        Url = Encoding.UTF8.GetBytes(definition.Url),
-        Method = Encoding.UTF8.GetBytes(definition.Method),
-        Body = definition.Body.ToByteArray(),
-        Headers = [.. definition.Headers.Select(header => Pair(header.Name, header.Value))],
-        TimeoutMs = definition.TimeoutMs,
-        MaxAttempts = definition.MaxAttempts,
-        MinBackoffMs = definition.MinBackoffMs,
-        MaxBackoffMs = definition.MaxBackoffMs,
-        Misfire = definition.Misfire,
-        DeadlineMs = definition.DeadlineMs,
-        Overlap = definition.Overlap,
-        JitterMs = definition.JitterMs,
-        StartAtMs = definition.StartAtMs,
-        EndAtMs = definition.EndAtMs,
-        MaxRuns = (int)definition.MaxRuns,
-        IsPaused = definition.Paused,
-        IsWithoutAlert = definition.NoAlert,
-        Tags = [.. definition.Tags.Select(tag => Pair(tag.Key, tag.Value))],
-    };
-
-    private static TextPair Pair(string name, string value) =>
-        new(Encoding.UTF8.GetBytes(name), Encoding.UTF8.GetBytes(value));
 
     private static CreateTask RandomTask(Random random, out TaskDefinition definition)
     {

@@ -41,6 +41,8 @@ internal readonly record struct TaskKey(TaskId Id, string? Name)
         return null;
     }
 
+    public TaskRecord? FindIn(ITaskReader tasks) => Name is null ? tasks.Find(Id) : tasks.FindByName(Name);
+
     public ApiError NotFound() => new(
         ApiCode.NoSuchTask, Name is null ? $"there is no task {Id}" : $"there is no task named \"{Name}\"");
 }
@@ -70,11 +72,15 @@ internal static class TaskKeyBody
             },
         ]);
 
-    /// <summary>The error of the request, or null.</summary>
-    public static ApiError? Read(RequestBody body, QueryString query, out TaskKey key) =>
-        Read(body, query, Fields, out key, out _);
+    /// <summary>The task, or the error of the request.</summary>
+    public static async ValueTask<(TaskKey Key, ApiError? Error)> ReadAsync(HttpRequest request, int maxBytes)
+    {
+        using var body = await RequestBody.ReadAsync(request, maxBytes);
+        var error = Read(body, request.QueryString, Fields, out var key, out _);
+        return (key, error);
+    }
 
-    /// <inheritdoc cref="Read(RequestBody, QueryString, out TaskKey)"/>
+    /// <summary>Returns the error of the request, or null.</summary>
     /// <param name="body">The body.</param>
     /// <param name="query">Must be empty.</param>
     /// <param name="key">The task.</param>
@@ -168,7 +174,7 @@ internal static class TaskQuery
             ?? await ReadConsistency.AwaitAsync(services, values[Consistency], cancellationToken);
         if (error is not null)
             return (null, error);
-        var record = key.Name is null ? services.Tasks.Find(key.Id) : services.Tasks.FindByName(key.Name);
+        var record = key.FindIn(services.Tasks);
         return (record, record is null ? key.NotFound() : null);
     }
 }

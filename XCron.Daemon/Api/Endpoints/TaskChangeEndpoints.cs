@@ -14,11 +14,7 @@ internal sealed class DeleteTaskEndpoint(ApiServices services) : IApiEndpoint
 
     public async ValueTask HandleAsync(HttpContext context, Guid requestId)
     {
-        TaskKey key;
-        ApiError? error;
-        using (var body = await RequestBody.ReadAsync(context.Request, services.MaxRequestBytes))
-            error = TaskKeyBody.Read(body, context.Request.QueryString, out key);
-
+        var (key, error) = await TaskKeyBody.ReadAsync(context.Request, services.MaxRequestBytes);
         if (error is not null)
         {
             await Answer.ErrorAsync(context, requestId, error);
@@ -42,11 +38,7 @@ internal sealed class PauseTaskEndpoint(ApiServices services) : IApiEndpoint
 
     public async ValueTask HandleAsync(HttpContext context, Guid requestId)
     {
-        TaskKey key;
-        ApiError? error;
-        using (var body = await RequestBody.ReadAsync(context.Request, services.MaxRequestBytes))
-            error = TaskKeyBody.Read(body, context.Request.QueryString, out key);
-
+        var (key, error) = await TaskKeyBody.ReadAsync(context.Request, services.MaxRequestBytes);
         if (error is not null)
         {
             await Answer.ErrorAsync(context, requestId, error);
@@ -69,11 +61,7 @@ internal sealed class ResumeTaskEndpoint(ApiServices services) : IApiEndpoint
 
     public async ValueTask HandleAsync(HttpContext context, Guid requestId)
     {
-        TaskKey key;
-        ApiError? error;
-        using (var body = await RequestBody.ReadAsync(context.Request, services.MaxRequestBytes))
-            error = TaskKeyBody.Read(body, context.Request.QueryString, out key);
-
+        var (key, error) = await TaskKeyBody.ReadAsync(context.Request, services.MaxRequestBytes);
         for (var looks = 0; error is null && looks < MaxLooks; looks++)
         {
             if (!await services.Replica.ReadBarrierAsync(context.RequestAborted))
@@ -82,7 +70,7 @@ internal sealed class ResumeTaskEndpoint(ApiServices services) : IApiEndpoint
                 break;
             }
 
-            var record = key.Name is null ? services.Tasks.Find(key.Id) : services.Tasks.FindByName(key.Name);
+            var record = key.FindIn(services.Tasks);
             error = record is null ? key.NotFound()
                 : record.Phase != TaskPhase.Paused ? ChangeRefusal.Of(ResultCode.NotPaused, key) : null;
             if (error is not null)

@@ -32,7 +32,7 @@ internal sealed class UpdateTaskEndpoint(ApiServices services, TaskValidator val
                 break;
             }
 
-            var record = key.Name is null ? services.Tasks.Find(key.Id) : services.Tasks.FindByName(key.Name);
+            var record = key.FindIn(services.Tasks);
             if (record is null)
             {
                 error = key.NotFound();
