@@ -50,7 +50,7 @@ internal sealed class ClientChecks(
             case "runTask" when operation.IsAcknowledged:
                 if (!operation.IsExisting)
                     Require(operation, mine, LogKind.Run);
-                CheckOneRun(operation);
+                CheckOneRun(operation, mine);
                 break;
             case "createTask":
                 break;
@@ -71,13 +71,19 @@ internal sealed class ClientChecks(
         }
     }
 
-    /// <summary>The same time asked for again is the same run.</summary>
-    private void CheckOneRun(ClientOperation operation)
+    /// <summary>The same time asked for again is the same run, unless that run was skipped and never sent.</summary>
+    private void CheckOneRun(ClientOperation operation, TaskChronicle[] mine)
     {
-        if (operation.Body.Contains("scheduled_time", StringComparison.Ordinal)
+        if (operation.Body.Contains("scheduled_time", StringComparison.Ordinal) && !WasSkipped(operation)
             && operations.Any(other => other.Story == operation.Story && other.Call == operation.Call
-                && other.Body == operation.Body && other.IsAcknowledged && other.RunId != operation.RunId))
+                && other.Body == operation.Body && other.IsAcknowledged && other.RunId != operation.RunId
+                && !WasSkipped(other)))
             wrong($"asked for again, it was another run, {operation.RunId}: {operation}");
+
+        bool WasSkipped(ClientOperation asked) => mine.Any(task => task.Log.Exists(happened =>
+            happened.After?.LastRun is { Status: RunStatus.Skipped } run
+            && RunId.Format(task.Id, run.Sequence) == asked.RunId
+            && !task.Calls.Exists(call => call.Run == run.Sequence)));
     }
 
     private void Require(ClientOperation operation, TaskChronicle[] mine, LogKind kind)
