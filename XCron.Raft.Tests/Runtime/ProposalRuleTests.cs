@@ -29,7 +29,7 @@ internal sealed class ProposalRuleTests
     }
 
     [Test]
-    public void A_refusal_is_final_only_if_no_earlier_leader_got_the_proposal()
+    public void A_refusal_is_not_final_at_once_if_an_earlier_leader_got_the_proposal()
     {
         var node = new CoreNode(3, Make.State(Make.Cluster(3), [1]));
         node.Receive(Say.Heartbeat(1, 3, term: 2));
@@ -44,6 +44,29 @@ internal sealed class ProposalRuleTests
         });
 
         Assert.That(node.Refused.Keys, Is.EqualTo(new long[] { 2 }));
+    }
+
+    [TestCase(3, 1)]
+    [TestCase(4, 0)]
+    public void Such_a_refusal_is_final_when_an_entry_of_its_own_term_is_committed(int committedTerm, int rejected)
+    {
+        var node = new CoreNode(3, Make.State(Make.Cluster(3), [1]));
+        node.Receive(Say.Heartbeat(1, 3, term: 2));
+        node.Propose();
+        node.Receive(Say.Heartbeat(2, 3, term: 3));
+        node.Receive(new Message.ProposeRefusal
+        {
+            From = Make.Id(2), To = node.Id, Term = new Term(3), Process = node.Core.Proposals.Process,
+            Refused = [(1, RejectReason.Overloaded)],
+        });
+
+        node.Receive(new Message.AppendRequest
+        {
+            From = Make.Id(2), To = node.Id, Term = new Term(committedTerm), PrevIndex = new LogIndex(1),
+            PrevTerm = new Term(1), Commit = new LogIndex(2), Entries = [Make.Command(2, committedTerm)],
+        });
+
+        Assert.That(node.Refused, Has.Count.EqualTo(rejected));
     }
 
     [Test]

@@ -104,6 +104,7 @@ internal sealed class ClusterSimulation : INodeWatch, IMessageWatch
             Converge();
         }
 
+        LoseLeader();
         if (LinearizabilityChecker.Check(History, out _undecided) is { } trouble)
             Assert.Fail(trouble);
     }
@@ -367,6 +368,67 @@ internal sealed class ClusterSimulation : INodeWatch, IMessageWatch
         }
 
         _network.IsCalm = false;
+    }
+
+    /// <summary>
+    /// The leader is the only thing that fails, while all others propose. They keep a majority, so each of them must
+    /// learn every outcome, unless it installs a snapshot.
+    /// </summary>
+    private void LoseLeader()
+    {
+        if (_cluster.Settled(_operator.IsChanging) is not { Voters.Length: >= 3 } || _budget.Hurt.Count > 0)
+            return;
+
+        Calm();
+        var leader = _cluster.TrueLeader()!;
+        var others = Array.FindAll(_cluster.Members()!, node => node != leader);
+        var proposals = new List<(ClientOracle.Asked Asked, int Restores)>();
+        ProposeSome();
+        Lose(leader, others);
+        ProposeSome();
+        while (proposals.Exists(static proposal => proposal.Asked.Outcome is null))
+            Step();
+
+        foreach (var (asked, restores) in proposals)
+        {
+            if (asked.Outcome is ProposeOutcome.Unknown && asked.Node.Machine.Restores == restores)
+                Assert.Fail($"{asked.Node.Id} could reach a majority and got no outcome: {_cluster.Standing()}");
+        }
+
+        Coverage.Reached(RareEvent.LeaderLostWithoutDoubt);
+        Converge();
+
+        void ProposeSome()
+        {
+            for (var left = _random.Next(1, 20); left > 0; left--)
+            {
+                // No client uses this key, so their history stays complete.
+                var node = others[_random.Next(others.Length)];
+                var asked = _oracle.Propose(node, node.Process!, id => new KeyValueCommand(id, _plan.Keys, id, null));
+                proposals.Add((asked, node.Machine.Restores));
+                Step();
+            }
+        }
+    }
+
+    private void Lose(SimulatedNode leader, SimulatedNode[] others)
+    {
+        switch (_random.Next(4))
+        {
+            case 0:
+                leader.Kill();
+                break;
+            case 1:
+                leader.Crash();
+                break;
+            case 2:
+                leader.PausedUntilMs = _time.NowMs + _random.Next(5 * _plan.ElectionMs);
+                break;
+            default:
+                foreach (var other in others)
+                    _network.Cut(leader.Id, other.Id);
+                break;
+        }
     }
 
     private void Calm()

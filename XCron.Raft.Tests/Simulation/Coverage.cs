@@ -39,6 +39,7 @@ internal sealed class Coverage
         (RareEvent.RemovedNodeLearnedIt, "41"),
         (RareEvent.ProposedAtFollower, "52"),
         (RareEvent.ProposalOutlivedLeader, "51, 52"),
+        (RareEvent.LeaderLostWithoutDoubt, "51, 52"),
         (RareEvent.TransferDone, "29"),
         (RareEvent.TransferFailed, "29, 30"),
         (RareEvent.ReadAtFollower, "33"),

@@ -27,6 +27,8 @@ internal sealed class KeyValueMachine : IStateMachine
     public long this[int key] => _registers.GetValueOrDefault(key);
 
     /// <summary>Whether a command is in the state, done or found not to be doable.</summary>
+    public int Restores { get; private set; }
+
     public bool Holds(long id) => _held.Contains(id);
 
     /// <summary>The result's code is the command's id, negative where its condition did not hold.</summary>
@@ -48,6 +50,7 @@ internal sealed class KeyValueMachine : IStateMachine
 
     public ValueTask RestoreAsync(Stream snapshot, CancellationToken cancellationToken)
     {
+        Restores++;
         _commands.Clear();
         _held.Clear();
         _registers.Clear();

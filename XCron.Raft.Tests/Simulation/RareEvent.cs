@@ -34,6 +34,7 @@ internal enum RareEvent
     RemovedNodeLearnedIt,
     ProposedAtFollower,
     ProposalOutlivedLeader,
+    LeaderLostWithoutDoubt,
     TransferDone,
     TransferFailed,
     ReadAtFollower,

@@ -30,6 +30,9 @@ internal sealed class ProposalForwarding(RaftCore core, long process)
     private long _everSent;
     private long _sentBefore;
 
+    // Refusals by the leader of this term that are not final yet.
+    private readonly List<Effect.ProposalRefused> _refused = [];
+
     /// <summary>The id of this process in its proposals.</summary>
     public long Process => process;
 
@@ -69,7 +72,17 @@ internal sealed class ProposalForwarding(RaftCore core, long process)
             return;
 
         if (_term != core.Term)
+        {
             (_term, _sent, _taken, _sentBefore) = (core.Term, _settled, _settled, _everSent);
+            _refused.Clear();
+        }
+
+        if (_refused.Count > 0 && IsTermCommitted)
+        {
+            _refused.ForEach(Reject);
+            _refused.Clear();
+        }
+
         if (_sent == _last)
             return;
 
@@ -97,13 +110,20 @@ internal sealed class ProposalForwarding(RaftCore core, long process)
     }
 
     /// <summary>
-    /// The leader of this term rejected the proposal. This is final only if it was never sent to another leader.
-    /// Otherwise, that leader may have appended it, and the log will show.
+    /// The leader of this term rejected the proposal, so it is not in that leader's log. But an earlier leader may have
+    /// appended it. In that case, the refusal is final only when an entry of this term is committed: from then on, the
+    /// entries that only earlier leaders have can never be committed (Raft §5.4.3).
     /// </summary>
     public void Refused(long number, RejectReason reason)
     {
-        if (number > _sentBefore && _term == core.Term && Remove(number))
-            core.Outbox.Add(new Effect.ProposalRefused(number, reason));
+        if (_term != core.Term)
+            return;
+
+        var refusal = new Effect.ProposalRefused(number, reason);
+        if (number > _sentBefore || IsTermCommitted)
+            Reject(refusal);
+        else
+            _refused.Add(refusal);
     }
 
     /// <summary>This number is committed. So all earlier ones are also committed, or never will be.</summary>
@@ -113,6 +133,14 @@ internal sealed class ProposalForwarding(RaftCore core, long process)
             Remove(++_settled);
         _taken = Math.Max(_taken, _settled);
         _sent = Math.Max(_sent, _settled);
+    }
+
+    private bool IsTermCommitted => core.Log.View.TermAt(core.Log.Commit) == core.Term;
+
+    private void Reject(Effect.ProposalRefused refusal)
+    {
+        if (Remove(refusal.Number))
+            core.Outbox.Add(refusal);
     }
 
     private void AppendTo(Leader leader)
