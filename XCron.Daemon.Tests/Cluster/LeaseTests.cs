@@ -15,7 +15,10 @@ internal sealed class LeaseTests
         world.GoOn(3000);
         var (judge, other) = (world.Nodes[0], world.Nodes[1]);
         var clock = new Api.FixedTime();
-        var late = new Liveness(judge, judge.State, judge.Lease, SessionWorld.OwnerTimeout, clock, Traces.None);
+        var late = new Liveness(judge, judge.State, judge.Lease, SessionWorld.OwnerTimeout, clock, Traces.None)
+        {
+            ClusterTime = new ClusterTime(clock),
+        };
         late.SessionRenewed(judge.State.Ownership.Find(other.Self)!);
         world.GoOn(1200);
         clock.NowMs += 10_000;

@@ -71,7 +71,10 @@ internal sealed class SessionWorld
                 IsBusy = static () => false,
                 IsUnfit = () => Liveness!.IsClockInDoubt,
             };
-            Liveness = new Liveness(this, State, Lease, OwnerTimeout, _clock, Traces.None);
+            Liveness = new Liveness(this, State, Lease, OwnerTimeout, _clock, Traces.None)
+            {
+                ClusterTime = new ClusterTime(_clock),
+            };
             Recalls = new Recalls(State, Session, _clock);
             _replica.Observe(Lease);
             _replica.Observe(Liveness);

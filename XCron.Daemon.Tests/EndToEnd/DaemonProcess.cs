@@ -51,7 +51,7 @@ internal sealed class DaemonProcess : IAsyncDisposable
     public string Address => $"{Host}:{Ports.Peer}";
 
     /// <summary>What its next start finds in its environment besides.</summary>
-    public Dictionary<string, string> Environment { get; } = [];
+    public Dictionary<string, string?> Environment { get; } = [];
 
     /// <summary>The limit of open files, soft and hard, that it starts with; null: that of the tests.</summary>
     public int? MostFiles { get; set; }

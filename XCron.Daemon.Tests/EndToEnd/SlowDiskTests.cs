@@ -71,9 +71,6 @@ internal sealed class SlowDiskTests : DaemonFixture
     private void Prepare(DaemonProcess daemon, int place)
     {
         _disks.Add(new SlowDisk(Path.Combine(_folder.FullName, $"disk{place}")));
-        var environment = new Dictionary<string, string?>();
-        _disks[place].AddTo(environment);
-        foreach (var (name, value) in environment)
-            daemon.Environment[name] = value!;
+        _disks[place].AddTo(daemon.Environment);
     }
 }

@@ -2,37 +2,55 @@ using XCron.Daemon.Tests.Soak;
 
 namespace XCron.Daemon.Tests.EndToEnd;
 
-/// <summary>A real daemon whose wall clock somebody sets wrong, and right again.</summary>
+/// <summary>Real daemons whose wall clock somebody sets wrong.</summary>
 [Category("EndToEnd")]
-internal sealed class WrongClockTests
+internal sealed class WrongClockTests : DaemonFixture
 {
     private const long HourMs = 3_600_000;
 
-    private static long NowMs => TimeProvider.System.GetUtcNow().ToUnixTimeMilliseconds();
+    private DirectoryInfo _folder = null!;
+    private SkewedClock _clock = null!;
+
+    [SetUp]
+    public void MakeClock()
+    {
+        if (!SkewedClock.IsAvailable)
+            Assert.Ignore("libfaketime is not there");
+        _folder = Directory.CreateTempSubdirectory("xcron-clock-");
+        _clock = new SkewedClock(Path.Combine(_folder.FullName, "clock"));
+    }
+
+    [TearDown]
+    public void DeleteFolder() => _folder?.Delete(recursive: true);
+
+    [Test]
+    public async Task A_node_with_a_wrong_clock_computes_delays_by_the_clocks_of_the_others()
+    {
+        await Daemons.StartThreeAsync(prepare: (daemon, place) => _clock.AddTo(place == 0 ? daemon.Environment : []));
+        _clock.Set(-HourMs);
+        await Eventually.HoldsAsync(
+            () => Task.FromResult(Daemons[0].Output.Contains("clock", StringComparison.Ordinal)),
+            () => Daemons[0].Output);
+
+        var createdMs = NowMs;
+        await Daemons[0].PostAsync(
+            "/xcron/createTask", $$"""{"type":2,"format":"+3s","callback":{"url":"{{Receiver.Url}}"} }""");
+        await Receiver.WaitForAsync(1, TimeSpan.FromSeconds(20));
+
+        Assert.That(Receiver.Callbacks.Single().ReceivedMs - createdMs, Is.GreaterThan(2000));
+    }
 
     [Test]
     public async Task A_clock_that_was_an_hour_ahead_for_six_seconds_silences_no_repeating_task()
     {
-        if (!SkewedClock.IsAvailable)
-            Assert.Ignore("libfaketime is not there");
-        var folder = Directory.CreateTempSubdirectory("xcron-clock-");
-        var clock = new SkewedClock(Path.Combine(folder.FullName, "clock"));
-        await using var receiver = await CallbackReceiver.StartAsync();
-        await using var daemons = new DaemonGroup();
-        var daemon = daemons.Add();
-        var environment = new Dictionary<string, string?>();
-        clock.AddTo(environment);
-        foreach (var (name, value) in environment)
-            daemon.Environment[name] = value!;
-        daemon.Start();
-        await daemon.WaitUntilReadyAsync();
+        var daemon = await Daemons.StartOneAsync(prepare: daemon => _clock.AddTo(daemon.Environment));
         await daemon.PostAsync(
-            "/xcron/createTask", $$"""{"type":1,"format":"* * * * * *","callback":{"url":"{{receiver.Url}}"} }""");
-        await receiver.WaitForAsync(3, TimeSpan.FromSeconds(20));
+            "/xcron/createTask", $$"""{"type":1,"format":"* * * * * *","callback":{"url":"{{Receiver.Url}}"} }""");
+        await Receiver.WaitForAsync(3, TimeSpan.FromSeconds(20));
 
-        clock.Set(HourMs);
+        _clock.Set(HourMs);
         await Task.Delay(TimeSpan.FromSeconds(6), TimeProvider.System);
-        clock.Set(0);
+        _clock.Set(0);
         await Task.Delay(TimeSpan.FromSeconds(2), TimeProvider.System);
         var rightMs = NowMs;
         await Eventually.HoldsAsync(() => Task.FromResult(AfterMs(rightMs).Length >= 5), () => daemon.Output);
@@ -42,11 +60,9 @@ internal sealed class WrongClockTests
             Assert.That(AfterMs(rightMs)[4].ReceivedMs - rightMs, Is.LessThan(20_000), "it goes on within seconds");
             Assert.That(AfterMs(rightMs).Min(static call => call.ReceivedMs - (call.ScheduledSeconds * 1000)),
                 Is.Not.Negative, "nothing is early by the right clock");
-            Assert.That(receiver.Callbacks.Select(static call => call.ScheduledSeconds), Is.Unique);
+            Assert.That(Receiver.Callbacks.Select(static call => call.ScheduledSeconds), Is.Unique);
         }
 
-        folder.Delete(recursive: true);
-
-        Callback[] AfterMs(long ms) => [.. receiver.Callbacks.Where(call => call.ReceivedMs > ms)];
+        Callback[] AfterMs(long ms) => [.. Receiver.Callbacks.Where(call => call.ReceivedMs > ms)];
     }
 }

@@ -11,7 +11,7 @@ internal sealed class ClockFaultTests
     private const long HourMs = 3_600_000;
 
     [Test]
-    public void A_leap_of_an_hour_and_back_fires_early_by_no_more_than_the_clock_and_nothing_twice(
+    public void A_leap_of_an_hour_and_back_fires_nothing_early_and_nothing_twice(
         [Values(HourMs, -HourMs)] long aheadMs, [Values] bool ofLeader)
     {
         var cluster = SimulatedCluster.Form(3);
@@ -43,11 +43,8 @@ internal sealed class ClockFaultTests
             Assert.That(cluster.Served(tick), Is.Unique, "what had fired does not fire again");
             Assert.That(ofOthers.Min(static call => call.StartMs - call.ScheduledMs), Is.Not.Negative, "right clocks");
             Assert.That(
-                calls.Min(static call => call.StartMs + call.AheadMs - call.ScheduledMs), Is.Not.Negative,
-                "early by no more than the clock is wrong");
-            Assert.That(
-                calls.Exists(call => call.Sender == session && call.StartMs - call.ScheduledMs < -20_000),
-                Is.EqualTo(aheadMs > 0), "its own clock is all that a node can go by");
+                calls.Min(static call => call.StartMs - call.ScheduledMs), Is.GreaterThan(-50),
+                "it knows the time of the others to within a round trip");
         }
     }
 
@@ -65,7 +62,12 @@ internal sealed class ClockFaultTests
 
         cluster.Note("clock", 60_000);
         cluster.History.HadClockFaults = true;
+
+        // A second wrong clock keeps the first from being overruled. Its node gives its tasks away.
+        Set(cluster, cluster.Followers[1], 60_000);
+        cluster.GoOn(2000);
         Set(cluster, machine, 60_000);
+        Set(cluster, cluster.Followers[1], 0);
         cluster.GoOnUntil(() => cluster.History.Calls.Count > 60, 5000);
         var claimed = cluster.History.Log.Count(entry => entry.Kind == LogKind.Claim && entry.Session == session);
         cluster.Kill(machine);

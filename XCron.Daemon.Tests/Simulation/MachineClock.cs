@@ -23,12 +23,23 @@ internal sealed class MachineClock(VirtualTime time)
     /// <summary>By how much the wall clock is ahead of the truth.</summary>
     public long AheadMs => WallMs - TrueWallMs;
 
+    /// <summary>The most that it has ever been ahead.</summary>
+    public long MostAheadMs
+    {
+        get => Math.Max(field, AheadMs);
+        private set;
+    }
+
     /// <summary>In true time, when the monotonic clock will show this at the earliest.</summary>
     public long TrueMsOf(long monotonicMs) =>
         _baseTrueMs + (long)Math.Ceiling((monotonicMs - _baseMs) / _rate);
 
     /// <summary>Somebody sets the wall clock.</summary>
-    public void Set(long aheadMs) => _offsetMs += aheadMs - AheadMs;
+    public void Set(long aheadMs)
+    {
+        MostAheadMs = Math.Max(MostAheadMs, aheadMs);
+        _offsetMs += aheadMs - AheadMs;
+    }
 
     /// <summary>From now on it runs so much faster than the truth: 0.01 is one in a hundred.</summary>
     public void Drift(double share)

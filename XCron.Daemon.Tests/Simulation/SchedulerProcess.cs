@@ -20,6 +20,7 @@ internal sealed class SchedulerProcess : IDisposable
 {
     private readonly SimulatedMachine _machine;
     private readonly DaemonTransport _transport;
+    private readonly SimulationWorld _world;
     private readonly ProcessClock _clock;
     private readonly FiringStation _firing;
     private readonly Lease _lease;
@@ -35,6 +36,7 @@ internal sealed class SchedulerProcess : IDisposable
     {
         _machine = machine;
         var timeouts = world.Timeouts;
+        _world = world;
         _clock = new ProcessClock(machine.Clock);
         Raft = new ProcessRaft(_clock, timeouts);
         Session = new OwnerSession(machine.Id, (ulong)random.NextInt64(1, long.MaxValue));
@@ -44,10 +46,11 @@ internal sealed class SchedulerProcess : IDisposable
             IsBusy = () => _firing!.IsBusy,
             IsUnfit = () => _liveness!.IsClockInDoubt,
         };
-        _liveness = new Liveness(Raft, State, _lease, timeouts.Owner, _clock, Traces.None);
+        var time = new ClusterTime(_clock);
+        _liveness = new Liveness(Raft, State, _lease, timeouts.Owner, _clock, Traces.None) { ClusterTime = time };
         _recalls = new Recalls(State, Session, _clock);
         _firing = new FiringStation(
-            State, Raft, () => _lease.MaySend, Session, world.FiringOptions, _clock, new CountingMetrics(),
+            State, Raft, () => _lease.MaySend, Session, world.FiringOptions, time, new CountingMetrics(),
             NullLogger.Instance, random.Next(), world.Target.DoorOf(this), StartBeside, timeouts.LongestSleepMs);
         _transport = new DaemonTransport(machine.Id, world.Network, world.NodeOf);
         State.Observe(_lease);
@@ -90,6 +93,13 @@ internal sealed class SchedulerProcess : IDisposable
     public bool HasStopped { get; private set; }
 
     public bool IsBusy => _firing.Dispatcher.InFlight > 0 || _firing.Results.Waiting > 0;
+
+    /// <summary>
+    /// How early it may send: by the error of its own clock. If it is overruled, by an error that two clocks have had.
+    /// </summary>
+    public long MayBeAheadMs => _liveness.ClusterTime.GetUtcNow() <= _clock.GetUtcNow()
+        ? _machine.Clock.AheadMs
+        : _world.Machines.Select(static machine => machine.Clock.MostAheadMs).OrderDescending().ElementAt(1);
 
     /// <summary>In true time, when something of it is due next.</summary>
     public long NextDueMs
@@ -182,7 +192,7 @@ internal sealed class SchedulerProcess : IDisposable
             ChangeMembers = Members.ChangeAsync,
             AwaitRecalls = _recalls.WaitAsync,
             RefuseTarget = static _ => null,
-            Time = _clock,
+            Time = _liveness.ClusterTime,
             ReportDefect = (_, _, defect) => Defects.Add(defect),
             DefaultTimezone = "UTC",
             Version = "0",

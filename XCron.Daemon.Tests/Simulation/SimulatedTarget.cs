@@ -64,7 +64,7 @@ internal sealed class SimulatedTarget(SimulationWorld world)
         {
             StartMs = world.History.NowMs,
             Sender = process.Session,
-            AheadMs = process.Machine.Clock.AheadMs,
+            AheadMs = process.MayBeAheadMs,
             Story = int.Parse(request.RequestUri!.AbsolutePath.Split('/')[^1], CultureInfo.InvariantCulture),
             Task = new TaskId(long.Parse(One("X-Xcron-Task-Id"), CultureInfo.InvariantCulture)),
             Run = long.Parse(run[1], CultureInfo.InvariantCulture),

@@ -6,7 +6,7 @@ namespace XCron.Daemon.Tests.Timing;
 [FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
 internal sealed class SteadyTimeTests
 {
-    private static readonly DateTimeOffset Noon = new(2026, 12, 17, 12, 0, 0, TimeSpan.Zero);
+    public static readonly DateTimeOffset Noon = new(2026, 12, 17, 12, 0, 0, TimeSpan.Zero);
 
     private readonly SetClock _machine = new();
     private readonly SteadyTime _time;
@@ -59,7 +59,7 @@ internal sealed class SteadyTimeTests
         return _time.GetUtcNow();
     }
 
-    private sealed class SetClock : TimeProvider
+    internal sealed class SetClock : TimeProvider
     {
         public TimeSpan Elapsed { get; set; }
 

@@ -20,6 +20,9 @@ internal sealed class Liveness(
 
     private readonly ConcurrentDictionary<NodeId, ClockWatch> _clocks = new();
 
+    /// <summary>Gets the time in each renewal of the other processes.</summary>
+    public required ClusterTime ClusterTime { get; init; }
+
     /// <summary>The other members that this process has heard since it started.</summary>
     public IEnumerable<(Member Member, HeardSession Heard)> Others =>
         from member in raft.Membership.Members
@@ -69,8 +72,16 @@ internal sealed class Liveness(
         };
         var id = session.Session.Node;
         _heard[id] = heard;
-        if (heard.ClockOffset is { } offset && id != raft.Self && raft.Membership.Find(id) is { } member)
+        if (heard.ClockOffset is not { } offset)
+            return;
+
+        if (id != raft.Self && raft.Membership.Find(id) is { } member)
+        {
             _clocks.GetOrAdd(id, _ => new ClockWatch(member, trace)).Measured(offset, heard.ClockOffsetError);
+            ClusterTime.Heard(id, read, trip, isTrusted: !session.LastRenewal.Unfit);
+        }
+
+        ClusterTime.Agree(raft.Membership);
     }
 
     public void StateReplaced()
@@ -137,51 +148,4 @@ internal sealed record HeardSession(LiveSession Session, long Timestamp, DateTim
 
     /// <summary>How far <see cref="ClockOffset"/> may be wrong.</summary>
     public TimeSpan ClockOffsetError { get; init; }
-}
-
-/// <summary>
-/// Logs when another node's clock is so wrong that somebody must correct it, and when it is right again. All nodes have
-/// the same due times in the log, but the node that owns a task starts its runs by its own clock. If that clock is
-/// wrong, the runs are early or late.
-/// </summary>
-internal sealed class ClockWatch(Member peer, PeersTrace trace)
-{
-    // With NTP, clocks differ by some milliseconds. Half a second means that nothing sets the clock.
-    public static readonly TimeSpan Limit = TimeSpan.FromMilliseconds(500);
-
-    // A lower limit for "right again" avoids repeated messages about a clock that is close to the limit.
-    private static readonly TimeSpan Calm = Limit / 2;
-
-    private (TimeSpan Least, TimeSpan Most) _former;
-
-    // Written by the applier's thread, read by the loop that renews the session.
-    private volatile int _side;
-
-    /// <summary>1 if the other clock is ahead by more than the limit, -1 if it is behind, 0 otherwise.</summary>
-    public int Side => _side;
-
-    /// <param name="offset">The other clock minus this node's.</param>
-    /// <param name="error">How wrong <paramref name="offset"/> may be.</param>
-    public void Measured(TimeSpan offset, TimeSpan error)
-    {
-        // If a renewal is delayed, the other clock seems to be behind. The next renewal is on time again, because it is
-        // proposed only after this one was applied. So the higher one of two measurements counts.
-        var (former, now) = (_former, (Least: offset - error, Most: offset + error));
-        _former = now;
-        var least = former.Least > now.Least ? former.Least : now.Least;
-        var most = former.Most > now.Most ? former.Most : now.Most;
-
-        var before = _side;
-        if (least > Limit)
-            _side = 1;
-        else if (most < -Limit)
-            _side = -1;
-        else if (least < Calm && most > -Calm)
-            _side = 0;
-
-        if (before == 0 && _side != 0)
-            trace.ClockIsOff(peer.Id, peer.Address, offset.TotalSeconds, error.TotalSeconds);
-        else if (before != 0 && _side == 0)
-            trace.ClockIsRight(peer.Id, peer.Address, offset.TotalSeconds);
-    }
 }

@@ -25,7 +25,7 @@ internal sealed class Scheduler : IAsyncDisposable
     private static readonly TimeSpan StopLook = TimeSpan.FromMilliseconds(20);
 
     private readonly XCronOptions _options;
-    private readonly SteadyTime _time = new(TimeProvider.System);
+    private readonly ClusterTime _time;
     private readonly ILogger _logger;
     private readonly ILoggerFactory _loggers;
     private readonly PeersTrace _peersTrace;
@@ -58,6 +58,8 @@ internal sealed class Scheduler : IAsyncDisposable
 
     public Scheduler(XCronOptions options, RaftDirectory directory, ILoggerFactory loggers, TlsStation tls)
     {
+        var steadyTime = new SteadyTime(TimeProvider.System);
+        _time = new ClusterTime(steadyTime);
         _options = options;
         _directory = directory;
         _loggers = loggers;
@@ -87,11 +89,14 @@ internal sealed class Scheduler : IAsyncDisposable
         {
             IsAlone = () => _raft.IsAlone,
             IsBusy = () => _firing!.IsBusy,
-            IsUnfit = () => _firing!.IsShort || _time.IsInDoubt || _liveness!.IsClockInDoubt,
+            IsUnfit = () => _firing!.IsShort || steadyTime.IsInDoubt || _liveness!.IsClockInDoubt,
             TaskMemoryBytes = taskMemory.Bytes,
             StaysLearner = options.Peer.Learner,
         };
-        _liveness = new Liveness(_raft, _state, _lease, options.OwnerTimeout, TimeProvider.System, _peersTrace);
+        _liveness = new Liveness(_raft, _state, _lease, options.OwnerTimeout, TimeProvider.System, _peersTrace)
+        {
+            ClusterTime = _time,
+        };
         _recalls = new Recalls(_state, Session, _time);
         _firing = new FiringStation(
             _state, _raft, () => _lease.MaySend, Session, _firingOptions, _time, _firingMeters, _logger, NewSeed());

@@ -23,7 +23,7 @@ internal sealed class SteadyTime(TimeProvider machine) : TimeProvider
     private volatile Reading _believed = new(machine.GetUtcNow(), machine.GetTimestamp(), SteppedAt: null);
 
     /// <summary>Whether the clock has jumped forward and the new time is not accepted yet.</summary>
-    public bool IsInDoubt => _believed.SteppedAt is not null;
+    public bool IsInDoubt => machine.GetUtcNow() - GetUtcNow() > Tolerance;
 
     public override long TimestampFrequency => machine.TimestampFrequency;
 

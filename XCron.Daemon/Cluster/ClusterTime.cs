@@ -1,0 +1,123 @@
+using XCron.Raft;
+
+namespace XCron.Daemon.Cluster;
+
+/// <summary>
+/// This node's time, unless most members say that it is wrong; then their time. So a node with a wrong clock still
+/// computes "+30m" and the time of a retry correctly. The times of the others are carried forward by the monotonic
+/// clock, so a jump of this node's clock has no effect, not even for a moment. Any thread can read the time.
+/// </summary>
+internal sealed class ClusterTime(TimeProvider own) : TimeProvider
+{
+    /// <summary>A smaller difference may only mean that renewals have suddenly become slow.</summary>
+    private static readonly TimeSpan Tolerance = TimeSpan.FromSeconds(2);
+
+    private readonly long _start = own.GetTimestamp();
+
+    // Only for the applier's thread: the last reading of each node that trusted its clock, and what it says now.
+    private readonly Dictionary<NodeId, (Bounds Trusted, Bounds Current)> _others = [];
+
+    // Written by the applier's thread. Null while the other nodes that were heard are not a majority.
+    private volatile Bounds? _agreed;
+
+    public override long TimestampFrequency => own.TimestampFrequency;
+
+    public override TimeZoneInfo LocalTimeZone => own.LocalTimeZone;
+
+    public override DateTimeOffset GetUtcNow()
+    {
+        var now = own.GetUtcNow();
+        if (_agreed is not { } agreed)
+            return now;
+
+        var elapsed = own.GetElapsedTime(_start);
+        var (earliest, latest) = (agreed.Earliest + elapsed, agreed.Latest + elapsed);
+        return now < earliest - Tolerance ? earliest : now > latest + Tolerance ? latest : now;
+    }
+
+    public override long GetTimestamp() => own.GetTimestamp();
+
+    public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period) =>
+        own.CreateTimer(callback, state, dueTime, period);
+
+    /// <summary>
+    /// Notes the time of another node. Its last trusted reading stays possible too. So neither one delayed renewal nor
+    /// a jump that the node itself does not believe yet counts against this node's clock.
+    /// </summary>
+    /// <param name="other">The other node.</param>
+    /// <param name="reading">What its clock showed.</param>
+    /// <param name="age">How long ago that was, at most.</param>
+    /// <param name="isTrusted">Whether that node trusts its clock.</param>
+    public void Heard(NodeId other, DateTimeOffset reading, TimeSpan age, bool isTrusted)
+    {
+        var start = reading - own.GetElapsedTime(_start);
+        var heard = new Bounds(start, start + age);
+        var trusted = _others.TryGetValue(other, out var former) ? former.Trusted : heard;
+        _others[other] = (isTrusted ? heard : trusted, heard.Including(trusted));
+    }
+
+    /// <summary>Finds the times that a majority of these members does not rule out.</summary>
+    public void Agree(Membership membership)
+    {
+        var majority = (membership.Members.Length / 2) + 1;
+        var heard = _others.Where(other => membership.Find(other.Key) is not null)
+            .Select(static other => other.Value.Current).ToArray();
+        _agreed = heard.Length < majority ? null : new Bounds(
+            heard.Select(static bounds => bounds.Earliest).OrderDescending().ElementAt(majority - 1),
+            heard.Select(static bounds => bounds.Latest).Order().ElementAt(majority - 1));
+    }
+
+    /// <summary>What time it was when this process started.</summary>
+    private sealed record Bounds(DateTimeOffset Earliest, DateTimeOffset Latest)
+    {
+        public Bounds Including(Bounds other) => new(
+            Earliest < other.Earliest ? Earliest : other.Earliest, Latest > other.Latest ? Latest : other.Latest);
+    }
+}
+
+/// <summary>
+/// Logs when another node's clock is so wrong that somebody must correct it, and when it is right again. All nodes have
+/// the same due times in the log, but the node that owns a task starts its runs by its own clock. If that clock is
+/// wrong, the runs are early or late.
+/// </summary>
+internal sealed class ClockWatch(Member peer, PeersTrace trace)
+{
+    // With NTP, clocks differ by some milliseconds. Half a second means that nothing sets the clock.
+    public static readonly TimeSpan Limit = TimeSpan.FromMilliseconds(500);
+
+    // A lower limit for "right again" avoids repeated messages about a clock that is close to the limit.
+    private static readonly TimeSpan Calm = Limit / 2;
+
+    private (TimeSpan Least, TimeSpan Most) _former;
+
+    // Written by the applier's thread, read by the loop that renews the session.
+    private volatile int _side;
+
+    /// <summary>1 if the other clock is ahead by more than the limit, -1 if it is behind, 0 otherwise.</summary>
+    public int Side => _side;
+
+    /// <param name="offset">The other clock minus this node's.</param>
+    /// <param name="error">How wrong <paramref name="offset"/> may be.</param>
+    public void Measured(TimeSpan offset, TimeSpan error)
+    {
+        // If a renewal is delayed, the other clock seems to be behind. The next renewal is on time again, because it is
+        // proposed only after this one was applied. So the higher one of two measurements counts.
+        var (former, now) = (_former, (Least: offset - error, Most: offset + error));
+        _former = now;
+        var least = former.Least > now.Least ? former.Least : now.Least;
+        var most = former.Most > now.Most ? former.Most : now.Most;
+
+        var before = _side;
+        if (least > Limit)
+            _side = 1;
+        else if (most < -Limit)
+            _side = -1;
+        else if (least < Calm && most > -Calm)
+            _side = 0;
+
+        if (before == 0 && _side != 0)
+            trace.ClockIsOff(peer.Id, peer.Address, offset.TotalSeconds, error.TotalSeconds);
+        else if (before != 0 && _side == 0)
+            trace.ClockIsRight(peer.Id, peer.Address, offset.TotalSeconds);
+    }
+}
