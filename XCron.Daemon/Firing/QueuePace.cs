@@ -21,6 +21,9 @@ internal sealed class QueuePace(TimeProvider time)
     /// <summary>A burst covers claims that are faster than this.</summary>
     private const double SlowClaimSeconds = 0.1;
 
+    /// <summary>A claim waits for one to two flushes, so the next one can be slower than the last two.</summary>
+    private const double Margin = 1.5;
+
     private const double MostAheadSeconds = 5;
 
     private readonly Lock _lock = new();
@@ -86,7 +89,7 @@ internal sealed class QueuePace(TimeProvider time)
         lock (_lock)
         {
             var usual = Math.Min(took.TotalSeconds, _lastClaimSeconds);
-            _aheadSeconds = usual < SlowClaimSeconds ? 0 : Math.Min(usual, MostAheadSeconds);
+            _aheadSeconds = usual < SlowClaimSeconds ? 0 : Math.Min(usual * Margin, MostAheadSeconds);
             _lastClaimSeconds = took.TotalSeconds;
         }
     }
