@@ -33,7 +33,8 @@ internal sealed class InMemoryTasks : ITaskReader
 
     public TaskRecord? FindByName(string name) => _tasks.FindByName(name);
 
-    public int CopyFrames(ShardId shard, TaskId after, Span<byte> frames) => _tasks.CopyFrames(shard, after, frames);
+    public int CopyFrames(ShardId shard, TaskId after, Span<byte> frames, long dueByMs) =>
+        _tasks.CopyFrames(shard, after, frames, dueByMs);
 
     public FrozenTasks Freeze() => _tasks.Freeze();
 

@@ -56,6 +56,19 @@ internal sealed class TimingLoopTests
     }
 
     [Test]
+    public void After_a_start_the_due_tasks_do_not_wait_until_all_others_are_read()
+    {
+        for (var id = 1; id <= 20_000; id++)
+            _log.Create(id, id % 1000 == 0 ? StartMs : StartMs + 3_600_000, Definitions.OneShot());
+        _log.AssignAll(Self);
+
+        _loop.RunOnce();
+
+        Assert.That(_loop.OverdueCount, Is.EqualTo(20));
+        Assert.That(_loop.ArmedCount, Is.LessThan(10_000));
+    }
+
+    [Test]
     public void A_sleep_ends_at_the_next_due_time_and_after_a_second_at_the_latest()
     {
         _log.AssignAll(Self);

@@ -129,7 +129,7 @@ internal sealed class TaskStoreTests
         Definition = new byte[random.Next(300) == 0 ? random.Next(40_000) : random.Next(300)],
         Revision = revision,
         Phase = TaskPhase.Scheduled,
-        NextDueMs = random.Next(3),
+        NextDueMs = random.Next(4) * 900,
     };
 
     private static List<TaskRecord> Expected(SortedDictionary<TaskId, TaskRecord> model) =>
@@ -142,13 +142,23 @@ internal sealed class TaskStoreTests
         using (var frozen = store.Freeze())
             Assert.That(frozen.Tasks().SequenceEqual(expected), because);
 
-        // In pieces that hold no more than a few frames, and some none.
+        var dueSoon = expected.Where(static record => record.QueuedDueMs != 0 || record.NextDueMs is > 0 and < 2000);
+        Assert.That(ReadInPieces(store, long.MaxValue).SequenceEqual(expected), because);
+        Assert.That(ReadInPieces(store, dueByMs: 1000).SequenceEqual(dueSoon), because);
+        var live = expected.Sum(static record => (long)TaskFrame.ToBytes(record).Length);
+        const int LeastOfShard = 20_000;
+        Assert.That(store.Bytes, Is.LessThan((2 * live) + (ShardId.Count * LeastOfShard)), $"{because}: cleared");
+    }
+
+    /// <summary>The pieces hold no more than a few frames, and some none.</summary>
+    private static List<TaskRecord> ReadInPieces(TaskStore store, long dueByMs)
+    {
         var seen = new List<TaskRecord>();
         var piece = new byte[1000];
         for (var shard = 0; shard < ShardId.Count; shard++)
         {
             var last = default(TaskId);
-            for (int copied; (copied = store.CopyFrames(new ShardId(shard), last, piece)) != 0;)
+            for (int copied; (copied = store.CopyFrames(new ShardId(shard), last, piece, dueByMs)) != 0;)
             {
                 if (copied < 0)
                     piece = new byte[~copied];
@@ -160,9 +170,6 @@ internal sealed class TaskStoreTests
             }
         }
 
-        Assert.That(seen.SequenceEqual(expected), because);
-        var live = expected.Sum(static record => (long)TaskFrame.ToBytes(record).Length);
-        const int LeastOfShard = 20_000;
-        Assert.That(store.Bytes, Is.LessThan((2 * live) + (ShardId.Count * LeastOfShard)), $"{because}: cleared");
+        return seen;
     }
 }

@@ -175,3 +175,38 @@ internal sealed class TimingChanges
         EarliestMs = long.MaxValue;
     }
 }
+
+/// <summary>The shards whose tasks the timing loop has yet to read, each at most once. Only for that loop.</summary>
+internal sealed class UnreadShards
+{
+    private readonly List<Cursor> _cursors = [];
+
+    /// <summary>The shard that has waited longest, or null.</summary>
+    public Cursor? Next
+    {
+        get
+        {
+            if (_cursors is [{ IsAtEnd: true }, ..])
+                _cursors.RemoveAt(0);
+            return _cursors is [var first, ..] ? first : null;
+        }
+    }
+
+    /// <summary>Adds a shard. If it is being read, it starts again.</summary>
+    public void Add(ShardId shard, bool onlyQueues)
+    {
+        var known = _cursors.FindIndex(cursor => cursor.Shard == shard);
+        if (known < 0)
+            _cursors.Add(new Cursor(shard, onlyQueues));
+        else
+            _cursors[known] = new Cursor(shard, onlyQueues && _cursors[known].OnlyQueues);
+    }
+
+    /// <summary>How far a shard has been read, and whether only its tasks in named queues are wanted.</summary>
+    public sealed record Cursor(ShardId Shard, bool OnlyQueues)
+    {
+        public TaskId After { get; set; }
+
+        public bool IsAtEnd { get; set; }
+    }
+}

@@ -28,21 +28,20 @@ internal sealed class TimingLoop(
     /// <summary>How many records are read in one turn before the wheel is checked again.</summary>
     private const int LoadedInOneTurn = 4096;
 
+    /// <summary>Tasks that are due within this time are read first. Ten million others take 3 s.</summary>
+    private const long SoonMs = 30_000;
+
     private const long SetBackWorthTellingMs = 100;
 
     private readonly WheelClock _clock = new(time.GetUtcNow().ToUnixTimeMilliseconds());
     private readonly bool[] _owned = new bool[ShardId.Count];
     private readonly QueueLines _lines = new(tasks, self, attempts, time);
     private readonly Dictionary<long, Overdue> _overdue = [];
-    private readonly Queue<int> _toLoad = new();
+    private readonly UnreadShards _unreadSoon = new();
+    private readonly UnreadShards _unread = new();
     private readonly List<long> _expired = [];
     private readonly List<long> _handedOut = [];
     private byte[] _frames = new byte[64 * 1024];
-    private TaskId _loadedUpTo;
-
-    // Tasks of queues can be in any shard. This is the number of shards that still have to be searched for them.
-    private int _queuesToLoad;
-    private TaskId _queuesLoadedUpTo;
     private TimingChanges _spare = new();
     private TimingWheel _wheel = new(time.GetUtcNow().ToUnixTimeMilliseconds());
     private long _nowMs;
@@ -101,7 +100,7 @@ internal sealed class TimingLoop(
         _handedOut.Clear();
         ShowFigures();
 
-        if (_toLoad.Count + _queuesToLoad > 0)
+        if (_unread.Next is not null)
             return 0;
 
         // At least 1 ms, because the clock has a resolution of one millisecond.
@@ -162,7 +161,7 @@ internal sealed class TimingLoop(
             {
                 gained++;
                 _lines.Gained(new ShardId(shard));
-                _toLoad.Enqueue(shard);
+                MarkUnread(shard, onlyQueues: false);
             }
             else
             {
@@ -178,7 +177,7 @@ internal sealed class TimingLoop(
 
         // The id does not show which session owns a task of a queue, so these tasks are read again.
         if (gained + lost > 0 && tasks.Queues.Count > 0)
-            (_queuesToLoad, _queuesLoadedUpTo) = (ShardId.Count, default);
+            MarkAllUnread(onlyQueues: true);
 
         if (gained + lost > 0)
             logger.OwnersChanged(gained, lost, owned);
@@ -189,11 +188,19 @@ internal sealed class TimingLoop(
         _wheel = new TimingWheel(_clock.Advance(_nowMs, out _));
         ForgetOverdue(static _ => true);
         _lines.Clear();
-        _toLoad.Clear();
-        _loadedUpTo = default;
-        _queuesToLoad = 0;
+        MarkAllUnread(onlyQueues: false);
+    }
+
+    private void MarkAllUnread(bool onlyQueues)
+    {
         for (var shard = 0; shard < ShardId.Count; shard++)
-            _toLoad.Enqueue(shard);
+            MarkUnread(shard, onlyQueues);
+    }
+
+    private void MarkUnread(int shard, bool onlyQueues)
+    {
+        _unreadSoon.Add(new ShardId(shard), onlyQueues);
+        _unread.Add(new ShardId(shard), onlyQueues);
     }
 
     /// <summary>A task that was handed out is removed when it is released.</summary>
@@ -209,33 +216,19 @@ internal sealed class TimingLoop(
     private void LoadSome()
     {
         var loaded = 0;
-        while (loaded < LoadedInOneTurn && (_toLoad.Count > 0 || _queuesToLoad > 0))
-        {
-            if (!_toLoad.TryPeek(out var shard))
-            {
-                if (LoadPiece(_queuesToLoad - 1, ref _queuesLoadedUpTo, onlyQueues: true, ref loaded))
-                    _queuesToLoad--;
-            }
-            else if (LoadPiece(shard, ref _loadedUpTo, onlyQueues: false, ref loaded))
-            {
-                _toLoad.Dequeue();
-            }
-        }
-
-        if (_toLoad.Count == 0)
+        while (loaded < LoadedInOneTurn && _unreadSoon.Next is { } soon)
+            LoadPiece(soon, _nowMs + SoonMs, ref loaded);
+        while (loaded < LoadedInOneTurn && _unread.Next is { } any)
+            LoadPiece(any, long.MaxValue, ref loaded);
+        if (_unread.Next is null)
             Volatile.Write(ref _replacedDone, _replacedTaken);
     }
 
-    /// <summary>Reads the next tasks of a shard. Returns whether this was the end.</summary>
-    private bool LoadPiece(int shard, ref TaskId upTo, bool onlyQueues, ref int loaded)
+    /// <summary>Reads the next tasks of a shard.</summary>
+    private void LoadPiece(UnreadShards.Cursor cursor, long dueByMs, ref int loaded)
     {
-        var copied = tasks.CopyFrames(new ShardId(shard), upTo, _frames);
-        if (copied == 0)
-        {
-            upTo = default;
-            return true;
-        }
-
+        var copied = tasks.CopyFrames(cursor.Shard, cursor.After, _frames, dueByMs);
+        cursor.IsAtEnd = copied == 0;
         if (copied < 0)
             _frames = new byte[~copied];
 
@@ -245,13 +238,13 @@ internal sealed class TimingLoop(
             var frame = rest[..TaskFrame.LengthOf(rest)];
             rest = rest[frame.Length..];
             var task = new TaskFrame(frame);
-            upTo = onlyQueues && EncodedDefinition.QueueOf(task.Definition).IsEmpty ? task.Id : Load(task);
+            cursor.After = task.Id;
+            if (!cursor.OnlyQueues || !EncodedDefinition.QueueOf(task.Definition).IsEmpty)
+                Load(task);
         }
-
-        return false;
     }
 
-    private TaskId Load(in TaskFrame task)
+    private void Load(in TaskFrame task)
     {
         // With many tasks, most are waiting for their first run. Do not create an object for these.
         if (task.IsNew)
@@ -263,7 +256,7 @@ internal sealed class TimingLoop(
                 Zones.Look(task.Id, task.Definition, isFinished: task.NextDueMs == 0);
             }
 
-            return task.Id;
+            return;
         }
 
         var record = task.ToRecord();
@@ -273,7 +266,6 @@ internal sealed class TimingLoop(
         // leaves the run to this session while it is alive.
         if (record.Runs is not null)
             OfferOwn(record, record.Runs);
-        return task.Id;
     }
 
     private void OfferOwn(TaskRecord record, OpenRuns runs)

@@ -58,7 +58,7 @@ internal sealed class FailingTasks
 
 /// <summary>Finds the first few of many items in one pass, without sorting all of them.</summary>
 internal sealed class FirstFew<TItem, TPlace>(int most)
-    where TPlace : IComparable<TPlace>
+    where TPlace : struct, IComparable<TPlace>
 {
     private static readonly Comparer<TPlace> LastFirst =
         Comparer<TPlace>.Create(static (left, right) => right.CompareTo(left));
@@ -68,9 +68,11 @@ internal sealed class FirstFew<TItem, TPlace>(int most)
 
     public bool IsFull => _kept.Count == most;
 
+    /// <summary>The place of the last item, if no more fit. Only items before it are wanted.</summary>
+    public TPlace? Last { get; private set; }
+
     /// <summary>Returns whether an item at this place would be among the first found so far.</summary>
-    public bool Wants(in TPlace place) =>
-        !IsFull || (_kept.TryPeek(out _, out var last) && place.CompareTo(last) < 0);
+    public bool Wants(in TPlace place) => Last is not { } last || place.CompareTo(last) < 0;
 
     public void Add(TItem item, in TPlace place)
     {
@@ -78,6 +80,8 @@ internal sealed class FirstFew<TItem, TPlace>(int most)
             _kept.Enqueue(item, place);
         else if (Wants(place))
             _kept.DequeueEnqueue(item, place);
+        if (IsFull && _kept.TryPeek(out _, out var last))
+            Last = last;
     }
 
     /// <summary>Removes and returns the kept items in order.</summary>
@@ -87,6 +91,7 @@ internal sealed class FirstFew<TItem, TPlace>(int most)
         while (_kept.TryDequeue(out var item, out _))
             items.Add(item);
         items.Reverse();
+        Last = null;
         return items;
     }
 }

@@ -92,8 +92,8 @@ internal sealed class SchedulerState : IStateMachine, ITaskReader
 
     public TaskRecord? FindByName(string name) => _tables.Tasks.FindByName(name);
 
-    public int CopyFrames(ShardId shard, TaskId after, Span<byte> frames) =>
-        _tables.Tasks.CopyFrames(shard, after, frames);
+    public int CopyFrames(ShardId shard, TaskId after, Span<byte> frames, long dueByMs) =>
+        _tables.Tasks.CopyFrames(shard, after, frames, dueByMs);
 
     public FrozenTasks Freeze() => _tables.Tasks.Freeze();
 
@@ -148,8 +148,9 @@ internal interface ITaskReader
     /// Copies the frames of the next tasks in a shard after an id, in the order of ids, as many as fit. Returns the
     /// number of bytes, or 0 if there are no more tasks. If the next frame does not fit, returns the complement of its
     /// size. To read all tasks, continue after the last id of each call, see <see cref="TaskScan"/>.
+    /// Skips tasks that have no run until the end of the second of <paramref name="dueByMs"/>.
     /// </summary>
-    int CopyFrames(ShardId shard, TaskId after, Span<byte> frames);
+    int CopyFrames(ShardId shard, TaskId after, Span<byte> frames, long dueByMs = long.MaxValue);
 
     /// <summary>All tasks as they are now. Needs memory only for tasks that change until it is disposed.</summary>
     FrozenTasks Freeze();

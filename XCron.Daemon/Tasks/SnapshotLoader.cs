@@ -87,6 +87,7 @@ internal static class SnapshotLoader
             var queue = queues.Of(frame.Definition, out var isMissing);
             if (isMissing)
                 throw new InvalidDataException($"The queue of task {frame.Id} is not in the snapshot.");
+            result.EarliestRunsMs.Add(frame.EarliestRunMs);
             result.HasNames |= name.Length > 0;
             if (frame.IsCanonicalNew)
             {
@@ -112,13 +113,14 @@ internal static class SnapshotLoader
         for (var gauge = 0; gauge < gauges.Length; gauge++)
             gauges[gauge] += block.Gauges[gauge];
         tables.ExpectBytes(block.BytesToCome);
-        for (var rest = block.Frames.Bytes; !rest.IsEmpty;)
+        var rest = block.Frames.Bytes;
+        foreach (var earliestRunMs in block.EarliestRunsMs)
         {
             var frame = rest[..TaskFrame.LengthOf(rest)];
             rest = rest[frame.Length..];
             var id = TaskFrame.IdOf(frame);
             var shard = ShardId.Of(id).Value;
-            if (shard < lastShard || !tables.Tasks.TryAppend(id, frame))
+            if (shard < lastShard || !tables.Tasks.TryAppend(id, frame, earliestRunMs))
                 throw new InvalidDataException($"Task {id} is out of its order in the snapshot.");
 
             lastShard = shard;
@@ -169,6 +171,9 @@ internal static class SnapshotLoader
 
         /// <summary>The number of tasks in each state.</summary>
         public long[] Gauges { get; } = new long[CounterNames.GaugeCount];
+
+        /// <summary>One for each frame.</summary>
+        public List<long> EarliestRunsMs { get; } = new(frames.Count);
 
         public bool HasNames { get; set; }
 

@@ -261,7 +261,8 @@ internal sealed class TaskSearch(TaskFilter filter, TaskOrder order, TaskPlace? 
         {
             if (looks % BetweenLooksAtTheClock == 0 && hasTime?.Invoke() == false)
                 return Take() with { Next = null, IsComplete = false };
-            Offer(new TaskFrame(scan.Frame));
+            if (Offer(new TaskFrame(scan.Frame)) && order == TaskOrder.NextRun && _first.Last is { } last)
+                scan.DueByMs = last.Key;
         }
 
         return Take();

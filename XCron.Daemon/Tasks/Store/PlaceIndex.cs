@@ -1,11 +1,13 @@
-using System.Runtime.InteropServices;
-
 namespace XCron.Daemon.Tasks.Store;
 
 /// <summary>
 /// The place of each task's record in a shard, sorted by id. Ids usually rise, so a create appends to the last block,
-/// and each task needs 12 bytes. Blocks with inserted entries are at least half full. Not thread-safe.
+/// and each task needs 16 bytes. Blocks with inserted entries are at least half full. Not thread-safe.
 /// </summary>
+/// <remarks>
+/// Each entry also has the second before which its task has no run. So the tasks that are due soon are found without
+/// reading the others.
+/// </remarks>
 internal sealed class PlaceIndex
 {
     /// <summary>A value that is not a valid place.</summary>
@@ -33,8 +35,9 @@ internal sealed class PlaceIndex
     }
 
     /// <summary>Sets the place of a task. Returns the previous place, or <see cref="None"/> for a new task.</summary>
-    public uint Set(TaskId id, uint place)
+    public uint Set(TaskId id, uint place, long earliestRunMs)
     {
+        var changed = new Entry(id, place, (uint)Math.Clamp(earliestRunMs / 1000, 0, uint.MaxValue));
         var number = Math.Max(0, BlockOf(id));
         if (_blocks.Count == 0)
             _blocks.Add(new Block());
@@ -42,14 +45,14 @@ internal sealed class PlaceIndex
         if (position >= 0)
         {
             ref var entry = ref _blocks[number].Entries[position];
-            (var before, entry.Place) = (entry.Place, place);
+            (var before, entry) = (entry.Place, changed);
             return before;
         }
 
         position = ~position;
         if (_blocks[number].Count == BlockEntries)
             (number, position) = MakeRoom(number, position);
-        Bytes += _blocks[number].Insert(position, new Entry(id, place));
+        Bytes += _blocks[number].Insert(position, changed);
         Count++;
         return None;
     }
@@ -72,18 +75,25 @@ internal sealed class PlaceIndex
         return place;
     }
 
-    /// <summary>Copies the places of the next tasks after an id, as many as fit.</summary>
-    public int CopyAfter(TaskId after, Span<uint> places)
+    /// <summary>Copies the places of the next tasks after an id that may be due by a time, as many as fit.</summary>
+    public int CopyAfter(TaskId after, Span<uint> places, long dueByMs)
     {
+        var dueBySecond = dueByMs / 1000;
         var number = Math.Max(0, BlockOf(after));
         var position = _blocks.Count == 0 ? 0 : _blocks[number].Find(after);
         position = position < 0 ? ~position : position + 1;
         var copied = 0;
-        for (; number < _blocks.Count && copied < places.Length; number++, position = 0)
+        for (; number < _blocks.Count; number++, position = 0)
         {
             var rest = _blocks[number].Entries.AsSpan(position, _blocks[number].Count - position);
-            foreach (ref readonly var entry in rest[..Math.Min(rest.Length, places.Length - copied)])
+            foreach (ref readonly var entry in rest)
+            {
+                if (entry.DueSecond > dueBySecond)
+                    continue;
                 places[copied++] = entry.Place;
+                if (copied == places.Length)
+                    return copied;
+            }
         }
 
         return copied;
@@ -160,16 +170,15 @@ internal sealed class PlaceIndex
         _blocks.RemoveAt(number);
     }
 
-    [StructLayout(LayoutKind.Sequential, Pack = 4)]
-    private record struct Entry(TaskId Task, uint Place)
+    private readonly record struct Entry(TaskId Task, uint Place, uint DueSecond)
     {
-        public readonly long Id => Task.Value;
+        public long Id => Task.Value;
     }
 
     private sealed class Block
     {
         private const int FirstEntries = 8;
-        private const int EntryBytes = 12;
+        private const int EntryBytes = 16;
 
         private Entry[] _entries = [];
 

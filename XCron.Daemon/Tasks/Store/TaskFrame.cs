@@ -116,6 +116,13 @@ internal readonly ref struct TaskFrame
         && SizeOfNew(Id, _createTimeMs, Definition.Length, Revision, Phase, NextDueMs, NextDelayMs)
         == _message.Length;
 
+    /// <summary>The task has no run before this time. 0 if a run is open or waits; the maximum if none comes.</summary>
+    public long EarliestRunMs => EarliestRunOf(IsRunning || QueuedDueMs != 0, Phase, NextDueMs);
+
+    /// <inheritdoc cref="EarliestRunMs"/>
+    public static long EarliestRunOf(TaskRecord record) =>
+        EarliestRunOf(record.Runs is not null || record.QueuedDueMs != 0, record.Phase, record.NextDueMs);
+
     /// <summary>The length of the first frame, including its prefix.</summary>
     public static int LengthOf(ReadOnlySpan<byte> frames)
     {
@@ -187,6 +194,9 @@ internal readonly ref struct TaskFrame
         writer.WriteNumber(TaskRecordMessage.NextDelayMsFieldNumber, (ulong)record.NextDelayMs);
         return place;
     }
+
+    private static long EarliestRunOf(bool hasRun, TaskPhase phase, long nextDueMs) =>
+        hasRun ? 0 : phase == TaskPhase.Paused || nextDueMs == 0 ? long.MaxValue : nextDueMs;
 
     private static int SizeOfNew(
         TaskId id, long createTimeMs, int definition, long revision, TaskPhase phase, long nextDueMs,

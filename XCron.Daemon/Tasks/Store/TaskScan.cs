@@ -32,6 +32,9 @@ internal sealed class TaskScan(ITaskReader tasks, TaskId after = default) : IDis
     public TaskScan(ITaskReader tasks, TaskId[] only)
         : this(tasks) => _only = only;
 
+    /// <summary>Tasks without a run until this time may be skipped. It can be lowered during the scan.</summary>
+    public long DueByMs { get; set; } = long.MaxValue;
+
     /// <summary>The frame of the current task. Valid until the next call.</summary>
     public ReadOnlySpan<byte> Frame => _piece.AsSpan(_start.._next);
 
@@ -92,7 +95,7 @@ internal sealed class TaskScan(ITaskReader tasks, TaskId after = default) : IDis
             _last = TaskFrame.IdOf(Frame);
         while (_shard < ShardId.Count)
         {
-            var copied = tasks.CopyFrames(new ShardId(_shard), _last, _piece.AsSpan(0, _pieceBytes));
+            var copied = tasks.CopyFrames(new ShardId(_shard), _last, _piece.AsSpan(0, _pieceBytes), DueByMs);
             if (copied > 0)
             {
                 (_start, _next, _end) = (0, 0, copied);

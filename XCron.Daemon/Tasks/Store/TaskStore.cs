@@ -65,8 +65,8 @@ internal sealed class TaskStore
     public bool HasName(TaskId id, ReadOnlySpan<byte> name) => ShardOf(id).HasName(id, name);
 
     /// <inheritdoc cref="ITaskReader.CopyFrames"/>
-    public int CopyFrames(ShardId shard, TaskId after, Span<byte> frames) =>
-        _shards[shard.Value].CopyFrames(after, frames);
+    public int CopyFrames(ShardId shard, TaskId after, Span<byte> frames, long dueByMs) =>
+        _shards[shard.Value].CopyFrames(after, frames, dueByMs);
 
     public void Put(TaskRecord record) => ShardOf(record.Id).Put(record, _freezes);
 
@@ -75,7 +75,8 @@ internal sealed class TaskStore
     /// <summary>
     /// Adds a frame from a snapshot without decoding it. False if its id is not higher than all others in the shard.
     /// </summary>
-    public bool TryAppend(TaskId id, ReadOnlySpan<byte> frame) => ShardOf(id).TryAppend(id, frame);
+    public bool TryAppend(TaskId id, ReadOnlySpan<byte> frame, long earliestRunMs) =>
+        ShardOf(id).TryAppend(id, frame, earliestRunMs);
 
     /// <summary>
     /// Freezes all tasks as they are now, until the result is disposed. Can be called from any thread. A change in
@@ -135,7 +136,7 @@ internal sealed class TaskShard(ShardId shard)
         }
     }
 
-    public int CopyFrames(TaskId after, Span<byte> frames)
+    public int CopyFrames(TaskId after, Span<byte> frames, long dueByMs)
     {
         Span<uint> places = stackalloc uint[64];
         var copied = 0;
@@ -143,7 +144,7 @@ internal sealed class TaskShard(ShardId shard)
         {
             while (true)
             {
-                var count = _places.CopyAfter(after, places);
+                var count = _places.CopyAfter(after, places, dueByMs);
                 foreach (var place in places[..count])
                 {
                     var frame = _pages[place];
@@ -165,7 +166,7 @@ internal sealed class TaskShard(ShardId shard)
         lock (_lock)
         {
             Keep(freezes);
-            var before = _places.Set(record.Id, TaskFrame.Write(record, _pages));
+            var before = _places.Set(record.Id, TaskFrame.Write(record, _pages), TaskFrame.EarliestRunOf(record));
             if (before != PlaceIndex.None)
                 Drop(before);
             ShowFigures();
@@ -185,14 +186,14 @@ internal sealed class TaskShard(ShardId shard)
     }
 
     /// <summary>Adds a frame without decoding it. False if its id is not higher than all others.</summary>
-    public bool TryAppend(TaskId id, ReadOnlySpan<byte> frame)
+    public bool TryAppend(TaskId id, ReadOnlySpan<byte> frame, long earliestRunMs)
     {
         lock (_lock)
         {
             if (id.CompareTo(_places.Last) <= 0)
                 return false;
             frame.CopyTo(_pages.Add(frame.Length, out var place));
-            _places.Set(id, place);
+            _places.Set(id, place, earliestRunMs);
             ShowFigures();
             return true;
         }
@@ -241,7 +242,7 @@ internal sealed class TaskShard(ShardId shard)
             if (_places.Find(id) != place)
                 continue;
             frame.CopyTo(_pages.Add(frame.Length, out var moved));
-            _places.Set(id, moved);
+            _places.Set(id, moved, new TaskFrame(frame).EarliestRunMs);
             _pages.Drop(place);
         }
     }

@@ -49,10 +49,9 @@ export function openNow() {
 
     async refresh() {
       const hourAgo = Math.ceil(now() / Step) * Step - Hour;
-
-      // The headline comes first: some of the other calls make the server read every task.
-      await stats.refresh();
       await Promise.all([
+        stats.refresh(),
+        next.refresh({ order: 'next_run', limit: Rows }),
         axis.refresh(axisSpan()),
         lastHour.refresh({ from: hourAgo, to: hourAgo + Hour, step: Hour }),
         failing.refresh({ last_run: 'failed', order: 'last_failure', limit: Rows }),
@@ -60,7 +59,6 @@ export function openNow() {
         cluster.refresh(),
       ]);
       if (axis.data) setClock(axis.data.now);
-      await next.refresh({ order: 'next_run', limit: Rows });
     },
 
     draw() {
