@@ -90,6 +90,11 @@ internal sealed class NodeLoop : Station<NodeInput>
     protected override bool LetsPatientWait => _gathered.Count > 0
         || (_core.Role is Leader && _core.Log.PendingSequence != 0 && _core.Disk < DiskHealth.Full);
 
+    // With peers, a batch is expensive enough to wait for the callers that are about to get their outcomes too. In
+    // "bench raft three", this lowers the p99 from 12 to 10 ms.
+    private long InProgress =>
+        Math.Max(_core.Log.LastIndex - _core.Log.Commit, _membership.Members.Length > 1 ? _parts.Outcomes.Count : 0);
+
     // When the core has been informed, this deadline no longer applies.
     private long DiskDeadlineMs => _core.Disk == DiskHealth.Stalled ? long.MaxValue : _disk.DeadlineMs;
 
@@ -204,12 +209,12 @@ internal sealed class NodeLoop : Station<NodeInput>
 
     /// <summary>
     /// A small batch costs every node as many messages and flushes as a large one. So a leader holds proposals back for
-    /// a moment while they are fewer than its uncommitted entries. A leader with little to do never waits.
+    /// a moment while they are fewer than those in progress. A leader with little to do never waits.
     /// </summary>
     private void ProposeGathered(long nowMs)
     {
-        if (_gathered.Count > 0 && _gathered.Count < _core.Log.LastIndex - _core.Log.Commit && _core.Role is Leader
-            && nowMs - _gathered[0].StartMs <= GatherMs)
+        if (_gathered.Count > 0 && _core.Role is Leader && nowMs - _gathered[0].StartMs <= GatherMs
+            && _gathered.Count < InProgress)
             return;
 
         foreach (var proposal in _gathered)
