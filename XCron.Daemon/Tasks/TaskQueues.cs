@@ -1,4 +1,3 @@
-using System.Collections.Frozen;
 using System.Text;
 using XCron.Proto.Tasks;
 using XCron.Raft;
@@ -110,7 +109,7 @@ internal sealed class QueueTable
     private const int MostNameBytes = 128;
 
     // Volatile: the whole object is replaced if a queue is created or deleted.
-    private volatile FrozenDictionary<string, TaskQueue> _queues = FrozenDictionary<string, TaskQueue>.Empty;
+    private volatile Dictionary<string, TaskQueue> _queues = new(StringComparer.Ordinal);
 
     /// <summary>All queues sorted by name, so that equal states have the same order.</summary>
     public IEnumerable<TaskQueue> All => _queues.Values.OrderBy(static queue => queue.Name, StringComparer.Ordinal);
@@ -147,10 +146,10 @@ internal sealed class QueueTable
     public bool IsOpen(ReadOnlySpan<byte> name) => Find(name) is { Limits.AreNone: true };
 
     public void Add(TaskQueue queue) =>
-        _queues = _queues.Append(new(queue.Name, queue)).ToFrozenDictionary(StringComparer.Ordinal);
+        _queues = _queues.Append(new(queue.Name, queue)).ToDictionary(StringComparer.Ordinal);
 
     public void Remove(TaskQueue queue) =>
-        _queues = _queues.Where(other => other.Value != queue).ToFrozenDictionary(StringComparer.Ordinal);
+        _queues = _queues.Where(other => other.Value != queue).ToDictionary(StringComparer.Ordinal);
 
     /// <summary>
     /// Updates the counts after a change of a task. Null means that the task did not exist before, or does not exist
