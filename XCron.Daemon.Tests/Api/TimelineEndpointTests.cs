@@ -72,7 +72,7 @@ internal sealed class TimelineEndpointTests
         const int Tasks = 3000;
         for (var i = 0; i < Tasks; i++)
             await _running.CreateAsync("", when: "\"type\":2,\"format\":\"+1h\"");
-        Host.Time.StepMs = 100;
+        Host.Time.StepMs = 60;
 
         var (first, isFirstComplete) = await DueAsync();
         var (second, isSecondComplete) = await DueAsync();

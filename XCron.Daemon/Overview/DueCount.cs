@@ -15,7 +15,7 @@ internal sealed class DueCount(ITaskReader tasks, TimeProvider time, TimeSpan ah
     /// <summary>
     /// How long one call counts. The next call continues. A million tasks take 0.4 s of processor time.
     /// </summary>
-    private static readonly TimeSpan LongestLook = TimeSpan.FromMilliseconds(150);
+    private static readonly TimeSpan LongestLook = TimeSpan.FromMilliseconds(100);
 
     // Guards the fields below.
     private readonly SemaphoreSlim _looking = new(1);

@@ -7,28 +7,18 @@ import { connection, follow, pause } from './core/live.js';
 import { drawNotices } from './core/notices.js';
 import { navigate, redraw, refresh, start } from './core/router.js';
 import { time } from './core/time.js';
-import { openAlerts } from './pages/alerts.js';
-import { openCalendar } from './pages/calendar.js';
-import { openCluster } from './pages/cluster.js';
-import { openDoor } from './pages/door.js';
-import { openEdit } from './pages/edit.js';
-import { openFailures } from './pages/failures.js';
-import { openNow } from './pages/now.js';
-import { openQueues } from './pages/queues.js';
-import { openTask } from './pages/task.js';
-import { openTasks } from './pages/tasks.js';
 
 const Routes = [
-  { path: /^\/tasks$/, open: openTasks },
-  { path: /^\/tasks\/([^/]+)$/, open: openTask },
-  { path: /^\/tasks\/([^/]+)\/edit$/, open: openEdit },
-  { path: /^\/new$/, open: openEdit },
-  { path: /^\/queues$/, open: openQueues },
-  { path: /^\/failures$/, open: openFailures },
-  { path: /^\/calendar$/, open: openCalendar },
-  { path: /^\/alerts$/, open: openAlerts },
-  { path: /^\/cluster$/, open: openCluster },
-  { path: /^/, open: openNow },
+  { path: /^\/tasks$/, load: () => import('./pages/tasks.js') },
+  { path: /^\/tasks\/([^/]+)$/, load: () => import('./pages/task.js') },
+  { path: /^\/tasks\/([^/]+)\/edit$/, load: () => import('./pages/edit.js') },
+  { path: /^\/new$/, load: () => import('./pages/edit.js') },
+  { path: /^\/queues$/, load: () => import('./pages/queues.js') },
+  { path: /^\/failures$/, load: () => import('./pages/failures.js') },
+  { path: /^\/calendar$/, load: () => import('./pages/calendar.js') },
+  { path: /^\/alerts$/, load: () => import('./pages/alerts.js') },
+  { path: /^\/cluster$/, load: () => import('./pages/cluster.js') },
+  { path: /^/, load: () => import('./pages/now.js') },
 ];
 
 const Links = /** @type {const} */ (['now', 'tasks', 'failures', 'calendar', 'queues', 'alerts', 'cluster']);
@@ -59,15 +49,14 @@ function drawFrame(page) {
 }
 
 /** @param {KeyboardEvent} event `/` searches, `n` makes a new task. */
-function followKey(event) {
+async function followKey(event) {
   const isTyping = event.target instanceof Element && event.target.matches('input, textarea, select');
   if (isTyping || event.ctrlKey || event.metaKey || event.altKey || document.querySelector('dialog')) return;
-  if (event.key === 'n' && may.write) navigate('/new');
-  else if (event.key === '/') {
-    if (location.pathname !== '/tasks') navigate('/tasks');
-    document.getElementById('search')?.focus();
-  } else return;
+  const path = event.key === '/' ? '/tasks' : event.key === 'n' && may.write && '/new';
+  if (!path) return;
   event.preventDefault();
+  if (location.pathname !== path) await navigate(path);
+  document.getElementById('search')?.focus();
 }
 
 /** Whether the API lets this reader in. It is asked again until it answers. @returns {Promise<boolean>} */
@@ -76,8 +65,8 @@ const isAdmitted = () => signIn().then(() => true, failure => failure instanceof
 document.documentElement.lang = language;
 addEventListener('keydown', followKey);
 if (await isAdmitted()) {
-  start(Routes, drawFrame);
+  await start(Routes, drawFrame);
   follow(refresh, redraw);
 } else {
-  start([{ path: /^/, open: openDoor }], drawFrame);
+  start([{ path: /^/, load: () => import('./pages/door.js') }], drawFrame);
 }

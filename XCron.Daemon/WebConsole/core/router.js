@@ -10,7 +10,7 @@ import { isPressed } from './still.js';
  * @property {() => import('./elements.js').Content} draw Called after every change, and each second.
  * @property {() => Promise<unknown>} refresh Asks the API for what may be new.
  *
- * @typedef {{ path: RegExp, open: (...parts: string[]) => Page }} Route
+ * @typedef {{ path: RegExp, load: () => Promise<{ open: (...parts: string[]) => Page }> }} Route
  */
 
 /** @type {Route[]} */
@@ -37,18 +37,20 @@ let nextTick = 0;
  * @param {Route[]} all The first whose path fits is opened, with the parts that its path captures.
  * @param {typeof frame} drawFrame What is around every page.
  */
-export function start(all, drawFrame) {
+export async function start(all, drawFrame) {
   routes = all;
   frame = drawFrame;
   addEventListener('popstate', open);
   document.addEventListener('click', followLink);
-  open();
+  await open();
+  // Load the other pages too, in case the node goes away.
+  setTimeout(() => Promise.allSettled(all.map(route => route.load())), 400);
 }
 
 /** @param {string} address */
-export function navigate(address) {
+export async function navigate(address) {
   history.pushState(null, '', address);
-  open();
+  await open().catch(() => location.reload()); // A failed import is not tried again.
   scrollTo(0, 0);
   document.getElementById('main')?.focus();
 }
@@ -98,11 +100,13 @@ function draw() {
   if (focused !== document.activeElement && focused instanceof HTMLElement) focused.focus({ preventScroll: true });
 }
 
-function open() {
+async function open() {
   for (const route of routes) {
     const parts = location.pathname.match(route.path);
     if (!parts) continue;
-    page = route.open(...parts.slice(1).map(decodeURIComponent));
+    const module = await route.load();
+    if (parts.input !== location.pathname) return;
+    page = module.open(...parts.slice(1).map(decodeURIComponent));
     ask = refresher(page);
     draw();
     ask();

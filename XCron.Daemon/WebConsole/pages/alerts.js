@@ -13,7 +13,7 @@ import { drawCode } from '../parts/curl.js';
 const Example = '[alerts]\nto = ["https://ops.example.com/hook"]';
 
 /** @returns {import('../core/router.js').Page} */
-export function openAlerts() {
+export function open() {
   const words = text.alerts;
   const alerts = new Question('listAlerts');
   /** @type {Record<number, Test>} By place, from 1. */

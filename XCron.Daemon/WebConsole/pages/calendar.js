@@ -14,7 +14,7 @@ const Shades = 5;
 const MostRuns = 200;
 
 /** @returns {import('../core/router.js').Page} */
-export function openCalendar() {
+export function open() {
   const words = text.calendar;
   const week = new Question('timeline', 1000);
   const runs = new Question('listRuns');

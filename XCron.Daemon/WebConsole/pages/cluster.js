@@ -16,7 +16,7 @@ const Unknown = '–';
 export const isNearlyFull = ({ machine }) => machine !== null && machine.disk_free < machine.disk_total / 10;
 
 /** @returns {import('../core/router.js').Page} */
-export function openCluster() {
+export function open() {
   const words = text.cluster;
   const cluster = new Question('cluster');
   return {

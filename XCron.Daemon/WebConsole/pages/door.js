@@ -6,7 +6,7 @@ import { text } from '../core/language.js';
 import { redraw } from '../core/router.js';
 
 /** @returns {import('../core/router.js').Page} */
-export function openDoor() {
+export function open() {
   const words = text.door;
   let problem = '';
 

@@ -26,7 +26,7 @@ const OfRepeating = { timezone: '', misfire: '', overlap: '', start_at: '', end_
 const soon = () => Math.ceil(now() / 60 + 10) * 60;
 
 /** @param {string} [id] The task to edit; none for a new one. @returns {import('../core/router.js').Page} */
-export function openEdit(id) {
+export function open(id) {
   const preview = new Question('previewSchedule');
   const queues = new Question('listQueues');
   const zones = h('datalist', { id: 'zones' }, Intl.supportedValuesOf('timeZone').map(value => h('option', { value })));

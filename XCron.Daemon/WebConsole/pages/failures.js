@@ -22,7 +22,7 @@ const MostRuns = 1000;
 const NamesShown = 6;
 
 /** @returns {import('../core/router.js').Page} */
-export function openFailures() {
+export function open() {
   const words = text.failures;
   const question = new Question('listRuns', 1000);
   return {

@@ -17,7 +17,7 @@ const Rows = 6;
 const Hour = 3600;
 
 /** @returns {import('../core/router.js').Page} */
-export function openNow() {
+export function open() {
   const stats = new Question('stats');
   const cluster = new Question('cluster', 2000);
   const lastHour = new Question('timeline', 5000);

@@ -16,7 +16,7 @@ import { drawStatus } from '../parts/runs.js';
 const Default = 'default';
 
 /** @returns {import('../core/router.js').Page} */
-export function openQueues() {
+export function open() {
   const words = text.queues;
   const question = new Question('listQueues');
 

@@ -16,7 +16,7 @@ const Repeating = 1;
 const TimesShown = 10;
 
 /** @param {string} id @returns {import('../core/router.js').Page} */
-export function openTask(id) {
+export function open(id) {
   const question = new Question('queryTask');
   const runs = new Question('listRuns');
   const times = new Question('listRuns');

@@ -42,7 +42,7 @@ class Search extends Question {
 }
 
 /** @returns {import('../core/router.js').Page} */
-export function openTasks() {
+export function open() {
   const words = text.tasks;
   const list = new Search('listTasks', 1000);
   const queues = new Question('listQueues');
