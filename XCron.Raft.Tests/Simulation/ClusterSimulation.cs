@@ -376,10 +376,14 @@ internal sealed class ClusterSimulation : INodeWatch, IMessageWatch
     /// </summary>
     private void LoseLeader()
     {
-        if (_cluster.Settled(_operator.IsChanging) is not { Voters.Length: >= 3 } || _budget.Hurt.Count > 0)
+        // Heartbeats that earlier faults have delayed would make a dead leader seem alive.
+        Calm();
+        for (var untilMs = _network.LastDueMs; _time.NowMs < untilMs;)
+            Step();
+        if (_cluster.Settled(_operator.IsChanging) is not { Voters.Length: >= 3 } || _budget.Hurt.Count > 0
+            || !_cluster.IsQuiet())
             return;
 
-        Calm();
         var leader = _cluster.TrueLeader()!;
         var others = Array.FindAll(_cluster.Members()!, node => node != leader);
         var proposals = new List<(ClientOracle.Asked Asked, int Restores)>();
@@ -425,8 +429,9 @@ internal sealed class ClusterSimulation : INodeWatch, IMessageWatch
                 leader.PausedUntilMs = _time.NowMs + _random.Next(5 * _plan.ElectionMs);
                 break;
             default:
+                var untilMs = _time.NowMs + _random.Next(3 * _plan.ElectionMs);
                 foreach (var other in others)
-                    _network.Cut(leader.Id, other.Id);
+                    _network.Cut(leader.Id, other.Id, untilMs);
                 break;
         }
     }

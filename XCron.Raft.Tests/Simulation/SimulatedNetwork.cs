@@ -24,6 +24,9 @@ internal sealed class SimulatedNetwork(NetworkPlan plan, VirtualTime time, Rando
 
     public long Late { get; private set; }
 
+    /// <summary>When everything has arrived that is on its way now.</summary>
+    public long LastDueMs => _inFlight.UnorderedItems.Select(static item => item.Priority.DueMs).Append(0).Max();
+
     public bool HasCuts => _cut.Values.Any(outage => outage.UntilMs > time.NowMs);
 
     /// <summary>Nothing leaves on this link for a while.</summary>

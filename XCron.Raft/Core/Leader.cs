@@ -6,6 +6,11 @@ namespace XCron.Raft.Core;
 /// </summary>
 internal sealed class Leader : Role
 {
+    private const int MostRefusalsKept = 256;
+
+    // Together they last for five election timeouts, which is longer than callers usually wait.
+    private const int RefusalRepeats = 10;
+
     private readonly RaftCore _core;
     private readonly PeerSet _peers;
     private readonly Replication _replication;
@@ -149,10 +154,11 @@ internal sealed class Leader : Role
                 peer.KnownCommit = LogIndex.Max(peer.KnownCommit, response.Commit);
                 (peer.Disk, peer.IsHeldUp) = (response.Disk, response.IsHeldUp);
                 _replication.HeartbeatAnswered(peer, nowMs);
+                RepeatRefusals(peer, nowMs);
                 _reads.Confirm();
                 break;
             case Message.ProposeRequest request:
-                Take(request);
+                Take(request, peer);
                 peer.Awaited = _core.Log.LastIndex;
                 break;
             case Message.ReadIndexRequest request:
@@ -258,7 +264,7 @@ internal sealed class Leader : Role
 
     private LogEntry Append(Membership membership) => Append(EntryKind.Configuration, membership.Encode());
 
-    private void Take(Message.ProposeRequest request)
+    private void Take(Message.ProposeRequest request, PeerProgress peer)
     {
         // Proposals of a node that is not a member are ignored. Proposals are also ignored if an earlier message was
         // lost or during a handover; the node sends these again later.
@@ -279,13 +285,30 @@ internal sealed class Leader : Role
         if (refused.Count == 0)
             return;
 
-        _core.Outbox.Send(new Message.ProposeRefusal
+        var refusal = new Message.ProposeRefusal
         {
             From = _core.Self,
             To = request.From,
             Term = _core.Term,
             Process = request.Process,
             Refused = [.. refused],
-        });
+        };
+        _core.Outbox.Send(refusal);
+        if (peer.Refusals.Count < MostRefusalsKept)
+            peer.Refusals.Enqueue((refusal, _core.NowMs, 0));
+    }
+
+    /// <summary>
+    /// The log does not show a refusal. If it is lost with a broken connection, its caller would wait for the timeout.
+    /// So it is repeated for a while.
+    /// </summary>
+    private void RepeatRefusals(PeerProgress peer, long nowMs)
+    {
+        while (peer.Refusals.TryPeek(out var oldest) && nowMs - oldest.SentMs >= _core.Options.ElectionTimeoutMs / 2)
+        {
+            _core.Outbox.Send(peer.Refusals.Dequeue().Refusal);
+            if (oldest.Repeats + 1 < RefusalRepeats)
+                peer.Refusals.Enqueue((oldest.Refusal, nowMs, oldest.Repeats + 1));
+        }
     }
 }

@@ -40,6 +40,9 @@ internal sealed class PeerProgress(NodeId id, LogIndex next, long nowMs)
     /// <summary>The first index of the entries that are being read from disk for the peer.</summary>
     public LogIndex? Loading { get; set; }
 
+    /// <summary>Refusals of its proposals that are to be repeated. The oldest is first.</summary>
+    public Queue<(Message.ProposeRefusal Refusal, long SentMs, int Repeats)> Refusals { get; } = new();
+
     /// <summary>The time of its last message in this term.</summary>
     public long LastContactMs { get; set; } = nowMs;
 
