@@ -64,13 +64,24 @@ internal sealed partial class DocumentsTests
         Assert.That(missing, Is.Empty);
     }
 
+    [TestCase("README.md")]
+    [TestCase("README_CN.md")]
+    public void Every_call_of_the_API_is_in_the_table_of_calls(string document)
+    {
+        var text = Read(document);
+
+        var missing = Calls().Except([ApiCalls.OpenApi]).Select(static call => $"`{Path.GetFileName(call.Path)}`")
+            .Where(name => !text.Contains(name, StringComparison.Ordinal));
+
+        Assert.That(missing, Is.Empty);
+    }
+
     [TestCase("docs/api.md", "docs/queues.md")]
     [TestCase("docs/zh/api.md")]
     public void Every_call_of_the_API_is_described_with_its_fields(params string[] pages)
     {
         var text = string.Concat(pages.Select(Read));
-        var calls = typeof(ApiCalls).GetFields(BindingFlags.Public | BindingFlags.Static)
-            .Select(static field => field.GetValue(null)).OfType<ApiCall>().ToArray();
+        var calls = Calls();
 
         // A line of an import is for programs: the OpenAPI document describes it.
         var fields = calls.SelectMany(static call =>
@@ -127,6 +138,12 @@ internal sealed partial class DocumentsTests
             .Where(static source => source.Contains("Meter", StringComparison.Ordinal))
             .SelectMany(static source => Metric().Matches(source))
             .Select(static match => match.Groups["name"].Value.Replace('.', '_')),
+    ];
+
+    private static ApiCall[] Calls() =>
+    [
+        .. typeof(ApiCalls).GetFields(BindingFlags.Public | BindingFlags.Static)
+            .Select(static field => field.GetValue(null)).OfType<ApiCall>(),
     ];
 
     private static string Read(string document) =>
