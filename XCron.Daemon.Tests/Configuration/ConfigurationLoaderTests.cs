@@ -57,6 +57,7 @@ internal sealed class ConfigurationLoaderTests
             default_timezone = "Asia/Shanghai"
             request_timeout = 1.5
             max_request_bytes = 2048
+            max_task_memory_bytes = 6000000
             owner_timeout = 4.25
             completed_retention = 0
             misfire_threshold = 5
@@ -91,6 +92,7 @@ internal sealed class ConfigurationLoaderTests
             Assert.That(options.DefaultTimezone.Id, Is.EqualTo("Asia/Shanghai"));
             Assert.That(options.RequestTimeout, Is.EqualTo(TimeSpan.FromSeconds(1.5)));
             Assert.That(options.MaxRequestBytes, Is.EqualTo(2048));
+            Assert.That(options.MaxTaskMemoryBytes, Is.EqualTo(6_000_000));
             Assert.That(options.OwnerTimeout, Is.EqualTo(TimeSpan.FromSeconds(4.25)));
             Assert.That(options.CompletedRetention, Is.EqualTo(TimeSpan.Zero));
             Assert.That(options.MisfireThreshold, Is.EqualTo(TimeSpan.FromSeconds(5)));
