@@ -122,6 +122,16 @@ internal sealed class ApiKeysTests
     }
 
     [Test]
+    public async Task The_audit_trail_has_the_code_of_a_refused_call_but_not_the_refused_value()
+    {
+        var told = new List<string>();
+
+        await new ApiHost(audit: told).PostAsync("/xcron/createTask", """{"callback":{"headers":"Bearer s3cret"}}""");
+
+        Assert.That(told.Single(), Does.EndWith("\"code\":1000}").And.Not.Contain("s3cret"));
+    }
+
+    [Test]
     public async Task An_export_changes_nothing_so_the_audit_trail_does_not_contain_its_secrets()
     {
         var told = new List<string>();

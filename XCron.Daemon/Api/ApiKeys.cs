@@ -3,6 +3,7 @@ using System.Net;
 using System.Security.Cryptography;
 using System.Text;
 using System.Text.Json;
+using System.Text.RegularExpressions;
 using Microsoft.AspNetCore.Http.Features;
 using Microsoft.Net.Http.Headers;
 using XCron.Daemon.Diagnostics;
@@ -257,7 +258,7 @@ internal static class CrossSite
 /// Logs every call that can change something, with the client and the response, which contains the ids of the tasks.
 /// The log is written before the response is sent.
 /// </summary>
-internal sealed class AuditTrail(ApiKeys keys, ILogger logger)
+internal sealed partial class AuditTrail(ApiKeys keys, ILogger logger)
 {
     private const string NoKey = "no key";
 
@@ -278,11 +279,15 @@ internal sealed class AuditTrail(ApiKeys keys, ILogger logger)
             context.Features.Set(sent);
             logger.Changed(
                 call.Path, keys.LabelOf(context.Request) ?? NoKey, context.Connection.RemoteIpAddress,
-                requestId, Encoding.UTF8.GetString(answer.GetBuffer(), 0, (int)answer.Length));
+                requestId, Message().Replace(Encoding.UTF8.GetString(answer.GetBuffer(), 0, (int)answer.Length), ""));
         }
 
         await sent.Writer.WriteAsync(answer.GetBuffer().AsMemory(0, (int)answer.Length), context.RequestAborted);
     }
+
+    /// <summary>An error message quotes the wrong value, which can be a secret. The log gets only the code.</summary>
+    [GeneratedRegex(""","message":"(?:[^"\\]|\\.)*["]""")]
+    private static partial Regex Message();
 }
 
 /// <summary>GET /xcron/whoami: the role of the API key, and whether the API requires one.</summary>

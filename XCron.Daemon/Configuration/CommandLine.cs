@@ -68,6 +68,10 @@ internal sealed record CommandLine
 
     private static string Unexpected(string argument)
     {
+        // The address of a hook is a secret.
+        if (argument.Contains("://", StringComparison.Ordinal))
+            return "A URL stands where an option must be. Separate several values of an option by commas.";
+
         var name = argument.TrimStart('-').Split('=')[0];
         var meant = argument.StartsWith('-') && NearMiss.Find(name) is { } key ? $"; did you mean {key.Option}?" : ".";
         return $"\"{argument}\" is not an option{meant}";
