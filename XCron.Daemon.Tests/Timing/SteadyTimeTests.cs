@@ -53,6 +53,16 @@ internal sealed class SteadyTimeTests
             (small, second, back), Is.EqualTo((Noon.AddSeconds(10), Noon.AddSeconds(20), Noon.AddSeconds(-3597))));
     }
 
+    [Test]
+    public void After_an_hour_behind_for_six_seconds_the_right_time_is_believed_at_once()
+    {
+        _machine.Step = TimeSpan.FromHours(-1);
+        After(1);
+        _machine.Step = TimeSpan.Zero;
+
+        Assert.That(After(6), Is.EqualTo(Noon.AddSeconds(7)));
+    }
+
     private DateTimeOffset After(double seconds)
     {
         _machine.Elapsed += TimeSpan.FromSeconds(seconds);

@@ -4,7 +4,7 @@ namespace XCron.Daemon.Timing;
 /// The machine's time, but a jump forward is accepted only after it has lasted for a while. Until then, time continues
 /// as before the jump. Otherwise, if somebody set the clock one hour ahead by mistake and corrected it within seconds,
 /// all runs of that hour would start, and periodic tasks would then pause until the hour had really passed. Jumps
-/// backward are accepted at once. Thread-safe.
+/// backward are accepted at once, and so is their correction within the same while. Thread-safe.
 /// </summary>
 internal sealed class SteadyTime(TimeProvider machine) : TimeProvider
 {
@@ -22,6 +22,9 @@ internal sealed class SteadyTime(TimeProvider machine) : TimeProvider
     // Replaced as a whole by any thread that notices a jump.
     private volatile Reading _believed = new(machine.GetUtcNow(), machine.GetTimestamp(), SteppedAt: null);
 
+    // The time right before the last large jump backward. Written by any thread that notices such a jump.
+    private volatile Reading? _beforeSetBack;
+
     /// <summary>Whether the clock has jumped forward and the new time is not accepted yet.</summary>
     public bool IsInDoubt => machine.GetUtcNow() - GetUtcNow() > Tolerance;
 
@@ -37,13 +40,15 @@ internal sealed class SteadyTime(TimeProvider machine) : TimeProvider
         var expected = believed.Wall + machine.GetElapsedTime(believed.Timestamp, now);
         var ahead = wall - expected;
         var hasLasted = believed.SteppedAt is { } since && machine.GetElapsedTime(since, now) >= Patience;
-        if (ahead >= LeastStep && !hasLasted)
+        if (ahead >= LeastStep && !hasLasted && !IsCorrection(wall, now))
         {
             if (believed.SteppedAt is null)
                 _believed = believed with { SteppedAt = now };
             return expected;
         }
 
+        if (ahead <= -LeastStep)
+            _beforeSetBack = new Reading(expected, now, SteppedAt: null);
         if (believed.SteppedAt is not null || ahead.Duration() > Tolerance)
             _believed = new Reading(wall, now, SteppedAt: null);
         return wall;
@@ -53,6 +58,10 @@ internal sealed class SteadyTime(TimeProvider machine) : TimeProvider
 
     public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period) =>
         machine.CreateTimer(callback, state, dueTime, period);
+
+    private bool IsCorrection(DateTimeOffset wall, long now) =>
+        _beforeSetBack is { } before && machine.GetElapsedTime(before.Timestamp, now) is var since
+        && since < Patience && wall - (before.Wall + since) < LeastStep;
 
     private sealed record Reading(DateTimeOffset Wall, long Timestamp, long? SteppedAt);
 }
