@@ -65,6 +65,16 @@ internal sealed class ClusterTimeTests
     }
 
     [Test]
+    public void A_slow_renewal_does_not_move_the_time_of_an_overruled_node_ahead()
+    {
+        _own.Step = TimeSpan.FromHours(1);
+
+        Hear([0, 0], age: TimeSpan.FromSeconds(30));
+
+        Assert.That(ErrorSeconds, Is.Zero);
+    }
+
+    [Test]
     public void Removed_members_do_not_count()
     {
         Hear([Hour, Hour]);
@@ -74,10 +84,10 @@ internal sealed class ClusterTimeTests
     }
 
     /// <summary>The cluster has these other members, each with the error of its clock. Then a second passes.</summary>
-    private void Hear(int[] errorsSeconds, bool isTrusted = true)
+    private void Hear(int[] errorsSeconds, bool isTrusted = true, TimeSpan age = default)
     {
         for (var i = 0; i < errorsSeconds.Length; i++)
-            _time.Heard(new NodeId((ulong)i + 2), TrueTime.AddSeconds(errorsSeconds[i]), TimeSpan.Zero, isTrusted);
+            _time.Heard(new NodeId((ulong)i + 2), TrueTime.AddSeconds(errorsSeconds[i]), age, isTrusted);
         var members = Enumerable.Range(1, errorsSeconds.Length + 1)
             .Select(static id => new Member(new NodeId((ulong)id), $"node{id}:1"));
         _time.Agree(new Membership(Guid.NewGuid(), members));

@@ -54,6 +54,21 @@ internal sealed class DrainTests : DaemonFixture
     }
 
     [Test]
+    public async Task Idle_nodes_that_are_stopped_first_keep_the_majority_until_the_last_one_has_recorded_its_callback()
+    {
+        await Daemons.StartThreeAsync();
+        var id = await CallAsync(Daemons[0], TimeSpan.FromSeconds(5));
+        var runs = (await Daemons[0].GetAsync($"/xcron/listRuns?task_id={id}")).GetProperty("data").GetProperty("runs");
+        var sender = Daemons.All.Single(daemon => daemon.Address == runs[0].GetProperty("node").GetString());
+
+        foreach (var idle in Daemons.All.Except([sender]))
+            await idle.StopAsync(Limit);
+
+        var task = await sender.GetAsync($"/xcron/queryTask?task_id={id}&consistency=stale");
+        Assert.That(task.GetProperty("data").GetProperty("state").GetString(), Is.EqualTo("completed"));
+    }
+
+    [Test]
     public async Task A_run_that_fails_while_the_only_node_stops_is_in_its_log()
     {
         var daemon = await Daemons.StartOneAsync();

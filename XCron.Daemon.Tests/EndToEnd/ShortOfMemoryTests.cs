@@ -81,13 +81,39 @@ internal sealed class ShortOfMemoryTests : DaemonFixture
         Assert.That(await CountAsync(node, "failed"), Is.LessThan(created * 2 / 3));
     }
 
+    [TestCase(200_000, 1, 54_000_000)]
+    [TestCase(1, 500, 3_000_000)]
+    public async Task Tasks_that_fill_the_memory_can_all_fail_at_once_with_long_responses(
+        int bodyChars, int batch, int limitBytes)
+    {
+        (Receiver.Answer, Receiver.Text) = (_ => HttpStatusCode.BadGateway, _ => new string('e', 2000));
+        var node = await Daemons.StartOneAsync(["--max_task_memory_bytes", $"{limitBytes}"], LimitHeap);
+        await node.PostAsync("/xcron/setQueue", """{"name":"q","paused":true}""");
+        var callback = $$"""{"url":"{{Receiver.Url}}","body":{"x":"{{new string('x', bodyChars)}}"} }""";
+        var task = $$"""{"type":2,"format":"+1s","queue":"q","retry":{"min_backoff":300},"callback":{{callback}}}""";
+        var create = $$"""{"tasks":[{{string.Join(',', Enumerable.Repeat(task, batch))}}]}""";
+        var created = 0;
+        while ((await node.PostAsync("/xcron/createTasks", create)).GetProperty("data").GetProperty("results")[0]
+            .GetProperty("code").GetInt32() == 0)
+            created += batch;
+
+        await node.PostAsync("/xcron/setQueue", """{"name":"q","paused":false}""");
+        await Receiver.WaitForAsync(created, TimeSpan.FromSeconds(60));
+
+        // "tasks use 123 bytes of memory"
+        var usedBytes = long.Parse((await CreateAsync(node, "+1s")).Refusal!.Split(' ')[2], provider: null);
+        Assert.That(usedBytes, Is.LessThan(limitBytes * 2L));
+    }
+
     [Test]
-    public async Task Many_slow_clients_with_large_requests_take_no_more_memory_than_there_is()
+    public async Task Many_slow_clients_with_large_requests_take_no_more_memory_than_there_is([Values] bool inHeaders)
     {
         const int Clients = 1000;
         var node = await Daemons.StartOneAsync(prepare: LimitHeap);
-        var half = Encoding.ASCII.GetBytes(
-            "POST /xcron/createTask HTTP/1.1\r\nHost: a\r\nContent-Length: 250000\r\n\r\n" + new string(' ', 240_000));
+        var half = Encoding.ASCII.GetBytes(inHeaders
+            ? $"GET /{new string('a', 15_000)} HTTP/1.1\r\nX: {new string('a', 15_000)}\r\nY: {new string('a', 45_000)}"
+            : "POST /xcron/createTask HTTP/1.1\r\nHost: a\r\nContent-Length: 250000\r\n\r\n"
+                + new string(' ', 240_000));
 
         var clients = new List<TcpClient>();
         try

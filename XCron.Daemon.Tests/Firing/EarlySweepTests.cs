@@ -23,12 +23,7 @@ internal sealed class EarlySweepTests
         _log.AssignAll(Self);
         _log.Create(9999, 5000, Definitions.OneShot());
         for (var id = 1; id <= Finished; id++)
-        {
-            _log.Create(id, 1000, Definitions.OneShot());
-            var claim = new ClaimRun { TaskId = id, Revision = 1, Action = ClaimAction.SkipDue, ScheduledMs = 1000 };
-            (claim.ExpireAtMs, claim.Reason) = (1_000_000 - id, SkipReason.Deadline);
-            _log.Apply(TaskCommands.EncodeClaims(Self, 1000, [claim]));
-        }
+            Expire(id, Definitions.OneShot(), 1_000_000 - id);
 
         _each = TaskFrame.ToBytes(_log.Tasks.Find(new TaskId(Finished))!).Length + TaskGrowth.Timer;
     }
@@ -63,6 +58,28 @@ internal sealed class EarlySweepTests
         }
     }
 
-    private Task SweepAsync(OwnerSession session, long bytes) =>
-        new EarlySweep(_log.Tasks, new MemoryProposer(_log), session).RunAsync(bytes, CancellationToken.None);
+    [TestCase(59_000, 1)]
+    [TestCase(61_000, 0)]
+    public async Task A_task_with_a_name_stays_for_a_minute(long afterMs, int left)
+    {
+        var named = Definitions.OneShot();
+        named.Name = "pay";
+        Expire(5000, named, new FiringOptions().ExpireAtMs(1000));
+
+        await SweepAsync(Self, long.MaxValue, 1000 + afterMs);
+
+        Assert.That(_log.Tasks.Counters.Expired, Is.EqualTo(left));
+    }
+
+    private void Expire(long id, TaskDefinition definition, long expireAtMs)
+    {
+        _log.Create(id, 1000, definition);
+        var claim = new ClaimRun { TaskId = id, Revision = 1, Action = ClaimAction.SkipDue, ScheduledMs = 1000 };
+        (claim.ExpireAtMs, claim.Reason) = (expireAtMs, SkipReason.Deadline);
+        _log.Apply(TaskCommands.EncodeClaims(Self, 1000, [claim]));
+    }
+
+    private Task SweepAsync(OwnerSession session, long bytes, long nowMs = 1000) =>
+        new EarlySweep(_log.Tasks, new MemoryProposer(_log), session, new FiringOptions(), new ManualClock(nowMs))
+            .RunAsync(bytes, CancellationToken.None);
 }

@@ -97,7 +97,7 @@ internal sealed class TargetPlacesTests
             Assert.That(inFlight.GroupBy(one => one.Target).All(of => of.Count() <= 6), $"seed {seed}");
             var done = inFlight[random.Next(inFlight.Count)];
             inFlight.Remove(done);
-            places.Done(done.Target);
+            places.Done(done.Target, default);
         }
     }
 

@@ -1,6 +1,7 @@
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Http.Features;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging.Abstractions;
 using XCron.Daemon.Hosting;
@@ -100,6 +101,7 @@ internal sealed class ConnectionLimitTests
     private DefaultConnectionContext Connect()
     {
         var connection = new DefaultConnectionContext();
+        connection.Features.Set<IHttpResponseFeature>(new HttpResponseFeature());
         _clock.Advance(1);
         _ = _limit.ServeAsync(connection, static _ => new TaskCompletionSource().Task);
         return connection;

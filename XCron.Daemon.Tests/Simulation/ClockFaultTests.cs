@@ -17,7 +17,6 @@ internal sealed class ClockFaultTests
         var cluster = SimulatedCluster.Form(3);
         var oneShots = cluster.CreateOneShots(90, cluster.NowMs + 5000, 1000);
         var machine = ofLeader ? cluster.Leader : cluster.Followers[0];
-        var session = machine.Process!.Session;
         var tick = cluster.Create("*/5 * * * * *", 1, ",\"misfire\":\"fire_all\"");
         var (leader, term) = (cluster.Leader, cluster.Leader.Process!.Raft.Term);
         cluster.GoOn(10_000);
@@ -32,7 +31,6 @@ internal sealed class ClockFaultTests
 
         cluster.Judge();
         var calls = cluster.History.Calls;
-        var ofOthers = calls.Where(call => call.Sender != session).ToArray();
         using (Assert.EnterMultipleScope())
         {
             Assert.That(cluster.Leader, Is.SameAs(leader), "elections go by the monotonic clock");
@@ -41,11 +39,25 @@ internal sealed class ClockFaultTests
             Assert.That(
                 calls.Where(call => oneShots.Contains(call.Task)).Select(static call => call.Task), Is.Unique);
             Assert.That(cluster.Served(tick), Is.Unique, "what had fired does not fire again");
-            Assert.That(ofOthers.Min(static call => call.StartMs - call.ScheduledMs), Is.Not.Negative, "right clocks");
-            Assert.That(
-                calls.Min(static call => call.StartMs - call.ScheduledMs), Is.GreaterThan(-50),
-                "it knows the time of the others to within a round trip");
+            Assert.That(calls.Min(static call => call.StartMs - call.ScheduledMs), Is.Not.Negative);
         }
+    }
+
+    [Test]
+    public void When_the_nodes_start_and_one_is_an_hour_ahead_nothing_is_claimed_early(
+        [Values(0, 1)] int wrong, [Values(2, 3)] int started)
+    {
+        var cluster = SimulatedCluster.Form(3);
+        cluster.CreateOneShots(30, cluster.NowMs + (HourMs / 2));
+        foreach (var machine in cluster.World.Machines)
+            cluster.Kill(machine);
+
+        Set(cluster, cluster.World.Machines[wrong], HourMs);
+        foreach (var machine in cluster.World.Machines.Take(started))
+            machine.TryStart();
+        cluster.GoOn(30_000);
+
+        Assert.That(cluster.History.Log.Where(static entry => entry.Kind == LogKind.Claim), Is.Empty);
     }
 
     [Test]

@@ -69,6 +69,20 @@ internal sealed class QueueLimitTests : IDisposable
     }
 
     [Test]
+    public void The_callback_of_a_deleted_task_keeps_its_place_until_it_ends()
+    {
+        _answerMs = static () => 5000;
+        Set(new SetQueue { Name = "pay", MaxConcurrent = 1 });
+        CreateMany(1, 2, Queued, "pay");
+        _firing.GoOn(TimeSpan.FromSeconds(21));
+
+        _firing.Log.Delete(new TaskId(1));
+        _firing.GoOn(TimeSpan.FromSeconds(10));
+
+        Assert.That(TimesOf(Queued)[1] - _dueMs, Is.InRange(5000, 5100));
+    }
+
+    [Test]
     public void What_has_been_due_longest_goes_first()
     {
         Set(new SetQueue { Name = "pay", MaxPerSecond = 10, Paused = true });

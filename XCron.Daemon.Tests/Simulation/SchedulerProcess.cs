@@ -50,8 +50,9 @@ internal sealed class SchedulerProcess : IDisposable
         _liveness = new Liveness(Raft, State, _lease, timeouts.Owner, _clock, Traces.None) { ClusterTime = time };
         _recalls = new Recalls(State, Session, _clock);
         _firing = new FiringStation(
-            State, Raft, () => _lease.MaySend, Session, world.FiringOptions, time, new CountingMetrics(),
-            NullLogger.Instance, random.Next(), world.Target.DoorOf(this), StartBeside, timeouts.LongestSleepMs);
+            State, Raft, () => _lease.MaySend && time.Settled.IsCompleted, Session, world.FiringOptions, time,
+            new CountingMetrics(), NullLogger.Instance, random.Next(), world.Target.DoorOf(this), StartBeside,
+            timeouts.LongestSleepMs);
         _transport = new DaemonTransport(machine.Id, world.Network, world.NodeOf);
         State.Observe(_lease);
         State.Observe(_liveness);
@@ -61,6 +62,7 @@ internal sealed class SchedulerProcess : IDisposable
         Raft.Attach(Node);
         Raft.Changed += _lease.MembersChanged;
         _lease.Regained += _firing.GoOn;
+        _liveness.TimeSettled += _firing.GoOn;
         Members = new ProcessMembers(this, world, PeerOptionsOf(machine), _clock, random);
         _stations = new ProcessStations(Node, machine, world.Time, random);
         Endpoints = new ApiEndpoints(ApiServicesOf(world));

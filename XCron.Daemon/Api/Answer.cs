@@ -125,7 +125,7 @@ internal static class Answer
 
     /// <summary>Success with another kind of document.</summary>
     public static Task DocumentAsync(HttpContext context, Guid requestId, ReadOnlyMemory<byte> json) =>
-        WriteAsync(context, requestId, StatusCodes.Status200OK, json);
+        WriteLargeAsync(context, requestId, json);
 
     /// <summary>Success, followed by an unknown number of JSON lines.</summary>
     public static Task BeginLinesAsync(HttpContext context, Guid requestId)

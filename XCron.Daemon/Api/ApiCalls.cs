@@ -29,6 +29,7 @@ internal static class ApiCalls
 
     public static readonly ApiCall CreateTask = new("/xcron/createTask", ApiRole.Write, "Creates a task.")
     {
+        NeedsTime = true,
         Data = AnswerFields.Created,
         Body = CreateFields.Task,
         Codes = [.. TaskCodes, .. WriteCodes],
@@ -37,6 +38,7 @@ internal static class ApiCalls
     public static readonly ApiCall CreateTasks =
         new("/xcron/createTasks", ApiRole.Write, "Creates many tasks. Each has its own result in data.results.")
         {
+            NeedsTime = true,
             Data = AnswerFields.CreatedMany,
             Body = CreateTasksEndpoint.Fields,
             Codes = [.. TaskCodes, .. WriteCodes],
@@ -53,6 +55,7 @@ internal static class ApiCalls
     public static readonly ApiCall UpdateTask =
         new("/xcron/updateTask", ApiRole.Write, "Changes the given fields of a task and keeps the others.")
         {
+            NeedsTime = true,
             Data = AnswerFields.Changed,
             Body = CreateFields.Update,
             Codes = [ApiCode.NoSuchTask, .. TaskCodes, .. WriteCodes],
@@ -69,6 +72,7 @@ internal static class ApiCalls
     public static readonly ApiCall ResumeTask =
         new("/xcron/resumeTask", ApiRole.Write, "Ends a pause. Missed runs follow the misfire setting.")
         {
+            NeedsTime = true,
             Data = AnswerFields.Changed,
             Body = TaskKeyBody.Fields,
             Codes = ChangeCodes,
@@ -77,6 +81,7 @@ internal static class ApiCalls
     public static readonly ApiCall RunTask =
         new("/xcron/runTask", ApiRole.Write, "Starts one extra run of a task. Its schedule does not change.")
         {
+            NeedsTime = true,
             Data = AnswerFields.Changed,
             Body = TaskKeyBody.RunFields,
             Codes = ChangeCodes,
@@ -85,6 +90,7 @@ internal static class ApiCalls
     public static readonly ApiCall RunFailed =
         new("/xcron/runFailed", ApiRole.Write, "Repeats failed runs, each with its own scheduled time.")
         {
+            NeedsTime = true,
             Data = AnswerFields.RanFailed,
             Body = RunFailedEndpoint.Fields,
             Codes = WriteCodes,
@@ -157,6 +163,7 @@ internal static class ApiCalls
     public static readonly ApiCall Import =
         new("/xcron/import", ApiRole.Admin, "Creates tasks from the lines of an export. It can safely be repeated.")
         {
+            NeedsTime = true,
             Data = AnswerFields.Imported,
             Query = ImportEndpoint.Parameters,
             Body = TaskLine.Fields,
@@ -276,6 +283,9 @@ internal sealed record ApiCall(string Path, ApiRole Role, string Summary)
 
     /// <summary>Whether the response is another JSON object.</summary>
     public bool AnswersBare { get; init; }
+
+    /// <summary>Whether the call computes times of runs from the current time.</summary>
+    public bool NeedsTime { get; init; }
 
     /// <summary>The codes that the call can return in addition to the common ones.</summary>
     public IReadOnlyList<int> Codes { get; init; } = [];

@@ -14,10 +14,15 @@ internal sealed class ApiEndpoints
 
     private static readonly ApiError TooManyConnections = new(
         ApiCode.Overloaded,
-        "this node has no free file descriptor for another connection; nothing was written, try again");
+        "this node has no free file descriptor or memory for another connection; nothing was written, try again");
 
     private static readonly ApiError NoMemory = new(
         ApiCode.Overloaded, "this node has not enough memory for the response; try again, or request less at once");
+
+    private static readonly ApiError NoTime = new(
+        ApiCode.NoLeader,
+        "this node has not reached a majority that confirms its clock since it started; nothing was written, "
+        + "try again");
 
     private readonly ApiServices _services;
     private readonly Dictionary<string, Route> _routes = new(StringComparer.Ordinal);
@@ -95,6 +100,8 @@ internal sealed class ApiEndpoints
                 await RefuseMethodAsync(context, requestId, route.Endpoint.Method);
             else if (Refuse(request, route.Call) is { } refusal)
                 await Answer.ErrorAsync(context, requestId, refusal);
+            else if (route.Call.NeedsTime && !_services.TimeSettled.IsCompleted && !await TimeSettlesAsync())
+                await Answer.ErrorAsync(context, requestId, NoTime);
             else if (_services.Audit is { } audit && HttpMethods.IsPost(request.Method))
                 await audit.HandleAsync(context, requestId, route.Call, route.Endpoint);
             else
@@ -124,6 +131,13 @@ internal sealed class ApiEndpoints
         context.Response.Headers.Connection = "close";
         await Answer.ErrorAsync(context, NewRequestId(), TooManyConnections);
         _services.RequestFinished("other", context.Response.StatusCode);
+    }
+
+    private async Task<bool> TimeSettlesAsync()
+    {
+        await _services.TimeSettled.WaitAsync(_services.RequestTimeout, _services.Time)
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        return _services.TimeSettled.IsCompleted;
     }
 
     /// <summary>Sorts by time.</summary>
@@ -205,6 +219,12 @@ internal sealed record ApiServices
     public AuditTrail? Audit { get; init; }
 
     public required TimeProvider Time { get; init; }
+
+    /// <summary>Completes when <see cref="Time"/> has been compared with the clocks of the other nodes.</summary>
+    public Task TimeSettled { get; init; } = Task.CompletedTask;
+
+    /// <summary>How long a call waits for <see cref="TimeSettled"/>.</summary>
+    public TimeSpan RequestTimeout { get; init; }
 
     /// <summary>Told of every exception that ended a request, with the request's uuid. Must not throw.</summary>
     public required Action<Guid, string, Exception> ReportDefect { get; init; }

@@ -13,12 +13,22 @@ internal sealed class ClusterTime(TimeProvider own) : TimeProvider
     private static readonly TimeSpan Tolerance = TimeSpan.FromSeconds(2);
 
     private readonly long _start = own.GetTimestamp();
+    private readonly TaskCompletionSource _settled = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     // Only for the applier's thread: the last reading of each node that trusted its clock, and what it says now.
     private readonly Dictionary<NodeId, (Bounds Trusted, Bounds Current)> _others = [];
 
     // Written by the applier's thread. Null while the other nodes that were heard are not a majority.
-    private volatile Bounds? _agreed;
+    private volatile Agreement? _agreed;
+
+    /// <summary>
+    /// Completes when this time can be used for tasks. A machine often starts with a wrong clock, so it must first be
+    /// compared with the others.
+    /// </summary>
+    public Task Settled => _settled.Task;
+
+    /// <summary>Whether enough members were heard to overrule this node.</summary>
+    public bool HasMajority => _agreed is not null;
 
     public override long TimestampFrequency => own.TimestampFrequency;
 
@@ -31,8 +41,8 @@ internal sealed class ClusterTime(TimeProvider own) : TimeProvider
             return now;
 
         var elapsed = own.GetElapsedTime(_start);
-        var (earliest, latest) = (agreed.Earliest + elapsed, agreed.Latest + elapsed);
-        return now < earliest - Tolerance ? earliest : now > latest + Tolerance ? latest : now;
+        var isPossible = now - elapsed >= agreed.Earliest - Tolerance && now - elapsed <= agreed.Latest + Tolerance;
+        return isPossible ? now : (now - elapsed < agreed.Earliest ? agreed.Earliest : agreed.Probable) + elapsed;
     }
 
     public override long GetTimestamp() => own.GetTimestamp();
@@ -56,18 +66,27 @@ internal sealed class ClusterTime(TimeProvider own) : TimeProvider
         _others[other] = (isTrusted ? heard : trusted, heard.Including(trusted));
     }
 
+    public void Settle() => _settled.TrySetResult();
+
     /// <summary>Finds the times that a majority of these members does not rule out.</summary>
     public void Agree(Membership membership)
     {
         var majority = (membership.Members.Length / 2) + 1;
         var heard = _others.Where(other => membership.Find(other.Key) is not null)
             .Select(static other => other.Value.Current).ToArray();
-        _agreed = heard.Length < majority ? null : new Bounds(
+        _agreed = heard.Length < majority ? null : new Agreement(
             heard.Select(static bounds => bounds.Earliest).OrderDescending().ElementAt(majority - 1),
+            heard.Select(static bounds => bounds.Earliest).Order().ElementAt(majority - 1),
             heard.Select(static bounds => bounds.Latest).Order().ElementAt(majority - 1));
     }
 
-    /// <summary>What time it was when this process started.</summary>
+    /// <summary>
+    /// When this process started, by the clocks of the majority. A clock that is ahead is set to the probable time,
+    /// which assumes that renewals take no time. The latest time would make runs early after a slow renewal.
+    /// </summary>
+    private sealed record Agreement(DateTimeOffset Earliest, DateTimeOffset Probable, DateTimeOffset Latest);
+
+    /// <summary>What time it was when this process started, by the clock of one node.</summary>
     private sealed record Bounds(DateTimeOffset Earliest, DateTimeOffset Latest)
     {
         public Bounds Including(Bounds other) => new(
@@ -88,13 +107,14 @@ internal sealed class ClockWatch(Member peer, PeersTrace trace)
     // A lower limit for "right again" avoids repeated messages about a clock that is close to the limit.
     private static readonly TimeSpan Calm = Limit / 2;
 
-    private (TimeSpan Least, TimeSpan Most) _former;
+    private (TimeSpan Least, TimeSpan Most)? _former;
 
     // Written by the applier's thread, read by the loop that renews the session.
     private volatile int _side;
+    private volatile bool _isKnown;
 
-    /// <summary>1 if the other clock is ahead by more than the limit, -1 if it is behind, 0 otherwise.</summary>
-    public int Side => _side;
+    /// <summary>1 if the other clock is too far ahead, -1 if it is too far behind, else 0. Null: unknown.</summary>
+    public int? Side => _isKnown ? _side : null;
 
     /// <param name="offset">The other clock minus this node's.</param>
     /// <param name="error">How wrong <paramref name="offset"/> may be.</param>
@@ -102,8 +122,12 @@ internal sealed class ClockWatch(Member peer, PeersTrace trace)
     {
         // If a renewal is delayed, the other clock seems to be behind. The next renewal is on time again, because it is
         // proposed only after this one was applied. So the higher one of two measurements counts.
-        var (former, now) = (_former, (Least: offset - error, Most: offset + error));
+        var now = (Least: offset - error, Most: offset + error);
+        var (former, isFirst) = (_former ?? now, _former is null);
         _former = now;
+        if (isFirst && now.Most < -Limit)
+            return;
+
         var least = former.Least > now.Least ? former.Least : now.Least;
         var most = former.Most > now.Most ? former.Most : now.Most;
 
@@ -114,6 +138,7 @@ internal sealed class ClockWatch(Member peer, PeersTrace trace)
             _side = -1;
         else if (least < Calm && most > -Calm)
             _side = 0;
+        _isKnown = true;
 
         if (before == 0 && _side != 0)
             trace.ClockIsOff(peer.Id, peer.Address, offset.TotalSeconds, error.TotalSeconds);

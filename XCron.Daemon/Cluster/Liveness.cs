@@ -16,9 +16,15 @@ internal sealed class Liveness(
 {
     private const int LooksInTimeout = 16;
 
+    /// <summary>A smaller difference between clocks does less harm than waiting until somebody corrects it.</summary>
+    private static readonly TimeSpan RoughlyEqual = TimeSpan.FromSeconds(10);
+
     private readonly ConcurrentDictionary<NodeId, HeardSession> _heard = new();
 
     private readonly ConcurrentDictionary<NodeId, ClockWatch> _clocks = new();
+
+    /// <summary>Raised when <see cref="ClusterTime.Settled"/> completes. Handlers must return at once.</summary>
+    public event Action? TimeSettled;
 
     /// <summary>Gets the time in each renewal of the other processes.</summary>
     public required ClusterTime ClusterTime { get; init; }
@@ -49,7 +55,7 @@ internal sealed class Liveness(
                 behind += side is null or < 0 ? 1 : 0;
             }
 
-            return Math.Max(ahead, behind) > members.Length / 2;
+            return !ClusterTime.Settled.IsCompleted || Math.Max(ahead, behind) > members.Length / 2;
         }
     }
 
@@ -72,16 +78,17 @@ internal sealed class Liveness(
         };
         var id = session.Session.Node;
         _heard[id] = heard;
-        if (heard.ClockOffset is not { } offset)
+        if (!lease.MaySend)
             return;
 
-        if (id != raft.Self && raft.Membership.Find(id) is { } member)
+        if (heard.ClockOffset is { } offset && id != raft.Self && raft.Membership.Find(id) is { } member)
         {
             _clocks.GetOrAdd(id, _ => new ClockWatch(member, trace)).Measured(offset, heard.ClockOffsetError);
             ClusterTime.Heard(id, read, trip, isTrusted: !session.LastRenewal.Unfit);
         }
 
         ClusterTime.Agree(raft.Membership);
+        SettleTime();
     }
 
     public void StateReplaced()
@@ -92,6 +99,7 @@ internal sealed class Liveness(
 
     public async Task RunAsync(CancellationToken stopping)
     {
+        SettleTime(); // A single voter need not hear anybody.
         while (true)
         {
             await EndSilentAsync();
@@ -116,6 +124,24 @@ internal sealed class Liveness(
             if (outcome is ProposeOutcome.Applied && !tasks.Ownership.IsAlive(session.Session))
                 trace.SessionEnded(id, session.Hold.TotalSeconds);
         }
+    }
+
+    private void SettleTime()
+    {
+        if (ClusterTime.Settled.IsCompleted || !(ClusterTime.HasMajority || DoMostVotersAgree()))
+            return;
+
+        ClusterTime.Settle();
+        TimeSettled?.Invoke();
+    }
+
+    /// <summary>Voters count here, because most of them run whenever the log works.</summary>
+    private bool DoMostVotersAgree()
+    {
+        var voters = raft.Membership.Voters;
+        var agreeing = voters.Count(id => id == raft.Self
+            || (Find(id) is { } heard && heard.ClockOffset?.Duration() < RoughlyEqual + heard.ClockOffsetError));
+        return agreeing > voters.Length / 2;
     }
 
     private bool HasRunOut(HeardSession heard) => time.GetElapsedTime(heard.Timestamp) > heard.Session.Hold;

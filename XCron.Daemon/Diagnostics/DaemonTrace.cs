@@ -108,7 +108,7 @@ internal static partial class DaemonTrace
 
     [LoggerMessage(127, LogLevel.Error,
         "The {Port} port rejects new connections, because it already has {Most} and all of them are busy. To allow "
-        + "more, raise the limit of open files (ulimit -Hn, LimitNOFILE)")]
+        + "more, raise the limit of open files (ulimit -Hn, LimitNOFILE) or of memory")]
     public static partial void ConnectionsRefused(this ILogger logger, string port, int most);
 
     [LoggerMessage(140, LogLevel.Warning,

@@ -189,9 +189,11 @@ internal sealed class AttemptDispatcher(
             return;
         }
 
+        // An attempt holds its definition twice: encoded and decoded.
+        var extraPlaces = 2L * record.Definition.Length * options.MaxConcurrent / options.MaxConcurrentBytes;
         var host = CallbackTarget.HostOf(UrlOf(record));
         lock (_gate)
-            _places.Add(host, ticket);
+            _places.Add(host, ticket with { ExtraPlaces = ushort.CreateSaturating(extraPlaces) });
     }
 
     private void LookAgain()
@@ -275,7 +277,7 @@ internal sealed class AttemptDispatcher(
 
             lock (_gate)
             {
-                _places.Done(target);
+                _places.Done(target, ticket);
                 isGoing = !_isStopping && _places.TryTake(out ticket, out target);
                 if (!isGoing)
                     _idle.Push(place);

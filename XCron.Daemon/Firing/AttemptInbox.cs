@@ -15,6 +15,9 @@ internal readonly record struct AttemptTicket(TaskId Task, long RunSequence, int
 {
     /// <summary>Whether this machine lacked something when the attempt was last tried.</summary>
     public bool WasShort { get; init; }
+
+    /// <summary>How many more places it takes because its body is large.</summary>
+    public ushort ExtraPlaces { get; init; }
 }
 
 /// <summary>
@@ -51,8 +54,7 @@ internal sealed class AttemptInbox(TimeProvider time)
             ref var known = ref CollectionsMarshal.GetValueRefOrAddDefault(_known, key, out var exists);
             if (exists && known.Attempt == run.Attempt)
                 return;
-            if (!known.IsSent)
-                known.Pace?.GivenUp();
+            known.Pace?.Ended(known.IsSent);
             var queue = EncodedDefinition.QueueOf(record.Definition);
             known = new KnownAttempt(run.Attempt, queue.IsEmpty ? null : PaceOf(Encoding.UTF8.GetString(queue)));
             known.Pace?.Claimed();
@@ -70,8 +72,7 @@ internal sealed class AttemptInbox(TimeProvider time)
             if (!_known.TryGetValue((task, runSequence), out var known) || known.Attempt != attempt)
                 return;
             _known.Remove((task, runSequence));
-            if (!known.IsSent)
-                known.Pace?.GivenUp();
+            known.Pace?.Ended(known.IsSent);
         }
     }
 
@@ -91,6 +92,19 @@ internal sealed class AttemptInbox(TimeProvider time)
                 return pace.Send();
             pace.NotSent();
             return TimeSpan.Zero;
+        }
+    }
+
+    /// <summary>An attempt in a queue has ended or is given back. This is not recorded yet.</summary>
+    public void LeaveQueue(in AttemptTicket ticket)
+    {
+        lock (_gate)
+        {
+            var key = (ticket.Task.Value, ticket.RunSequence);
+            if (!_known.TryGetValue(key, out var known) || known.Attempt != ticket.Attempt)
+                return;
+            known.Pace?.Ended(known.IsSent);
+            _known[key] = known with { Pace = null };
         }
     }
 
@@ -127,7 +141,7 @@ internal sealed class AttemptInbox(TimeProvider time)
     public ValueTask WaitAsync(CancellationToken cancellationToken) => _signal.WaitAsync(cancellationToken);
 
     /// <param name="Attempt">Its number in the run.</param>
-    /// <param name="Pace">The pace of its queue, or null in the default queue.</param>
+    /// <param name="Pace">The pace of its queue, or null in the default queue and after the request.</param>
     private readonly record struct KnownAttempt(int Attempt, QueuePace? Pace)
     {
         public bool IsSent { get; init; }

@@ -16,13 +16,17 @@ internal sealed class AttemptMaker(
     TimeProvider time,
     IFiringMetrics metrics)
 {
+    private const int ShortErrorCharacters = 40;
+
     /// <exception cref="OperationCanceledException">This node is stopping.</exception>
     public async Task<AttemptStep> MakeAsync(AttemptTicket ticket, CancellationToken stopping)
     {
         switch (check.Look(ticket, out var record))
         {
             case SendVerdict.Clear when tasks.Queues.Of(record!) is { } queue && HoldsBack(queue):
-                // It was claimed before the pause or the limit was set, and waits in its queue again.
+                // It was claimed before the pause or the limit was set, and waits in its queue again. It stops
+                // counting now: on a slow disk, all other attempts would be given back too before this is recorded.
+                inbox.LeaveQueue(ticket);
                 await ReturnAsync(ticket, stopping);
                 return AttemptStep.Over;
             case SendVerdict.Clear:
@@ -95,6 +99,8 @@ internal sealed class AttemptMaker(
             return answer.IsWithheld ? AttemptStep.Later : AttemptStep.Short;
         }
 
+        if (isInQueue)
+            inbox.LeaveQueue(ticket);
         if (run.Attempt == 1)
             metrics.Lateness((startMs - (isInQueue ? run.ClaimedMs : run.ScheduledMs + run.DelayMs)) / 1000.0);
         metrics.AttemptFinished(answer.IsOk, time.GetElapsedTime(started).TotalSeconds);
@@ -120,6 +126,8 @@ internal sealed class AttemptMaker(
         if (latest?.Run is null || latest.Run.Attempt != run.Attempt)
             latest = record;
         var retryAtMs = answer.IsOk ? 0 : retries.RetryAtMs(definition, latest, answer, endMs);
+        if (!answer.IsOk && options.IsSpaceScarce())
+            answer = answer with { Error = RunEnding.Cut(answer.Error, ShortErrorCharacters), Text = "" };
         return new FinishAttempt
         {
             TaskId = record.Id.Value,

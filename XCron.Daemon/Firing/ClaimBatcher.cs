@@ -1,4 +1,5 @@
 using System.Runtime.InteropServices;
+using XCron.Daemon.Diagnostics;
 using XCron.Daemon.Tasks;
 using XCron.Daemon.Timing;
 using XCron.Proto.Tasks;
@@ -43,6 +44,7 @@ internal sealed class ClaimBatcher(
     private readonly List<long> _taken = [];
     private readonly List<ClaimRelease> _releases = [];
     private readonly CommandWindow _underWay = new(time, random);
+    private readonly LogThrottle _warnings = new(time);
     private List<ClaimRelease> _claimed = [];
 
     /// <summary>
@@ -119,7 +121,10 @@ internal sealed class ClaimBatcher(
             var terms = EncodedDefinition.TermsOf(record.Definition);
             var anchorMs = record.QueuedDueMs != 0 ? record.QueuedDueMs : record.NextDueMs;
             var schedule = terms.Type == TaskType.Periodic ? _schedules.Find(terms, anchorMs) : null;
-            if (_planner.Plan(record, terms, schedule, nowMs, owners) is not { } claim)
+
+            // Each overlapping run needs memory. If it is scarce, a third one waits until another has ended.
+            var mustWait = record.Runs?.CountClaimed() > 1 && !record.Runs.HasForeign(self) && options.IsSpaceScarce();
+            if (mustWait || _planner.Plan(record, terms, schedule, nowMs, owners) is not { } claim)
             {
                 var waitMs = record.Runs?.HasForeign(self) == true ? AgainMs : IdleMs;
                 _releases.Add(new ClaimRelease(id, record.Revision, nowMs + waitMs, IsWaiting: true));
@@ -149,7 +154,8 @@ internal sealed class ClaimBatcher(
         else
         {
             var wait = _underWay.Backoff.Next();
-            logger.ClaimsNotApplied(command.Claims.Count, OutcomeText.Of(outcome), wait.TotalMilliseconds);
+            if (_warnings.MaySay(OutcomeText.Of(outcome)))
+                logger.ClaimsNotApplied(command.Claims.Count, OutcomeText.Of(outcome), wait.TotalMilliseconds);
             var notBeforeMs = time.GetUtcNow().ToUnixTimeMilliseconds() + (long)wait.TotalMilliseconds;
             foreach (ref var claim in CollectionsMarshal.AsSpan(claimed))
                 claim = claim with { NotBeforeMs = notBeforeMs };

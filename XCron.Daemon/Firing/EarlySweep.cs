@@ -9,9 +9,13 @@ namespace XCron.Daemon.Firing;
 /// Removes finished tasks early if memory is low, the oldest first. All nodes have the same tasks and choose the same
 /// ones. Each node removes those in its own shards.
 /// </summary>
-internal sealed class EarlySweep(ITaskReader tasks, IReplica replica, OwnerSession self)
+internal sealed class EarlySweep(
+    ITaskReader tasks, IReplica replica, OwnerSession self, FiringOptions options, TimeProvider time)
 {
     private const int MaxClaims = 1000;
+
+    /// <summary>A task with a name stays this long, so that a repeated create does not make it run again.</summary>
+    private const long NameKeptMs = 60_000;
 
     /// <summary>
     /// Removes this node's share of the oldest finished tasks, until all nodes together have freed this many bytes or
@@ -42,11 +46,13 @@ internal sealed class EarlySweep(ITaskReader tasks, IReplica replica, OwnerSessi
     private Finished[] Oldest(long bytes)
     {
         var newestFirst = new PriorityQueue<Finished, long>();
+        var namesExpireMs = options.ExpireAtMs(time.GetUtcNow().ToUnixTimeMilliseconds() - NameKeptMs);
         using var scan = new TaskScan(tasks);
         while (scan.MoveNext())
         {
             var frame = new TaskFrame(scan.Frame);
-            if (frame.ExpireAtMs == 0 || frame.IsRunning)
+            if (frame.ExpireAtMs == 0 || frame.IsRunning
+                || (frame.ExpireAtMs > namesExpireMs && !EncodedDefinition.Utf8NameOf(frame.Definition).IsEmpty))
                 continue;
             if (bytes <= 0 && newestFirst.Peek().ExpireAtMs <= frame.ExpireAtMs)
                 continue;

@@ -23,6 +23,12 @@ internal sealed class FiringOptions
     /// <summary>The highest number of concurrent attempts to the same host and port.</summary>
     public int MaxPerHost { get; init; } = 64;
 
+    /// <summary>The memory for concurrent attempts. One that needs more than its share takes more places.</summary>
+    public long MaxConcurrentBytes { get; init; } = long.MaxValue;
+
+    /// <summary>Whether memory or disk space is so low that runs must make tasks grow as little as possible.</summary>
+    public Func<bool> IsSpaceScarce { get; init; } = static () => false;
+
     /// <summary>The highest number of claims in one command. Creates wait while it is applied.</summary>
     public int MaxClaimsPerCommand { get; init; } = 1024;
 

@@ -207,7 +207,7 @@ internal sealed class FiringStation : IStateObserver, IDisposable, IAsyncDisposa
 
     public void TaskChanged(TaskId id, TaskRecord? record) => _timingInbox.TaskChanged(id, record);
 
-    /// <summary>For a node that owned only the old queue, the task is gone.</summary>
+    /// <summary>A node that owned only the old queue must look at the task too.</summary>
     public void TaskMoved(TaskId id) => _timingInbox.TaskChanged(id, null);
 
     public void AttemptGranted(OwnerSession session, TaskRecord record)

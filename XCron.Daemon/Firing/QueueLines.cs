@@ -14,6 +14,9 @@ namespace XCron.Daemon.Firing;
 /// </remarks>
 internal sealed class QueueLines(ITaskReader tasks, OwnerSession self, AttemptInbox attempts, TimeProvider time)
 {
+    /// <summary>No change of a task tells when the callback of a deleted task ends, so check this often.</summary>
+    private const int LookAgainMs = 20;
+
     private readonly Dictionary<string, QueueLine> _lines = new(StringComparer.Ordinal);
     private readonly Dictionary<long, (QueueLine Line, WaitingTask Task)> _waiting = [];
     private readonly Dictionary<long, QueueLine> _turns = [];
@@ -150,10 +153,10 @@ internal sealed class QueueLines(ITaskReader tasks, OwnerSession self, AttemptIn
         {
             var task = line.Waiting.Min;
             if (task.NeedsPlace && queue.Limits.MaxConcurrent > 0
-                && queue.Running + line.Turns >= queue.Limits.MaxConcurrent)
+                && Math.Max(queue.Running, pace.Open) + line.Turns >= queue.Limits.MaxConcurrent)
             {
                 WaitsForPlaces = true;
-                return int.MaxValue;
+                return queue.Running + line.Turns >= queue.Limits.MaxConcurrent ? int.MaxValue : LookAgainMs;
             }
 
             Leave(task.Id);

@@ -35,11 +35,17 @@ internal sealed class QueuePace(TimeProvider time)
     // Claimed, and not yet sent.
     private int _unsent;
 
+    // Written under the lock, and read by the timing loop without it.
+    private volatile int _open;
+
     private double _lastClaimSeconds;
 
     // For how many seconds of the rate runs are claimed ahead, now and at most since nothing was unsent.
     private double _aheadSeconds;
     private double _mostAheadSeconds;
+
+    /// <summary>The claimed attempts whose requests have not ended, even if their tasks have left the queue.</summary>
+    public int Open => _open;
 
     /// <summary>How many more runs can be claimed now.</summary>
     /// <param name="perSecond">The limit of the queue, or 0.</param>
@@ -97,14 +103,14 @@ internal sealed class QueuePace(TimeProvider time)
     public void Claimed()
     {
         lock (_lock)
-            _unsent++;
+            (_open, _unsent) = (_open + 1, _unsent + 1);
     }
 
-    /// <summary>The attempt has ended or has a new owner, and was not sent.</summary>
-    public void GivenUp()
+    /// <summary>The attempt has ended or has a new owner.</summary>
+    public void Ended(bool wasSent)
     {
         lock (_lock)
-            _unsent--;
+            (_open, _unsent) = (_open - 1, wasSent ? _unsent : _unsent - 1);
     }
 
     /// <summary>Takes a token. Returns how long the callback must wait for it, if it was claimed ahead.</summary>

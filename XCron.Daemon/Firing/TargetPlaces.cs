@@ -16,6 +16,9 @@ internal sealed class TargetPlaces(int maxInFlight, int maxPerTarget)
     // Invariant: contains each target once that has waiting attempts and fewer than maxPerTarget attempts in progress.
     private readonly Queue<CallbackTarget> _ring = new();
 
+    // Taken by large attempts in addition to their own.
+    private int _extraPlaces;
+
     public int Waiting { get; private set; }
 
     public int InFlight { get; private set; }
@@ -45,7 +48,7 @@ internal sealed class TargetPlaces(int maxInFlight, int maxPerTarget)
     /// <summary>Takes the next attempt that has a place. <see cref="Done"/> returns the place.</summary>
     public bool TryTake(out AttemptTicket ticket, out CallbackTarget target)
     {
-        var free = maxInFlight - InFlight;
+        var free = maxInFlight - InFlight - _extraPlaces;
         for (var looks = free > 0 ? _ring.Count : 0; looks > 0; looks--)
         {
             target = _ring.Dequeue();
@@ -55,6 +58,7 @@ internal sealed class TargetPlaces(int maxInFlight, int maxPerTarget)
                 ticket = target.Waiting.Dequeue();
                 target.InFlight++;
                 InFlight++;
+                _extraPlaces += ticket.ExtraPlaces;
                 Waiting--;
                 Enter(target);
                 return true;
@@ -83,8 +87,9 @@ internal sealed class TargetPlaces(int maxInFlight, int maxPerTarget)
         }
     }
 
-    public void Done(CallbackTarget target)
+    public void Done(CallbackTarget target, in AttemptTicket ticket)
     {
+        _extraPlaces -= ticket.ExtraPlaces;
         target.InFlight--;
         InFlight--;
         if (target.InFlight == 0 && target.Waiting.Count == 0)

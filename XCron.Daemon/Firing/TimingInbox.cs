@@ -19,6 +19,9 @@ internal sealed class TimingInbox(OwnerSession self) : IDisposable
     /// </summary>
     private const int ManyTasks = 4096;
 
+    /// <summary>Beyond this, only the ids are kept, because each record has a copy of its body.</summary>
+    private const int MaxRecordBytes = 8 << 20;
+
     private readonly Lock _gate = new();
     private readonly AutoResetEvent _wake = new(false);
     private readonly bool[] _owned = new bool[ShardId.Count];
@@ -43,7 +46,8 @@ internal sealed class TimingInbox(OwnerSession self) : IDisposable
             // applied before that read. The same is true for a reload.
             if ((shard is { } owner && !_owned[owner.Value]) || _filling.Reload)
                 return;
-            _filling.Tasks[id.Value] = record;
+            _filling.RecordBytes += record?.EstimateBytes() ?? 0;
+            _filling.Tasks[id.Value] = _filling.RecordBytes <= MaxRecordBytes ? record : null;
             if (_filling.Tasks.Count > MaxTasks)
             {
                 _filling.Tasks.Clear();
@@ -146,8 +150,10 @@ internal sealed class TimingInbox(OwnerSession self) : IDisposable
 /// <summary>The changes for the timing loop. Other threads fill it, and the loop swaps it for an empty one.</summary>
 internal sealed class TimingChanges
 {
-    /// <summary>The newest record of each changed task, or null if it was deleted.</summary>
+    /// <summary>The newest record of each changed task, or null if the loop must look it up.</summary>
     public Dictionary<long, TaskRecord?> Tasks { get; } = [];
+
+    public long RecordBytes { get; set; }
 
     /// <summary>Limited by the number of tasks that are being claimed, because each of them comes back once.</summary>
     public List<ClaimRelease> Releases { get; } = [];
@@ -168,6 +174,7 @@ internal sealed class TimingChanges
     public void Clear()
     {
         Tasks.Clear();
+        RecordBytes = 0;
         Releases.Clear();
         OwnersChanged = false;
         Reload = false;

@@ -112,7 +112,7 @@ internal sealed class TimingLoop(
     {
         var changes = inbox.Swap(_spare);
         foreach (var (id, record) in changes.Tasks)
-            Change(id, record);
+            Change(id, record ?? tasks.Find(new TaskId(id)));
         _replacedTaken += changes.Replaced;
         if (changes.Reload)
             DisarmAll();

@@ -160,7 +160,7 @@ internal sealed class ConnectionLimit(int port, string name, int most, TimeProvi
             }
             finally
             {
-                Volatile.Write(ref _hasServed, true);
+                Volatile.Write(ref _hasServed, request.Response.StatusCode < StatusCodes.Status400BadRequest);
                 Volatile.Write(ref _idleSince, time.GetTimestamp());
                 Interlocked.Decrement(ref _requests);
             }
@@ -168,7 +168,8 @@ internal sealed class ConnectionLimit(int port, string name, int most, TimeProvi
 
         /// <summary>
         /// Closes the connection gracefully, so that a request that has just arrived still gets a response. A
-        /// connection without any request so far is closed at once.
+        /// connection without any request so far is closed at once. So is one whose last request was refused: the
+        /// server would wait for the rest of its body, and keep new clients out.
         /// </summary>
         public void Close()
         {

@@ -140,6 +140,11 @@ internal static class Daemon
             logger.Superseded(superseded.Message);
             exitCode = Failed;
         }
+        catch (OutOfMemoryException failure)
+        {
+            // Stopping in order needs memory too. A process that hangs in it would not be restarted.
+            Environment.FailFast("xcron has run out of memory.", failure);
+        }
         catch (Exception failure)
         {
             logger.NodeFailed(failure);

@@ -16,8 +16,7 @@ namespace XCron.Daemon.Hosting;
 /// <summary>The web server of a daemon. It has three ports, and each serves only its own endpoints.</summary>
 internal static class DaemonHost
 {
-    /// <summary>The web server refuses longer request lines and headers with a 4xx response of its own.</summary>
-    private const int MaxHeadBytes = 64 * 1024;
+    private const int ReadBufferBytes = 64 * 1024;
 
     /// <summary>Slower clients are disconnected, because they would occupy memory for too long.</summary>
     private static readonly MinDataRate LeastPace = new(bytesPerSecond: 4 * 1024, TimeSpan.FromSeconds(10));
@@ -48,12 +47,12 @@ internal static class DaemonHost
             options.Tls.Callback,
             made.GetRequiredService<ILoggerFactory>(),
             TimeProvider.System));
-        AddLimit(options.HttpPort, "http", options.MaxHttpConnections);
+        AddLimit(options.HttpPort, "http", (int)Math.Min(options.MaxHttpConnections, MemoryShares.Connections));
         AddLimit(options.MonitorPort, "monitor", FileDescriptors.ForMonitor);
         AddLimit(options.PeerPort, "peer", FileDescriptors.ForPeers);
 
         // By default, the server reads ahead up to 1 MiB per connection, which the API's limits do not cover.
-        builder.Services.Configure<SocketTransportOptions>(sockets => sockets.MaxReadBufferSize = MaxHeadBytes);
+        builder.Services.Configure<SocketTransportOptions>(sockets => sockets.MaxReadBufferSize = ReadBufferBytes);
         builder.Services.AddSingleton<IConnectionListenerFactory>(static made => new BoundedListeners(
             new SocketTransportFactory(
                 made.GetRequiredService<IOptions<SocketTransportOptions>>(), made.GetRequiredService<ILoggerFactory>()),
@@ -102,9 +101,9 @@ internal static class DaemonHost
     {
         var tls = kestrel.ApplicationServices.GetRequiredService<TlsStation>();
         kestrel.AddServerHeader = false;
-        kestrel.Limits.MaxRequestLineSize = MaxHeadBytes;
-        kestrel.Limits.MaxRequestHeadersTotalSize = MaxHeadBytes;
-        kestrel.Limits.MaxRequestBufferSize = MaxHeadBytes;
+        kestrel.Limits.MaxRequestLineSize = MemoryShares.RequestHead;
+        kestrel.Limits.MaxRequestHeadersTotalSize = MemoryShares.RequestHead;
+        kestrel.Limits.MaxRequestBufferSize = ReadBufferBytes;
         kestrel.Limits.MaxResponseBufferSize = ClientMemory.UncountedBytes;
         kestrel.Limits.MinRequestBodyDataRate = LeastPace;
         kestrel.Limits.MinResponseDataRate = LeastPace;

@@ -28,12 +28,14 @@ internal static class PartOptions
         MaxUncommittedBytes = MemoryShares.UncommittedLog,
     };
 
-    public static FiringOptions Firing(XCronOptions options, CallbackTls tls) => new()
+    public static FiringOptions Firing(XCronOptions options, CallbackTls tls, Func<bool> isSpaceScarce) => new()
     {
         MisfireThreshold = options.MisfireThreshold,
         CompletedRetention = options.CompletedRetention,
         MaxConcurrent = options.Callback.MaxConcurrent,
         MaxPerHost = options.Callback.MaxPerHost,
+        MaxConcurrentBytes = MemoryShares.Callbacks,
+        IsSpaceScarce = isSpaceScarce,
         AllowedNetworks = options.Callback.Allow,
         DeniedNetworks = options.Callback.Deny,
         Tls = tls,

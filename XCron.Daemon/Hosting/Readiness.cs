@@ -49,6 +49,8 @@ internal sealed class Readiness(
         if (_node is not { } node)
             return "starting";
 
+        if (node.Status.Disk == DiskHealth.Full)
+            return "the log cannot be written: the disk is full, or there is no file descriptor left";
         if (WhyNotInStep(node.Status) is { } why)
             return why;
         if (liveness.IsClockInDoubt)

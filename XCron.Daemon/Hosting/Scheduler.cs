@@ -79,7 +79,7 @@ internal sealed class Scheduler : IAsyncDisposable
         Session = new OwnerSession(directory.NodeId, NewIncarnation());
         _firingMeters = new FiringMeters(_metrics);
         _metrics.ObserveCertificates(tls.SecondsLeft);
-        _firingOptions = PartOptions.Firing(options, tls.Callback);
+        _firingOptions = PartOptions.Firing(options, tls.Callback, IsSpaceScarce);
         var taskMemory = new TaskMemory.Limit(
             options.MaxTaskMemoryBytes > 0 ? options.MaxTaskMemoryBytes : MemoryShares.Tasks, options.Peer.Self);
 
@@ -99,10 +99,11 @@ internal sealed class Scheduler : IAsyncDisposable
         };
         _recalls = new Recalls(_state, Session, _time);
         _firing = new FiringStation(
-            _state, _raft, () => _lease.MaySend, Session, _firingOptions, _time, _firingMeters, _logger, NewSeed());
+            _state, _raft, () => _lease.MaySend && _time.Settled.IsCompleted, Session, _firingOptions, _time,
+            _firingMeters, _logger, NewSeed());
         _memory = new TaskMemory(
             _state,
-            new EarlySweep(_state, _raft, Session),
+            new EarlySweep(_state, _raft, Session, _firingOptions, _time),
             taskMemory,
             () => _liveness.Others.Select(static other =>
                 new TaskMemory.Limit(other.Heard.Session.LastRenewal.TaskMemoryBytes, other.Member.Address)),
@@ -163,6 +164,7 @@ internal sealed class Scheduler : IAsyncDisposable
         _raft.Attach(_node, _directory.InitialMembership?.Epoch ?? 0);
         _raft.Changed += _lease.MembersChanged;
         _lease.Regained += _firing.GoOn;
+        _liveness.TimeSettled += _firing.GoOn;
         _identity.InForce = () => _raft.Membership.WithEpoch(_raft.Epoch);
         _changes = new MemberChanges(_raft, _channels, _peerOptions, _time, _state);
         Cluster.Attach(_changes);
@@ -220,14 +222,13 @@ internal sealed class Scheduler : IAsyncDisposable
             await HandOverLeadershipAsync(atOnce);
             if (_firing.Figures.AttemptsInFlight is > 0 and var callbacks)
                 _logger.Draining(callbacks, _options.DrainTimeout.TotalSeconds);
-            await LookUntilAsync(() => !_firing.IsBusy, limit.Token);
+            await LookUntilAsync(() => !_firing.IsBusy || _firing.Failure.IsCompleted, limit.Token);
         }
 
         await _firing.StopAsync(limit.Token);
         if (_node is not null)
         {
-            // If other nodes are also stopping, they need this node for the majority that records the results of their
-            // callbacks.
+            // Other nodes may need this one for the majority that records the results of their callbacks.
             await LookUntilAsync(() => !_lease.MaySend || !IsAnyoneFinishing, limit.Token);
             await _lease.EndAsync();
 
@@ -299,12 +300,14 @@ internal sealed class Scheduler : IAsyncDisposable
         return search.RunAsync(cancellationToken);
     }
 
-    /// <summary>Whether another voter is running and is not stopping.</summary>
-    private bool HasSuccessor => _state.Ownership.Live.Any(live => live.Session.Node != Session.Node
+    /// <summary>How many other voters are running and are not stopping.</summary>
+    private int StayingVoters => _state.Ownership.Live.Count(live => live.Session.Node != Session.Node
         && !live.IsDraining && _raft.Membership.Voters.Contains(live.Session.Node));
 
+    private bool IsSpaceScarce() => _memory.IsScarce || _raft.Status?.Disk is DiskHealth.Low or DiskHealth.Scarce;
+
     private bool IsAnyoneFinishing => _state.Ownership.Live.Any(live => live.Session != Session
-        && live is { IsDraining: true, LastRenewal.Busy: true });
+        && live.LastRenewal.Busy && (live.IsDraining || StayingVoters <= _raft.Membership.Voters.Length / 2));
 
     private async Task LookUntilAsync(Func<bool> isDone, CancellationToken limit)
     {
@@ -314,7 +317,7 @@ internal sealed class Scheduler : IAsyncDisposable
 
     private async Task HandOverLeadershipAsync(CancellationToken atOnce)
     {
-        if (atOnce.IsCancellationRequested || !_raft.IsLeader || !HasSuccessor)
+        if (atOnce.IsCancellationRequested || !_raft.IsLeader || StayingVoters == 0)
             return;
 
         // This ends within the request timeout. If it fails, the others elect a leader, as after a crash.
@@ -335,7 +338,7 @@ internal sealed class Scheduler : IAsyncDisposable
             Replica = _raft,
             Tasks = _state,
             Cluster = _clusterView,
-            Runs = new RecentRuns(_state),
+            Runs = new RecentRuns(_state) { MostCharacters = MemoryShares.RecentRunCharacters },
             Coming = new ComingRuns(_state, _time),
             TestCallback = TestCallbackAsync,
             AlertTargets = [.. _alerts.Addresses.Select(static to => new AlertTarget(to.ToString(), to.Hash))],
@@ -348,6 +351,8 @@ internal sealed class Scheduler : IAsyncDisposable
                 ? new AuditTrail(keys, _loggers.CreateLogger(DaemonTrace.AuditCategory))
                 : null,
             Time = _time,
+            TimeSettled = _time.Settled,
+            RequestTimeout = options.RequestTimeout,
             ReportDefect = (uuid, path, failure) => _logger.RequestFailed(uuid.ToString(), path, failure),
             RequestFinished = _metrics.RequestFinished,
             Rates = _rates.Read,

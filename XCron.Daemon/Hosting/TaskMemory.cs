@@ -41,6 +41,9 @@ internal sealed class TaskMemory(
 
     public long LimitBytes => _limit.Bytes;
 
+    /// <summary>Whether tasks are close to their limit, so that they should not grow by long error texts.</summary>
+    public bool IsScarce => tasks.TaskBytes > _limit.Bytes * WarnsAt;
+
     /// <summary>Returns why tasks cannot be created or grow now; null if they can.</summary>
     public ApiError? Refusal()
     {
@@ -113,12 +116,28 @@ internal sealed class TaskMemory(
 /// </summary>
 internal static class MemoryShares
 {
-    private const long MiB = 1024 * 1024;
+    private const long KiB = 1024;
+    private const long MiB = 1024 * KiB;
 
     /// <summary>The limit of the container, DOTNET_GCHeapHardLimit, or the memory of the machine.</summary>
     private static readonly long Available = GC.GetGCMemoryInfo().TotalAvailableMemoryBytes;
 
     public static long Tasks => Available / 10 * 4;
+
+    /// <summary>The web server refuses longer request lines and headers with a 4xx response of its own.</summary>
+    public static int RequestHead => (int)Math.Clamp(Available / (128 * KiB), 16 * KiB, 64 * KiB);
+
+    /// <summary>
+    /// How many connections of clients fit into a quarter. Each can have full buffers, and the longest path, query and
+    /// headers as strings.
+    /// </summary>
+    public static long Connections => Available / 4 / ((64 * KiB) + (3 * sizeof(char) * RequestHead));
+
+    /// <summary>For the callbacks in progress.</summary>
+    public static long Callbacks => Available / 16;
+
+    /// <summary>For each of the 70,000 URLs and responses in the lists of recent runs: an eighth together.</summary>
+    public static int RecentRunCharacters => (int)Math.Max(128, Available / 8 / 70_000 / sizeof(char));
 
     /// <summary>For proposals and log entries that are not yet committed and applied.</summary>
     public static long UncommittedLog => Math.Clamp(Available / 16, 8 * MiB, 64 * MiB);

@@ -1,3 +1,4 @@
+using System.Diagnostics.CodeAnalysis;
 using System.Text;
 using XCron.Daemon.Tasks;
 using XCron.Daemon.Tasks.Store;
@@ -29,7 +30,7 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver
     // The lock guards all fields below. Hold it only for a short time, because every applied change needs it.
     private readonly Queue<TaskRun> _latest = new(Kept);
     private readonly Queue<TaskRun> _failed = new(Kept);
-    private readonly Dictionary<TaskId, TaskRecord> _open = [];
+    private readonly Dictionary<TaskId, TaskRun[]> _open = [];
     private readonly Queue<(TaskId Task, FinishedRun Attempt)> _attempts = new();
     private readonly FailingTasks _failing = new();
     private readonly OutcomeCounts _outcomes = new();
@@ -38,12 +39,15 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver
     // The numbers of the kept failed runs that this process has seen end, with no run for the same time since.
     private readonly Dictionary<(TaskId Task, long ScheduledMs), long> _unrepeated = [];
 
+    /// <summary>Longer URLs and responses are kept shortened. The tasks themselves have them in full.</summary>
+    public int MostCharacters { get; init; } = int.MaxValue;
+
     /// <summary>Completes when the histories of a loaded state have been read.</summary>
     public Task Seeded { get; private set; } = Task.CompletedTask;
 
     public void RunEnded(TaskRecord before, FinishedRun run)
     {
-        var ended = TaskRun.Of(before, run);
+        var ended = TaskRun.Of(before, run).Shorten(MostCharacters);
 
         // Runs that waited for their queue are not late.
         var isInQueue = !EncodedDefinition.QueueOf(before.Definition).IsEmpty;
@@ -68,7 +72,7 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver
     public void AttemptFailed(TaskId task, FinishedRun attempt)
     {
         lock (_lock)
-            Keep(_attempts, (task, attempt), AttemptsKept);
+            Keep(_attempts, (task, TaskRun.Shorten(attempt, MostCharacters)), AttemptsKept);
     }
 
     public void TaskChanged(TaskId id, TaskRecord? record)
@@ -154,17 +158,8 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver
     /// <summary>Returns the runs in progress, including those that wait for a retry.</summary>
     public List<TaskRun> ReadOpen()
     {
-        TaskRecord[] open;
         lock (_lock)
-            open = [.. _open.Values];
-        var runs = new List<TaskRun>(open.Length);
-        foreach (var record in open)
-        {
-            foreach (var run in record.Runs!.AsSpan())
-                runs.Add(TaskRun.Of(record, run));
-        }
-
-        return runs;
+            return [.. _open.Values.SelectMany(static runs => runs)];
     }
 
     /// <summary>Whether it is certain that no run for the same time has ended since this failed one.</summary>
@@ -203,7 +198,16 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver
         if (record?.Runs is null)
             _open.Remove(id);
         else if (_open.Count < MostOpen || _open.ContainsKey(id))
-            _open[id] = record;
+            _open[id] = OpenRunsOf(record, record.Runs.AsSpan());
+    }
+
+    /// <summary>The record itself is not kept, because it has a copy of the body.</summary>
+    private TaskRun[] OpenRunsOf(TaskRecord record, ReadOnlySpan<OpenRun> open)
+    {
+        var runs = new TaskRun[open.Length];
+        for (var i = 0; i < runs.Length; i++)
+            runs[i] = TaskRun.Of(record, open[i]).Shorten(MostCharacters);
+        return runs;
     }
 
     private void Seed(FrozenTasks view, int replaced)
@@ -222,7 +226,7 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver
                 var isFailed = run.Status == RunStatus.Failed;
                 if (!latest.Wants(place) && !(isFailed && failed.Wants(place)))
                     continue;
-                var ended = TaskRun.Of(record, run);
+                var ended = TaskRun.Of(record, run).Shorten(MostCharacters);
                 latest.Add(ended, place);
                 if (isFailed)
                     failed.Add(ended, place);
@@ -301,7 +305,7 @@ internal sealed record TaskRun
     /// <summary>The name of the task; empty if it has none.</summary>
     public string Name { get; }
 
-    public string Url { get; }
+    public string Url { get; private init; }
 
     public string Queue { get; }
 
@@ -335,6 +339,18 @@ internal sealed record TaskRun
         .. record.Runs is null ? [] : record.Runs.AsSpan().ToArray().Select(run => Of(record, run)),
         .. (record.History?.ToList() ?? []).Select(run => Of(record, run)),
     ];
+
+    [return: NotNullIfNotNull(nameof(run))]
+    public static FinishedRun? Shorten(FinishedRun? run, int mostCharacters) =>
+        run?.Answer.Length > mostCharacters ? run with { Answer = RunEnding.Cut(run.Answer, mostCharacters) } : run;
+
+    /// <summary>Returns the run without its body, and with at most so much of the URL and the response.</summary>
+    public TaskRun Shorten(int mostCharacters) => this with
+    {
+        Url = RunEnding.Cut(Url, mostCharacters),
+        Open = Open is null ? null : Open with { Body = null, LastAttempt = Shorten(Open.LastAttempt, mostCharacters) },
+        Ended = Shorten(Ended, mostCharacters),
+    };
 }
 
 /// <summary>

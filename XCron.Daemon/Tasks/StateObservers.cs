@@ -16,7 +16,7 @@ internal interface IStateObserver
     {
     }
 
-    /// <summary>A task is now in another queue. Its former owner has to forget it. Called before TaskChanged.</summary>
+    /// <summary>A task is now in another queue. Its former owner has to forget it. Called after TaskChanged.</summary>
     void TaskMoved(TaskId id)
     {
     }

@@ -81,9 +81,9 @@ internal sealed class StateTables(StateObservers observers, TaskIdSequence ids)
                 Names.Add(name, after.Id);
         }
 
+        Change(before, after);
         if (!EncodedDefinition.QueueOf(before.Definition).SequenceEqual(EncodedDefinition.QueueOf(after.Definition)))
             observers.TaskMoved(after.Id);
-        Change(before, after);
     }
 
     /// <summary>Finds a record by its id or, if that is 0, by its name.</summary>

@@ -131,6 +131,9 @@ internal sealed record TaskRecord
             _ => Math.Min(nextRunMs, retryAtMs),
         };
     }
+
+    /// <summary>About how much memory this object holds. Whoever keeps many records must limit the sum.</summary>
+    public int EstimateBytes() => Definition.Length + (IsNew ? 128 : 2048);
 }
 
 internal enum TaskPhase

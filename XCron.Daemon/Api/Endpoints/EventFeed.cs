@@ -31,6 +31,8 @@ internal sealed class EventFeed(ApiServices services, Action<Utf8JsonWriter> wri
     /// <summary>How many of each are collected for a message before the filters of the readers are applied.</summary>
     private const int MostGathered = 1000;
 
+    private const int MostGatheredBytes = 8 << 20;
+
     private const int InitialBytes = 4096;
 
     private static readonly TimeSpan Turn = TimeSpan.FromMilliseconds(500);
@@ -48,6 +50,7 @@ internal sealed class EventFeed(ApiServices services, Action<Utf8JsonWriter> wri
     private readonly List<Reader> _readers = [];
     private Dictionary<TaskId, TaskRecord?> _tasks = [];
     private Queue<(TaskRecord Before, FinishedRun Run)> _ended = [];
+    private long _gatheredBytes;
     private bool _hasNewReader;
     private Task _turning = Task.CompletedTask;
     private bool _isStopped;
@@ -103,7 +106,7 @@ internal sealed class EventFeed(ApiServices services, Action<Utf8JsonWriter> wri
             return;
         lock (_lock)
         {
-            if (_tasks.Count < MostGathered || _tasks.ContainsKey(id))
+            if ((_tasks.Count < MostGathered || _tasks.ContainsKey(id)) && Fits(record))
                 _tasks[id] = record;
         }
     }
@@ -115,8 +118,9 @@ internal sealed class EventFeed(ApiServices services, Action<Utf8JsonWriter> wri
         lock (_lock)
         {
             if (_ended.Count == MostGathered)
-                _ended.Dequeue();
-            _ended.Enqueue((before, run));
+                _gatheredBytes -= _ended.Dequeue().Before.EstimateBytes();
+            if (Fits(before))
+                _ended.Enqueue((before, run));
         }
     }
 
@@ -128,6 +132,8 @@ internal sealed class EventFeed(ApiServices services, Action<Utf8JsonWriter> wri
                 reader.Send(Reset);
         }
     }
+
+    private bool Fits(TaskRecord? record) => (_gatheredBytes += record?.EstimateBytes() ?? 0) <= MostGatheredBytes;
 
     /// <summary>Runs as long as there are readers.</summary>
     private async Task TurnAsync(Task before)
@@ -169,8 +175,9 @@ internal sealed class EventFeed(ApiServices services, Action<Utf8JsonWriter> wri
         {
             if (_isStopped || _readers.Count == 0)
                 return null;
-            var changes = new Changes(_tasks, _ended, [.. _readers], _hasNewReader);
-            (_tasks, _ended, _hasNewReader) = ([], [], false);
+            var isCut = _gatheredBytes > MostGatheredBytes || Math.Max(_ended.Count, _tasks.Count) == MostGathered;
+            var changes = new Changes(_tasks, _ended, [.. _readers], _hasNewReader, isCut);
+            (_tasks, _ended, _gatheredBytes, _hasNewReader) = ([], [], 0, false);
             return changes;
         }
     }
@@ -210,8 +217,7 @@ internal sealed class EventFeed(ApiServices services, Action<Utf8JsonWriter> wri
         }
 
         message.Write(common);
-        if (Math.Max(runs.Count, tasks.Count) > MostTold
-            || Math.Max(changes.Ended.Count, changes.Tasks.Count) == MostGathered)
+        if (Math.Max(runs.Count, tasks.Count) > MostTold || changes.IsCut)
             message.Write(Reset);
         return message.WrittenMemory;
 
@@ -271,7 +277,8 @@ internal sealed class EventFeed(ApiServices services, Action<Utf8JsonWriter> wri
         Dictionary<TaskId, TaskRecord?> Tasks,
         Queue<(TaskRecord Before, FinishedRun Run)> Ended,
         Reader[] Readers,
-        bool HasNewReader);
+        bool HasNewReader,
+        bool IsCut);
 
     private sealed record Reader(Channel<ReadOnlyMemory<byte>> Messages, TaskFilter? Filter)
     {

@@ -231,8 +231,8 @@ internal static class ChangeRefusal
             "the schedule has yet to run this time, as set by misfire; if the task is paused, this happens after you "
             + "resume it"),
         ResultCode.UnknownRun => Conflict(
-            $"only the last {RunHistory.Kept} runs of a task can be repeated, and this is none of them; to make up for "
-            + "an older run, call runTask with its scheduled_time"),
+            $"only the last {RunHistory.Kept} runs of a task can be repeated, and this is none of them. It may already "
+            + "have been repeated; only if you know that it was not, call runTask with its scheduled_time"),
         ResultCode.TooManyRuns => Conflict($"the task has {OpenRuns.Most} runs in progress, which is the limit"),
         _ => throw new InvalidDataException($"The state machine answered the change of a task with code {code}."),
     };

@@ -49,14 +49,13 @@ internal sealed class UpdateTaskEndpoint(ApiServices services, TaskValidator val
                 return;
             }
 
-            if (update.Definition.Length > record.Definition.Length && services.RefuseGrowth() is { } refusal)
+            if (Grows(record, update.Definition.Span) && services.RefuseGrowth() is { } refusal)
             {
                 error = refusal;
                 break;
             }
 
-            var outcome = await services.Replica.ProposeAsync(
-                TaskCommands.EncodeUpdate(update));
+            var outcome = await ProposeAsync(update);
             if (outcome is ProposeOutcome.Applied { Result.Code: ResultCode.Changed })
                 continue;
             if (outcome is ProposeOutcome.Applied { Result: { Code: ResultCode.NameTaken } taken })
@@ -83,6 +82,27 @@ internal sealed class UpdateTaskEndpoint(ApiServices services, TaskValidator val
 
         await Answer.ErrorAsync(context, requestId, error ?? ChangeRefusal.Restless);
     }
+
+    /// <summary>Even a small request holds several copies of the whole definition until it is applied.</summary>
+    private async Task<ProposeOutcome> ProposeAsync(UpdateTask update)
+    {
+        var bytes = 3L * update.Definition.Length;
+        if (!ClientMemory.TryHold(bytes))
+            return new ProposeOutcome.Rejected(RejectReason.Overloaded);
+        try
+        {
+            return await services.Replica.ProposeAsync(TaskCommands.EncodeUpdate(update));
+        }
+        finally
+        {
+            ClientMemory.Release(bytes);
+        }
+    }
+
+    /// <summary>An open run keeps the old body beside the new one.</summary>
+    private static bool Grows(TaskRecord record, ReadOnlySpan<byte> definition) =>
+        definition.Length > record.Definition.Length || (record.Runs is not null
+            && !EncodedDefinition.BodyOf(definition).SequenceEqual(EncodedDefinition.BodyOf(record.Definition)));
 
     private static ApiError NameTaken(TaskId holder) =>
         new(ApiCode.Conflict, $"name belongs to task {holder}; choose another name");
