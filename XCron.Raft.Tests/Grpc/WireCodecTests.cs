@@ -37,7 +37,7 @@ internal sealed class WireCodecTests
         },
         new Message.ProposeRequest
         {
-            From = Way.From, To = Way.To, Term = Way.Term, Process = 3, After = 4,
+            From = Way.From, To = Way.To, Term = Way.Term, Process = 3, After = 4, ExpiresMs = 9,
             Proposals = [new(5, ProposalUrgency.Urgent, new byte[] { 1, 2 }), new(7, default, default)],
         },
         new Message.ProposeRefusal
@@ -47,7 +47,7 @@ internal sealed class WireCodecTests
         new Message.Heartbeat
         {
             From = Way.From, To = Way.To, Term = Way.Term, Commit = Make.At(3), Match = Make.At(2), Round = 6,
-            Proposal = new ProposalId(Way.To, 3, 4), IsNews = true,
+            Proposal = new ProposalId(Way.To, 3, 4), IsNews = true, LedMs = 8,
         },
         new Message.HeartbeatResponse
         {

@@ -28,6 +28,24 @@ internal sealed class ProposalRuleTests
         Assert.That(leader.Last - before, Is.EqualTo(taken));
     }
 
+    [TestCase(2800, 1)]
+    [TestCase(3000, 0)]
+    public void A_proposal_that_the_network_holds_back_until_its_caller_gave_up_is_not_appended(int heldMs, int taken)
+    {
+        var cluster = new CoreCluster(3);
+        var leader = cluster.Elect(1);
+        cluster.Run(5000);
+        var (before, held) = (leader.Last, default(Message));
+        cluster.Loses = message => message is Message.ProposeRequest && (held ??= message) is not null;
+        cluster[2].Core.Proposals.Add(new byte[8], default, out _, deadlineMs: cluster[2].NowMs + 3000);
+        cluster[2].Pump();
+        cluster.Run(heldMs);
+
+        leader.Receive(held!);
+
+        Assert.That(leader.Last - before, Is.EqualTo(taken));
+    }
+
     [Test]
     public void A_refusal_is_not_final_at_once_if_an_earlier_leader_got_the_proposal()
     {

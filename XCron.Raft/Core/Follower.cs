@@ -51,7 +51,7 @@ internal sealed class Follower(RaftCore core) : Role
             case Message.Heartbeat heartbeat:
                 HearLeader(heartbeat.From, nowMs);
                 Follow(heartbeat.Commit, heartbeat.Match);
-                core.Proposals.Acknowledged(heartbeat.Proposal);
+                core.Proposals.Acknowledged(heartbeat.Proposal, heartbeat.LedMs);
                 if (heartbeat.IsNews)
                     break;
 

@@ -274,6 +274,11 @@ internal sealed class Leader : Role
             return;
         }
 
+        // A caller that has stopped waiting may have made newer changes through other nodes. A request that the network
+        // has held back must not undo them. The node sends again the proposals that are still awaited.
+        if (request.ExpiresMs != 0 && _heartbeats.LedMs >= request.ExpiresMs)
+            return;
+
         var refused = new List<(long, RejectReason)>();
         foreach (var proposed in request.Proposals)
         {

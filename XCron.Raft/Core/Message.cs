@@ -91,6 +91,9 @@ internal abstract record Message
         /// </summary>
         public required long After { get; init; }
 
+        /// <summary>When the first caller stops waiting, as a <see cref="Heartbeat.LedMs"/>. 0 for never.</summary>
+        public long ExpiresMs { get; init; }
+
         public required Proposed[] Proposals { get; init; }
     }
 
@@ -117,6 +120,9 @@ internal abstract record Message
 
         /// <summary>This heartbeat only contains a new commit index and needs no answer.</summary>
         public bool IsNews { get; init; }
+
+        /// <summary>For how long the sender has been the leader, by its monotonic clock.</summary>
+        public long LedMs { get; init; }
     }
 
     public sealed record HeartbeatResponse : Message

@@ -1,7 +1,11 @@
 namespace XCron.Raft.Core;
 
 /// <summary>A command that is being proposed to a leader.</summary>
-internal readonly record struct Proposed(long Number, ProposalUrgency Urgency, ReadOnlyMemory<byte> Payload);
+internal readonly record struct Proposed(long Number, ProposalUrgency Urgency, ReadOnlyMemory<byte> Payload)
+{
+    /// <summary>When its caller stops waiting, by the clock of its own node. 0 for never.</summary>
+    public long DeadlineMs { get; init; }
+}
 
 /// <summary>
 /// The proposals of this node that are not committed yet. They are sent to the leader in the order of their numbers. If
@@ -30,6 +34,9 @@ internal sealed class ProposalForwarding(RaftCore core, long process)
     private long _everSent;
     private long _sentBefore;
 
+    // When the leader of a term began to lead at the latest, by this node's clock.
+    private (Term Term, long Ms) _leaderStart;
+
     // Refusals by the leader of this term that are not final yet.
     private readonly List<Effect.ProposalRefused> _refused = [];
 
@@ -40,7 +47,8 @@ internal sealed class ProposalForwarding(RaftCore core, long process)
     /// Adds a proposal. It ends as a committed entry with this number, or with a <see cref="Effect.ProposalRefused"/>.
     /// </summary>
     /// <returns>The reason why it is rejected, or null.</returns>
-    public RejectReason? Add(ReadOnlyMemory<byte> payload, ProposalUrgency urgency, out long number)
+    public RejectReason? Add(
+        ReadOnlyMemory<byte> payload, ProposalUrgency urgency, out long number, long deadlineMs = 0)
     {
         number = 0;
         if (payload.Length > core.Options.MaxEntryBytes)
@@ -55,7 +63,7 @@ internal sealed class ProposalForwarding(RaftCore core, long process)
             return RejectReason.Overloaded;
 
         number = ++_last;
-        _open.Add(number, new Proposed(number, urgency, payload));
+        _open.Add(number, new Proposed(number, urgency, payload) { DeadlineMs = deadlineMs });
         _bytes += ReplicaLog.CostOf(payload);
         return null;
     }
@@ -94,8 +102,9 @@ internal sealed class ProposalForwarding(RaftCore core, long process)
     }
 
     /// <summary>The leader confirms the newest proposal that it has from this node.</summary>
-    public void Acknowledged(in ProposalId newest)
+    public void Acknowledged(in ProposalId newest, long ledMs)
     {
+        _leaderStart = (core.Term, core.NowMs - ledMs);
         var number = newest.Process == process ? newest.Number : 0;
         if (number > _taken || _taken == _sent)
         {
@@ -183,6 +192,8 @@ internal sealed class ProposalForwarding(RaftCore core, long process)
 
     private void Send(List<Proposed> batch)
     {
+        if (_leaderStart.Term != core.Term)
+            _leaderStart = (core.Term, core.NowMs);
         core.Outbox.Send(new Message.ProposeRequest
         {
             From = core.Self,
@@ -190,6 +201,7 @@ internal sealed class ProposalForwarding(RaftCore core, long process)
             Term = core.Term,
             Process = process,
             After = _sent,
+            ExpiresMs = batch[0].DeadlineMs == 0 ? 0 : Math.Max(1, batch[0].DeadlineMs - _leaderStart.Ms),
             Proposals = [.. batch],
         });
         _sent = batch[^1].Number;

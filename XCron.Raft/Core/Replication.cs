@@ -178,6 +178,10 @@ internal sealed class Replication(RaftCore core)
 /// </summary>
 internal sealed class Heartbeats(RaftCore core, ReadRounds rounds, DuplicateFilter proposals)
 {
+    private readonly long _startMs = core.NowMs;
+
+    public long LedMs => core.NowMs - _startMs;
+
     /// <param name="peer">The receiver.</param>
     /// <param name="isNews">Whether it only reports a new commit index. Such a heartbeat is not answered.</param>
     public void SendTo(PeerProgress peer, bool isNews = false)
@@ -193,6 +197,7 @@ internal sealed class Heartbeats(RaftCore core, ReadRounds rounds, DuplicateFilt
             Round = rounds.Round,
             Proposal = proposals.Of(peer.Id),
             IsNews = isNews,
+            LedMs = LedMs,
         });
     }
 }

@@ -34,6 +34,7 @@ internal static class WireCodec
                     Process = heartbeat.Proposal.Process,
                     Proposal = heartbeat.Proposal.Number,
                     News = heartbeat.IsNews,
+                    LedMs = heartbeat.LedMs,
                 };
                 break;
             case Message.HeartbeatResponse response:
@@ -60,7 +61,10 @@ internal static class WireCodec
                 envelope.VoteResponse = new VoteResponse { PreVote = response.PreVote, Granted = response.Granted };
                 break;
             case Message.ProposeRequest request:
-                envelope.ProposeRequest = new ProposeRequest { Process = request.Process, After = request.After };
+                envelope.ProposeRequest = new ProposeRequest
+                {
+                    Process = request.Process, After = request.After, ExpiresMs = request.ExpiresMs,
+                };
                 foreach (var proposed in request.Proposals)
                 {
                     envelope.ProposeRequest.Proposals.Add(new Proposal
@@ -137,6 +141,7 @@ internal static class WireCodec
                     Round = body.Round,
                     Proposal = new ProposalId(to, body.Process, body.Proposal),
                     IsNews = body.News,
+                    LedMs = body.LedMs,
                 },
             Envelope.BodyOneofCase.HeartbeatResponse when envelope.HeartbeatResponse is var body =>
                 new Message.HeartbeatResponse
@@ -174,6 +179,7 @@ internal static class WireCodec
                     Term = term,
                     Process = body.Process,
                     After = body.After,
+                    ExpiresMs = body.ExpiresMs,
                     Proposals = [.. body.Proposals.Select(static proposed => new Proposed(
                         proposed.Number, (ProposalUrgency)proposed.Urgency, proposed.Payload.Memory))],
                 },

@@ -230,7 +230,8 @@ internal sealed class NodeLoop : Station<NodeInput>
             return;
         }
 
-        if (_core.Proposals.Add(proposal.Payload, proposal.Urgency, out var number) is { } reason)
+        var deadlineMs = proposal.StartMs + _requestTimeoutMs;
+        if (_core.Proposals.Add(proposal.Payload, proposal.Urgency, out var number, deadlineMs) is { } reason)
         {
             Reject(proposal, reason);
             return;
