@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using Microsoft.AspNetCore.Http;
+using XCron.Daemon.Api;
 
 namespace XCron.Daemon.Tests.Soak;
 
@@ -39,8 +40,12 @@ internal sealed class SoakQueue
             var answer = await api.PostAsync(port, "/xcron/createTasks", $"{{\"tasks\":[{tasks}]}}", stop);
             if (answer.Ending == Ending.Done)
             {
-                foreach (var created in answer.Data.GetProperty("results").EnumerateArray())
-                    _created[created.GetProperty("task_id").GetString()!] = true;
+                // While the memory is full, single tasks are refused.
+                foreach (var result in answer.Data.GetProperty("results").EnumerateArray())
+                {
+                    if (result.GetProperty("code").GetInt32() != ApiCode.Overloaded)
+                        _created[result.GetProperty("task_id").GetString()!] = true;
+                }
             }
 
             await SoakTime.Delay(EverySeconds / 2, stop);
