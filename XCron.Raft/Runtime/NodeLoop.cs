@@ -91,7 +91,7 @@ internal sealed class NodeLoop : Station<NodeInput>
         || (_core.Role is Leader && _core.Log.PendingSequence != 0 && _core.Disk < DiskHealth.Full);
 
     // With peers, a batch is expensive enough to wait for the callers that are about to get their outcomes too. In
-    // "bench raft three", this lowers the p99 from 12 to 10 ms.
+    // "bench raft three" with a thread pool that does not spin, this lowers the p99 from 10 to 7 ms.
     private long InProgress =>
         Math.Max(_core.Log.LastIndex - _core.Log.Commit, _membership.Members.Length > 1 ? _parts.Outcomes.Count : 0);
 
