@@ -5,7 +5,7 @@ namespace XCron.Daemon.Cluster;
 /// <summary>
 /// This node's time, unless most members say that it is wrong; then their time. So a node with a wrong clock still
 /// computes "+30m" and the time of a retry correctly. The times of the others are carried forward by the monotonic
-/// clock, so a jump of this node's clock has no effect, not even for a moment. Any thread can read the time.
+/// clock, so a large jump of this node's clock is overruled at once. Any thread can read the time.
 /// </summary>
 internal sealed class ClusterTime(TimeProvider own) : TimeProvider
 {

@@ -26,7 +26,7 @@ internal sealed class Liveness(
     /// <summary>Raised when <see cref="ClusterTime.Settled"/> completes. Handlers must return at once.</summary>
     public event Action? TimeSettled;
 
-    /// <summary>Gets the time in each renewal of the other processes.</summary>
+    /// <summary>Receives the time from each renewal of another process.</summary>
     public required ClusterTime ClusterTime { get; init; }
 
     /// <summary>The other members that this process has heard since it started.</summary>
@@ -135,7 +135,7 @@ internal sealed class Liveness(
         TimeSettled?.Invoke();
     }
 
-    /// <summary>Voters count here, because most of them run whenever the log works.</summary>
+    /// <summary>Counts only voters, because a cluster also works while all its learners are down.</summary>
     private bool DoMostVotersAgree()
     {
         var voters = raft.Membership.Voters;

@@ -14,7 +14,7 @@ namespace XCron.Daemon.Firing;
 /// </remarks>
 internal sealed class QueueLines(ITaskReader tasks, OwnerSession self, AttemptInbox attempts, TimeProvider time)
 {
-    /// <summary>No change of a task tells when the callback of a deleted task ends, so check this often.</summary>
+    /// <summary>Nothing wakes the loop when the callback of a deleted task ends, so the loop polls.</summary>
     private const int LookAgainMs = 20;
 
     private readonly Dictionary<string, QueueLine> _lines = new(StringComparer.Ordinal);

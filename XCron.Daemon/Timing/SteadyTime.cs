@@ -4,7 +4,7 @@ namespace XCron.Daemon.Timing;
 /// The machine's time, but a jump forward is accepted only after it has lasted for a while. Until then, time continues
 /// as before the jump. Otherwise, if somebody set the clock one hour ahead by mistake and corrected it within seconds,
 /// all runs of that hour would start, and periodic tasks would then pause until the hour had really passed. Jumps
-/// backward are accepted at once, and so is their correction within the same while. Thread-safe.
+/// backward are accepted at once, and so is a correction of such a jump within 10 s. Thread-safe.
 /// </summary>
 internal sealed class SteadyTime(TimeProvider machine) : TimeProvider
 {

@@ -34,7 +34,7 @@ internal sealed class ProposalForwarding(RaftCore core, long process)
     private long _everSent;
     private long _sentBefore;
 
-    // When the leader of a term began to lead at the latest, by this node's clock.
+    // The leader of the term was elected no later than this, by this node's clock.
     private (Term Term, long Ms) _leaderStart;
 
     // Refusals by the leader of this term that are not final yet.
