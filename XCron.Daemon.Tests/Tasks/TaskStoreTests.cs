@@ -1,6 +1,8 @@
 using System.Text;
+using Google.Protobuf;
 using XCron.Daemon.Tasks;
 using XCron.Daemon.Tasks.Store;
+using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Tests.Tasks;
 
@@ -92,6 +94,22 @@ internal sealed class TaskStoreTests
 
         Assert.That(store.Bytes, Is.InRange(taken * 0.95, taken * 1.05));
         GC.KeepAlive(store);
+    }
+
+    [Test]
+    public void A_large_body_is_not_copied_when_its_task_is_read_changed_or_sent()
+    {
+        const int BodyBytes = 200_000;
+        var definition = new TaskDefinition { Url = "u", Body = ByteString.CopyFrom(new byte[BodyBytes]), Queue = "q" };
+        var (store, id) = (new TaskStore(), new TaskId(1));
+        store.Put(Make(new Random(1), id, 1) with { Definition = definition.ToByteArray() });
+
+        var before = GC.GetAllocatedBytesForCurrentThread();
+        store.Put(store.Find(id)! with { RunCount = 1 });
+        var sent = EncodedDefinition.Decode(store.Find(id)!.Definition);
+
+        Assert.That(GC.GetAllocatedBytesForCurrentThread() - before, Is.LessThan(BodyBytes));
+        Assert.That(sent, Is.EqualTo(definition));
     }
 
     [Test]

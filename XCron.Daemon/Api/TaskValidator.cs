@@ -231,7 +231,7 @@ internal static class SameDefinition
 
     private static TaskDefinition InLowerCase(ReadOnlySpan<byte> encoded)
     {
-        var definition = EncodedDefinition.Decode(encoded);
+        var definition = EncodedDefinition.Decode([.. encoded]);
         foreach (var header in definition.Headers)
             header.Name = header.Name.ToLowerInvariant();
         return definition;

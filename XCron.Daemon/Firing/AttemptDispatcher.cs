@@ -189,7 +189,7 @@ internal sealed class AttemptDispatcher(
             return;
         }
 
-        // An attempt holds its definition twice: encoded and decoded.
+        // An attempt holds its definition, and the connection needs buffers to send it.
         var extraPlaces = 2L * record.Definition.Length * options.MaxConcurrent / options.MaxConcurrentBytes;
         var host = CallbackTarget.HostOf(UrlOf(record));
         lock (_gate)

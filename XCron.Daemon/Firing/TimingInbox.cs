@@ -20,7 +20,7 @@ internal sealed class TimingInbox(OwnerSession self) : IDisposable
     private const int ManyTasks = 4096;
 
     /// <summary>Beyond this, only the ids are kept, because each record has a copy of its body.</summary>
-    private const int MaxRecordBytes = 8 << 20;
+    private const int MaxRecordBytes = 2 << 20;
 
     private readonly Lock _gate = new();
     private readonly AutoResetEvent _wake = new(false);

@@ -12,11 +12,21 @@ namespace XCron.Daemon.Tasks;
 /// </summary>
 internal static class EncodedDefinition
 {
-    public static TaskDefinition Decode(ReadOnlySpan<byte> definition)
+    /// <summary>The body is not copied, so the array must not change afterwards.</summary>
+    public static TaskDefinition Decode(byte[] definition)
     {
         try
         {
-            return TaskDefinition.Parser.ParseFrom(definition);
+            var body = BodyOf(definition);
+            if (!definition.AsSpan().Overlaps(body, out var start))
+                return TaskDefinition.Parser.ParseFrom(definition);
+
+            var end = start + body.Length;
+            var before = definition.AsSpan(..(end - WireWriter.SizeOfBytes(body.Length)));
+            var decoded = TaskDefinition.Parser.ParseFrom(before);
+            decoded.Body = UnsafeByteOperations.UnsafeWrap(definition.AsMemory(start..end));
+            decoded.MergeFrom(definition.AsSpan(end));
+            return decoded;
         }
         catch (InvalidProtocolBufferException exception)
         {

@@ -219,7 +219,8 @@ internal sealed class SnapshotView : ISnapshotView
             using var frozen = _tasks.Take(new ShardId(shard));
             for (var task = 0; task < frozen.Count; task++)
             {
-                chunk.Write(frozen[task]);
+                var stored = frozen[task];
+                chunk.Advance(stored.CopyTo(chunk.GetSpan(stored.FrameBytes)));
                 if (chunk.WrittenCount < ChunkBytes)
                     continue;
 

@@ -8,57 +8,59 @@ namespace XCron.Daemon.Tasks.Store;
 /// appended to a page and never modified. A place consists of the number of a page and an offset. Not thread-safe,
 /// except for the bytes of retained pages.
 /// </summary>
+/// <remarks>
+/// A large task has a page of its own, which holds the decoded record. A run reads and changes its task a dozen times.
+/// If each of these copied a large body, the garbage collector could not keep up in a small container.
+/// </remarks>
 internal sealed class FramePages
 {
     private const int OffsetBits = 17;
     private const int LargestPage = 1 << OffsetBits;
     private const int SmallestPage = 4096;
 
-    /// <summary>A larger frame gets its own page.</summary>
-    private const int MostShared = LargestPage / 8;
+    /// <summary>A task with a larger frame gets its own page.</summary>
+    private const int MostShared = SmallestPage;
 
     private FramePage?[] _pages = new FramePage?[4];
     private int _open = -1;
 
-    // How many bytes of all pages are written, and how many of those are still in use.
+    // How many bytes of the shared pages are written, and how many of those are still in use.
     private long _written;
     private long _live;
 
     /// <summary>The memory of all pages, including free space.</summary>
     public long Bytes { get; private set; }
 
-    /// <summary>Returns the frame at a place.</summary>
-    public ReadOnlySpan<byte> this[uint place] => FrameAt(_pages, place);
+    public StoredTask this[uint place] => TaskAt(_pages, place);
 
-    public static ReadOnlySpan<byte> FrameAt(FramePage?[] pages, uint place)
+    public static StoredTask TaskAt(FramePage?[] pages, uint place) =>
+        new(pages[place >> OffsetBits]!, (int)(place & (LargestPage - 1)));
+
+    /// <summary>Adds a task and returns its place.</summary>
+    public uint Add(TaskRecord record)
     {
-        var rest = pages[place >> OffsetBits]!.Bytes.AsSpan((int)(place & (LargestPage - 1)));
-        return rest[..TaskFrame.LengthOf(rest)];
+        var encoder = new TaskFrame.Encoder(record);
+        if (encoder.FrameBytes > MostShared)
+            return (uint)AddPage(new FramePage(record, encoder.FrameBytes)) << OffsetBits;
+        encoder.WriteTo(Reserve(encoder.FrameBytes, out var place));
+        return place;
     }
 
-    /// <summary>Reserves space for a frame. The caller must write it immediately.</summary>
-    public Span<byte> Add(int bytes, out uint place)
+    /// <inheritdoc cref="Add(TaskRecord)"/>
+    public uint Add(ReadOnlySpan<byte> frame)
     {
-        var number = bytes > MostShared ? NewPage(bytes) : _open;
-        if (number < 0 || _pages[number]!.Room < bytes)
-            number = OpenNext(bytes);
-
-        var page = _pages[number]!;
-        place = ((uint)number << OffsetBits) | (uint)page.Written;
-        var room = page.Bytes.AsSpan(page.Written, bytes);
-        page.Written += bytes;
-        page.Live += bytes;
-        _written += bytes;
-        _live += bytes;
-        return room;
+        if (frame.Length > MostShared)
+            return Add(new TaskFrame(frame).ToRecord());
+        frame.CopyTo(Reserve(frame.Length, out var place));
+        return place;
     }
 
-    /// <summary>The frame at this place is no longer in use.</summary>
+    /// <summary>The task at this place is no longer in use.</summary>
     public void Drop(uint place)
     {
-        var bytes = this[place].Length;
         var number = (int)(place >> OffsetBits);
         var page = _pages[number]!;
+        var bytes = page.Large is null ? this[place].FrameBytes : 0;
         page.Live -= bytes;
         _live -= bytes;
         if (page.Live == 0 && number != _open)
@@ -81,7 +83,7 @@ internal sealed class FramePages
         var (worst, share) = (-1, 0.0);
         for (var number = 0; number < _pages.Length; number++)
         {
-            if (number == _open || _pages[number] is not { } page || page.DeadShare <= share)
+            if (number == _open || _pages[number] is not { Large: null } page || page.DeadShare <= share)
                 continue;
             (worst, share) = (number, page.DeadShare);
         }
@@ -93,7 +95,7 @@ internal sealed class FramePages
     public bool Next(int number, ref int offset, out uint place, out ReadOnlySpan<byte> frame)
     {
         place = ((uint)number << OffsetBits) | (uint)offset;
-        frame = _pages[number] is { } page && offset < page.Written ? this[place] : default;
+        frame = _pages[number] is { } page && offset < page.Written ? page.FrameAt(offset) : default;
         offset += frame.Length;
         return !frame.IsEmpty;
     }
@@ -108,23 +110,34 @@ internal sealed class FramePages
         return [.. _pages];
     }
 
-    /// <summary>A quarter of the current size, so that a shard with few tasks needs little memory.</summary>
-    private int SizeOfNext(int bytes)
+    private Span<byte> Reserve(int bytes, out uint place)
     {
-        var size = (int)Math.Min(_live / 4, LargestPage);
-        return (int)BitOperations.RoundUpToPowerOf2((uint)Math.Max(Math.Max(size, bytes), SmallestPage));
+        if (_open < 0 || _pages[_open]!.Room < bytes)
+            OpenNext();
+
+        var page = _pages[_open]!;
+        place = ((uint)_open << OffsetBits) | (uint)page.Written;
+        var room = page.Bytes.AsSpan(page.Written, bytes);
+        page.Written += bytes;
+        page.Live += bytes;
+        _written += bytes;
+        _live += bytes;
+        return room;
     }
 
-    private int OpenNext(int bytes)
+    /// <summary>A quarter of the current size, so that a shard with few tasks needs little memory.</summary>
+    private int SizeOfNext() =>
+        (int)BitOperations.RoundUpToPowerOf2((uint)Math.Clamp(_live / 4, SmallestPage, LargestPage));
+
+    private void OpenNext()
     {
         var before = _open;
-        _open = NewPage(SizeOfNext(bytes));
+        _open = AddPage(new FramePage(SizeOfNext()));
         if (before >= 0 && _pages[before]!.Live == 0)
             Free(before);
-        return _open;
     }
 
-    private int NewPage(int bytes)
+    private int AddPage(FramePage page)
     {
         var free = Array.IndexOf(_pages, null);
         if (free < 0)
@@ -135,8 +148,8 @@ internal sealed class FramePages
             Array.Resize(ref _pages, free * 2);
         }
 
-        _pages[free] = new FramePage(bytes, isPooled: bytes <= LargestPage && BitOperations.IsPow2(bytes));
-        Bytes += bytes;
+        _pages[free] = page;
+        Bytes += page.MemoryBytes;
         return free;
     }
 
@@ -145,21 +158,60 @@ internal sealed class FramePages
         var page = _pages[number]!;
         _pages[number] = null;
         _written -= page.Written;
-        Bytes -= page.Bytes.Length;
+        Bytes -= page.MemoryBytes;
         page.Release();
     }
 }
 
-/// <summary>An array of frames, which is reused when it is no longer retained.</summary>
-internal sealed class FramePage(int bytes, bool isPooled)
+/// <summary>A task in its page. Valid only while the shard is locked or the page is retained.</summary>
+internal readonly ref struct StoredTask(FramePage page, int offset)
 {
+    private readonly ReadOnlySpan<byte> _frame = page.Large is null ? page.FrameAt(offset) : default;
+    private readonly FramePage _page = page;
+
+    public TaskId Id => _page.Large?.Id ?? TaskFrame.IdOf(_frame);
+
+    public bool IsNew => _page.Large?.IsNew ?? new TaskFrame(_frame).IsNew;
+
+    public ReadOnlySpan<byte> Definition => _page.Large?.Definition ?? new TaskFrame(_frame).Definition;
+
+    public int FrameBytes => _page.Large is null ? _frame.Length : _page.LargeFrameBytes;
+
+    public TaskRecord ToRecord() => _page.Large ?? new TaskFrame(_frame).ToRecord();
+
+    /// <summary>Writes the frame and returns its length.</summary>
+    public int CopyTo(Span<byte> room)
+    {
+        if (_page.Large is { } record)
+            new TaskFrame.Encoder(record).WriteTo(room);
+        else
+            _frame.CopyTo(room);
+        return FrameBytes;
+    }
+}
+
+/// <summary>One large task, or an array of frames, which is reused when it is no longer retained.</summary>
+internal sealed class FramePage
+{
+    /// <summary>About what a record or an open run takes as objects, in addition to its content.</summary>
+    private const int ObjectBytes = 256;
+
     // The number of users: the shard and each frozen copy. If a copy is never released, the garbage collector frees the
     // array.
     private int _holders = 1;
 
-    public byte[] Bytes { get; } = isPooled
-        ? ArrayPool<byte>.Shared.Rent(bytes)
-        : GC.AllocateUninitializedArray<byte>(bytes);
+    public FramePage(int bytes) => Bytes = ArrayPool<byte>.Shared.Rent(bytes);
+
+    public FramePage(TaskRecord large, int frameBytes) => (Bytes, Large, LargeFrameBytes) = ([], large, frameBytes);
+
+    public byte[] Bytes { get; }
+
+    public TaskRecord? Large { get; }
+
+    public int LargeFrameBytes { get; }
+
+    public int MemoryBytes =>
+        Large is null ? Bytes.Length : LargeFrameBytes + (ObjectBytes * (1 + (Large.Runs?.Count ?? 0)));
 
     /// <summary>Bytes written, from the front.</summary>
     public int Written { get; set; }
@@ -171,13 +223,15 @@ internal sealed class FramePage(int bytes, bool isPooled)
 
     public double DeadShare => (double)(Written - Live) / Written;
 
+    public ReadOnlySpan<byte> FrameAt(int offset) => Bytes.AsSpan(offset, TaskFrame.LengthOf(Bytes.AsSpan(offset)));
+
     /// <summary>Called under the lock of the shard, which still uses the page.</summary>
     public void Hold() => Interlocked.Increment(ref _holders);
 
     public void Release()
     {
         // Other users are writers of snapshots and readers of frozen copies.
-        if (Interlocked.Decrement(ref _holders) == 0 && isPooled)
+        if (Interlocked.Decrement(ref _holders) == 0 && Large is null)
             ArrayPool<byte>.Shared.Return(Bytes);
     }
 }

@@ -26,8 +26,8 @@ internal sealed class FrozenTasks(TaskStore store, TaskShard[] shards, int count
             using var frozen = Take(new ShardId(shard));
             for (var task = 0; task < frozen.Count; task++)
             {
-                if (RecordAt(frozen, task, onlyOld) is { } record)
-                    yield return record;
+                if (!onlyOld || !frozen[task].IsNew)
+                    yield return frozen[task].ToRecord();
             }
         }
     }
@@ -64,12 +64,6 @@ internal sealed class FrozenTasks(TaskStore store, TaskShard[] shards, int count
         _kept[shard.Value]?.Dispose();
         _kept[shard.Value] = null;
     }
-
-    private static TaskRecord? RecordAt(FrozenShard shard, int task, bool onlyOld)
-    {
-        var frame = new TaskFrame(shard[task]);
-        return onlyOld && frame.IsNew ? null : frame.ToRecord();
-    }
 }
 
 /// <summary>
@@ -81,13 +75,13 @@ internal sealed class FrozenShard(uint[] places, FramePage?[] pages) : IDisposab
 
     public int Count => places.Length;
 
-    /// <summary>The frame of a task. Do not use it after this object is disposed.</summary>
-    public ReadOnlySpan<byte> this[int task]
+    /// <summary>Do not use the task after this object is disposed.</summary>
+    public StoredTask this[int task]
     {
         get
         {
             ObjectDisposedException.ThrowIf(_isDisposed, this);
-            return FramePages.FrameAt(pages, places[task]);
+            return FramePages.TaskAt(pages, places[task]);
         }
     }
 

@@ -164,35 +164,10 @@ internal readonly ref struct TaskFrame
 
     public static byte[] ToBytes(TaskRecord record)
     {
-        var pages = new FramePages();
-        return pages[Write(record, pages)].ToArray();
-    }
-
-    /// <summary>Writes a record to the pages and returns its place.</summary>
-    public static uint Write(TaskRecord record, FramePages pages)
-    {
-        var message = record.IsNew ? null : SnapshotFormat.MessageOf(record);
-        var length = message?.CalculateSize() ?? SizeOfNew(
-            record.Id, record.CreateTimeMs, record.Definition.Length, record.Revision, record.Phase, record.NextDueMs,
-            record.NextDelayMs);
-        var room = pages.Add(WireWriter.SizeOfVarint((ulong)length) + length, out var place);
-        var writer = new WireWriter(room);
-        writer.WriteVarint((ulong)length);
-        if (message is not null)
-        {
-            message.WriteTo(room[writer.Written..]);
-            return place;
-        }
-
-        writer.WriteNumber(TaskRecordMessage.TaskIdFieldNumber, (ulong)record.Id.Value);
-        writer.WriteNumber(TaskRecordMessage.CreateTimeMsFieldNumber, (ulong)record.CreateTimeMs);
-        if (record.Definition.Length > 0)
-            writer.WriteBytes(TaskRecordMessage.DefinitionFieldNumber, record.Definition);
-        writer.WriteNumber(TaskRecordMessage.RevisionFieldNumber, (ulong)record.Revision);
-        writer.WriteNumber(TaskRecordMessage.PhaseFieldNumber, (ulong)record.Phase);
-        writer.WriteNumber(TaskRecordMessage.NextDueMsFieldNumber, (ulong)record.NextDueMs);
-        writer.WriteNumber(TaskRecordMessage.NextDelayMsFieldNumber, (ulong)record.NextDelayMs);
-        return place;
+        var encoder = new Encoder(record);
+        var frame = new byte[encoder.FrameBytes];
+        encoder.WriteTo(frame);
+        return frame;
     }
 
     private static long EarliestRunOf(bool hasRun, TaskPhase phase, long nextDueMs) =>
@@ -205,4 +180,43 @@ internal readonly ref struct TaskFrame
         + (definition == 0 ? 0 : WireWriter.SizeOfBytes(definition)) + WireWriter.SizeOfNumber((ulong)revision)
         + WireWriter.SizeOfNumber((ulong)phase) + WireWriter.SizeOfNumber((ulong)nextDueMs)
         + WireWriter.SizeOfNumber(TaskRecordMessage.NextDelayMsFieldNumber, (ulong)nextDelayMs);
+
+    /// <summary>Measures and writes the frame of a record.</summary>
+    public readonly struct Encoder
+    {
+        private readonly TaskRecord _record;
+        private readonly TaskRecordMessage? _message;
+        private readonly int _messageBytes;
+
+        public Encoder(TaskRecord record)
+        {
+            _record = record;
+            _message = record.IsNew ? null : SnapshotFormat.MessageOf(record);
+            _messageBytes = _message?.CalculateSize() ?? SizeOfNew(
+                record.Id, record.CreateTimeMs, record.Definition.Length, record.Revision, record.Phase,
+                record.NextDueMs, record.NextDelayMs);
+        }
+
+        public int FrameBytes => WireWriter.SizeOfVarint((ulong)_messageBytes) + _messageBytes;
+
+        public void WriteTo(Span<byte> room)
+        {
+            var writer = new WireWriter(room);
+            writer.WriteVarint((ulong)_messageBytes);
+            if (_message is not null)
+            {
+                _message.WriteTo(room.Slice(writer.Written, _messageBytes));
+                return;
+            }
+
+            writer.WriteNumber(TaskRecordMessage.TaskIdFieldNumber, (ulong)_record.Id.Value);
+            writer.WriteNumber(TaskRecordMessage.CreateTimeMsFieldNumber, (ulong)_record.CreateTimeMs);
+            if (_record.Definition.Length > 0)
+                writer.WriteBytes(TaskRecordMessage.DefinitionFieldNumber, _record.Definition);
+            writer.WriteNumber(TaskRecordMessage.RevisionFieldNumber, (ulong)_record.Revision);
+            writer.WriteNumber(TaskRecordMessage.PhaseFieldNumber, (ulong)_record.Phase);
+            writer.WriteNumber(TaskRecordMessage.NextDueMsFieldNumber, (ulong)_record.NextDueMs);
+            writer.WriteNumber(TaskRecordMessage.NextDelayMsFieldNumber, (ulong)_record.NextDelayMs);
+        }
+    }
 }

@@ -4,7 +4,7 @@ using XCron.Proto.Tasks;
 namespace XCron.Daemon.Tasks.Store;
 
 /// <summary>
-/// All tasks as bytes in 256 shards, each with its own lock. There is no object for each task. Only the applier changes
+/// All tasks as bytes in 256 shards, each with its own lock. Only large tasks are objects. Only the applier changes
 /// the store. Any thread can read it. A freeze copies nothing at first. The index of a shard is copied only before its
 /// next change, if the frozen state is still needed.
 /// </summary>
@@ -72,9 +72,7 @@ internal sealed class TaskStore
 
     public void Remove(TaskId id) => ShardOf(id).Remove(id, _freezes);
 
-    /// <summary>
-    /// Adds a frame from a snapshot without decoding it. False if its id is not higher than all others in the shard.
-    /// </summary>
+    /// <summary>Adds a frame from a snapshot. False if its id is not higher than all others in the shard.</summary>
     public bool TryAppend(TaskId id, ReadOnlySpan<byte> frame, long earliestRunMs) =>
         ShardOf(id).TryAppend(id, frame, earliestRunMs);
 
@@ -122,7 +120,7 @@ internal sealed class TaskShard(ShardId shard)
         lock (_lock)
         {
             var place = _places.Find(id);
-            return place == PlaceIndex.None ? null : new TaskFrame(_pages[place]).ToRecord();
+            return place == PlaceIndex.None ? null : _pages[place].ToRecord();
         }
     }
 
@@ -132,7 +130,7 @@ internal sealed class TaskShard(ShardId shard)
         {
             var place = _places.Find(id);
             return place != PlaceIndex.None
-                && EncodedDefinition.Utf8NameOf(new TaskFrame(_pages[place]).Definition).SequenceEqual(name);
+                && EncodedDefinition.Utf8NameOf(_pages[place].Definition).SequenceEqual(name);
         }
     }
 
@@ -147,16 +145,15 @@ internal sealed class TaskShard(ShardId shard)
                 var count = _places.CopyAfter(after, places, dueByMs);
                 foreach (var place in places[..count])
                 {
-                    var frame = _pages[place];
-                    if (frame.Length > frames.Length - copied)
-                        return copied == 0 ? ~frame.Length : copied;
-                    frame.CopyTo(frames[copied..]);
-                    copied += frame.Length;
+                    var task = _pages[place];
+                    if (task.FrameBytes > frames.Length - copied)
+                        return copied == 0 ? ~task.FrameBytes : copied;
+                    copied += task.CopyTo(frames[copied..]);
                 }
 
                 if (count < places.Length)
                     return copied;
-                after = TaskFrame.IdOf(_pages[places[^1]]);
+                after = _pages[places[^1]].Id;
             }
         }
     }
@@ -166,7 +163,7 @@ internal sealed class TaskShard(ShardId shard)
         lock (_lock)
         {
             Keep(freezes);
-            var before = _places.Set(record.Id, TaskFrame.Write(record, _pages), TaskFrame.EarliestRunOf(record));
+            var before = _places.Set(record.Id, _pages.Add(record), TaskFrame.EarliestRunOf(record));
             if (before != PlaceIndex.None)
                 Drop(before);
             ShowFigures();
@@ -185,15 +182,14 @@ internal sealed class TaskShard(ShardId shard)
         }
     }
 
-    /// <summary>Adds a frame without decoding it. False if its id is not higher than all others.</summary>
+    /// <summary>Adds a frame. False if its id is not higher than all others.</summary>
     public bool TryAppend(TaskId id, ReadOnlySpan<byte> frame, long earliestRunMs)
     {
         lock (_lock)
         {
             if (id.CompareTo(_places.Last) <= 0)
                 return false;
-            frame.CopyTo(_pages.Add(frame.Length, out var place));
-            _places.Set(id, place, earliestRunMs);
+            _places.Set(id, _pages.Add(frame), earliestRunMs);
             ShowFigures();
             return true;
         }
@@ -241,8 +237,7 @@ internal sealed class TaskShard(ShardId shard)
             var id = TaskFrame.IdOf(frame);
             if (_places.Find(id) != place)
                 continue;
-            frame.CopyTo(_pages.Add(frame.Length, out var moved));
-            _places.Set(id, moved, new TaskFrame(frame).EarliestRunMs);
+            _places.Set(id, _pages.Add(frame), new TaskFrame(frame).EarliestRunMs);
             _pages.Drop(place);
         }
     }
