@@ -135,6 +135,34 @@ internal sealed class ShortOfMemoryTests : DaemonFixture
         Assert.That(node.IsRunning, node.Output);
     }
 
+    [Test]
+    public async Task Clients_that_never_finish_their_bodies_keep_neither_connections_nor_memory_from_others()
+    {
+        var node = await Daemons.StartOneAsync(prepare: LimitHeap);
+        var part = Encoding.ASCII.GetBytes(
+            "POST /xcron/createTask HTTP/1.1\r\nHost: a\r\nContent-Length: 250000\r\n\r\n" + new string(' ', 30_000));
+
+        // Each round takes all connections, and more than half of the memory for requests.
+        for (var round = 0; round < 3; round++)
+        {
+            var clients = new List<Socket>();
+            for (var i = 0; i < 220; i++)
+            {
+                clients.Add(new Socket(SocketType.Stream, ProtocolType.Tcp));
+                await clients[i].ConnectAsync(IPAddress.Loopback, node.Ports.Http);
+                await clients[i].SendAsync(part);
+            }
+
+            await Task.Delay(TimeSpan.FromSeconds(1.5), TimeProvider.System);
+            var (created, _) = await CreateAsync(node, "+1d");
+            clients.ForEach(static client => client.Close(timeout: 0)); // resets the connection
+
+            Assert.That(created, Is.EqualTo(BatchTasks));
+        }
+
+        Assert.That(node.Output, Does.Not.Contain("Reading is already in progress"));
+    }
+
     private static void LimitHeap(DaemonProcess node) => node.Environment["DOTNET_GCHeapHardLimit"] = "8000000"; // hex
 
     /// <summary>Creates until that is refused, or so many batches are there.</summary>

@@ -110,6 +110,7 @@ internal sealed class ApiEndpoints
         catch (Exception exception) when (IsClientGone(context, exception))
         {
             // The client has left, so there is no response. Proposed commands continue.
+            context.Abort();
         }
         catch (OutOfMemoryException) when (HttpMethods.IsGet(request.Method) && !context.Response.HasStarted)
         {

@@ -46,7 +46,7 @@ internal readonly struct RequestBody : IDisposable
         try
         {
             if (!reader.TryRead(out var read))
-                return ReadOnAsync(reader, maxBytes);
+                return ReadOnAsync(request, maxBytes);
             if (read.IsCompleted && read.Buffer.Length <= maxBytes)
                 return ValueTask.FromResult(new RequestBody(reader, read.Buffer));
             reader.AdvanceTo(read.Buffer.Start, read.Buffer.Length > maxBytes ? read.Buffer.Start : read.Buffer.End);
@@ -56,7 +56,7 @@ internal readonly struct RequestBody : IDisposable
             return ValueTask.FromResult(new RequestBody(Unreadable(exception, maxBytes)));
         }
 
-        return ReadOnAsync(reader, maxBytes);
+        return ReadOnAsync(request, maxBytes);
     }
 
     /// <summary>Whether the request is not valid HTTP. Kestrel has two exceptions for this.</summary>
@@ -74,9 +74,11 @@ internal readonly struct RequestBody : IDisposable
     /// <remarks>
     /// This needs no cancellation token, because the server ends the read if the client leaves or is too slow.
     /// </remarks>
-    private static async ValueTask<RequestBody> ReadOnAsync(PipeReader reader, int maxBytes)
+    private static async ValueTask<RequestBody> ReadOnAsync(HttpRequest request, int maxBytes)
     {
-        var heldBytes = 0L;
+        var (reader, heldBytes) = (request.BodyReader, 0L);
+        var connection = request.HttpContext.Features.Get<IClientConnection>();
+        connection?.BeginWait();
         try
         {
             while (true)
@@ -87,20 +89,27 @@ internal readonly struct RequestBody : IDisposable
                 if (error is not null)
                 {
                     reader.AdvanceTo(read.Buffer.End);
-                    ClientMemory.Release(heldBytes);
                     return new RequestBody(error);
                 }
 
                 heldBytes = read.Buffer.Length;
                 if (read.IsCompleted)
-                    return new RequestBody(reader, read.Buffer, heldBytes);
+                {
+                    (var body, heldBytes) = (new RequestBody(reader, read.Buffer, heldBytes), 0);
+                    return body;
+                }
+
                 reader.AdvanceTo(read.Buffer.Start, read.Buffer.End);
             }
         }
         catch (IOException exception) when (IsNoHttp(exception))
         {
-            ClientMemory.Release(heldBytes);
             return new RequestBody(Unreadable(exception, maxBytes));
+        }
+        finally
+        {
+            ClientMemory.Release(heldBytes);
+            connection?.EndWait();
         }
     }
 
@@ -112,6 +121,14 @@ internal readonly struct RequestBody : IDisposable
 
     private static ApiError TooLarge(int maxBytes) =>
         new(ApiCode.TooLarge, $"the request is larger than max_request_bytes ({maxBytes})");
+}
+
+/// <summary>A feature of a connection. While a request waits for its body, closing it loses nothing.</summary>
+internal interface IClientConnection
+{
+    void BeginWait();
+
+    void EndWait();
 }
 
 /// <summary>

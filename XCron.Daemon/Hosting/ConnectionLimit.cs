@@ -5,6 +5,7 @@ using Microsoft.AspNetCore.Connections.Features;
 using Microsoft.AspNetCore.Http.Features;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
+using XCron.Daemon.Api;
 using XCron.Daemon.Diagnostics;
 
 namespace XCron.Daemon.Hosting;
@@ -20,6 +21,9 @@ internal sealed class ConnectionLimit(int port, string name, int most, TimeProvi
     /// A connection counts as idle after this time. Pauses between the requests of a busy client are shorter.
     /// </summary>
     private static readonly TimeSpan LeastIdle = TimeSpan.FromMilliseconds(100);
+
+    /// <summary>A connection also counts as idle if a request has waited this long for its body.</summary>
+    private static readonly TimeSpan BodyPatience = TimeSpan.FromMilliseconds(500);
 
     private readonly Lock _gate = new();
     private readonly HashSet<Connection> _open = [];
@@ -72,6 +76,7 @@ internal sealed class ConnectionLimit(int port, string name, int most, TimeProvi
             return;
 
         context.Features.Set(connection);
+        context.Features.Set<IClientConnection>(connection);
         try
         {
             await next(context);
@@ -136,20 +141,29 @@ internal sealed class ConnectionLimit(int port, string name, int most, TimeProvi
         return longest;
     }
 
-    private sealed class Connection(ConnectionContext context, TimeProvider time)
+    private sealed class Connection(ConnectionContext context, TimeProvider time) : IClientConnection
     {
         // Written by the requests of this connection, and read by searches for an idle one. HTTP/2 can have several
         // requests at the same time.
         private int _requests;
+        private int _waiting;
         private long _idleSince = time.GetTimestamp();
         private bool _hasServed;
 
         public bool IsRefused { get; set; }
 
         /// <summary>How long the connection has been idle; null if it is busy.</summary>
-        public TimeSpan? IdleFor => Volatile.Read(ref _requests) > 0
+        public TimeSpan? IdleFor => Volatile.Read(ref _waiting) is var waiting && Volatile.Read(ref _requests) > waiting
             ? null
-            : time.GetElapsedTime(Volatile.Read(ref _idleSince));
+            : time.GetElapsedTime(Volatile.Read(ref _idleSince)) - (waiting > 0 ? BodyPatience : TimeSpan.Zero);
+
+        public void BeginWait()
+        {
+            Volatile.Write(ref _idleSince, time.GetTimestamp());
+            Interlocked.Increment(ref _waiting);
+        }
+
+        public void EndWait() => Interlocked.Decrement(ref _waiting);
 
         public async Task AnswerAsync(HttpContext request, RequestDelegate next)
         {
@@ -168,12 +182,12 @@ internal sealed class ConnectionLimit(int port, string name, int most, TimeProvi
 
         /// <summary>
         /// Closes the connection gracefully, so that a request that has just arrived still gets a response. A
-        /// connection without any request so far is closed at once. So is one whose last request was refused: the
-        /// server would wait for the rest of its body, and keep new clients out.
+        /// connection without any request so far is closed at once. So is one whose last request was refused or is
+        /// incomplete: the server would wait for the rest of its body, and keep new clients out.
         /// </summary>
         public void Close()
         {
-            if (Volatile.Read(ref _hasServed)
+            if (Volatile.Read(ref _hasServed) && Volatile.Read(ref _waiting) == 0
                 && context.Features.Get<IConnectionLifetimeNotificationFeature>() is { } lifetime)
             {
                 lifetime.RequestClose();
