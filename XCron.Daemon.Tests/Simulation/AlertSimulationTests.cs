@@ -8,6 +8,22 @@ internal sealed class AlertSimulationTests
     private const int Seconds = 120;
 
     [Test]
+    public void A_new_address_hears_of_a_failed_task_that_is_deleted_before_the_first_message()
+    {
+        var cluster = SimulatedCluster.Form(1);
+        var create = cluster.Create($"{(cluster.NowMs / 1000) + 1}", 2, ",\"retry\":{\"max_attempts\":1}", "failing1");
+        cluster.GoOn(3000);
+        var hook = new AlertHook(cluster.World);
+
+        hook.Begin();
+        cluster.GoOn(3000);
+        cluster.Ask("deleteTask", 0, $$"""{"task_id":"{{create.TaskId}}"}""");
+        cluster.GoOn(15_000);
+
+        Assert.That(hook.Calls, Has.Count.EqualTo(1));
+    }
+
+    [Test]
     public void Each_failure_is_told_once_although_nodes_die([Range(1, 6)] int seed)
     {
         var cluster = SimulatedCluster.Form(seed);

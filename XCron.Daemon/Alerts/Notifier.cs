@@ -56,6 +56,13 @@ internal sealed class Notifier(
         }
 
         var state = tasks.Alerts;
+        if (state.Addresses.Count == 0)
+        {
+            // Until it knows an address, the state forgets an incident as soon as it ends.
+            await RecordAsync(RecordOf(0));
+            return;
+        }
+
         var told = ToldOf(state);
         if (AlertMessage.Compose(state, told, options) is null)
         {
