@@ -263,20 +263,18 @@ internal sealed class MemberChangesTests
         var changes = new MemberChanges(_raft, _dialer, Options, _time, log.Tasks);
         var leaving = log.Tasks.Ownership.Find(new NodeId(3))!.Session;
         var start = _time.GetUtcNow();
-        using var ended = _time.CreateTimer(
-            _ => Renew(busy: false), null, TimeSpan.FromMilliseconds(100), Timeout.InfiniteTimeSpan);
         _raft.Submit = command =>
         {
             var drained = log.Apply(command);
-            Renew(busy: true);
+            Renew(busy: _time.GetUtcNow() - start < TimeSpan.FromSeconds(2));
             return drained;
         };
 
         var answer = changes.ChangeAsync(MemberAction.Remove, "c:1", cancellationToken);
-        await _time.FireUntilAsync(answer, TimeSpan.FromMilliseconds(100));
+        await _time.FireUntilAsync(answer, TimeSpan.FromMilliseconds(250));
 
         Assert.That(await answer, Is.EqualTo(new MemberAnswer.Done()));
-        Assert.That(_time.GetUtcNow() - start, Is.InRange(TimeSpan.FromSeconds(0.1), TimeSpan.FromSeconds(0.2)));
+        Assert.That(_time.GetUtcNow() - start, Is.InRange(TimeSpan.FromSeconds(2), TimeSpan.FromSeconds(2.5)));
         Assert.That(log.Tasks.Ownership.Owners, Does.Not.Contain(leaving));
 
         void Renew(bool busy)
@@ -295,10 +293,10 @@ internal sealed class MemberChangesTests
         var start = _time.GetUtcNow();
 
         var answer = changes.ChangeAsync(MemberAction.Remove, "c:1", cancellationToken);
-        await _time.FireUntilAsync(answer, TimeSpan.FromMilliseconds(20));
+        await _time.FireUntilAsync(answer, TimeSpan.FromMilliseconds(250));
 
         Assert.That(await answer, Is.EqualTo(new MemberAnswer.Done()));
-        Assert.That(_time.GetUtcNow() - start, Is.EqualTo(Options.RequestTimeout / 2));
+        Assert.That(_time.GetUtcNow() - start, Is.EqualTo(Options.DrainTimeout + Options.RequestTimeout));
         Assert.That(_raft.Asked.Single(), Is.EqualTo("remove 3"));
     }
 

@@ -34,6 +34,22 @@ internal sealed class DrainTests : DaemonFixture
     }
 
     [Test]
+    public async Task A_running_node_is_removed_only_after_its_callback_has_ended()
+    {
+        await Daemons.StartThreeAsync();
+        var id = await CallAsync(Daemons[0], TimeSpan.FromSeconds(5));
+        var runs = (await Daemons[0].GetAsync($"/xcron/listRuns?task_id={id}")).GetProperty("data").GetProperty("runs");
+        var sender = runs[0].GetProperty("node").GetString();
+        var other = Daemons.All.First(daemon => daemon.Address != sender);
+
+        var removal = await other.PostAsync("/xcron/removePeer", $$"""{"host":"{{sender}}"}""");
+
+        var task = await other.GetAsync($"/xcron/queryTask?task_id={id}&consistency=stale");
+        Assert.That(removal.GetProperty("code").GetInt32(), Is.Zero, removal.ToString());
+        Assert.That(task.GetProperty("data").GetProperty("state").GetString(), Is.EqualTo("completed"));
+    }
+
+    [Test]
     public async Task All_nodes_stopped_at_once_record_what_is_under_way()
     {
         await Daemons.StartThreeAsync();

@@ -16,15 +16,24 @@ internal sealed class MemberChanges(
     TimeProvider timeProvider,
     ITaskReader? tasks = null)
 {
+    /// <summary>
+    /// For how many renewals a drained member gets no shards. If its removal fails, it gets shards again after some
+    /// seconds, without anybody having to undo anything.
+    /// </summary>
+    private const int DrainedRenewals = 16;
+
     private static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(50);
 
-    private readonly MembershipCoordinator _coordinator = new(raft, dialer, options, timeProvider, tasks);
+    private readonly MembershipCoordinator _coordinator = new(raft, dialer, options, timeProvider);
 
     /// <param name="action">The change.</param>
     /// <param name="host">The member concerned, as "host:port" of its peer port.</param>
     /// <param name="cancellationToken">Abandons the wait, not the change.</param>
-    public Task<MemberAnswer> ChangeAsync(MemberAction action, string host, CancellationToken cancellationToken)
+    public async Task<MemberAnswer> ChangeAsync(MemberAction action, string host, CancellationToken cancellationToken)
     {
+        if (action == MemberAction.Remove && !await TryDrainAsync(host, cancellationToken))
+            return new MemberAnswer.NoLeader();
+
         var request = new MemberRequest
         {
             SharedSecret = options.SharedSecret,
@@ -36,7 +45,7 @@ internal sealed class MemberChanges(
                 _ => MemberRequest.Types.Action.TransferLeader,
             },
         };
-        return ProposeAsync(request, cancellationToken);
+        return await ProposeAsync(request, cancellationToken);
     }
 
     /// <summary>
@@ -59,6 +68,30 @@ internal sealed class MemberChanges(
             MemberAnswer.NoLeader => MemberReplies.NotLeader,
             _ => new MemberReply { Status = MemberReply.Types.Status.Unknown },
         };
+    }
+
+    /// <summary>
+    /// Gives a member's shards to others and waits until the member reports that it knows this and has no callbacks in
+    /// progress, or until the drain timeout. Returns false if the log cannot be written or the caller has left.
+    /// </summary>
+    private async Task<bool> TryDrainAsync(string host, CancellationToken cancellationToken)
+    {
+        if (tasks is null || raft.Membership.Members.Length == 1 || raft.Membership.FindAt(host) is not { } member)
+            return true;
+
+        var (start, drainedAt) = (timeProvider.GetTimestamp(), long.MaxValue);
+        while (tasks.Ownership.Find(member.Id) is { LastRenewal: var last } && (last.Busy || last.Applied < drainedAt)
+            && timeProvider.GetElapsedTime(start) < options.DrainTimeout + options.RequestTimeout)
+        {
+            // Repeated, because its effect ends by itself.
+            var outcome = await raft.ProposeAsync(TaskCommands.EncodeDrain(member.Id, DrainedRenewals));
+            if (outcome is not ProposeOutcome.Applied drained || cancellationToken.IsCancellationRequested)
+                return false;
+            drainedAt = Math.Min(drainedAt, drained.Index.Value);
+            await Task.Delay(options.OwnerTimeout / 8, timeProvider, CancellationToken.None);
+        }
+
+        return true;
     }
 
     private async Task<MemberAnswer> ProposeAsync(MemberRequest request, CancellationToken cancellationToken)
@@ -109,29 +142,17 @@ internal sealed class MemberChanges(
     }
 }
 
-/// <summary>Removes members. Runs on the leader, and first gives their shards to others.</summary>
-internal sealed class Removals(
-    IMemberAccess raft, PeerOptions options, TimeProvider timeProvider, ITaskReader? tasks)
+/// <summary>Removes members. Runs on the leader.</summary>
+internal sealed class Removals(IMemberAccess raft, TimeProvider timeProvider)
 {
-    /// <summary>
-    /// For how many renewals a drained member gets no shards. If its removal fails, it gets shards again after some
-    /// seconds, without anybody having to undo anything.
-    /// </summary>
-    private const int DrainedRenewals = 16;
-
     private static readonly TimeSpan Look = TimeSpan.FromMilliseconds(20);
 
     public RemovedNodes Removed { get; } = new();
 
-    public async Task<MemberReply> RemoveAsync(string host, CancellationToken cancellationToken)
-    {
-        if (raft.Membership.FindAt(host) is not { } member)
-            return await AwaitGoneAsync(host, cancellationToken);
-
-        if (tasks is not null && raft.Membership.Members.Length > 1)
-            await DrainAsync(member.Id, tasks, cancellationToken);
-        return await RemoveAsync(member.Id, cancellationToken);
-    }
+    public Task<MemberReply> RemoveAsync(string host, CancellationToken cancellationToken) =>
+        raft.Membership.FindAt(host) is { } member
+            ? RemoveAsync(member.Id, cancellationToken)
+            : AwaitGoneAsync(host, cancellationToken);
 
     /// <summary>
     /// Handles a node that is not a member any more, or is being removed. The caller may switch the node off after the
@@ -156,25 +177,6 @@ internal sealed class Removals(
         if (outcome is ChangeOutcome.Refused)
             Removed.Forget(id);
         return MemberReplies.Of(outcome);
-    }
-
-    /// <summary>
-    /// Gives the node's shards to others and waits until the node reports that it knows this and has no callbacks in
-    /// progress. After that, it never sends a callback again. If this takes too long, the node is removed anyway.
-    /// </summary>
-    private async Task DrainAsync(NodeId id, ITaskReader state, CancellationToken cancellationToken)
-    {
-        var start = timeProvider.GetTimestamp();
-        var drain = TaskCommands.EncodeDrain(id, DrainedRenewals);
-        if (await raft.ProposeAsync(drain) is not ProposeOutcome.Applied drained)
-            return;
-
-        while (timeProvider.GetElapsedTime(start) < options.RequestTimeout / 2
-            && state.Ownership.Find(id) is { LastRenewal: var last }
-            && (last.Busy || last.Applied < drained.Index.Value))
-        {
-            await Task.Delay(Look, timeProvider, cancellationToken);
-        }
     }
 }
 

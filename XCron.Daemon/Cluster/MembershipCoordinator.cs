@@ -1,6 +1,5 @@
 using System.Diagnostics;
 using Google.Protobuf;
-using XCron.Daemon.Tasks;
 using XCron.Proto.Cluster;
 using XCron.Raft;
 
@@ -8,13 +7,9 @@ namespace XCron.Daemon.Cluster;
 
 /// <summary>Carries out changes of the cluster's members. Works only on the leader.</summary>
 internal sealed class MembershipCoordinator(
-    IMemberAccess raft,
-    IPeerDialer dialer,
-    PeerOptions options,
-    TimeProvider timeProvider,
-    ITaskReader? tasks = null)
+    IMemberAccess raft, IPeerDialer dialer, PeerOptions options, TimeProvider timeProvider)
 {
-    private readonly Removals _removals = new(raft, options, timeProvider, tasks);
+    private readonly Removals _removals = new(raft, timeProvider);
 
     /// <summary>Replies "not leader" if this node does not lead.</summary>
     public async Task<MemberReply> CarryOutAsync(MemberRequest request, CancellationToken cancellationToken)

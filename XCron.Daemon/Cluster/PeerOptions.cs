@@ -20,6 +20,9 @@ internal sealed class PeerOptions
     /// <summary>How long a read or a change of the members waits for a leader and its answer. Default 3 s.</summary>
     public TimeSpan RequestTimeout { get; init; } = TimeSpan.FromSeconds(3);
 
+    /// <summary>How long the removal of a member waits for its callbacks, in addition to the request timeout.</summary>
+    public TimeSpan DrainTimeout { get; init; }
+
     /// <summary>How long a peer may take to accept a connection and send its first answer. Default 1 s.</summary>
     public TimeSpan ConnectTimeout { get; init; } = TimeSpan.FromSeconds(1);
 

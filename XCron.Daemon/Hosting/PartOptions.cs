@@ -15,6 +15,7 @@ internal static class PartOptions
         Address = options.Peer.Self,
         SharedSecret = options.Peer.SharedSecret,
         OwnerTimeout = options.OwnerTimeout,
+        DrainTimeout = options.DrainTimeout,
         RequestTimeout = options.RequestTimeout,
     };
 

@@ -91,7 +91,8 @@ function bodyIn(json) {
 
 /** @param {string} path @param {RequestInit} request */
 async function ask(path, request) {
-  const response = await send(path, { signal: AbortSignal.timeout(15_000), ...request });
+  const limit = path.endsWith('removePeer') ? 120_000 : 15_000; // A removal waits for the node's callbacks.
+  const response = await send(path, { signal: AbortSignal.timeout(limit), ...request });
   const [json, answer] = await response.text().then(json => [json, JSON.parse(json)]).catch(() => {
     throw new NodeGone(); // a proxy's own page, or half an answer
   });
