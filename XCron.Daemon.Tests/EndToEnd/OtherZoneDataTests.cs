@@ -9,12 +9,42 @@ internal sealed class OtherZoneDataTests : DaemonFixture
 {
     private const string ZoneData = "/usr/share/zoneinfo";
 
-    [Test]
-    public async Task With_another_TZ_and_other_zone_data_on_two_nodes_the_next_due_time_is_the_same_after_a_failover()
+    [SetUp]
+    public void RequireZoneData()
     {
         if (!File.Exists(Path.Combine(ZoneData, "Asia/Tokyo")))
             Assert.Ignore($"this machine keeps its zone data elsewhere than in {ZoneData}");
+    }
 
+    [Test]
+    public async Task Other_nodes_run_the_tasks_of_a_node_that_lacks_their_zone()
+    {
+        const int Tasks = 40;
+        var few = Directory.CreateTempSubdirectory("xcron-zones-");
+        try
+        {
+            MakeWrongZoneData(few.FullName);
+            await Daemons.StartThreeAsync(
+                prepare: (daemon, place) => daemon.Environment["TZDIR"] = place == 2 ? few.FullName : ZoneData);
+            var task = $$"""
+                {"type":1,"timezone":"Asia/Seoul","format":"@every 2s","max_runs":1,
+                "callback":{"url":"{{Receiver.Url}}"} }
+                """;
+
+            for (var i = 0; i < Tasks; i++)
+                await Daemons[0].PostAsync("/xcron/createTask", task);
+
+            await Receiver.WaitForAsync(Tasks, TimeSpan.FromSeconds(30));
+        }
+        finally
+        {
+            few.Delete(recursive: true);
+        }
+    }
+
+    [Test]
+    public async Task With_another_TZ_and_other_zone_data_on_two_nodes_the_next_due_time_is_the_same_after_a_failover()
+    {
         var wrong = Directory.CreateTempSubdirectory("xcron-zones-");
         try
         {

@@ -35,6 +35,28 @@ internal sealed class QueueTests : DaemonFixture
         }
     }
 
+    [Test]
+    public async Task A_paused_sender_keeps_its_place_in_the_queue_and_a_killed_one_loses_it()
+    {
+        await Daemons.StartThreeAsync();
+        Receiver.Delay = TimeSpan.FromMinutes(1);
+        await Daemons[0].PostAsync("/xcron/setQueue", """{"name":"pay","max_concurrent":1}""");
+        await CreateAsync(Daemons[0], (NowMs / 1000) + 1, 500, "/queued", "pay");
+        await Eventually.HoldsAsync(() => Task.FromResult(Receiver.Callbacks.Count > 0), () => "no callback");
+        var runs = await Daemons[0].GetAsync($"/xcron/listRuns?task_id={Receiver.Callbacks.First().TaskId}");
+        var address = runs.GetProperty("data").GetProperty("runs")[0].GetProperty("node").GetString();
+        var sender = Daemons.All.Single(daemon => daemon.Address == address);
+
+        await sender.SignalAsync("STOP");
+        await Task.Delay(TimeSpan.FromSeconds(5), TimeProvider.System);
+        var whilePaused = Receiver.Callbacks.Count;
+        Receiver.Delay = TimeSpan.Zero;
+        await sender.KillAsync();
+
+        Assert.That(whilePaused, Is.EqualTo(1));
+        await Receiver.WaitForAsync(2, TimeSpan.FromSeconds(15)); // the timeout of the first one is 30 s
+    }
+
     private async Task CreateAsync(DaemonProcess daemon, long due, int count, string path, string queue)
     {
         var task = string.Create(

@@ -35,6 +35,18 @@ internal sealed class CallbackSenderTests
     }
 
     [Test]
+    public void A_token_that_the_target_quotes_is_masked()
+    {
+        var definition = Definitions.OneShot(_target.Url);
+        definition.Headers.Add(new Header { Name = "Authorization", Value = "Bearer sk_live_123" });
+        definition.Headers.Add(new Header { Name = "Content-Type", Value = "text/plain" });
+
+        var text = FailureText.WithoutSecrets("Bearer token sk_live_123 may not send text/plain", definition);
+
+        Assert.That(text, Is.EqualTo("Bearer token *** may not send text/plain"));
+    }
+
+    [Test]
     public async Task What_is_not_to_be_sent_any_more_when_it_is_connected_is_not_begun(CancellationToken token)
     {
         var bytes = 0;

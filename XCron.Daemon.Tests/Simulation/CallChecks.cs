@@ -67,6 +67,12 @@ internal sealed class CallChecks(
             GivenUp++;
             var announced = task.Log.Find(said => said.Kind == LogKind.Announce
                 && said.Recorded is var sending && (sending.Run, sending.Attempt) == (run.Sequence, run.Attempt));
+
+            // A claim can announce its attempt too.
+            announced ??= task.Log.Find(claim => claim.Kind == LogKind.Claim
+                && claim.Before?.Runs?.Find(run.Sequence) is null
+                && claim.After?.Runs?.Find(run.Sequence) is { IsUnsent: false } opened && opened.Attempt == run.Attempt
+                && EncodedDefinition.IsSentAtMostOnce(claim.After.Definition));
             if (announced is null)
                 wrong($"run {run.Sequence} of {task.Id} was given up, and was never about to be sent");
             else if (quiet.IsFree(announced.AtMs, happened.AtMs) || !history.MayLoseOwners)

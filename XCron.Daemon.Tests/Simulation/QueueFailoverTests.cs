@@ -57,6 +57,29 @@ internal sealed class QueueFailoverTests
     }
 
     [Test]
+    public void The_open_requests_of_an_owner_that_is_cut_off_or_paused_keep_their_places([Values] bool isCut)
+    {
+        var cluster = SimulatedCluster.Form(1);
+        Set(cluster, $"\"max_concurrent\":{AtOnce}");
+        var creates = Enumerable.Range(0, 60).Select(_ => cluster.Create("+2s", 2, ",\"queue\":\"pay\"", "slow1"))
+            .ToArray();
+        cluster.GoOn(3000);
+        var owner = cluster.World.Machines.Single(one => one.Process!.Session == cluster.OwnerOf(creates[0].TaskId));
+
+        if (isCut)
+            cluster.CutOff(owner);
+        else
+            owner.PausedUntilMs = long.MaxValue;
+        cluster.GoOn(70_000);
+
+        var calls = cluster.History.Calls;
+        var atOnce = calls.Max(
+            call => calls.Count(other => other.StartMs <= call.StartMs && other.AnsweredMs > call.StartMs));
+        Assert.That(atOnce, Is.EqualTo(AtOnce));
+        Assert.That(cluster.World.Machines.Max(static one => one.Process!.State.Counters.Completed), Is.EqualTo(60));
+    }
+
+    [Test]
     public void With_slow_disks_the_rate_is_used_and_it_is_not_exceeded_when_they_are_fast_again(
         [Values(150, 600, 1000)] int flushMs)
     {

@@ -207,6 +207,19 @@ internal sealed class QueueLimitTests : IDisposable
     }
 
     [Test]
+    public void A_slow_host_does_not_hold_back_the_runs_of_its_queue_for_other_hosts()
+    {
+        _answerMs = static () => 9000;
+        Set(new SetQueue { Name = "pay", MaxPerSecond = 200 });
+        CreateMany(1, 1000, Queued, "pay");
+        CreateMany(1001, 1, Other, "pay");
+
+        _firing.GoOn(TimeSpan.FromSeconds(26));
+
+        Assert.That(TimesOf(Other), Has.Count.EqualTo(1), "its turn comes after 5 s");
+    }
+
+    [Test]
     public void Retries_and_runs_by_hand_have_their_turns_too()
     {
         Set(new SetQueue { Name = "pay", MaxPerSecond = 10 });

@@ -204,6 +204,10 @@ internal sealed class SchedulerProcess : IDisposable
 
     private void StartLoops()
     {
+        var lost = new LostSenders(
+            Raft, State, _liveness, new SimulatedDialer(_machine.Id, _world), PeerOptionsOf(_machine), _clock);
+        _firing.Claims.MayStillCall = lost.MayStillCall;
+        _loops.Add(lost.RunAsync(CancellationToken.None));
         _loops.Add(EndedBy(_firing.Results.RunAsync(_aborting.Token)));
         _loops.Add(EndedBy(_firing.Dispatcher.RunAsync(_stopping.Token)));
         _loops.Add(_lease.RunAsync(CancellationToken.None));

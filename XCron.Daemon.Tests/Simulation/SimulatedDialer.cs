@@ -1,3 +1,4 @@
+using System.Net.Sockets;
 using XCron.Daemon.Cluster;
 using XCron.Proto.Cluster;
 using XCron.Raft;
@@ -54,5 +55,6 @@ internal sealed class SimulatedDialer(NodeId self, SimulationWorld world) : IPee
         }
     }
 
-    private static PeerCallException Unreachable(string address) => new($"{address}: nobody listens", refused: false);
+    private static PeerCallException Unreachable(string address) =>
+        new($"{address}: nobody listens", refused: false, new SocketException((int)SocketError.ConnectionRefused));
 }

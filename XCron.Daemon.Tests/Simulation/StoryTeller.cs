@@ -26,7 +26,7 @@ internal sealed class StoryTeller(SimulationPlan plan, SimulationWorld world)
         "gone", "moved"];
 
     /// <summary>So wide that nothing is late in it: here it matters who sends for it.</summary>
-    public const string Queue = "{\"name\":\"wide\",\"max_per_second\":1000,\"max_concurrent\":500}";
+    public const string Queue = "{\"name\":\"wide\",\"max_per_second\":1000}";
 
     private int _number;
 

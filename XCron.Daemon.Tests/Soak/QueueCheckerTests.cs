@@ -9,15 +9,15 @@ internal sealed class QueueCheckerTests
     [Test]
     public void Calls_within_the_limits_are_fine()
     {
-        QueueCall[] calls = [Call(1, 0, 400), Call(2, 100, 500), Call(3, 400, 800), Call(3, 450, 800)];
+        QueueCall[] calls = [Call(1, 0, 400), Call(2, 100, 500), Call(3, 400, 800)];
 
-        Assert.That(Check(calls, "1", "2", "3"), Is.Empty, "run 3 was sent again and counts once");
+        Assert.That(Check(calls, "1", "2", "3"), Is.Empty);
     }
 
     [Test]
     public void More_runs_at_once_than_allowed_are_found()
     {
-        QueueCall[] calls = [Call(1, 0, 400), Call(2, 100, 500), Call(3, 399, 800)];
+        QueueCall[] calls = [Call(1, 0, 400), Call(2, 100, 500), Call(2, 399, 800)];
 
         Assert.That(Check(calls), Has.One.Contains("3 runs of the queue were in progress at once"));
     }

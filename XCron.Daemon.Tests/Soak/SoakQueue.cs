@@ -13,7 +13,10 @@ internal sealed class SoakQueue
     public const string Path = "/queued";
 
     /// <summary>How long the service takes to answer.</summary>
-    private const double AnswerSeconds = 0.4;
+    private const double AnswerSeconds = 0.2;
+
+    /// <summary>One call in 25 takes longer than other nodes need to take over from its sender.</summary>
+    private const double SlowAnswerSeconds = 5;
 
     private const string Name = "soak";
     private const int PerSecond = 10;
@@ -60,7 +63,7 @@ internal sealed class SoakQueue
     {
         try
         {
-            await SoakTime.Delay(AnswerSeconds, aborted);
+            await SoakTime.Delay(atMs % 25 == 0 ? SlowAnswerSeconds : AnswerSeconds, aborted);
         }
         finally
         {
@@ -144,7 +147,6 @@ internal sealed class QueueChecker(IEnumerable<QueueCall> calls, int perSecond, 
     public override string ToString() =>
         $"calls {_calls.Length}, at once {MostAtOnce()}, in 10 s {MostInWindow()}";
 
-    /// <summary>A run that is sent again after its sender died counts once.</summary>
     private int MostAtOnce()
     {
         var (most, inProgress) = (0, new List<QueueCall>());
@@ -152,7 +154,7 @@ internal sealed class QueueChecker(IEnumerable<QueueCall> calls, int perSecond, 
         {
             inProgress.RemoveAll(other => other.ToMs <= call.FromMs);
             inProgress.Add(call);
-            most = Math.Max(most, inProgress.DistinctBy(static other => other.RunId).Count());
+            most = Math.Max(most, inProgress.Count);
         }
 
         return most;

@@ -79,19 +79,19 @@ internal sealed class AttemptInbox(TimeProvider time)
     /// <summary>
     /// Takes a token of the queue's rate when the attempt is sent, or returns it if the attempt was not sent after all.
     /// </summary>
-    /// <returns>How long the attempt must wait for its token.</returns>
-    public TimeSpan SetSent(in AttemptTicket ticket, bool isSent)
+    /// <returns>How long the attempt must wait for its token. Null if it gets none.</returns>
+    public TimeSpan? SetSent(in AttemptTicket ticket, bool isSent)
     {
         lock (_gate)
         {
             var key = (ticket.Task.Value, ticket.RunSequence);
             if (!_known.TryGetValue(key, out var known) || known.Pace is not { } pace || known.IsSent == isSent)
                 return TimeSpan.Zero;
-            _known[key] = known with { IsSent = isSent };
-            if (isSent)
-                return pace.Send();
-            pace.NotSent();
-            return TimeSpan.Zero;
+            if (!isSent)
+                pace.NotSent();
+            var wait = isSent ? pace.Send() : TimeSpan.Zero;
+            _known[key] = known with { IsSent = isSent && wait is not null };
+            return wait;
         }
     }
 

@@ -24,11 +24,8 @@ internal sealed class AttemptMaker(
         switch (check.Look(ticket, out var record))
         {
             case SendVerdict.Clear when tasks.Queues.Of(record!) is { } queue && HoldsBack(queue):
-                // It was claimed before the pause or the limit was set, and waits in its queue again. It stops
-                // counting now: on a slow disk, all other attempts would be given back too before this is recorded.
-                inbox.LeaveQueue(ticket);
-                await ReturnAsync(ticket, stopping);
-                return AttemptStep.Over;
+                // It was claimed before the pause or the limit was set.
+                return await RequeueAsync(ticket, stopping);
             case SendVerdict.Clear:
                 return await CallAsync(ticket, record!, stopping);
             case SendVerdict.Gone:
@@ -69,7 +66,9 @@ internal sealed class AttemptMaker(
 
         // If its queue held it back, the lateness counts from its turn.
         var isInQueue = !EncodedDefinition.QueueOf(record.Definition).IsEmpty;
-        if (isInQueue && inbox.SetSent(ticket, true) is { Ticks: > 0 } wait)
+        if ((isInQueue ? inbox.SetSent(ticket, true) : TimeSpan.Zero) is not { } wait)
+            return await RequeueAsync(ticket, stopping);
+        if (wait > TimeSpan.Zero)
         {
             await Task.Delay(wait, time, stopping);
             (startMs, started) = (time.GetUtcNow().ToUnixTimeMilliseconds(), time.GetTimestamp());
@@ -78,10 +77,7 @@ internal sealed class AttemptMaker(
             if (!MaySend() || !check.IsOwned(ticket))
             {
                 inbox.SetSent(ticket, false);
-                if (check.IsOwned(ticket))
-                    return AttemptStep.Later;
-                await ReturnAsync(ticket, stopping);
-                return AttemptStep.Over;
+                return check.IsOwned(ticket) ? AttemptStep.Later : await RequeueAsync(ticket, stopping);
             }
         }
 
@@ -110,6 +106,17 @@ internal sealed class AttemptMaker(
         bool MaySend() => check.Look(ticket, out _) == SendVerdict.Clear && !IsQueuePaused(record);
     }
 
+    /// <summary>
+    /// Lets an attempt wait in its queue again. It stops counting at once. Otherwise, on a slow disk, all other
+    /// attempts would be given back too before this is recorded.
+    /// </summary>
+    private async Task<AttemptStep> RequeueAsync(AttemptTicket ticket, CancellationToken stopping)
+    {
+        inbox.LeaveQueue(ticket);
+        await ReturnAsync(ticket, stopping);
+        return AttemptStep.Over;
+    }
+
     private bool HoldsBack(TaskQueue queue) => queue.Limits is var limits && (limits.IsPaused
         || (limits.MaxConcurrent > 0 && queue.Running > limits.MaxConcurrent)
         || (limits.MaxPerSecond > 0 && inbox.PaceOf(queue.Name).IsOverbooked(limits.MaxPerSecond)));
@@ -136,7 +143,7 @@ internal sealed class AttemptMaker(
             Outcome = answer.IsOk ? AttemptOutcome.Succeeded : AttemptOutcome.Failed,
             HttpStatus = answer.HttpStatus,
             Error = answer.Error,
-            Answer = answer.Text,
+            Answer = FailureText.WithoutSecrets(answer.Text, definition),
             StartMs = startMs,
             EndMs = endMs,
             RetryAtMs = retryAtMs,

@@ -267,6 +267,20 @@ internal static class FailureText
         return text.Any(static letter => char.IsControl(letter) && letter is not ('\t' or '\n' or '\r')) ? "" : text;
     }
 
+    /// <summary>Masks the task's headers in a response that quotes them: the role "read" must not see them.</summary>
+    public static string WithoutSecrets(string response, TaskDefinition definition)
+    {
+        // Shorter words, such as "Bearer", are not secrets.
+        const int ShortestSecret = 8;
+        if (response.Length == 0)
+            return response;
+        return definition.Headers
+            .Where(static header => header.Name.ToUpperInvariant() is not ("CONTENT-TYPE" or "ACCEPT" or "USER-AGENT"))
+            .SelectMany(static header => header.Value.Split([' ', ',', ';', '=', '"']))
+            .Where(static word => word.Length >= ShortestSecret)
+            .Aggregate(response, static (text, secret) => text.Replace(secret, "***", StringComparison.Ordinal));
+    }
+
     private static string? OfCause(Exception cause, TimeSpan connectTimeout) => cause switch
     {
         CallbackRefusedException refused => refused.Message,

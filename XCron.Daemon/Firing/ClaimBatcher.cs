@@ -47,6 +47,15 @@ internal sealed class ClaimBatcher(
     private readonly LogThrottle _warnings = new(time);
     private List<ClaimRelease> _claimed = [];
 
+    // The claims in commands that are in progress. Interlocked: the commands end on other threads.
+    private int _proposed;
+
+    /// <summary>How many attempts would start at once if they were granted now, even if all go to one host.</summary>
+    public Func<int> FreePlaces { get; init; } = static () => 0;
+
+    /// <summary>Whether a request of an ended session can still be open, given the timeout of the request.</summary>
+    public Func<OwnerSession, TimeSpan, bool> MayStillCall { get; set; } = static (_, _) => false;
+
     /// <summary>
     /// Runs until it is stopped. Then waits for the commands in progress, which end within the request timeout.
     /// </summary>
@@ -124,13 +133,18 @@ internal sealed class ClaimBatcher(
 
             // Each overlapping run needs memory. If it is scarce, a third one waits until another has ended.
             var mustWait = record.Runs?.CountClaimed() > 1 && !record.Runs.HasForeign(self) && options.IsSpaceScarce();
-            if (mustWait || _planner.Plan(record, terms, schedule, nowMs, owners) is not { } claim)
+            if (mustWait || _planner.Plan(record, terms, schedule, nowMs, owners) is not { } claim
+                || IsPlaceInUse(record, claim))
             {
                 var waitMs = record.Runs?.HasForeign(self) == true ? AgainMs : IdleMs;
                 _releases.Add(new ClaimRelease(id, record.Revision, nowMs + waitMs, IsWaiting: true));
             }
             else
             {
+                // An attempt that starts at once needs no second write to announce it.
+                claim.Sending = claim.Action == ClaimAction.Start
+                    && EncodedDefinition.IsSentAtMostOnce(record.Definition) && tasks.Queues.Of(record) is null
+                    && Volatile.Read(ref _proposed) + command.Claims.Count < FreePlaces();
                 command.Claims.Add(claim);
                 _claimed.Add(new ClaimRelease(id, record.Revision, nowMs + AgainMs, IsWaiting: false));
             }
@@ -143,9 +157,19 @@ internal sealed class ClaimBatcher(
         }
     }
 
+    /// <summary>Whether taking over this attempt now could exceed max_concurrent of its queue at the target.</summary>
+    private bool IsPlaceInUse(TaskRecord record, ClaimRun claim) =>
+        claim.Action is ClaimAction.Reclaim or ClaimAction.GiveUp
+        && tasks.Queues.Of(record) is { Limits.MaxConcurrent: > 0 }
+        && record.Runs!.Find(claim.RunSequence) is { IsWaiting: false, IsUnsent: false } run
+        && MayStillCall(
+            run.ClaimedBy, TimeSpan.FromMilliseconds(EncodedDefinition.Decode(record.Definition).TimeoutMs));
+
     private async Task ProposeAsync(ClaimRuns command, List<ClaimRelease> claimed)
     {
+        Interlocked.Add(ref _proposed, claimed.Count);
         var outcome = await replica.ProposeAsync(TaskCommands.EncodeClaims(command));
+        Interlocked.Add(ref _proposed, -claimed.Count);
         metrics.ClaimsProposed(command.Claims.Count, outcome is ProposeOutcome.Applied);
         if (outcome is ProposeOutcome.Applied)
         {

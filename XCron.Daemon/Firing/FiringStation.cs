@@ -73,7 +73,11 @@ internal sealed class FiringStation : IStateObserver, IDisposable, IAsyncDisposa
         };
         Claims = new ClaimBatcher(
             tasks, replica, maySend, self, options, _due, _timingInbox, time,
-            new Random(seeds.Next()), metrics, logger);
+            new Random(seeds.Next()), metrics, logger)
+        {
+            FreePlaces = () => Math.Min(options.MaxPerHost, options.MaxConcurrent / 4)
+                - Math.Max(0, _attempts.OpenCount - Results!.Waiting),
+        };
         Results = new ResultBatcher(
             tasks, replica, self, options, _attempts, time, new Random(seeds.Next()), metrics, logger);
         _sender = new CallbackSender(
@@ -116,7 +120,7 @@ internal sealed class FiringStation : IStateObserver, IDisposable, IAsyncDisposa
         _attempts.OpenCount > 0 || _timingInbox.ReplacedExpected > Timing.ReplacedDone || _attempts.OpenCount > 0;
 
     /// <summary>Whether this machine lacks something that it needs to send callbacks.</summary>
-    public bool IsShort => Dispatcher.WasShort || ShortageException.OfNow() is not null;
+    public bool IsShort => Dispatcher.WasShort || ShortageException.OfNow() is not null || WhyNotAllRun is not null;
 
     /// <summary>
     /// How late the runs were that this process has made up for since the last call, right after its start. After an

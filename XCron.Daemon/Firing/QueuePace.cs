@@ -35,6 +35,10 @@ internal sealed class QueuePace(TimeProvider time)
     // Claimed, and not yet sent.
     private int _unsent;
 
+    // How many of those have let their tokens overflow, because they wait for a slow host. No tokens are kept for them,
+    // so they do not delay the runs for other hosts. Invariant: at most _unsent, after Accrue.
+    private double _stuck;
+
     // Written under the lock, and read by the timing loop without it.
     private volatile int _open;
 
@@ -69,7 +73,7 @@ internal sealed class QueuePace(TimeProvider time)
             Accrue();
             _perSecond = perSecond;
             _mostAheadSeconds = Math.Max(_aheadSeconds, _unsent + turns == 0 ? 0 : _mostAheadSeconds);
-            var ready = _tokens + (perSecond * _aheadSeconds) - _unsent - turns;
+            var ready = _tokens + (perSecond * _aheadSeconds) - (_unsent - Math.Floor(_stuck)) - turns;
             var wanted = Math.Min(waiting, Math.Max(1, Math.Floor(perSecond * TurnSeconds)));
             if (ready >= wanted)
             {
@@ -86,7 +90,7 @@ internal sealed class QueuePace(TimeProvider time)
     public bool IsOverbooked(double perSecond)
     {
         lock (_lock)
-            return _unsent > BurstOf(perSecond) + (perSecond * _mostAheadSeconds);
+            return _unsent - Math.Floor(_stuck) > BurstOf(perSecond) + (perSecond * _mostAheadSeconds);
     }
 
     /// <summary>The disk counts as slow after two slow claims in a row. One may have waited for an election.</summary>
@@ -103,7 +107,10 @@ internal sealed class QueuePace(TimeProvider time)
     public void Claimed()
     {
         lock (_lock)
+        {
+            Accrue();
             (_open, _unsent) = (_open + 1, _unsent + 1);
+        }
     }
 
     /// <summary>The attempt has ended or has a new owner.</summary>
@@ -114,16 +121,18 @@ internal sealed class QueuePace(TimeProvider time)
     }
 
     /// <summary>Takes a token. Returns how long the callback must wait for it, if it was claimed ahead.</summary>
-    public TimeSpan Send()
+    /// <returns>Null if there is no token soon. The attempt must then wait in its queue again.</returns>
+    public TimeSpan? Send()
     {
         lock (_lock)
         {
             Accrue();
+            var waitSeconds = _perSecond == 0 ? 0 : Math.Max(0, (1 - _tokens) / _perSecond);
+            if (waitSeconds > _mostAheadSeconds + (2 * BurstSeconds))
+                return null;
             _unsent--;
-            if (_perSecond == 0)
-                return TimeSpan.Zero;
-            _tokens--;
-            return TimeSpan.FromSeconds(Math.Clamp(-_tokens / _perSecond, 0, _mostAheadSeconds));
+            _tokens -= _perSecond == 0 ? 0 : 1;
+            return TimeSpan.FromSeconds(waitSeconds);
         }
     }
 
@@ -142,8 +151,9 @@ internal sealed class QueuePace(TimeProvider time)
     private void Accrue()
     {
         var now = time.GetTimestamp();
-        var most = BurstOf(_perSecond);
-        _tokens = Math.Min(most, _tokens + (_perSecond * time.GetElapsedTime(_asOf, now).TotalSeconds));
+        var tokens = _tokens + (_perSecond * time.GetElapsedTime(_asOf, now).TotalSeconds);
+        _tokens = Math.Min(BurstOf(_perSecond), tokens);
+        _stuck = Math.Min(_unsent, _stuck + tokens - _tokens);
         _asOf = now;
     }
 }

@@ -39,9 +39,9 @@ internal sealed class ScheduleCache
 /// <summary>
 /// The tasks of this node whose time zone is missing on this machine, for example because another node has newer time
 /// zone data. They cannot run here. This is reported as soon as this node owns their shard, and not only when they are
-/// due.
+/// due. The node then gives its shards to others, for as long as such a task exists.
 /// </summary>
-internal sealed class UnknownZones(ITaskReader tasks, OwnerSession self)
+internal sealed class UnknownZones(ITaskReader tasks)
 {
     private const int MostKept = 1000;
 
@@ -76,7 +76,7 @@ internal sealed class UnknownZones(ITaskReader tasks, OwnerSession self)
     {
         foreach (var (id, zone) in _found)
         {
-            if (tasks.Find(id) is { IsFinished: false } record && tasks.Ownership.Of(record) == self
+            if (tasks.Find(id) is { IsFinished: false } record
                 && Encoding.UTF8.GetString(EncodedDefinition.TimezoneOf(record.Definition)) == zone
                 && !ZoneCatalog.TryFind(zone, out _))
             {

@@ -63,7 +63,7 @@ internal sealed class TimingLoop(
     /// </summary>
     public int LongestSleepMs { get; init; } = MaxSleepMs;
 
-    public UnknownZones Zones { get; } = new(tasks, self);
+    public UnknownZones Zones { get; } = new(tasks);
 
     public int ArmedCount => Volatile.Read(ref _armedCount);
 

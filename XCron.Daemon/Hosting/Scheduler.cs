@@ -168,6 +168,8 @@ internal sealed class Scheduler : IAsyncDisposable
         _identity.InForce = () => _raft.Membership.WithEpoch(_raft.Epoch);
         _changes = new MemberChanges(_raft, _channels, _peerOptions, _time, _state);
         Cluster.Attach(_changes);
+        var lost = new LostSenders(_raft, _state, _liveness, _channels, _peerOptions, _time);
+        _firing.Claims.MayStillCall = lost.MayStillCall;
         _firing.Start();
         var admission = new Admission(
             _raft, _channels, _peerOptions, _options.Peer.Join, _time, new Random(NewSeed()), _peersTrace,
@@ -182,6 +184,7 @@ internal sealed class Scheduler : IAsyncDisposable
             _raft.WatchAsync(_stopping.Token),
             _lease.RunAsync(_stopping.Token),
             _liveness.RunAsync(_stopping.Token),
+            lost.RunAsync(_stopping.Token),
             admission.RunAsync(wasMember, mark.TrySet, _stopping.Token),
             search.RunAsync(_stopping.Token),
             new LearnerPromotion(_raft, _state, _time, _peersTrace).RunAsync(_stopping.Token),

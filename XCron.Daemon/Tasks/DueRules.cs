@@ -134,6 +134,8 @@ internal static class DueRules
         if (alone.Runs?.Count >= OpenRuns.Most)
             return null;
         var opened = Open(alone, claim.ScheduledMs, DelayOf(record, claim), session, nowMs);
+        if (claim.Sending)
+            opened = opened with { Runs = OpenRuns.With(opened.Runs, opened.Run! with { IsUnsent = false }) };
         return Advance(opened, claim) with { Revision = record.Revision + 1 };
     }
 
