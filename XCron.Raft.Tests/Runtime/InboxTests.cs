@@ -9,20 +9,20 @@ internal sealed class InboxTests
     private const int SleepMs = 30;
 
     [Test]
-    public void Patient_items_alone_do_not_end_the_sleep_of_a_reader_that_lets_them_wait()
+    public void Fewer_patient_items_than_the_reader_asked_for_do_not_end_its_sleep()
     {
         var inbox = new Inbox<int>(10);
         inbox.TryPost(1, isPatient: true);
 
         var began = Stopwatch.GetTimestamp();
-        inbox.Wait(SleepMs, letsPatientWait: true);
+        inbox.Wait(SleepMs, patientToWake: 2);
 
         Assert.That(Stopwatch.GetElapsedTime(began).TotalMilliseconds, Is.GreaterThanOrEqualTo(SleepMs - 1));
     }
 
     [Test]
     [CancelAfter(10_000)]
-    public void Every_other_reader_and_every_other_item_ends_it([Values] bool whileAsleep, [Values] bool isPatient)
+    public void Enough_patient_items_or_any_other_item_end_it([Values] bool whileAsleep, [Values] bool isPatient)
     {
         var inbox = new Inbox<int>(10);
         var poster = new Thread(() => inbox.TryPost(1, isPatient: isPatient));
@@ -30,7 +30,7 @@ internal sealed class InboxTests
         if (!whileAsleep)
             poster.Join();
 
-        inbox.Wait(Timeout.Infinite, letsPatientWait: !isPatient);
+        inbox.Wait(Timeout.Infinite, patientToWake: isPatient ? 1 : 2);
 
         var items = new List<int>();
         inbox.Take(ref items);
@@ -45,11 +45,11 @@ internal sealed class InboxTests
         var inbox = new Inbox<int>(10);
 
         inbox.Wake();
-        inbox.Wait(Timeout.Infinite, letsPatientWait: true);
+        inbox.Wait(Timeout.Infinite, patientToWake: 2);
         inbox.Close();
         var none = new List<int>();
         inbox.Take(ref none);
-        inbox.Wait(Timeout.Infinite, letsPatientWait: true);
+        inbox.Wait(Timeout.Infinite, patientToWake: 2);
 
         Assert.That(inbox.TryPost(1), Is.False);
     }

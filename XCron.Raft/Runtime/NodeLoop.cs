@@ -22,6 +22,9 @@ internal sealed class NodeLoop : Station<NodeInput>
     private const int MaxHeld = 1 << 16;
     private const int GatherMs = 1;
 
+    // With fewer callers, a batch does not wait for the others.
+    private const int ManyCallers = 32;
+
     private readonly RaftCore _core;
     private readonly NodeParts _parts;
     private readonly LoopClock _clock;
@@ -37,6 +40,9 @@ internal sealed class NodeLoop : Station<NodeInput>
     private readonly DiskWatch _disk;
     private long _durableSequence;
     private bool _isDiskBehind;
+
+    // How many proposals were open when the last batch started, if they were many and this node has peers; else 0.
+    private int _callers;
 
     public NodeLoop(RaftCore core, NodeParts parts, LoopClock clock, TimeSpan requestTimeout, ILogger logger)
         : base("loop", Capacity)
@@ -72,7 +78,7 @@ internal sealed class NodeLoop : Station<NodeInput>
             var untilTick = Math.Max(0, Math.Min(_core.NextDeadlineMs, DiskDeadlineMs) - _clock.NowMs);
             if (_parts.Outcomes.Count > 0)
                 untilTick = Math.Min(untilTick, ProposalSweepMs);
-            if (LetsPatientWait)
+            if (_gathered.Count > 0 || IsWriting)
                 untilTick = Math.Min(untilTick, GatherMs);
             return (int)Math.Min(Math.Min(untilTick, Status.RefreshMs), int.MaxValue);
         }
@@ -87,13 +93,11 @@ internal sealed class NodeLoop : Station<NodeInput>
     /// to wait for the disk anyway. In "bench raft one", this reduces futex calls per proposal from 0.7 to 0.2. On a
     /// full or hanging disk a write can wait for hours.
     /// </summary>
-    protected override bool LetsPatientWait => _gathered.Count > 0
-        || (_core.Role is Leader && _core.Log.PendingSequence != 0 && _core.Disk < DiskHealth.Full);
+    protected override int PatientToWake => _gathered.Count == 0
+        ? (IsWriting ? int.MaxValue : 1)
+        : (_callers > _gathered.Count ? _callers - _gathered.Count : int.MaxValue);
 
-    // With peers, a batch is expensive enough to wait for the callers that are about to get their outcomes too. In
-    // "bench raft three" with a thread pool that does not spin, this lowers the p99 from 10 to 7 ms.
-    private long InProgress =>
-        Math.Max(_core.Log.LastIndex - _core.Log.Commit, _membership.Members.Length > 1 ? _parts.Outcomes.Count : 0);
+    private bool IsWriting => _core.Role is Leader && _core.Log.PendingSequence != 0 && _core.Disk < DiskHealth.Full;
 
     // When the core has been informed, this deadline no longer applies.
     private long DiskDeadlineMs => _core.Disk == DiskHealth.Stalled ? long.MaxValue : _disk.DeadlineMs;
@@ -209,14 +213,22 @@ internal sealed class NodeLoop : Station<NodeInput>
 
     /// <summary>
     /// A small batch costs every node as many messages and flushes as a large one. So a leader holds proposals back for
-    /// a moment while they are fewer than those in progress. A leader with little to do never waits.
+    /// a moment while they are fewer than those in progress. With peers, a busy leader also waits for the callers of
+    /// the last batch, which usually come back. In "bench raft three", this lowers the p99 from 11 to 5 ms. A leader
+    /// with little to do never waits.
     /// </summary>
     private void ProposeGathered(long nowMs)
     {
-        if (_gathered.Count > 0 && _core.Role is Leader && nowMs - _gathered[0].StartMs <= GatherMs
-            && _gathered.Count < InProgress)
+        if (_gathered.Count == 0)
+            return;
+        var hasPeers = _membership.Members.Length > 1;
+        var inProgress = (int)Math.Max(_core.Log.LastIndex - _core.Log.Commit, hasPeers ? _parts.Outcomes.Count : 0);
+        if (_core.Role is Leader && nowMs - _gathered[0].StartMs <= GatherMs
+            && _gathered.Count < Math.Max(inProgress, _callers))
             return;
 
+        var open = _gathered.Count + inProgress;
+        _callers = hasPeers && open >= ManyCallers ? open : 0;
         foreach (var proposal in _gathered)
             Propose(proposal);
         _gathered.Clear();

@@ -21,8 +21,8 @@ internal abstract class Station<TJob>(string name, int capacity)
     /// <summary>Posts a job. False if the inbox is full or the station is stopping.</summary>
     public bool TryPost(TJob job) => _inbox.TryPost(job);
 
-    /// <summary>Whether patient jobs wait until another job or the end of the sleep wakes the thread.</summary>
-    protected virtual bool LetsPatientWait => false;
+    /// <summary>How many patient jobs it takes to wake the thread. Any other job wakes it at once.</summary>
+    protected virtual int PatientToWake => 1;
 
     /// <summary>Posts a job only if fewer than this many are waiting.</summary>
     protected bool TryPost(TJob job, int limit, bool isPatient = false) => _inbox.TryPost(job, limit, isPatient);
@@ -65,7 +65,7 @@ internal abstract class Station<TJob>(string name, int capacity)
             while (!_stopping)
             {
                 RunOnce();
-                _inbox.Wait(SleepMs, LetsPatientWait);
+                _inbox.Wait(SleepMs, PatientToWake);
             }
         }
         catch (Exception failure)
@@ -91,7 +91,7 @@ internal sealed class Inbox<T>(int capacity)
     private List<T> _waiting = [];
     private bool _closed;
     private bool _isDue; // the reader is to look now
-    private bool _wakesForAll; // the reader sleeps, and wakes for patient items too
+    private int _patientToWake = int.MaxValue; // lower only while the reader sleeps
 
     // Written under the gate by writers and the reader. Read without it by callers of Count.
     private volatile int _count;
@@ -102,7 +102,7 @@ internal sealed class Inbox<T>(int capacity)
     /// <summary>Adds an item. False if the inbox is full or closed.</summary>
     /// <param name="item">The item to add.</param>
     /// <param name="limit">Reject the item if this many are already waiting.</param>
-    /// <param name="isPatient">Do not wake the reader if it lets patient items wait.</param>
+    /// <param name="isPatient">Wake the reader only when it has as many items as it asked for.</param>
     public bool TryPost(T item, int limit = int.MaxValue, bool isPatient = false)
     {
         lock (_gate)
@@ -112,7 +112,7 @@ internal sealed class Inbox<T>(int capacity)
 
             _waiting.Add(item);
             _count = _waiting.Count;
-            if (!isPatient || _wakesForAll)
+            if (!isPatient || _waiting.Count >= _patientToWake)
                 Rouse();
             return true;
         }
@@ -131,17 +131,17 @@ internal sealed class Inbox<T>(int capacity)
 
     /// <summary>Returns when an item is waiting, after a <see cref="Wake"/>, or after the timeout.</summary>
     /// <param name="timeoutMs">-1: no limit.</param>
-    /// <param name="letsPatientWait">Patient items alone do not end the wait.</param>
-    public void Wait(int timeoutMs, bool letsPatientWait = false)
+    /// <param name="patientToWake">Fewer patient items do not end the wait.</param>
+    public void Wait(int timeoutMs, int patientToWake = 1)
     {
         lock (_gate)
         {
-            if (_closed || _isDue || timeoutMs == 0 || (_waiting.Count > 0 && !letsPatientWait))
+            if (_closed || _isDue || timeoutMs == 0 || _waiting.Count >= patientToWake)
                 return;
 
-            _wakesForAll = !letsPatientWait;
+            _patientToWake = patientToWake;
             Monitor.Wait(_gate, timeoutMs);
-            _wakesForAll = false;
+            _patientToWake = int.MaxValue;
         }
     }
 
