@@ -34,10 +34,23 @@ export function h(tag, properties = {}, ...children) {
  * @param {Content[]} children
  */
 export function render(parent, ...children) {
+  drawChildren(parent, flatten(children));
+}
+
+/** @param {Element} parent @param {Child[]} children */
+function drawChildren(parent, children) {
   const before = drawnIn.get(parent) ?? [];
+
+  // Usually the same children are in the same places.
+  if (before.length === children.length && before.every(({ description }, place) =>
+    isSameKind(description, children[place]) && keyOf(description) === keyOf(children[place]))) {
+    children.forEach((child, place) => { before[place] = change(before[place], child); });
+    return;
+  }
+
   const named = new Map(before.filter(hasKey).map(drawn => [keyOf(drawn.description), drawn]));
   const unnamed = before.filter(drawn => !hasKey(drawn));
-  const after = flatten(children).map(child => {
+  const after = children.map(child => {
     const key = keyOf(child);
     if (key === undefined) {
       // The next one of its kind: what stands before that is no longer there.
@@ -81,7 +94,7 @@ function create(child, parent) {
   if (typeof child === 'string') return { description: child, node: document.createTextNode(child) };
   const namespace = child.tag === 'svg' ? SvgNamespace : parent.namespaceURI;
   const node = document.createElementNS(namespace, child.tag);
-  render(node, child.children);
+  drawChildren(node, child.children);
   setProperties(node, {}, child.properties);
   return { description: child, node };
 }
@@ -93,7 +106,7 @@ function change(last, child) {
     if (last.description !== child) last.node.textContent = /** @type {string} */ (child);
   } else {
     const node = /** @type {Element} */ (last.node);
-    render(node, child.children);
+    drawChildren(node, child.children);
     setProperties(node, last.description.properties, child.properties);
   }
   return { description: child, node: last.node };

@@ -26,6 +26,7 @@ export function open() {
   const failing = new Question('listTasks');
   const next = new Question('listTasks', 1000);
   const targets = new Question('targets', 5000);
+  const findFailing = () => failing.refresh({ last_run: 'failed', order: 'last_failure', limit: Rows });
 
   /** @type {import('../parts/time-axis.js').View} */
   const view = {
@@ -50,11 +51,11 @@ export function open() {
     async refresh() {
       const hourAgo = Math.ceil(now() / Step) * Step - Hour;
       await Promise.all([
-        stats.refresh(),
+        stats.refresh().then(() => (stats.data?.failing.tasks || failing.data?.tasks.length) && findFailing()),
+        failing.data || findFailing(),
         next.refresh({ order: 'next_run', limit: Rows }),
         axis.refresh(axisSpan()),
         lastHour.refresh({ from: hourAgo, to: hourAgo + Hour, step: Hour }),
-        failing.refresh({ last_run: 'failed', order: 'last_failure', limit: Rows }),
         targets.refresh(),
         cluster.refresh(),
       ]);

@@ -83,7 +83,7 @@ export function drawTimeAxis(slots, started, { chosen, pointed, choose, point })
         key: 'looked', class: 'looked', x: place(looked) - 1, y: Top - 8, width: column + 1, height: Ground - Top + 8,
       }),
       drawLabels(begin + 20, present + side - 20, place),
-      slots.map(slot => h('g', { key: slot.time, transform: `translate(${place(Number(slot.time))} 0)` },
+      slots.filter(total).map(slot => h('g', { key: slot.time, transform: `translate(${place(Number(slot.time))} 0)` },
         drawColumn(slot, column - (column > 4 ? 2 : 1), most))),
       h('line', { key: 'ground', class: 'ground', x1: place(begin), x2: width, y1: Ground + .5, y2: Ground + .5 }),
       isYoung && h('text', { key: 'started', class: 'started', x: place(begin) - 12, y: Ground + 4 },
