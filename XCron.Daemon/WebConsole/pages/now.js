@@ -51,7 +51,9 @@ export function open() {
     async refresh() {
       const hourAgo = Math.ceil(now() / Step) * Step - Hour;
       await Promise.all([
-        stats.refresh().then(() => (stats.data?.failing.tasks || failing.data?.tasks.length) && findFailing()),
+        stats.refresh().then(async () => {
+          if (stats.data?.failing.tasks || failing.data?.tasks.length) await findFailing();
+        }),
         failing.data || findFailing(),
         next.refresh({ order: 'next_run', limit: Rows }),
         axis.refresh(axisSpan()),
