@@ -95,7 +95,8 @@ internal readonly struct RequestBody : IDisposable
                 heldBytes = read.Buffer.Length;
                 if (read.IsCompleted)
                 {
-                    (var body, heldBytes) = (new RequestBody(reader, read.Buffer, heldBytes), 0);
+                    var body = new RequestBody(reader, read.Buffer, heldBytes);
+                    heldBytes = 0; // the body releases them
                     return body;
                 }
 
@@ -123,7 +124,7 @@ internal readonly struct RequestBody : IDisposable
         new(ApiCode.TooLarge, $"the request is larger than max_request_bytes ({maxBytes})");
 }
 
-/// <summary>A feature of a connection. While a request waits for its body, closing it loses nothing.</summary>
+/// <summary>Tells a connection that a request waits for its body. The server may then close the connection.</summary>
 internal interface IClientConnection
 {
     void BeginWait();

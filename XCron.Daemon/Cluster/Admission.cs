@@ -314,15 +314,9 @@ internal sealed class MemberSearch(
 
     private async Task AskAsync(string host, Membership membership, CancellationToken cancellationToken)
     {
-        using var late = new CancellationTokenSource(options.ConnectTimeout, timeProvider);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(late.Token, cancellationToken);
-        var request = new IdentifyRequest
-        {
-            NodeId = raft.Self.Value, Address = options.Address, SharedSecret = options.SharedSecret,
-        };
         try
         {
-            var reply = await dialer.IdentifyAsync(host, request, either.Token);
+            var reply = await dialer.ProbeAsync(host, raft.Self, options, timeProvider, cancellationToken);
             var isOurs = reply.ClusterId.Length == 16 && new Guid(reply.ClusterId.Span) == membership.ClusterId;
             if (isOurs && membership.Find(new NodeId(reply.NodeId)) is { } member && member.Id != raft.Self
                 && addresses.Found(member, host, membership))

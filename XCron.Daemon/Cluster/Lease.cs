@@ -196,7 +196,7 @@ internal sealed class Lease(
             Hurry();
     }
 
-    /// <summary>The leader may be removing this node and waiting for its next renewal.</summary>
+    /// <summary>Another node may be removing this node and waiting for its next renewal.</summary>
     public void OwnersChanged() => Hurry();
 
     public void StateReplaced()

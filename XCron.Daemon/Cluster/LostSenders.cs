@@ -1,6 +1,5 @@
 using System.Net.Sockets;
 using XCron.Daemon.Tasks;
-using XCron.Proto.Cluster;
 using XCron.Raft;
 
 namespace XCron.Daemon.Cluster;
@@ -46,15 +45,9 @@ internal sealed class LostSenders(
 
     private async Task<bool> RefusesAsync(Member member, CancellationToken stopping)
     {
-        using var late = new CancellationTokenSource(options.ConnectTimeout, time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(late.Token, stopping);
-        var request = new IdentifyRequest
-        {
-            NodeId = raft.Self.Value, Address = options.Address, SharedSecret = options.SharedSecret,
-        };
         try
         {
-            await dialer.IdentifyAsync(member.Address, request, either.Token);
+            await dialer.ProbeAsync(member.Address, raft.Self, options, time, stopping);
             return false;
         }
         catch (Exception failure) when (failure is PeerCallException or OperationCanceledException)

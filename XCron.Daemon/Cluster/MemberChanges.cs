@@ -83,7 +83,7 @@ internal sealed class MemberChanges(
         while (tasks.Ownership.Find(member.Id) is { LastRenewal: var last } && (last.Busy || last.Applied < drainedAt)
             && timeProvider.GetElapsedTime(start) < options.DrainTimeout + options.RequestTimeout)
         {
-            // Repeated, because its effect ends by itself.
+            // A drain expires after some renewals, so propose it again while waiting.
             var outcome = await raft.ProposeAsync(TaskCommands.EncodeDrain(member.Id, DrainedRenewals));
             if (outcome is not ProposeOutcome.Applied drained || cancellationToken.IsCancellationRequested)
                 return false;

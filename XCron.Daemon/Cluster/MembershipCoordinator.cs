@@ -124,13 +124,7 @@ internal sealed class MembershipCoordinator(
     {
         try
         {
-            using var late = new CancellationTokenSource(options.ConnectTimeout, timeProvider);
-            using var either = CancellationTokenSource.CreateLinkedTokenSource(late.Token, cancellationToken);
-            var question = new IdentifyRequest
-            {
-                NodeId = raft.Self.Value, Address = options.Address, SharedSecret = options.SharedSecret,
-            };
-            return (await dialer.IdentifyAsync(host, question, either.Token), null);
+            return (await dialer.ProbeAsync(host, raft.Self, options, timeProvider, cancellationToken), null);
         }
         catch (PeerCallException failure)
         {

@@ -118,6 +118,24 @@ internal interface IPeerDialer
     Task<StatusReply> StatusAsync(string address, StatusRequest request, CancellationToken cancellationToken);
 }
 
+/// <summary>The question that a member asks to learn which node is at an address.</summary>
+internal static class PeerProbe
+{
+    /// <exception cref="OperationCanceledException">There was no answer within the connect timeout.</exception>
+    public static async Task<IdentifyReply> ProbeAsync(
+        this IPeerDialer dialer, string address, NodeId self, PeerOptions options, TimeProvider time,
+        CancellationToken cancellationToken)
+    {
+        using var late = new CancellationTokenSource(options.ConnectTimeout, time);
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(late.Token, cancellationToken);
+        var request = new IdentifyRequest
+        {
+            NodeId = self.Value, Address = options.Address, SharedSecret = options.SharedSecret,
+        };
+        return await dialer.IdentifyAsync(address, request, either.Token);
+    }
+}
+
 /// <summary>A call to a peer failed because it was unreachable, the connection broke, or the peer refused.</summary>
 internal sealed class PeerCallException(string message, bool refused, Exception? inner = null)
     : IOException(message, inner)

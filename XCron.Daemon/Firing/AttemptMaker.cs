@@ -107,8 +107,8 @@ internal sealed class AttemptMaker(
     }
 
     /// <summary>
-    /// Lets an attempt wait in its queue again. It stops counting at once. Otherwise, on a slow disk, all other
-    /// attempts would be given back too before this is recorded.
+    /// Lets an attempt wait in its queue again. The attempt stops counting towards the limits at once. If it counted
+    /// until a slow disk has recorded this, the queue would give back all its other attempts too.
     /// </summary>
     private async Task<AttemptStep> RequeueAsync(AttemptTicket ticket, CancellationToken stopping)
     {

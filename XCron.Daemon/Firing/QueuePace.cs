@@ -35,8 +35,8 @@ internal sealed class QueuePace(TimeProvider time)
     // Claimed, and not yet sent.
     private int _unsent;
 
-    // How many of those have let their tokens overflow, because they wait for a slow host. No tokens are kept for them,
-    // so they do not delay the runs for other hosts. Invariant: at most _unsent, after Accrue.
+    // How many of those wait for a slow host: one for each token that did not fit into the bucket while they waited.
+    // They reserve no tokens, so they do not delay runs for other hosts. Invariant: at most _unsent, after Accrue.
     private double _stuck;
 
     // Written under the lock, and read by the timing loop without it.
@@ -50,6 +50,9 @@ internal sealed class QueuePace(TimeProvider time)
 
     /// <summary>The claimed attempts whose requests have not ended, even if their tasks have left the queue.</summary>
     public int Open => _open;
+
+    // The tokens that are kept for claimed attempts. Read under the lock.
+    private double Reserved => _unsent - Math.Floor(_stuck);
 
     /// <summary>How many more runs can be claimed now.</summary>
     /// <param name="perSecond">The limit of the queue, or 0.</param>
@@ -73,7 +76,7 @@ internal sealed class QueuePace(TimeProvider time)
             Accrue();
             _perSecond = perSecond;
             _mostAheadSeconds = Math.Max(_aheadSeconds, _unsent + turns == 0 ? 0 : _mostAheadSeconds);
-            var ready = _tokens + (perSecond * _aheadSeconds) - (_unsent - Math.Floor(_stuck)) - turns;
+            var ready = _tokens + (perSecond * _aheadSeconds) - Reserved - turns;
             var wanted = Math.Min(waiting, Math.Max(1, Math.Floor(perSecond * TurnSeconds)));
             if (ready >= wanted)
             {
@@ -90,7 +93,7 @@ internal sealed class QueuePace(TimeProvider time)
     public bool IsOverbooked(double perSecond)
     {
         lock (_lock)
-            return _unsent - Math.Floor(_stuck) > BurstOf(perSecond) + (perSecond * _mostAheadSeconds);
+            return Reserved > BurstOf(perSecond) + (perSecond * _mostAheadSeconds);
     }
 
     /// <summary>The disk counts as slow after two slow claims in a row. One may have waited for an election.</summary>
