@@ -113,6 +113,22 @@ internal sealed class TaskStoreTests
     }
 
     [Test]
+    public void A_shard_holds_more_large_tasks_than_it_can_have_pages()
+    {
+        var large = Make(new Random(1), new TaskId(1), 1) with { Definition = new byte[5000] };
+        var pages = new FramePages();
+        var ids = Enumerable.Range(1, 40_000).Select(id => new TaskId(id)).ToList();
+        var places = ids.ConvertAll(id => pages.Add(large with { Id = id }));
+
+        var held = pages.Hold();
+        places.ForEach(pages.Drop);
+
+        Assert.That(pages.Bytes, Is.Zero);
+        Assert.That(places, Does.Contain(pages.Add(large)), "a free place is used again");
+        Assert.That(places.ConvertAll(place => held[place].Id), Is.EqualTo(ids));
+    }
+
+    [Test]
     public void Names_are_found_by_the_record_alone_however_many_share_a_hash([Range(1, 4)] int seed)
     {
         var random = new Random(seed);

@@ -9,8 +9,8 @@ namespace XCron.Daemon.Tasks.Store;
 /// except for the bytes of retained pages.
 /// </summary>
 /// <remarks>
-/// A large task has a page of its own, which holds the decoded record. A run reads and changes its task a dozen times.
-/// If each of these copied a large body, the garbage collector could not keep up in a small container.
+/// A large task is kept beside the pages, as its decoded record. A run reads and changes its task a dozen times. If
+/// each of these copied a large body, the garbage collector could not keep up in a small container.
 /// </remarks>
 internal sealed class FramePages
 {
@@ -18,30 +18,34 @@ internal sealed class FramePages
     private const int LargestPage = 1 << OffsetBits;
     private const int SmallestPage = 4096;
 
-    /// <summary>A task with a larger frame gets its own page.</summary>
-    private const int MostShared = SmallestPage;
+    /// <summary>A task with a longer frame is a large task.</summary>
+    private const int LongestFrame = SmallestPage;
 
+    /// <summary>The places from here on are the numbers of large tasks.</summary>
+    private const uint FirstLarge = 1u << 31;
+
+    private readonly List<LargeTask?> _large = [];
+    private readonly Stack<int> _freeLarge = [];
     private FramePage?[] _pages = new FramePage?[4];
     private int _open = -1;
 
-    // How many bytes of the shared pages are written, and how many of those are still in use.
+    // How many bytes of the pages are written, and how many of those are still in use.
     private long _written;
     private long _live;
 
-    /// <summary>The memory of all pages, including free space.</summary>
+    /// <summary>The memory of all pages and large tasks, including free space.</summary>
     public long Bytes { get; private set; }
 
-    public StoredTask this[uint place] => TaskAt(_pages, place);
-
-    public static StoredTask TaskAt(FramePage?[] pages, uint place) =>
-        new(pages[place >> OffsetBits]!, (int)(place & (LargestPage - 1)));
+    public StoredTask this[uint place] => place >= FirstLarge
+        ? new(default, _large[(int)(place - FirstLarge)])
+        : new(_pages[place >> OffsetBits]!.FrameAt((int)(place & (LargestPage - 1))), null);
 
     /// <summary>Adds a task and returns its place.</summary>
     public uint Add(TaskRecord record)
     {
         var encoder = new TaskFrame.Encoder(record);
-        if (encoder.FrameBytes > MostShared)
-            return (uint)AddPage(new FramePage(record, encoder.FrameBytes)) << OffsetBits;
+        if (encoder.FrameBytes > LongestFrame)
+            return AddLarge(new LargeTask(record, encoder.FrameBytes));
         encoder.WriteTo(Reserve(encoder.FrameBytes, out var place));
         return place;
     }
@@ -49,7 +53,7 @@ internal sealed class FramePages
     /// <inheritdoc cref="Add(TaskRecord)"/>
     public uint Add(ReadOnlySpan<byte> frame)
     {
-        if (frame.Length > MostShared)
+        if (frame.Length > LongestFrame)
             return Add(new TaskFrame(frame).ToRecord());
         frame.CopyTo(Reserve(frame.Length, out var place));
         return place;
@@ -58,9 +62,15 @@ internal sealed class FramePages
     /// <summary>The task at this place is no longer in use.</summary>
     public void Drop(uint place)
     {
+        if (place >= FirstLarge)
+        {
+            DropLarge((int)(place - FirstLarge));
+            return;
+        }
+
         var number = (int)(place >> OffsetBits);
         var page = _pages[number]!;
-        var bytes = page.Large is null ? this[place].FrameBytes : 0;
+        var bytes = this[place].FrameBytes;
         page.Live -= bytes;
         _live -= bytes;
         if (page.Live == 0 && number != _open)
@@ -83,7 +93,7 @@ internal sealed class FramePages
         var (worst, share) = (-1, 0.0);
         for (var number = 0; number < _pages.Length; number++)
         {
-            if (number == _open || _pages[number] is not { Large: null } page || page.DeadShare <= share)
+            if (number == _open || _pages[number] is not { } page || page.DeadShare <= share)
                 continue;
             (worst, share) = (number, page.DeadShare);
         }
@@ -100,14 +110,40 @@ internal sealed class FramePages
         return !frame.IsEmpty;
     }
 
-    /// <summary>
-    /// Returns all current pages. The caller must release each of them. Later writes do not change the existing frames.
-    /// </summary>
-    public FramePage?[] Hold()
+    /// <summary>Returns a copy for reading, which later writes do not change. The caller must release it.</summary>
+    public FramePages Hold()
     {
         foreach (var page in _pages)
             page?.Hold();
-        return [.. _pages];
+        var copy = new FramePages { _pages = [.. _pages] };
+        copy._large.AddRange(_large);
+        return copy;
+    }
+
+    public void Release()
+    {
+        foreach (var page in _pages)
+            page?.Release();
+    }
+
+    private uint AddLarge(LargeTask task)
+    {
+        if (!_freeLarge.TryPop(out var number))
+        {
+            number = _large.Count;
+            _large.Add(null);
+        }
+
+        _large[number] = task;
+        Bytes += task.MemoryBytes;
+        return FirstLarge + (uint)number;
+    }
+
+    private void DropLarge(int number)
+    {
+        Bytes -= _large[number]!.MemoryBytes;
+        _large[number] = null;
+        _freeLarge.Push(number);
     }
 
     private Span<byte> Reserve(int bytes, out uint place)
@@ -143,13 +179,13 @@ internal sealed class FramePages
         if (free < 0)
         {
             free = _pages.Length;
-            if (free == 1 << (32 - OffsetBits))
+            if (free == FirstLarge >> OffsetBits)
                 throw new InvalidOperationException("A shard has no more room for tasks.");
             Array.Resize(ref _pages, free * 2);
         }
 
         _pages[free] = page;
-        Bytes += page.MemoryBytes;
+        Bytes += page.Bytes.Length;
         return free;
     }
 
@@ -158,60 +194,54 @@ internal sealed class FramePages
         var page = _pages[number]!;
         _pages[number] = null;
         _written -= page.Written;
-        Bytes -= page.MemoryBytes;
+        Bytes -= page.Bytes.Length;
         page.Release();
     }
 }
 
-/// <summary>A task in its page. Valid only while the shard is locked or the page is retained.</summary>
-internal readonly ref struct StoredTask(FramePage page, int offset)
+/// <summary>A frame or a large task. Valid only while the shard is locked or the page is retained.</summary>
+internal readonly ref struct StoredTask(ReadOnlySpan<byte> frame, LargeTask? large)
 {
-    private readonly ReadOnlySpan<byte> _frame = page.Large is null ? page.FrameAt(offset) : default;
-    private readonly FramePage _page = page;
+    private readonly ReadOnlySpan<byte> _frame = frame;
 
-    public TaskId Id => _page.Large?.Id ?? TaskFrame.IdOf(_frame);
+    public TaskId Id => large?.Record.Id ?? TaskFrame.IdOf(_frame);
 
-    public bool IsNew => _page.Large?.IsNew ?? new TaskFrame(_frame).IsNew;
+    public bool IsNew => large?.Record.IsNew ?? new TaskFrame(_frame).IsNew;
 
-    public ReadOnlySpan<byte> Definition => _page.Large?.Definition ?? new TaskFrame(_frame).Definition;
+    public ReadOnlySpan<byte> Definition => large?.Record.Definition ?? new TaskFrame(_frame).Definition;
 
-    public int FrameBytes => _page.Large is null ? _frame.Length : _page.LargeFrameBytes;
+    public int FrameBytes => large?.FrameBytes ?? _frame.Length;
 
-    public TaskRecord ToRecord() => _page.Large ?? new TaskFrame(_frame).ToRecord();
+    public TaskRecord ToRecord() => large?.Record ?? new TaskFrame(_frame).ToRecord();
 
     /// <summary>Writes the frame and returns its length.</summary>
     public int CopyTo(Span<byte> room)
     {
-        if (_page.Large is { } record)
-            new TaskFrame.Encoder(record).WriteTo(room);
-        else
+        if (large is null)
             _frame.CopyTo(room);
+        else
+            new TaskFrame.Encoder(large.Record).WriteTo(room);
         return FrameBytes;
     }
 }
 
-/// <summary>One large task, or an array of frames, which is reused when it is no longer retained.</summary>
-internal sealed class FramePage
+/// <summary>A task that is in no page, and the length that its frame would have.</summary>
+internal sealed record LargeTask(TaskRecord Record, int FrameBytes)
 {
     /// <summary>About what a record or an open run takes as objects, in addition to its content.</summary>
     private const int ObjectBytes = 256;
 
+    public int MemoryBytes => FrameBytes + (ObjectBytes * (1 + (Record.Runs?.Count ?? 0)));
+}
+
+/// <summary>An array of frames, which is reused when it is no longer retained.</summary>
+internal sealed class FramePage(int bytes)
+{
     // The number of users: the shard and each frozen copy. If a copy is never released, the garbage collector frees the
     // array.
     private int _holders = 1;
 
-    public FramePage(int bytes) => Bytes = ArrayPool<byte>.Shared.Rent(bytes);
-
-    public FramePage(TaskRecord large, int frameBytes) => (Bytes, Large, LargeFrameBytes) = ([], large, frameBytes);
-
-    public byte[] Bytes { get; }
-
-    public TaskRecord? Large { get; }
-
-    public int LargeFrameBytes { get; }
-
-    public int MemoryBytes =>
-        Large is null ? Bytes.Length : LargeFrameBytes + (ObjectBytes * (1 + (Large.Runs?.Count ?? 0)));
+    public byte[] Bytes { get; } = ArrayPool<byte>.Shared.Rent(bytes);
 
     /// <summary>Bytes written, from the front.</summary>
     public int Written { get; set; }
@@ -231,7 +261,7 @@ internal sealed class FramePage
     public void Release()
     {
         // Other users are writers of snapshots and readers of frozen copies.
-        if (Interlocked.Decrement(ref _holders) == 0 && Large is null)
+        if (Interlocked.Decrement(ref _holders) == 0)
             ArrayPool<byte>.Shared.Return(Bytes);
     }
 }

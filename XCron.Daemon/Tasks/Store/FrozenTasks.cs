@@ -69,7 +69,7 @@ internal sealed class FrozenTasks(TaskStore store, TaskShard[] shards, int count
 /// <summary>
 /// The tasks of a shard as they were at one moment, in the order of their ids. For one thread at a time.
 /// </summary>
-internal sealed class FrozenShard(uint[] places, FramePage?[] pages) : IDisposable
+internal sealed class FrozenShard(uint[] places, FramePages pages) : IDisposable
 {
     private bool _isDisposed;
 
@@ -81,7 +81,7 @@ internal sealed class FrozenShard(uint[] places, FramePage?[] pages) : IDisposab
         get
         {
             ObjectDisposedException.ThrowIf(_isDisposed, this);
-            return FramePages.TaskAt(pages, places[task]);
+            return pages[places[task]];
         }
     }
 
@@ -90,7 +90,6 @@ internal sealed class FrozenShard(uint[] places, FramePage?[] pages) : IDisposab
         if (_isDisposed)
             return;
         _isDisposed = true;
-        foreach (var page in pages)
-            page?.Release();
+        pages.Release();
     }
 }
