@@ -64,6 +64,7 @@ const isAdmitted = () => signIn().then(() => true, failure => failure instanceof
 
 document.documentElement.lang = language;
 addEventListener('keydown', followKey);
+Routes.find(({ path }) => path.test(location.pathname))?.load(); // while the key is checked
 if (await isAdmitted()) {
   await start(Routes, drawFrame);
   follow(refresh, redraw);

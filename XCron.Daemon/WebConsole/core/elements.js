@@ -25,8 +25,7 @@ const drawnIn = new WeakMap();
  * @returns {Description}
  */
 export function h(tag, properties = {}, ...children) {
-  const { key, ...rest } = properties;
-  return { tag, key, properties: rest, children: flatten(children) };
+  return { tag, key: properties.key, properties, children: flatten(children) };
 }
 
 /**
@@ -71,12 +70,14 @@ function drawChildren(parent, children) {
   drawnIn.set(parent, after);
 }
 
-/** @param {Content[]} children @returns {Child[]} */
-function flatten(children) {
-  return /** @type {any[]} */ (children)
-    .flat(Infinity)
-    .filter(child => child !== null && child !== undefined && child !== false && child !== '')
-    .map(child => (typeof child === 'number' ? String(child) : child));
+/** @param {any[]} children @param {Child[]} flat @returns {Child[]} */
+function flatten(children, flat = []) {
+  for (const child of children) {
+    if (Array.isArray(child)) flatten(child, flat);
+    else if (typeof child === 'number') flat.push(String(child));
+    else if (child) flat.push(child);
+  }
+  return flat;
 }
 
 /** @param {Drawn} drawn */
@@ -114,9 +115,9 @@ function change(last, child) {
 
 /** @param {Element} node @param {Record<string, any>} before @param {Record<string, any>} after */
 function setProperties(node, before, after) {
-  for (const name of new Set([...Object.keys(before), ...Object.keys(after)])) {
+  for (const name in { ...before, ...after }) {
     const value = after[name];
-    if (value === before[name]) continue;
+    if (value === before[name] || name === 'key') continue;
     if (LiveProperties.has(name)) setLive(/** @type {any} */ (node), name, value);
     else if (name.startsWith('on')) /** @type {any} */ (node)[name] = value ?? null;
     else if (value === undefined || value === null || value === false) node.removeAttribute(name);

@@ -20,7 +20,7 @@ let routes = [];
 let frame = () => [];
 
 /** Milliseconds from one refresh of a page to the next: what changes is on it within a second, at half the work. */
-const ShortestPause = 800;
+const ShortestPause = 900;
 
 /** @type {Page} */
 let page;
@@ -55,14 +55,14 @@ export async function navigate(address) {
   document.getElementById('main')?.focus();
 }
 
-/** Draws the page before the browser shows its next picture, however often it is called until then. */
+/** Draws the page soon, and only once. An animation frame would cost a picture even if nothing changes. */
 export function redraw() {
-  if (!isDrawingDue) requestAnimationFrame(drawUnlessPressed);
+  if (!isDrawingDue) setTimeout(drawOrWait);
   isDrawingDue = true;
 }
 
-function drawUnlessPressed() {
-  if (isPressed()) requestAnimationFrame(drawUnlessPressed);
+function drawOrWait() {
+  if (isPressed() || document.hidden) requestAnimationFrame(drawOrWait);
   else draw();
 }
 
@@ -91,8 +91,9 @@ function refresher(page) {
 function draw() {
   isDrawingDue = false;
   clearTimeout(nextTick);
-  nextTick = setTimeout(redraw, 1000);
-  document.title = `${page.title()} · xcron`;
+  nextTick = setTimeout(redraw, 1100);
+  const title = `${page.title()} · xcron`;
+  if (document.title !== title) document.title = title;
   const focused = document.activeElement;
   render(document.body, frame(page));
 

@@ -64,14 +64,14 @@ export function open() {
 function drawWeek(steps, chosen, choose) {
   const most = Math.max(1, ...steps.map(step => step.due ?? 0));
 
-  /** @param {Slot} step */
-  const drawHour = step => {
+  /** @param {Slot} step @param {string} day */
+  const drawHour = (step, day) => {
     const from = Number(step.time);
     const due = step.due ?? 0;
     return from + Hour > now() && h('button', {
       class: `shade${Math.ceil(due / most * Shades)}`, onclick: () => choose(from),
-      title: `${exact(from)}: ${number(due)}`, 'aria-label': `${date(from)} ${clock(from)}: ${short(due)}`,
-      'aria-pressed': String(from === chosen),
+      onpointerover: (/** @type {any} */ event) => { event.target.title = `${exact(from)}: ${number(due)}`; },
+      'aria-label': `${day} ${clock(from)}: ${short(due)}`, 'aria-pressed': String(from === chosen),
     }, due > 0 && short(due));
   };
 
@@ -79,12 +79,20 @@ function drawWeek(steps, chosen, choose) {
   const local = (/** @type {Slot} */ step) => new Date(Number(step.time) * 1000);
   const days = [...Map.groupBy(steps, step => local(step).getDate()).values()].slice(0, Days);
   const hours = [...Array(24).keys()];
+
+  /** @param {Slot[]} steps */
+  const drawDay = steps => {
+    const day = date(Number(steps[0].time));
+    const byHour = Map.groupBy(steps, step => local(step).getHours());
+    return h('tr', { key: steps[0].time },
+      h('th', { scope: 'row' }, day),
+      hours.map(hour => h('td', {}, byHour.get(hour)?.map(step => drawHour(step, day)))));
+  };
+
   return h('div', { class: 'scrolled' }, h('table', { class: 'calendar' },
     h('thead', {}, h('tr', {}, h('td', {}), hours.map(hour => h('th', { scope: 'col' },
       h('span', { class: hour % 3 > 0 && 'hidden' }, String(hour).padStart(2, '0')))))),
-    h('tbody', {}, days.map(day => h('tr', { key: day[0].time },
-      h('th', { scope: 'row' }, date(Number(day[0].time))),
-      hours.map(hour => h('td', {}, day.filter(step => local(step).getHours() === hour).map(drawHour))))))));
+    h('tbody', {}, days.map(drawDay))));
 }
 
 /** @param {number} count @returns {string} "940", "1.2k", "31k" */

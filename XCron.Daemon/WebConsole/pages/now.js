@@ -26,7 +26,6 @@ export function open() {
   const failing = new Question('listTasks');
   const next = new Question('listTasks', 1000);
   const targets = new Question('targets', 5000);
-  const findFailing = () => failing.refresh({ last_run: 'failed', order: 'last_failure', limit: Rows });
 
   /** @type {import('../parts/time-axis.js').View} */
   const view = {
@@ -52,9 +51,9 @@ export function open() {
       const hourAgo = Math.ceil(now() / Step) * Step - Hour;
       await Promise.all([
         stats.refresh().then(async () => {
-          if (stats.data?.failing.tasks || failing.data?.tasks.length) await findFailing();
+          if (!stats.data?.failing.tasks && failing.data?.tasks.length === 0) return;
+          await failing.refresh({ last_run: 'failed', order: 'last_failure', limit: Rows });
         }),
-        failing.data || findFailing(),
         next.refresh({ order: 'next_run', limit: Rows }),
         axis.refresh(axisSpan()),
         lastHour.refresh({ from: hourAgo, to: hourAgo + Hour, step: Hour }),

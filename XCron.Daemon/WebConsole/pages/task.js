@@ -18,14 +18,15 @@ const TimesShown = 10;
 /** @param {string} id @returns {import('../core/router.js').Page} */
 export function open(id) {
   const question = new Question('queryTask');
-  const runs = new Question('listRuns');
-  const times = new Question('listRuns');
+  const runs = new Question('listRuns', 5000);
+  const times = new Question('listRuns', 5000);
 
-  const refresh = () => Promise.all([
-    question.refresh({ task_id: id }),
-    runs.refresh({ task_id: id }),
-    times.refresh({ task_id: id, status: 'due', limit: TimesShown }),
-  ]);
+  const refresh = async () => {
+    const before = JSON.stringify(question.data);
+    await question.refresh({ task_id: id });
+    const how = JSON.stringify(question.data) === before && question.data?.state !== 'running' ? 'refresh' : 'ask';
+    await Promise.all([runs[how]({ task_id: id }), times[how]({ task_id: id, status: 'due', limit: TimesShown })]);
+  };
 
   /** @param {() => Promise<unknown>} action */
   const act = action => async () => {
