@@ -15,6 +15,7 @@ internal static class ScaleProfile
     private static readonly TimeSpan LookAgain = TimeSpan.FromMilliseconds(10);
     private static readonly TimeSpan Idle = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan ProbeTime = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan CleanUpTime = TimeSpan.FromSeconds(3);
     private static readonly TimeSpan SnapshotLimit = TimeSpan.FromSeconds(120);
     private static readonly TimeSpan FireLimit = TimeSpan.FromMinutes(10);
 
@@ -179,6 +180,9 @@ internal static class ScaleProfile
             while (figures.IsSnapshotBeingWritten() && TimeProvider.System.GetElapsedTime(begun) < SnapshotLimit)
                 await Task.Delay(LookAgain, TimeProvider.System);
             var seconds = TimeProvider.System.GetElapsedTime(begun).TotalSeconds;
+
+            // Deleting the older snapshot and the log is a part of the work.
+            await Task.Delay(CleanUpTime, TimeProvider.System);
             probe.RequireSuccess();
             Say($"snapshot: {seconds:0.0} s, {figures.SnapshotMegabytes():0} MB; "
                 + $"creates in the meantime: {Percentiles(probe.Samples)}; without: {Percentiles(without)}");

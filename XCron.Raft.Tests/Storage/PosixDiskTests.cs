@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.Runtime.Versioning;
 using XCron.Raft.Storage;
 
@@ -43,6 +44,29 @@ internal sealed class PosixDiskTests
         Assert.That(_disk.List(), Is.Empty);
         Assert.That(_disk.Exists("b"), Is.False);
         Assert.That(_disk.FreeBytes, Is.GreaterThan(0));
+    }
+
+    [Test]
+    [Platform("Linux")]
+    [CancelAfter(20_000)]
+    public async Task A_large_file_is_freed_in_steps_unless_a_backup_links_to_it(CancellationToken cancellationToken)
+    {
+        const int Bytes = 4 * DeletedFiles.StepBytes;
+        Assume.That(DeletedFiles.IsSupported && _disk.FreeBytes > 5L << 30);
+        using var linked = _disk.Create("linked");
+        using var alone = _disk.Create("alone");
+        linked.SetLength(Bytes);
+        alone.SetLength(Bytes);
+        var backup = Path.Combine(_directory.Path, "backup");
+        using var link = Process.Start("ln", [Path.Combine(_directory.Path, "data", "linked"), backup]);
+        await link.WaitForExitAsync(cancellationToken);
+
+        _disk.Delete("linked");
+        _disk.Delete("alone");
+
+        Assert.That(_disk.List(), Is.Empty);
+        Assert.That(() => alone.Length, Is.EqualTo(DeletedFiles.StepBytes).After(10_000, 10));
+        Assert.That(new FileInfo(backup).Length, Is.EqualTo(Bytes));
     }
 
     [Test]

@@ -17,7 +17,11 @@ internal sealed partial class PosixDisk : IDisk
     internal const UnixFileMode OwnersFile = UnixFileMode.UserRead | UnixFileMode.UserWrite;
     private const UnixFileMode OwnersFolder = OwnersFile | UnixFileMode.UserExecute;
 
+    /// <summary>With less free space, the space of a deleted file may be needed at once.</summary>
+    private const long AmpleBytes = 4L << 30;
+
     private readonly string _directory;
+    private readonly DeletedFiles _deleted = new();
 
     // Stays open, so that a sync works even if the process has no free file descriptor. Null on Windows.
     private readonly SafeFileHandle? _handle;
@@ -68,7 +72,10 @@ internal sealed partial class PosixDisk : IDisk
     {
         try
         {
-            File.Delete(PathOf(name));
+            if (OpenToFreeLater(PathOf(name)) is { } large)
+                DeleteOpen(name, large);
+            else
+                File.Delete(PathOf(name));
         }
         catch (UnauthorizedAccessException error)
         {
@@ -102,6 +109,39 @@ internal sealed partial class PosixDisk : IDisk
         foreach (var folder in folders)
             SyncDirectory(PathOf(folder));
         Sync(_handle, _directory);
+    }
+
+    /// <summary>Returns null if the space of the file is to be freed at once.</summary>
+    private SafeFileHandle? OpenToFreeLater(string path)
+    {
+        try
+        {
+            return DeletedFiles.IsSupported && new FileInfo(path).Length > DeletedFiles.StepBytes
+                && FreeBytes > AmpleBytes
+                    ? File.OpenHandle(path, FileMode.Open, FileAccess.Write, FileShare.ReadWrite | FileShare.Delete)
+                    : null;
+        }
+        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
+        {
+            // Deleting needs neither a file descriptor nor the right to write the file.
+            return null;
+        }
+    }
+
+    private void DeleteOpen(string name, SafeFileHandle file)
+    {
+        try
+        {
+            File.Delete(PathOf(name));
+            SyncDirectory();
+        }
+        catch
+        {
+            file.Dispose();
+            throw;
+        }
+
+        _deleted.Free(file);
     }
 
     /// <summary>
