@@ -301,6 +301,17 @@ internal sealed class MemberChangesTests
     }
 
     [Test]
+    public async Task A_member_is_removed_though_a_full_disk_refuses_its_drain(CancellationToken cancellationToken)
+    {
+        var changes = new MemberChanges(_raft, _dialer, Options, _time, Three().Tasks);
+        _raft.Submit = static _ => new ProposeOutcome.Rejected(RejectReason.DiskFull);
+
+        var answer = await changes.ChangeAsync(MemberAction.Remove, "c:1", cancellationToken);
+
+        Assert.That(answer, Is.EqualTo(new MemberAnswer.Done()));
+    }
+
+    [Test]
     public async Task Elsewhere_the_change_is_passed_on_to_the_leader_once(CancellationToken cancellationToken)
     {
         _raft.Lead(new NodeId(2));

@@ -72,7 +72,7 @@ internal sealed class MemberChanges(
 
     /// <summary>
     /// Gives a member's shards to others and waits until the member reports that it knows this and has no callbacks in
-    /// progress, or until the drain timeout. Returns false if the log cannot be written or the caller has left.
+    /// progress, or until the drain timeout. Returns false if no leader answers or the caller has left.
     /// </summary>
     private async Task<bool> TryDrainAsync(string host, CancellationToken cancellationToken)
     {
@@ -85,6 +85,10 @@ internal sealed class MemberChanges(
         {
             // A drain expires after some renewals, so propose it again while waiting.
             var outcome = await raft.ProposeAsync(TaskCommands.EncodeDrain(member.Id, DrainedRenewals));
+
+            // A removal may be the cure for these, so it goes on without a drain.
+            if (outcome is ProposeOutcome.Rejected { Reason: RejectReason.DiskFull or RejectReason.Overloaded })
+                return true;
             if (outcome is not ProposeOutcome.Applied drained || cancellationToken.IsCancellationRequested)
                 return false;
             drainedAt = Math.Min(drainedAt, drained.Index.Value);
