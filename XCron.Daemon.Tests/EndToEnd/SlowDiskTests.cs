@@ -25,9 +25,9 @@ internal sealed class SlowDiskTests : DaemonFixture
     [TearDown]
     public void DeleteFolder() => _folder?.Delete(recursive: true);
 
-    [TestCase(1, 1)]
-    [TestCase(3, 5)]
-    public async Task Where_each_flush_takes_long_runs_are_late_by_about_that(int nodes, int attempts)
+    [TestCase(1)]
+    [TestCase(3)]
+    public async Task Where_each_flush_takes_long_runs_are_late_by_about_that(int nodes)
     {
         await StartAsync(nodes);
         foreach (var disk in _disks)
@@ -35,9 +35,11 @@ internal sealed class SlowDiskTests : DaemonFixture
 
         var firstDue = NowMs / 1000 + 5;
         var callback = $$"""{"url":"{{Receiver.Url}}"}""";
-        var retry = $$""" "retry":{"max_attempts":{{attempts}}}""";
         var tasks = Enumerable.Range(0, Tasks).Select(i =>
-            $$"""{"type":2,"format":"{{firstDue + (i / 4)}}","name":"{{i}}",{{retry}},"callback":{{callback}}}""");
+            $$"""
+            {"type":2,"format":"{{firstDue + (i / 4)}}","name":"{{i}}","retry":{"max_attempts":{{1 + (i % 2)}}},
+             "callback":{{callback}}}
+            """);
         var create = $$"""{"tasks":[{{string.Join(',', tasks)}}]}""";
         await Eventually.HoldsAsync(
             async () => (await Daemons[0].PostAsync("/xcron/createTasks", create)).GetProperty("code").GetInt32() == 0,
