@@ -65,7 +65,7 @@ internal sealed unsafe class DeletedFiles
             new Thread(() => FreeFrom(file)) { Name = "xcron-raft free", IsBackground = true }.Start();
             return true;
         }
-        catch (OutOfMemoryException)
+        catch (Exception none) when (none is OutOfMemoryException or ThreadStartException)
         {
             // The process may not have more threads.
             return false;
