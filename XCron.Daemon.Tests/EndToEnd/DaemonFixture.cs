@@ -7,7 +7,7 @@ namespace XCron.Daemon.Tests.EndToEnd;
 
 /// <summary>
 /// A target and real daemons on loopback, for each test anew. Such tests mostly wait, so they run side by side; those
-/// that count milliseconds are [NonParallelizable].
+/// that count milliseconds run alone, or only beside the others of their class (ParallelScope.Children).
 /// </summary>
 [Parallelizable]
 internal abstract class DaemonFixture

@@ -7,7 +7,8 @@ namespace XCron.Daemon.Tests.EndToEnd;
 /// longer than its shards stay with it, or is left alone because the others do.
 /// </summary>
 [Category("EndToEnd")]
-[NonParallelizable]
+[Parallelizable(ParallelScope.Children)]
+[FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
 internal sealed class LostProcessTests : ThreeDaemons
 {
     private const int PlacesPerHost = 4;

@@ -4,7 +4,8 @@ namespace XCron.Daemon.Tests.EndToEnd;
 
 /// <summary>Queues of a real cluster, as the service behind them sees it.</summary>
 [Category("EndToEnd")]
-[NonParallelizable]
+[Parallelizable(ParallelScope.Children)]
+[FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
 internal sealed class QueueTests : DaemonFixture
 {
     private const int Queued = 4000;

@@ -4,7 +4,8 @@ namespace XCron.Daemon.Tests.EndToEnd;
 
 /// <summary>Real daemons whose every fsync takes long: runs are late by about that, none is lost or doubled.</summary>
 [Category("EndToEnd")]
-[NonParallelizable]
+[Parallelizable(ParallelScope.Children)]
+[FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
 internal sealed class SlowDiskTests : DaemonFixture
 {
     private const int FlushMs = 600;
@@ -19,7 +20,6 @@ internal sealed class SlowDiskTests : DaemonFixture
         if (!SlowDisk.IsAvailable)
             Assert.Ignore("there is no C compiler");
         _folder = Directory.CreateTempSubdirectory("xcron-disks-");
-        _disks.Clear();
     }
 
     [TearDown]
