@@ -60,12 +60,12 @@ internal sealed class DemoProfile
         {
             await demo.RunAsync(api, stop.Token);
         }
-        catch (OperationCanceledException) when (stop.IsCancellationRequested)
+        catch (HttpRequestException failure)
         {
-            Console.WriteLine("Deleting the demo's tasks.");
+            await Console.Error.WriteLineAsync($"xcron does not answer at {api}: {failure.Message}");
+            return 1;
         }
 
-        await demo.DeleteAsync();
         return 0;
 
         void Stop(PosixSignalContext signal)
@@ -85,7 +85,16 @@ internal sealed class DemoProfile
             await CreateAsync(task);
         Console.WriteLine(
             $"{ShopTasks.All.Length} tasks of an online shop run on {api}. Press Ctrl+C to stop and delete them.");
-        await Task.WhenAll([TakeOrdersAsync(stop), .. ShopTasks.All.Select(task => MakeUpAsync(task, stop))]);
+        try
+        {
+            await Task.WhenAll([TakeOrdersAsync(stop), .. ShopTasks.All.Select(task => MakeUpAsync(task, stop))]);
+        }
+        catch (OperationCanceledException) when (stop.IsCancellationRequested)
+        {
+            Console.WriteLine("Deleting the demo's tasks.");
+        }
+
+        await DeleteAsync();
     }
 
     private async Task CreateAsync(ShopTask task)
