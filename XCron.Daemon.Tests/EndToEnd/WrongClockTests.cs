@@ -40,6 +40,27 @@ internal sealed class WrongClockTests : DaemonFixture
         Assert.That(Receiver.Callbacks.Single().ReceivedMs - createdMs, Is.GreaterThan(2000));
     }
 
+    [TestCase(0, "/periodic")]
+    [TestCase(HourMs, "/periodic", "/later")]
+    public async Task A_node_that_starts_an_hour_later_believes_it_unless_its_clock_is_set_back_within_seconds(
+        long aheadMs, params string[] called)
+    {
+        var daemon = await Daemons.StartOneAsync(prepare: daemon => _clock.AddTo(daemon.Environment));
+        await daemon.CreateOneShotAsync((NowMs / 1000) + 1800, $"{Receiver.Url}/later");
+        await daemon.PostAsync(
+            "/xcron/createTask",
+            $$"""{"type":1,"format":"* * * * * *","callback":{"url":"{{Receiver.Url}}/periodic"} }""");
+        await daemon.KillAsync();
+
+        _clock.Set(HourMs);
+        daemon.Start();
+        await Task.Delay(TimeSpan.FromSeconds(6), TimeProvider.System);
+        _clock.Set(aheadMs);
+        var calls = await Receiver.WaitForAsync(Receiver.Callbacks.Count + 4, TimeSpan.FromSeconds(30));
+
+        Assert.That(calls.Select(static call => call.Path).Distinct(), Is.EquivalentTo(called));
+    }
+
     [Test]
     public async Task A_clock_that_was_an_hour_ahead_for_six_seconds_silences_no_repeating_task()
     {

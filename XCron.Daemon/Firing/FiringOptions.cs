@@ -11,6 +11,9 @@ internal sealed class FiringOptions
     /// <summary>How late a run can start before it counts as missed. Must be much longer than an election.</summary>
     public TimeSpan MisfireThreshold { get; init; } = TimeSpan.FromSeconds(60);
 
+    /// <summary>For how long after its start a process doubts a long outage: <see cref="OutageDoubt"/>.</summary>
+    public TimeSpan ClockPatience { get; init; }
+
     /// <summary>How long a finished task can be queried.</summary>
     public TimeSpan CompletedRetention { get; init; } = TimeSpan.FromHours(24);
 
@@ -112,6 +115,10 @@ internal static partial class FiringTrace
     [LoggerMessage(3002, LogLevel.Warning,
         "The clock was set back by {Milliseconds} ms. Due times follow the new time.")]
     public static partial void ClockSetBack(this ILogger logger, long milliseconds);
+
+    [LoggerMessage(3012, LogLevel.Warning,
+        "A run is {Seconds} s overdue. In case the clock is wrong, runs wait until {Patience} s after the start.")]
+    public static partial void OutageInDoubt(this ILogger logger, long seconds, double patience);
 
     [LoggerMessage(3003, LogLevel.Warning,
         "{Claims} claims could not be written to the log ({Reason}). Trying again in {Milliseconds} ms.")]

@@ -63,6 +63,8 @@ internal sealed class TimingLoop(
     /// </summary>
     public int LongestSleepMs { get; init; } = MaxSleepMs;
 
+    public OutageDoubt Doubt { get; init; } = new(tasks, TimeSpan.Zero, time, logger);
+
     public UnknownZones Zones { get; } = new(tasks);
 
     public int ArmedCount => Volatile.Read(ref _armedCount);
@@ -95,9 +97,12 @@ internal sealed class TimingLoop(
             Expire(id);
         _expired.Clear();
         var turnsMs = TakeTurns();
-        if (_handedOut.Count > 0)
+        if (_handedOut.Count > 0 && !Doubt.Lasts)
+        {
             due.Add(_handedOut);
-        _handedOut.Clear();
+            _handedOut.Clear();
+        }
+
         ShowFigures();
 
         if (_unread.Next is not null)
@@ -239,6 +244,7 @@ internal sealed class TimingLoop(
             rest = rest[frame.Length..];
             var task = new TaskFrame(frame);
             cursor.After = task.Id;
+            Doubt.Look(task, _nowMs);
             if (!cursor.OnlyQueues || !EncodedDefinition.QueueOf(task.Definition).IsEmpty)
                 Load(task);
         }

@@ -2,6 +2,7 @@ using XCron.Daemon.Cluster;
 using XCron.Daemon.Configuration;
 using XCron.Daemon.Diagnostics;
 using XCron.Daemon.Firing;
+using XCron.Daemon.Timing;
 using XCron.Daemon.Tls;
 using XCron.Raft;
 
@@ -32,6 +33,7 @@ internal static class PartOptions
     public static FiringOptions Firing(XCronOptions options, CallbackTls tls, Func<bool> isSpaceScarce) => new()
     {
         MisfireThreshold = options.MisfireThreshold,
+        ClockPatience = SteadyTime.Patience,
         CompletedRetention = options.CompletedRetention,
         MaxConcurrent = options.Callback.MaxConcurrent,
         MaxPerHost = options.Callback.MaxPerHost,
