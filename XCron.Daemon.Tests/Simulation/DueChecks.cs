@@ -21,6 +21,9 @@ internal sealed class DueChecks(
 
     public List<long> Lateness { get; } = [];
 
+    // A proposal that another message overtook on its way to the leader is sent again after some heartbeats.
+    private long MostLateMs => Math.Max(PromptMs, (long)timeouts.Election.TotalMilliseconds);
+
     public void Check(TaskChronicle task)
     {
         var eras = Eras(task);
@@ -123,16 +126,15 @@ internal sealed class DueChecks(
         var first = task.Calls.Where(call => call.ScheduledMs == dueMs).MinBy(static call => call.Attempt);
         if (first is null)
         {
-            wrong($"the run of {task.Id} (story {task.Story}) for {dueMs} was never sent");
+            if (!task.Log.Exists(happened => happened.Kind == LogKind.Delete && happened.AtMs <= dueMs + MostLateMs))
+                wrong($"the run of {task.Id} (story {task.Story}) for {dueMs} was never sent");
             return;
         }
 
         var delayMs = task.Grants[(first.Run, first.Attempt)].Run.DelayMs;
         var lateMs = first.StartMs - dueMs - delayMs;
         Lateness.Add(lateMs);
-
-        // A proposal that another message overtook on its way to the leader is sent again after some heartbeats.
-        if (lateMs > Math.Max(PromptMs, (long)timeouts.Election.TotalMilliseconds))
+        if (lateMs > MostLateMs)
             wrong($"late by {lateMs} ms in quiet times: {first}");
     }
 
