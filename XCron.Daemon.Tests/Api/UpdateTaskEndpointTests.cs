@@ -56,6 +56,21 @@ internal sealed class UpdateTaskEndpointTests
         }
     }
 
+    [TestCase("\"max_runs\":5")]
+    [TestCase("\"format\":\"0,30 * * * *\"")]
+    public async Task A_node_whose_clock_is_behind_does_not_bring_back_a_due_time_that_has_run(string change)
+    {
+        var running = new RunningHost();
+        var task = await running.CreateAsync("hourly");
+        running.Run(task);
+        running.Host.Time.NowMs = 1_800_003_600_000 - 300;
+
+        var answer = await running.Host.PostAsync(Path, $$"""{"name":"hourly",{{change}}}""");
+
+        Assert.That(answer.Code, Is.Zero, answer.Text);
+        Assert.That(running.State.Find(new TaskId(task))!.NextDueMs, Is.GreaterThan(1_800_003_600_000));
+    }
+
     [Test]
     public async Task A_due_time_that_waits_for_the_open_run_counts_for_max_runs()
     {

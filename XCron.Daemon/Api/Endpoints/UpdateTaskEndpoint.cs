@@ -243,6 +243,9 @@ internal sealed class TaskUpdate(TaskValidator validator)
 
     private ApiError? FindDue(ref TaskFields fields, TaskRecord record, bool isSameGrid, long nowMs)
     {
+        // This node's clock can be behind the one that claimed the last run. That due time must not come again.
+        if (fields.Type == TaskType.Periodic)
+            nowMs = Math.Max(nowMs, RunEnding.LastDueMs(record));
         if (fields.Type == TaskType.Periodic || !isSameGrid)
             return validator.CompleteSchedule(ref fields, nowMs) ?? CheckRuns(in fields, record, isSameGrid);
 
