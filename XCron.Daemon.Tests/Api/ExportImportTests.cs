@@ -385,6 +385,7 @@ internal sealed class ExportImportTests
     [TestCase("""{"task_id":"1","due_time":"0","task":{}}""", 1000, "due_time is \"0\"")]
     [TestCase("""{"task_id":"1","run_count":-1,"task":{}}""", 1000, "run_count is -1")]
     [TestCase("""{"task_id":"1","runs_by_hand":1,"task":{}}""", 1000, "runs_by_hand must be")]
+    [TestCase("""{"task_id":"1","run_sequence":9223372036854775807,"task":{}}""", 1000, "from 0 to 2^53")]
     [TestCase("""{"task_id":"1","open_runs":{},"task":{}}""", 1000, "open_runs is an object; must be an array")]
     [TestCase("""{"task_id":"1","open_runs":[1],"task":{}}""", 1000, "open_runs is 1; must be an array")]
     [TestCase("""{"task_id":"1","open_runs":[{}],"task":{}}""", 1000, "\"open_runs.run_sequence\" is missing")]

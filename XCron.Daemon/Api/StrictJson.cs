@@ -154,11 +154,11 @@ internal ref struct StrictJson
         return value || _reader.TokenType == JsonTokenType.False || Refuse(table, field);
     }
 
-    /// <summary>Reads a whole number that is not negative.</summary>
+    /// <summary>Reads a whole number from 0 to 2^53, which leaves room to count on.</summary>
     public bool Count(FieldTable table, int field, out long value)
     {
         value = 0;
-        return (IsNumber && _reader.TryGetInt64(out value) && value >= 0) || Refuse(table, field);
+        return (IsNumber && _reader.TryGetInt64(out value) && value is >= 0 and <= 1L << 53) || Refuse(table, field);
     }
 
     /// <summary>Reads a time: a string of Unix seconds, which must not be 0.</summary>

@@ -84,7 +84,7 @@ internal sealed class TaskMemory(
             return;
 
         var excess = used - (_limit.Bytes * SweepsTo);
-        await sweep.RunAsync((long)Math.Min(excess, _limit.Bytes * SweptAtOnce), stopping);
+        await sweep.RunAsync((long)Math.Ceiling(Math.Min(excess, _limit.Bytes * SweptAtOnce)), stopping);
     }
 
     private static bool HasFinished(StateCounters counters) =>

@@ -169,12 +169,12 @@ internal static class TaskLine
             {
                 Doc = "A due time that waits until the open run has ended.",
             },
-            new("run_sequence", FieldType.Integer, "an integer, not negative")
+            new("run_sequence", FieldType.Integer, "an integer, from 0 to 2^53")
             {
                 Doc = "The number in the run id of the newest run. Later runs have higher numbers.",
             },
-            new("run_count", FieldType.Integer, "an integer, not negative"),
-            new("fail_count", FieldType.Integer, "an integer, not negative"),
+            new("run_count", FieldType.Integer, "an integer, from 0 to 2^53"),
+            new("fail_count", FieldType.Integer, "an integer, from 0 to 2^53"),
             new("runs_by_hand", FieldType.Integer, "an integer, not negative and at most run_sequence")
             {
                 Doc = "How many runs were started by runTask. They do not count towards max_runs.",
