@@ -1,3 +1,5 @@
+using System.Buffers.Binary;
+using System.Net;
 using System.Net.Sockets;
 using System.Text;
 using System.Text.Json;
@@ -67,6 +69,24 @@ internal sealed class UnfriendlyClientTests
         using var reader = new StreamReader(socket.GetStream());
 
         Assert.That(await reader.ReadToEndAsync(limit.Token), Does.StartWith(answer));
+    }
+
+    [Test]
+    public void A_stranger_on_the_peer_port_cannot_make_the_node_collect_a_large_message()
+    {
+        const int Bytes = 15 << 20;
+        var message = new byte[5 + Bytes];
+        BinaryPrimitives.WriteInt32BigEndian(message.AsSpan(1), Bytes);
+        using var http = new HttpClient();
+        using var request = new HttpRequestMessage(
+            HttpMethod.Post, $"http://127.0.0.1:{_daemon.Ports.Peer}/xcron.cluster.v1.ClusterPeer/Identify")
+        {
+            Version = HttpVersion.Version20,
+            VersionPolicy = HttpVersionPolicy.RequestVersionExact,
+            Content = new ByteArrayContent(message) { Headers = { ContentType = new("application/grpc") } },
+        };
+
+        Assert.That(async () => await http.SendAsync(request), Throws.InstanceOf<HttpRequestException>());
     }
 
     [TestCaseSource(nameof(Requests))]

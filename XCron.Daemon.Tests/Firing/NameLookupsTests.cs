@@ -76,6 +76,20 @@ internal sealed class NameLookupsTests
     }
 
     [Test]
+    public async Task A_name_that_gets_no_thread_within_two_seconds_is_a_shortage_of_this_node(CancellationToken token)
+    {
+        var silent = Enumerable.Range(0, NameLookups.MostAtOnce)
+            .Select(i => _lookups.FindAsync($"silent{i}.test", token)).ToArray();
+        var waiting = _lookups.FindAsync("a.test", token);
+
+        _clock.Advance(2000);
+
+        Assert.That(async () => await waiting, Throws.InstanceOf<ShortageException>());
+        _isAnswered.Set();
+        await Task.WhenAll(silent);
+    }
+
+    [Test]
     public async Task A_name_that_was_found_lately_does_not_wait_behind_names_that_nobody_answers_for(
         CancellationToken token)
     {

@@ -19,7 +19,7 @@ internal sealed class NameLookups
 
     private static readonly TimeSpan Remembered = TimeSpan.FromHours(1);
 
-    /// <summary>How long to wait for a DNS server if there are known addresses.</summary>
+    /// <summary>How long to wait for a free thread, and for a DNS server if there are known addresses.</summary>
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(2);
 
     private readonly Lock _gate = new();
@@ -45,7 +45,7 @@ internal sealed class NameLookups
         (_lookUp, _time, _logger, _seldom) = (lookUp, time, logger, new LogThrottle(time));
 
     /// <exception cref="SocketException">The name has no address, or no DNS server responded.</exception>
-    /// <exception cref="ShortageException">No thread could be started.</exception>
+    /// <exception cref="ShortageException">No thread was free or could be started.</exception>
     /// <exception cref="OperationCanceledException">The wait was cancelled. The lookup continues.</exception>
     public async Task<IPAddress[]> FindAsync(string name, CancellationToken cancellationToken)
     {
@@ -76,8 +76,24 @@ internal sealed class NameLookups
     {
         if (Find(name) is { } known)
             return await known.WaitAsync(cancellationToken);
-        await places.Reader.ReadAsync(cancellationToken);
+        if (!places.Reader.TryRead(out _))
+            await WaitForPlaceAsync(places, cancellationToken);
         return await Begin(name, places).WaitAsync(cancellationToken);
+    }
+
+    /// <summary>The target is not to blame if other names occupy all threads, so its attempt must not fail.</summary>
+    private async Task WaitForPlaceAsync(Channel<bool> places, CancellationToken cancellationToken)
+    {
+        using var patience = new CancellationTokenSource(Patience, _time);
+        using var linked = CancellationTokenSource.CreateLinkedTokenSource(patience.Token, cancellationToken);
+        try
+        {
+            await places.Reader.ReadAsync(linked.Token);
+        }
+        catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested && places == _places)
+        {
+            throw new ShortageException($"this node is already waiting for {MostAtOnce} DNS lookups");
+        }
     }
 
     private IPAddress[]? LastOf(string name)

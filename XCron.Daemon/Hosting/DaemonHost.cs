@@ -1,3 +1,4 @@
+using System.Buffers;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.AspNetCore.Server.Kestrel.Https;
@@ -85,6 +86,7 @@ internal static class DaemonHost
             context => context.Connection.LocalPort == options.PeerPort,
             peers =>
             {
+                peers.Use(FirstPeerMessage.AwaitAsync);
                 peers.UseRouting();
                 peers.UseEndpoints(endpoints =>
                 {
@@ -108,6 +110,7 @@ internal static class DaemonHost
         kestrel.Limits.MinRequestBodyDataRate = LeastPace;
         kestrel.Limits.MinResponseDataRate = LeastPace;
         kestrel.Limits.MaxRequestBodySize = null; // the API has its own limit and names it in the response
+        kestrel.Limits.Http2.MaxStreamsPerConnection = FirstPeerMessage.MostCalls;
         kestrel.Limits.Http2.InitialConnectionWindowSize = 8 << 20;
         kestrel.Limits.Http2.InitialStreamWindowSize = 4 << 20;
         var limits = kestrel.ApplicationServices.GetServices<ConnectionLimit>().ToDictionary(limit => limit.Port);
@@ -133,6 +136,60 @@ internal static class DaemonHost
             if (tls.Peer is { } peer)
                 listen.Secure(peer);
         });
+    }
+}
+
+/// <summary>
+/// The first message of a call on peer_port contains the shared secret. Until it has arrived, the caller is a stranger
+/// and gets little memory and time. gRPC alone would wait forever, and for a message of up to 16 MiB.
+/// </summary>
+internal static class FirstPeerMessage
+{
+    /// <summary>The highest number of calls on one connection. Further ones wait at the caller.</summary>
+    public const int MostCalls = 32;
+
+    private const int MostBytes = 4096;
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(5);
+
+    public static async Task AwaitAsync(HttpContext context, RequestDelegate next)
+    {
+        var connection = context.Features.Get<IClientConnection>();
+        connection?.BeginWait();
+        var hasArrived = await HasArrivedAsync(context.Request);
+        connection?.EndWait();
+        if (hasArrived)
+            await next(context);
+        else
+            context.Abort();
+    }
+
+    /// <summary>Leaves the message in the body.</summary>
+    private static async Task<bool> HasArrivedAsync(HttpRequest request)
+    {
+        using var limit = new CancellationTokenSource(Patience);
+        try
+        {
+            while (true)
+            {
+                var read = await request.BodyReader.ReadAsync(limit.Token);
+                var (wanted, arrived) = (LengthOf(read.Buffer), read.Buffer.Length);
+                request.BodyReader.AdvanceTo(read.Buffer.Start, arrived < wanted ? read.Buffer.End : read.Buffer.Start);
+                if (wanted > MostBytes || arrived >= wanted || read.IsCompleted)
+                    return wanted <= Math.Min(MostBytes, arrived);
+            }
+        }
+        catch (Exception gone) when (gone is OperationCanceledException or IOException)
+        {
+            return false;
+        }
+    }
+
+    /// <summary>gRPC writes a flag and the length, as four big-endian bytes, before each message.</summary>
+    private static long LengthOf(ReadOnlySequence<byte> body)
+    {
+        const int PrefixBytes = 5;
+        var prefix = new SequenceReader<byte>(body);
+        return PrefixBytes + (prefix.TryRead(out _) && prefix.TryReadBigEndian(out int length) ? (uint)length : 0L);
     }
 }
 
