@@ -115,6 +115,71 @@ internal sealed class LeaseTests
     }
 
     [Test]
+    public void A_session_holds_for_thirty_seconds_at_most()
+    {
+        var world = new SessionWorld(3) { FlushMs = 10_000 };
+
+        world.GoOn(25_000);
+
+        Assert.That(world.Log.Tasks.Ownership.Live.Max(static live => live.LastRenewal.HoldMs), Is.EqualTo(30_000));
+    }
+
+    [Test]
+    public void Rejected_renewals_do_not_make_the_next_one_hold_longer()
+    {
+        var world = new SessionWorld(3);
+        world.GoOn(5000);
+        var node = world.Nodes[1];
+        node.IsDiskFull = true;
+        world.GoOn(10_000);
+        node.IsDiskFull = false;
+        var longestMs = 0L;
+
+        world.GoOn(1000, () =>
+            longestMs = Math.Max(longestMs, world.Log.Tasks.Ownership.Find(node.Self)?.LastRenewal.HoldMs ?? 0));
+
+        Assert.That(longestMs, Is.EqualTo(2000));
+    }
+
+    [Test]
+    public void A_renewal_under_way_that_holds_less_than_the_last_one_shortens_the_right_to_send()
+    {
+        var world = new SessionWorld(3) { FlushMs = 2500 };
+        world.GoOn(15_000);
+        var cut = world.Nodes[2];
+        world.FlushMs = 5;
+
+        // It applies its last long renewal. Only the others apply the short one that follows.
+        for (var asked = cut.Proposed.Count; cut.Proposed.Count < asked + 2;)
+            world.GoOn(1);
+        cut.IsBehind = true;
+        var hasEnded = false;
+
+        world.GoOn(6000, () =>
+        {
+            hasEnded |= !world.Log.Tasks.Ownership.IsAlive(cut.Session);
+            Assert.That(hasEnded && cut.Lease.MaySend, Is.False, "it may send although its session has ended");
+        });
+        Assert.That(hasEnded);
+    }
+
+    [Test]
+    public void After_all_nodes_were_paused_the_first_one_that_goes_on_waits_for_the_others()
+    {
+        var world = new SessionWorld(3);
+        world.GoOn(5100);
+        foreach (var node in world.Nodes)
+            node.IsPaused = true;
+        world.GoOn(10_000);
+
+        world.Nodes[0].IsPaused = false;
+
+        world.GoOn(900, () => Assert.That(world.Log.Tasks.Ownership.Live, Has.Length.EqualTo(3)));
+        world.GoOn(600);
+        Assert.That(world.Log.Tasks.Ownership.Live, Has.Length.EqualTo(1), "but only for half an owner timeout");
+    }
+
+    [Test]
     public void One_that_was_paused_takes_nobody_for_silent_whose_renewals_it_has_not_read()
     {
         var world = new SessionWorld(3);

@@ -110,6 +110,9 @@ internal sealed class SessionWorld
 
         public bool IsAlone { get; set; }
 
+        /// <summary>Its proposals are rejected.</summary>
+        public bool IsDiskFull { get; set; }
+
         /// <summary>When it proposed something, in true time.</summary>
         public List<long> Proposed { get; } = [];
 
@@ -143,6 +146,8 @@ internal sealed class SessionWorld
         public async ValueTask<ProposeOutcome> ProposeAsync(ReadOnlyMemory<byte> command)
         {
             Proposed.Add(_world.NowMs);
+            if (IsDiskFull)
+                return new ProposeOutcome.Rejected(RejectReason.DiskFull);
             ProposeOutcome.Applied? applied = null;
             _world._agenda.After(_world.FlushMs, () => applied = _world.Log.Apply(command));
             for (var began = _clock.GetTimestamp(); _clock.GetElapsedTime(began) < TimeSpan.FromSeconds(3);)

@@ -38,7 +38,7 @@ internal sealed class Lease(
     // each renewal in progress. There is usually one in progress; more if a disk flush takes longer than the request
     // timeout.
     private long _appliedUntil;
-    private readonly Queue<(long Proposed, long Until)> _underWay = new();
+    private readonly List<(long Proposed, long Until)> _underWay = [];
     private long _lastProposed;
 
     // The earliest of these times. Written under _gate, read by every attempt.
@@ -164,8 +164,7 @@ internal sealed class Lease(
             Volatile.Write(ref _slowestMs, (long)Math.Ceiling(_trips.Max(static trip => trip.Took.TotalMilliseconds)));
             var hadRunOut = now >= _until;
             _appliedUntil = HalfHoldAfter(session.LastRenewal);
-            while (_underWay.TryPeek(out var first) && first.Proposed <= session.LastRenewal.Proposed)
-                _underWay.Dequeue();
+            _underWay.RemoveAll(renewal => renewal.Proposed <= session.LastRenewal.Proposed);
             LimitRight();
             isRegained = hadRunOut && now < _until;
             if (isRegained)
@@ -228,6 +227,12 @@ internal sealed class Lease(
         {
             var outcome = await replica.ProposeAsync(TaskCommands.EncodeRenew(Next()));
             _isInDoubt = outcome is not ProposeOutcome.Applied;
+            if (outcome is ProposeOutcome.Rejected)
+            {
+                // No node will apply it, and it says nothing about the speed of the disks.
+                lock (_gate)
+                    _underWay.RemoveAll(renewal => renewal.Proposed == _lastProposed);
+            }
         }
 
         if (_isInDoubt)
@@ -243,7 +248,7 @@ internal sealed class Lease(
         lock (_gate)
         {
             // If the disks have just become slow, the renewals in progress show it first.
-            var trip = _underWay.TryPeek(out var oldest) ? time.GetElapsedTime(oldest.Proposed) : TimeSpan.Zero;
+            var trip = _underWay is [var oldest, ..] ? time.GetElapsedTime(oldest.Proposed) : TimeSpan.Zero;
             var hold = TimeSpan.FromTicks(Math.Clamp(
                 4 * Math.Max(trip.Ticks, _lastTrip.Ticks),
                 ownerTimeout.Ticks,
@@ -269,7 +274,7 @@ internal sealed class Lease(
             };
 
             // Others may apply this renewal before this node does, so it limits the right to send from now on.
-            _underWay.Enqueue((renewal.Proposed, HalfHoldAfter(renewal)));
+            _underWay.Add((renewal.Proposed, HalfHoldAfter(renewal)));
             LimitRight();
             return renewal;
         }
