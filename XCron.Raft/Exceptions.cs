@@ -33,15 +33,7 @@ public sealed class UnsupportedFormatException : IOException
     internal UnsupportedFormatException(string file, uint format, uint known)
         : base($"{file} has format {format}; this version reads format {known}. Start the version that wrote it.")
     {
-        File = file;
-        Format = format;
     }
-
-    /// <summary>The file's name in the data directory.</summary>
-    public string File { get; }
-
-    /// <summary>The format it has.</summary>
-    public uint Format { get; }
 }
 
 /// <summary>
@@ -50,11 +42,10 @@ public sealed class UnsupportedFormatException : IOException
 /// </summary>
 public sealed class DiskFullException : IOException
 {
-    internal DiskFullException(string message, string file, Exception? cause = null)
-        : base(message, cause) => File = file;
-
-    /// <summary>The name of the file in the data directory.</summary>
-    public string File { get; }
+    internal DiskFullException(string message, Exception? cause = null)
+        : base(message, cause)
+    {
+    }
 }
 
 /// <summary>
@@ -78,10 +69,9 @@ public sealed class DirectoryLockedException : IOException
         : base(
             $"The data directory {directory} is in use by another process. Stop that process, or use a different "
             + "directory (raft_dir).",
-            cause) => Directory = directory;
-
-    /// <summary>The path that was passed to <see cref="RaftDirectory.Open"/>.</summary>
-    public string Directory { get; }
+            cause)
+    {
+    }
 }
 
 /// <summary>

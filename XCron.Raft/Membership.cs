@@ -12,8 +12,8 @@ public sealed class Membership
 {
     internal const int MaxMembers = 255;
 
-    // The first format has no epoch, and is what is written where that is 0, so that older versions read it.
-    private const byte FirstFormat = 1;
+    // The first byte. The short form leaves out the epoch, which is 0 unless the cluster was recovered.
+    private const byte ShortFormat = 1;
     private const byte Format = 2;
 
     /// <param name="clusterId">The id of the cluster: random, not empty, and never changed.</param>
@@ -79,7 +79,7 @@ public sealed class Membership
     {
         using var stream = new MemoryStream();
         Span<byte> number = stackalloc byte[8];
-        stream.WriteByte(Epoch == 0 ? FirstFormat : Format);
+        stream.WriteByte(Epoch == 0 ? ShortFormat : Format);
         stream.Write(ClusterId.ToByteArray());
         if (Epoch > 0)
         {
@@ -116,12 +116,12 @@ public sealed class Membership
     {
         var rest = encoded;
         var format = Take(ref rest, 1)[0];
-        if (format is < FirstFormat or > Format)
+        if (format is < ShortFormat or > Format)
             throw new FormatException($"Membership of format {format}; this version reads up to {Format}.");
 
         var clusterId = new Guid(Take(ref rest, 16));
-        var epoch = format == FirstFormat ? 0 : BinaryPrimitives.ReadInt64LittleEndian(Take(ref rest, 8));
-        if (epoch < 0 || (epoch == 0) != (format == FirstFormat))
+        var epoch = format == ShortFormat ? 0 : BinaryPrimitives.ReadInt64LittleEndian(Take(ref rest, 8));
+        if (epoch < 0 || (epoch == 0) != (format == ShortFormat))
             throw new FormatException($"A membership of format {format} with epoch {epoch}.");
 
         var members = new Member[Take(ref rest, 1)[0]];

@@ -43,9 +43,11 @@ internal sealed partial class PackageTests
         var first = await RunAsync(project.FullName, "run", "-c", "Release");
         var second = await RunAsync(project.FullName, "run", "-c", "Release", "--no-build");
 
-        var expected = "applied with code 0\n" + string.Concat(Enumerable.Repeat("colour is blue\n", 3));
-        Assert.That(first, Does.EndWith(expected));
-        Assert.That(second, Is.EqualTo(expected));
+        Assert.That(first, Does.EndWith(Expected(5)));
+        Assert.That(second, Is.EqualTo(Expected(10)));
+
+        static string Expected(int sum) =>
+            $"counted to {sum}\n" + string.Concat(Enumerable.Repeat($"the sum is {sum}\n", 3));
     }
 
     [Test]

@@ -88,6 +88,45 @@ internal sealed class ProposalRuleTests
     }
 
     [Test]
+    public void A_refusal_that_is_lost_is_repeated()
+    {
+        var cluster = new CoreCluster(3);
+        var leader = cluster.Elect(1);
+        cluster[3].HearOfDisk(DiskHealth.Low);
+        cluster[2].HearOfDisk(DiskHealth.Low);
+        cluster.Run(300);
+        var lost = 0;
+        cluster.Loses = message => message is Message.ProposeRefusal && lost++ == 0;
+        cluster[2].Propose();
+        cluster.Settle();
+        var atFirst = cluster[2].Refused.Count;
+
+        cluster.Run(leader.Options.ElectionTimeoutMs);
+
+        Assert.That((atFirst, cluster[2].Refused.Count), Is.EqualTo((0, 1)));
+    }
+
+    [Test]
+    public void The_proposals_in_a_snapshot_are_not_taken_again(
+        [Values(2, 3)] int number, [Values] bool isInstalled)
+    {
+        var mark = new SnapshotMark(new LogIndex(5), new Term(1), Make.Cluster(3), new LogIndex(1))
+        {
+            Proposals = [new ProposalId(Make.Id(2), Process, 2)],
+        };
+        var hardState = new HardState(new Term(1), NodeId.None);
+        var log = new ReplicaLog(
+            new CoreOptions { Self = Make.Id(1) },
+            isInstalled
+                ? Make.State(Make.Cluster(3), [1])
+                : new RecoveredState(hardState, mark, [], mark.Index) { Proposals = mark.Proposals });
+        if (isInstalled)
+            log.InstallSnapshot(mark);
+
+        Assert.That(log.AllProposals().Add(new ProposalId(Make.Id(2), Process, number)), Is.EqualTo(number == 3));
+    }
+
+    [Test]
     public void A_proposal_is_rejected_when_a_later_one_is_applied_without_it()
     {
         var (outcomes, proposals) = ThreeProposals();

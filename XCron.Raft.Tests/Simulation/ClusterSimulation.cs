@@ -395,8 +395,9 @@ internal sealed class ClusterSimulation : INodeWatch, IMessageWatch
 
         foreach (var (asked, restores) in proposals)
         {
-            if (asked.Outcome is ProposeOutcome.Unknown && asked.Node.Machine.Restores == restores)
-                Assert.Fail($"{asked.Node.Id} could reach a majority and got no outcome: {_cluster.Standing()}");
+            if (asked.Outcome is ProposeOutcome.Unknown or ProposeOutcome.Rejected { Reason: RejectReason.NoLeader }
+                && asked.Node.Machine.Restores == restores)
+                Assert.Fail($"{asked.Node.Id} could reach a majority and got {asked.Outcome}: {_cluster.Standing()}");
         }
 
         Coverage.Reached(RareEvent.LeaderLostWithoutDoubt);

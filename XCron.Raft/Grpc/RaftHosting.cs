@@ -11,9 +11,9 @@ namespace XCron.Raft.Grpc;
 public static class RaftHosting
 {
     /// <summary>
-    /// Adds a node that starts and stops with the application. When the application has started, <see cref="RaftNode"/>
-    /// and <typeparamref name="TStateMachine"/> are available as services. If the node fails (<see
-    /// cref="RaftNode.Completion"/>), the application stops. A leader hands over before it stops.
+    /// Adds a node that starts and stops with the application. <see cref="RaftNode"/> and <typeparamref
+    /// name="TStateMachine"/> are available as services. If the node fails (<see cref="RaftNode.Completion"/>), the
+    /// application stops. A leader hands over before it stops.
     /// </summary>
     /// <typeparam name="TStateMachine">The state machine. Created once, with the services of the
     /// application.</typeparam>
@@ -37,14 +37,8 @@ public static class RaftHosting
         return services
             .AddSingleton<TStateMachine>()
             .AddSingleton(provider => new GrpcRaftTransport(transport ?? new(), LoggerOf(provider)))
-            .AddSingleton(provider => new HostedNode(
-                directory,
-                options ?? new(),
-                provider.GetRequiredService<TStateMachine>(),
-                provider.GetRequiredService<GrpcRaftTransport>(),
-                LoggerOf(provider)))
-            .AddSingleton(static provider => provider.GetRequiredService<HostedNode>().Node)
-            .AddHostedService(static provider => provider.GetRequiredService<HostedNode>());
+            .AddSingleton(provider => Start(provider, directory, options, provider.GetRequiredService<TStateMachine>()))
+            .AddHostedService<HostedNode>();
     }
 
     /// <summary>
@@ -58,37 +52,27 @@ public static class RaftHosting
         return endpoints.MapGrpcService(endpoints.ServiceProvider.GetRequiredService<GrpcRaftTransport>().Service);
     }
 
+    // Services are created synchronously, and a host creates all hosted services before it starts the first one. They
+    // can only depend on the node if this call waits for its start.
+#pragma warning disable RS0030
+    private static RaftNode Start(
+        IServiceProvider provider, RaftDirectory directory, RaftOptions? options, IStateMachine stateMachine) =>
+        Task.Run(() => RaftNode.StartAsync(
+            directory, options ?? new(), stateMachine, provider.GetRequiredService<GrpcRaftTransport>(),
+            LoggerOf(provider))).GetAwaiter().GetResult();
+#pragma warning restore RS0030
+
     private static ILogger LoggerOf(IServiceProvider provider) =>
         provider.GetRequiredService<ILoggerFactory>().CreateLogger("XCron.Raft");
 }
 
-/// <summary>
-/// Starts the node before the web server, and stops it first. Otherwise the web server would wait for the streams of
-/// the other nodes.
-/// </summary>
-internal sealed class HostedNode(
-    RaftDirectory directory, RaftOptions options, IStateMachine stateMachine, IRaftTransport transport, ILogger logger)
-    : BackgroundService, IHostedLifecycleService
+/// <summary>Stops the node before the web server, which would otherwise wait for the streams of other nodes.</summary>
+internal sealed class HostedNode(RaftNode node) : BackgroundService, IHostedLifecycleService
 {
-    private RaftNode? _node;
-
-    public RaftNode Node => _node
-        ?? throw new InvalidOperationException("The node starts with the application, and is a service from then on.");
-
-    public override async Task StartAsync(CancellationToken cancellationToken)
-    {
-        _node = await RaftNode.StartAsync(directory, options, stateMachine, transport, logger, cancellationToken)
-            .ConfigureAwait(false);
-        await base.StartAsync(cancellationToken).ConfigureAwait(false);
-    }
-
     public async Task StoppingAsync(CancellationToken cancellationToken)
     {
-        if (_node is null)
-            return;
-
-        await _node.TransferLeadershipAsync(cancellationToken: cancellationToken).ConfigureAwait(false);
-        await _node.DisposeAsync().ConfigureAwait(false);
+        await node.TransferLeadershipAsync(cancellationToken: cancellationToken).ConfigureAwait(false);
+        await node.DisposeAsync().ConfigureAwait(false);
     }
 
     public Task StartingAsync(CancellationToken cancellationToken) => Task.CompletedTask;
@@ -98,5 +82,5 @@ internal sealed class HostedNode(
     public Task StoppedAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
     /// <summary>If the node fails, this ends with its exception, and the host stops the application.</summary>
-    protected override Task ExecuteAsync(CancellationToken stoppingToken) => Node.Completion;
+    protected override Task ExecuteAsync(CancellationToken stoppingToken) => node.Completion;
 }
