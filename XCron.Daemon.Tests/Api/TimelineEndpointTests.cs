@@ -56,6 +56,18 @@ internal sealed class TimelineEndpointTests
     }
 
     [Test]
+    public async Task A_run_that_its_jitter_delays_is_not_late()
+    {
+        var task = await _running.CreateAsync("spread", more: ",\"jitter\":3600");
+        Host.Time.NowMs = _running.State.Find(new(task))!.NextRunMs - 1;
+
+        var steps = await StepsAsync(1_800_000_000, 1_800_007_200, 7200);
+
+        Assert.That(Host.Time.NowMs, Is.GreaterThan(1_800_003_620_000), "it is delayed past its step");
+        Assert.That(steps.Single().GetRawText(), Is.EqualTo("""{"time":"1800000000","due":1}"""));
+    }
+
+    [Test]
     public async Task What_should_have_begun_is_late()
     {
         await _running.CreateAsync("hourly");

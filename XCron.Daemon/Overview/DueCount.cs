@@ -112,8 +112,11 @@ internal sealed class DueTable(long madeMs, TimeSpan ahead)
             Count(task.QueuedDueMs, 1);
         if (task.NextDueMs == 0 || PlaceOf(task.NextDueMs) >= _due.Length)
             return;
-        if (task.NextDueMs > madeMs || !IsInQueue(task))
-            Count(task.NextDueMs, 1);
+
+        // Nor is a run that its jitter delays.
+        var nextMs = task.NextDueMs > madeMs ? task.NextDueMs : task.NextRunMs;
+        if (nextMs > madeMs || !IsInQueue(task))
+            Count(nextMs, 1);
         if (ScheduleKey.Of(task, _terms) is not { } key)
             return;
         if (_repeating.TryGetValue(key, out var same))
