@@ -29,8 +29,10 @@ internal sealed class NodeWatchTests
             OldestOverdueMs = () => _overdueMs, FreeDiskShare = () => _freeDisk, Members = () => _members,
         };
         var options = new AlertOptions { To = [Address] };
-        _watch = new NodeWatch(_log.Tasks, new MemoryProposer(_log), Self, options, figures, _clock);
-        _watchOfNobody = new NodeWatch(_log.Tasks, new MemoryProposer(_log), Self, new AlertOptions(), figures, _clock);
+        _watch = new NodeWatch(
+            _log.Tasks, new MemoryProposer(_log), Self, options, figures, _clock, NullLogger.Instance);
+        _watchOfNobody = new NodeWatch(
+            _log.Tasks, new MemoryProposer(_log), Self, new AlertOptions(), figures, _clock, NullLogger.Instance);
         _log.Apply(TaskCommands.EncodeAlert(new RecordAlert { Address = Address.Hash, Configured = { Address.Hash } }));
     }
 

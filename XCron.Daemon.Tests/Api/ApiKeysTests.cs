@@ -132,6 +132,18 @@ internal sealed class ApiKeysTests
     }
 
     [Test]
+    public async Task The_audit_trail_names_the_task_of_a_delete_whose_outcome_is_unknown()
+    {
+        var told = new List<string>();
+        var host = new ApiHost(audit: told);
+        host.Replica.Ending = new Raft.ProposeOutcome.Unknown();
+
+        await host.PostAsync("/xcron/deleteTask", """{"name":"settle"}""");
+
+        Assert.That(told.Single(), Does.EndWith("\"code\":1050} for task settle"));
+    }
+
+    [Test]
     public async Task An_export_changes_nothing_so_the_audit_trail_does_not_contain_its_secrets()
     {
         var told = new List<string>();

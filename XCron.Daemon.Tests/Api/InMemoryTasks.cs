@@ -23,6 +23,8 @@ internal sealed class InMemoryTasks : ITaskReader
 
     public AlertState Alerts { get; set; } = new();
 
+    public IReadOnlyList<FailedRun> Failures => [];
+
     public QueueTable Queues { get; } = new();
 
     public long TaskBytes => _tasks.Bytes;

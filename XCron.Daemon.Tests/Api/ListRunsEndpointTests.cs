@@ -1,5 +1,6 @@
 using System.Text.Json;
 using XCron.Daemon.Overview;
+using XCron.Daemon.Tasks;
 using XCron.Daemon.Tests.Tasks;
 
 namespace XCron.Daemon.Tests.Api;
@@ -197,6 +198,25 @@ internal sealed class ListRunsEndpointTests
         Assert.That(
             (await other.GetAsync(timeline)).Data.GetRawText(),
             Is.EqualTo((await Host.GetAsync(timeline)).Data.GetRawText()));
+    }
+
+    [Test]
+    public async Task After_a_restart_a_failed_run_is_listed_although_its_task_has_forgotten_it()
+    {
+        var running = new RunningHost();
+        var task = await running.CreateAsync("settle");
+        running.Run(task, httpStatus: 503);
+        for (var run = 0; run < RunHistory.Kept; run++)
+            running.Run(task);
+        var before = await running.Host.GetAsync($"{Path}?status=failed");
+
+        var state = ApiHost.NewState();
+        var other = new ApiHost(state: state);
+        await state.RestoreAsync(new MemoryStream(await StateFixture.SnapshotOf(running.State)), default);
+        await other.Services.Runs.Seeded;
+
+        var after = await other.GetAsync($"{Path}?status=failed");
+        Assert.That(after.Data.GetRawText(), Is.EqualTo(before.Data.GetRawText()).And.Contain("HTTP 503"));
     }
 
     [TestCase("status=done", "status is \"done\"; must be one of ok, failed, skipped, running, waiting, due")]

@@ -44,6 +44,47 @@ internal sealed class RunFailedEndpointTests
     }
 
     [Test]
+    public async Task A_call_that_fails_halfway_says_how_many_runs_it_has_started()
+    {
+        await FailAsync("a", "http://a.test/x", "pay", times: 3);
+        _host.Replica.EndingAfter =
+            (_host.Replica.Proposed.Count + 2, new ProposeOutcome.Rejected(RejectReason.DiskFull));
+
+        var answer = await _host.PostAsync(Call, """{"queue":"pay"}""");
+
+        Assert.That(answer.Code, Is.EqualTo(1052));
+        Assert.That(answer.Text, Does.Contain("2 runs were started"));
+    }
+
+    [Test]
+    public async Task A_prefix_that_ends_after_the_host_selects_a_URL_without_a_path_and_no_other_host()
+    {
+        await FailAsync("a", "http://shop", "pay", times: 1);
+        await FailAsync("b", "http://shop2", "pay", times: 2);
+
+        Assert.That(Counts(await _host.PostAsync(Call, """{"url_prefix":"http://shop/"}""")), Is.EqualTo((1, 0, 0)));
+    }
+
+    [TestCase("\"type\":1,\"format\":\"0 * * * *\"")]
+    [TestCase("\"type\":2,\"format\":\"1800003600\"")]
+    public async Task A_task_that_is_paused_past_its_due_time_runs_once_for_the_current_time(string when)
+    {
+        var running = new RunningHost();
+        await running.CreateAsync("pay", when: when, more: ",\"paused\":true");
+        running.Host.Time.NowMs = 1_800_009_000_000;
+
+        var due = await RunAsync("1800003600");
+        var first = await RunAsync("1800009000");
+        var again = await RunAsync("1800009000");
+
+        Assert.That((due.Code, first.Code), Is.EqualTo((1040, 0)), first.Text);
+        Assert.That(again.Data.GetProperty("existing").GetBoolean(), Is.True);
+
+        Task<ApiAnswer> RunAsync(string time) =>
+            running.Host.PostAsync("/xcron/runTask", $$"""{"name":"pay","scheduled_time":"{{time}}"}""");
+    }
+
+    [Test]
     public async Task One_call_repeats_more_failed_runs_than_listRuns_shows()
     {
         var running = new RunningHost();

@@ -151,6 +151,25 @@ internal sealed class IncidentTableTests
     }
 
     [Test]
+    public void A_task_that_begins_to_fail_is_news_although_the_table_is_full_of_tasks_that_keep_failing()
+    {
+        Tell(Ops, upTo: 0);
+        for (var id = 1; id <= IncidentTable.MostTasks + 1; id++)
+        {
+            _fixture.Create(id);
+            RunOnce(id, AttemptOutcome.Failed, 1000);
+        }
+
+        var told = Alerts.News;
+        Tell(Ops, upTo: told);
+        _fixture.Create(5000, name: "settlement");
+        RunOnce(5000, AttemptOutcome.Failed, 1000);
+        RunOnce(1, AttemptOutcome.Failed, 2000); // It has lost its place, and is not told again.
+
+        Assert.That(Alerts.Incidents.Where(i => i.Opened > told).Select(i => i.Name), Is.EqualTo(["settlement"]));
+    }
+
+    [Test]
     public void What_a_node_reports_again_and_again_is_news_once_for_each_change()
     {
         Tell(Ops, upTo: 0);

@@ -47,7 +47,7 @@ internal sealed class AlertStation
         ILogger logger)
     {
         (_options, _send, _time, _logger) = (options, send, time, logger);
-        _watch = new NodeWatch(tasks, replica, self, options, figures, time);
+        _watch = new NodeWatch(tasks, replica, self, options, figures, time, logger);
         _notifiers =
         [
             .. options.To.Select(to => new Notifier(
@@ -137,4 +137,8 @@ internal static partial class AlertTrace
 
     [LoggerMessage(3101, LogLevel.Error, "Alerts have stopped because of a bug in xcron. Restart this node.")]
     public static partial void AlertsEnded(this ILogger logger, Exception defect);
+
+    [LoggerMessage(3102, LogLevel.Warning,
+        "The cluster no longer sends alerts: it is this node's turn to send them, and its [alerts] to is empty.")]
+    public static partial void AlertsOff(this ILogger logger);
 }

@@ -16,7 +16,8 @@ internal sealed class NodeWatch(
     OwnerSession self,
     AlertOptions options,
     NodeFigures figures,
-    TimeProvider time)
+    TimeProvider time,
+    ILogger logger)
 {
     /// <summary>Longer than a restart takes.</summary>
     public static readonly TimeSpan GoneAfter = TimeSpan.FromSeconds(30);
@@ -60,8 +61,11 @@ internal sealed class NodeWatch(
 
         // If the last address was removed from the configuration, there is no notifier, and no message is waiting any
         // more.
-        if (options.To.Count == 0 && tasks.Alerts.Addresses.Count > 0)
-            await replica.ProposeAsync(TaskCommands.EncodeAlert(new RecordAlert()));
+        if (options.To.Count == 0 && tasks.Alerts.Addresses.Count > 0
+            && await replica.ProposeAsync(TaskCommands.EncodeAlert(new RecordAlert())) is ProposeOutcome.Applied)
+        {
+            logger.AlertsOff();
+        }
     }
 
     private async Task SayWhoIsGoneAsync(ILookup<ulong, IncidentKind> open, IReadOnlyList<MemberHealth> members)

@@ -262,6 +262,10 @@ internal sealed partial class AuditTrail(ApiKeys keys, ILogger logger)
 {
     private const string NoKey = "no key";
 
+    /// <summary>Call this if a task may have changed, and the response does not name it.</summary>
+    public static void NoteTask(HttpContext context, TaskKey key) =>
+        context.Items[typeof(AuditTrail)] = $" for task {key.Name ?? key.Id.ToString()}";
+
     public async ValueTask HandleAsync(HttpContext context, Guid requestId, ApiCall call, IApiEndpoint endpoint)
     {
         var sent = context.Features.GetRequiredFeature<IHttpResponseBodyFeature>();
@@ -277,9 +281,11 @@ internal sealed partial class AuditTrail(ApiKeys keys, ILogger logger)
         {
             // If there is no response, the client has left, and the change may have been made.
             context.Features.Set(sent);
+            var response = Message().Replace(Encoding.UTF8.GetString(answer.GetBuffer(), 0, (int)answer.Length), "");
+            context.Items.TryGetValue(typeof(AuditTrail), out var task);
             logger.Changed(
-                call.Path, keys.LabelOf(context.Request) ?? NoKey, context.Connection.RemoteIpAddress,
-                requestId, Message().Replace(Encoding.UTF8.GetString(answer.GetBuffer(), 0, (int)answer.Length), ""));
+                call.Path, keys.LabelOf(context.Request) ?? NoKey, context.Connection.RemoteIpAddress, requestId,
+                response + task);
         }
 
         await sent.Writer.WriteAsync(answer.GetBuffer().AsMemory(0, (int)answer.Length), context.RequestAborted);

@@ -9,12 +9,12 @@ namespace XCron.Daemon.Overview;
 /// <summary>
 /// The recent runs of the whole cluster: the latest runs, the latest failed runs, the current runs, and the number of
 /// runs by outcome for each 10 seconds of the last day. All of this is in memory and has a fixed maximum size. Runs
-/// from before this node started are read from the histories of the tasks. Thread-safe.
+/// from before this node started are read from the state. Thread-safe.
 /// </summary>
 internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver
 {
     /// <summary>How many of the latest runs are kept, and how many of the latest failed runs.</summary>
-    public const int Kept = 10_000;
+    public const int Kept = FailureLog.Kept;
 
     /// <summary>How many current runs are kept. If there are more, the state still counts them.</summary>
     private const int MostOpen = 10_000;
@@ -106,13 +106,13 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver
 
         // Freeze the state at this log entry, so that no run is counted both from the histories and from a later
         // change.
-        var view = tasks.Freeze();
+        var (view, failures) = (tasks.Freeze(), tasks.Failures);
         var before = Seeded;
         Seeded = Task.Run(async () =>
         {
             await before;
             using (view)
-                Seed(view, replaced);
+                Seed(view, failures, replaced);
         });
     }
 
@@ -210,10 +210,12 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver
         return runs;
     }
 
-    private void Seed(FrozenTasks view, int replaced)
+    private void Seed(FrozenTasks view, IReadOnlyList<FailedRun> failures, int replaced)
     {
         var latest = new FirstFew<TaskRun, RunPlace>(Kept);
-        var failed = new FirstFew<TaskRun, RunPlace>(Kept);
+        var failed = new OrderedDictionary<RunPlace, TaskRun>();
+        foreach (var run in failures.Reverse().Select(TaskRun.Of))
+            failed[run.Place] = run;
         var outcomes = new OutcomeCounts();
         foreach (var record in view.Tasks(onlyOld: true))
         {
@@ -223,13 +225,15 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver
             {
                 outcomes.Add(run.ScheduledMs, run.Status, isLate: false);
                 var place = new RunPlace(run.EndMs, run.ScheduledMs, record.Id, run.Sequence);
-                var isFailed = run.Status == RunStatus.Failed;
-                if (!latest.Wants(place) && !(isFailed && failed.Wants(place)))
+                var isFailed = failed.ContainsKey(place);
+                if (!latest.Wants(place) && !isFailed)
                     continue;
+
+                // A history also has the response and the whole URL.
                 var ended = TaskRun.Of(record, run).Shorten(MostCharacters);
                 latest.Add(ended, place);
                 if (isFailed)
-                    failed.Add(ended, place);
+                    failed[place] = ended;
             }
         }
 
@@ -238,7 +242,7 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver
             if (replaced != _replaced)
                 return;
             PutBefore(_latest, latest.Take());
-            PutBefore(_failed, failed.Take());
+            PutBefore(_failed, [.. failed.Values]);
             _outcomes.Add(outcomes);
         }
     }
@@ -330,6 +334,9 @@ internal sealed record TaskRun
     public static TaskRun Of(TaskRecord record, OpenRun run) => new(record.Id, record.Definition) { Open = run };
 
     public static TaskRun Of(TaskRecord record, FinishedRun run) => new(record.Id, record.Definition) { Ended = run };
+
+    public static TaskRun Of(FailedRun failed) =>
+        new(new TaskId(failed.TaskId), failed.Definition.Span) { Ended = SnapshotFormat.FinishedOf(failed.Run) };
 
     public static TaskRun Due(in TaskFrame task, long dueMs) => new(task.Id, task.Definition) { DueMs = dueMs };
 

@@ -12,7 +12,8 @@ namespace XCron.Daemon.Tasks;
 internal sealed class IncidentTable
 {
     /// <summary>
-    /// The highest number of failing tasks in the table. Others are only counted in one additional incident.
+    /// The highest number of failing tasks in the table. Others are only counted in one additional incident. A task
+    /// that begins to fail takes the place of one that was already reported.
     /// </summary>
     public const int MostTasks = 1000;
 
@@ -78,7 +79,8 @@ internal sealed class IncidentTable
     /// <summary>A run of the task was made and is over.</summary>
     /// <param name="task">The task after it.</param>
     /// <param name="run">The result. A failed run is not retried.</param>
-    public void RunEnded(TaskRecord task, FinishedRun run)
+    /// <param name="wasFailing">Whether the run before it failed too.</param>
+    public void RunEnded(TaskRecord task, FinishedRun run, bool wasFailing)
     {
         // Most tasks never fail. The applier is the only writer, so it can check this without the lock.
         var key = KeyOf(task.Id);
@@ -91,7 +93,7 @@ internal sealed class IncidentTable
             else if (run.Status == RunStatus.Ok)
                 End(key, run.EndMs, isNews: true);
             else
-                Fail(key, task, run);
+                Fail(key, task, run, wasFailing);
         }
     }
 
@@ -161,9 +163,10 @@ internal sealed class IncidentTable
 
     private long ToldToAny() => _told.Count == 0 ? long.MaxValue : _told.Values.Max();
 
-    private void Fail((IncidentKind, ulong) key, TaskRecord task, FinishedRun run)
+    private void Fail((IncidentKind, ulong) key, TaskRecord task, FinishedRun run, bool wasFailing)
     {
-        if (!_open.TryGetValue(key, out var opened) && !_ended.ContainsKey(key) && !HasPlace())
+        if (!_open.TryGetValue(key, out var opened) && !_ended.ContainsKey(key) && _tasks >= MostTasks
+            && (wasFailing || !TryFreePlace()))
         {
             key = More;
             opened = _open.GetValueOrDefault(key);
@@ -220,19 +223,19 @@ internal sealed class IncidentTable
     }
 
     /// <summary>
-    /// Frees a place if the table is full. Removes a task that succeeds again, or that has no future run and so will
-    /// probably never succeed again. One address must know about it. If it had to be all, a single address that is down
-    /// would keep new failures from the others.
+    /// Removes a task that succeeds again, or that has no future run and so will probably never succeed again. If there
+    /// is none, removes the oldest, whose recovery is then not reported. One address must know about the task. If it
+    /// had to be all, a single address that is down would keep new failures from the others.
     /// </summary>
-    private bool HasPlace()
+    private bool TryFreePlace()
     {
-        if (_tasks < MostTasks)
-            return true;
         if (_isFull)
             return false;
         var told = ToldToAny();
-        var old = _incidents.Values.FirstOrDefault(incident => incident.Kind == IncidentKind.TaskFailing
-            && (incident.Final || incident.Closed != 0) && Math.Max(incident.Opened, incident.Closed) <= told);
+        var known = _incidents.Values.Where(incident =>
+            incident.Kind == IncidentKind.TaskFailing && Math.Max(incident.Opened, incident.Closed) <= told);
+        var old = known.FirstOrDefault(static incident => incident.Final || incident.Closed != 0)
+            ?? known.FirstOrDefault();
         _isFull = old is null;
         if (old is not null)
             Remove(old);
@@ -254,8 +257,6 @@ internal sealed class IncidentTable
             _open.Remove(key);
             _ended[key] = incident.Opened;
         }
-
-        _isFull &= !incident.Final;
     }
 
     private void Remove(Incident incident)

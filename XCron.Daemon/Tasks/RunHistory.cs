@@ -1,3 +1,4 @@
+using System.Text;
 using Google.Protobuf;
 using XCron.Proto.Tasks;
 
@@ -122,5 +123,54 @@ internal sealed class RunHistory : IEquatable<RunHistory>
         }
 
         return length;
+    }
+}
+
+/// <summary>
+/// The latest failed runs of all tasks. They are in the state so that a node still lists them after a restart, even if
+/// their tasks have forgotten them or are gone. Only the applier changes the log. Any thread can read it.
+/// </summary>
+internal sealed class FailureLog
+{
+    public const int Kept = 10_000;
+
+    private const int MostUrlCharacters = 256;
+
+    private readonly Lock _lock = new();
+    private Queue<FailedRun> _runs = new();
+
+    public FailedRun[] Read()
+    {
+        lock (_lock)
+            return [.. _runs];
+    }
+
+    /// <exception cref="InvalidDataException">The runs are invalid.</exception>
+    public void Load(IReadOnlyCollection<FailedRun> runs) =>
+        _runs = runs.Count <= Kept && runs.All(static failed => failed.Run?.Status == (int)RunStatus.Failed)
+            ? new(runs)
+            : throw new InvalidDataException("The failed runs of the snapshot are too many, or one has not failed.");
+
+    public void Add(TaskRecord task, FinishedRun run)
+    {
+        var shown = new TaskDefinition
+        {
+            Type = EncodedDefinition.TypeOf(task.Definition),
+            Name = EncodedDefinition.NameOf(task.Definition),
+            Url = RunEnding.Cut(EncodedDefinition.UrlOf(task.Definition), MostUrlCharacters),
+            Queue = Encoding.UTF8.GetString(EncodedDefinition.QueueOf(task.Definition)),
+        };
+        var failed = new FailedRun
+        {
+            TaskId = task.Id.Value,
+            Definition = shown.ToByteString(),
+            Run = SnapshotFormat.MessageOf(run with { Answer = "" }),
+        };
+        lock (_lock)
+        {
+            if (_runs.Count == Kept)
+                _runs.Dequeue();
+            _runs.Enqueue(failed);
+        }
     }
 }

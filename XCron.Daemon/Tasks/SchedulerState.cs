@@ -39,6 +39,8 @@ internal sealed class SchedulerState : IStateMachine, ITaskReader
 
     public AlertState Alerts => _tables.Incidents.Read();
 
+    public IReadOnlyList<FailedRun> Failures => _tables.Failures.Read();
+
     /// <summary>
     /// Adds an observer for all following changes. It is called on the applier's thread. First add the observer, and
     /// then read the state: every change is then either in the state or reported, so none is missed. A reported change
@@ -161,6 +163,9 @@ internal interface ITaskReader
 
     /// <summary>The incidents, and which of them each address has received. Do not modify the result.</summary>
     AlertState Alerts { get; }
+
+    /// <summary>The latest failed runs, oldest first. Do not modify them.</summary>
+    IReadOnlyList<FailedRun> Failures { get; }
 
     /// <summary>The memory of all tasks, including the space that they will need when they run.</summary>
     long TaskBytes { get; }

@@ -33,6 +33,7 @@ internal static class SnapshotLoader
         var counters = CountersOf(header);
         tables.Counters.Load(counters);
         tables.Incidents.Load(header.Alerts);
+        tables.Failures.Load(header.Failures);
         foreach (var queue in header.Queues)
             tables.Queues.Add(QueueFormat.QueueOf(queue));
 

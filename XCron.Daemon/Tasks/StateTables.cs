@@ -23,6 +23,8 @@ internal sealed class StateTables(StateObservers observers, TaskIdSequence ids)
 
     public IncidentTable Incidents { get; } = new();
 
+    public FailureLog Failures { get; } = new();
+
     public QueueTable Queues { get; } = new();
 
     public StateObservers Observers => observers;
@@ -114,7 +116,9 @@ internal sealed class StateTables(StateObservers observers, TaskIdSequence ids)
         var runs = ended <= 1 ? [last] : after.History!.ToList();
         for (var place = ended <= 1 ? 0 : Math.Min(runs.Count, (int)ended) - 1; place >= 0; place--)
         {
-            Incidents.RunEnded(after, runs[place]);
+            Incidents.RunEnded(after, runs[place], before.HasFailed);
+            if (runs[place].Status == RunStatus.Failed)
+                Failures.Add(before, runs[place]);
             observers.RunEnded(before, runs[place]);
         }
     }

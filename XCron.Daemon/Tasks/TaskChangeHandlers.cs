@@ -114,7 +114,7 @@ internal static class RunTaskHandler
             && (run.Sequence > former.Sequence || (run.IsOpen && run == former)));
         if (known != default)
             return Ok(new ChangeAnswer(record.Id, known.Sequence) { Running = known.IsOpen, Existing = true });
-        return IsStillDue(record, scheduledMs)
+        return !command.OffSchedule && IsStillDue(record, scheduledMs)
             ? new ApplyResult(ResultCode.StillDue)
             : Open(tables, record, scheduledMs, command);
     }

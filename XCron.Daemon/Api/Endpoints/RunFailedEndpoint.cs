@@ -89,7 +89,11 @@ internal sealed class RunFailedEndpoint(ApiServices services) : IApiEndpoint
 
         foreach (var run in tally.Waiting)
             tally.Refuse(run, ResultCode.TooManyRuns);
-        return error;
+        return error is null || tally.Started == 0 ? error : error with
+        {
+            Message = $"{tally.Started} runs were started; send the same request again for the others. The call ended "
+                + $"at a run with this error: {error.Message}",
+        };
     }
 
     private async Task<ApiError?> StartAsync(
@@ -99,12 +103,17 @@ internal sealed class RunFailedEndpoint(ApiServices services) : IApiEndpoint
         {
             cancellationToken.ThrowIfCancellationRequested();
             var outcomes = await Task.WhenAll(some.Select(one => services.Replica.ProposeAsync(one.Command).AsTask()));
+            ProposeOutcome? failed = null;
             for (var place = 0; place < some.Length; place++)
             {
-                if (outcomes[place] is not ProposeOutcome.Applied applied)
-                    return WriteOutcome.Of(outcomes[place]);
-                tally.Count(some[place].Run, applied.Result);
+                if (outcomes[place] is ProposeOutcome.Applied applied)
+                    tally.Count(some[place].Run, applied.Result);
+                else if (failed is not ProposeOutcome.Unknown)
+                    failed = outcomes[place];
             }
+
+            if (failed is not null)
+                return WriteOutcome.Of(failed);
         }
 
         return null;
@@ -247,8 +256,12 @@ internal sealed class RunFailedEndpoint(ApiServices services) : IApiEndpoint
 
         public bool Matches(TaskRun run) =>
             run.Ended is { Status: RunStatus.Failed } && run.ScheduledMs >= SinceMs && run.ScheduledMs < UntilMs
-            && run.Url.StartsWith(UrlPrefix, StringComparison.Ordinal) && (Queue is null || run.Queue == Queue)
+            && HasPrefix(run.Url) && (Queue is null || run.Queue == Queue)
             && (Error is null || run.Ended.Error == Error);
+
+        /// <summary>"http://shop/" selects "http://shop" too, and neither "http://shop2" nor its other ports.</summary>
+        private bool HasPrefix(string url) =>
+            url.StartsWith(UrlPrefix, StringComparison.Ordinal) || $"{url}/" == UrlPrefix;
     }
 
     private sealed class Tally

@@ -160,9 +160,30 @@ internal sealed class RunTaskEndpoint(ApiServices services) : IApiEndpoint
             return;
         }
 
-        var command = TaskCommands.EncodeRun(key.Id, key.Name, nowMs, which.ScheduledMs, which.Again);
-        var outcome = await services.Replica.ProposeAsync(command);
+        var outcome = await services.Replica.ProposeAsync(TaskCommands.EncodeRun(new RunTask
+        {
+            TaskId = key.Id.Value,
+            Name = key.Name ?? "",
+            NowMs = nowMs,
+            ScheduledMs = which.ScheduledMs,
+            Again = which.Again,
+            OffSchedule = key.FindIn(services.Tasks) is { } task && IsOffSchedule(task, which.ScheduledMs),
+        }));
         await ChangeAnswerWriter.AnswerAsync(context, requestId, key, outcome);
+    }
+
+    /// <summary>
+    /// Whether the time is after the next due time of a task that is behind, for example a paused one, and is not one
+    /// of its due times. Clients send the current time, so that they can safely repeat the call.
+    /// </summary>
+    private static bool IsOffSchedule(TaskRecord task, long scheduledMs)
+    {
+        if (task.NextDueMs == 0 || scheduledMs <= task.NextDueMs)
+            return false;
+        var terms = EncodedDefinition.TermsOf(task.Definition);
+        return terms.Type == TaskType.OneShot
+            || (ScheduleParser.Parse(terms.Format, terms.Timezone, task.NextDueMs) is ScheduleParse.Parsed parsed
+                && parsed.Schedule.NextAfter(scheduledMs - 1) != scheduledMs);
     }
 }
 
@@ -174,6 +195,8 @@ internal static class ChangeAnswerWriter
 {
     public static Task AnswerAsync(HttpContext context, Guid requestId, TaskKey key, ProposeOutcome outcome)
     {
+        if (outcome is ProposeOutcome.Unknown)
+            AuditTrail.NoteTask(context, key);
         if (outcome is not ProposeOutcome.Applied applied)
             return Answer.ErrorAsync(context, requestId, WriteOutcome.Of(outcome)!);
         return applied.Result.Code == ResultCode.Ok
