@@ -23,6 +23,7 @@ internal sealed class ConsoleStoryTests(int nodes)
         _receiver = await CallbackReceiver.StartAsync();
         _receiver.Answer = static callback =>
             callback.Path == "/broken" ? HttpStatusCode.ServiceUnavailable : HttpStatusCode.OK;
+        _receiver.Text = static callback => callback.Path == "/broken" ? "the ledger is locked" : "";
         _daemons = new DaemonGroup();
         string[] alerts = ["--alerts.to", $"{_receiver.Url}/hook,{_receiver.Url}/broken"];
         await (nodes == 1 ? _daemons.StartOneAsync(alerts) : _daemons.StartThreeAsync(_ => alerts));
@@ -67,6 +68,24 @@ internal sealed class ConsoleStoryTests(int nodes)
     }
 
     [Test]
+    public async Task An_older_failure_is_shown_although_newer_ones_fill_the_first_page()
+    {
+        await _page.Page.RouteAsync("**/xcron/listRuns*", route =>
+        {
+            var (cursor, host) = route.Request.Url.Contains("cursor=more", StringComparison.Ordinal)
+                ? ("null", "settlement.test")
+                : ("\"more\"", "prices.test");
+            var run = $$"""{"run_id":"{{host}}","task_id":"1","url":"http://{{host}}","scheduled_time":"4000000000"}""";
+            return route.FulfillAsync(
+                new() { Body = $$"""{"data":{"next_cursor":{{cursor}},"runs":[{{run}}]},"code":0}""" });
+        });
+
+        await _page.GoToAsync("/failures");
+
+        await _page.SeesAsync("settlement.test");
+    }
+
+    [Test]
     public async Task A_repeating_task_is_explained_tried_created_and_seen_to_fire()
     {
         await _page.GoToAsync("/");
@@ -95,6 +114,7 @@ internal sealed class ConsoleStoryTests(int nodes)
         await _page.SeesAsync("failing, since");
         await _page.ClickAsync("invoices");
         await _page.SeesAsync("HTTP 503");
+        await _page.SeesAsync("the ledger is locked");
         await _page.ClickAsync("Edit");
         await _page.FillAsync("URL to call", $"{_receiver.Url}/mended");
         await _page.ClickAsync("Save");
@@ -262,20 +282,24 @@ internal sealed class ConsoleStoryTests(int nodes)
         await page.FillAsync("Key", "another one");
         await page.ClickAsync("Open");
         await page.SeesAsync("This key is not valid.");
+        Assert.That(await page.FindBarriersAsync(), Is.Empty);
         await page.FillAsync("Key", Key);
         await page.ClickAsync("Open");
 
         await page.SeesAsync("No tasks yet");
         await Expect(page.Button("New task")).ToHaveCountAsync(0);
+        await page.GoToAsync("/new");
+        await page.SeesAsync("This key can only read.");
     }
 
     [Test]
     public async Task No_page_has_a_barrier_for_anybody()
     {
-        // This takes half a minute, so each size of cluster checks one language.
+        // This takes half a minute, so each size of cluster checks one language and one colour scheme.
         var language = nodes == 1 ? "zh-CN" : "en-GB";
         var id = await CreateAsync($"barriers/{language}", $"{_receiver.Url}/broken");
         await using var page = await Browser.OpenAsync(_daemon.HttpAddress, language);
+        await page.Page.EmulateMediaAsync(new() { ColorScheme = nodes == 1 ? ColorScheme.Dark : ColorScheme.Light });
 
         using (Assert.EnterMultipleScope())
         {

@@ -91,7 +91,7 @@ function bodyIn(json) {
 
 /** @param {string} path @param {RequestInit} request */
 async function ask(path, request) {
-  const limit = path.endsWith('removePeer') ? 120_000 : 15_000; // A removal waits for the node's callbacks.
+  const limit = /removePeer|testCallback|runFailed/.test(path) ? 120_000 : 15_000; // These wait for callbacks.
   const response = await send(path, { signal: AbortSignal.timeout(limit), ...request });
   const [json, answer] = await response.text().then(json => [json, JSON.parse(json)]).catch(() => {
     throw new NodeGone(); // a proxy's own page, or half an answer

@@ -1,6 +1,5 @@
-// One stream of changes for the whole page. An event is only a sign that something is new: pages then ask the API, so
-// data comes in by one way, and a missed event costs nothing. Where the stream is refused the page asks again every
-// second. Where the node does not answer at all the page keeps what it had until the node is back.
+// One stream of changes for the whole page. An event only makes the page ask the API again, so a missed event does no
+// harm. If the stream is refused, the page asks every second. If the node is gone, the page keeps its data.
 
 import { NodeGone, send } from './api.js';
 import { now } from './time.js';

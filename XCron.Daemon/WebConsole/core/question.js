@@ -20,11 +20,11 @@ export class Question {
   error = '';
   #asked = 0;
   #restsUntil = 0;
+  #took = 0;
 
   /**
    * @param {Call} call
-   * @param {number} [goodFor] Milliseconds for which an answer is good, at least: more for what changes slowly, and for
-   *   what may make the server look at all its tasks. 0: it is asked again with each refresh.
+   * @param {number} [goodFor] Milliseconds for which an answer is good, at least. 0: ask with each refresh.
    */
   constructor(call, goodFor = 0) {
     this.call = call;
@@ -83,8 +83,11 @@ export class Question {
     }
     const ended = performance.now();
     Question.#quickest = Math.min(Question.#quickest, ended - began);
-    const isUnfinished = this.data && 'complete' in this.data;
-    const rest = isUnfinished ? 0 : RestForWork * (ended - began - Question.#quickest);
-    this.#restsUntil = ended + Math.min(LongestRest, Math.max(this.goodFor, rest));
+    const isUnfinished = this.error || this.data && 'complete' in this.data;
+
+    // One slow answer may have waited for an election.
+    const rest = isUnfinished ? 0 : RestForWork * (Math.min(ended - began, this.#took) - Question.#quickest);
+    this.#took = ended - began;
+    this.#restsUntil = began + Math.min(LongestRest, Math.max(this.goodFor, rest));
   }
 }

@@ -9,7 +9,6 @@ import { isPressed } from './still.js';
  * @property {() => string} title
  * @property {() => import('./elements.js').Content} draw Called after every change, and each second.
  * @property {() => Promise<unknown>} refresh Asks the API for what may be new.
- *
  * @typedef {{ path: RegExp, load: () => Promise<{ open: (...parts: string[]) => Page }> }} Route
  */
 
@@ -19,7 +18,7 @@ let routes = [];
 /** @type {(page: Page) => import('./elements.js').Content} */
 let frame = () => [];
 
-/** Milliseconds from one refresh of a page to the next: what changes is on it within a second, at half the work. */
+/** Milliseconds between refreshes, so that a change shows within a second. */
 const ShortestPause = 900;
 
 /** @type {Page} */

@@ -1,6 +1,6 @@
 // A new task, or one that is edited: a form that says at once what it means, beside the request that it makes.
 
-import { get, post } from '../core/api.js';
+import { get, may, post } from '../core/api.js';
 import { h } from '../core/elements.js';
 import { text } from '../core/language.js';
 import { sayFailure } from '../core/notices.js';
@@ -117,7 +117,8 @@ export function open(id) {
     title: () => id ? text.edit.change : text.edit.title,
     refresh: () => loaded,
     // Nobody can type into a form that is still to be filled, and nothing appears above what is to be pressed.
-    draw: () => isLoaded && h('form', { class: 'beside edit', onsubmit: save },
+    draw: () => !may.write ? h('h1', {}, text.readOnly)
+      : isLoaded && h('form', { class: 'beside edit', onsubmit: save },
       h('div', {},
         h('h1', {}, id ? text.edit.change : text.edit.title),
         drawKind(form, Boolean(id)),

@@ -1,6 +1,6 @@
 // Failures: the failed runs of the last day by target and error, so that one cause is one entry.
 
-import { may } from '../core/api.js';
+import { get, may } from '../core/api.js';
 import { h } from '../core/elements.js';
 import { text } from '../core/language.js';
 import { Question } from '../core/question.js';
@@ -18,16 +18,34 @@ import { linkTo } from '../parts/runs.js';
  */
 
 const Day = 86400;
-const MostRuns = 1000;
+const MostRuns = 10_000;
 const NamesShown = 6;
+
+/** Reads pages until one ends with a known run. @extends {Question<'listRuns'>} */
+class Failed extends Question {
+  /** @override @param {Record<string, any>} filter */
+  async *answers(filter) {
+    const known = this.data?.runs.filter(run => +run.scheduled_time >= filter.since) ?? [];
+    /** @type {Run[]} */
+    const runs = [];
+    for (let cursor, limit = known.length ? 20 : 200; cursor !== null; limit = 1000) {
+      /** @type {Answers['listRuns']} */
+      const page = await get('listRuns', { ...filter, cursor, limit });
+      runs.push(...page.runs);
+      const place = known.findIndex(run => run.run_id === runs.at(-1)?.run_id);
+      cursor = place < 0 ? page.next_cursor : null;
+      yield { runs: runs.concat(place < 0 ? [] : known.slice(place + 1)).slice(0, MostRuns) };
+    }
+  }
+}
 
 /** @returns {import('../core/router.js').Page} */
 export function open() {
   const words = text.failures;
-  const question = new Question('listRuns', 1000);
+  const question = new Failed('listRuns', 800);
   return {
     title: () => words.title,
-    refresh: () => question.refresh({ status: 'failed', since: Math.floor(now() - Day), limit: MostRuns }),
+    refresh: () => question.refresh({ status: 'failed', since: Math.floor(now() - Day) }),
     draw() {
       const found = groupsOf(question.data?.runs ?? []);
       const groups = holdStill('failures', found, ({ key, runs }) => `${key} ${runs.length}`);
@@ -35,7 +53,7 @@ export function open() {
         h('header', { class: 'title' }, h('div', {},
           h('h1', {}, words.title),
           question.data && h('p', { class: 'quiet' }, groups.length === 0 ? words.none
-            : question.data.next_cursor ? words.latest(number(MostRuns)) : words.lastDay))),
+            : question.data.runs.length === MostRuns ? words.latest(number(MostRuns)) : words.lastDay))),
         question.error && h('p', { class: 'error', role: 'alert' }, question.error),
         h('div', { id: 'failures' }, groups.map(drawGroup)),
       ];
@@ -48,7 +66,7 @@ function groupsOf(runs) {
   /** @type {Map<string, Group>} */
   const groups = new Map();
   for (const run of runs) {
-    const target = run.url?.match(/^.*?\/\/[^/?]*[/?]?/)?.[0] ?? location.href;
+    const target = `${run.url}/`.match(/^.*?\/\/[^/?]*[/?]/)?.[0] ?? location.href;
     const key = `${target} ${run.error}`;
     /** @type {Group} */
     const group = groups.get(key) ?? { key, target, runs: [], latest: new Map() };

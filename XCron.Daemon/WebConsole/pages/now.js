@@ -24,7 +24,7 @@ export function open() {
   const axis = new Question('timeline');
   const chosenRuns = new Question('listRuns');
   const failing = new Question('listTasks');
-  const next = new Question('listTasks', 1000);
+  const next = new Question('listTasks', 800);
   const targets = new Question('targets', 5000);
 
   /** @type {import('../parts/time-axis.js').View} */

@@ -44,7 +44,7 @@ class Search extends Question {
 /** @returns {import('../core/router.js').Page} */
 export function open() {
   const words = text.tasks;
-  const list = new Search('listTasks', 1000);
+  const list = new Search('listTasks', 800);
   const queues = new Question('listQueues');
   let size = PageSize;
 

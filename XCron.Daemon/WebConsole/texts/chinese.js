@@ -6,6 +6,7 @@ export const chinese = {
   skip: '跳到正文',
   pages: '页面',
   gone: '此节点没有应答。页面保留它最后的数据，时间为 ',
+  readOnly: '此密钥只有读取权限。',
   noAnswer: '节点没有应答。重试之前，请先确认操作是否已经完成。',
   undo: '撤销',
   close: '关闭',
@@ -299,6 +300,6 @@ export const chinese = {
     removeTitle: host => `移除 ${host}？`,
     removeLoss: '其余节点会接手它的任务。要再次使用该节点，请先清空它的数据目录。',
     removed: host => `已移除 ${host}`,
-    add: '要添加节点，请在另一台机器的空文件夹中运行',
+    add: '要添加节点，请在另一台机器上运行，使用相同的 xcron.toml，但去掉 peer_hosts 和 self',
   },
 };

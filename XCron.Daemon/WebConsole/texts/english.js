@@ -1,12 +1,12 @@
 // Everything that the console says, in English. texts/chinese.js has the same shape.
-
-/** @typedef {(value: string) => string} With A text with something in it: a number that is written out, or a name. */
+// Default values only give parameters their types.
 
 export const english = {
   otherLanguage: '中文',
   skip: 'Skip to content',
   pages: 'Pages',
   gone: 'This node is not responding. This is its last data, from ',
+  readOnly: 'This key can only read.',
   noAnswer: 'The node did not respond. Check whether the change was made before you try again.',
   undo: 'Undo',
   close: 'Close',
@@ -16,31 +16,31 @@ export const english = {
 
   now: {
     title: 'Now',
-    allOnTime: /** @type {With} */ (runs => runs === '1'
+    allOnTime: (runs = '') => runs === '1'
       ? 'The one run in the last hour started on time'
-      : `All ${runs} runs in the last hour started on time`),
+      : `All ${runs} runs in the last hour started on time`,
     nothingRan: 'All quiet: no runs in the last hour',
-    tasks: (/** @type {string} */ count, /** @type {string} */ state) => `${count} ${state}`,
-    failing: /** @type {With} */ (tasks => (tasks === '1' ? '1 task is failing' : `${tasks} tasks are failing`)),
+    tasks: (count = '', state = '') => `${count} ${state}`,
+    failing: (tasks = '') => (tasks === '1' ? '1 task is failing' : `${tasks} tasks are failing`),
     since: ', since ',
-    late: (/** @type {string} */ late, /** @type {string} */ all) =>
+    late: (late = '', all = '') =>
       `${late} of ${all} runs in the last hour were late`,
-    silent: /** @type {With} */ (host => `Node ${host} is down`),
-    full: /** @type {With} */ (host => `The disk of node ${host} is nearly full`),
+    silent: (host = '') => `Node ${host} is down`,
+    full: (host = '') => `The disk of node ${host} is nearly full`,
     noLeader: 'The cluster has no leader: most of its nodes are missing',
     failingTitle: 'Failing',
-    all: /** @type {With} */ (count => `All ${count}`),
+    all: (count = '') => `All ${count}`,
     next: 'Next',
     targets: 'Slowest targets',
     failingTarget: 'failing',
-    slowest: /** @type {With} */ (half => `99 % of responses arrived within this time, half of them within ${half}`),
+    slowest: (half = '') => `99 % of responses arrived within this time, half of them within ${half}`,
     nodes: 'Nodes',
   },
 
   axis: {
     label: 'Runs around now',
     nothing: 'nothing',
-    started: /** @type {With} */ (time => `This node started at ${time}`),
+    started: (time = '') => `This node started at ${time}`,
   },
 
   outcome: {
@@ -63,7 +63,7 @@ export const english = {
   },
 
   runs: {
-    history: (/** @type {number} */ count, /** @type {number} */ failed) =>
+    history: (count = 0, failed = 0) =>
       `The last ${count} runs, ${failed} of them failed`,
   },
 
@@ -72,8 +72,8 @@ export const english = {
     second: 's',
     minute: 'min',
     hour: 'h',
-    days: (/** @type {number} */ days) => (days === 1 ? '1 day' : `${days} days`),
-    ahead: /** @type {With} */ (length => `in ${length}`),
+    days: (days = 0) => (days === 1 ? '1 day' : `${days} days`),
+    ahead: (length = '') => `in ${length}`,
   },
 
   action: {
@@ -87,10 +87,10 @@ export const english = {
   },
 
   done: {
-    paused: /** @type {With} */ (what => `Paused ${what}`),
-    resumed: /** @type {With} */ (what => `Resumed ${what}`),
-    started: /** @type {With} */ (what => `Started ${what}`),
-    removed: /** @type {With} */ (what => `Deleted ${what}`),
+    paused: (what = '') => `Paused ${what}`,
+    resumed: (what = '') => `Resumed ${what}`,
+    started: (what = '') => `Started ${what}`,
+    removed: (what = '') => `Deleted ${what}`,
     existing: 'This time already has its run',
     repeated: (/** @type {string[]} */ [started, existing, refused]) =>
       `${started} started, ${existing} already repeated, ${refused} refused`,
@@ -98,7 +98,7 @@ export const english = {
   },
 
   remove: {
-    title: /** @type {With} */ (what => `Delete ${what}?`),
+    title: (what = '') => `Delete ${what}?`,
     loss: 'This deletes the schedule and the history of runs. Callbacks that were already sent are not recalled.',
   },
 
@@ -119,7 +119,7 @@ export const english = {
 
   tasks: {
     title: 'Tasks',
-    count: /** @type {With} */ (count => `${count} tasks`),
+    count: (count = '') => `${count} tasks`,
     search: 'Search by name, URL or tag',
     name: 'Name',
     schedule: 'Schedule',
@@ -145,19 +145,19 @@ export const english = {
     orders: { '': 'Oldest first', name: 'By name', next_run: 'By next run', last_failure: 'By last failure' },
     searching: 'Searching…',
     noneFits: 'No matching tasks.',
-    withoutTag: /** @type {With} */ (tag => `Remove the filter for the tag ${tag}`),
-    select: /** @type {With} */ (name => `Select ${name}`),
+    withoutTag: (tag = '') => `Remove the filter for the tag ${tag}`,
+    select: (name = '') => `Select ${name}`,
     selection: 'Selected tasks',
-    selected: /** @type {With} */ (count => `${count} selected`),
+    selected: (count = '') => `${count} selected`,
   },
 
   task: {
     next: 'Next ',
     runs: 'Runs',
     noRuns: 'No runs yet.',
-    attempt: (/** @type {number} */ number) => `attempt ${number}`,
+    attempt: (number = 0) => `attempt ${number}`,
     makeUp: 'Make up for a missed run',
-    durations: /** @type {With} */ (longest => `How long the runs took, at most ${longest}`),
+    durations: (longest = '') => `How long the runs took, at most ${longest}`,
     again: 'Run again',
     againWhy: 'Run once more, with the scheduled time of this run',
     times: 'Next runs',
@@ -167,7 +167,7 @@ export const english = {
     schedule: 'Schedule',
     owner: 'Runs on',
     counts: 'Runs',
-    countsOf: (/** @type {string} */ runs, /** @type {string} */ failed) => `${runs} (${failed} failed)`,
+    countsOf: (runs = '', failed = '') => `${runs} (${failed} failed)`,
     created: 'Created',
     tags: 'Tags',
   },
@@ -229,11 +229,11 @@ export const english = {
     what: 'A queue limits the callbacks to a service, across the whole cluster. A task names its queue.',
     create: 'New queue',
     limits: 'Limits',
-    perSecond: /** @type {With} */ (count => `${count} per second`),
-    atOnce: /** @type {With} */ (count => `${count} at once`),
+    perSecond: (count = '') => `${count} per second`,
+    atOnce: (count = '') => `${count} at once`,
     none: 'none',
     waiting: 'Waiting',
-    held: /** @type {With} */ (count => `Paused, ${count} waiting`),
+    held: (count = '') => `Paused, ${count} waiting`,
     running: 'Running',
     failed: 'Failing tasks',
     loss: 'This deletes its limits.',
@@ -242,21 +242,21 @@ export const english = {
   failures: {
     title: 'Failures',
     lastDay: 'Last 24 hours, by target and error',
-    latest: /** @type {With} */ (count => `The latest ${count}, by target and error`),
+    latest: (count = '') => `The latest ${count}, by target and error`,
     none: 'No failed runs in the last 24 hours.',
-    extent: (/** @type {string} */ runs, /** @type {string} */ tasks) =>
+    extent: (runs = '', tasks = '') =>
       `${runs} ${runs === '1' ? 'run' : 'runs'} of ${tasks} ${tasks === '1' ? 'task' : 'tasks'}`,
     since: ', since ',
     last: ', the last at ',
     at: ', at ',
     again: 'Run all again',
-    others: /** @type {With} */ (count => `and ${count} more`),
+    others: (count = '') => `and ${count} more`,
   },
 
   calendar: {
     title: 'Calendar',
-    peak: /** @type {With} */ (count => `Upcoming runs per hour, at most ${count}. Select an hour to list them.`),
-    first: /** @type {With} */ (count => `These are the first ${count}.`),
+    peak: (count = '') => `Upcoming runs per hour, at most ${count}. Select an hour to list them.`,
+    first: (count = '') => `These are the first ${count}.`,
     free: 'Nothing is due in this hour.',
     empty: 'Nothing is due in the next seven days.',
   },
@@ -270,11 +270,11 @@ export const english = {
     test: 'Send a test',
     goesOn: 'Open problems',
     nothing: 'None.',
-    more: /** @type {With} */ (count => `and ${count} more`),
+    more: (count = '') => `and ${count} more`,
     messages: 'Latest messages',
     outcome: { running: 'sending', ok: 'delivered', failed: 'failed' },
     since: 'since ',
-    runs: /** @type {With} */ (runs => (runs === '1' ? '1 run, ' : `${runs} runs, `)),
+    runs: (runs = '') => (runs === '1' ? '1 run, ' : `${runs} runs, `),
     kinds: {
       task_failing: 'is failing',
       more_failing: 'More tasks are failing',
@@ -286,7 +286,7 @@ export const english = {
 
   cluster: {
     title: 'Cluster',
-    summary: (/** @type {number} */ nodes, /** @type {string} */ leader) =>
+    summary: (nodes = 0, leader = '') =>
       nodes === 1 ? 'One node. A cluster of three survives the loss of one.' : `${nodes} nodes, led by ${leader}`,
     role: { leader: 'leader', follower: 'follower', candidate: 'candidate', learner: 'learner', silent: 'down' },
     self: ' · serves this page',
@@ -295,18 +295,18 @@ export const english = {
     cpu: 'CPU',
     memory: 'Memory',
     disk: 'Disk',
-    free: /** @type {With} */ (amount => `${amount} free`),
-    nearlyFull: /** @type {With} */ (amount => `Nearly full: ${amount} free`),
+    free: (amount = '') => `${amount} free`,
+    nearlyFull: (amount = '') => `Nearly full: ${amount} free`,
     share: 'Share of the work',
     lag: 'Log entries behind',
     clock: 'Clock offset',
     version: 'Version',
     makeLeader: 'Make leader',
-    leads: /** @type {With} */ (host => `${host} is now the leader`),
+    leads: (host = '') => `${host} is now the leader`,
     remove: 'Remove',
-    removeTitle: /** @type {With} */ (host => `Remove ${host}?`),
+    removeTitle: (host = '') => `Remove ${host}?`,
     removeLoss: 'The other nodes take over its tasks. To use the node again, empty its data directory first.',
-    removed: /** @type {With} */ (host => `Removed ${host}`),
-    add: 'To add a node, run this on another machine, in an empty folder',
+    removed: (host = '') => `Removed ${host}`,
+    add: 'To add a node, run this on another machine, with the same xcron.toml but without peer_hosts and self',
   },
 };
