@@ -340,6 +340,9 @@ public sealed class RaftNode : IAsyncDisposable
     // Called on the thread that failed, at the end of it; the stop goes on elsewhere.
     private void Fail(Exception failure)
     {
+        // Logging and stopping need memory. If they fail too, the application must still learn of the failure.
+        if (failure is OutOfMemoryException)
+            _ended.TrySetException(failure);
         RaftTrace.NodeFailed(_logger, failure);
         if (Interlocked.CompareExchange(ref _failure, failure, null) is not null)
             return;
@@ -366,8 +369,8 @@ public sealed class RaftNode : IAsyncDisposable
         parts.Log.Dispose();
         RaftTrace.NodeStopped(_logger);
         if (_failure is null)
-            _ended.SetResult();
+            _ended.TrySetResult();
         else
-            _ended.SetException(_failure);
+            _ended.TrySetException(_failure);
     }
 }

@@ -53,6 +53,27 @@ internal sealed class ShortOfMemoryTests
         Assert.That((await _host.PostAsync("/xcron/updateTask", Smaller)).Code, Is.Zero);
     }
 
+    [Test]
+    [NonParallelizable]
+    public async Task While_clients_use_all_their_memory_a_long_list_is_refused_but_created_tasks_are_confirmed()
+    {
+        const long All = long.MaxValue / 2;
+        var task = """{"type":2,"format":"+1h","callback":{"url":"http://a.test/x"}}""";
+        var wrong = $$"""{"type":"{{new string('x', 100)}}"}""";
+        var tasks = string.Join(',', Enumerable.Repeat(task, 400).Concat(Enumerable.Repeat(wrong, 600)));
+        (_host.NoMemory, _host.Replica.Gate) = (null, new TaskCompletionSource());
+        var creating = _host.PostAsync("/xcron/createTasks", $$"""{"tasks":[{{tasks}}]}""");
+
+        ClientMemory.Hold(All);
+        _host.Replica.Gate.SetResult();
+        var created = await creating;
+        var listed = await _host.GetAsync("/xcron/listTasks?limit=1000");
+        ClientMemory.Release(All);
+
+        Assert.That(created.Text, Has.Length.GreaterThan(ClientMemory.UncountedBytes));
+        Assert.That((created.Code, listed.Code), Is.EqualTo((0, 1051)));
+    }
+
     [TestCase("pauseTask")]
     [TestCase("deleteTask")]
     public async Task All_else_goes_on(string call)

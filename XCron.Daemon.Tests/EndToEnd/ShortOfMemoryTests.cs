@@ -136,6 +136,24 @@ internal sealed class ShortOfMemoryTests : DaemonFixture
     }
 
     [Test]
+    public async Task Many_clients_can_list_the_tasks_that_fill_the_memory()
+    {
+        var node = await Daemons.StartOneAsync(prepare: LimitHeap);
+        var body = $$"""{"x":"{{new string('x', 250_000)}}"}""";
+        var task = $$"""{"type":2,"format":"+1h","callback":{"url":"http://a.test/","body":{{body}}} }""";
+        for (var created = 0; created < 180; created++)
+            await node.PostAsync("/xcron/createTask", task);
+
+        var answers = await Task.WhenAll(
+            Enumerable.Range(0, 32).Select(_ => node.GetAsync("/xcron/listTasks?limit=1000")));
+
+        var codes = answers.Select(static answer => answer.GetProperty("code").GetInt32()).ToArray();
+        Assert.That(codes, Has.All.AnyOf(0, 1051).And.Some.Zero);
+        Assert.That(await CountAsync(node, "scheduled"), Is.EqualTo(180));
+        Assert.That(node.Output, Does.Not.Contain("OutOfMemory"));
+    }
+
+    [Test]
     public async Task Clients_that_never_finish_their_bodies_keep_neither_connections_nor_memory_from_others()
     {
         var node = await Daemons.StartOneAsync(prepare: LimitHeap);

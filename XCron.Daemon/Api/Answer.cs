@@ -79,27 +79,27 @@ internal static class Answer
     /// <param name="state">For <paramref name="write"/>.</param>
     /// <param name="write">Writes one value.</param>
     /// <param name="error">The error of a response that nevertheless has data.</param>
-    public static Task DataAsync<TState>(
+    /// <exception cref="InsufficientMemoryException">It is a GET, and clients use all their memory.</exception>
+    public static async Task DataAsync<TState>(
         HttpContext context,
         Guid requestId,
         TState state,
         Action<Utf8JsonWriter, TState> write,
         ApiError? error = null)
     {
-        var buffer = new ArrayBufferWriter<byte>(InitialBytes);
-        using var json = new Utf8JsonWriter(buffer, Options);
-        Open(json, requestId, error?.Code ?? ApiCode.Ok);
-        if (error is not null)
-            json.WriteString("message"u8, error.Message);
-        json.WritePropertyName("data"u8);
-        write(json, state);
-        json.WriteEndObject();
-        json.Flush();
-        if (error is not null)
-            return WriteAsync(context, requestId, ApiCode.HttpStatus(error.Code), buffer.WrittenMemory);
-        return buffer.WrittenCount > ClientMemory.UncountedBytes
-            ? WriteLargeAsync(context, requestId, buffer.WrittenMemory)
-            : WriteAsync(context, requestId, StatusCodes.Status200OK, buffer.WrittenMemory);
+        // A POST has already made its change. If its response were refused, the client would make the change again.
+        using var buffer = new AnswerBuffer(mayRefuse: HttpMethods.IsGet(context.Request.Method));
+        using (var json = new Utf8JsonWriter(buffer, Options))
+        {
+            Open(json, requestId, error?.Code ?? ApiCode.Ok);
+            if (error is not null)
+                json.WriteString("message"u8, error.Message);
+            json.WritePropertyName("data"u8);
+            write(json, state);
+            json.WriteEndObject();
+        }
+
+        await WriteAsync(context, requestId, ApiCode.HttpStatus(error?.Code ?? ApiCode.Ok), buffer.Written);
     }
 
     /// <summary>The response to a create. Written without a JSON writer, because this must be fast.</summary>
@@ -123,9 +123,9 @@ internal static class Answer
         return Task.CompletedTask;
     }
 
-    /// <summary>Success with another kind of document.</summary>
+    /// <summary>Success with a document that all requests share.</summary>
     public static Task DocumentAsync(HttpContext context, Guid requestId, ReadOnlyMemory<byte> json) =>
-        WriteLargeAsync(context, requestId, json);
+        WriteAsync(context, requestId, StatusCodes.Status200OK, json);
 
     /// <summary>Success, followed by an unknown number of JSON lines.</summary>
     public static Task BeginLinesAsync(HttpContext context, Guid requestId)
@@ -162,36 +162,18 @@ internal static class Answer
         return position + text.Length;
     }
 
-    private static Task WriteAsync(HttpContext context, Guid requestId, int httpStatus, ReadOnlyMemory<byte> json)
+    /// <summary>Writes in pieces as fast as the client reads, so that the server does not keep a second copy.</summary>
+    private static async Task WriteAsync(HttpContext context, Guid requestId, int httpStatus, ReadOnlyMemory<byte> json)
     {
         context.Response.StatusCode = httpStatus;
         Describe(context.Response.Headers, requestId, json.Length);
-        return WriteStartedAsync(context.Response.StartAsync(), context.Response, json);
-    }
-
-    /// <summary>Write in pieces as fast as the client reads, so that the server does not keep a second copy.</summary>
-    private static async Task WriteLargeAsync(HttpContext context, Guid requestId, ReadOnlyMemory<byte> json)
-    {
-        if (!ClientMemory.TryHold(json.Length))
+        await context.Response.StartAsync();
+        while (!json.IsEmpty)
         {
-            await ErrorAsync(context, requestId, ClientMemory.Refusal);
-            return;
-        }
-
-        try
-        {
-            Describe(context.Response.Headers, requestId, json.Length);
-            await context.Response.StartAsync();
-            for (var rest = json; rest.Length > 0; rest = rest[Math.Min(rest.Length, ClientMemory.UncountedBytes)..])
-            {
-                var piece = rest[..Math.Min(rest.Length, ClientMemory.UncountedBytes)];
-                if ((await context.Response.BodyWriter.WriteAsync(piece)).IsCompleted)
-                    return;
-            }
-        }
-        finally
-        {
-            ClientMemory.Release(json.Length);
+            var piece = json[..Math.Min(json.Length, ClientMemory.UncountedBytes)];
+            json = json[piece.Length..];
+            if ((await context.Response.BodyWriter.WriteAsync(piece)).IsCompleted)
+                return;
         }
     }
 

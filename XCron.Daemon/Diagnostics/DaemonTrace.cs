@@ -175,6 +175,9 @@ internal static class ConsoleLogging
             logging.AddFilter("System", Higher(level));
             logging.AddFilter("Grpc", Higher(level));
 
+            // Anyone who can reach peer_port could fill the log with its complaints, some of them critical.
+            logging.AddFilter("Microsoft.AspNetCore.Server.Kestrel.Http2", LogLevel.None);
+
             // It logs why the web server cannot start, with a stack trace. The daemon logs the same in one line.
             logging.AddFilter("Microsoft.Extensions.Hosting.Internal.Host", LogLevel.None);
         }

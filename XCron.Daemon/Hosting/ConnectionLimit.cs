@@ -232,7 +232,17 @@ internal sealed class BoundedListeners(SocketTransportFactory sockets, IEnumerab
                 return null; // tells the server that the listener has ended
             }
 
-            return await inner.AcceptAsync(cancellationToken) is { } accepted ? new Accepted(accepted, _places) : null;
+            try
+            {
+                var accepted = await inner.AcceptAsync(cancellationToken);
+                return accepted is null ? null : new Accepted(accepted, _places);
+            }
+            catch (OutOfMemoryException failure)
+            {
+                // The web server would never accept a connection again, while the process would look alive.
+                Environment.FailFast("xcron has run out of memory.", failure);
+                throw;
+            }
         }
 
         public async ValueTask UnbindAsync(CancellationToken cancellationToken = default)

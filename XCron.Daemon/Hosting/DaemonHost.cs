@@ -50,7 +50,7 @@ internal static class DaemonHost
             TimeProvider.System));
         AddLimit(options.HttpPort, "http", (int)Math.Min(options.MaxHttpConnections, MemoryShares.Connections));
         AddLimit(options.MonitorPort, "monitor", FileDescriptors.ForMonitor);
-        AddLimit(options.PeerPort, "peer", FileDescriptors.ForPeers);
+        AddLimit(options.PeerPort, "peer", (int)Math.Min(FileDescriptors.ForPeers, MemoryShares.PeerConnections));
 
         // By default, the server reads ahead up to 1 MiB per connection, which the API's limits do not cover.
         builder.Services.Configure<SocketTransportOptions>(sockets => sockets.MaxReadBufferSize = ReadBufferBytes);
@@ -146,7 +146,7 @@ internal static class DaemonHost
 internal static class FirstPeerMessage
 {
     /// <summary>The highest number of calls on one connection. Further ones wait at the caller.</summary>
-    public const int MostCalls = 32;
+    public const int MostCalls = 8;
 
     private const int MostBytes = 4096;
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(5);

@@ -133,6 +133,9 @@ internal static class MemoryShares
     /// </summary>
     public static long Connections => Available / 4 / ((64 * KiB) + (3 * sizeof(char) * RequestHead));
 
+    /// <summary>Anyone can open these, each with several calls. A node needs up to four for each other node.</summary>
+    public static long PeerConnections => Math.Max(32, Connections / 16);
+
     /// <summary>For the callbacks in progress.</summary>
     public static long Callbacks => Available / 16;
 

@@ -57,7 +57,8 @@ internal sealed class ListTasksEndpoint(ApiServices services) : IApiEndpoint
             return;
         }
 
-        var page = Find(new TaskSearch(filter!, order, after, limit), isPartial: values[Partial] is not null);
+        var page = Find(
+            new TaskSearch(services.Tasks, filter!, order, after, limit), isPartial: values[Partial] is not null);
         await Answer.DataAsync(context, requestId, (page, Audience.Of(context.Request, services.Keys)), Write);
     }
 
@@ -68,7 +69,7 @@ internal sealed class ListTasksEndpoint(ApiServices services) : IApiEndpoint
         // The state knows the failing tasks, and there are only a few.
         var failing = search.Filter.HasFailed ? services.Runs.ReadFailingTasks() : null;
         if (failing is null && search.Order == TaskOrder.Id)
-            return search.ReadById(services.Tasks, isPartial || search.Filter.Part is not null ? HasTime : null);
+            return search.ReadById(isPartial || search.Filter.Part is not null ? HasTime : null);
 
         using var scan = failing is null ? new TaskScan(services.Tasks) : new TaskScan(services.Tasks, failing);
         return search.Read(scan, isPartial ? HasTime : null);
@@ -233,7 +234,7 @@ internal sealed record TaskPage(List<TaskRecord> Tasks, TaskPlace? Next)
 }
 
 /// <summary>Finds the tasks of one page: the first matching ones after a position. Use it only once.</summary>
-internal sealed class TaskSearch(TaskFilter filter, TaskOrder order, TaskPlace? after, int limit)
+internal sealed class TaskSearch(ITaskReader tasks, TaskFilter filter, TaskOrder order, TaskPlace? after, int limit)
 {
     /// <summary>
     /// A range of ids has about this many tasks in each shard. Searching it in all shards takes some 5 ms.
@@ -243,11 +244,12 @@ internal sealed class TaskSearch(TaskFilter filter, TaskOrder order, TaskPlace? 
     /// <summary>With a time limit, check the clock after this many tasks.</summary>
     private const int BetweenLooksAtTheClock = 1024;
 
-    /// <summary>The highest size of all definitions on a page.</summary>
-    private const int MaxBytes = 2 * 1024 * 1024;
+    /// <summary>The highest size of all definitions on a page: 2 MiB, or less on a node with little memory.</summary>
+    private static readonly int MaxBytes = 32 * ClientMemory.UncountedBytes;
 
-    // One more than is shown tells whether there is another page.
-    private readonly FirstFew<(TaskRecord Task, TaskPlace Place), TaskPlace> _first = new(limit + 1);
+    // One more than is shown tells whether there is another page. Large tasks are null here and read again for the
+    // page, because copies of all candidates could need more memory than the node has.
+    private readonly FirstFew<(TaskRecord? Task, TaskPlace Place), TaskPlace> _first = new(limit + 1);
     private readonly byte[] _name = new byte[TaskPlace.MostNameBytes];
 
     public TaskFilter Filter => filter;
@@ -272,11 +274,11 @@ internal sealed class TaskSearch(TaskFilter filter, TaskOrder order, TaskPlace? 
     /// Checks one range of ids after another until the page is full. If the time is up before that, the page is short,
     /// and the next one begins with the next range.
     /// </summary>
-    public TaskPage ReadById(ITaskReader tasks, Func<bool>? hasTime)
+    public TaskPage ReadById(Func<bool>? hasTime)
     {
         for (var start = after?.Id ?? default; ;)
         {
-            var end = EndOfRange(tasks, start);
+            var end = EndOfRange(start);
             using var scan = new TaskScan(tasks, start);
             while (scan.MoveNext())
             {
@@ -295,7 +297,7 @@ internal sealed class TaskSearch(TaskFilter filter, TaskOrder order, TaskPlace? 
     }
 
     /// <summary>Null for the last range. Ids are spread evenly, so one shard can stand for all.</summary>
-    private static TaskId? EndOfRange(ITaskReader tasks, TaskId start)
+    private TaskId? EndOfRange(TaskId start)
     {
         using var scan = new TaskScan(tasks, start);
         for (var count = 1; scan.MoveNext() && ShardId.Of(TaskFrame.IdOf(scan.Frame)).Value == 0; count++)
@@ -316,7 +318,7 @@ internal sealed class TaskSearch(TaskFilter filter, TaskOrder order, TaskPlace? 
         if ((after is null || place.CompareTo(after.Value) > 0) && filter.Matches(task))
         {
             place = place with { Name = place.Name.ToArray() };
-            _first.Add((task.ToRecord(), place), place);
+            _first.Add((task.MessageBytes <= MaxBytes / limit ? task.ToRecord() : null, place), place);
         }
 
         return true;
@@ -326,16 +328,18 @@ internal sealed class TaskSearch(TaskFilter filter, TaskOrder order, TaskPlace? 
     private TaskPage Take(TaskPlace? searchedTo = null)
     {
         var found = _first.Take();
-        var tasks = new List<TaskRecord>(found.Count);
+        var page = new List<TaskRecord>(found.Count);
         var bytes = 0;
-        foreach (var (task, _) in found)
+        for (var i = 0; i < found.Count; i++)
         {
-            bytes += task.Definition.Length;
-            if (tasks.Count == limit || (tasks.Count > 0 && bytes > MaxBytes))
-                return new TaskPage(tasks, found[tasks.Count - 1].Place);
-            tasks.Add(task);
+            var task = found[i].Task ?? tasks.Find(found[i].Place.Id);
+            bytes += task?.Definition.Length ?? 0;
+            if (i == limit || (page.Count > 0 && bytes > MaxBytes))
+                return new TaskPage(page, found[i - 1].Place);
+            if (task is not null)
+                page.Add(task);
         }
 
-        return new TaskPage(tasks, searchedTo);
+        return new TaskPage(page, searchedTo);
     }
 }

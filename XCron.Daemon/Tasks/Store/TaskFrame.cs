@@ -81,6 +81,8 @@ internal readonly ref struct TaskFrame
         }
     }
 
+    public int MessageBytes => _message.Length;
+
     public TaskId Id { get; }
 
     public ReadOnlySpan<byte> Definition { get; }
