@@ -243,7 +243,7 @@ internal sealed unsafe class DeletedFiles
     /// <summary>Further files are freed at once, because each takes a file descriptor.</summary>
     private const int Most = 64;
 
-    private static readonly TimeSpan Rest = TimeSpan.FromMilliseconds(5);
+    private static readonly TimeSpan Rest = TimeSpan.FromMilliseconds(10);
 
     private static readonly delegate* unmanaged<int, byte*, int, uint, uint*, int> Statx = OperatingSystem.IsLinux()
         && NativeLibrary.TryGetExport(NativeLibrary.GetMainProgramHandle(), "statx", out var at)
@@ -317,7 +317,9 @@ internal sealed unsafe class DeletedFiles
         {
             for (var length = RandomAccess.GetLength(file) - StepBytes; length > 0; length -= StepBytes)
             {
+                // Without the sync, the file system would collect the steps and discard them together.
                 RandomAccess.SetLength(file, length);
+                RandomAccess.FlushToDisk(file);
                 lock (_files)
                     Monitor.Wait(_files, Rest);
             }
