@@ -106,6 +106,27 @@ internal sealed class ShortOfMemoryTests : DaemonFixture
     }
 
     [Test]
+    public async Task Small_tasks_that_fill_the_memory_can_all_be_due_at_once()
+    {
+        var node = await Daemons.StartOneAsync(prepare: LimitHeap);
+        await node.PostAsync("/xcron/setQueue", """{"name":"q","paused":true}""");
+        var task = """{"type":2,"format":"+1s","queue":"q","callback":{"url":"http://127.0.0.1:9/"}}""";
+        var create = $$"""{"tasks":[{{string.Join(',', Enumerable.Repeat(task, 1000))}}]}""";
+        while ((await node.PostAsync("/xcron/createTasks", create)).GetProperty("data").GetProperty("results")[999]
+            .GetProperty("code").GetInt32() == 0)
+        {
+        }
+
+        var created = await CountAsync(node, "scheduled");
+        await node.PostAsync("/xcron/setQueue", """{"name":"q","paused":false}""");
+
+        // A task that waits for its retry counts as running, so this is more than can have been claimed at once.
+        await Eventually.HoldsAsync(async () => await CountAsync(node, "running") > 40_000, () => node.Output);
+        Assert.That(created, Is.GreaterThan(150_000));
+        Assert.That(node.Output, Does.Not.Contain("OutOfMemory"));
+    }
+
+    [Test]
     public async Task Many_slow_clients_with_large_requests_take_no_more_memory_than_there_is([Values] bool inHeaders)
     {
         const int Clients = 1000;

@@ -46,6 +46,18 @@ internal sealed class CallbackSenderTests
         Assert.That(text, Is.EqualTo("Bearer token *** may not send text/plain"));
     }
 
+    [TestCase(@"ab\/cdefg+hij is wrong", "*** is wrong")]
+    [TestCase(@"ab/cdefg\u002Bhij is wrong", "*** is wrong")]
+    [TestCase("ab%2Fcdefg%2Bhij is wrong", "*** is wrong")]
+    [TestCase("it is not ab/cdefg+h", "it is not ***")]
+    public void A_token_is_also_masked_if_it_is_escaped_or_cut(string response, string shown)
+    {
+        var definition = Definitions.OneShot(_target.Url);
+        definition.Headers.Add(new Header { Name = "Authorization", Value = "Bearer ab/cdefg+hij" });
+
+        Assert.That(FailureText.WithoutSecrets(response, definition), Is.EqualTo(shown));
+    }
+
     [Test]
     public async Task What_is_not_to_be_sent_any_more_when_it_is_connected_is_not_begun(CancellationToken token)
     {

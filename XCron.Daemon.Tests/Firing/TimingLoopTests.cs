@@ -56,6 +56,30 @@ internal sealed class TimingLoopTests
     }
 
     [Test]
+    public void Due_tasks_for_which_there_is_no_memory_wait_on_the_wheel_until_there_is_room()
+    {
+        _loop = new TimingLoop(_log.Tasks, Self, _inbox, _due, _attempts, _clock, NullLogger.Instance) { MaxDue = 3 };
+        _log.AssignAll(Self);
+        for (var id = 1; id <= 5; id++)
+            _log.Create(id, StartMs, Definitions.OneShot());
+
+        var first = Due();
+        _clock.Advance(1000);
+        var whileFull = Due();
+        foreach (var id in first)
+        {
+            _log.Delete(new TaskId(id));
+            Release(id, revision: 1, notBeforeMs: 0);
+        }
+
+        _clock.Advance(1000);
+        var rest = Due();
+
+        Assert.That((first.Count, whileFull.Count), Is.EqualTo((3, 0)));
+        Assert.That(first.Concat(rest), Is.EquivalentTo([1, 2, 3, 4, 5]));
+    }
+
+    [Test]
     public void After_a_start_the_due_tasks_do_not_wait_until_all_others_are_read()
     {
         for (var id = 1; id <= 20_000; id++)

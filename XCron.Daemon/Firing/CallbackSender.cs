@@ -5,6 +5,7 @@ using System.Net.Sockets;
 using System.Security.Authentication;
 using System.Security.Cryptography;
 using System.Text;
+using System.Text.Encodings.Web;
 using System.Text.Unicode;
 using XCron.Daemon.Diagnostics;
 using XCron.Daemon.Tasks;
@@ -278,7 +279,17 @@ internal static class FailureText
             .Where(static header => header.Name.ToUpperInvariant() is not ("CONTENT-TYPE" or "ACCEPT" or "USER-AGENT"))
             .SelectMany(static header => header.Value.Split([' ', ',', ';', '=', '"']))
             .Where(static word => word.Length >= ShortestSecret)
-            .Aggregate(response, static (text, secret) => text.Replace(secret, "***", StringComparison.Ordinal));
+            .SelectMany(static word => (string[])
+                [word, word.Replace("/", "\\/"), JavaScriptEncoder.Default.Encode(word), Uri.EscapeDataString(word)])
+            .Aggregate(response, Mask);
+
+        // The response can be cut in the middle of a secret.
+        static string Mask(string text, string secret)
+        {
+            text = text.Replace(secret, "***", StringComparison.Ordinal);
+            var cut = text.LastIndexOf(secret[..ShortestSecret], StringComparison.Ordinal);
+            return cut >= 0 && secret.AsSpan().StartsWith(text.AsSpan(cut)) ? $"{text[..cut]}***" : text;
+        }
     }
 
     private static string? OfCause(Exception cause, TimeSpan connectTimeout) => cause switch

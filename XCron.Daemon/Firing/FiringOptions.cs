@@ -29,6 +29,12 @@ internal sealed class FiringOptions
     /// <summary>The memory for concurrent attempts. One that needs more than its share takes more places.</summary>
     public long MaxConcurrentBytes { get; init; } = long.MaxValue;
 
+    /// <summary>
+    /// How many due runs can be between the timing wheel and their recorded result, because each needs memory there.
+    /// Further ones wait on the wheel or in their queue.
+    /// </summary>
+    public long MaxDue { get; init; } = long.MaxValue;
+
     /// <summary>Whether memory or disk space is so low that runs must make tasks grow as little as possible.</summary>
     public Func<bool> IsSpaceScarce { get; init; } = static () => false;
 

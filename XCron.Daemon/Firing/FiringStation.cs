@@ -70,6 +70,7 @@ internal sealed class FiringStation : IStateObserver, IDisposable, IAsyncDisposa
         Timing = new TimingLoop(tasks, self, _timingInbox, _due, _attempts, time, logger)
         {
             LongestSleepMs = longestSleepMs,
+            MaxDue = options.MaxDue,
             Doubt = new OutageDoubt(tasks, options.ClockPatience, time, logger),
         };
         Claims = new ClaimBatcher(

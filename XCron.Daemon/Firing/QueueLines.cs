@@ -84,9 +84,10 @@ internal sealed class QueueLines(ITaskReader tasks, OwnerSession self, AttemptIn
     }
 
     /// <summary>
-    /// Adds all tasks whose turn it is to the list. Returns the time until the next turn in milliseconds.
+    /// Adds the tasks whose turn it is to the list, up to <paramref name="room"/>. Returns the time until the next turn
+    /// in milliseconds.
     /// </summary>
-    public int TakeTurns(List<long> turns)
+    public int TakeTurns(List<long> turns, long room)
     {
         WaitsForPlaces = false;
         var nextMs = int.MaxValue;
@@ -95,7 +96,7 @@ internal sealed class QueueLines(ITaskReader tasks, OwnerSession self, AttemptIn
         foreach (var line in _lines.Values)
         {
             if (line.Waiting.Count > 0 && tasks.Queues.Find(line.Queue) is { Limits.IsPaused: false } queue)
-                nextMs = Math.Min(nextMs, TakeTurns(line, queue));
+                nextMs = Math.Min(nextMs, TakeTurns(line, queue, room / _lines.Count));
         }
 
         // Oldest first across all queues, so that the backlog of one is not claimed before the tasks of another.
@@ -144,11 +145,13 @@ internal sealed class QueueLines(ITaskReader tasks, OwnerSession self, AttemptIn
         return changes;
     }
 
-    private int TakeTurns(QueueLine line, TaskQueue queue)
+    private int TakeTurns(QueueLine line, TaskQueue queue, long room)
     {
         var pace = attempts.PaceOf(line.Queue);
         var most = pace.Ready(
             queue.Limits.MaxPerSecond, _since[line.Shard.Value], line.Turns, line.Waiting.Count, out var waitMs);
+        if (room < Math.Min(most, line.Waiting.Count))
+            (most, waitMs) = ((int)room, LookAgainMs);
         for (; most > 0 && line.Waiting.Count > 0; most--)
         {
             var task = line.Waiting.Min;

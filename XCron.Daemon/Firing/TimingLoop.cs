@@ -46,6 +46,7 @@ internal sealed class TimingLoop(
     private TimingWheel _wheel = new(time.GetUtcNow().ToUnixTimeMilliseconds());
     private long _nowMs;
     private int _replacedTaken;
+    private int _openAttempts;
 
     // Written by the loop, and read for metrics.
     private int _armedCount;
@@ -62,6 +63,9 @@ internal sealed class TimingLoop(
     /// clock changes.
     /// </summary>
     public int LongestSleepMs { get; init; } = MaxSleepMs;
+
+    /// <inheritdoc cref="FiringOptions.MaxDue"/>
+    public long MaxDue { get; init; } = long.MaxValue;
 
     public OutageDoubt Doubt { get; init; } = new(tasks, TimeSpan.Zero, time, logger);
 
@@ -81,6 +85,8 @@ internal sealed class TimingLoop(
 
     /// <summary>The end of the last turn, as a timestamp of the TimeProvider.</summary>
     public long LastTurn => Volatile.Read(ref _lastTurn);
+
+    private long Room => MaxDue - _overdue.Count - _openAttempts;
 
     /// <summary>Processes changes and hands out due tasks. Returns how many milliseconds to sleep.</summary>
     public int RunOnce()
@@ -116,6 +122,7 @@ internal sealed class TimingLoop(
     private void TakeIn()
     {
         var changes = inbox.Swap(_spare);
+        _openAttempts = attempts.OpenCount;
         foreach (var (id, record) in changes.Tasks)
             Change(id, record ?? tasks.Find(new TaskId(id)));
         _replacedTaken += changes.Replaced;
@@ -323,29 +330,29 @@ internal sealed class TimingLoop(
 
     private void Arm(long id, long wakeMs, ReadOnlySpan<byte> queue, bool needsPlace, long dueMs)
     {
+        var wasOverdue = _overdue.Remove(id, out var known);
         if (wakeMs > _nowMs)
         {
-            _overdue.Remove(id);
             _wheel.Set(id, _clock.OfWall(wakeMs));
             return;
         }
 
         _wheel.Cancel(id);
         if (wakeMs == 0)
+            return;
+        if (!queue.IsEmpty && !tasks.Queues.IsOpen(queue))
         {
-            _overdue.Remove(id);
-        }
-        else if (!queue.IsEmpty && !tasks.Queues.IsOpen(queue))
-        {
-            _overdue.Remove(id);
             _lines.Wait(id, queue, needsPlace, dueMs);
+        }
+        else if (Room <= 0)
+        {
+            _wheel.Set(id, _clock.OfWall(_nowMs + MaxSleepMs)); // needs no more memory there
         }
         else
         {
             // While its queue held a task back, the task was not overdue.
             const long AtOnce = 1;
-            var sinceMs = _overdue.TryGetValue(id, out var known) ? known.SinceMs
-                : wakeMs == AtOnce || !queue.IsEmpty ? _nowMs : wakeMs;
+            var sinceMs = wasOverdue ? known.SinceMs : wakeMs == AtOnce || !queue.IsEmpty ? _nowMs : wakeMs;
             _overdue[id] = new Overdue(sinceMs, IsHandedOut: true);
             _handedOut.Add(id);
         }
@@ -359,7 +366,7 @@ internal sealed class TimingLoop(
     private int TakeTurns()
     {
         var first = _handedOut.Count;
-        var nextMs = _lines.TakeTurns(_handedOut);
+        var nextMs = _lines.TakeTurns(_handedOut, Room);
         foreach (var id in CollectionsMarshal.AsSpan(_handedOut)[first..])
             _overdue[id] = new Overdue(_nowMs, IsHandedOut: true);
         return nextMs;

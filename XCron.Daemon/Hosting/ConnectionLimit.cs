@@ -66,6 +66,24 @@ internal sealed class ConnectionLimit(int port, string name, int most, TimeProvi
             { } connection => connection.AnswerAsync(context, next),
         });
 
+    /// <summary>
+    /// For ports whose requests are all quick. If one takes long, its client does not read the response, and must not
+    /// keep others out.
+    /// </summary>
+    public static async Task AsIdleAsync(HttpContext context, RequestDelegate next)
+    {
+        var connection = context.Features.Get<Connection>();
+        connection?.BeginWait();
+        try
+        {
+            await next(context);
+        }
+        finally
+        {
+            connection?.EndWait();
+        }
+    }
+
     public async Task ServeAsync(ConnectionContext context, ConnectionDelegate next)
     {
         // In a burst of new connections none of them is idle yet, but many soon are.

@@ -81,6 +81,9 @@ internal static class DaemonHost
         Readiness readiness)
     {
         ConnectionLimit.Map(app, api.RefuseAsync);
+        app.UseWhen(
+            context => context.Connection.LocalPort == options.MonitorPort,
+            static monitor => monitor.Use(ConnectionLimit.AsIdleAsync));
         MonitorEndpoints.Map(app, options.MonitorPort, readiness.ReasonNotLive, readiness.ReasonNotReady);
         app.MapWhen(
             context => context.Connection.LocalPort == options.PeerPort,

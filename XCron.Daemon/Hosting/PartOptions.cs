@@ -38,6 +38,7 @@ internal static class PartOptions
         MaxConcurrent = options.Callback.MaxConcurrent,
         MaxPerHost = options.Callback.MaxPerHost,
         MaxConcurrentBytes = MemoryShares.Callbacks,
+        MaxDue = MemoryShares.DueRuns,
         IsSpaceScarce = isSpaceScarce,
         AllowedNetworks = options.Callback.Allow,
         DeniedNetworks = options.Callback.Deny,

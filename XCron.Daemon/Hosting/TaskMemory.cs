@@ -139,6 +139,9 @@ internal static class MemoryShares
     /// <summary>For the callbacks in progress.</summary>
     public static long Callbacks => Available / 16;
 
+    /// <summary>How many due runs fit into a sixteenth, with their claims and their places in all lists.</summary>
+    public static long DueRuns => Available / 16 / 500;
+
     /// <summary>For each of the 70,000 URLs and responses in the lists of recent runs: an eighth together.</summary>
     public static int RecentRunCharacters => (int)Math.Max(128, Available / 8 / 70_000 / sizeof(char));
 
