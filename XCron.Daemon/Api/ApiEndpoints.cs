@@ -129,7 +129,9 @@ internal sealed class ApiEndpoints
     /// <summary>Responds to a request on a connection that exceeds the limit.</summary>
     public async Task RefuseAsync(HttpContext context)
     {
-        context.Response.Headers.Connection = "close";
+        // With HTTP/2, the web server would log a warning about this header for each request.
+        if (!HttpProtocol.IsHttp2(context.Request.Protocol))
+            context.Response.Headers.Connection = "close";
         await Answer.ErrorAsync(context, NewRequestId(), TooManyConnections);
         _services.RequestFinished("other", context.Response.StatusCode);
     }

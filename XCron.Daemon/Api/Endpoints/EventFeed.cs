@@ -322,6 +322,9 @@ internal sealed class EventsEndpoint(EventFeed feed) : IApiEndpoint
             return;
         }
 
+        // If all connections are in use, a stream gives way to other calls. Its reader can connect again.
+        var connection = context.Features.Get<IClientConnection>();
+        connection?.BeginWait();
         try
         {
             await Answer.BeginEventsAsync(context, requestId);
@@ -335,6 +338,7 @@ internal sealed class EventsEndpoint(EventFeed feed) : IApiEndpoint
         }
         finally
         {
+            connection?.EndWait();
             feed.Close(events);
         }
     }
