@@ -137,3 +137,18 @@ internal sealed class UnfriendlyClientTests
         }
     }
 }
+
+/// <summary>The limits for slow clients do not apply to the streams between nodes.</summary>
+[Category("EndToEnd")]
+internal sealed class QuietPeersTests : ThreeDaemons
+{
+    [Test]
+    public async Task Streams_between_idle_nodes_stay_open_for_longer_than_a_slow_client_may_take()
+    {
+        var before = Daemons[0].Output.Length;
+
+        await Task.Delay(TimeSpan.FromSeconds(13), TimeProvider.System);
+
+        Assert.That(Daemons[0].Output[before..], Does.Not.Contain("ended prematurely"));
+    }
+}

@@ -1,6 +1,8 @@
 using System.Buffers;
 using Microsoft.AspNetCore.Connections;
+using Microsoft.AspNetCore.Http.Features;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
+using Microsoft.AspNetCore.Server.Kestrel.Core.Features;
 using Microsoft.AspNetCore.Server.Kestrel.Https;
 using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
 using Microsoft.Extensions.Options;
@@ -156,6 +158,8 @@ internal static class FirstPeerMessage
 
     public static async Task AwaitAsync(HttpContext context, RequestDelegate next)
     {
+        // Streams between nodes can be quiet for a long time. The limit must be off before the first read.
+        context.Features.GetRequiredFeature<IHttpMinRequestBodyDataRateFeature>().MinDataRate = null;
         var connection = context.Features.Get<IClientConnection>();
         connection?.BeginWait();
         var hasArrived = await HasArrivedAsync(context.Request);
