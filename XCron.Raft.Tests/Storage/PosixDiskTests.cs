@@ -88,7 +88,7 @@ internal sealed class PosixDiskTests
     {
         using var file = PosixFile.Open("/dev/full", "full", FileMode.Open);
 
-        Assert.That(() => file.Write(0, [1]), Throws.TypeOf<DiskFullException>().With.Property("File").EqualTo("full"));
+        Assert.That(() => file.Write(0, [1]), Throws.TypeOf<DiskFullException>().With.Message.EndWith("full."));
     }
 
     [Test]
