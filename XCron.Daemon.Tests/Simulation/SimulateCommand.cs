@@ -45,7 +45,9 @@ internal sealed class SimulateCommand
     public int Run()
     {
         var start = Stopwatch.GetTimestamp();
-        Parallel.For(0, Seeds, number => RunOne(From + (number * Step)));
+        // Without a limit, the pool adds threads until a hundred simulations share the processors and the memory.
+        var eachCore = new ParallelOptions { MaxDegreeOfParallelism = Environment.ProcessorCount };
+        Parallel.For(0, Seeds, eachCore, number => RunOne(From + (number * Step)));
         foreach (var failure in _failures.Take(MaxFailuresShown))
             Console.WriteLine(failure);
         var minutes = Stopwatch.GetElapsedTime(start).TotalMinutes;

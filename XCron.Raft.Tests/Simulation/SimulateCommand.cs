@@ -51,7 +51,9 @@ internal sealed record SimulateCommand
         var coverage = new Coverage();
         var failures = new List<string>();
         var gate = new Lock();
-        Parallel.For(From, From + (long)Seeds, seed =>
+        // Without a limit, the pool adds threads until a hundred simulations share the processors and the memory.
+        var eachCore = new ParallelOptions { MaxDegreeOfParallelism = Environment.ProcessorCount };
+        Parallel.For(From, From + (long)Seeds, eachCore, seed =>
         {
             var plan = SimulationPlan.Draw((int)seed);
             var simulation = new ClusterSimulation(Nodes is { } nodes ? plan with { Nodes = nodes } : plan);
