@@ -58,7 +58,10 @@ internal sealed class TimingLoopTests
     [Test]
     public void Due_tasks_for_which_there_is_no_memory_wait_on_the_wheel_until_there_is_room()
     {
-        _loop = new TimingLoop(_log.Tasks, Self, _inbox, _due, _attempts, _clock, NullLogger.Instance) { MaxDue = 3 };
+        _loop = new TimingLoop(_log.Tasks, Self, _inbox, _due, _attempts, _clock, NullLogger.Instance)
+        {
+            MaxDue = static _ => 3,
+        };
         _log.AssignAll(Self);
         for (var id = 1; id <= 5; id++)
             _log.Create(id, StartMs, Definitions.OneShot());

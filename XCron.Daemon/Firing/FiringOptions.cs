@@ -30,10 +30,10 @@ internal sealed class FiringOptions
     public long MaxConcurrentBytes { get; init; } = long.MaxValue;
 
     /// <summary>
-    /// How many due runs can be between the timing wheel and their recorded result, because each needs memory there.
-    /// Further ones wait on the wheel or in their queue.
+    /// How many due runs can be between the timing wheel and their recorded result, given the bytes that the tasks
+    /// use. Each needs memory there. Further ones wait on the wheel or in their queue.
     /// </summary>
-    public long MaxDue { get; init; } = long.MaxValue;
+    public Func<long, long> MaxDue { get; init; } = static _ => long.MaxValue;
 
     /// <summary>Whether memory or disk space is so low that runs must make tasks grow as little as possible.</summary>
     public Func<bool> IsSpaceScarce { get; init; } = static () => false;

@@ -46,7 +46,7 @@ internal sealed class TimingLoop(
     private TimingWheel _wheel = new(time.GetUtcNow().ToUnixTimeMilliseconds());
     private long _nowMs;
     private int _replacedTaken;
-    private int _openAttempts;
+    private long _mostOverdue;
 
     // Written by the loop, and read for metrics.
     private int _armedCount;
@@ -65,7 +65,7 @@ internal sealed class TimingLoop(
     public int LongestSleepMs { get; init; } = MaxSleepMs;
 
     /// <inheritdoc cref="FiringOptions.MaxDue"/>
-    public long MaxDue { get; init; } = long.MaxValue;
+    public Func<long, long> MaxDue { get; init; } = static _ => long.MaxValue;
 
     public OutageDoubt Doubt { get; init; } = new(tasks, TimeSpan.Zero, time, logger);
 
@@ -86,7 +86,7 @@ internal sealed class TimingLoop(
     /// <summary>The end of the last turn, as a timestamp of the TimeProvider.</summary>
     public long LastTurn => Volatile.Read(ref _lastTurn);
 
-    private long Room => MaxDue - _overdue.Count - _openAttempts;
+    private long Room => _mostOverdue - _overdue.Count;
 
     /// <summary>Processes changes and hands out due tasks. Returns how many milliseconds to sleep.</summary>
     public int RunOnce()
@@ -122,7 +122,7 @@ internal sealed class TimingLoop(
     private void TakeIn()
     {
         var changes = inbox.Swap(_spare);
-        _openAttempts = attempts.OpenCount;
+        _mostOverdue = MaxDue(tasks.TaskBytes) - attempts.OpenCount;
         foreach (var (id, record) in changes.Tasks)
             Change(id, record ?? tasks.Find(new TaskId(id)));
         _replacedTaken += changes.Replaced;

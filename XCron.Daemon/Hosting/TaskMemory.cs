@@ -119,6 +119,9 @@ internal static class MemoryShares
     private const long KiB = 1024;
     private const long MiB = 1024 * KiB;
 
+    /// <summary>A claim, and places in the lists from the timing wheel to the result, which grow by doubling.</summary>
+    private const long DueRunBytes = 500;
+
     /// <summary>The limit of the container, DOTNET_GCHeapHardLimit, or the memory of the machine.</summary>
     private static readonly long Available = GC.GetGCMemoryInfo().TotalAvailableMemoryBytes;
 
@@ -139,8 +142,8 @@ internal static class MemoryShares
     /// <summary>For the callbacks in progress.</summary>
     public static long Callbacks => Available / 16;
 
-    /// <summary>How many due runs fit into a sixteenth, with their claims and their places in all lists.</summary>
-    public static long DueRuns => Available / 16 / 500;
+    /// <summary>How many due runs fit into a sixteenth and what the tasks leave of their share.</summary>
+    public static long DueRuns(long taskBytes) => ((Available / 16) + Math.Max(0, Tasks - taskBytes)) / DueRunBytes;
 
     /// <summary>For each of the 70,000 URLs and responses in the lists of recent runs: an eighth together.</summary>
     public static int RecentRunCharacters => (int)Math.Max(128, Available / 8 / 70_000 / sizeof(char));
