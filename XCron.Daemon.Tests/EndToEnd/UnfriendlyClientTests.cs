@@ -145,10 +145,11 @@ internal sealed class QuietPeersTests : ThreeDaemons
     [Test]
     public async Task Streams_between_idle_nodes_stay_open_for_longer_than_a_slow_client_may_take()
     {
+        await Task.Delay(TimeSpan.FromSeconds(3), TimeProvider.System); // until the lines of the start are written
         var before = Daemons[0].Output.Length;
 
-        await Task.Delay(TimeSpan.FromSeconds(13), TimeProvider.System);
+        await Task.Delay(TimeSpan.FromSeconds(10), TimeProvider.System);
 
-        Assert.That(Daemons[0].Output[before..], Does.Not.Contain("ended prematurely"));
+        Assert.That(Daemons[0].Output[before..], Does.Not.Contain("Lost "));
     }
 }
