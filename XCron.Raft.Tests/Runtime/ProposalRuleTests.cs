@@ -28,6 +28,27 @@ internal sealed class ProposalRuleTests
         Assert.That(leader.Last - before, Is.EqualTo(taken));
     }
 
+    [Test]
+    public void A_removed_node_keeps_its_last_number_and_no_further_proposal_of_it_is_taken()
+    {
+        var cluster = MemberCluster.Of(3);
+        var leader = cluster.Elect(1);
+        cluster[3].Propose();
+        cluster.Settle();
+        leader.Change(new MemberEdit.Remove(Make.Id(3)));
+        cluster.Settle();
+        var (before, process) = (leader.Last, cluster[3].Core.Proposals.Process);
+
+        leader.Receive(new Message.ProposeRequest
+        {
+            From = Make.Id(3), To = leader.Id, Term = new Term(leader.Term), Process = process, After = 1,
+            Proposals = [new Proposed(2, default, new byte[8])],
+        });
+
+        Assert.That(leader.Last, Is.EqualTo(before));
+        Assert.That(leader.Core.Log.CommittedNumberOf(Make.Id(3), process), Is.EqualTo(1));
+    }
+
     [TestCase(2800, 1)]
     [TestCase(3000, 0)]
     public void A_proposal_that_the_network_holds_back_until_its_caller_gave_up_is_not_appended(int heldMs, int taken)
