@@ -124,7 +124,7 @@ internal readonly struct RequestBody : IDisposable
         new(ApiCode.TooLarge, $"the request is larger than max_request_bytes ({maxBytes})");
 }
 
-/// <summary>Tells a connection that a request only waits, as for its body. The server may then close it.</summary>
+/// <summary>Tells a connection that its request is only waiting. The server may then close the connection.</summary>
 internal interface IClientConnection
 {
     void BeginWait();

@@ -154,7 +154,7 @@ internal ref struct StrictJson
         return value || _reader.TokenType == JsonTokenType.False || Refuse(table, field);
     }
 
-    /// <summary>Reads a whole number from 0 to 2^53, which leaves room to count on.</summary>
+    /// <summary>Reads a whole number from 0 to 2^53. A larger one could overflow when it is increased.</summary>
     public bool Count(FieldTable table, int field, out long value)
     {
         value = 0;

@@ -113,7 +113,7 @@ internal sealed class DueTable(long madeMs, TimeSpan ahead)
         if (task.NextDueMs == 0 || PlaceOf(task.NextDueMs) >= _due.Length)
             return;
 
-        // Nor is a run that its jitter delays.
+        // A run is not overdue while its jitter delays it.
         var nextMs = task.NextDueMs > madeMs ? task.NextDueMs : task.NextRunMs;
         if (nextMs > madeMs || !IsInQueue(task))
             Count(nextMs, 1);

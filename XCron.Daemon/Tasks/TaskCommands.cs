@@ -29,11 +29,14 @@ internal static class TaskCommands
     /// <param name="scheduledMs">The past time for which to start the run, or 0 for now. There is only one run for each
     /// time.</param>
     /// <param name="again">The id of a run to repeat, or empty.</param>
-    public static byte[] EncodeRun(TaskId id, string? name, long nowMs, long scheduledMs = 0, string again = "")
+    /// <param name="isOffSchedule">Whether the schedule will never run that past time.</param>
+    public static byte[] EncodeRun(
+        TaskId id, string? name, long nowMs, long scheduledMs = 0, string again = "", bool isOffSchedule = false)
     {
         var run = new RunTask
         {
             TaskId = id.Value, Name = name ?? "", NowMs = nowMs, ScheduledMs = scheduledMs, Again = again,
+            OffSchedule = isOffSchedule,
         };
         return new TaskCommand { Run = run }.ToByteArray();
     }

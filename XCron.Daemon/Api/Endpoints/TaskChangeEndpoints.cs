@@ -160,15 +160,9 @@ internal sealed class RunTaskEndpoint(ApiServices services) : IApiEndpoint
             return;
         }
 
-        var outcome = await services.Replica.ProposeAsync(TaskCommands.EncodeRun(new RunTask
-        {
-            TaskId = key.Id.Value,
-            Name = key.Name ?? "",
-            NowMs = nowMs,
-            ScheduledMs = which.ScheduledMs,
-            Again = which.Again,
-            OffSchedule = key.FindIn(services.Tasks) is { } task && IsOffSchedule(task, which.ScheduledMs),
-        }));
+        var isOffSchedule = key.FindIn(services.Tasks) is { } task && IsOffSchedule(task, which.ScheduledMs);
+        var command = TaskCommands.EncodeRun(key.Id, key.Name, nowMs, which.ScheduledMs, which.Again, isOffSchedule);
+        var outcome = await services.Replica.ProposeAsync(command);
         await ChangeAnswerWriter.AnswerAsync(context, requestId, key, outcome);
     }
 
