@@ -9,19 +9,10 @@ internal sealed class FullDiskTests : DaemonFixture
 {
     private const int Orders = 20;
 
+    private static readonly string[] SmallSegments = ["--raft.segment_bytes", $"{1024 * 1024}"];
+
     private DaemonProcess _node = null!;
     private SmallDisk _disk = null!;
-
-    [SetUp]
-    public async Task StartAsync()
-    {
-        _node = Daemons.Add("--raft.segment_bytes", $"{1024 * 1024}");
-        _disk = new SmallDisk(_node.Directory);
-        if (!await _disk.TryMountAsync())
-            Assert.Ignore("only root may mount a file system");
-        _node.Start();
-        await _node.WaitUntilReadyAsync();
-    }
 
     [TearDown]
     public async Task UnmountAsync()
@@ -33,6 +24,7 @@ internal sealed class FullDiskTests : DaemonFixture
     [Test]
     public async Task Orders_that_are_paid_can_be_taken_back_callbacks_go_on_and_all_of_it_outlives_a_kill()
     {
+        await StartAsync(Daemons.Add(SmallSegments));
         var reclaimAt = (NowMs / 1000) + 12;
         var paid = new List<string>();
         for (var i = 0; i < Orders; i++)
@@ -55,6 +47,41 @@ internal sealed class FullDiskTests : DaemonFixture
             async () => Code(await _node.PostAsync("/xcron/createTask", Large())) == 0, () => _node.Output);
         Assert.That(Code(refusal), Is.EqualTo(1052), refusal.ToString());
         Assert.That(Receiver.Callbacks.Select(static call => call.Path), Is.EqualTo(["/unpaid"]), _node.Output);
+    }
+
+    [Test]
+    public async Task A_follower_that_uses_up_its_reserve_during_slow_callbacks_records_them()
+    {
+        var first = await Daemons.StartOneAsync();
+        await Daemons.StartOneAsync(["--peer.join", first.Address]);
+        await StartAsync(Daemons.Add([.. SmallSegments, "--peer.join", first.Address]));
+        Receiver.Delay = TimeSpan.FromSeconds(8);
+        var dueAt = (NowMs / 1000) + 2;
+        for (var i = 0; i < Orders; i++)
+            await first.CreateOneShotAsync(dueAt, Receiver.Url);
+        await Eventually.HoldsAsync(() => Task.FromResult(Receiver.Callbacks.Count == Orders), () => first.Output);
+
+        _disk.Fill();
+        for (var i = 0; i < 25; i++)
+            Assert.That(Code(await first.PostAsync("/xcron/createTask", Large())), Is.Zero);
+        for (var i = 0; i < 100; i++)
+            await first.CreateOneShotAsync(dueAt + 3600, Receiver.Url);
+        await Eventually.HoldsAsync(
+            async () => (await first.GetAsync("/xcron/listTasks?state=completed"))
+                .GetProperty("data").GetProperty("tasks").GetArrayLength() == Orders,
+            () => first.Output);
+
+        Assert.That(await _node.ReadinessAsync(), Does.Contain("the log cannot be written"));
+        Assert.That(Receiver.Callbacks, Has.Count.EqualTo(Orders), first.Output);
+    }
+
+    private async Task StartAsync(DaemonProcess node)
+    {
+        (_node, _disk) = (node, new SmallDisk(node.Directory));
+        if (!await _disk.TryMountAsync())
+            Assert.Ignore("only root may mount a file system");
+        _node.Start();
+        await _node.WaitUntilReadyAsync();
     }
 
     private async Task<JsonElement> CreateUntilRefusedAsync()

@@ -21,8 +21,8 @@ internal sealed class ApiEndpoints
 
     private static readonly ApiError NoTime = new(
         ApiCode.NoLeader,
-        "this node has not reached a majority that confirms its clock since it started; nothing was written, "
-        + "try again");
+        "this node has not caught up with a majority that confirms its clock since it started (its /readyz says "
+        + "why); nothing was written, try again");
 
     private readonly ApiServices _services;
     private readonly Dictionary<string, Route> _routes = new(StringComparer.Ordinal);

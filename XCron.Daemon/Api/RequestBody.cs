@@ -191,8 +191,10 @@ internal sealed class LineReader(PipeReader reader, int maxLineBytes) : IDisposa
         _heldBytes = 0;
     }
 
-    private void Hold(long bytes)
+    /// <summary>A line is in memory three times: in pieces, in one piece, and as a task.</summary>
+    private void Hold(long lineBytes)
     {
+        var bytes = 3 * lineBytes;
         if (!ClientMemory.TryHold(bytes - _heldBytes))
             throw new BadHttpRequestException(ClientMemory.Refusal.Message, StatusCodes.Status429TooManyRequests);
         _heldBytes = bytes;
@@ -206,6 +208,8 @@ internal sealed class LineReader(PipeReader reader, int maxLineBytes) : IDisposa
         Number++;
         if (isTooLong)
             return new Line(default, IsTooLong: true);
+        if (_heldBytes > 0)
+            Hold(bytes.Length);
         return new Line(bytes.IsSingleSegment ? bytes.First : bytes.ToArray(), IsTooLong: false);
     }
 

@@ -53,12 +53,16 @@ internal sealed class Readiness(
             return "the log cannot be written: the disk is full, or there is no file descriptor left";
         if (WhyNotInStep(node.Status) is { } why)
             return why;
-        if (liveness.IsClockInDoubt)
-            return "this node's clock differs from those of most other nodes, or could not be compared with them yet";
-        if (!tasks.Ownership.Owners.Contains(self))
-            return "this node does not own any shards yet";
+
+        var ownsShards = tasks.Ownership.Owners.Contains(self);
+        if (!ownsShards && node.Status.Disk is DiskHealth.Low or DiskHealth.Scarce)
+            return "the disk is full, or there is no file descriptor left, so other nodes send the callbacks";
         if (!lease.MaySend)
             return "the log reaches this node late or not at all, so it may not send callbacks";
+        if (liveness.IsClockInDoubt)
+            return "this node's clock differs from those of most other nodes, or could not be compared with them yet";
+        if (!ownsShards)
+            return "this node does not own any shards yet";
         return ReasonNotLive() ?? _firing?.WhyNotAllRun ?? ShortageException.OfNow()?.Message;
     }
 

@@ -79,7 +79,7 @@ internal sealed class Scheduler : IAsyncDisposable
         Session = new OwnerSession(directory.NodeId, NewIncarnation());
         _firingMeters = new FiringMeters(_metrics);
         _metrics.ObserveCertificates(tls.SecondsLeft);
-        _firingOptions = PartOptions.Firing(options, tls.Callback, IsSpaceScarce);
+        _firingOptions = PartOptions.Firing(options, tls.Callback, () => _memory!.IsScarce || _raft.IsDiskFull);
         var taskMemory = new TaskMemory.Limit(
             options.MaxTaskMemoryBytes > 0 ? options.MaxTaskMemoryBytes : MemoryShares.Tasks, options.Peer.Self);
 
@@ -89,7 +89,7 @@ internal sealed class Scheduler : IAsyncDisposable
         {
             IsAlone = () => _raft.IsAlone,
             IsBusy = () => _firing!.IsBusy,
-            IsUnfit = () => _firing!.IsShort || steadyTime.IsInDoubt || _liveness!.IsClockInDoubt,
+            IsUnfit = () => _firing!.IsShort || _raft.IsDiskFull || steadyTime.IsInDoubt || _liveness!.IsClockInDoubt,
             TaskMemoryBytes = taskMemory.Bytes,
             StaysLearner = options.Peer.Learner,
         };
@@ -306,8 +306,6 @@ internal sealed class Scheduler : IAsyncDisposable
     /// <summary>How many other voters are running and are not stopping.</summary>
     private int StayingVoters => _state.Ownership.Live.Count(live => live.Session.Node != Session.Node
         && !live.IsDraining && _raft.Membership.Voters.Contains(live.Session.Node));
-
-    private bool IsSpaceScarce() => _memory.IsScarce || _raft.Status?.Disk is DiskHealth.Low or DiskHealth.Scarce;
 
     private bool IsAnyoneFinishing => _state.Ownership.Live.Any(live => live.Session != Session
         && live.LastRenewal.Busy && (live.IsDraining || StayingVoters <= _raft.Membership.Voters.Length / 2));

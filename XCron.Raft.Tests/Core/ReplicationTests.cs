@@ -195,7 +195,7 @@ internal sealed class ReplicationTests
     [Test]
     public void A_silent_peer_is_sent_no_more_than_its_window()
     {
-        var options = new CoreOptions { Self = default, MaxInflightAppends = 1000, MaxInflightBytes = 500 };
+        var options = new CoreOptions { Self = default, MaxInflightAppends = 1000, MaxInflightBytes = 1100 };
         var node = Leader(options: options);
         for (var i = 0; i < 100; i++)
         {
@@ -206,7 +206,7 @@ internal sealed class ReplicationTests
         var bytes = node.Take<Message.AppendRequest>()
             .Where(append => append.To == Make.Id(3))
             .Sum(append => append.Entries.Sum(entry => entry.Payload.Length));
-        Assert.That(bytes, Is.EqualTo(500));
+        Assert.That(bytes, Is.EqualTo(500), "an entry needs 128 bytes beside its payload");
     }
 
     // S18: a peer that answers heartbeats while its disk hangs must not be sent ever more to hold in memory.
@@ -225,6 +225,22 @@ internal sealed class ReplicationTests
         var appends = node.Take<Message.AppendRequest>().Where(append => append.To == Make.Id(3)).ToArray();
         Assert.That(appends.Count(append => append.Entries.Length > 0), Is.EqualTo(4));
         Assert.That(appends.Count(append => append.Entries.Length == 0), Is.InRange(40, 50), "one a heartbeat");
+    }
+
+    // Its application must learn that its last proposals were committed. Otherwise others repeat its work.
+    [Test]
+    public void A_peer_that_cannot_write_is_sent_entries_until_its_window_of_bytes_is_full(
+        [Values(DiskHealth.Full, DiskHealth.Stalled)] DiskHealth disk)
+    {
+        var node = Leader(options: new CoreOptions { Self = default, MaxInflightAppends = 4, MaxInflightBytes = 4000 });
+        for (var i = 0; i < 50; i++)
+        {
+            node.Propose(bytes: 72);
+            node.Receive(Say.Accepted(2, 1, 2, node.Last), Say.Alive(3, 1, 2) with { Disk = disk });
+        }
+
+        var appends = node.Take<Message.AppendRequest>().Where(append => append.To == Make.Id(3));
+        Assert.That(appends.Sum(append => append.Entries.Length), Is.EqualTo(20));
     }
 
     // Rounds for reads are heartbeats too, and may be many: each answer allowed another probe of a megabyte.

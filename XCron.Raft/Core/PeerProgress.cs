@@ -79,8 +79,12 @@ internal sealed class PeerProgress(NodeId id, LogIndex next, long nowMs)
     /// <summary>When to stop sending to it at the latest. Set when its removal is committed.</summary>
     public long? FarewellDeadlineMs { get; set; }
 
-    public bool IsWindowFull(CoreOptions options) =>
-        _inflight.Count >= options.MaxInflightAppends || _inflightBytes >= options.MaxInflightBytes;
+    /// <summary>
+    /// A peer whose disk is full or hangs answers no append, but it still applies committed entries from its memory.
+    /// Only the bytes are limited then, so that its application has time to finish what it has started.
+    /// </summary>
+    public bool IsWindowFull(CoreOptions options) => _inflightBytes >= options.MaxInflightBytes
+        || (_inflight.Count >= options.MaxInflightAppends && Disk < DiskHealth.Full);
 
     public void Sent(LogIndex last, long bytes)
     {

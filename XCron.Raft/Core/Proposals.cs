@@ -54,8 +54,8 @@ internal sealed class ProposalForwarding(RaftCore core, long process)
         if (payload.Length > core.Options.MaxEntryBytes)
             return RejectReason.TooLarge;
 
-        // If the disk is full, the node cannot follow its leader, so it may learn the outcome only when space is freed.
-        // But the others still need urgent ones, for example the results of work that this node has done.
+        // If the disk is full, the node follows its leader only for a while, so it may not learn the outcome. But the
+        // others still need urgent ones, for example the results of work that this node has done.
         if (core.Disk == DiskHealth.Full && urgency < ProposalUrgency.Urgent)
             return RejectReason.DiskFull;
         if (_open.Count > 0 && _bytes + payload.Length > core.Options.MaxUncommittedBytes

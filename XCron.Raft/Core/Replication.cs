@@ -166,7 +166,7 @@ internal sealed class Replication(RaftCore core)
 
         var bytes = 0L;
         foreach (var entry in entries)
-            bytes += entry.Payload.Length;
+            bytes += ReplicaLog.CostOf(entry.Payload);
         if (entries.Length > 0)
             peer.Sent(entries[^1].Index, bytes);
     }
