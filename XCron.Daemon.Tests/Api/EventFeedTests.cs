@@ -106,6 +106,19 @@ internal sealed class EventFeedTests
         Assert.That(names, Is.EqualTo((string[])["cluster", "stats", "stats", "cluster", "stats"]));
     }
 
+    [TestCase(100, "{}")]
+    [TestCase(1000, """{"busy":true}""")]
+    public async Task Many_changes_end_with_a_reset_that_says_whether_the_node_is_busy(
+        int runs, string data, CancellationToken token)
+    {
+        var task = await _running.CreateAsync("settle");
+        var reader = await OpenAsync(token);
+        for (var run = 0; run < runs; run++)
+            _running.Run(task);
+
+        Assert.That((await TurnAsync(reader, token))[^1], Is.EqualTo(("reset", data)));
+    }
+
     [Test]
     public async Task A_slow_reader_is_told_to_load_anew(CancellationToken token)
     {

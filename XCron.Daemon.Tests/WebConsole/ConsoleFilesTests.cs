@@ -74,15 +74,25 @@ internal sealed partial class ConsoleFilesTests
     }
 
     [Test]
-    public void The_files_are_small()
+    public async Task A_page_lists_the_modules_that_it_imports_and_no_others()
     {
+        var index = BodyOf(await GetAsync("/tasks/912541519840377088/edit"));
+
+        Assert.That(index, Does.Contain("/pages/edit.js>").And.Contain("/parts/form.js>").And.Contain("/english.js>"));
+        Assert.That(index, Does.Not.Contain("now.js").And.Not.Contain("time-axis.js"));
+    }
+
+    [Test]
+    public async Task The_files_are_small()
+    {
+        var links = BodyOf(await GetAsync("/")).Length - _files.Files["index.html"].Length;
         var modules = _files.Files.Where(static file => file.Key.EndsWith(".js", StringComparison.Ordinal))
             .Select(static file => (Name: file.Key, Lines: Encoding.UTF8.GetString(file.Value).Split('\n')))
             .ToArray();
 
         using (Assert.EnterMultipleScope())
         {
-            Assert.That(_files.Files.Sum(static file => file.Value.Length), Is.LessThan(MostBytes), "bytes in all");
+            Assert.That(links + _files.Files.Sum(static file => file.Value.Length), Is.LessThan(MostBytes));
             foreach (var (name, lines) in modules)
             {
                 Assert.That(lines, Has.Length.AtMost(MostLinesOfModule), name);

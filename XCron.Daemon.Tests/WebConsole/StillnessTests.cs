@@ -82,7 +82,7 @@ internal sealed class StillnessTests
     [Test]
     public async Task Nothing_is_drawn_between_the_two_halves_of_a_click()
     {
-        await CreateAsync("something-to-show", "@daily");
+        await CreateAsync("something-to-show", "* * * * * *");
         await _page.GoToAsync("/");
         var clock = _page.Page.Locator("#axis .now text");
         await clock.WaitForAsync();
@@ -113,6 +113,22 @@ internal sealed class StillnessTests
 
         mayAnswer.SetResult();
         await Expect(_page.Page.GetByLabel("URL to call")).ToHaveValueAsync(_receiver.Url);
+    }
+
+    // A browser opens only six connections to a server, and a stream of events keeps one.
+    [Test]
+    public async Task Seven_visible_pages_of_one_browser_all_show_a_new_task()
+    {
+        var pages = new List<IPage> { _page.Page };
+        while (pages.Count < 7)
+            pages.Add(await _page.Page.Context.NewPageAsync());
+        foreach (var page in pages)
+            await page.GotoAsync("/tasks?q=seen-by-all");
+
+        await CreateAsync("seen-by-all", "@daily");
+
+        foreach (var page in pages)
+            await page.GetByRole(AriaRole.Link, new() { Name = "seen-by-all" }).WaitForAsync();
     }
 
     private async Task<string> CreateAsync(string name, string schedule)

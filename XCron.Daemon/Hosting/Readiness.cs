@@ -51,12 +51,11 @@ internal sealed class Readiness(
 
         if (node.Status.Disk == DiskHealth.Full)
             return "the log cannot be written: the disk is full, or there is no file descriptor left";
-        if (WhyNotInStep(node.Status) is { } why)
-            return why;
-
         var ownsShards = tasks.Ownership.Owners.Contains(self);
         if (!ownsShards && node.Status.Disk is DiskHealth.Low or DiskHealth.Scarce)
             return "the disk is full, or there is no file descriptor left, so other nodes send the callbacks";
+        if (WhyNotInStep(node.Status) is { } why)
+            return why;
         if (!lease.MaySend)
             return "the log reaches this node late or not at all, so it may not send callbacks";
         if (liveness.IsClockInDoubt)

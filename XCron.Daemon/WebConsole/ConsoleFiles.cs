@@ -1,5 +1,7 @@
+using System.Collections.Concurrent;
 using System.Reflection;
 using System.Text;
+using System.Text.RegularExpressions;
 using XCron.Daemon.Diagnostics;
 
 namespace XCron.Daemon.WebConsole;
@@ -9,7 +11,7 @@ namespace XCron.Daemon.WebConsole;
 /// and its script reads the URL. The other files have a version in their path, so browsers can cache them forever and
 /// still load new ones after an upgrade.
 /// </summary>
-internal sealed class ConsoleFiles
+internal sealed partial class ConsoleFiles
 {
     private const string Folder = "/console/";
     private const string Index = "index.html";
@@ -20,10 +22,8 @@ internal sealed class ConsoleFiles
         "form-action 'none'; frame-ancestors 'none'; base-uri 'none'; " +
         "require-trusted-types-for 'script'; trusted-types 'none'";
 
-    private static readonly string[] Pages =
-        ["", "tasks", "new", "queues", "failures", "calendar", "alerts", "cluster"];
-
     private readonly Dictionary<string, byte[]> _files = new(StringComparer.Ordinal);
+    private readonly ConcurrentDictionary<string, byte[]> _indexes = new(StringComparer.Ordinal);
     private readonly string _version;
 
     public ConsoleFiles()
@@ -38,15 +38,14 @@ internal sealed class ConsoleFiles
         }
 
         _version = $"{(ulong)hash.Value:x16}";
-        _files[Index] = Complete(Encoding.UTF8.GetString(_files[Index]));
     }
 
     public IReadOnlyDictionary<string, byte[]> Files => _files;
 
     /// <summary>Serves the console's paths and passes other requests on.</summary>
     public void Map(IApplicationBuilder app) => app.Use(next => context =>
-        HttpMethods.IsGet(context.Request.Method) && Find(context.Request.Path.Value ?? "/") is { } name
-            ? AnswerAsync(context, name)
+        HttpMethods.IsGet(context.Request.Method) && Find(context.Request.Path.Value ?? "/") is var (name, content)
+            ? AnswerAsync(context, name, content)
             : next(context));
 
     private static bool IsOwn(string resource) => resource.StartsWith(Folder, StringComparison.Ordinal);
@@ -68,29 +67,49 @@ internal sealed class ConsoleFiles
         var other => throw new NotSupportedException($"The console has no content type for {other} ({name})."),
     };
 
-    /// <summary>
-    /// Adds the version to every path, and lists the modules that every page needs, so that the browser loads them at
-    /// the same time. Each further one would delay a first visit by 4 ms.
-    /// </summary>
-    private byte[] Complete(string index)
+    /// <summary>The module that app.js opens for a path, or null.</summary>
+    private static string? PageOf(string path) => path.Split('/') switch
     {
-        var modules = _files.Keys.Where(static name => name.Split('/') is ["core" or "texts", _])
-            .Select(static name => $"<link rel=\"modulepreload\" href=\"{Folder}{name}\">\n    ");
-        return Encoding.UTF8.GetBytes(index
-            .Replace("<script", string.Concat(modules) + "<script", StringComparison.Ordinal)
+        [_, "", ..] => "now",
+        [_, "new", ..] or [_, "tasks", _, "edit"] => "edit",
+        [_, "tasks", _, ..] => "task",
+        [_, var page and ("tasks" or "queues" or "failures" or "calendar" or "alerts" or "cluster"), ..] => page,
+        _ => null,
+    };
+
+    [GeneratedRegex(" from '([^']+)';")]
+    private static partial Regex Import();
+
+    /// <summary>
+    /// Adds the version to every path, and lists the modules that the page needs. Otherwise the browser would find them
+    /// one import after the other.
+    /// </summary>
+    private byte[] IndexOf(string page)
+    {
+        List<string> modules = [$"pages/{page}.js", "app.js"];
+        for (var place = 0; place < modules.Count; place++)
+        {
+            var module = new Uri($"file:///{modules[place]}");
+            modules.AddRange([.. Import().Matches(Encoding.UTF8.GetString(_files[modules[place]]))
+                .Select(import => new Uri(module, import.Groups[1].Value).AbsolutePath[1..]).Except(modules)]);
+        }
+
+        var links = modules.Select(static name => $"<link rel=modulepreload href={Folder}{name}>");
+        return Encoding.UTF8.GetBytes(Encoding.UTF8.GetString(_files[Index])
+            .Replace("<script", string.Concat(links) + "<script", StringComparison.Ordinal)
             .Replace(Folder, $"{Folder}{_version}/", StringComparison.Ordinal));
     }
 
     /// <returns>The file for a path, or null.</returns>
-    private string? Find(string path)
+    private (string Name, byte[] Content)? Find(string path)
     {
         if (!path.StartsWith(Folder, StringComparison.Ordinal))
-            return Pages.Contains(path.Split('/')[1]) ? Index : null;
-        var version = path.IndexOf('/', Folder.Length);
-        return version > 0 && _files.ContainsKey(path[(version + 1)..]) ? path[(version + 1)..] : null;
+            return PageOf(path) is { } page ? (Index, _indexes.GetOrAdd(page, IndexOf)) : null;
+        var name = path[(path.IndexOf('/', Folder.Length) + 1)..];
+        return _files.TryGetValue(name, out var content) ? (name, content) : null;
     }
 
-    private async Task AnswerAsync(HttpContext context, string name)
+    private async Task AnswerAsync(HttpContext context, string name, byte[] content)
     {
         var headers = context.Response.Headers;
         var entityTag = $"\"{_version}\"";
@@ -109,7 +128,6 @@ internal sealed class ConsoleFiles
             return;
         }
 
-        var content = _files[name];
         context.Response.ContentType = TypeOf(name);
         context.Response.ContentLength = content.Length;
         await context.Response.Body.WriteAsync(content, context.RequestAborted);

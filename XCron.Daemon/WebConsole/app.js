@@ -5,8 +5,8 @@ import { h } from './core/elements.js';
 import { language, otherLanguage, switchLanguage, text } from './core/language.js';
 import { connection, follow, pause } from './core/live.js';
 import { drawNotices } from './core/notices.js';
-import { navigate, redraw, refresh, start } from './core/router.js';
-import { time } from './core/time.js';
+import { navigate, start } from './core/router.js';
+import { time, zone } from './core/time.js';
 
 const Routes = [
   { path: /^\/tasks$/, load: () => import('./pages/tasks.js') },
@@ -43,8 +43,8 @@ function drawFrame(page) {
         may.write && h('a', {
           class: 'button primary', href: '/new', title: 'n', 'aria-keyshortcuts': 'n',
         }, text.action.create))),
-    h('main', { id: 'main', tabindex: -1, class: connection.state === 'gone' && 'old' }, page.draw()),
-    drawNotices(connection.state === 'gone' && [text.gone, time(connection.heard)]),
+    h('main', { id: 'main', tabindex: -1, class: connection.isGone && 'old' }, page.draw()),
+    drawNotices(connection.isGone && [text.gone, time(connection.heard)]),
   ];
 }
 
@@ -67,7 +67,8 @@ addEventListener('keydown', followKey);
 Routes.find(({ path }) => path.test(location.pathname))?.load(); // while the key is checked
 if (await isAdmitted()) {
   await start(Routes, drawFrame);
-  follow(refresh, redraw);
+  zone(); // while the node answers
+  follow();
 } else {
   start([{ path: /^/, load: () => import('./pages/door.js') }], drawFrame);
 }

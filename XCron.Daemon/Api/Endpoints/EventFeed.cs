@@ -37,6 +37,7 @@ internal sealed class EventFeed(ApiServices services, Action<Utf8JsonWriter> wri
 
     private static readonly TimeSpan Turn = TimeSpan.FromMilliseconds(500);
     private static readonly byte[] Reset = "event: reset\ndata: {}\n\n"u8.ToArray();
+    private static readonly byte[] BusyReset = "event: reset\ndata: {\"busy\":true}\n\n"u8.ToArray();
 
     private static readonly JsonWriterOptions Options = new()
     {
@@ -218,7 +219,7 @@ internal sealed class EventFeed(ApiServices services, Action<Utf8JsonWriter> wri
 
         message.Write(common);
         if (Math.Max(runs.Count, tasks.Count) > MostTold || changes.IsCut)
-            message.Write(Reset);
+            message.Write(changes.IsCut ? BusyReset : Reset);
         return message.WrittenMemory;
 
         // Filters by the newest state of the task, even for an ended run.

@@ -20,7 +20,7 @@ export class NodeGone extends Error {
   }
 }
 
-/** Kept for this tab only, and gone with it. */
+/** Kept for this tab only. */
 export const key = {
   get: () => sessionStorage.getItem(KeyPlace),
   /** @param {string} value */

@@ -1,89 +1,76 @@
-// One stream of changes for the whole page. An event only makes the page ask the API again, so a missed event does no
-// harm. If the stream is refused, the page asks every second. If the node is gone, the page keeps its data.
+// The stream of changes. An event only makes the page ask the API again, so a missed event does no harm. If the stream
+// is refused, the page asks every second. If the node is gone, the page keeps its data.
 
 import { NodeGone, send } from './api.js';
+import { redraw, refresh } from './router.js';
 import { now } from './time.js';
+
+/** @typedef {'changed' | 'quiet' | 'busy'} News `busy`: thousands of changes a second. */
 
 const RetryAfter = 1000;
 
 /** Something comes every second; a stream that is silent for longer than this is dead. */
 const LongestSilence = 5000;
 
-/** @type {{ state: 'connecting' | 'live' | 'polling' | 'gone', heard: number }} `heard`: when the node last spoke. */
-export const connection = { state: 'connecting', heard: 0 };
+/** A browser has only six connections for each server, so one page reads the stream and tells the others. */
+const otherPages = new BroadcastChannel('news');
+let toldAt = -Infinity;
+const isTold = () => performance.now() - toldAt < 1500;
 
-/**
- * Follows the node for as long as the page is open.
- * @param {() => void} tell Told that something is new.
- * @param {() => void} stateChanged Told when `connection` is another one.
- */
-export async function follow(tell, stateChanged) {
-  /** @param {typeof connection.state} state */
-  const become = state => {
-    if (state !== 'gone') connection.heard = now();
-    if (state === connection.state) return;
-    connection.state = state;
-    stateChanged();
+/** `heard`: when the node last spoke. */
+export const connection = { isGone: false, heard: 0 };
+
+/** Follows the node for as long as the page is open. */
+export async function follow() {
+  /** @param {News | null} news Null if the node is gone. */
+  const hear = news => {
+    if (connection.isGone !== !news) redraw();
+    connection.isGone = !news;
+    if (!news) return;
+    connection.heard = now();
+    refresh(news);
   };
 
+  otherPages.onmessage = ({ data }) => {
+    if (document.hidden) return;
+    toldAt = performance.now();
+    hear(data);
+  };
   for (;;) {
     await untilVisible();
-    try {
-      await readStream(() => {
-        become('live');
-        tell();
-      });
-    } catch (failure) {
-      become(failure instanceof NodeGone ? 'gone' : 'polling');
-      if (connection.state === 'polling') tell();
-    }
+    if (!isTold()) await readStream(hear).catch(failure => hear(failure instanceof NodeGone ? null : 'changed'));
     await pause();
   }
 }
 
-/**
- * Returns when the stream ends, for whatever reason.
- * @param {() => void} tell Told when the stream is open, and of every event.
- * @throws {NodeGone} There is no answer. @throws {Error} The stream is refused.
- */
-async function readStream(tell) {
+/** @param {(news: News) => void} hear @throws {NodeGone} There is no answer. @throws {Error} It is refused. */
+async function readStream(hear) {
   const ending = new AbortController();
   const end = () => ending.abort();
-  const endIfHidden = () => document.hidden && end();
-  document.addEventListener('visibilitychange', endIfHidden);
+  document.onvisibilitychange = end;
   let silence = setTimeout(end, LongestSilence);
   try {
     const response = await send('/xcron/events', { signal: ending.signal });
     if (response.status === 401) location.reload(); // the key fits no more: back to the door
     if (response.status >= 502) throw new NodeGone(); // from a proxy
     if (!response.ok || !response.body) throw new Error(`HTTP ${response.status}`);
-    tell();
     const reader = response.body.pipeThrough(new TextDecoderStream()).getReader();
-    for (;;) {
-      const { done, value } = await reader.read().catch(() => ({ done: true, value: '' }));
-      if (done) return;
+    const read = () => reader.read().then(({ value }) => value, () => '');
+    for (let events = 'event: open'; events && !isTold(); events = await read() ?? '') {
+      const news = events.includes('"busy":true') && !events.includes('event: cluster') ? 'busy'
+        : /event: (?!stats)/.test(events) ? 'changed' : 'quiet';
+      otherPages.postMessage(news);
+      hear(news);
       clearTimeout(silence);
       silence = setTimeout(end, LongestSilence);
-      if (value?.includes('event:')) tell();
     }
   } finally {
     clearTimeout(silence);
-    document.removeEventListener('visibilitychange', endIfHidden);
+    end();
   }
 }
 
-/** A page that nobody sees holds no connection: a browser has only six for each server. */
-function untilVisible() {
-  return new Promise(resolve => {
-    const look = () => {
-      if (document.hidden) return;
-      document.removeEventListener('visibilitychange', look);
-      resolve(undefined);
-    };
-    document.addEventListener('visibilitychange', look);
-    look();
-  });
-}
+const untilVisible = () => document.hidden && new Promise(resolve => { document.onvisibilitychange = resolve; });
 
 /** Waits before a node is asked again. */
 export const pause = () => new Promise(resolve => setTimeout(resolve, RetryAfter));

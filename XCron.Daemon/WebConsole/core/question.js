@@ -12,7 +12,7 @@ const LongestRest = 30_000;
  * @template {keyof Answers} Call
  */
 export class Question {
-  /** The shortest time that any answer took: what is longer is the server's work, not the way to it. */
+  /** The shortest time that any answer took. More than that is the server's work. */
   static #quickest = Infinity;
 
   /** @type {Answers[Call] | null} */
@@ -31,7 +31,7 @@ export class Question {
     this.goodFor = goodFor;
   }
 
-  /** Whether there is anything to show. What comes later must not push down what stands below it. */
+  /** Whether there is anything to show. */
   get isAnswered() {
     return this.data !== null || this.error !== '';
   }
@@ -78,7 +78,7 @@ export class Question {
       }
       Object.assign(this, { data, error: '' });
     } catch (failure) {
-      // Of a node that is gone the page tells as a whole, and goes on showing what it has.
+      // If the node is gone, the frame says so.
       if (turn === this.#asked && failure instanceof ApiError) this.error = failure.message;
     }
     const ended = performance.now();

@@ -1,5 +1,4 @@
-// Which page is open. A page is an object that draws itself from what it knows, and asks the API when something is new:
-// there is no other state, and nothing has to be told what to redraw.
+// Which page is open. A page draws itself from what it knows, and asks the API when something is new.
 
 import { render } from './elements.js';
 import { isPressed } from './still.js';
@@ -9,6 +8,7 @@ import { isPressed } from './still.js';
  * @property {() => string} title
  * @property {() => import('./elements.js').Content} draw Called after every change, and each second.
  * @property {() => Promise<unknown>} refresh Asks the API for what may be new.
+ * @property {boolean} [isPolled] It shows things that change without an event.
  * @typedef {{ path: RegExp, load: () => Promise<{ open: (...parts: string[]) => Page }> }} Route
  */
 
@@ -21,6 +21,11 @@ let frame = () => [];
 /** Milliseconds between refreshes, so that a change shows within a second. */
 const ShortestPause = 900;
 
+/** The same while nothing changes, or while the node is busy and nobody uses the page. */
+const LongestPause = 5000;
+let changedAt = 0;
+let askedAt = 0;
+
 /** @type {Page} */
 let page;
 
@@ -28,9 +33,6 @@ let page;
 let ask = () => {};
 
 let isDrawingDue = false;
-
-/** Draws what changes by itself, such as the time, where nothing else has the page drawn. */
-let nextTick = 0;
 
 /**
  * @param {Route[]} all The first whose path fits is opened, with the parts that its path captures.
@@ -65,10 +67,16 @@ function drawOrWait() {
   else draw();
 }
 
-/** Something may be new. */
-export const refresh = () => ask();
+/** @param {import('./live.js').News} news */
+export function refresh(news) {
+  const now = performance.now();
+  if (news !== 'quiet') changedAt = now;
+  const mayBeOld = page.isPolled || now - changedAt < LongestPause;
+  if ((news === 'busy' ? navigator.userActivation?.isActive : mayBeOld) || now - askedAt > LongestPause) ask();
+  else if (news === 'quiet') redraw(); // for the time
+}
 
-/** What is new while the page is still being refreshed has it refreshed once more. @param {Page} page */
+/** News during a refresh causes one more. @param {Page} page */
 function refresher(page) {
   let isBusy = false;
   let isNew = false;
@@ -78,6 +86,7 @@ function refresher(page) {
     isBusy = true;
     while (isNew) {
       isNew = false;
+      askedAt = performance.now();
       const pause = new Promise(resolve => setTimeout(resolve, ShortestPause));
       await page.refresh();
       redraw();
@@ -89,8 +98,6 @@ function refresher(page) {
 
 function draw() {
   isDrawingDue = false;
-  clearTimeout(nextTick);
-  nextTick = setTimeout(redraw, 1100);
   const title = `${page.title()} · xcron`;
   if (document.title !== title) document.title = title;
   const focused = document.activeElement;

@@ -1,10 +1,10 @@
-// Live data must not move what the reader is about to press. While a button is down nothing is drawn, so a click always
-// ends on what it began on; and a list keeps its rows in place while the reader is at work in it.
+// Live data must not move what the reader is about to press. Nothing is drawn during a click, and a list keeps its
+// rows in place while the reader works in it.
 
-/** Milliseconds. A pointer that rests for longer, and on nothing that could be pressed, is only lying there. */
+/** Milliseconds. A pointer that rests for longer counts only if it is on a control. */
 const RestsAfter = 2000;
 
-/** Milliseconds. Not every press is seen to end, such as one on a menu of the browser's own. */
+/** Milliseconds. A press on a menu of the browser has no end event. */
 const LongestPress = 10_000;
 
 /** Milliseconds from lifting a finger to the click that comes of it. */
@@ -34,13 +34,12 @@ addEventListener('click', () => holdFor(0));
 const shownLists = new Map();
 
 /**
- * The rows of a list as they are to be shown: while the reader is at work there they stay in place, and new rows wait.
+ * The rows to show. While the reader works in the list, new rows wait.
  * @template T
  * @param {string} name
  * @param {T[]} items As they are now.
- * @param {(item: T) => string | null | undefined} keyOf A row goes on showing what is new about its own item. What
- *   could change its height belongs into the key.
- * @param {string} [area] The id of the element in which nothing may move; if not given it is the list's name.
+ * @param {(item: T) => string | null | undefined} keyOf Includes whatever can change the height of a row.
+ * @param {string} [area] The id of the element in which nothing may move; by default the name.
  * @returns {T[]}
  */
 export function holdStill(name, items, keyOf, area = name) {

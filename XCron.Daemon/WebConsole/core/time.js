@@ -3,8 +3,6 @@
 import { h } from './elements.js';
 import { locale, text } from './language.js';
 
-export const zone = Intl.DateTimeFormat().resolvedOptions().timeZone;
-
 let offset = 0;
 
 /** Unix seconds by the node's clock, once it is known. */
@@ -15,7 +13,7 @@ export function setClock(serverTime) {
   offset = Number(serverTime) - Date.now() / 1000;
 }
 
-/** @type {Map<string, Intl.DateTimeFormat>} Making one takes some 10 ms, so none is made before it is needed. */
+/** @type {Map<string, Intl.DateTimeFormat>} The first takes 30 ms, so none is made before it is needed. */
 const formatters = new Map();
 
 /** @param {Intl.DateTimeFormatOptions} options */
@@ -30,10 +28,12 @@ function formatter(options) {
 const Clock = { hour: '2-digit', minute: '2-digit' };
 /** @type {Intl.DateTimeFormatOptions} */
 const Day = { day: 'numeric', month: 'short' };
-const numberFormat = new Intl.NumberFormat(locale);
+
+let ownZone = '';
+export const zone = () => ownZone ||= formatter(Clock).resolvedOptions().timeZone;
 
 /** @param {number} count */
-export const number = count => numberFormat.format(count);
+export const number = count => count.toLocaleString(locale);
 
 /** @param {number} unix @returns {string} "14:05" */
 export const clock = unix => formatter(Clock).format(unix * 1000);
@@ -45,12 +45,12 @@ export const clockWithSeconds = unix => formatter({ ...Clock, second: '2-digit' 
 export const date = unix => formatter({ weekday: 'short', ...Day }).format(unix * 1000);
 
 /** @param {number} unix @param {string} [timeZone] @returns {string} "Thu 17 Dec, 14:05"; seconds if there are any. */
-export const dateAndClock = (unix, timeZone = zone) => formatter({
+export const dateAndClock = (unix, timeZone = zone()) => formatter({
   weekday: 'short', ...Day, ...Clock, timeZone, ...unix % 60 > 0 && { second: '2-digit' },
 }).format(unix * 1000);
 
 /** @param {number} unix @param {string} [timeZone] @returns {string} */
-export function exact(unix, timeZone = zone) {
+export function exact(unix, timeZone = zone()) {
   const whole = formatter({ dateStyle: 'full', timeStyle: 'medium', timeZone }).format(unix * 1000);
   const offsetName = formatter({ timeZoneName: 'longOffset', timeZone })
     .formatToParts(unix * 1000)
@@ -58,7 +58,7 @@ export function exact(unix, timeZone = zone) {
   return `${whole} ${offsetName} (${timeZone})`;
 }
 
-/** @param {number} unix As short as it can be without being wrong: the day is named unless it is today. */
+/** @param {number} unix Names the day unless it is today. */
 function short(unix) {
   const startOfToday = new Date(now() * 1000).setHours(0, 0, 0, 0) / 1000;
   const days = (unix - startOfToday) / 86400;
@@ -77,7 +77,7 @@ export function time(unix, format = short) {
   return h('time', { datetime: new Date(seconds * 1000).toISOString() }, format(seconds));
 }
 
-// Writing out a time exactly takes longer than the rest of a page, so it is done for the one that is pointed at.
+// Formatting exact times is slow, so it is done on hover.
 addEventListener('pointerover', ({ target }) => {
   if (target instanceof HTMLTimeElement) target.title = exact(Date.parse(target.dateTime) / 1000);
 });

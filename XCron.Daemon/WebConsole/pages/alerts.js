@@ -34,6 +34,7 @@ export function open() {
   return {
     title: () => words.title,
     refresh: () => alerts.refresh(),
+    isPolled: true,
     draw() {
       if (!alerts.data) return h('p', { class: 'error' }, alerts.error);
       const { addresses, incidents, more, messages } = alerts.data;

@@ -22,6 +22,7 @@ export function open() {
   return {
     title: () => words.title,
     refresh: () => cluster.refresh(),
+    isPolled: true,
     draw() {
       if (!cluster.data) return h('p', { class: 'error' }, cluster.error);
       const { members, leader, self } = cluster.data;
@@ -43,7 +44,7 @@ export function open() {
 }
 
 /**
- * Every card has the same lines, whatever is known of its node: what is below one stays where it is when a node dies.
+ * Every card has the same lines, so that nothing moves when a node dies.
  * @param {Member} member
  * @param {boolean} isSelf This page comes from it.
  * @param {number} share Of the work.

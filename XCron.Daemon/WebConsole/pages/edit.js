@@ -40,7 +40,7 @@ export function open(id) {
   /** The API's own fields, as text; and `when`: the moment of a task that runs once. */
   const form = {
     /** @type {Record<string, string>} */
-    values: { ...valuesOf({ type: 1, format: FirstSchedule, timezone: zone }), when: moment.show(soon()) },
+    values: { ...valuesOf({ type: 1, format: FirstSchedule, timezone: zone() }), when: moment.show(soon()) },
     /** @param {string} name @param {string} value */
     set(name, value) {
       form.values = { ...form.values, [name]: value };
@@ -116,7 +116,7 @@ export function open(id) {
   return {
     title: () => id ? text.edit.change : text.edit.title,
     refresh: () => loaded,
-    // Nobody can type into a form that is still to be filled, and nothing appears above what is to be pressed.
+    // Nobody can type into the form before it is filled.
     draw: () => !may.write ? h('h1', {}, text.readOnly)
       : isLoaded && h('form', { class: 'beside edit', onsubmit: save },
       h('div', {},
@@ -158,7 +158,7 @@ const drawMoment = form => [
 const drawSchedule = (form, preview) => [
   h('div', { class: 'pair' },
     input(form, 'format', { class: 'code-input', required: true, 'aria-invalid': preview.error !== '' && 'true' }),
-    input(form, 'timezone', { list: 'zones', placeholder: zone })),
+    input(form, 'timezone', { list: 'zones', placeholder: zone() })),
   h('p', { class: 'suggestions' }, Object.entries(text.edit.schedules).map(([schedule, name]) => h('button', {
     type: 'button', onclick: () => form.set('format', schedule),
     'aria-pressed': String(schedule === form.values.format),

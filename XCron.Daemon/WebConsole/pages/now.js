@@ -26,6 +26,7 @@ export function open() {
   const failing = new Question('listTasks');
   const next = new Question('listTasks', 800);
   const targets = new Question('targets', 5000);
+  let isFailingKnown = false;
 
   /** @type {import('../parts/time-axis.js').View} */
   const view = {
@@ -51,7 +52,7 @@ export function open() {
       const hourAgo = Math.ceil(now() / Step) * Step - Hour;
       await Promise.all([
         stats.refresh().then(async () => {
-          if (!stats.data?.failing.tasks && failing.data?.tasks.length === 0) return;
+          if (!stats.data?.failing.tasks && !failing.data?.tasks.length) return;
           await failing.refresh({ last_run: 'failed', order: 'last_failure', limit: Rows });
         }),
         next.refresh({ order: 'next_run', limit: Rows }),
@@ -68,13 +69,14 @@ export function open() {
       if (Object.entries(text.state).every(([state]) => !stats.data?.tasks[/** @type {Task['state']} */ (state)])) {
         return drawFirstTask();
       }
+      isFailingKnown ||= failing.isAnswered || !stats.data.failing.tasks;
       return [
         drawHeadline(stats.data, lastHour.data?.steps[0], cluster.data),
         h('section', { 'aria-label': text.axis.label },
           drawTimeAxis(axis.data?.steps ?? [], now() - stats.data.uptime, view),
           axis.error && h('p', { class: 'error' }, axis.error),
           view.chosen !== null && drawChosen(view.chosen, chosenRuns)),
-        failing.isAnswered && h('div', { id: 'columns', class: 'columns' },
+        isFailingKnown && h('div', { id: 'columns', class: 'columns' },
           drawFailing(failing.data?.tasks ?? [], stats.data.failing.tasks),
           drawNext(next),
           drawTargets(targets),
@@ -85,7 +87,7 @@ export function open() {
 }
 
 /**
- * The first line answers the first question. Under it stands whatever else is wrong; while nothing is, what there is.
+ * The worst problem, and below it the others. Without problems, the numbers of tasks.
  * @param {Stats} stats
  * @param {Slot | undefined} hour
  * @param {Cluster | null} cluster

@@ -112,6 +112,7 @@ export function open() {
   return {
     title: () => words.title,
     refresh: () => question.refresh(),
+    isPolled: true,
     draw() {
       const queues = holdStill('queues', question.data?.queues ?? [], queue => queue.name);
       return [

@@ -138,7 +138,7 @@ function drawTimes(times, timeZone) {
     h('h2', {}, text.task.times),
     times.error && h('p', { class: 'error' }, times.error),
     h('table', { class: 'times' },
-      isForeign && h('thead', {}, h('tr', {}, h('th', {}, timeZone), h('th', {}, zone))),
+      isForeign && h('thead', {}, h('tr', {}, h('th', {}, timeZone), h('th', {}, zone()))),
       h('tbody', {}, shown.map(unix => h('tr', {},
         isForeign && h('td', {}, dateAndClock(Number(unix), timeZone)),
         h('td', {}, time(unix, dateAndClock)))))));

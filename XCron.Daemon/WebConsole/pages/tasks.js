@@ -48,7 +48,7 @@ export function open() {
   const queues = new Question('listQueues');
   let size = PageSize;
 
-  /** What is looked for; it stands in the address too, so that a search can be kept and sent to others. */
+  /** The search. It is also in the address, so that it can be shared. */
   const wanted = Object.fromEntries(new URLSearchParams(location.search));
 
   /** @type {Map<string, Task>} By id. They stay selected when the list changes. */

@@ -42,7 +42,7 @@ export const linkTo = task =>
  */
 export const drawSchedule = ({ type, description = '', timezone }) => type !== Repeating ? text.edit.once : [
   description.replace(/\.$/, ''),
-  timezone !== zone && /\d:\d/.test(description) && `, ${timezone?.replace('Etc/', '')}`,
+  timezone !== zone() && /\d:\d/.test(description) && `, ${timezone?.replace('Etc/', '')}`,
 ];
 
 /** Runs of several tasks, one line each. @param {Run[]} runs */

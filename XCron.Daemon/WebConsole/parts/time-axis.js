@@ -1,5 +1,4 @@
-// The time axis: what ran on the left of now, what is due on the right. It moves by itself. A column is ten seconds; it
-// stands on whole pixels, so that it stays sharp while it moves.
+// The time axis: what ran is left of now, what is due is right. Columns stand on whole pixels, so they stay sharp.
 
 import { h } from '../core/elements.js';
 import { text } from '../core/language.js';
