@@ -552,7 +552,7 @@ internal sealed class ExportImportTests
         ];
         Assert.That(after.Runs!.AsSpan().ToArray(), Is.EqualTo(expected), $"{before.Id}");
         Assert.That(after.Runs.CountClaimed(), Is.EqualTo(before.Runs.CountClaimed()), $"{before.Id}");
-        Assert.That(after.Run!.ClaimedBy, Is.EqualTo(OwnerSession.Gone), "no node of this cluster");
+        Assert.That(after.Run!.ClaimedBy, Is.EqualTo(OwnerSession.Returned), "no node of this cluster");
         Assert.That(
             (after.NextDueMs, after.QueuedDueMs, after.RunSequence, after.Phase),
             Is.EqualTo((before.NextDueMs, before.QueuedDueMs, before.RunSequence, before.Phase)));

@@ -9,7 +9,7 @@ internal sealed class ShortOfMemoryTests
     private const string Create =
         """{"type":2,"format":"+1h","name":"pay","callback":{"url":"http://a.test/x","body":{"a":1}}}""";
 
-    private static readonly ApiError NoMemory = new(ApiCode.Overloaded, "no memory") { MayBeRetry = true };
+    private static readonly ApiError NoMemory = new(ApiCode.Overloaded, "no memory") { MayBeRepeatedCreate = true };
 
     private ApiHost _host = null!;
 

@@ -1,7 +1,7 @@
 using NUnit.Framework.Interfaces;
 
 // More than there are processors: tests of real processes mostly wait.
-[assembly: LevelOfParallelism(3)]
+[assembly: LevelOfParallelism(4)]
 
 namespace XCron.Daemon.Tests.EndToEnd;
 

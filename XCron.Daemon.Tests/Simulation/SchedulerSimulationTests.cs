@@ -1,7 +1,7 @@
 namespace XCron.Daemon.Tests.Simulation;
 
 /// <summary>A fixed set of seeds; XCRON_SEED replays one.</summary>
-[Parallelizable]
+[Parallelizable(ParallelScope.All)]
 internal sealed class SchedulerSimulationTests
 {
     private const int Seeds = 12;

@@ -76,6 +76,19 @@ internal sealed class OwnershipTests
     }
 
     [Test]
+    public void A_session_with_a_full_disk_owns_shards_only_if_the_others_cannot_run_them()
+    {
+        var (full, unfit) = (Sessions.Of(Session(1)), Sessions.Of(Session(2)));
+        (full.DiskFull, unfit.Unfit) = (true, true);
+
+        var two = Ownership.Nobody.Renew(full).Renew(unfit);
+        var three = two.Renew(Sessions.Of(Session(3)));
+
+        Assert.That(two.Owners, Has.All.EqualTo(Session(1)));
+        Assert.That(three.Owners, Has.All.EqualTo(Session(3)));
+    }
+
+    [Test]
     public void Where_all_lag_all_own_and_one_that_has_just_come_is_no_measure()
     {
         var (first, second) = (Sessions.Of(Session(1)), Sessions.Of(Session(2)));

@@ -7,6 +7,7 @@ namespace XCron.Daemon.Tests.WebConsole;
 
 /// <summary>Live data moves nothing that one is about to press, and loses no click and no input.</summary>
 [Category("EndToEnd")]
+[Parallelizable]
 internal sealed class StillnessTests
 {
     private DaemonGroup _daemons = null!;
@@ -117,18 +118,18 @@ internal sealed class StillnessTests
 
     // A browser opens only six connections to a server, and a stream of events keeps one.
     [Test]
-    public async Task Seven_visible_pages_of_one_browser_all_show_a_new_task()
+    public async Task Seven_visible_pages_of_one_browser_all_show_a_new_queue()
     {
         var pages = new List<IPage> { _page.Page };
         while (pages.Count < 7)
             pages.Add(await _page.Page.Context.NewPageAsync());
         foreach (var page in pages)
-            await page.GotoAsync("/tasks?q=seen-by-all");
+            await page.GotoAsync("/queues");
 
-        await CreateAsync("seen-by-all", "@daily");
+        await _daemon.PostAsync("/xcron/setQueue", """{"name":"seen-by-all"}""");
 
         foreach (var page in pages)
-            await page.GetByRole(AriaRole.Link, new() { Name = "seen-by-all" }).WaitForAsync();
+            await page.GetByText("seen-by-all").First.WaitForAsync();
     }
 
     private async Task<string> CreateAsync(string name, string schedule)

@@ -267,7 +267,7 @@ internal static class ApiCode
 internal sealed record ApiError(int Code, string Message)
 {
     /// <summary>Rejected only because time has passed. The request may be a retry of an accepted create.</summary>
-    public bool MayBeRetry { get; init; }
+    public bool MayBeRepeatedCreate { get; init; }
 
     public static ApiError BadRequest(string message) => new(ApiCode.BadRequest, message);
 }

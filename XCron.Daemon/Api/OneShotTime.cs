@@ -52,7 +52,7 @@ internal static partial class OneShotTime
             $"format is {Encoding.UTF8.GetString(format)}, which was {pastSeconds} seconds ago; must not be " +
             $"more than {PastToleranceSeconds} seconds in the past (now is {nowMs / MsPerSecond})")
         {
-            MayBeRetry = true,
+            MayBeRepeatedCreate = true,
         };
     }
 

@@ -194,7 +194,7 @@ internal sealed class LineReader(PipeReader reader, int maxLineBytes) : IDisposa
     /// <summary>A line is in memory three times: in pieces, in one piece, and as a task.</summary>
     private void Hold(long lineBytes)
     {
-        var bytes = 3 * lineBytes;
+        var bytes = Math.Max(lineBytes, Math.Min(3 * lineBytes, ClientMemory.Most));
         if (!ClientMemory.TryHold(bytes - _heldBytes))
             throw new BadHttpRequestException(ClientMemory.Refusal.Message, StatusCodes.Status429TooManyRequests);
         _heldBytes = bytes;
@@ -230,7 +230,7 @@ internal static class ClientMemory
     // The instance for the whole process.
     private static readonly long Available = GC.GetGCMemoryInfo().TotalAvailableMemoryBytes;
 
-    private static readonly long Most = Math.Max(LeastBytes, Available / ShareOfMemory);
+    public static readonly long Most = Math.Max(LeastBytes, Available / ShareOfMemory);
 
     /// <summary>
     /// Smaller responses are not counted. The server buffers this many bytes for every connection: 64 KiB, or less if

@@ -125,7 +125,7 @@ internal sealed class TaskValidator(ApiServices services)
                 $"end_at is {UnixTime.Format(fields.EndAtMs)}, which has passed; must be later than now, " +
                 UnixTime.Format(nowMs)) with
             {
-                MayBeRetry = true,
+                MayBeRepeatedCreate = true,
             };
         }
 
@@ -143,7 +143,7 @@ internal sealed class TaskValidator(ApiServices services)
             : $"format: the expression does not fire between now and end_at ({UnixTime.Format(fields.EndAtMs)}); use a "
                 + "later end_at")
     {
-        MayBeRetry = true,
+        MayBeRepeatedCreate = true,
     };
 
     private ApiError? CheckCallback(in TaskFields fields)

@@ -74,6 +74,9 @@ internal sealed class Lease(
     /// </summary>
     public required Func<bool> IsUnfit { get; init; }
 
+    /// <summary>Whether this node may soon be unable to follow the log. Other nodes should then take over.</summary>
+    public Func<bool> IsDiskFull { get; init; } = static () => false;
+
     /// <summary>How much memory tasks may use on this node.</summary>
     public long TaskMemoryBytes { get; init; }
 
@@ -266,6 +269,7 @@ internal sealed class Lease(
                 Applied = applied,
                 Draining = _isDraining,
                 Unfit = IsUnfit(),
+                DiskFull = IsDiskFull(),
                 Busy = IsBusy(),
                 Rules = ShardRules.Newest,
                 TaskMemoryBytes = TaskMemoryBytes,

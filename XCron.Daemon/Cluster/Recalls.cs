@@ -21,7 +21,7 @@ internal sealed class Recalls(ITaskReader tasks, OwnerSession self, TimeProvider
     /// <param name="cancellationToken">Abandons the wait.</param>
     public async Task WaitAsync(CancellationToken cancellationToken)
     {
-        var recall = new Recall([.. tasks.Ownership.Live.Where(IsToKnow)]);
+        var recall = new Recall([.. tasks.Ownership.Live.Where(HasNotConfirmed)]);
         if (recall.Sessions.Length == 0)
             return;
 
@@ -50,7 +50,7 @@ internal sealed class Recalls(ITaskReader tasks, OwnerSession self, TimeProvider
 
     public void StateReplaced() => Look();
 
-    private bool IsToKnow(LiveSession session) =>
+    private bool HasNotConfirmed(LiveSession session) =>
         session.Session != self && session.LastRenewal.Applied < session.Recalled;
 
     private void Look()

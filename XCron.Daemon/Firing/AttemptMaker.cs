@@ -127,12 +127,7 @@ internal sealed class AttemptMaker(
     {
         var run = record.Run!;
         var endMs = time.GetUtcNow().ToUnixTimeMilliseconds();
-
-        // The record may show that the next due time has come in the meantime.
-        var latest = tasks.Find(record.Id)?.WithCurrentRun(run.Sequence);
-        if (latest?.Run is null || latest.Run.Attempt != run.Attempt)
-            latest = record;
-        var retryAtMs = answer.IsOk ? 0 : retries.RetryAtMs(definition, latest, answer, endMs);
+        var retryAtMs = answer.IsOk ? 0 : retries.RetryAtMs(definition, Latest(record), answer, endMs);
         if (!answer.IsOk && options.IsSpaceScarce())
             answer = answer with { Error = RunEnding.Cut(answer.Error, ShortErrorCharacters), Text = "" };
         return new FinishAttempt
@@ -153,6 +148,11 @@ internal sealed class AttemptMaker(
             ExpireAtMs = options.ExpireAtMs(endMs),
         };
     }
+
+    /// <summary>The current record may show that the next due time has come during the attempt.</summary>
+    private TaskRecord Latest(TaskRecord sent) =>
+        tasks.Find(sent.Id)?.WithCurrentRun(sent.Run!.Sequence) is { Run: { } run } latest
+        && run.Attempt == sent.Run.Attempt ? latest : sent;
 
     /// <summary>
     /// The run was claimed in time, but then waited too long for a place. This does not apply to later attempts,

@@ -59,7 +59,7 @@ internal sealed class ClaimPlanner(OwnerSession self, FiringOptions options)
         OpenRun? returned = null;
         foreach (var run in runs.AsSpan())
         {
-            if (run.ClaimedBy == OwnerSession.Gone)
+            if (run.ClaimedBy == OwnerSession.Returned)
                 returned ??= run;
             else if (!run.ClaimedBy.IsNone && run.ClaimedBy != self && owners?.IsAlive(run.ClaimedBy) != true)
                 return run;

@@ -121,7 +121,7 @@ internal sealed class FiringStation : IStateObserver, IDisposable, IAsyncDisposa
         // count is read again at the end, because the attempts of that state may have been added in between.
         _attempts.OpenCount > 0 || _timingInbox.ReplacedExpected > Timing.ReplacedDone || _attempts.OpenCount > 0;
 
-    /// <summary>Whether this machine lacks something that it needs to send callbacks.</summary>
+    /// <summary>Whether this machine lacks file descriptors, ports, threads or time zone data.</summary>
     public bool IsShort => Dispatcher.WasShort || ShortageException.OfNow() is not null || WhyNotAllRun is not null;
 
     /// <summary>

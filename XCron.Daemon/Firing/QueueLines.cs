@@ -44,7 +44,7 @@ internal sealed class QueueLines(ITaskReader tasks, OwnerSession self, AttemptIn
         var (needsPlace, dueMs) = (true, task.QueuedDueMs != 0 ? task.QueuedDueMs : wakeMs);
         foreach (var run in task.Runs is null ? [] : task.Runs.AsSpan())
         {
-            if (run.ClaimedBy == OwnerSession.Gone)
+            if (run.ClaimedBy == OwnerSession.Returned)
                 dueMs = run.NotBeforeMs;
             else if (!run.ClaimedBy.IsNone)
                 needsPlace &= run.ClaimedBy == self && EncodedDefinition.OverlapOf(task.Definition) == Overlap.Allow;

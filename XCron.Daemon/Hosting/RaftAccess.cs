@@ -29,7 +29,7 @@ internal sealed class RaftAccess(NodeId self, TimeSpan requestTimeout, TimeProvi
     public bool IsAlone => Status is { Membership: { Outgoing.IsEmpty: true, Members.Length: 1 } } status
         && status.Membership.Members[0].Id == self;
 
-    /// <summary>Whether the log lives on its reserve, or has used it up.</summary>
+    /// <summary>Whether there is no space for another log file.</summary>
     public bool IsDiskFull => Status?.Disk is DiskHealth.Low or DiskHealth.Scarce or DiskHealth.Full;
 
     public NodeId Leader => Node.Leadership.Leader;

@@ -89,7 +89,8 @@ internal sealed class Scheduler : IAsyncDisposable
         {
             IsAlone = () => _raft.IsAlone,
             IsBusy = () => _firing!.IsBusy,
-            IsUnfit = () => _firing!.IsShort || _raft.IsDiskFull || steadyTime.IsInDoubt || _liveness!.IsClockInDoubt,
+            IsUnfit = () => _firing!.IsShort || steadyTime.IsInDoubt || _liveness!.IsClockInDoubt,
+            IsDiskFull = () => _raft.IsDiskFull,
             TaskMemoryBytes = taskMemory.Bytes,
             StaysLearner = options.Peer.Learner,
         };

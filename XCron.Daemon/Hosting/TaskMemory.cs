@@ -53,7 +53,7 @@ internal sealed class TaskMemory(
             $"tasks use {used} bytes of memory; must be below {limit.Bytes}, the max_task_memory_bytes of "
             + $"{limit.Member}. Nothing was written; delete tasks, or give that node more memory")
         {
-            MayBeRetry = true,
+            MayBeRepeatedCreate = true,
         };
     }
 

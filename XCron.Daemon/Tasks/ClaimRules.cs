@@ -87,7 +87,7 @@ internal static class ClaimRules
 
     /// <summary>An attempt of a lost owner still has its place in its queue. One that was given back has not.</summary>
     public static bool HasPlace(TaskRecord record, ClaimRun claim) =>
-        claim.Action == ClaimAction.Reclaim && RunOf(record, claim)?.ClaimedBy != OwnerSession.Gone;
+        claim.Action == ClaimAction.Reclaim && RunOf(record, claim)?.ClaimedBy != OwnerSession.Returned;
 
     public static bool MaySweep(TaskRecord record, long nowMs) =>
         record.IsFinished && record.Runs is null && record.ExpireAtMs != 0 && record.ExpireAtMs <= nowMs;

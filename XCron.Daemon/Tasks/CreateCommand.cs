@@ -239,7 +239,6 @@ internal static class CreateAnswers
                     existing = reader.ReadVarint() != 0;
                     break;
                 case var unknown:
-                    // The answer of a newer version can have more fields. The ones that are needed here do not change.
                     reader.Skip(unknown);
                     break;
             }

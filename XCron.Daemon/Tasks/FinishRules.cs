@@ -55,7 +55,7 @@ internal static class FinishRules
         {
             return WithRun(record, run with
             {
-                ClaimedBy = OwnerSession.Gone,
+                ClaimedBy = OwnerSession.Returned,
                 IsUnsent = run.IsUnsent || run.Attempt == 1 || EncodedDefinition.IsSentAtMostOnce(record.Definition),
             });
         }

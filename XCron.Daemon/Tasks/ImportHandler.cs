@@ -111,7 +111,7 @@ internal static class ImportedRuns
                 IsByHand = run.ByHand,
                 Attempt = run.Attempt,
                 Failures = run.Failures,
-                ClaimedBy = run.RetryAtMs == 0 ? OwnerSession.Gone : OwnerSession.None,
+                ClaimedBy = run.RetryAtMs == 0 ? OwnerSession.Returned : OwnerSession.None,
                 RetryAtMs = run.RetryAtMs,
                 Body = run.HasBody ? run.Body.ToByteArray() : null,
             };

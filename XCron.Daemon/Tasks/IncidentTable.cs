@@ -172,6 +172,7 @@ internal sealed class IncidentTable
             opened = _open.GetValueOrDefault(key);
         }
 
+        // An open incident keeps its number, so a task that keeps failing causes only one message.
         var incident = opened != 0
             ? _incidents[opened].Clone()
             : Begin(key, key == More ? "" : EncodedDefinition.NameOf(task.Definition), run.EndMs, "");

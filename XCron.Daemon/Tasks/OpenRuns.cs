@@ -53,7 +53,7 @@ internal sealed class OpenRuns : IEquatable<OpenRuns>
     {
         var count = 0;
         foreach (var run in _runs)
-            count += run.ClaimedBy == OwnerSession.Gone ? 1 : 0;
+            count += run.ClaimedBy == OwnerSession.Returned ? 1 : 0;
         return count;
     }
 

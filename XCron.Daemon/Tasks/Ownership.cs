@@ -189,17 +189,21 @@ internal static class ShardRules
             _ => throw Unknown(rules),
         };
 
-    /// <summary>The sessions that neither drain nor lag. If all of them lag, all that do not drain.</summary>
+    /// <summary>
+    /// The sessions that do not drain. Those with a full disk are left out, and before them the unfit and slow ones, as
+    /// long as there are others.
+    /// </summary>
     public static OwnerSession[] MayOwn(ImmutableArray<LiveSession> live)
     {
         var staying = live.Where(static session => !session.IsDraining).ToArray();
         var bestMs = staying.Select(static session => session.LastRenewal.SlowestMs)
             .Where(static slowestMs => slowestMs > 0).DefaultIfEmpty(0).Min();
-        var well = staying.Where(session => !IsLagging(session.LastRenewal, bestMs)).ToArray();
-        return [.. (well.Length > 0 ? well : staying).Select(static session => session.Session)];
+        var well = staying.Where(session => !IsUnfitOrSlow(session.LastRenewal, bestMs)).ToArray();
+        var best = well.Where(static session => !session.LastRenewal.DiskFull).ToArray();
+        return [.. (best.Length > 0 ? best : well.Length > 0 ? well : staying).Select(static live => live.Session)];
     }
 
-    private static bool IsLagging(RenewSession last, long bestMs) =>
+    private static bool IsUnfitOrSlow(RenewSession last, long bestMs) =>
         last.Unfit || (last.SlowestMs > last.OwnerTimeoutMs / 4 && last.SlowestMs > 3 * bestMs);
 
     /// <summary>Distributes the shards as evenly as possible, with as few moves as possible.</summary>

@@ -182,7 +182,7 @@ internal sealed record OpenRun
     /// <summary>
     /// Whether the run is waiting for its turn: it has not begun, or its attempt was given back before it was sent.
     /// </summary>
-    public bool IsWaiting => Attempt == 0 || ClaimedBy == OwnerSession.Gone;
+    public bool IsWaiting => Attempt == 0 || ClaimedBy == OwnerSession.Returned;
 
     /// <summary>
     /// The number of attempts that were recorded as failed. Attempts of lost sessions do not count towards

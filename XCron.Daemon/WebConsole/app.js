@@ -1,4 +1,4 @@
-// Starts the console: finds out who is looking, opens the page of the address, and keeps it up to date.
+// Starts the console: signs in, opens the page, and keeps it up to date.
 
 import { may, NodeGone, signIn } from './core/api.js';
 import { h } from './core/elements.js';

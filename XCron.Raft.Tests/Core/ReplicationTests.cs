@@ -228,9 +228,10 @@ internal sealed class ReplicationTests
     }
 
     // Its application must learn that its last proposals were committed. Otherwise others repeat its work.
-    [Test]
-    public void A_peer_that_cannot_write_is_sent_entries_until_its_window_of_bytes_is_full(
-        [Values(DiskHealth.Full, DiskHealth.Stalled)] DiskHealth disk)
+    [TestCase(DiskHealth.Full, 20)]
+    [TestCase(DiskHealth.Stalled, 4)]
+    public void Only_a_peer_with_a_full_disk_is_sent_entries_until_its_window_of_bytes_is_full(
+        DiskHealth disk, int entries)
     {
         var node = Leader(options: new CoreOptions { Self = default, MaxInflightAppends = 4, MaxInflightBytes = 4000 });
         for (var i = 0; i < 50; i++)
@@ -240,7 +241,7 @@ internal sealed class ReplicationTests
         }
 
         var appends = node.Take<Message.AppendRequest>().Where(append => append.To == Make.Id(3));
-        Assert.That(appends.Sum(append => append.Entries.Length), Is.EqualTo(20));
+        Assert.That(appends.Sum(append => append.Entries.Length), Is.EqualTo(entries));
     }
 
     // Rounds for reads are heartbeats too, and may be many: each answer allowed another probe of a megabyte.

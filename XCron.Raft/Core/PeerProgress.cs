@@ -80,11 +80,11 @@ internal sealed class PeerProgress(NodeId id, LogIndex next, long nowMs)
     public long? FarewellDeadlineMs { get; set; }
 
     /// <summary>
-    /// A peer whose disk is full or hangs answers no append, but it still applies committed entries from its memory.
-    /// Only the bytes are limited then, so that its application has time to finish what it has started.
+    /// A peer whose disk is full answers no append, but it still applies committed entries from its memory. Only the
+    /// bytes are limited then, so that its application has time to finish what it has started.
     /// </summary>
     public bool IsWindowFull(CoreOptions options) => _inflightBytes >= options.MaxInflightBytes
-        || (_inflight.Count >= options.MaxInflightAppends && Disk < DiskHealth.Full);
+        || (_inflight.Count >= options.MaxInflightAppends && Disk != DiskHealth.Full);
 
     public void Sent(LogIndex last, long bytes)
     {

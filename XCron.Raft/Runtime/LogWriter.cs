@@ -11,7 +11,10 @@ namespace XCron.Raft.Runtime;
 internal sealed class LogWriter : Station<LogWriterJob>
 {
     private const int Capacity = 1 << 16; // the loop lets nothing in that asks for more long before
-    private const int FullDiskRetryMs = 500;
+    private const int FullDiskRetryMs = 400;
+
+    // A follower with a full disk still receives entries. Each attempt to write them briefly takes all free space.
+    private const int LeastRetryMs = 100;
 
     // Confirming the last batch takes two flushes, for which the next batch would wait. On a slow disk, that looked
     // like a disk that hangs. So it is done only when no batch has come for a while.
@@ -48,6 +51,8 @@ internal sealed class LogWriter : Station<LogWriterJob>
         }
     }
 
+    private double SinceTriedMs => _time.GetElapsedTime(_triedSpareAt).TotalMilliseconds;
+
     protected override void Work(List<LogWriterJob> batch)
     {
         var keepFrom = LogIndex.Zero;
@@ -64,7 +69,7 @@ internal sealed class LogWriter : Station<LogWriterJob>
             }
         }
 
-        if (_stagedSequence != 0)
+        if (_stagedSequence != 0 && (_space != DiskHealth.Full || SinceTriedMs >= LeastRetryMs))
             Flush();
         if (keepFrom > LogIndex.Zero)
             _log.CompactTo(keepFrom);
@@ -89,8 +94,7 @@ internal sealed class LogWriter : Station<LogWriterJob>
     }
 
     // Without space, each attempt fails and delays the batches. So try it only from time to time.
-    private bool MayTrySpare() => _space == DiskHealth.Well || _isMakingSpare
-        || _time.GetElapsedTime(_triedSpareAt).TotalMilliseconds >= FullDiskRetryMs;
+    private bool MayTrySpare() => _space == DiskHealth.Well || _isMakingSpare || SinceTriedMs >= FullDiskRetryMs;
 
     private void MakeSpare()
     {
@@ -111,7 +115,7 @@ internal sealed class LogWriter : Station<LogWriterJob>
         }
         catch (DiskFullException)
         {
-            _isMakingSpare = false;
+            (_isMakingSpare, _triedSpareAt) = (false, _time.GetTimestamp());
             SpaceIs(DiskHealth.Full);
             return;
         }

@@ -31,7 +31,7 @@ internal sealed class CreateTaskEndpoint(ApiServices services, TaskValidator val
             command = error is null ? Encode(body.Json.Span, out error) : null;
             if (command is null)
             {
-                created = error!.MayBeRetry
+                created = error!.MayBeRepeatedCreate
                     ? (await _repeated.FindAsync([new LateCreate(body.Json, error)], CancellationToken.None))[0]
                     : new CreateOutcome(default, false, error);
             }
@@ -214,7 +214,7 @@ internal sealed class CreateTasksEndpoint(ApiServices services, TaskValidator va
             var fields = new TaskFields();
             var isRead = json.Object(Elements, 0) && TaskFieldsReader.Read(ref json, ref fields);
             var error = isRead ? validator.Complete(ref fields, nowMs) ?? noRoom : json.Error;
-            if (error is { MayBeRetry: true })
+            if (error is { MayBeRepeatedCreate: true })
                 late.Add((settled.Count, new LateCreate(atStart.CopyOfValue(), error)));
             settled.Add(error is null ? null : new CreateOutcome(default, false, error));
             if (error is null)
@@ -266,7 +266,7 @@ internal readonly record struct CreateOutcome(TaskId Task, bool IsExisting, ApiE
 {
     private static readonly ApiError QueueMissing = ApiError.BadRequest("queue does not exist");
 
-    /// <summary>By the bytes of its definition, the task that has the name is another.</summary>
+    /// <summary>Whether a task with a different definition has this name.</summary>
     public bool IsNameTaken => Error is { Code: ApiCode.Conflict };
 
     /// <summary>Whether the queue of the task does not exist.</summary>

@@ -198,6 +198,10 @@ internal sealed class EventFeed(ApiServices services, Action<Utf8JsonWriter> wri
 
     private ReadOnlyMemory<byte> Encode(Changes changes, TaskFilter? filter, ReadOnlySpan<byte> common)
     {
+        // A few of thousands of changes are of no use.
+        if (changes.IsCut && filter is null)
+            return (byte[])[.. common, .. BusyReset];
+
         var message = new ArrayBufferWriter<byte>(InitialBytes);
         using var json = new Utf8JsonWriter(message, Options);
         var runs = changes.Ended.Where(ended => IsWanted(ended.Before)).ToList();

@@ -109,8 +109,8 @@ internal sealed class UpdateTaskEndpoint(ApiServices services, TaskValidator val
 }
 
 /// <summary>
-/// Makes the command of an update: the fields given, laid over those of the task, and judged together as those of a new
-/// one are. Where the schedule is another afterwards, it counts from now.
+/// Makes the command of an update. The given fields replace those of the task, and the result is validated like a new
+/// task. If the schedule changes, the next due time is computed from now.
 /// </summary>
 internal sealed class TaskUpdate(TaskValidator validator)
 {
@@ -165,7 +165,7 @@ internal sealed class TaskUpdate(TaskValidator validator)
             Definition = UnsafeByteOperations.UnsafeWrap(CreateCommandEncoder.EncodeDefinition(in fields)),
         };
 
-        // What is too large already, since max_request_bytes was larger, may be changed as long as it does not grow.
+        // A task that was created with a higher max_request_bytes can be updated if it does not grow.
         if (update.Definition.Length > record.Definition.Length)
             error = validator.CheckSize(update.Definition.Length);
         if (error is not null)

@@ -1,4 +1,4 @@
-// The JSON API of the node that served this page: the only thing that the console knows of xcron.
+// The JSON API of the node that served this page.
 
 import { language, text } from './language.js';
 

@@ -1,6 +1,5 @@
-// Builds what is seen. h() describes an element, render() makes the page equal to the description and changes only
-// what differs, so that nothing flickers and focus, selection and half-typed text stay. Text is always set as text:
-// names, errors and answers come from strangers, and none of them is ever read as HTML.
+// h() describes an element, and render() changes only what differs from the description, so that focus, selection and
+// half-typed text stay. Names, errors and answers come from strangers, so text is never read as HTML.
 
 /**
  * @typedef {{ tag: string, key: string | undefined, properties: Record<string, any>, children: Child[] }} Description

@@ -1,4 +1,4 @@
-// English or Chinese: by the browser's language, until the reader chooses. tsc checks that both texts are complete.
+// English or Chinese: by the browser's language, until the reader chooses.
 
 import { english } from '../texts/english.js';
 import { chinese } from '../texts/chinese.js';

@@ -7,8 +7,6 @@ import { now } from './time.js';
 
 /** @typedef {'changed' | 'quiet' | 'busy'} News `busy`: thousands of changes a second. */
 
-const RetryAfter = 1000;
-
 /** Something comes every second; a stream that is silent for longer than this is dead. */
 const LongestSilence = 5000;
 
@@ -33,9 +31,10 @@ export async function follow() {
 
   otherPages.onmessage = ({ data }) => {
     if (document.hidden) return;
-    toldAt = performance.now();
-    hear(data);
+    toldAt = data ? performance.now() : -Infinity;
+    if (data) hear(data);
   };
+  addEventListener('visibilitychange', () => document.hidden || refresh('changed'));
   for (;;) {
     await untilVisible();
     if (!isTold()) await readStream(hear).catch(failure => hear(failure instanceof NodeGone ? null : 'changed'));
@@ -47,16 +46,19 @@ export async function follow() {
 async function readStream(hear) {
   const ending = new AbortController();
   const end = () => ending.abort();
-  document.onvisibilitychange = end;
+  document.onvisibilitychange = () => {
+    if (!isTold()) otherPages.postMessage(null); // so that another page takes over
+    end();
+  };
   let silence = setTimeout(end, LongestSilence);
   try {
     const response = await send('/xcron/events', { signal: ending.signal });
     if (response.status === 401) location.reload(); // the key fits no more: back to the door
     if (response.status >= 502) throw new NodeGone(); // from a proxy
     if (!response.ok || !response.body) throw new Error(`HTTP ${response.status}`);
-    const reader = response.body.pipeThrough(new TextDecoderStream()).getReader();
-    const read = () => reader.read().then(({ value }) => value, () => '');
-    for (let events = 'event: open'; events && !isTold(); events = await read() ?? '') {
+    const [reader, decoder] = [response.body.getReader(), new TextDecoder()];
+    const read = () => reader.read().then(({ value }) => decoder.decode(value), () => '');
+    for (let events = 'event: open'; events && !isTold(); events = await read()) {
       const news = events.includes('"busy":true') && !events.includes('event: cluster') ? 'busy'
         : /event: (?!stats)/.test(events) ? 'changed' : 'quiet';
       otherPages.postMessage(news);
@@ -72,5 +74,5 @@ async function readStream(hear) {
 
 const untilVisible = () => document.hidden && new Promise(resolve => { document.onvisibilitychange = resolve; });
 
-/** Waits before a node is asked again. */
-export const pause = () => new Promise(resolve => setTimeout(resolve, RetryAfter));
+/** Waits before a node is asked again. Pages that began together do not stay in step. */
+export const pause = () => new Promise(resolve => setTimeout(resolve, 700 + Math.random() * 300));

@@ -54,8 +54,8 @@ export class Question {
   }
 
   /**
-   * Asks again for what is already shown. The router draws when all of the page is refreshed. An answer that took long
-   * is good for longer: a page that is only looked at must not slow down the runs.
+   * Asks again for what is already shown. The router draws when all of the page is refreshed. A slow answer is
+   * good for longer, so that open pages do not slow down the runs.
    * @param {Parameters<typeof get>[1]} [parameters]
    */
   async refresh(parameters = {}) {

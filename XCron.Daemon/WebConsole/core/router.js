@@ -25,6 +25,7 @@ const ShortestPause = 900;
 const LongestPause = 5000;
 let changedAt = 0;
 let askedAt = 0;
+let isWaiting = false;
 
 /** @type {Page} */
 let page;
@@ -33,6 +34,9 @@ let page;
 let ask = () => {};
 
 let isDrawingDue = false;
+
+/** Draws what changes by itself, such as the time. */
+let nextTick = 0;
 
 /**
  * @param {Route[]} all The first whose path fits is opened, with the parts that its path captures.
@@ -71,9 +75,9 @@ function drawOrWait() {
 export function refresh(news) {
   const now = performance.now();
   if (news !== 'quiet') changedAt = now;
+  isWaiting = news === 'busy' && !navigator.userActivation?.isActive;
   const mayBeOld = page.isPolled || now - changedAt < LongestPause;
-  if ((news === 'busy' ? navigator.userActivation?.isActive : mayBeOld) || now - askedAt > LongestPause) ask();
-  else if (news === 'quiet') redraw(); // for the time
+  if (mayBeOld && !isWaiting || now - askedAt > LongestPause) ask();
 }
 
 /** News during a refresh causes one more. @param {Page} page */
@@ -98,6 +102,8 @@ function refresher(page) {
 
 function draw() {
   isDrawingDue = false;
+  clearTimeout(nextTick);
+  nextTick = setTimeout(redraw, isWaiting ? 2 * LongestPause : 1100);
   const title = `${page.title()} · xcron`;
   if (document.title !== title) document.title = title;
   const focused = document.activeElement;
