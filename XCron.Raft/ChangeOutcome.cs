@@ -67,6 +67,9 @@ public enum ChangeRefusal : byte
 
     /// <summary>There is no disk space for the log. This ends when space is freed.</summary>
     DiskFull = 12,
+
+    /// <summary>Too many of the remaining voters are silent or cannot write, so the cluster would stop.</summary>
+    NoMajority = 13,
 }
 
 /// <summary>How a transfer of leadership ended: one of three cases.</summary>

@@ -31,6 +31,19 @@ internal sealed class MachineRulesTests
     }
 
     [Test]
+    public void A_collector_with_https_needs_libssl()
+    {
+        var error = ErrorOn(new ProcessEnvironment
+        {
+            WorkingDirectory = "/",
+            HasOpenSsl = false,
+            Environment = new Dictionary<string, string> { ["OTEL_EXPORTER_OTLP_ENDPOINT"] = "https://otel.test" },
+        });
+
+        Assert.That(error, Does.Contain("OTEL_EXPORTER_OTLP_ENDPOINT: https needs libssl"));
+    }
+
+    [Test]
     public void Without_libssl_a_node_that_encrypts_nothing_starts()
     {
         // The xcron.toml that comes with xcron names every setting, most of them empty.

@@ -116,18 +116,18 @@ internal sealed class NameLookupsTests
     }
 
     [Test]
-    public async Task A_silent_name_server_is_waited_for_two_seconds_where_the_last_addresses_are_known(
+    public async Task A_silent_name_server_is_waited_for_only_briefly_where_the_last_addresses_are_known(
         CancellationToken token)
     {
         _isAnswered.Set();
         await _lookups.FindAsync("silent.test", token);
         _isAnswered.Reset();
 
-        var set = _clock.TimerWithinAsync(2000);
+        var set = _clock.TimerWithinAsync(300);
         var found = _lookups.FindAsync("silent.test", token);
         await set;
         Assert.That(found.IsCompleted, Is.False);
-        _clock.Advance(2000);
+        _clock.Advance(300);
 
         Assert.That(await found, Is.EqualTo(Answer));
     }

@@ -116,6 +116,13 @@ internal static class MachineRules
                 yield return $"{where}: {key.Label} needs {OpenSsl.Missing}.";
         }
 
+        foreach (var (name, value) in environment.Environment)
+        {
+            if (!environment.HasOpenSsl && TelemetryExport.IsEndpoint(name, value)
+                && value.TrimStart().StartsWith("https:", StringComparison.OrdinalIgnoreCase))
+                yield return $"{name}: https needs {OpenSsl.Missing}.";
+        }
+
         var (concurrent, snapshot, segment) = (
             values.Get(MaxConcurrent), values.Get(SnapshotLogBytes), values.Get(SegmentBytes));
         if (environment.Descriptors.Clients(concurrent, snapshot, segment) is null)

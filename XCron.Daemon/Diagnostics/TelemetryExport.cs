@@ -45,11 +45,12 @@ internal static class TelemetryExport
             .WithMetrics(metrics => metrics
                 .AddMeter(DaemonMetrics.MeterName, RaftMeter, RuntimeMeter)
                 .AddPrometheusExporter(exporter => exporter.ScopeInfoEnabled = false));
-        if (!variables.Any(IsEndpoint))
+        var endpoints = variables.Where(static variable => IsEndpoint(variable.Key, variable.Value))
+            .Select(static variable => variable.Value!).ToArray();
+        if (endpoints.Length == 0)
             return;
 
-        HttpClient.DefaultProxy = new CollectorsOnly(
-            [.. variables.Where(IsEndpoint).Select(static variable => variable.Value!)], HttpClient.DefaultProxy);
+        HttpClient.DefaultProxy = new CollectorsOnly(endpoints, HttpClient.DefaultProxy);
         builder.Services.AddSingleton<ExportFailures>();
         telemetry
             .WithTracing(traces => traces.AddSource(SourceName))
@@ -65,9 +66,9 @@ internal static class TelemetryExport
     }
 
     /// <summary>Whether this is OTEL_EXPORTER_OTLP_ENDPOINT, or the variant for only traces, metrics or logs.</summary>
-    private static bool IsEndpoint(KeyValuePair<string, string?> variable) =>
-        variable.Key.StartsWith("OTEL_EXPORTER_OTLP_", StringComparison.Ordinal)
-        && variable.Key.EndsWith("ENDPOINT", StringComparison.Ordinal) && !string.IsNullOrWhiteSpace(variable.Value);
+    public static bool IsEndpoint(string name, string? value) =>
+        name.StartsWith("OTEL_EXPORTER_OTLP_", StringComparison.Ordinal)
+        && name.EndsWith("ENDPOINT", StringComparison.Ordinal) && !string.IsNullOrWhiteSpace(value);
 }
 
 /// <summary>

@@ -162,7 +162,6 @@ internal static partial class FiringTrace
     public static partial void LoopFailed(this ILogger logger, Exception exception, string loop);
 
     [LoggerMessage(3030, LogLevel.Warning,
-        "No DNS server responds for {Name}. xcron uses the addresses that it has looked up in the last hour. Attempts "
-        + "to reach other hosts fail.")]
+        "The DNS lookup of {Name} fails or is slow. If xcron has looked it up in the last hour, it uses that result.")]
     public static partial void NamesUnanswered(this ILogger logger, string name);
 }

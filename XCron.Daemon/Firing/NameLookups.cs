@@ -19,8 +19,11 @@ internal sealed class NameLookups
 
     private static readonly TimeSpan Remembered = TimeSpan.FromHours(1);
 
-    /// <summary>How long to wait for a free thread, and for a DNS server if there are known addresses.</summary>
+    /// <summary>How long to wait for a free thread.</summary>
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(2);
+
+    /// <summary>How long to wait if there are known addresses. This counts towards the timeout of a callback.</summary>
+    private static readonly TimeSpan PatienceForKnown = TimeSpan.FromMilliseconds(300);
 
     private readonly Lock _gate = new();
 
@@ -50,7 +53,8 @@ internal sealed class NameLookups
     public async Task<IPAddress[]> FindAsync(string name, CancellationToken cancellationToken)
     {
         var last = LastOf(name);
-        using var patience = new CancellationTokenSource(last is null ? Timeout.InfiniteTimeSpan : Patience, _time);
+        using var patience = new CancellationTokenSource(
+            last is null ? Timeout.InfiniteTimeSpan : PatienceForKnown, _time);
         using var linked = CancellationTokenSource.CreateLinkedTokenSource(patience.Token, cancellationToken);
         try
         {

@@ -20,8 +20,8 @@ internal static class PoolThreads
         var started = StartTogether(needed, static wait => new Thread(() => wait()) { IsBackground = true }.Start());
         if (started < needed)
         {
-            return $"This process can start only {started} threads, but needs {needed}. See ulimit -u, TasksMax of "
-                + "systemd, pids.max of the control group, or --pids-limit of the container.\n";
+            return $"This process can start only {started} more threads, but needs {needed} more. See ulimit -u, "
+                + "TasksMax of systemd, pids.max of the control group, or --pids-limit of the container.\n";
         }
 
         ThreadPool.GetMinThreads(out var usual, out var ports);

@@ -60,9 +60,8 @@ internal sealed class Readiness(
             return "the log reaches this node late or not at all, so it may not send callbacks";
         if (liveness.IsClockInDoubt)
             return "this node's clock differs from those of most other nodes, or could not be compared with them yet";
-        if (!ownsShards)
-            return "this node does not own any shards yet";
-        return ReasonNotLive() ?? _firing?.WhyNotAllRun ?? ShortageException.OfNow()?.Message;
+        return ReasonNotLive() ?? _firing?.WhyNotAllRun ?? ShortageException.OfNow()?.Message
+            ?? (ownsShards ? null : "this node owns no shards: it has just started, is slow, or cannot send callbacks");
     }
 
     /// <summary>Why this node does not follow its cluster closely, or null if it does.</summary>

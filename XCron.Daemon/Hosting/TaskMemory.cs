@@ -125,8 +125,8 @@ internal static class MemoryShares
     /// <summary>The limit of the container, DOTNET_GCHeapHardLimit, or the memory of the machine.</summary>
     private static readonly long Available = GC.GetGCMemoryInfo().TotalAvailableMemoryBytes;
 
-    /// <summary>Two fifths, or less if two copies would not leave 40 MiB for all the rest.</summary>
-    public static long Tasks => Math.Clamp((Available - (40 * MiB)) / 2, Available / 8, Available / 10 * 4);
+    /// <summary>Two fifths, or less if two copies would not leave 56 MiB for all the rest.</summary>
+    public static long Tasks => Math.Clamp((Available - (56 * MiB)) / 2, Available / 8, Available / 10 * 4);
 
     /// <summary>The web server refuses longer request lines and headers with a 4xx response of its own.</summary>
     public static int RequestHead => (int)Math.Clamp(Available / (128 * KiB), 16 * KiB, 64 * KiB);

@@ -269,6 +269,24 @@ internal sealed class MembershipChangeTests
         Assert.That(admission.Reason, Is.EqualTo(ChangeRefusal.NoVoters));
     }
 
+    [Test]
+    public void Nobody_is_removed_who_is_needed_for_a_majority([Values] bool isDiskFull)
+    {
+        var cluster = MemberCluster.Of(3);
+        var leader = cluster.Elect(1);
+        if (isDiskFull)
+            cluster[3].HearOfDisk(DiskHealth.Full);
+        else
+            cluster[3].Crash();
+        cluster.Run(1100);
+
+        var ofHealthy = leader.Change(new MemberEdit.Remove(Make.Id(2)));
+        var ofBroken = leader.Change(new MemberEdit.Remove(Make.Id(3)));
+
+        Assert.That(ofHealthy.Reason, Is.EqualTo(ChangeRefusal.NoMajority));
+        Assert.That(ofBroken.Accepted, Is.True);
+    }
+
     // Raft §6: "the leader is managing a cluster that does not include itself; it replicates log entries but does not
     // count itself in majorities."
     [Test]

@@ -101,6 +101,10 @@ internal sealed class Leader : Role
         if (MembershipChange.Refusal(current, target, IsCaughtUp) is { } why)
             return ChangeAdmission.Refused(why);
 
+        // A configuration is in force as soon as it is appended. Without a majority, it could not even be undone.
+        if (!target.Voters.SequenceEqual(current.Voters) && !Quorum.IsMajority(target, _peers.CanWrite))
+            return ChangeAdmission.Refused(ChangeRefusal.NoMajority);
+
         var begun = Append(MembershipChange.FirstStep(current, target));
         return new ChangeAdmission(true, begun.Index, begun.Term, default);
     }

@@ -72,6 +72,10 @@ internal sealed class PeerSet(RaftCore core)
         }
     }
 
+    /// <summary>Whether a member is this node, or was heard recently and has a disk that works.</summary>
+    public bool CanWrite(NodeId id) => id == core.Self || (_peers.TryGetValue(id, out var peer)
+        && core.NowMs - peer.LastContactMs < core.Options.ElectionTimeoutMs && peer.Disk < DiskHealth.Full);
+
     /// <summary>Whether a peer is so close that it would not delay commits.</summary>
     public bool IsCaughtUp(NodeId id, long nowMs) =>
         _peers.TryGetValue(id, out var peer)

@@ -120,7 +120,7 @@ internal sealed class MemberEndpoint(ApiServices services, MemberAction action) 
 
     private static readonly ApiError Unknown = new(
         ApiCode.NoLeader,
-        "the change was not confirmed within request_timeout; the outcome is unknown. GET /xcron/cluster shows the "
+        "the leader has not confirmed the change; the outcome is unknown. GET /xcron/cluster shows the "
         + "result, and you can safely repeat the call");
 
     public string Method => HttpMethods.Post;
