@@ -182,7 +182,7 @@ internal sealed class ListRunsEndpointTests
     {
         var (a, b) = (await _running.CreateAsync("a"), await _running.CreateAsync("b"));
         for (var run = 0; run < 15; run++)
-            _running.Run(run % 2 == 0 ? a : b, run % 5 == 0 ? 500 : 200, tookMs: run);
+            _running.Run(run % 2 == 0 ? a : b, run % 5 == 0 ? 500 : 200, lateMs: 100 * run, tookMs: run);
         _running.Start(b);
         var before = await Host.GetAsync($"{Path}?limit=1000");
 

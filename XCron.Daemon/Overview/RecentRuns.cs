@@ -221,9 +221,10 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver
         {
             if (record.Runs is not null || record.HasFailed)
                 NoteNow(record);
-            foreach (var run in record.History?.ToList() ?? [])
+            var history = record.History?.ToList() ?? [];
+            foreach (var run in history)
             {
-                outcomes.Add(run.ScheduledMs, run.Status, isLate: false);
+                outcomes.Add(run.ScheduledMs, run.Status, WasLate(record, run, history));
                 var place = new RunPlace(run.EndMs, run.ScheduledMs, record.Id, run.Sequence);
                 var isFailed = failed.ContainsKey(place);
                 if (!latest.Wants(place) && !isFailed)
@@ -246,6 +247,16 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver
             _outcomes.Add(outcomes);
         }
     }
+
+    /// <summary>A run that repeats an older due time was started by hand, so it is not late.</summary>
+    private static bool WasLate(TaskRecord task, FinishedRun run, List<FinishedRun> history) =>
+        run.Attempt == 1 && run.StartMs - run.ScheduledMs > OnTimeMs
+        && run.StartMs - run.ScheduledMs > OnTimeMs + EncodedDefinition.TermsOf(task.Definition).JitterMs
+        && EncodedDefinition.QueueOf(task.Definition).IsEmpty
+        && !Repeats(run, history);
+
+    private static bool Repeats(FinishedRun run, List<FinishedRun> history) =>
+        history.Exists(other => other.Sequence < run.Sequence && other.ScheduledMs >= run.ScheduledMs);
 
     /// <summary>Uses the current state, because the task may have changed since the view was taken.</summary>
     private void NoteNow(TaskRecord seen)
