@@ -13,9 +13,13 @@ internal sealed class SoakAlerts
     public const string HookPath = "/alerts";
 
     private const double EverySeconds = 4;
+    private const long SoonMs = 60_000;
 
     private readonly ConcurrentDictionary<string, long> _called = new();
     private readonly ConcurrentQueue<(string TaskId, long AtMs)> _told = new();
+
+    // A message lists 100 incidents and only counts the others: one entry for each of those.
+    private readonly ConcurrentQueue<long> _countedAtMs = new();
 
     /// <summary>Creates such tasks for so long, by each node in turn.</summary>
     public static async Task CreateAsync(
@@ -42,6 +46,9 @@ internal sealed class SoakAlerts
             if (incident.TryGetProperty("task_id", out var task))
                 _told.Enqueue((task.GetString()!, atMs));
         }
+
+        for (var more = message.GetProperty("more").GetInt32(); more > 0; more--)
+            _countedAtMs.Enqueue(atMs);
     }
 
     /// <summary>Waits until an alert has come for each failure, or the time is over.</summary>
@@ -56,10 +63,11 @@ internal sealed class SoakAlerts
     public IEnumerable<string> Check(IReadOnlyCollection<FaultWindow> windows)
     {
         var told = _told.ToLookup(static told => told.TaskId, static told => told.AtMs);
-        foreach (var task in _called.Keys)
+        var counted = _countedAtMs.ToList();
+        foreach (var (task, failedMs) in _called)
         {
             long[] times = [.. told[task].Order()];
-            if (times.Length == 0)
+            if (times.Length == 0 && !counted.Remove(counted.Find(atMs => atMs - failedMs is >= 0 and < SoonMs)))
                 yield return $"{task} failed for good, and nobody was told";
             for (var i = 1; i < times.Length; i++)
             {
@@ -70,5 +78,5 @@ internal sealed class SoakAlerts
         }
     }
 
-    public override string ToString() => $"failures {_called.Count}, told {_told.Count}";
+    public override string ToString() => $"failures {_called.Count}, told {_told.Count}, only counted {_countedAtMs.Count}";
 }

@@ -37,8 +37,9 @@ internal sealed class SoakCheckerTests
     public void A_failure_that_nobody_was_told_of_or_twice_without_a_fault_is_found()
     {
         var alerts = new SoakAlerts();
-        using var message = JsonDocument.Parse("""{"incidents":[{"kind":"x"},{"task_id":"1"},{"task_id":"2"}]}""");
-        using var again = JsonDocument.Parse("""{"incidents":[{"task_id":"2"}]}""");
+        using var message = JsonDocument.Parse(
+            """{"incidents":[{"kind":"x"},{"task_id":"1"},{"task_id":"2"}],"more":0}""");
+        using var again = JsonDocument.Parse("""{"incidents":[{"task_id":"2"}],"more":0}""");
         foreach (var task in (string[])["1", "2", "3"])
             alerts.Failed(task, DueMs);
         alerts.Told(message.RootElement, DueMs + 100);
@@ -50,6 +51,19 @@ internal sealed class SoakCheckerTests
             "2 was told of again after 8900 ms, with no fault between",
         }));
         Assert.That(alerts.Check([Killed]).Count(), Is.EqualTo(1));
+    }
+
+    [Test]
+    public void A_full_message_tells_of_as_many_further_failures_as_it_counts()
+    {
+        var alerts = new SoakAlerts();
+        using var message = JsonDocument.Parse("""{"incidents":[],"more":2}""");
+        foreach (var task in (string[])["1", "2", "3"])
+            alerts.Failed(task, DueMs);
+        alerts.Failed("later", DueMs + 200);
+        alerts.Told(message.RootElement, DueMs + 100);
+
+        Assert.That(alerts.Check([]), Has.Exactly(2).Items.And.Some.StartsWith("later"));
     }
 
     [Test]
