@@ -78,5 +78,6 @@ internal sealed class SoakAlerts
         }
     }
 
-    public override string ToString() => $"failures {_called.Count}, told {_told.Count}, only counted {_countedAtMs.Count}";
+    public override string ToString() =>
+        $"failures {_called.Count}, told {_told.Count}, only counted {_countedAtMs.Count}";
 }
