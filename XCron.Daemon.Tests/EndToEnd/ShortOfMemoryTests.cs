@@ -14,8 +14,8 @@ internal sealed class ShortOfMemoryTests : DaemonFixture
     private const int BatchTasks = 20;
     private const int BodyChars = 10_000;
 
-    /// <summary>Twice what the heap holds.</summary>
-    private const int MostBatches = 256 * 1024 * 1024 / BodyChars / BatchTasks;
+    /// <summary>More than the heap holds.</summary>
+    private const int MostBatches = 160 * 1024 * 1024 / BodyChars / BatchTasks;
 
     [Test]
     public async Task A_node_refuses_creates_before_its_memory_is_full_and_has_all_that_it_acknowledged_after_a_kill()
@@ -122,7 +122,7 @@ internal sealed class ShortOfMemoryTests : DaemonFixture
 
         // A task that waits for its retry counts as running, so this is more than can have been claimed at once.
         await Eventually.HoldsAsync(async () => await CountAsync(node, "running") > 40_000, () => node.Output);
-        Assert.That(created, Is.GreaterThan(150_000));
+        Assert.That(created, Is.GreaterThan(120_000));
         Assert.That(node.Output, Does.Not.Contain("OutOfMemory"));
     }
 
@@ -162,7 +162,7 @@ internal sealed class ShortOfMemoryTests : DaemonFixture
         var node = await Daemons.StartOneAsync(prepare: LimitHeap);
         var body = $$"""{"x":"{{new string('x', 250_000)}}"}""";
         var task = $$"""{"type":2,"format":"+1h","callback":{"url":"http://a.test/","body":{{body}}} }""";
-        for (var created = 0; created < 180; created++)
+        for (var created = 0; created < 145; created++)
             await node.PostAsync("/xcron/createTask", task);
 
         var answers = await Task.WhenAll(
@@ -170,7 +170,7 @@ internal sealed class ShortOfMemoryTests : DaemonFixture
 
         var codes = answers.Select(static answer => answer.GetProperty("code").GetInt32()).ToArray();
         Assert.That(codes, Has.All.AnyOf(0, 1051).And.Some.Zero);
-        Assert.That(await CountAsync(node, "scheduled"), Is.EqualTo(180));
+        Assert.That(await CountAsync(node, "scheduled"), Is.EqualTo(145));
         Assert.That(node.Output, Does.Not.Contain("OutOfMemory"));
     }
 

@@ -80,15 +80,15 @@ export function refresh(news) {
   if (mayBeOld && !isWaiting || now - askedAt > LongestPause) ask();
 }
 
-/** News during a refresh causes one more. @param {Page} page */
-function refresher(page) {
+/** News during a refresh causes one more. @param {Page} own */
+function refresher(own) {
   let isBusy = false;
   let isNew = false;
   return async () => {
     isNew = true;
     if (isBusy) return;
     isBusy = true;
-    while (isNew) {
+    while (isNew && own === page) {
       isNew = false;
       askedAt = performance.now();
       const pause = new Promise(resolve => setTimeout(resolve, ShortestPause));
