@@ -14,8 +14,11 @@ internal sealed class ShortOfMemoryTests : DaemonFixture
     private const int BatchTasks = 20;
     private const int BodyChars = 10_000;
 
-    /// <summary>More than the heap holds.</summary>
-    private const int MostBatches = 160 * 1024 * 1024 / BodyChars / BatchTasks;
+    /// <summary>Twice what the heap holds.</summary>
+    private const int MostBatches = 256 * 1024 * 1024 / BodyChars / BatchTasks;
+
+    /// <summary>Gives tasks two fifths of the heap, which is more than the default for such a small one.</summary>
+    private static readonly string[] TwoFifths = ["--max_task_memory_bytes", $"{128 * 1024 * 1024 / 10 * 4}"];
 
     [Test]
     public async Task A_node_refuses_creates_before_its_memory_is_full_and_has_all_that_it_acknowledged_after_a_kill()
@@ -108,7 +111,7 @@ internal sealed class ShortOfMemoryTests : DaemonFixture
     [Test]
     public async Task Small_tasks_that_fill_the_memory_can_all_be_due_at_once()
     {
-        var node = await Daemons.StartOneAsync(prepare: LimitHeap);
+        var node = await Daemons.StartOneAsync(TwoFifths, LimitHeap);
         await node.PostAsync("/xcron/setQueue", """{"name":"q","paused":true}""");
         var task = """{"type":2,"format":"+1s","queue":"q","callback":{"url":"http://127.0.0.1:9/"}}""";
         var create = $$"""{"tasks":[{{string.Join(',', Enumerable.Repeat(task, 1000))}}]}""";
@@ -122,7 +125,7 @@ internal sealed class ShortOfMemoryTests : DaemonFixture
 
         // A task that waits for its retry counts as running, so this is more than can have been claimed at once.
         await Eventually.HoldsAsync(async () => await CountAsync(node, "running") > 40_000, () => node.Output);
-        Assert.That(created, Is.GreaterThan(120_000));
+        Assert.That(created, Is.GreaterThan(150_000));
         Assert.That(node.Output, Does.Not.Contain("OutOfMemory"));
     }
 
@@ -159,10 +162,10 @@ internal sealed class ShortOfMemoryTests : DaemonFixture
     [Test]
     public async Task Many_clients_can_list_the_tasks_that_fill_the_memory()
     {
-        var node = await Daemons.StartOneAsync(prepare: LimitHeap);
+        var node = await Daemons.StartOneAsync(TwoFifths, LimitHeap);
         var body = $$"""{"x":"{{new string('x', 250_000)}}"}""";
         var task = $$"""{"type":2,"format":"+1h","callback":{"url":"http://a.test/","body":{{body}}} }""";
-        for (var created = 0; created < 145; created++)
+        for (var created = 0; created < 180; created++)
             await node.PostAsync("/xcron/createTask", task);
 
         var answers = await Task.WhenAll(
@@ -170,7 +173,7 @@ internal sealed class ShortOfMemoryTests : DaemonFixture
 
         var codes = answers.Select(static answer => answer.GetProperty("code").GetInt32()).ToArray();
         Assert.That(codes, Has.All.AnyOf(0, 1051).And.Some.Zero);
-        Assert.That(await CountAsync(node, "scheduled"), Is.EqualTo(145));
+        Assert.That(await CountAsync(node, "scheduled"), Is.EqualTo(180));
         Assert.That(node.Output, Does.Not.Contain("OutOfMemory"));
     }
 

@@ -33,7 +33,7 @@ internal sealed class SchedulerSimulationTests
     }
 
     [Test]
-    public void The_same_seed_gives_the_same_history([Values(4, 5, 7)] int seed)
+    public void The_same_seed_gives_the_same_history([Values(4, 5, 6)] int seed)
     {
         var first = new SchedulerSimulation(seed);
         var second = new SchedulerSimulation(seed);
