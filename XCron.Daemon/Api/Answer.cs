@@ -266,7 +266,7 @@ internal static class ApiCode
 /// <param name="Message">Names the wrong field and what is allowed.</param>
 internal sealed record ApiError(int Code, string Message)
 {
-    /// <summary>Rejected only because time has passed. The request may be a retry of an accepted create.</summary>
+    /// <summary>Rejected because time has passed or memory is full. It may repeat an accepted create.</summary>
     public bool MayBeRepeatedCreate { get; init; }
 
     public static ApiError BadRequest(string message) => new(ApiCode.BadRequest, message);

@@ -49,7 +49,8 @@ internal static class ConfigurationKeys
     public static readonly TypedKey<long> MaxTaskMemoryBytes = new("max_task_memory_bytes",
         Defaults.MaxTaskMemoryBytes, ValueKinds.WholeNumber(0, 1024 * 1024 * MiB),
         "How much memory all tasks may use. When it is used up, creates fail with error 1051. Every node holds all "
-        + "tasks, so the lowest limit in the cluster applies. 0: two fifths of the memory that the process may use.");
+        + "tasks, so the lowest limit in the cluster applies. 0: up to two fifths of the memory that the process may "
+        + "use.");
 
     public static readonly TypedKey<TimeSpan> OwnerTimeout = new("owner_timeout", Defaults.OwnerTimeout,
         ValueKinds.Seconds(0.2m, 60),

@@ -248,13 +248,14 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver
         }
     }
 
-    /// <summary>A run that repeats an older due time was started by hand, so it is not late.</summary>
+    /// <summary>Estimates from the history. The first comparison spares most runs the decoding of the task.</summary>
     private static bool WasLate(TaskRecord task, FinishedRun run, List<FinishedRun> history) =>
         run.Attempt == 1 && run.StartMs - run.ScheduledMs > OnTimeMs
         && run.StartMs - run.ScheduledMs > OnTimeMs + EncodedDefinition.TermsOf(task.Definition).JitterMs
         && EncodedDefinition.QueueOf(task.Definition).IsEmpty
         && !Repeats(run, history);
 
+    /// <summary>A run that repeats an older due time was started by hand.</summary>
     private static bool Repeats(FinishedRun run, List<FinishedRun> history) =>
         history.Exists(other => other.Sequence < run.Sequence && other.ScheduledMs >= run.ScheduledMs);
 

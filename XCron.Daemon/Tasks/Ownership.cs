@@ -190,8 +190,8 @@ internal static class ShardRules
         };
 
     /// <summary>
-    /// The sessions that do not drain. Those with a full disk are left out, and before them the unfit and slow ones, as
-    /// long as there are others.
+    /// The healthy sessions. If there are none, those whose only problem is a full disk. If there are none of these
+    /// either, all sessions. A session that drains is never included.
     /// </summary>
     public static OwnerSession[] MayOwn(ImmutableArray<LiveSession> live)
     {

@@ -67,7 +67,7 @@ addEventListener('keydown', followKey);
 Routes.find(({ path }) => path.test(location.pathname))?.load(); // while the key is checked
 if (await isAdmitted()) {
   await start(Routes, drawFrame);
-  zone(); // while the node answers
+  zone(); // loads Intl while the requests are in progress
   follow();
 } else {
   start([{ path: /^/, load: () => import('./pages/door.js') }], drawFrame);

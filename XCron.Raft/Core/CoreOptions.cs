@@ -20,7 +20,7 @@ internal sealed record CoreOptions
     /// <summary>Appends to one peer that are not answered yet.</summary>
     public int MaxInflightAppends { get; init; } = 64;
 
-    /// <summary>The memory that the entries of those appends need.</summary>
+    /// <summary>How much memory the unanswered entries for one peer may need.</summary>
     public long MaxInflightBytes { get; init; } = 8 << 20;
 
     /// <summary>

@@ -73,14 +73,11 @@ internal sealed class PeerSet(RaftCore core)
     }
 
     /// <summary>Whether a member is this node, or was heard recently and has a disk that works.</summary>
-    public bool CanWrite(NodeId id) => id == core.Self || (_peers.TryGetValue(id, out var peer)
-        && core.NowMs - peer.LastContactMs < core.Options.ElectionTimeoutMs && peer.Disk < DiskHealth.Full);
+    public bool CanWrite(NodeId id) => id == core.Self || Heard(id, core.NowMs) is { Disk: < DiskHealth.Full };
 
     /// <summary>Whether a peer is so close that it would not delay commits.</summary>
     public bool IsCaughtUp(NodeId id, long nowMs) =>
-        _peers.TryGetValue(id, out var peer)
-        && peer.State == PeerState.Replicate
-        && nowMs - peer.LastContactMs < core.Options.ElectionTimeoutMs
+        Heard(id, nowMs) is { State: PeerState.Replicate } peer
         && core.Log.LastIndex - peer.Match <= core.Options.MaxPromotionLag;
 
     /// <summary>
@@ -92,15 +89,19 @@ internal sealed class PeerSet(RaftCore core)
         PeerProgress? best = null;
         foreach (var voter in core.Membership.Voters)
         {
-            var isHeard = _peers.TryGetValue(voter, out var peer)
-                && nowMs - peer.LastContactMs < core.Options.ElectionTimeoutMs;
-            var isFit = isHeard && (!needsDisk || peer!.Disk == DiskHealth.Well);
-            if (isFit && (best is null || NeedOf(peer!).CompareTo(NeedOf(best)) < 0))
+            if (Heard(voter, nowMs) is { } peer && (!needsDisk || peer.Disk == DiskHealth.Well)
+                && (best is null || NeedOf(peer).CompareTo(NeedOf(best)) < 0))
                 best = peer;
         }
 
         return best?.Id ?? NodeId.None;
     }
+
+    /// <summary>The peer, if it has sent a message within the last election timeout.</summary>
+    private PeerProgress? Heard(NodeId id, long nowMs) =>
+        _peers.TryGetValue(id, out var peer) && nowMs - peer.LastContactMs < core.Options.ElectionTimeoutMs
+            ? peer
+            : null;
 
     private static (DiskHealth Disk, long Behind) NeedOf(PeerProgress peer) => (peer.Disk, -peer.Match.Value);
 }

@@ -26,7 +26,7 @@ internal sealed class LogWriter : Station<LogWriterJob>
     private long _stagedSequence;
     private DiskHealth _space = DiskHealth.Well; // as the loop was told
     private bool _isMakingSpare;
-    private long _triedSpareAt;
+    private long _triedAt;
 
     // There is nothing left to do: the next segment is ready, and the last batch is confirmed.
     private bool _mayRest;
@@ -51,7 +51,7 @@ internal sealed class LogWriter : Station<LogWriterJob>
         }
     }
 
-    private double SinceTriedMs => _time.GetElapsedTime(_triedSpareAt).TotalMilliseconds;
+    private double SinceTriedMs => _time.GetElapsedTime(_triedAt).TotalMilliseconds;
 
     protected override void Work(List<LogWriterJob> batch)
     {
@@ -102,7 +102,7 @@ internal sealed class LogWriter : Station<LogWriterJob>
         if (_isMakingSpare)
             return;
 
-        _triedSpareAt = _time.GetTimestamp();
+        _triedAt = _time.GetTimestamp();
         SpaceIs(SpaceLeft());
     }
 
@@ -115,7 +115,7 @@ internal sealed class LogWriter : Station<LogWriterJob>
         }
         catch (DiskFullException)
         {
-            (_isMakingSpare, _triedSpareAt) = (false, _time.GetTimestamp());
+            (_isMakingSpare, _triedAt) = (false, _time.GetTimestamp());
             SpaceIs(DiskHealth.Full);
             return;
         }

@@ -198,7 +198,7 @@ internal sealed class EventFeed(ApiServices services, Action<Utf8JsonWriter> wri
 
     private ReadOnlyMemory<byte> Encode(Changes changes, TaskFilter? filter, ReadOnlySpan<byte> common)
     {
-        // A few of thousands of changes are of no use.
+        // The reader must load its data again anyway, so single events are left out.
         if (changes.IsCut && filter is null)
             return (byte[])[.. common, .. BusyReset];
 

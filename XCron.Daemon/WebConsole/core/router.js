@@ -21,7 +21,7 @@ let frame = () => [];
 /** Milliseconds between refreshes, so that a change shows within a second. */
 const ShortestPause = 900;
 
-/** The same while nothing changes, or while the node is busy and nobody uses the page. */
+/** The pause while nothing changes, or while the node is busy and nobody uses the page. */
 const LongestPause = 5000;
 let changedAt = 0;
 let askedAt = 0;
