@@ -18,12 +18,15 @@ internal readonly record struct AttemptTicket(TaskId Task, long RunSequence, int
 
     /// <summary>How many more places it takes because its body is large.</summary>
     public ushort ExtraPlaces { get; init; }
+
+    /// <summary>Its share of the limits of its queue. Null in the default queue.</summary>
+    public QueuePace.Booking? Booking { get; init; }
 }
 
 /// <summary>
 /// Passes granted attempts from the applier to the dispatcher. Also tracks which attempts are granted and not yet
 /// recorded, so that none is sent twice. Its size is limited by the open runs: each has at most one attempt, which
-/// needs 80 bytes. Thread-safe. Never waits.
+/// needs 90 bytes. Thread-safe. Never waits.
 /// </summary>
 internal sealed class AttemptInbox(TimeProvider time)
 {
@@ -31,7 +34,7 @@ internal sealed class AttemptInbox(TimeProvider time)
     private readonly ChangeSignal _signal = new();
 
     // The attempt of each run.
-    private readonly Dictionary<(long Task, long RunSequence), KnownAttempt> _known = [];
+    private readonly Dictionary<(long Task, long RunSequence), (int Attempt, QueuePace.Booking? Booking)> _known = [];
     private readonly Dictionary<string, QueuePace> _paces = new(StringComparer.Ordinal);
     private List<AttemptTicket> _filling = [];
 
@@ -54,11 +57,11 @@ internal sealed class AttemptInbox(TimeProvider time)
             ref var known = ref CollectionsMarshal.GetValueRefOrAddDefault(_known, key, out var exists);
             if (exists && known.Attempt == run.Attempt)
                 return;
-            known.Pace?.Ended(known.IsSent);
+            known.Booking?.End();
             var queue = EncodedDefinition.QueueOf(record.Definition);
-            known = new KnownAttempt(run.Attempt, queue.IsEmpty ? null : PaceOf(Encoding.UTF8.GetString(queue)));
-            known.Pace?.Claimed();
-            _filling.Add(new AttemptTicket(record.Id, run.Sequence, run.Attempt, record.Revision));
+            known = (run.Attempt, queue.IsEmpty ? null : PaceOf(Encoding.UTF8.GetString(queue)).Book());
+            _filling.Add(
+                new AttemptTicket(record.Id, run.Sequence, run.Attempt, record.Revision) { Booking = known.Booking });
         }
 
         _signal.Set();
@@ -72,39 +75,7 @@ internal sealed class AttemptInbox(TimeProvider time)
             if (!_known.TryGetValue((task, runSequence), out var known) || known.Attempt != attempt)
                 return;
             _known.Remove((task, runSequence));
-            known.Pace?.Ended(known.IsSent);
-        }
-    }
-
-    /// <summary>
-    /// Takes a token of the queue's rate when the attempt is sent, or returns it if the attempt was not sent after all.
-    /// </summary>
-    /// <returns>How long the attempt must wait for its token. Null if it gets none.</returns>
-    public TimeSpan? SetSent(in AttemptTicket ticket, bool isSent)
-    {
-        lock (_gate)
-        {
-            var key = (ticket.Task.Value, ticket.RunSequence);
-            if (!_known.TryGetValue(key, out var known) || known.Pace is not { } pace || known.IsSent == isSent)
-                return TimeSpan.Zero;
-            if (!isSent)
-                pace.NotSent();
-            var wait = isSent ? pace.Send() : TimeSpan.Zero;
-            _known[key] = known with { IsSent = isSent && wait is not null };
-            return wait;
-        }
-    }
-
-    /// <summary>An attempt in a queue has ended or is given back. This is not recorded yet.</summary>
-    public void LeaveQueue(in AttemptTicket ticket)
-    {
-        lock (_gate)
-        {
-            var key = (ticket.Task.Value, ticket.RunSequence);
-            if (!_known.TryGetValue(key, out var known) || known.Attempt != ticket.Attempt)
-                return;
-            known.Pace?.Ended(known.IsSent);
-            _known[key] = known with { Pace = null };
+            known.Booking?.End();
         }
     }
 
@@ -139,11 +110,4 @@ internal sealed class AttemptInbox(TimeProvider time)
     public void Nudge() => _signal.Set();
 
     public ValueTask WaitAsync(CancellationToken cancellationToken) => _signal.WaitAsync(cancellationToken);
-
-    /// <param name="Attempt">Its number in the run.</param>
-    /// <param name="Pace">The pace of its queue, or null in the default queue and after the request.</param>
-    private readonly record struct KnownAttempt(int Attempt, QueuePace? Pace)
-    {
-        public bool IsSent { get; init; }
-    }
 }

@@ -23,11 +23,12 @@ internal sealed class AttemptMaker(
     {
         switch (check.Look(ticket, out var record))
         {
-            case SendVerdict.Clear when tasks.Queues.Of(record!) is { } queue && HoldsBack(queue):
-                // It was claimed before the pause or the limit was set.
-                return await RequeueAsync(ticket, stopping);
             case SendVerdict.Clear:
-                return await CallAsync(ticket, record!, stopping);
+                // The attempt may have been claimed before a pause or a limit was set.
+                var queue = tasks.Queues.Of(record!);
+                return queue is not null && HoldsBack(queue)
+                    ? await RequeueAsync(ticket, stopping)
+                    : await CallAsync(ticket, record!, queue, stopping);
             case SendVerdict.Gone:
                 inbox.Forget(ticket.Task.Value, ticket.RunSequence, ticket.Attempt);
                 return AttemptStep.Over;
@@ -49,7 +50,8 @@ internal sealed class AttemptMaker(
         },
         stopping);
 
-    private async Task<AttemptStep> CallAsync(AttemptTicket ticket, TaskRecord record, CancellationToken stopping)
+    private async Task<AttemptStep> CallAsync(
+        AttemptTicket ticket, TaskRecord record, TaskQueue? queue, CancellationToken stopping)
     {
         var run = record.Run!;
         var startMs = time.GetUtcNow().ToUnixTimeMilliseconds();
@@ -64,9 +66,9 @@ internal sealed class AttemptMaker(
         if (run.IsUnsent && !await check.AnnounceAsync(ticket))
             return AttemptStep.Later;
 
-        // If its queue held it back, the lateness counts from its turn.
-        var isInQueue = !EncodedDefinition.QueueOf(record.Definition).IsEmpty;
-        if ((isInQueue ? inbox.SetSent(ticket, true) : TimeSpan.Zero) is not { } wait)
+        // The task may have left its queue since the claim.
+        var booking = queue is null ? null : ticket.Booking;
+        if ((booking is null ? TimeSpan.Zero : booking.Send()) is not { } wait)
             return await RequeueAsync(ticket, stopping);
         if (wait > TimeSpan.Zero)
         {
@@ -76,7 +78,7 @@ internal sealed class AttemptMaker(
             // If the queue has a new owner, that one uses the rate now.
             if (!MaySend() || !check.IsOwned(ticket))
             {
-                inbox.SetSent(ticket, false);
+                booking?.NotSent();
                 return check.IsOwned(ticket) ? AttemptStep.Later : await RequeueAsync(ticket, stopping);
             }
         }
@@ -90,20 +92,20 @@ internal sealed class AttemptMaker(
             throw new OperationCanceledException(stopping);
         if (answer.IsWithheld || answer.IsShortage)
         {
-            if (isInQueue)
-                inbox.SetSent(ticket, false);
+            booking?.NotSent();
             return answer.IsWithheld ? AttemptStep.Later : AttemptStep.Short;
         }
 
-        if (isInQueue)
-            inbox.LeaveQueue(ticket);
+        booking?.End();
+
+        // If its queue held it back, the lateness counts from its turn.
         if (run.Attempt == 1)
-            metrics.Lateness((startMs - (isInQueue ? run.ClaimedMs : run.ScheduledMs + run.DelayMs)) / 1000.0);
+            metrics.Lateness((startMs - (queue is null ? run.ScheduledMs + run.DelayMs : run.ClaimedMs)) / 1000.0);
         metrics.AttemptFinished(answer.IsOk, time.GetElapsedTime(started).TotalSeconds);
         await results.AddAsync(Result(record, definition, answer, startMs), stopping);
         return AttemptStep.Over;
 
-        bool MaySend() => check.Look(ticket, out _) == SendVerdict.Clear && !IsQueuePaused(record);
+        bool MaySend() => check.Look(ticket, out _) == SendVerdict.Clear && queue is not { Limits.IsPaused: true };
     }
 
     /// <summary>
@@ -112,7 +114,7 @@ internal sealed class AttemptMaker(
     /// </summary>
     private async Task<AttemptStep> RequeueAsync(AttemptTicket ticket, CancellationToken stopping)
     {
-        inbox.LeaveQueue(ticket);
+        ticket.Booking?.End();
         await ReturnAsync(ticket, stopping);
         return AttemptStep.Over;
     }
@@ -120,8 +122,6 @@ internal sealed class AttemptMaker(
     private bool HoldsBack(TaskQueue queue) => queue.Limits is var limits && (limits.IsPaused
         || (limits.MaxConcurrent > 0 && queue.Running > limits.MaxConcurrent)
         || (limits.MaxPerSecond > 0 && inbox.PaceOf(queue.Name).IsOverbooked(limits.MaxPerSecond)));
-
-    private bool IsQueuePaused(TaskRecord record) => tasks.Queues.Of(record) is { Limits.IsPaused: true };
 
     private FinishAttempt Result(TaskRecord record, TaskDefinition definition, CallbackAnswer answer, long startMs)
     {
