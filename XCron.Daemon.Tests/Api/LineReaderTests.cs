@@ -53,6 +53,24 @@ internal sealed class LineReaderTests
         Assert.That(rest.IsCompleted, Is.True);
     }
 
+    [Test]
+    [NonParallelizable]
+    public async Task After_a_line_is_refused_for_lack_of_memory_the_server_can_read_the_rest()
+    {
+        var pipe = new Pipe(new PipeOptions(useSynchronizationContext: false));
+        await pipe.Writer.WriteAsync("a"u8.ToArray());
+
+        ClientMemory.Hold(ClientMemory.Most);
+        Exception? refusal;
+        using (var reader = new LineReader(pipe.Reader, MaxLineBytes))
+            refusal = reader.NextAsync(CancellationToken.None).AsTask().Exception?.InnerException;
+        ClientMemory.Release(ClientMemory.Most);
+        await pipe.Writer.CompleteAsync();
+
+        Assert.That(refusal, Has.Property("StatusCode").EqualTo(429));
+        Assert.That((await pipe.Reader.ReadAsync()).IsCompleted, Is.True);
+    }
+
     private static async Task WriteAsync(PipeWriter writer, byte[] text, Random random)
     {
         for (var written = 0; written < text.Length;)

@@ -81,6 +81,32 @@ internal sealed class LeaseTests
         Assert.That(OwnedBy(world), Is.EquivalentTo([85, 85, 86]), "it is back");
     }
 
+    [TestCase(20_000, 28_500)]
+    [TestCase(int.MaxValue, 45_000)]
+    public void A_process_whose_full_disk_stops_its_log_keeps_its_session_for_its_last_callbacks(
+        int callMs, int endedByMs)
+    {
+        var world = new SessionWorld(3);
+        world.GoOn(5000);
+        var full = world.Nodes[1];
+        (full.IsDiskLow, full.IsCalling) = (true, true);
+        world.GoOn(1000);
+        full.IsBehind = true;
+        var (startMs, firstEndedMs, lastSendMs) = (world.NowMs, long.MaxValue, 0L);
+
+        world.GoOn(50_000, () =>
+        {
+            var sinceMs = world.NowMs - startMs;
+            full.IsCalling = sinceMs < callMs;
+            lastSendMs = full.Lease.MaySend ? sinceMs : lastSendMs;
+            if (!world.Log.Tasks.Ownership.IsAlive(full.Session))
+                firstEndedMs = Math.Min(firstEndedMs, sinceMs);
+        });
+
+        Assert.That(firstEndedMs, Is.InRange(Math.Min(callMs, 30_000) + 3000, endedByMs), "the result needs time");
+        Assert.That(lastSendMs, Is.LessThanOrEqualTo(4000), "it starts nothing with an old state");
+    }
+
     [TestCase(600)]
     [TestCase(1200)]
     [TestCase(5000)]

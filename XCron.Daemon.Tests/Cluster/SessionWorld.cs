@@ -70,6 +70,10 @@ internal sealed class SessionWorld
                 IsAlone = () => IsAlone,
                 IsBusy = static () => false,
                 IsUnfit = () => Liveness!.IsClockInDoubt,
+                IsDiskFull = () => IsDiskLow,
+                IsCalling = () => IsCalling,
+                RequestTimeout = TimeSpan.FromSeconds(3),
+                FinishLimit = TimeSpan.FromSeconds(30),
             };
             Liveness = new Liveness(this, State, Lease, OwnerTimeout, _clock, Traces.None)
             {
@@ -112,6 +116,11 @@ internal sealed class SessionWorld
 
         /// <summary>Its proposals are rejected.</summary>
         public bool IsDiskFull { get; set; }
+
+        /// <summary>It reports a full disk, but its proposals are accepted.</summary>
+        public bool IsDiskLow { get; set; }
+
+        public bool IsCalling { get; set; }
 
         /// <summary>When it proposed something, in true time.</summary>
         public List<long> Proposed { get; } = [];

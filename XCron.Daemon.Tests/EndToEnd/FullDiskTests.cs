@@ -49,20 +49,22 @@ internal sealed class FullDiskTests : DaemonFixture
         Assert.That(Receiver.Callbacks.Select(static call => call.Path), Is.EqualTo(["/unpaid"]), _node.Output);
     }
 
+    /// <summary>After its reserve, it follows 8 MiB of the log in memory. 130 large tasks are more than that.</summary>
     [Test]
-    public async Task A_follower_that_uses_up_its_reserve_during_slow_callbacks_records_them()
+    public async Task A_follower_that_uses_up_its_reserve_during_slow_callbacks_records_them(
+        [Values(25, 130)] int large)
     {
         var first = await Daemons.StartOneAsync();
         await Daemons.StartOneAsync(["--peer.join", first.Address]);
         await StartAsync(Daemons.Add([.. SmallSegments, "--peer.join", first.Address]));
-        Receiver.Delay = TimeSpan.FromSeconds(8);
+        Receiver.Delay = TimeSpan.FromSeconds(large > 100 ? 12 : 8);
         var dueAt = (NowMs / 1000) + 2;
         for (var i = 0; i < Orders; i++)
             await first.CreateOneShotAsync(dueAt, Receiver.Url);
         await Eventually.HoldsAsync(() => Task.FromResult(Receiver.Callbacks.Count == Orders), () => first.Output);
 
         _disk.Fill();
-        for (var i = 0; i < 25; i++)
+        for (var i = 0; i < large; i++)
             Assert.That(Code(await first.PostAsync("/xcron/createTask", Large())), Is.Zero);
         for (var i = 0; i < 100; i++)
             await first.CreateOneShotAsync(dueAt + 3600, Receiver.Url);
@@ -73,6 +75,9 @@ internal sealed class FullDiskTests : DaemonFixture
 
         Assert.That(await _node.ReadinessAsync(), Does.Contain("the log cannot be written"));
         Assert.That(Receiver.Callbacks, Has.Count.EqualTo(Orders), first.Output);
+        await Eventually.HoldsAsync(
+            () => Task.FromResult(_node.Output.Contains("This node is not ready: the log cannot be written")),
+            () => _node.Output);
     }
 
     private async Task StartAsync(DaemonProcess node)

@@ -170,9 +170,10 @@ internal sealed class LineReader(PipeReader reader, int maxLineBytes) : IDisposa
 
             if (buffer.Length <= maxLineBytes && !_isPassingOver)
             {
-                Hold(buffer.Length);
+                // Advance first. If Hold throws, the server must read the rest, or the client gets no answer.
                 searched = buffer.Length;
                 reader.AdvanceTo(buffer.Start, buffer.End);
+                Hold(searched);
                 continue;
             }
 

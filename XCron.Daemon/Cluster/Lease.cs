@@ -77,6 +77,15 @@ internal sealed class Lease(
     /// <summary>Whether this node may soon be unable to follow the log. Other nodes should then take over.</summary>
     public Func<bool> IsDiskFull { get; init; } = static () => false;
 
+    /// <summary>Whether this process has requests to targets in progress.</summary>
+    public Func<bool> IsCalling { get; init; } = static () => false;
+
+    /// <summary>How long a proposal waits until it is applied here.</summary>
+    public TimeSpan RequestTimeout { get; init; }
+
+    /// <summary>How long a process that cannot follow the log keeps its session for its last callbacks.</summary>
+    public TimeSpan FinishLimit { get; init; }
+
     /// <summary>How much memory tasks may use on this node.</summary>
     public long TaskMemoryBytes { get; init; }
 
@@ -95,6 +104,13 @@ internal sealed class Lease(
 
     /// <summary>How long the slowest renewal of the last two owner timeouts took; 0 if there was none.</summary>
     public long SlowestMs => Volatile.Read(ref _slowestMs);
+
+    /// <summary>
+    /// Whether this process only waits for its last callbacks, because its disk is full. It may soon stop following the
+    /// log, but its renewals and results still reach the leader. So it keeps its session, and nobody repeats them.
+    /// </summary>
+    private bool IsFinishing => IsDiskFull() && IsCalling() && !tasks.Ownership.Owners.Contains(self)
+        && time.GetElapsedTime(Volatile.Read(ref _until)) < FinishLimit;
 
     /// <summary>Renews now, or as soon as the renewal in progress is applied.</summary>
     public void Hurry()
@@ -226,7 +242,7 @@ internal sealed class Lease(
     /// <summary>After a renewal that was not applied, the next one waits until this node follows the log.</summary>
     private async Task RenewAsync(CancellationToken stopping)
     {
-        if (!_isInDoubt || await replica.ReadBarrierAsync(stopping))
+        if (!_isInDoubt || IsFinishing || await replica.ReadBarrierAsync(stopping))
         {
             var outcome = await replica.ProposeAsync(TaskCommands.EncodeRenew(Next()));
             _isInDoubt = outcome is not ProposeOutcome.Applied;
@@ -248,10 +264,13 @@ internal sealed class Lease(
 
         // Read this before IsBusy: attempts that were granted up to this entry are then already counted.
         var applied = tasks.Applied.Value;
+        var isFinishing = IsFinishing;
         lock (_gate)
         {
-            // If the disks have just become slow, the renewals in progress show it first.
-            var trip = _underWay is [var oldest, ..] ? time.GetElapsedTime(oldest.Proposed) : TimeSpan.Zero;
+            // If the disks have just become slow, the renewals in progress show it first. If this process does not see
+            // its renewals, the next one follows after the request timeout, and the last results need another one.
+            var trip = isFinishing ? (RequestTimeout / 2) + (ownerTimeout / 4)
+                : _underWay is [var oldest, ..] ? time.GetElapsedTime(oldest.Proposed) : TimeSpan.Zero;
             var hold = TimeSpan.FromTicks(Math.Clamp(
                 4 * Math.Max(trip.Ticks, _lastTrip.Ticks),
                 ownerTimeout.Ticks,

@@ -129,6 +129,12 @@ internal static partial class DaemonTrace
         + "docs/upgrading.md")]
     public static partial void DataOfAnotherVersion(this ILogger logger, string reason);
 
+    [LoggerMessage(150, LogLevel.Warning, "This node is not ready: {Reason}")]
+    public static partial void NotReady(this ILogger logger, string reason);
+
+    [LoggerMessage(151, LogLevel.Information, "This node is ready again")]
+    public static partial void ReadyAgain(this ILogger logger);
+
     [LoggerMessage(200, LogLevel.Information, "Configuration: {File}, the environment and the command line")]
     public static partial void ConfiguredByFile(this ILogger logger, string file);
 

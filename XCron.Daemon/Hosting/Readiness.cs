@@ -15,6 +15,11 @@ internal sealed class Readiness(
 
     private static readonly TimeSpan LoopStandsStill = TimeSpan.FromSeconds(10);
 
+    /// <summary>A start or an election takes less time, and is not worth a warning.</summary>
+    private static readonly TimeSpan ReportedAfter = TimeSpan.FromSeconds(5);
+
+    private static readonly TimeSpan LookInterval = TimeSpan.FromSeconds(1);
+
     // Both null until the node runs.
     private volatile RaftNode? _node;
     private volatile FiringStation? _firing;
@@ -62,6 +67,31 @@ internal sealed class Readiness(
             return "this node's clock differs from those of most other nodes, or could not be compared with them yet";
         return ReasonNotLive() ?? _firing?.WhyNotAllRun ?? ShortageException.OfNow()?.Message
             ?? (ownsShards ? null : "this node owns no shards: it has just started, is slow, or cannot send callbacks");
+    }
+
+    /// <summary>
+    /// Logs why this node is not ready, and when it is ready again. Without this, the reason would be lost if nobody
+    /// asks /readyz in time.
+    /// </summary>
+    public async Task ReportAsync(ILogger logger, CancellationToken stopping)
+    {
+        var (warnings, lastReady, hasWarned) = (new LogThrottle(time), time.GetTimestamp(), false);
+        while (true)
+        {
+            await Task.Delay(LookInterval, time, stopping);
+            if (ReasonNotReady() is not { } reason)
+            {
+                if (hasWarned)
+                    logger.ReadyAgain();
+                (lastReady, hasWarned) = (time.GetTimestamp(), false);
+            }
+            else if (_stage is null && time.GetElapsedTime(lastReady) >= ReportedAfter
+                && warnings.MaySay(string.Concat(reason.Where(char.IsLetter)))) // numbers in a reason keep changing
+            {
+                logger.NotReady(reason);
+                hasWarned = true;
+            }
+        }
     }
 
     /// <summary>Why this node does not follow its cluster closely, or null if it does.</summary>

@@ -9,7 +9,6 @@ using XCron.Daemon.Overview;
 using XCron.Daemon.Tasks;
 using XCron.Daemon.Timing;
 using XCron.Daemon.Tls;
-using XCron.Proto.Tasks;
 using XCron.Raft;
 using XCron.Raft.Grpc;
 
@@ -91,6 +90,9 @@ internal sealed class Scheduler : IAsyncDisposable
             IsBusy = () => _firing!.IsBusy,
             IsUnfit = () => _firing!.IsShort || steadyTime.IsInDoubt || _liveness!.IsClockInDoubt,
             IsDiskFull = () => _raft.IsDiskFull,
+            IsCalling = () => _firing!.Dispatcher.InFlight > 0,
+            RequestTimeout = options.RequestTimeout,
+            FinishLimit = options.DrainTimeout,
             TaskMemoryBytes = taskMemory.Bytes,
             StaysLearner = options.Peer.Learner,
         };
@@ -191,6 +193,7 @@ internal sealed class Scheduler : IAsyncDisposable
             new LearnerPromotion(_raft, _state, _time, _peersTrace).RunAsync(_stopping.Token),
             _memory.RunAsync(_stopping.Token),
             _alerts.RunAsync(_stopping.Token),
+            Readiness.ReportAsync(_logger, _stopping.Token),
         ];
         _background = Task.WhenAll(parts);
         _backgroundFailure = FirstFailure.OfAsync(parts);
@@ -335,6 +338,7 @@ internal sealed class Scheduler : IAsyncDisposable
     private ApiServices ApiServicesOf(XCronOptions options)
     {
         var keys = new ApiKeys(options.Auth.ApiKeys, options.Auth.Open);
+        var tests = new TestCalls(_firing, _alerts, _time);
         return new ApiServices
         {
             Replica = _raft,
@@ -342,9 +346,9 @@ internal sealed class Scheduler : IAsyncDisposable
             Cluster = _clusterView,
             Runs = new RecentRuns(_state) { MostCharacters = MemoryShares.RecentRunCharacters },
             Coming = new ComingRuns(_state, _time),
-            TestCallback = TestCallbackAsync,
+            TestCallback = tests.CallAsync,
             AlertTargets = [.. _alerts.Addresses.Select(static to => new AlertTarget(to.ToString(), to.Hash))],
-            TestAlert = TestAlertAsync,
+            TestAlert = tests.AlertAsync,
             ChangeMembers = ChangeMembersAsync,
             AwaitRecalls = _recalls.WaitAsync,
             RefuseTarget = new CallbackRules(_firingOptions.AllowedNetworks, _firingOptions.DeniedNetworks).Refusal,
@@ -365,27 +369,6 @@ internal sealed class Scheduler : IAsyncDisposable
             CompletedRetention = options.CompletedRetention,
         };
     }
-
-    private async Task<CallbackTest> TestCallbackAsync(TaskDefinition definition, CancellationToken cancellationToken)
-    {
-        var started = _time.GetTimestamp();
-        var nowMs = _time.GetUtcNow().ToUnixTimeMilliseconds();
-
-        // No task has an id as small as the time: a receiver that remembers runs meets a new one in each test.
-        var answer = await _firing.SendTestAsync(new TaskId(nowMs), definition, nowMs, cancellationToken);
-        return TestOf(answer, started);
-    }
-
-    private async Task<CallbackTest?> TestAlertAsync(int place, CancellationToken cancellationToken)
-    {
-        var started = _time.GetTimestamp();
-        return await _alerts.TestAsync(_alerts.Addresses[place], cancellationToken) is { } answer
-            ? TestOf(answer, started)
-            : null;
-    }
-
-    private CallbackTest TestOf(CallbackAnswer answer, long started) =>
-        new(answer.IsOk, answer.HttpStatus, answer.Error, _time.GetElapsedTime(started), answer.Text);
 
     private static ulong NewIncarnation()
     {

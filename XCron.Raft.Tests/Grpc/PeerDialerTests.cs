@@ -1,4 +1,5 @@
 using System.Net;
+using System.Net.Sockets;
 using XCron.Raft.Grpc;
 
 namespace XCron.Raft.Tests.Grpc;
@@ -27,6 +28,7 @@ internal sealed class PeerDialerTests
         var first = dialer.FindAsync("node1", gaveUp.Token);
         await gaveUp.CancelAsync();
         Assert.That(async () => await first, Throws.InstanceOf<OperationCanceledException>());
+        Assert.That(dialer.NameProblem, Is.EqualTo("DNS has not answered for node1"));
         var second = dialer.FindAsync("node1", CancellationToken.None);
         answers.Set();
 
@@ -35,14 +37,53 @@ internal sealed class PeerDialerTests
         {
             Assert.That(lookups, Is.EqualTo(1));
             Assert.That(tookPoolThread, Is.False);
+            Assert.That(dialer.NameProblem, Is.Null);
         }
+    }
+
+    [Test]
+    public void A_failed_lookup_is_named_as_the_reason()
+    {
+        var dialer = new PeerDialer(new GrpcTransportOptions { LookUp = _ => throw new SocketException(1, "no") });
+
+        Assert.That(() => dialer.FindAsync("node1", CancellationToken.None), Throws.InstanceOf<SocketException>());
+        Assert.That(dialer.NameProblem, Is.EqualTo("the DNS lookup of node1 failed: no"));
+    }
+
+    [Test]
+    public async Task While_DNS_fails_or_hangs_the_last_known_addresses_are_used([Values] bool hangs)
+    {
+        var end = new TaskCompletionSource();
+        var lookups = 0;
+        var dialer = new PeerDialer(new GrpcTransportOptions
+        {
+            ConnectTimeout = TimeSpan.FromMilliseconds(hangs ? 40 : 60_000),
+            LookUp = _ =>
+            {
+                if (++lookups == 1)
+                    return [IPAddress.Loopback];
+                if (hangs)
+                    end.Task.Wait();
+                throw new SocketException((int)SocketError.TryAgain);
+            },
+        });
+
+        await dialer.FindAsync("node1", CancellationToken.None);
+        var known = await dialer.FindAsync("node1", CancellationToken.None);
+        end.SetResult();
+
+        Assert.That(known, Is.EqualTo(new[] { IPAddress.Loopback }));
     }
 
     [Test]
     public async Task A_name_is_looked_up_anew_for_each_connection()
     {
         byte next = 0;
-        var options = new GrpcTransportOptions { LookUp = _ => [new IPAddress([127, 0, 0, ++next])] };
+        var options = new GrpcTransportOptions
+        {
+            ConnectTimeout = TimeSpan.FromMinutes(1),
+            LookUp = _ => [new IPAddress([127, 0, 0, ++next])],
+        };
         var dialer = new PeerDialer(options);
 
         await dialer.FindAsync("node1", CancellationToken.None);

@@ -8,13 +8,13 @@ namespace XCron.Raft.Grpc;
 /// <summary>A separate connection to a peer over HTTP/2, with TLS if it is configured.</summary>
 internal static class PeerChannel
 {
-    public static GrpcChannel Create(string address, GrpcTransportOptions options)
+    public static GrpcChannel Create(string address, GrpcTransportOptions options, PeerDialer dialer)
     {
         var handler = new SocketsHttpHandler
         {
             UseProxy = false,
             ConnectTimeout = options.ConnectTimeout,
-            ConnectCallback = new PeerDialer(options).ConnectAsync,
+            ConnectCallback = dialer.ConnectAsync,
             EnableMultipleHttp2Connections = false,
             KeepAlivePingDelay = TimeSpan.FromSeconds(5),
             KeepAlivePingTimeout = TimeSpan.FromSeconds(5),
@@ -38,12 +38,24 @@ internal static class PeerChannel
 /// <summary>
 /// Opens connections to one address. The system's DNS lookup blocks a thread until a DNS server responds, often for 10
 /// s or more. .NET uses a thread of the thread pool for this. On a machine with two cores, two such lookups would block
-/// everything else in the pool. So lookups run on a separate thread here.
+/// everything else in the pool. So lookups run on a separate thread here. While DNS fails, the last known addresses are
+/// used. This is safe, because the handshake checks which node has answered.
 /// </summary>
 internal sealed class PeerDialer(GrpcTransportOptions options)
 {
     // The current or last lookup. A channel opens one connection at a time.
     private Task<IPAddress[]>? _lookup;
+
+    // Written by lookups, read by attempts to connect.
+    private volatile IPAddress[]? _known;
+
+    // Written by attempts to connect, read by the lane.
+    private volatile string? _nameProblem;
+
+    /// <summary>
+    /// Why the last attempt has no address to connect to, or null. gRPC reports such failures without their cause.
+    /// </summary>
+    public string? NameProblem => _nameProblem;
 
     public async ValueTask<Stream> ConnectAsync(
         SocketsHttpConnectionContext context, CancellationToken cancellationToken)
@@ -76,17 +88,35 @@ internal sealed class PeerDialer(GrpcTransportOptions options)
     }
 
     /// <summary>If an attempt is aborted, the next one uses its lookup.</summary>
-    public Task<IPAddress[]> FindAsync(string host, CancellationToken cancellationToken)
+    public async Task<IPAddress[]> FindAsync(string host, CancellationToken cancellationToken)
     {
         if (_lookup is null or { IsCompleted: true })
         {
             _lookup = Task.Factory.StartNew(
-                () => options.LookUp(host),
+                () => _known = options.LookUp(host),
                 CancellationToken.None,
                 TaskCreationOptions.LongRunning | TaskCreationOptions.DenyChildAttach,
                 TaskScheduler.Default);
         }
 
-        return _lookup.WaitAsync(cancellationToken);
+        var known = _known;
+        var patience = known is null ? Timeout.InfiniteTimeSpan : options.ConnectTimeout / 4;
+        _nameProblem = known is null ? $"DNS has not answered for {host}" : null;
+        try
+        {
+            var found = await _lookup.WaitAsync(patience, options.TimeProvider, cancellationToken)
+                .ConfigureAwait(false);
+            _nameProblem = null;
+            return found;
+        }
+        catch (Exception failure) when (failure is SocketException or TimeoutException && known is not null)
+        {
+            return known;
+        }
+        catch (SocketException failure)
+        {
+            _nameProblem = $"the DNS lookup of {host} failed: {failure.Message}";
+            throw;
+        }
     }
 }

@@ -93,7 +93,7 @@ internal sealed class PeerLane : IAsyncDisposable
             {
                 // Try again after any exception. The HTTP client has many exceptions for broken connections
                 // (HttpRequestException is not an IOException), and a lane that ends would cut off the peer for good.
-                Say(failure is RpcException rpc ? rpc.Status.Detail : failure.Message);
+                Say(_connection.Dialer.NameProblem ?? ReasonOf(failure));
                 _processes.Failed(_peer.Id, failure);
                 if (_outbox is not null)
                     wait = RedialAfter();
@@ -202,6 +202,14 @@ internal sealed class PeerLane : IAsyncDisposable
         }
     }
 
+    private string ReasonOf(Exception failure) => failure switch
+    {
+        RpcException { StatusCode: StatusCode.Cancelled } or OperationCanceledException when _outbox is null =>
+            $"no answer within {_options.ConnectTimeout.TotalMilliseconds:0} ms",
+        RpcException { Status.Detail: { Length: > 0 } detail } => detail,
+        _ => failure.GetBaseException().Message,
+    };
+
     private void Say(string reason)
     {
         if (!_saidWhyNot && !_stopping.IsCancellationRequested)
@@ -212,12 +220,14 @@ internal sealed class PeerLane : IAsyncDisposable
     private async Task DelayAsync(TimeSpan wait, CancellationToken stop) =>
         await Task.Delay(wait, _options.TimeProvider, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
 
-    private sealed record Connection(string Address, GrpcChannel Channel, RaftPeer.RaftPeerClient Client)
+    private sealed record Connection(
+        string Address, PeerDialer Dialer, GrpcChannel Channel, RaftPeer.RaftPeerClient Client)
     {
         public static Connection To(string address, GrpcTransportOptions options)
         {
-            var channel = PeerChannel.Create(address, options);
-            return new Connection(address, channel, new RaftPeer.RaftPeerClient(channel));
+            var dialer = new PeerDialer(options);
+            var channel = PeerChannel.Create(address, options, dialer);
+            return new Connection(address, dialer, channel, new RaftPeer.RaftPeerClient(channel));
         }
     }
 }

@@ -261,7 +261,9 @@ internal static class ChangeRefusal
 internal static class WriteOutcome
 {
     private static readonly ApiError NoLeader = new(
-        ApiCode.NoLeader, "no leader within request_timeout; nothing was written, try again");
+        ApiCode.NoLeader,
+        "no leader within request_timeout, or this node was removed from its cluster (its /readyz says which); "
+        + "nothing was written, try again or use another node");
 
     private static readonly ApiError Stopping = new(
         ApiCode.NoLeader, "the node is stopping; nothing was written, try again");

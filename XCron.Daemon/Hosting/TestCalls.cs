@@ -1,0 +1,35 @@
+using XCron.Daemon.Alerts;
+using XCron.Daemon.Api.Endpoints;
+using XCron.Daemon.Firing;
+using XCron.Daemon.Tasks;
+using XCron.Proto.Tasks;
+
+namespace XCron.Daemon.Hosting;
+
+/// <summary>Sends the requests of testCallback and testAlert, and measures how long they take.</summary>
+internal sealed class TestCalls(FiringStation firing, AlertStation alerts, TimeProvider time)
+{
+    public async Task<CallbackTest> CallAsync(TaskDefinition definition, CancellationToken cancellationToken)
+    {
+        var started = time.GetTimestamp();
+        var nowMs = time.GetUtcNow().ToUnixTimeMilliseconds();
+
+        // No task has an id as small as the time, so each test has a run id that the receiver has not seen.
+        var answer = await firing.SendTestAsync(new TaskId(nowMs), definition, nowMs, cancellationToken);
+        return TestOf(answer, started);
+    }
+
+    /// <param name="position">The position of the address in the configuration.</param>
+    /// <param name="cancellationToken">Aborts the request.</param>
+    /// <returns>Null if there were too many tests.</returns>
+    public async Task<CallbackTest?> AlertAsync(int position, CancellationToken cancellationToken)
+    {
+        var started = time.GetTimestamp();
+        return await alerts.TestAsync(alerts.Addresses[position], cancellationToken) is { } answer
+            ? TestOf(answer, started)
+            : null;
+    }
+
+    private CallbackTest TestOf(CallbackAnswer answer, long started) =>
+        new(answer.IsOk, answer.HttpStatus, answer.Error, time.GetElapsedTime(started), answer.Text);
+}
