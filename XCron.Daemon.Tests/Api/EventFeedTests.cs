@@ -107,8 +107,8 @@ internal sealed class EventFeedTests
     }
 
     [TestCase(100, "{}")]
-    [TestCase(1000, """{"busy":true}""")]
-    public async Task Many_changes_end_with_a_reset_that_says_whether_the_node_is_busy(
+    [TestCase(1000, """{"wait":3}""")]
+    public async Task Many_changes_end_with_a_reset_that_asks_to_wait_if_the_node_is_busy(
         int runs, string data, CancellationToken token)
     {
         var task = await _running.CreateAsync("settle");

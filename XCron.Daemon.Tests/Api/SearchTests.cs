@@ -60,6 +60,22 @@ internal sealed class SearchTests
     }
 
     [Test]
+    public async Task Failing_tasks_are_listed_in_every_order_as_a_scan_of_all_tasks_lists_them(
+        [Values("id", "last_failure", "name")] string order)
+    {
+        var (random, tasks) = (new Random(7), new List<long>());
+        for (var i = 0; i < 30; i++)
+            tasks.Add(await _running.CreateAsync($"failing-{random.Next()}"));
+        foreach (var task in tasks.Concat(tasks).OrderBy(_ => random.Next()))
+            _running.Run(task, 500);
+
+        var failing = await PagesAsync($"q=failing-&last_run=failed&order={order}&limit=4");
+
+        var all = NamesOf(await Host.GetAsync($"{Path}?q=failing-&order={order}"));
+        Assert.That(failing.SelectMany(NamesOf), Is.EqualTo(all).And.Exactly(30).Items);
+    }
+
+    [Test]
     public async Task A_partial_search_in_another_order_ends_in_time_and_says_so()
     {
         for (var i = 0; i < 1100; i++)

@@ -65,7 +65,7 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver
                 _unrepeated.Remove((oldest.Task, oldest.ScheduledMs));
             _unrepeated[(before.Id, run.ScheduledMs)] = run.Sequence;
             Keep(_failed, ended);
-            _failing.Add(before.Id, run.EndMs);
+            _failing.Add(before.Id, run.EndMs, run.EndMs);
         }
     }
 
@@ -129,10 +129,10 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver
     /// <summary>
     /// Returns the tasks whose last run failed; null while the histories of a loaded state are being read.
     /// </summary>
-    public TaskId[]? ReadFailingTasks()
+    public (TaskId Task, long LastMs)[]? ReadFailingTasks()
     {
         lock (_lock)
-            return Seeded.IsCompletedSuccessfully ? [.. _failing.Tasks] : null;
+            return Seeded.IsCompletedSuccessfully ? _failing.ToArray() : null;
     }
 
     /// <summary>Returns all kept runs, each once, in any order.</summary>
@@ -270,7 +270,7 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver
             var record = tasks.Find(seen.Id);
             NoteOpen(seen.Id, record);
             if (firstFailure is not null && record is { HasFailed: true })
-                _failing.Add(seen.Id, firstFailure.EndMs);
+                _failing.Add(seen.Id, firstFailure.EndMs, record.History!.LastFailureMs());
         }
     }
 

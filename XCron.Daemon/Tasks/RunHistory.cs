@@ -93,6 +93,11 @@ internal sealed class RunHistory : IEquatable<RunHistory>
         return runs;
     }
 
+    /// <summary>When the newest failed run ended; 0 if there is none.</summary>
+    public long LastFailureMs() => Last is { Status: RunStatus.Failed }
+        ? Last.EndMs
+        : ToList().Find(static run => run.Status == RunStatus.Failed)?.EndMs ?? 0;
+
     public bool Equals(RunHistory? other) =>
         other is not null && Equals(Last, other.Last) && ByHand == other.ByHand
         && _earlier.AsSpan().SequenceEqual(other._earlier);

@@ -2,11 +2,10 @@
 
 import { may, NodeGone, signIn } from './core/api.js';
 import { h } from './core/elements.js';
-import { language, otherLanguage, switchLanguage, text } from './core/language.js';
+import { language, otherLanguage, switchLanguage, text, time, zone } from './core/language.js';
 import { connection, follow, pause } from './core/live.js';
 import { drawNotices } from './core/notices.js';
 import { navigate, start } from './core/router.js';
-import { time, zone } from './core/time.js';
 
 const Routes = [
   { path: /^\/tasks$/, load: () => import('./pages/tasks.js') },

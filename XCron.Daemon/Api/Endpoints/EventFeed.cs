@@ -37,7 +37,6 @@ internal sealed class EventFeed(ApiServices services, Action<Utf8JsonWriter> wri
 
     private static readonly TimeSpan Turn = TimeSpan.FromMilliseconds(500);
     private static readonly byte[] Reset = "event: reset\ndata: {}\n\n"u8.ToArray();
-    private static readonly byte[] BusyReset = "event: reset\ndata: {\"busy\":true}\n\n"u8.ToArray();
 
     private static readonly JsonWriterOptions Options = new()
     {
@@ -200,7 +199,7 @@ internal sealed class EventFeed(ApiServices services, Action<Utf8JsonWriter> wri
     {
         // The reader must load its data again anyway, so single events are left out.
         if (changes.IsCut && filter is null)
-            return (byte[])[.. common, .. BusyReset];
+            return (byte[])[.. common, .. BusyReset(changes)];
 
         var message = new ArrayBufferWriter<byte>(InitialBytes);
         using var json = new Utf8JsonWriter(message, Options);
@@ -223,12 +222,21 @@ internal sealed class EventFeed(ApiServices services, Action<Utf8JsonWriter> wri
 
         message.Write(common);
         if (Math.Max(runs.Count, tasks.Count) > MostTold || changes.IsCut)
-            message.Write(changes.IsCut ? BusyReset : Reset);
+            message.Write(changes.IsCut ? BusyReset(changes) : Reset);
         return message.WrittenMemory;
 
         // Filters by the newest state of the task, even for an ended run.
         bool IsWanted(TaskRecord record) =>
             filter is null || filter.Matches(changes.Tasks.GetValueOrDefault(record.Id) ?? record);
+    }
+
+    /// <summary>Asks the readers to load their data rarely, the more so the more of them there are.</summary>
+    private static byte[] BusyReset(Changes changes)
+    {
+        const int SecondsPerReader = 3;
+        const int MostSeconds = 15;
+        var seconds = Math.Min(MostSeconds, SecondsPerReader * changes.Readers.Length);
+        return Encoding.ASCII.GetBytes($"event: reset\ndata: {{\"wait\":{seconds}}}\n\n");
     }
 
     private static string SignOf(ClusterFigures cluster) =>

@@ -65,13 +65,12 @@ internal sealed class ListTasksEndpoint(ApiServices services) : IApiEndpoint
     private TaskPage Find(TaskSearch search, bool isPartial)
     {
         var started = services.Time.GetTimestamp();
-
-        // The state knows the failing tasks, and there are only a few.
-        var failing = search.Filter.HasFailed ? services.Runs.ReadFailingTasks() : null;
-        if (failing is null && search.Order == TaskOrder.Id)
+        if (search.Filter.HasFailed && services.Runs.ReadFailingTasks() is { } failing)
+            return search.ReadFailing(failing, isPartial ? HasTime : null);
+        if (search.Order == TaskOrder.Id)
             return search.ReadById(isPartial || search.Filter.Part is not null ? HasTime : null);
 
-        using var scan = failing is null ? new TaskScan(services.Tasks) : new TaskScan(services.Tasks, failing);
+        using var scan = new TaskScan(services.Tasks);
         return search.Read(scan, isPartial ? HasTime : null);
 
         bool HasTime() => services.Time.GetElapsedTime(started) < LongestSearch;
@@ -164,7 +163,7 @@ internal readonly record struct TaskPlace(TaskOrder Order, long Key, ReadOnlyMem
         {
             TaskOrder.NextRun => TaskAnswer.NextRunMs(task) is var nextMs and not 0 ? nextMs : long.MaxValue,
             TaskOrder.Name => 1,
-            TaskOrder.LastFailure => task.FailCount == 0 ? 0 : -LastFailureMs(task.ToRecord()),
+            TaskOrder.LastFailure => task.FailCount == 0 ? 0 : -(task.ToRecord().History?.LastFailureMs() ?? 0),
             _ => 0,
         };
         return new TaskPlace(order, key, default, task.Id);
@@ -215,13 +214,6 @@ internal readonly record struct TaskPlace(TaskOrder Order, long Key, ReadOnlyMem
             new TaskId(BinaryPrimitives.ReadInt64BigEndian(cursor[1..])));
         return place.Id.Value >= 0;
     }
-
-    private static long LastFailureMs(TaskRecord record)
-    {
-        if (record.LastRun is { Status: RunStatus.Failed } last)
-            return last.EndMs;
-        return record.History?.ToList().Find(static run => run.Status == RunStatus.Failed)?.EndMs ?? 0;
-    }
 }
 
 /// <summary>One page of a listing.</summary>
@@ -256,18 +248,37 @@ internal sealed class TaskSearch(ITaskReader tasks, TaskFilter filter, TaskOrder
 
     public TaskOrder Order => order;
 
-    /// <summary>Checks all tasks of the scan. If the time is up before that, the page is incomplete.</summary>
-    public TaskPage Read(TaskScan scan, Func<bool>? hasTime)
+    /// <summary>Checks the tasks of the scan. If the time is up before the end, the page is incomplete.</summary>
+    /// <param name="scan">The tasks.</param>
+    /// <param name="hasTime">Null if there is no time limit.</param>
+    /// <param name="isSorted">Whether the scan has the requested order, so that a full page ends it.</param>
+    public TaskPage Read(TaskScan scan, Func<bool>? hasTime, bool isSorted = false)
     {
         for (var looks = 1; scan.MoveNext(); looks++)
         {
             if (looks % BetweenLooksAtTheClock == 0 && hasTime?.Invoke() == false)
                 return Take() with { Next = null, IsComplete = false };
-            if (Offer(new TaskFrame(scan.Frame)) && order == TaskOrder.NextRun && _first.Last is { } last)
+            if (!Offer(new TaskFrame(scan.Frame)) && isSorted)
+                break;
+            if (order == TaskOrder.NextRun && _first.Last is { } last)
                 scan.DueByMs = last.Key;
         }
 
         return Take();
+    }
+
+    /// <summary>
+    /// Checks only the failing tasks. If a service is down, they can be many. Sorting their ids is much cheaper than
+    /// reading all of them.
+    /// </summary>
+    public TaskPage ReadFailing((TaskId Task, long LastMs)[] failing, Func<bool>? hasTime)
+    {
+        var isSorted = order is TaskOrder.Id or TaskOrder.LastFailure;
+        var places = Array.ConvertAll(failing, one => (Key: order == TaskOrder.Id ? 0 : -one.LastMs, one.Task.Value));
+        if (isSorted)
+            Array.Sort(places);
+        using var scan = new TaskScan(tasks, Array.ConvertAll(places, static place => new TaskId(place.Value)));
+        return Read(scan, hasTime, isSorted);
     }
 
     /// <summary>

@@ -1,7 +1,8 @@
-// English or Chinese: by the browser's language, until the reader chooses.
+// Words, numbers and times in English or Chinese: by the browser's language, until the reader chooses.
 
-import { english } from '../texts/english.js';
+import { h } from './elements.js';
 import { chinese } from '../texts/chinese.js';
+import { english } from '../texts/english.js';
 
 const Choice = 'xcron-language';
 
@@ -18,4 +19,104 @@ export const locale = navigator.languages.find(tag => tag.toLowerCase().startsWi
 export function switchLanguage() {
   localStorage.setItem(Choice, otherLanguage);
   location.reload();
+}
+
+// Times are short in the text, and exact with their zone on hover.
+
+let offset = 0;
+
+/** Unix seconds by the node's clock, once it is known. */
+export const now = () => Date.now() / 1000 + offset;
+
+/** @param {string} serverTime Unix seconds, as the API writes them. */
+export function setClock(serverTime) {
+  offset = Number(serverTime) - Date.now() / 1000;
+}
+
+/** @type {Map<string, Intl.DateTimeFormat>} The first takes 30 ms, so none is made before it is needed. */
+const formatters = new Map();
+
+/** @param {Intl.DateTimeFormatOptions} options */
+function formatter(options) {
+  const name = JSON.stringify(options);
+  const made = formatters.get(name) ?? new Intl.DateTimeFormat(locale, { hourCycle: 'h23', ...options });
+  formatters.set(name, made);
+  return made;
+}
+
+/** @type {Intl.DateTimeFormatOptions} */
+const Clock = { hour: '2-digit', minute: '2-digit' };
+/** @type {Intl.DateTimeFormatOptions} */
+const Day = { day: 'numeric', month: 'short' };
+
+let ownZone = '';
+export const zone = () => ownZone ||= formatter(Clock).resolvedOptions().timeZone;
+
+/** @param {number} count */
+export const number = count => count.toLocaleString(locale);
+
+/** @param {number} unix @returns {string} "14:05" */
+export const clock = unix => formatter(Clock).format(unix * 1000);
+
+/** @param {number} unix @returns {string} "14:05:09" */
+export const clockWithSeconds = unix => formatter({ ...Clock, second: '2-digit' }).format(unix * 1000);
+
+/** @param {number} unix @returns {string} "Thu 17 Dec" */
+export const date = unix => formatter({ weekday: 'short', ...Day }).format(unix * 1000);
+
+/** @param {number} unix @param {string} [timeZone] @returns {string} "Thu 17 Dec, 14:05"; seconds if there are any. */
+export const dateAndClock = (unix, timeZone = zone()) => formatter({
+  weekday: 'short', ...Day, ...Clock, timeZone, ...unix % 60 > 0 && { second: '2-digit' },
+}).format(unix * 1000);
+
+/** @param {number} unix @param {string} [timeZone] @returns {string} */
+export function exact(unix, timeZone = zone()) {
+  const whole = formatter({ dateStyle: 'full', timeStyle: 'medium', timeZone }).format(unix * 1000);
+  const offsetName = formatter({ timeZoneName: 'longOffset', timeZone })
+    .formatToParts(unix * 1000)
+    .find(part => part.type === 'timeZoneName')?.value;
+  return `${whole} ${offsetName} (${timeZone})`;
+}
+
+/** @param {number} unix Names the day unless it is today. */
+function short(unix) {
+  const startOfToday = new Date(now() * 1000).setHours(0, 0, 0, 0) / 1000;
+  const days = (unix - startOfToday) / 86400;
+  if (days >= 0 && days < 1) return (Math.abs(unix - now()) < 3600 ? clockWithSeconds : clock)(unix);
+  return formatter(days > -6 && days < 7 ? { weekday: 'short', ...Clock }
+    : Math.abs(days) < 300 ? { ...Day, ...Clock } : { ...Day, year: 'numeric' }).format(unix * 1000);
+}
+
+/**
+ * @param {string | number | null | undefined} unix Unix seconds; nothing is shown for none.
+ * @param {(unix: number) => string} [format]
+ */
+export function time(unix, format = short) {
+  if (unix === null || unix === undefined) return null;
+  const seconds = Number(unix);
+  return h('time', { datetime: new Date(seconds * 1000).toISOString() }, format(seconds));
+}
+
+// Formatting exact times is slow, so it is done on hover.
+addEventListener('pointerover', ({ target }) => {
+  if (target instanceof HTMLTimeElement) target.title = exact(Date.parse(target.dateTime) / 1000);
+});
+
+/** How far off a coming time is; what is due is "now". @param {string | number} unix @returns {string} "in 4 min" */
+export function ahead(unix) {
+  const seconds = Number(unix) - now();
+  return seconds < 1 ? text.time.now : text.time.ahead(duration(Math.floor(seconds)));
+}
+
+/** @param {number} seconds @returns {string} "12 ms", "4.2 s", "4 min", "3 h 20 min", "12 days" */
+export function duration(seconds) {
+  const { time: words } = text;
+  if (seconds < 1) return `${Math.round(seconds * 1000)} ms`;
+  if (seconds < 10 && seconds % 1 !== 0) return `${seconds.toFixed(1)} ${words.second}`;
+  if (seconds < 60) return `${Math.round(seconds)} ${words.second}`;
+  if (seconds < 3600) return `${Math.floor(seconds / 60)} ${words.minute}`;
+  const minutes = Math.floor((seconds % 3600) / 60);
+  if (seconds < 86400)
+    return `${Math.floor(seconds / 3600)} ${words.hour}${minutes ? ` ${minutes} ${words.minute}` : ''}`;
+  return words.days(Math.floor(seconds / 86400));
 }

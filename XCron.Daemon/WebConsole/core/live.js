@@ -2,16 +2,17 @@
 // is refused, the page asks every second. If the node is gone, the page keeps its data.
 
 import { NodeGone, send } from './api.js';
+import { now } from './language.js';
 import { redraw, refresh } from './router.js';
-import { now } from './time.js';
 
-/** @typedef {'changed' | 'quiet' | 'busy'} News `busy`: thousands of changes a second. */
+/** @typedef {'cluster' | 'changed' | 'quiet' | number} News A number: the node is busy; the seconds to wait. */
 
 /** Something comes every second; a stream that is silent for longer than this is dead. */
 const LongestSilence = 5000;
 
 /** A browser has only six connections for each server, so one page reads the stream and tells the others. */
 const otherPages = new BroadcastChannel('news');
+const OtherPagesWait = 15;
 let toldAt = -Infinity;
 const isTold = () => performance.now() - toldAt < 1500;
 
@@ -59,9 +60,10 @@ async function readStream(hear) {
     const [reader, decoder] = [response.body.getReader(), new TextDecoder()];
     const read = () => reader.read().then(({ value }) => decoder.decode(value), () => '');
     for (let events = 'event: open'; events && !isTold(); events = await read()) {
-      const news = events.includes('"busy":true') && !events.includes('event: cluster') ? 'busy'
-        : /event: (?!stats)/.test(events) ? 'changed' : 'quiet';
-      otherPages.postMessage(news);
+      const wait = Number(events.match(/^data: {"wait":(\d+)/m)?.[1]);
+      const news = /^event: cluster/m.test(events) ? 'cluster'
+        : wait || (/event: (?!stats)/.test(events) ? 'changed' : 'quiet');
+      otherPages.postMessage(news === wait ? OtherPagesWait : news);
       hear(news);
       clearTimeout(silence);
       silence = setTimeout(end, LongestSilence);

@@ -1,7 +1,6 @@
 // Which page is open. A page draws itself from what it knows, and asks the API when something is new.
 
 import { render } from './elements.js';
-import { isPressed } from './still.js';
 
 /**
  * @typedef {object} Page
@@ -21,11 +20,14 @@ let frame = () => [];
 /** Milliseconds between refreshes, so that a change shows within a second. */
 const ShortestPause = 900;
 
-/** The pause while nothing changes, or while the node is busy and nobody uses the page. */
-const LongestPause = 5000;
+/** The pause while nothing changes. */
+const QuietPause = 5000;
 let changedAt = 0;
 let askedAt = 0;
-let isWaiting = false;
+
+/** The pause that a busy node asks for. It outlasts short gaps in the load, unless somebody uses the page. */
+let busy = { pause: 0, until: 0 };
+const busyPause = () => performance.now() < busy.until && !navigator.userActivation?.isActive ? busy.pause : 0;
 
 /** @type {Page} */
 let page;
@@ -75,9 +77,10 @@ function drawOrWait() {
 export function refresh(news) {
   const now = performance.now();
   if (news !== 'quiet') changedAt = now;
-  isWaiting = news === 'busy' && !navigator.userActivation?.isActive;
-  const mayBeOld = page.isPolled || now - changedAt < LongestPause;
-  if (mayBeOld && !isWaiting || now - askedAt > LongestPause) ask();
+  if (news === 'cluster') busy.until = 0;
+  if (typeof news === 'number') busy = { pause: news * 1000, until: now + 2000 };
+  const mayBeOld = page.isPolled || now - changedAt < QuietPause;
+  if (now - askedAt >= (busyPause() || (mayBeOld ? 0 : QuietPause))) ask();
 }
 
 /** News during a refresh causes one more. @param {Page} own */
@@ -103,7 +106,7 @@ function refresher(own) {
 function draw() {
   isDrawingDue = false;
   clearTimeout(nextTick);
-  nextTick = setTimeout(redraw, isWaiting ? 2 * LongestPause : 1100);
+  nextTick = setTimeout(redraw, busyPause() + 1100);
   const title = `${page.title()} · xcron`;
   if (document.title !== title) document.title = title;
   const focused = document.activeElement;
@@ -134,4 +137,67 @@ function followLink(event) {
   if (!link || !isPlain || link.origin !== location.origin || link.hash) return;
   event.preventDefault();
   navigate(link.pathname + link.search);
+}
+
+// Live data must not move what the reader is about to press. Nothing is drawn during a click, and a list keeps its
+// rows in place while the reader works in it.
+
+/** Milliseconds. A pointer that rests for longer counts only if it is on a control. */
+const RestsAfter = 2000;
+
+/** Milliseconds. A press on a menu of the browser has no end event. */
+const LongestPress = 10_000;
+
+/** Milliseconds from lifting a finger to the click that comes of it. */
+const ClickWithin = 50;
+
+const Pressable = ':is(a, button, input, select, textarea)';
+
+const canHover = matchMedia('(hover: hover)');
+let movedAt = -Infinity;
+let pressedUntil = -Infinity;
+
+/** @param {number} milliseconds */
+const holdFor = milliseconds => { pressedUntil = performance.now() + milliseconds; };
+
+/** Whether a click has begun and not ended. */
+const isPressed = () => performance.now() < pressedUntil;
+
+addEventListener('pointermove', () => { movedAt = performance.now(); });
+addEventListener('pointerdown', event => {
+  if (event.button === 0 && !(event.target instanceof HTMLSelectElement)) holdFor(LongestPress);
+}, true);
+addEventListener('pointerup', () => holdFor(ClickWithin), true);
+addEventListener('pointercancel', () => holdFor(0));
+addEventListener('click', () => holdFor(0));
+
+/** @type {Map<string, any[]>} What each list shows, by its name. */
+const shownLists = new Map();
+
+/**
+ * The rows to show. While the reader works in the list, new rows wait.
+ * @template T
+ * @param {string} name
+ * @param {T[]} items As they are now.
+ * @param {(item: T) => string | null | undefined} keyOf Includes whatever can change the height of a row.
+ * @param {string} [area] The id of the element in which nothing may move; by default the name.
+ * @returns {T[]}
+ */
+export function holdStill(name, items, keyOf, area = name) {
+  const latest = new Map(items.map(item => [keyOf(item), item]));
+  const kept = isBusyIn(area) ? (shownLists.get(name) ?? items).map(item => latest.get(keyOf(item)) ?? item) : items;
+  shownLists.set(name, kept);
+  return kept;
+}
+
+/** Shows a list anew, since the reader asked for another one. @param {string} name */
+export const release = name => shownLists.delete(name);
+
+/** @param {string} id */
+function isBusyIn(id) {
+  const area = document.getElementById(id);
+  if (!area) return false;
+  const isPointedAt = canHover.matches && area.matches(':hover')
+    && (performance.now() - movedAt < RestsAfter || area.querySelector(`${Pressable}:hover`));
+  return Boolean(isPointedAt || area.querySelector(':focus-visible'));
 }

@@ -1,11 +1,9 @@
 // Alerts: whom they reach, what goes on, and what was said last.
 
-import { may, post } from '../core/api.js';
+import { may, post, Question } from '../core/api.js';
 import { h } from '../core/elements.js';
-import { text } from '../core/language.js';
-import { Question } from '../core/question.js';
+import { number, text, time } from '../core/language.js';
 import { redraw } from '../core/router.js';
-import { number, time } from '../core/time.js';
 import { drawCode } from '../parts/curl.js';
 
 /** @typedef {{ status: 'running' | 'ok' | 'failed', error?: string | null }} Test */

@@ -1,11 +1,9 @@
 // Calendar: how many runs the next week brings, hour by hour: where the peaks are, and where there is room.
 
+import { Question } from '../core/api.js';
 import { h } from '../core/elements.js';
-import { text } from '../core/language.js';
-import { Question } from '../core/question.js';
-import { redraw } from '../core/router.js';
-import { holdStill } from '../core/still.js';
-import { clock, date, exact, now, number } from '../core/time.js';
+import { clock, date, exact, now, number, text } from '../core/language.js';
+import { holdStill, redraw } from '../core/router.js';
 import { drawRunList } from '../parts/runs.js';
 
 const Hour = 3600;

@@ -1,19 +1,14 @@
 // Cluster: a card for each node, and what can be done to the cluster itself.
 
-import { may } from '../core/api.js';
+import { isNearlyFull, may, Question } from '../core/api.js';
 import { h } from '../core/elements.js';
-import { text } from '../core/language.js';
+import { duration, number, text, time } from '../core/language.js';
 import { confirmLoss, say } from '../core/notices.js';
-import { Question } from '../core/question.js';
-import { duration, number, time } from '../core/time.js';
-import { attempt } from '../parts/actions.js';
 import { drawCode } from '../parts/curl.js';
+import { attempt } from '../parts/runs.js';
 
 const Gigabyte = 1e9;
 const Unknown = '–';
-
-/** @param {Member} member Whether its disk needs somebody's attention. */
-export const isNearlyFull = ({ machine }) => machine !== null && machine.disk_free < machine.disk_total / 10;
 
 /** @returns {import('../core/router.js').Page} */
 export function open() {

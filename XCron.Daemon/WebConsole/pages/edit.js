@@ -1,12 +1,10 @@
 // A new task, or one that is edited: a form that says at once what it means, beside the request that it makes.
 
-import { get, may, post } from '../core/api.js';
+import { get, may, post, Question } from '../core/api.js';
 import { h } from '../core/elements.js';
-import { text } from '../core/language.js';
+import { ahead, dateAndClock, duration, now, text, time, zone } from '../core/language.js';
 import { sayFailure } from '../core/notices.js';
-import { Question } from '../core/question.js';
 import { navigate, redraw } from '../core/router.js';
-import { ahead, dateAndClock, duration, now, time, zone } from '../core/time.js';
 import { curlLine, drawCode } from '../parts/curl.js';
 import { input, select, textArea } from '../parts/form.js';
 import { changesOf, moment, requestOf, valuesOf } from '../parts/task-request.js';

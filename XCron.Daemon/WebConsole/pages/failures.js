@@ -1,13 +1,10 @@
 // Failures: the failed runs of the last day by target and error, so that one cause is one entry.
 
-import { get, may } from '../core/api.js';
+import { get, may, Question } from '../core/api.js';
 import { h } from '../core/elements.js';
-import { text } from '../core/language.js';
-import { Question } from '../core/question.js';
-import { holdStill } from '../core/still.js';
-import { now, number, time } from '../core/time.js';
-import { runFailed } from '../parts/actions.js';
-import { linkTo } from '../parts/runs.js';
+import { now, number, text, time } from '../core/language.js';
+import { holdStill } from '../core/router.js';
+import { linkTo, runFailed } from '../parts/runs.js';
 
 /**
  * @typedef {object} Group

@@ -1,17 +1,12 @@
 // Now: is everything all right; if not, what is wrong, since when, and what to do; and what happens next.
 
-import { may } from '../core/api.js';
+import { isNearlyFull, may, Question } from '../core/api.js';
 import { h } from '../core/elements.js';
-import { text } from '../core/language.js';
-import { Question } from '../core/question.js';
-import { redraw } from '../core/router.js';
-import { holdStill } from '../core/still.js';
-import { ahead, clock, duration, now, number, setClock, time } from '../core/time.js';
-import { runAgain } from '../parts/actions.js';
+import { ahead, clock, duration, now, number, setClock, text, time } from '../core/language.js';
+import { holdStill, redraw } from '../core/router.js';
 import { drawFirstTask } from '../parts/curl.js';
-import { drawHistory, drawRunList, linkTo } from '../parts/runs.js';
+import { drawHistory, drawRunList, linkTo, runAgain } from '../parts/runs.js';
 import { axisSpan, drawTimeAxis, Step } from '../parts/time-axis.js';
-import { isNearlyFull } from './cluster.js';
 
 const Rows = 6;
 const Hour = 3600;
@@ -23,7 +18,7 @@ export function open() {
   const lastHour = new Question('timeline', 5000);
   const axis = new Question('timeline');
   const chosenRuns = new Question('listRuns');
-  const failing = new Question('listTasks');
+  const failing = new Question('listTasks', 800);
   const next = new Question('listTasks', 800);
   const targets = new Question('targets', 5000);
   let isFailingKnown = false;

@@ -1,16 +1,12 @@
 // Queues: what each lets through and what waits in it. One click pauses a queue, another lets it go on.
 
-import { may, post } from '../core/api.js';
+import { may, post, Question } from '../core/api.js';
 import { h } from '../core/elements.js';
-import { text } from '../core/language.js';
+import { number, text } from '../core/language.js';
 import { confirmLoss, say } from '../core/notices.js';
-import { Question } from '../core/question.js';
-import { redraw } from '../core/router.js';
-import { holdStill } from '../core/still.js';
-import { number } from '../core/time.js';
-import { attempt } from '../parts/actions.js';
+import { holdStill, redraw } from '../core/router.js';
 import { input } from '../parts/form.js';
-import { drawStatus } from '../parts/runs.js';
+import { attempt, drawStatus } from '../parts/runs.js';
 
 /** The queue of tasks that name none: it has no limits and cannot be paused. */
 const Default = 'default';

@@ -1,15 +1,13 @@
 // A task: when it runs, how its runs went, and what can be done about it.
 
-import { may } from '../core/api.js';
+import { may, Question } from '../core/api.js';
 import { h } from '../core/elements.js';
-import { text } from '../core/language.js';
-import { Question } from '../core/question.js';
-import { navigate, redraw } from '../core/router.js';
-import { holdStill } from '../core/still.js';
-import { ahead, dateAndClock, duration, exact, now, number, time, zone } from '../core/time.js';
-import { makeUpFor, pause, remove, resume, runAgain } from '../parts/actions.js';
+import { ahead, dateAndClock, duration, exact, now, number, text, time, zone } from '../core/language.js';
+import { holdStill, navigate, redraw } from '../core/router.js';
 import { curlLine, drawCode } from '../parts/curl.js';
-import { drawLength, drawSchedule, drawStatus, nameOf } from '../parts/runs.js';
+import {
+  drawLength, drawSchedule, drawStatus, makeUpFor, nameOf, pause, remove, resume, runAgain,
+} from '../parts/runs.js';
 import { moment, requestOf, valuesOf } from '../parts/task-request.js';
 
 const Repeating = 1;

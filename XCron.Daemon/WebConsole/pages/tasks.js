@@ -1,15 +1,13 @@
 // Tasks: find one of very many by any part of its name, its URL or a tag, and act on many at once.
 
-import { get, may } from '../core/api.js';
+import { get, may, Question } from '../core/api.js';
 import { h } from '../core/elements.js';
-import { text } from '../core/language.js';
-import { Question } from '../core/question.js';
-import { redraw } from '../core/router.js';
-import { holdStill, release } from '../core/still.js';
-import { ahead, number, time } from '../core/time.js';
-import { pause, remove, resume, runAgain } from '../parts/actions.js';
+import { ahead, number, text, time } from '../core/language.js';
+import { holdStill, redraw, release } from '../core/router.js';
 import { drawFirstTask } from '../parts/curl.js';
-import { drawHistory, drawSchedule, drawStatus, linkTo, nameOf } from '../parts/runs.js';
+import {
+  drawHistory, drawSchedule, drawStatus, linkTo, nameOf, pause, remove, resume, runAgain,
+} from '../parts/runs.js';
 
 const PageSize = 50;
 const MostInOneCall = 1000;

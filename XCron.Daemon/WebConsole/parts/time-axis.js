@@ -1,8 +1,7 @@
 // The time axis: what ran is left of now, what is due is right. Columns stand on whole pixels, so they stay sharp.
 
 import { h } from '../core/elements.js';
-import { text } from '../core/language.js';
-import { clock, clockWithSeconds, now, number } from '../core/time.js';
+import { clock, clockWithSeconds, now, number, text } from '../core/language.js';
 
 export const Step = 10;
 const LongestSide = 900;
