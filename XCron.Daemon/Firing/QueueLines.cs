@@ -17,6 +17,9 @@ internal sealed class QueueLines(ITaskReader tasks, OwnerSession self, AttemptIn
     /// <summary>Nothing wakes the loop when the callback of a deleted task ends, so the loop polls.</summary>
     private const int LookAgainMs = 20;
 
+    /// <summary>So few tasks that have left a line are not worth removing from its heap.</summary>
+    private const int FewLeft = 64;
+
     private readonly Dictionary<string, QueueLine> _lines = new(StringComparer.Ordinal);
     private readonly Dictionary<long, (QueueLine Line, WaitingTask Task)> _waiting = [];
     private readonly Dictionary<long, QueueLine> _turns = [];
@@ -65,7 +68,10 @@ internal sealed class QueueLines(ITaskReader tasks, OwnerSession self, AttemptIn
         if (!_lines.TryGetValue(name, out var line))
             _lines.Add(name, line = new QueueLine(name, ShardId.OfQueue(queue)));
         var task = new WaitingTask(needsPlace, dueMs, id);
-        line.Waiting.Add(task);
+        if (line.Order.Count > (2 * line.Waiting) + FewLeft)
+            DropLeft(line);
+        line.Order.Enqueue(id, task);
+        line.Waiting++;
         _waiting.Add(id, (line, task));
     }
 
@@ -73,14 +79,17 @@ internal sealed class QueueLines(ITaskReader tasks, OwnerSession self, AttemptIn
     public void Leave(long id)
     {
         if (_waiting.Remove(id, out var place))
-            place.Line.Waiting.Remove(place.Task);
+            place.Line.Waiting--;
     }
 
     public void Clear()
     {
         _waiting.Clear();
         foreach (var line in _lines.Values)
-            line.Waiting.Clear();
+        {
+            line.Order.Clear();
+            line.Waiting = 0;
+        }
     }
 
     /// <summary>
@@ -95,7 +104,7 @@ internal sealed class QueueLines(ITaskReader tasks, OwnerSession self, AttemptIn
             return nextMs;
         foreach (var line in _lines.Values)
         {
-            if (line.Waiting.Count > 0 && tasks.Queues.Find(line.Queue) is { Limits.IsPaused: false } queue)
+            if (line.Waiting > 0 && tasks.Queues.Find(line.Queue) is { Limits.IsPaused: false } queue)
                 nextMs = Math.Min(nextMs, TakeTurns(line, queue, room / _lines.Count));
         }
 
@@ -127,7 +136,7 @@ internal sealed class QueueLines(ITaskReader tasks, OwnerSession self, AttemptIn
         var changes = new List<QueueWait>();
         foreach (var queue in tasks.Queues.All)
         {
-            var waiting = _lines.TryGetValue(queue.Name, out var line) ? line.Waiting.Count : 0;
+            var waiting = _lines.TryGetValue(queue.Name, out var line) ? line.Waiting : 0;
             if (waiting != queue.Waiting
                 && tasks.Ownership.Of(queue.Shard) == self)
                 changes.Add(new QueueWait { Queue = queue.Name, Waiting = waiting });
@@ -135,7 +144,7 @@ internal sealed class QueueLines(ITaskReader tasks, OwnerSession self, AttemptIn
 
         foreach (var line in _lines.Values)
         {
-            if (line is { Waiting.Count: 0, Turns: 0 } && tasks.Queues.Find(line.Queue) is null)
+            if (line is { Waiting: 0, Turns: 0 } && tasks.Queues.Find(line.Queue) is null)
             {
                 _lines.Remove(line.Queue);
                 attempts.ForgetQueue(line.Queue);
@@ -149,12 +158,12 @@ internal sealed class QueueLines(ITaskReader tasks, OwnerSession self, AttemptIn
     {
         var pace = attempts.PaceOf(line.Queue);
         var most = pace.Ready(
-            queue.Limits.MaxPerSecond, _since[line.Shard.Value], line.Turns, line.Waiting.Count, out var waitMs);
-        if (room < Math.Min(most, line.Waiting.Count))
+            queue.Limits.MaxPerSecond, _since[line.Shard.Value], line.Turns, line.Waiting, out var waitMs);
+        if (room < Math.Min(most, line.Waiting))
             (most, waitMs) = ((int)room, LookAgainMs);
-        for (; most > 0 && line.Waiting.Count > 0; most--)
+        for (; most > 0 && line.Waiting > 0; most--)
         {
-            var task = line.Waiting.Min;
+            var task = FirstOf(line);
             if (task.NeedsPlace && queue.Limits.MaxConcurrent > 0
                 && Math.Max(queue.Running, pace.Open) + line.Turns >= queue.Limits.MaxConcurrent)
             {
@@ -162,6 +171,7 @@ internal sealed class QueueLines(ITaskReader tasks, OwnerSession self, AttemptIn
                 return queue.Running + line.Turns >= queue.Limits.MaxConcurrent ? int.MaxValue : LookAgainMs;
             }
 
+            line.Order.Dequeue();
             Leave(task.Id);
             _turns[task.Id] = line;
             line.Turns++;
@@ -169,7 +179,26 @@ internal sealed class QueueLines(ITaskReader tasks, OwnerSession self, AttemptIn
             _taken.Add(task);
         }
 
-        return line.Waiting.Count == 0 ? int.MaxValue : waitMs;
+        return line.Waiting == 0 ? int.MaxValue : waitMs;
+    }
+
+    private bool IsWaiting(QueueLine line, in WaitingTask task) =>
+        _waiting.TryGetValue(task.Id, out var place) && place.Line == line && place.Task == task;
+
+    /// <summary>The line must not be empty.</summary>
+    private WaitingTask FirstOf(QueueLine line)
+    {
+        WaitingTask first;
+        while (line.Order.TryPeek(out _, out first) && !IsWaiting(line, first))
+            line.Order.Dequeue();
+        return first;
+    }
+
+    private void DropLeft(QueueLine line)
+    {
+        var waiting = line.Order.UnorderedItems.Where(item => IsWaiting(line, item.Priority)).Distinct().ToList();
+        line.Order.Clear();
+        line.Order.EnqueueRange(waiting);
     }
 
     /// <summary>One queue's due tasks.</summary>
@@ -179,7 +208,12 @@ internal sealed class QueueLines(ITaskReader tasks, OwnerSession self, AttemptIn
 
         public ShardId Shard => shard;
 
-        public SortedSet<WaitingTask> Waiting { get; } = [];
+        /// <summary>
+        /// The waiting tasks, and some that have left. A heap needs no object for each task, unlike a sorted set.
+        /// </summary>
+        public PriorityQueue<long, WaitingTask> Order { get; } = new();
+
+        public int Waiting { get; set; }
 
         /// <summary>Tasks whose turn it is and that are not released yet.</summary>
         public int Turns { get; set; }
