@@ -53,7 +53,7 @@ internal sealed class PeerDialerTests
     [Test]
     public async Task While_DNS_fails_or_hangs_the_last_known_addresses_are_used([Values] bool hangs)
     {
-        var end = new TaskCompletionSource();
+        var end = new ManualResetEventSlim(); // not disposed, because the lookup may outlive the test
         var lookups = 0;
         var dialer = new PeerDialer(new GrpcTransportOptions
         {
@@ -63,14 +63,14 @@ internal sealed class PeerDialerTests
                 if (++lookups == 1)
                     return [IPAddress.Loopback];
                 if (hangs)
-                    end.Task.Wait();
+                    end.Wait();
                 throw new SocketException((int)SocketError.TryAgain);
             },
         });
 
         await dialer.FindAsync("node1", CancellationToken.None);
         var known = await dialer.FindAsync("node1", CancellationToken.None);
-        end.SetResult();
+        end.Set();
 
         Assert.That(known, Is.EqualTo(new[] { IPAddress.Loopback }));
     }
