@@ -101,6 +101,10 @@ internal sealed class LeaseTests
             lastSendMs = full.Lease.MaySend ? sinceMs : lastSendMs;
             if (!world.Log.Tasks.Ownership.IsAlive(full.Session))
                 firstEndedMs = Math.Min(firstEndedMs, sinceMs);
+            if (sinceMs == 10_000)
+                (world.Nodes[0].IsDiskLow, world.Nodes[2].IsDiskLow) = (true, true);
+            if (sinceMs == 15_000)
+                Assert.That(world.Log.Tasks.Ownership.Owners, Has.None.EqualTo(full.Session), "it would not know");
         });
 
         Assert.That(firstEndedMs, Is.InRange(Math.Min(callMs, 30_000) + 3000, endedByMs), "the result needs time");

@@ -67,6 +67,19 @@ internal sealed class SendCheckTests
     }
 
     [Test]
+    public void A_node_with_a_full_disk_gives_attempts_back_only_if_another_has_taken_its_shards()
+    {
+        var full = Tasks.Sessions.Of(Self, proposed: 2);
+        full.DiskFull = true;
+
+        _log.Apply(TaskCommands.EncodeRenew(full));
+        var isLeavingAlone = _check.IsLeaving;
+        _log.Apply(Tasks.Sessions.Renew(Other));
+
+        Assert.That((isLeavingAlone, _check.IsLeaving), Is.EqualTo((false, true)));
+    }
+
+    [Test]
     public void A_deleted_task_is_gone()
     {
         _log.Delete(new TaskId(7));

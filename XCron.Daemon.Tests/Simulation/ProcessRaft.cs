@@ -29,6 +29,9 @@ internal sealed class ProcessRaft(ProcessClock clock, SimulatedTimeouts timeouts
     public bool IsAlone => _node is not null && Status.Membership is { Outgoing.IsEmpty: true, Members: [var one] }
         && one.Id == Self;
 
+    public bool IsDiskFull =>
+        _node is not null && Status.Disk is DiskHealth.Low or DiskHealth.Scarce or DiskHealth.Full;
+
     public Membership Membership => Node.Loop.Status.Current.Membership;
 
     public long Epoch => Node.Epoch;

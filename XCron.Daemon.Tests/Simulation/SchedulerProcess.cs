@@ -45,6 +45,10 @@ internal sealed class SchedulerProcess : IDisposable
             IsAlone = () => Raft.IsAlone,
             IsBusy = () => _firing!.IsBusy,
             IsUnfit = () => _liveness!.IsClockInDoubt,
+            IsDiskFull = () => Raft.IsDiskFull,
+            IsCalling = () => _firing!.Dispatcher is { InFlight: > 0, Waiting: 0 },
+            RequestTimeout = timeouts.Request,
+            FinishLimit = TimeSpan.FromSeconds(70),
         };
         var time = new ClusterTime(_clock);
         _liveness = new Liveness(Raft, State, _lease, timeouts.Owner, _clock, Traces.None) { ClusterTime = time };

@@ -77,7 +77,7 @@ internal sealed class Lease(
     /// <summary>Whether this node may soon be unable to follow the log. Other nodes should then take over.</summary>
     public Func<bool> IsDiskFull { get; init; } = static () => false;
 
-    /// <summary>Whether this process has requests to targets in progress.</summary>
+    /// <summary>Whether this process has requests to targets in progress, and no attempts that wait.</summary>
     public Func<bool> IsCalling { get; init; } = static () => false;
 
     /// <summary>How long a proposal waits until it is applied here.</summary>
@@ -239,7 +239,10 @@ internal sealed class Lease(
         return _isHurried || next < TimeSpan.Zero ? TimeSpan.Zero : next;
     }
 
-    /// <summary>After a renewal that was not applied, the next one waits until this node follows the log.</summary>
+    /// <summary>
+    /// After a renewal that was not applied, the next one waits until this node follows the log, unless the process
+    /// <see cref="IsFinishing"/>.
+    /// </summary>
     private async Task RenewAsync(CancellationToken stopping)
     {
         if (!_isInDoubt || IsFinishing || await replica.ReadBarrierAsync(stopping))
@@ -286,7 +289,7 @@ internal sealed class Lease(
                 OwnerTimeoutMs = (long)ownerTimeout.TotalMilliseconds,
                 SlowestMs = _slowestMs,
                 Applied = applied,
-                Draining = _isDraining,
+                Draining = _isDraining || (isFinishing && _isInDoubt), // it would not learn of new shards
                 Unfit = IsUnfit(),
                 DiskFull = IsDiskFull(),
                 Busy = IsBusy(),

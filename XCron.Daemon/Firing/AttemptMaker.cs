@@ -105,7 +105,9 @@ internal sealed class AttemptMaker(
         await results.AddAsync(Result(record, definition, answer, startMs), stopping);
         return AttemptStep.Over;
 
-        bool MaySend() => check.Look(ticket, out _) == SendVerdict.Clear && queue is not { Limits.IsPaused: true };
+        // Look the queue up again, because a snapshot replaces its object.
+        bool MaySend() => check.Look(ticket, out _) == SendVerdict.Clear
+            && (queue is null || tasks.Queues.Of(record) is not { Limits.IsPaused: true });
     }
 
     /// <summary>

@@ -144,6 +144,8 @@ internal sealed class QueueLines(ITaskReader tasks, OwnerSession self, AttemptIn
 
         foreach (var line in _lines.Values)
         {
+            if (line is { Waiting: 0, Order.Capacity: > FewLeft })
+                line.Order = new(); // frees the memory of a backlog
             if (line is { Waiting: 0, Turns: 0 } && tasks.Queues.Find(line.Queue) is null)
             {
                 _lines.Remove(line.Queue);
@@ -211,7 +213,7 @@ internal sealed class QueueLines(ITaskReader tasks, OwnerSession self, AttemptIn
         /// <summary>
         /// The waiting tasks, and some that have left. A heap needs no object for each task, unlike a sorted set.
         /// </summary>
-        public PriorityQueue<long, WaitingTask> Order { get; } = new();
+        public PriorityQueue<long, WaitingTask> Order { get; set; } = new();
 
         public int Waiting { get; set; }
 

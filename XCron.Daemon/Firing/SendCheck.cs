@@ -18,9 +18,11 @@ internal sealed class SendCheck(
     ITaskReader tasks, IReplica replica, Func<bool> maySend, OwnerSession self, TimeProvider time)
 {
     /// <summary>
-    /// Whether this node is stopping or being removed, so that other nodes send the attempts that it has not started.
+    /// Whether other nodes should send the attempts that this node has not started: it is stopping, is being removed,
+    /// or has lost its shards because its disk is full.
     /// </summary>
-    public bool IsLeaving => tasks.Ownership.Find(self.Node) is { IsDraining: true } live && live.Session == self;
+    public bool IsLeaving => tasks.Ownership is var owners && owners.Find(self.Node) is { } live && live.Session == self
+        && (live.IsDraining || (live.LastRenewal.DiskFull && !owners.Owners.Contains(self)));
 
     /// <summary>Whether this session still owns the task, so that it would also make the next claim.</summary>
     public bool IsOwned(in AttemptTicket ticket) =>

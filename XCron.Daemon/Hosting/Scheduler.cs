@@ -90,7 +90,7 @@ internal sealed class Scheduler : IAsyncDisposable
             IsBusy = () => _firing!.IsBusy,
             IsUnfit = () => _firing!.IsShort || steadyTime.IsInDoubt || _liveness!.IsClockInDoubt,
             IsDiskFull = () => _raft.IsDiskFull,
-            IsCalling = () => _firing!.Dispatcher.InFlight > 0,
+            IsCalling = () => _firing!.Dispatcher is { InFlight: > 0, Waiting: 0 },
             RequestTimeout = options.RequestTimeout,
             FinishLimit = options.DrainTimeout,
             TaskMemoryBytes = taskMemory.Bytes,

@@ -76,6 +76,22 @@ internal sealed class PeerDialerTests
     }
 
     [Test]
+    public async Task The_old_address_of_a_name_that_is_gone_is_not_used()
+    {
+        var lookups = 0;
+        var dialer = new PeerDialer(new GrpcTransportOptions
+        {
+            ConnectTimeout = TimeSpan.FromMinutes(1),
+            LookUp = _ =>
+                ++lookups == 1 ? [IPAddress.Loopback] : throw new SocketException((int)SocketError.HostNotFound),
+        });
+
+        await dialer.FindAsync("node1", CancellationToken.None);
+
+        Assert.That(() => dialer.FindAsync("node1", CancellationToken.None), Throws.InstanceOf<SocketException>());
+    }
+
+    [Test]
     public async Task A_name_is_looked_up_anew_for_each_connection()
     {
         byte next = 0;

@@ -53,7 +53,7 @@ internal sealed class PeerDialer(GrpcTransportOptions options)
     private volatile string? _nameProblem;
 
     /// <summary>
-    /// Why the last attempt has no address to connect to, or null. gRPC reports such failures without their cause.
+    /// Why DNS gave the last attempt no address, or null. gRPC reports such failures without their cause.
     /// </summary>
     public string? NameProblem => _nameProblem;
 
@@ -101,7 +101,7 @@ internal sealed class PeerDialer(GrpcTransportOptions options)
 
         var known = _known;
         var patience = known is null ? Timeout.InfiniteTimeSpan : options.ConnectTimeout / 4;
-        _nameProblem = known is null ? $"DNS has not answered for {host}" : null;
+        _nameProblem = $"DNS has not answered for {host}";
         try
         {
             var found = await _lookup.WaitAsync(patience, options.TimeProvider, cancellationToken)
@@ -109,14 +109,18 @@ internal sealed class PeerDialer(GrpcTransportOptions options)
             _nameProblem = null;
             return found;
         }
-        catch (Exception failure) when (failure is SocketException or TimeoutException && known is not null)
+        catch (TimeoutException) when (known is not null)
         {
             return known;
         }
         catch (SocketException failure)
         {
             _nameProblem = $"the DNS lookup of {host} failed: {failure.Message}";
-            throw;
+
+            // If the name is gone, another node may have its old address by now.
+            if (known is null || failure.SocketErrorCode is SocketError.HostNotFound or SocketError.NoData)
+                throw;
+            return known;
         }
     }
 }

@@ -93,7 +93,7 @@ internal sealed class PeerLane : IAsyncDisposable
             {
                 // Try again after any exception. The HTTP client has many exceptions for broken connections
                 // (HttpRequestException is not an IOException), and a lane that ends would cut off the peer for good.
-                Say(_connection.Dialer.NameProblem ?? ReasonOf(failure));
+                Say(ReasonOf(failure));
                 _processes.Failed(_peer.Id, failure);
                 if (_outbox is not null)
                     wait = RedialAfter();
@@ -204,6 +204,7 @@ internal sealed class PeerLane : IAsyncDisposable
 
     private string ReasonOf(Exception failure) => failure switch
     {
+        _ when _outbox is null && _connection.Dialer.NameProblem is { } problem => problem,
         RpcException { StatusCode: StatusCode.Cancelled } or OperationCanceledException when _outbox is null =>
             $"no answer within {_options.ConnectTimeout.TotalMilliseconds:0} ms",
         RpcException { Status.Detail: { Length: > 0 } detail } => detail,

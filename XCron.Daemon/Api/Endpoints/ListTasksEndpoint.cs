@@ -256,12 +256,17 @@ internal sealed class TaskSearch(ITaskReader tasks, TaskFilter filter, TaskOrder
     {
         for (var looks = 1; scan.MoveNext(); looks++)
         {
-            if (looks % BetweenLooksAtTheClock == 0 && hasTime?.Invoke() == false)
-                return Take() with { Next = null, IsComplete = false };
-            if (!Offer(new TaskFrame(scan.Frame)) && isSorted)
+            var task = new TaskFrame(scan.Frame);
+            if (!Offer(task) && isSorted)
                 break;
             if (order == TaskOrder.NextRun && _first.Last is { } last)
                 scan.DueByMs = last.Key;
+            if (looks % BetweenLooksAtTheClock == 0 && hasTime?.Invoke() == false)
+            {
+                return isSorted && order == TaskOrder.Id
+                    ? Take(searchedTo: new TaskPlace(order, 0, default, task.Id))
+                    : Take() with { Next = null, IsComplete = false };
+            }
         }
 
         return Take();
@@ -275,6 +280,8 @@ internal sealed class TaskSearch(ITaskReader tasks, TaskFilter filter, TaskOrder
     {
         var isSorted = order is TaskOrder.Id or TaskOrder.LastFailure;
         var places = Array.ConvertAll(failing, one => (Key: order == TaskOrder.Id ? 0 : -one.LastMs, one.Task.Value));
+        if (isSorted && after is { } cursor)
+            places = Array.FindAll(places, place => place.CompareTo((cursor.Key, cursor.Id.Value)) > 0);
         if (isSorted)
             Array.Sort(places);
         using var scan = new TaskScan(tasks, Array.ConvertAll(places, static place => new TaskId(place.Value)));
