@@ -185,7 +185,7 @@ internal sealed class AttemptDispatcher(
     {
         if (tasks.Find(ticket.Task) is not { } record)
         {
-            inbox.Forget(ticket.Task.Value, ticket.RunSequence, ticket.Attempt);
+            inbox.Drop(ticket);
             return;
         }
 
@@ -223,7 +223,7 @@ internal sealed class AttemptDispatcher(
                     Place(ticket);
                     break;
                 case SendVerdict.Gone:
-                    inbox.Forget(ticket.Task.Value, ticket.RunSequence, ticket.Attempt);
+                    inbox.Drop(ticket);
                     break;
                 default:
                     // Logged only once, when the attempt is put aside.

@@ -19,14 +19,17 @@ internal readonly record struct AttemptTicket(TaskId Task, long RunSequence, int
     /// <summary>How many more places it takes because its body is large.</summary>
     public ushort ExtraPlaces { get; init; }
 
-    /// <summary>Its share of the limits of its queue. Null in the default queue.</summary>
-    public QueuePace.Booking? Booking { get; init; }
+    /// <summary>
+    /// The pace of the queue in which it was claimed; null for the default queue. A ticket has one holder at a time.
+    /// The last one calls <see cref="QueuePace.Ended"/>.
+    /// </summary>
+    public QueuePace? Pace { get; init; }
 }
 
 /// <summary>
 /// Passes granted attempts from the applier to the dispatcher. Also tracks which attempts are granted and not yet
 /// recorded, so that none is sent twice. Its size is limited by the open runs: each has at most one attempt, which
-/// needs 90 bytes. Thread-safe. Never waits.
+/// needs 80 bytes. Thread-safe. Never waits.
 /// </summary>
 internal sealed class AttemptInbox(TimeProvider time)
 {
@@ -34,7 +37,7 @@ internal sealed class AttemptInbox(TimeProvider time)
     private readonly ChangeSignal _signal = new();
 
     // The attempt of each run.
-    private readonly Dictionary<(long Task, long RunSequence), (int Attempt, QueuePace.Booking? Booking)> _known = [];
+    private readonly Dictionary<(long Task, long RunSequence), int> _known = [];
     private readonly Dictionary<string, QueuePace> _paces = new(StringComparer.Ordinal);
     private List<AttemptTicket> _filling = [];
 
@@ -55,13 +58,13 @@ internal sealed class AttemptInbox(TimeProvider time)
         {
             var key = (record.Id.Value, run.Sequence);
             ref var known = ref CollectionsMarshal.GetValueRefOrAddDefault(_known, key, out var exists);
-            if (exists && known.Attempt == run.Attempt)
+            if (exists && known == run.Attempt)
                 return;
-            known.Booking?.End();
+            known = run.Attempt;
             var queue = EncodedDefinition.QueueOf(record.Definition);
-            known = (run.Attempt, queue.IsEmpty ? null : PaceOf(Encoding.UTF8.GetString(queue)).Book());
-            _filling.Add(
-                new AttemptTicket(record.Id, run.Sequence, run.Attempt, record.Revision) { Booking = known.Booking });
+            var pace = queue.IsEmpty ? null : PaceOf(Encoding.UTF8.GetString(queue));
+            pace?.Claimed();
+            _filling.Add(new AttemptTicket(record.Id, run.Sequence, run.Attempt, record.Revision) { Pace = pace });
         }
 
         _signal.Set();
@@ -72,11 +75,16 @@ internal sealed class AttemptInbox(TimeProvider time)
     {
         lock (_gate)
         {
-            if (!_known.TryGetValue((task, runSequence), out var known) || known.Attempt != attempt)
-                return;
-            _known.Remove((task, runSequence));
-            known.Booking?.End();
+            if (_known.TryGetValue((task, runSequence), out var known) && known == attempt)
+                _known.Remove((task, runSequence));
         }
+    }
+
+    /// <summary>Ends a ticket that is not sent and has no result.</summary>
+    public void Drop(in AttemptTicket ticket)
+    {
+        ticket.Pace?.Ended(wasSent: false);
+        Forget(ticket.Task.Value, ticket.RunSequence, ticket.Attempt);
     }
 
     /// <summary>The pace at which this session sends the callbacks of a queue.</summary>

@@ -27,10 +27,10 @@ internal sealed class AttemptMaker(
                 // The attempt may have been claimed before a pause or a limit was set.
                 var queue = tasks.Queues.Of(record!);
                 return queue is not null && HoldsBack(queue)
-                    ? await RequeueAsync(ticket, stopping)
+                    ? await ReturnAsync(ticket, stopping)
                     : await CallAsync(ticket, record!, queue, stopping);
             case SendVerdict.Gone:
-                inbox.Forget(ticket.Task.Value, ticket.RunSequence, ticket.Attempt);
+                inbox.Drop(ticket);
                 return AttemptStep.Over;
             case SendVerdict.Early or SendVerdict.Unsure:
                 return AttemptStep.Later;
@@ -39,16 +39,24 @@ internal sealed class AttemptMaker(
         }
     }
 
-    /// <summary>Gives an attempt that was not started back, so that the current owner of the task sends it.</summary>
-    public ValueTask ReturnAsync(AttemptTicket ticket, CancellationToken stopping) => results.AddAsync(
-        new FinishAttempt
+    /// <summary>
+    /// Gives an attempt that was not started back, so that the current owner of the task sends it, or so that it waits
+    /// in its queue again. It stops counting towards the limits at once. If it counted until a slow disk has recorded
+    /// this, the queue would give back all its other attempts too.
+    /// </summary>
+    public async Task<AttemptStep> ReturnAsync(AttemptTicket ticket, CancellationToken stopping)
+    {
+        ticket.Pace?.Ended(wasSent: false);
+        var returned = new FinishAttempt
         {
             TaskId = ticket.Task.Value,
             RunSequence = ticket.RunSequence,
             Attempt = ticket.Attempt,
             Outcome = AttemptOutcome.Returned,
-        },
-        stopping);
+        };
+        await results.AddAsync(returned, stopping);
+        return AttemptStep.Over;
+    }
 
     private async Task<AttemptStep> CallAsync(
         AttemptTicket ticket, TaskRecord record, TaskQueue? queue, CancellationToken stopping)
@@ -59,6 +67,7 @@ internal sealed class AttemptMaker(
         var (definition, damage) = Decode(record);
         if (IsPastDeadline(run, definition, startMs))
         {
+            ticket.Pace?.Ended(wasSent: false);
             await results.AddAsync(Skipped(record, startMs), stopping);
             return AttemptStep.Over;
         }
@@ -67,9 +76,9 @@ internal sealed class AttemptMaker(
             return AttemptStep.Later;
 
         // The task may have left its queue since the claim.
-        var booking = queue is null ? null : ticket.Booking;
-        if ((booking is null ? TimeSpan.Zero : booking.Send()) is not { } wait)
-            return await RequeueAsync(ticket, stopping);
+        var pace = queue is null ? null : ticket.Pace;
+        if ((pace is null ? TimeSpan.Zero : pace.Send()) is not { } wait)
+            return await ReturnAsync(ticket, stopping);
         if (wait > TimeSpan.Zero)
         {
             await Task.Delay(wait, time, stopping);
@@ -78,8 +87,8 @@ internal sealed class AttemptMaker(
             // If the queue has a new owner, that one uses the rate now.
             if (!MaySend() || !check.IsOwned(ticket))
             {
-                booking?.NotSent();
-                return check.IsOwned(ticket) ? AttemptStep.Later : await RequeueAsync(ticket, stopping);
+                pace?.NotSent();
+                return check.IsOwned(ticket) ? AttemptStep.Later : await ReturnAsync(ticket, stopping);
             }
         }
 
@@ -92,11 +101,11 @@ internal sealed class AttemptMaker(
             throw new OperationCanceledException(stopping);
         if (answer.IsWithheld || answer.IsShortage)
         {
-            booking?.NotSent();
+            pace?.NotSent();
             return answer.IsWithheld ? AttemptStep.Later : AttemptStep.Short;
         }
 
-        booking?.End();
+        ticket.Pace?.Ended(wasSent: pace is not null);
 
         // If its queue held it back, the lateness counts from its turn.
         if (run.Attempt == 1)
@@ -108,17 +117,6 @@ internal sealed class AttemptMaker(
         // Look the queue up again, because a snapshot replaces its object.
         bool MaySend() => check.Look(ticket, out _) == SendVerdict.Clear
             && (queue is null || tasks.Queues.Of(record) is not { Limits.IsPaused: true });
-    }
-
-    /// <summary>
-    /// Lets an attempt wait in its queue again. The attempt stops counting towards the limits at once. If it counted
-    /// until a slow disk has recorded this, the queue would give back all its other attempts too.
-    /// </summary>
-    private async Task<AttemptStep> RequeueAsync(AttemptTicket ticket, CancellationToken stopping)
-    {
-        ticket.Booking?.End();
-        await ReturnAsync(ticket, stopping);
-        return AttemptStep.Over;
     }
 
     private bool HoldsBack(TaskQueue queue) => queue.Limits is var limits && (limits.IsPaused

@@ -107,16 +107,46 @@ internal sealed class QueuePace(TimeProvider time)
         }
     }
 
-    /// <summary>Counts an attempt that was claimed.</summary>
-    public Booking Book()
+    public void Claimed()
     {
         lock (_lock)
         {
             Accrue();
             (_open, _unsent) = (_open + 1, _unsent + 1);
         }
+    }
 
-        return new Booking(this);
+    /// <summary>The attempt has ended or has a new owner.</summary>
+    public void Ended(bool wasSent)
+    {
+        lock (_lock)
+            (_open, _unsent) = (_open - 1, wasSent ? _unsent : _unsent - 1);
+    }
+
+    /// <summary>Takes a token. Returns how long the callback must wait for it, if it was claimed ahead.</summary>
+    /// <returns>Null if there is no token soon. The attempt must then wait in its queue again.</returns>
+    public TimeSpan? Send()
+    {
+        lock (_lock)
+        {
+            Accrue();
+            var waitSeconds = _perSecond == 0 ? 0 : Math.Max(0, (1 - _tokens) / _perSecond);
+            if (waitSeconds > _mostAheadSeconds + (2 * BurstSeconds))
+                return null;
+            _unsent--;
+            _tokens -= _perSecond == 0 ? 0 : 1;
+            return TimeSpan.FromSeconds(waitSeconds);
+        }
+    }
+
+    /// <summary>The attempt could not be sent after all and waits again.</summary>
+    public void NotSent()
+    {
+        lock (_lock)
+        {
+            _unsent++;
+            _tokens += _perSecond == 0 ? 0 : 1;
+        }
     }
 
     private static double BurstOf(double perSecond) => perSecond < LeastForBursts ? 1 : 1 + (perSecond * BurstSeconds);
@@ -128,57 +158,5 @@ internal sealed class QueuePace(TimeProvider time)
         _tokens = Math.Min(BurstOf(_perSecond), tokens);
         _stuck = Math.Min(_unsent, _stuck + tokens - _tokens);
         _asOf = now;
-    }
-
-    /// <summary>One claimed attempt. It counts towards the limits of its queue until it ends. Thread-safe.</summary>
-    internal sealed class Booking(QueuePace pace)
-    {
-        // Guarded by the lock of the pace.
-        private bool _isSent;
-        private bool _hasEnded;
-
-        /// <summary>Takes a token. Returns how long the callback must wait for it, if it was claimed ahead.</summary>
-        /// <returns>Null if there is no token soon. The attempt must then wait in its queue again.</returns>
-        public TimeSpan? Send()
-        {
-            lock (pace._lock)
-            {
-                if (_isSent || _hasEnded)
-                    return TimeSpan.Zero;
-                pace.Accrue();
-                var waitSeconds = pace._perSecond == 0 ? 0 : Math.Max(0, (1 - pace._tokens) / pace._perSecond);
-                if (waitSeconds > pace._mostAheadSeconds + (2 * BurstSeconds))
-                    return null;
-                _isSent = true;
-                pace._unsent--;
-                pace._tokens -= pace._perSecond == 0 ? 0 : 1;
-                return TimeSpan.FromSeconds(waitSeconds);
-            }
-        }
-
-        /// <summary>Returns the token, because the attempt could not be sent after all and waits again.</summary>
-        public void NotSent()
-        {
-            lock (pace._lock)
-            {
-                if (!_isSent || _hasEnded)
-                    return;
-                _isSent = false;
-                pace._unsent++;
-                pace._tokens += pace._perSecond == 0 ? 0 : 1;
-            }
-        }
-
-        /// <summary>The request has ended, or the attempt was given back or has a new owner.</summary>
-        public void End()
-        {
-            lock (pace._lock)
-            {
-                if (_hasEnded)
-                    return;
-                _hasEnded = true;
-                (pace._open, pace._unsent) = (pace._open - 1, _isSent ? pace._unsent : pace._unsent - 1);
-            }
-        }
     }
 }
