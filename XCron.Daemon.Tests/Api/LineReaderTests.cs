@@ -67,7 +67,7 @@ internal sealed class LineReaderTests
         ClientMemory.Release(ClientMemory.Most);
         await pipe.Writer.CompleteAsync();
 
-        Assert.That(refusal, Has.Property("StatusCode").EqualTo(429));
+        Assert.That((refusal as Microsoft.AspNetCore.Http.BadHttpRequestException)?.StatusCode, Is.EqualTo(429));
         Assert.That((await pipe.Reader.ReadAsync()).IsCompleted, Is.True);
     }
 
