@@ -107,7 +107,7 @@ internal sealed class Lease(
 
     /// <summary>
     /// Whether this process only waits for its last callbacks, because its disk is full. It may soon stop following the
-    /// log, but its renewals and results still reach the leader. So it keeps its session, and nobody repeats them.
+    /// log, but its renewals and results still reach the leader. It keeps its session, so no callback is repeated.
     /// </summary>
     private bool IsFinishing => IsDiskFull() && IsCalling() && !tasks.Ownership.Owners.Contains(self)
         && time.GetElapsedTime(Volatile.Read(ref _until)) < FinishLimit;

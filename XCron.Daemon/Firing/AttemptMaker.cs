@@ -40,8 +40,8 @@ internal sealed class AttemptMaker(
     }
 
     /// <summary>
-    /// Gives an attempt that was not started back, so that the current owner of the task sends it, or so that it waits
-    /// in its queue again. It stops counting towards the limits at once. If it counted until a slow disk has recorded
+    /// Gives back an attempt that was not started. The current owner of the task then sends it, or it waits in its
+    /// queue again. It stops counting towards the limits at once. If it counted until a slow disk has recorded
     /// this, the queue would give back all its other attempts too.
     /// </summary>
     public async Task<AttemptStep> ReturnAsync(AttemptTicket ticket, CancellationToken stopping)

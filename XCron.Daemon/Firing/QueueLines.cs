@@ -17,7 +17,7 @@ internal sealed class QueueLines(ITaskReader tasks, OwnerSession self, AttemptIn
     /// <summary>Nothing wakes the loop when the callback of a deleted task ends, so the loop polls.</summary>
     private const int LookAgainMs = 20;
 
-    /// <summary>So few tasks that have left a line are not worth removing from its heap.</summary>
+    /// <summary>A heap may keep this many extra entries of tasks that have left, before it is rebuilt.</summary>
     private const int FewLeft = 64;
 
     private readonly Dictionary<string, QueueLine> _lines = new(StringComparer.Ordinal);

@@ -230,7 +230,7 @@ internal sealed class EventFeed(ApiServices services, Action<Utf8JsonWriter> wri
             filter is null || filter.Matches(changes.Tasks.GetValueOrDefault(record.Id) ?? record);
     }
 
-    /// <summary>Asks the readers to load their data rarely, the more so the more of them there are.</summary>
+    /// <summary>Tells readers how long to wait between loads. With more readers, each waits longer.</summary>
     private static byte[] BusyReset(Changes changes)
     {
         const int SecondsPerReader = 3;
