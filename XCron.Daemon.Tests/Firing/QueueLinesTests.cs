@@ -21,7 +21,7 @@ internal sealed class QueueLinesTests
             if (choice < 600)
             {
                 // Few different times, so that a task often comes back to the position that it has left.
-                lines.Wait(id, "q"u8, needsPlace: true, dueById[id] = random.Next(3));
+                lines.Wait(id, log.Tasks.Queues.Find("q")!, needsPlace: true, dueById[id] = random.Next(3));
             }
             else if (choice < 995)
             {

@@ -121,7 +121,7 @@ internal sealed class RandomCommandTests
             for (var count = random.Next(300); count > 0 && scan.MoveNext(); count--)
             {
                 // May have changed or gone since, but is never another task's.
-                var id = new TaskFrame(scan.Frame).ToRecord().Id;
+                var id = new TaskFrame(scan.Frame).ToRecord(queue: null).Id;
                 if (state.Find(id) is { } now && now.Id != id)
                     throw new AssertionException($"{id} found {now.Id}");
                 reads++;

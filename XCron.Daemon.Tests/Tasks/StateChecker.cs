@@ -104,7 +104,7 @@ internal sealed class StateChecker(string context) : IStateObserver
         Require(counters.RunsOk + counters.RunsFailed == RunsOverCount, "runs");
         foreach (var queue in state.Queues.All)
         {
-            var tasks = all.Where(task => state.Queues.Of(task) == queue).ToList();
+            var tasks = all.Where(task => task.Queue == queue).ToList();
             Require(queue.Tasks == tasks.Count, "tasks of a queue");
             var running = tasks.Select(static task => task.Runs).OfType<OpenRuns>()
                 .Sum(static runs => runs.CountClaimed() - runs.CountReturned());
@@ -116,6 +116,7 @@ internal sealed class StateChecker(string context) : IStateObserver
         {
             var name = EncodedDefinition.NameOf(record.Definition);
             Require(name.Length == 0 || state.FindByName(name) == record, "found by name");
+            Require(state.Find(record.Id)!.Queue == record.Queue, "the queue is the one that the definition names");
         }
     }
 

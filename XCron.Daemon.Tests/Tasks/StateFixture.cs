@@ -91,7 +91,11 @@ internal sealed class StateFixture
         var all = new List<TaskRecord>();
         using var scan = new TaskScan(state);
         while (scan.MoveNext())
-            all.Add(new TaskFrame(scan.Frame).ToRecord());
+        {
+            var frame = new TaskFrame(scan.Frame);
+            all.Add(frame.ToRecord(state.Queues.Of(frame.Definition)));
+        }
+
         return all;
     }
 

@@ -168,6 +168,22 @@ internal sealed class TaskQueueTests
         }
     }
 
+    [Test]
+    public async Task A_snapshot_in_progress_keeps_the_queue_of_a_task_although_another_queue_takes_its_place()
+    {
+        Set(new SetQueue { Name = "pay" });
+        _fixture.Apply(PutCommand(1, InQueue("pay")));
+        var before = await SnapshotOf(_fixture.State);
+        using var view = _fixture.State.Capture();
+
+        _fixture.Update(1, InQueue(""));
+        _fixture.Apply(TaskCommands.EncodeDeleteQueue("pay"));
+        Set(new SetQueue { Name = "mail" });
+
+        Assert.That(_fixture.State.Queues.Find("mail")!.Number, Is.Zero);
+        Assert.That(await BytesOf(view), Is.EqualTo(before));
+    }
+
     private QueueLimits Limits => _fixture.State.Queues.Find("pay")!.Limits;
 
     private static byte[] InQueue(string queue) => Definition(queue: queue);

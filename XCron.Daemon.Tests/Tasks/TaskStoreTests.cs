@@ -18,6 +18,8 @@ internal sealed class TaskStoreTests
         var store = new TaskStore();
         var model = new SortedDictionary<TaskId, TaskRecord>();
         var held = new Queue<(FrozenTasks Frozen, List<TaskRecord> Expected)>();
+        var queues = Enumerable.Range(0, 3)
+            .Select(i => store.Queues.Add(new string('q', 1 + (i * 63)), new())).ToArray();
         var lastId = 1L;
         for (var step = 1; step <= Steps; step++)
         {
@@ -51,13 +53,16 @@ internal sealed class TaskStoreTests
 
                     break;
                 default:
-                    if (store.Find(known) != model.GetValueOrDefault(known))
+                    var (found, wanted) = (store.Find(known), model.GetValueOrDefault(known));
+                    if (found != wanted || found?.Queue != wanted?.Queue)
                         Assert.Fail(because);
                     break;
             }
 
             if (random.Next(10_000) == 0)
                 RemoveMost();
+            if (random.Next(300) == 0)
+                ReplaceQueue($"{step}");
             if (random.Next(1000) == 0)
                 RequireSame(store, model, because);
         }
@@ -66,8 +71,23 @@ internal sealed class TaskStoreTests
 
         void Put(TaskRecord record)
         {
+            if (random.Next(2) == 0)
+                record = InQueue(random, record, queues[random.Next(queues.Length)]);
             store.Put(record);
             model[record.Id] = record;
+        }
+
+        // The new queue gets the number of the old one, which outdated frames and frozen copies still have.
+        void ReplaceQueue(string name)
+        {
+            foreach (var record in model.Values.Where(record => record.Queue == queues[0]).ToArray())
+            {
+                store.Remove(record.Id);
+                model.Remove(record.Id);
+            }
+
+            store.Queues.Remove(queues[0]);
+            queues[0] = store.Queues.Add(name, new QueueLimits());
         }
 
         void RemoveMost()
@@ -97,6 +117,30 @@ internal sealed class TaskStoreTests
     }
 
     [Test]
+    public void A_task_takes_no_more_memory_in_a_queue_than_without([Values(1, 8, 128)] int nameBytes)
+    {
+        var (random, queues) = (new Random(nameBytes), new QueueTable());
+        for (var number = 1; number < QueueTable.Most; number++)
+            queues.Add($"other-{number}", new QueueLimits());
+        var last = queues.Add(new string('q', nameBytes), new QueueLimits());
+        var (without, within) = (new FramePages(queues), new FramePages(queues));
+
+        for (var id = 1L << 60; id < (1L << 60) + 100_000; id++)
+        {
+            var definition = new TaskDefinition { Url = new string('u', random.Next(300)), NoAlert = id % 2 == 0 };
+            var record = Make(random, new TaskId(id), 1) with
+            {
+                CreateTimeMs = id >> 20, Definition = definition.ToByteArray(), RunCount = random.Next(2),
+            };
+            without.Add(record);
+            definition.Queue = last.Name;
+            within.Add(record with { Definition = definition.ToByteArray(), Queue = last });
+        }
+
+        Assert.That(within.Bytes, Is.LessThanOrEqualTo(without.Bytes));
+    }
+
+    [Test]
     public void A_large_body_is_not_copied_when_its_task_is_read_changed_or_sent()
     {
         const int BodyBytes = 200_000;
@@ -116,7 +160,7 @@ internal sealed class TaskStoreTests
     public void A_shard_holds_more_large_tasks_than_it_can_have_pages()
     {
         var large = Make(new Random(1), new TaskId(1), 1) with { Definition = new byte[5000] };
-        var pages = new FramePages();
+        var pages = new FramePages(new QueueTable());
         var ids = Enumerable.Range(1, 40_000).Select(id => new TaskId(id)).ToList();
         var places = ids.ConvertAll(id => pages.Add(large with { Id = id }));
 
@@ -125,7 +169,7 @@ internal sealed class TaskStoreTests
 
         Assert.That(pages.Bytes, Is.Zero);
         Assert.That(places, Does.Contain(pages.Add(large)), "a free place is used again");
-        Assert.That(places.ConvertAll(place => held[place].Id), Is.EqualTo(ids));
+        Assert.That(places.ConvertAll(place => held[place].ToRecord().Id), Is.EqualTo(ids));
     }
 
     [Test]
@@ -166,6 +210,14 @@ internal sealed class TaskStoreTests
         NextDueMs = random.Next(4) * 900,
     };
 
+    private static TaskRecord InQueue(Random random, TaskRecord record, TaskQueue queue)
+    {
+        var front = random.Next(record.Definition.Length + 1);
+        random.NextBytes(record.Definition);
+        byte[] definition = [.. record.Definition[..front], .. queue.Field, .. record.Definition[front..]];
+        return record with { Definition = definition, Queue = queue };
+    }
+
     private static List<TaskRecord> Expected(SortedDictionary<TaskId, TaskRecord> model) =>
         [.. model.Values.OrderBy(static record => ShardId.Of(record.Id).Value)];
 
@@ -198,7 +250,7 @@ internal sealed class TaskStoreTests
                     piece = new byte[~copied];
                 for (var rest = piece.AsSpan(0, Math.Max(0, copied)); !rest.IsEmpty; last = seen[^1].Id)
                 {
-                    seen.Add(new TaskFrame(rest).ToRecord());
+                    seen.Add(new TaskFrame(rest).ToRecord(queue: null));
                     rest = rest[TaskFrame.LengthOf(rest)..];
                 }
             }

@@ -92,8 +92,7 @@ internal sealed class AttemptDispatcher(
                 continue;
 
             // If its queue held it back, the time counts from its turn.
-            var isFromDue = run is { Attempt: 1, IsByHand: false }
-                && EncodedDefinition.QueueOf(record.Definition).IsEmpty;
+            var isFromDue = run is { Attempt: 1, IsByHand: false } && record.Queue is null;
             var dueMs = isFromDue ? run.NotBeforeMs : Math.Max(run.ClaimedMs, run.NotBeforeMs);
             oldestMs = Math.Max(oldestMs, nowMs - dueMs);
         }

@@ -1,5 +1,4 @@
 using System.Runtime.InteropServices;
-using System.Text;
 using XCron.Daemon.Tasks;
 using XCron.Daemon.Timing;
 
@@ -61,8 +60,7 @@ internal sealed class AttemptInbox(TimeProvider time)
             if (exists && known == run.Attempt)
                 return;
             known = run.Attempt;
-            var queue = EncodedDefinition.QueueOf(record.Definition);
-            var pace = queue.IsEmpty ? null : PaceOf(Encoding.UTF8.GetString(queue));
+            var pace = record.Queue is { } queue ? PaceOf(queue.Name) : null;
             pace?.Claimed();
             _filling.Add(new AttemptTicket(record.Id, run.Sequence, run.Attempt, record.Revision) { Pace = pace });
         }
@@ -98,10 +96,16 @@ internal sealed class AttemptInbox(TimeProvider time)
         }
     }
 
-    public void ForgetQueue(string queue)
+    public void ForgetQueues(Func<string, bool> isDeleted)
     {
         lock (_gate)
-            _paces.Remove(queue);
+        {
+            foreach (var queue in _paces.Keys)
+            {
+                if (isDeleted(queue))
+                    _paces.Remove(queue);
+            }
+        }
     }
 
     /// <summary>Takes all tickets and leaves an empty list. For the dispatcher.</summary>

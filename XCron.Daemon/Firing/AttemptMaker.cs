@@ -25,10 +25,9 @@ internal sealed class AttemptMaker(
         {
             case SendVerdict.Clear:
                 // The attempt may have been claimed before a pause or a limit was set.
-                var queue = tasks.Queues.Of(record!);
-                return queue is not null && HoldsBack(queue)
+                return record!.Queue is { } queue && HoldsBack(queue, ticket.Pace)
                     ? await ReturnAsync(ticket, stopping)
-                    : await CallAsync(ticket, record!, queue, stopping);
+                    : await CallAsync(ticket, record, stopping);
             case SendVerdict.Gone:
                 inbox.Drop(ticket);
                 return AttemptStep.Over;
@@ -58,10 +57,9 @@ internal sealed class AttemptMaker(
         return AttemptStep.Over;
     }
 
-    private async Task<AttemptStep> CallAsync(
-        AttemptTicket ticket, TaskRecord record, TaskQueue? queue, CancellationToken stopping)
+    private async Task<AttemptStep> CallAsync(AttemptTicket ticket, TaskRecord record, CancellationToken stopping)
     {
-        var run = record.Run!;
+        var (run, queue) = (record.Run!, record.Queue);
         var startMs = time.GetUtcNow().ToUnixTimeMilliseconds();
         var started = time.GetTimestamp();
         var (definition, damage) = Decode(record);
@@ -114,14 +112,13 @@ internal sealed class AttemptMaker(
         await results.AddAsync(Result(record, definition, answer, startMs), stopping);
         return AttemptStep.Over;
 
-        // Look the queue up again, because a snapshot replaces its object.
-        bool MaySend() => check.Look(ticket, out _) == SendVerdict.Clear
-            && (queue is null || tasks.Queues.Of(record) is not { Limits.IsPaused: true });
+        bool MaySend() =>
+            check.Look(ticket, out var latest) == SendVerdict.Clear && latest!.Queue is not { Limits.IsPaused: true };
     }
 
-    private bool HoldsBack(TaskQueue queue) => queue.Limits is var limits && (limits.IsPaused
+    private static bool HoldsBack(TaskQueue queue, QueuePace? pace) => queue.Limits is var limits && (limits.IsPaused
         || (limits.MaxConcurrent > 0 && queue.Running > limits.MaxConcurrent)
-        || (limits.MaxPerSecond > 0 && inbox.PaceOf(queue.Name).IsOverbooked(limits.MaxPerSecond)));
+        || (limits.MaxPerSecond > 0 && pace?.IsOverbooked(limits.MaxPerSecond) == true));
 
     private FinishAttempt Result(TaskRecord record, TaskDefinition definition, CallbackAnswer answer, long startMs)
     {

@@ -143,7 +143,7 @@ internal sealed class ClaimBatcher(
             {
                 // An attempt that starts at once needs no second write to announce it.
                 claim.Sending = claim.Action == ClaimAction.Start
-                    && EncodedDefinition.IsSentAtMostOnce(record.Definition) && tasks.Queues.Of(record) is null
+                    && EncodedDefinition.IsSentAtMostOnce(record.Definition) && record.Queue is null
                     && Volatile.Read(ref _proposed) + command.Claims.Count < FreePlaces();
                 command.Claims.Add(claim);
                 _claimed.Add(new ClaimRelease(id, record.Revision, nowMs + AgainMs, IsWaiting: false));
@@ -160,7 +160,7 @@ internal sealed class ClaimBatcher(
     /// <summary>Whether taking over this attempt now could exceed max_concurrent of its queue at the target.</summary>
     private bool IsPlaceInUse(TaskRecord record, ClaimRun claim) =>
         claim.Action is ClaimAction.Reclaim or ClaimAction.GiveUp
-        && tasks.Queues.Of(record) is { Limits.MaxConcurrent: > 0 }
+        && record.Queue is { Limits.MaxConcurrent: > 0 }
         && record.Runs!.Find(claim.RunSequence) is { IsWaiting: false, IsUnsent: false } run
         && MayStillCall(
             run.ClaimedBy, TimeSpan.FromMilliseconds(EncodedDefinition.Decode(record.Definition).TimeoutMs));

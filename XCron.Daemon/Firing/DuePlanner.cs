@@ -179,7 +179,7 @@ internal sealed class DuePlanner(FiringOptions options)
 /// sets it. So it claims nothing in its first seconds. After a real outage, these add little. With a wrong clock, they
 /// keep runs from being early and periodic tasks from pausing. Only for the thread of the timing loop.
 /// </summary>
-internal sealed class OutageDoubt(ITaskReader tasks, TimeSpan patience, TimeProvider time, ILogger logger)
+internal sealed class OutageDoubt(TimeSpan patience, TimeProvider time, ILogger logger)
 {
     private const long LongOutageMs = 15 * 60 * 1000;
 
@@ -190,13 +190,12 @@ internal sealed class OutageDoubt(ITaskReader tasks, TimeSpan patience, TimeProv
     public bool Lasts => _hasSeenOutage && time.GetElapsedTime(_start) < patience;
 
     /// <summary>Call this for each task that is read from the store.</summary>
-    public void Look(in TaskFrame task, long nowMs)
+    public void Look(in TaskFrame task, TaskQueue? queue, long nowMs)
     {
         if (_hasSeenOutage || task.NextDueMs == 0 || nowMs - task.NextRunMs < LongOutageMs)
             return;
 
         // These can be overdue without an outage.
-        var queue = tasks.Queues.Of(task.Definition);
         if (task.Phase != TaskPhase.Scheduled || task.IsRunning || queue is { Limits.AreNone: false })
             return;
 

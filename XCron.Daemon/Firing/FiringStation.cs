@@ -71,7 +71,7 @@ internal sealed class FiringStation : IStateObserver, IDisposable, IAsyncDisposa
         {
             LongestSleepMs = longestSleepMs,
             MaxDue = options.MaxDue,
-            Doubt = new OutageDoubt(tasks, options.ClockPatience, time, logger),
+            Doubt = new OutageDoubt(options.ClockPatience, time, logger),
         };
         Claims = new ClaimBatcher(
             tasks, replica, maySend, self, options, _due, _timingInbox, time,
@@ -226,7 +226,7 @@ internal sealed class FiringStation : IStateObserver, IDisposable, IAsyncDisposa
         _attempts.Offer(record, run);
         var lateMs = _startMs - run.NotBeforeMs;
         if (lateMs > Volatile.Read(ref _lateAtStartMs) && run is { Attempt: 1, IsByHand: false }
-            && run.ClaimedMs - _startMs < CatchingUpMs && _tasks.Queues.Of(record) is not { Limits.AreNone: false })
+            && run.ClaimedMs - _startMs < CatchingUpMs && record.Queue is not { Limits.AreNone: false })
             Volatile.Write(ref _lateAtStartMs, lateMs);
     }
 

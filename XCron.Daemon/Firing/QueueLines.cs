@@ -1,4 +1,6 @@
-using System.Text;
+using System.Diagnostics;
+using System.Runtime.CompilerServices;
+using System.Runtime.InteropServices;
 using XCron.Daemon.Tasks;
 using XCron.Proto.Tasks;
 
@@ -21,15 +23,14 @@ internal sealed class QueueLines(ITaskReader tasks, OwnerSession self, AttemptIn
     private const int FewLeft = 64;
 
     private readonly Dictionary<string, QueueLine> _lines = new(StringComparer.Ordinal);
-    private readonly Dictionary<long, (QueueLine Line, WaitingTask Task)> _waiting = [];
-    private readonly Dictionary<long, QueueLine> _turns = [];
+    private readonly Dictionary<long, Position> _positions = [];
     private readonly List<WaitingTask> _taken = [];
 
     // When this session became the owner of each shard. Its sending rate is measured from then on.
     private readonly long[] _since = new long[ShardId.Count];
 
     /// <summary>The number of waiting tasks.</summary>
-    public int Count => _waiting.Count;
+    public int Count { get; private set; }
 
     /// <summary>
     /// A change of a task can end a wait, because a finished attempt frees its place for the next one.
@@ -58,38 +59,42 @@ internal sealed class QueueLines(ITaskReader tasks, OwnerSession self, AttemptIn
 
     /// <summary>Adds a due task to the line of its queue.</summary>
     /// <param name="id">The task's.</param>
-    /// <param name="queue">The queue's name, in UTF-8.</param>
+    /// <param name="queue">The task's queue.</param>
     /// <param name="needsPlace">See <see cref="PositionOf"/>.</param>
     /// <param name="dueMs">Since when it is due.</param>
-    public void Wait(long id, ReadOnlySpan<byte> queue, bool needsPlace, long dueMs)
+    public void Wait(long id, TaskQueue queue, bool needsPlace, long dueMs)
     {
         Leave(id);
-        var name = Encoding.UTF8.GetString(queue);
-        if (!_lines.TryGetValue(name, out var line))
-            _lines.Add(name, line = new QueueLine(name, ShardId.OfQueue(queue)));
-        var task = new WaitingTask(needsPlace, dueMs, id);
+        if (!_lines.TryGetValue(queue.Name, out var line))
+            _lines.Add(queue.Name, line = new QueueLine(queue.Name, attempts.PaceOf(queue.Name)));
         if (line.Order.Count > (2 * line.Waiting) + FewLeft)
             DropLeft(line);
-        line.Order.Enqueue(id, task);
-        line.Waiting++;
-        _waiting.Add(id, (line, task));
+        line.Order.Enqueue(id, new WaitingTask(needsPlace, dueMs, id));
+        _positions.Add(id, new Position(line, dueMs, needsPlace, IsTurn: false));
+        CountWaiting(line, 1);
     }
 
     /// <summary>Removes a task that has changed or has a new owner.</summary>
     public void Leave(long id)
     {
-        if (_waiting.Remove(id, out var place))
-            place.Line.Waiting--;
+        if (!_positions.Remove(id, out var position))
+            return;
+        if (position.IsTurn)
+            throw new UnreachableException($"Task {id} was armed before it was released.");
+        CountWaiting(position.Line, -1);
     }
 
+    /// <summary>Removes all tasks except those whose turn it is.</summary>
     public void Clear()
     {
-        _waiting.Clear();
-        foreach (var line in _lines.Values)
+        foreach (var (id, position) in _positions)
         {
-            line.Order.Clear();
-            line.Waiting = 0;
+            if (!position.IsTurn)
+                Leave(id);
         }
+
+        foreach (var line in _lines.Values)
+            line.Order.Clear();
     }
 
     /// <summary>
@@ -100,7 +105,7 @@ internal sealed class QueueLines(ITaskReader tasks, OwnerSession self, AttemptIn
     {
         WaitsForPlaces = false;
         var nextMs = int.MaxValue;
-        if (_waiting.Count == 0)
+        if (Count == 0)
             return nextMs;
         foreach (var line in _lines.Values)
         {
@@ -119,12 +124,13 @@ internal sealed class QueueLines(ITaskReader tasks, OwnerSession self, AttemptIn
     /// <summary>A task has returned from claiming, whatever the result was.</summary>
     public void Released(long id)
     {
-        if (!_turns.Remove(id, out var line))
+        if (!_positions.Remove(id, out var position))
             return;
+        var line = position.Line;
         line.Turns--;
         if (line.Timed?.Task != id)
             return;
-        attempts.PaceOf(line.Queue).ClaimTook(time.GetElapsedTime(line.Timed.Value.Since));
+        line.Pace.ClaimTook(time.GetElapsedTime(line.Timed.Value.Since));
         line.Timed = null;
     }
 
@@ -147,25 +153,23 @@ internal sealed class QueueLines(ITaskReader tasks, OwnerSession self, AttemptIn
             if (line is { Waiting: 0, Order.Capacity: > FewLeft })
                 line.Order = new(); // frees the memory of a backlog
             if (line is { Waiting: 0, Turns: 0 } && tasks.Queues.Find(line.Queue) is null)
-            {
                 _lines.Remove(line.Queue);
-                attempts.ForgetQueue(line.Queue);
-            }
         }
 
+        attempts.ForgetQueues(queue => tasks.Queues.Find(queue) is null && !_lines.ContainsKey(queue));
         return changes;
     }
 
     private int TakeTurns(QueueLine line, TaskQueue queue, long room)
     {
-        var pace = attempts.PaceOf(line.Queue);
+        var pace = line.Pace;
         var most = pace.Ready(
-            queue.Limits.MaxPerSecond, _since[line.Shard.Value], line.Turns, line.Waiting, out var waitMs);
+            queue.Limits.MaxPerSecond, _since[queue.Shard.Value], line.Turns, line.Waiting, out var waitMs);
         if (room < Math.Min(most, line.Waiting))
             (most, waitMs) = ((int)room, LookAgainMs);
         for (; most > 0 && line.Waiting > 0; most--)
         {
-            var task = FirstOf(line);
+            ref var position = ref FirstOf(line, out var task);
             if (task.NeedsPlace && queue.Limits.MaxConcurrent > 0
                 && Math.Max(queue.Running, pace.Open) + line.Turns >= queue.Limits.MaxConcurrent)
             {
@@ -174,8 +178,8 @@ internal sealed class QueueLines(ITaskReader tasks, OwnerSession self, AttemptIn
             }
 
             line.Order.Dequeue();
-            Leave(task.Id);
-            _turns[task.Id] = line;
+            position.IsTurn = true;
+            CountWaiting(line, -1);
             line.Turns++;
             line.Timed ??= (task.Id, time.GetTimestamp());
             _taken.Add(task);
@@ -184,31 +188,39 @@ internal sealed class QueueLines(ITaskReader tasks, OwnerSession self, AttemptIn
         return line.Waiting == 0 ? int.MaxValue : waitMs;
     }
 
-    private bool IsWaiting(QueueLine line, in WaitingTask task) =>
-        _waiting.TryGetValue(task.Id, out var place) && place.Line == line && place.Task == task;
-
-    /// <summary>The line must not be empty.</summary>
-    private WaitingTask FirstOf(QueueLine line)
+    private void CountWaiting(QueueLine line, int change)
     {
-        WaitingTask first;
-        while (line.Order.TryPeek(out _, out first) && !IsWaiting(line, first))
-            line.Order.Dequeue();
-        return first;
+        line.Waiting += change;
+        Count += change;
+    }
+
+    /// <summary>The position of the first task in a line, which must not be empty.</summary>
+    private ref Position FirstOf(QueueLine line, out WaitingTask first)
+    {
+        for (; line.Order.TryPeek(out var id, out first); line.Order.Dequeue())
+        {
+            ref var position = ref CollectionsMarshal.GetValueRefOrNullRef(_positions, id);
+            if (!Unsafe.IsNullRef(ref position) && position.IsOf(line, first))
+                return ref position;
+        }
+
+        throw new UnreachableException($"No task waits in the line of {line.Queue}.");
     }
 
     private void DropLeft(QueueLine line)
     {
-        var waiting = line.Order.UnorderedItems.Where(item => IsWaiting(line, item.Priority)).Distinct().ToList();
+        var waiting = line.Order.UnorderedItems
+            .Where(item => _positions.GetValueOrDefault(item.Element).IsOf(line, item.Priority)).Distinct().ToList();
         line.Order.Clear();
         line.Order.EnqueueRange(waiting);
     }
 
     /// <summary>One queue's due tasks.</summary>
-    private sealed class QueueLine(string queue, ShardId shard)
+    private sealed class QueueLine(string queue, QueuePace pace)
     {
         public string Queue => queue;
 
-        public ShardId Shard => shard;
+        public QueuePace Pace => pace;
 
         /// <summary>
         /// The waiting tasks, and some that have left. A heap needs no object for each task, unlike a sorted set.
@@ -222,6 +234,14 @@ internal sealed class QueueLines(ITaskReader tasks, OwnerSession self, AttemptIn
 
         /// <summary>The one of them whose claim is being timed.</summary>
         public (long Task, long Since)? Timed { get; set; }
+    }
+
+    /// <summary>Where a task waits, or in which line it is its turn.</summary>
+    private record struct Position(QueueLine Line, long DueMs, bool NeedsPlace, bool IsTurn)
+    {
+        /// <summary>Whether an entry of a line's heap is the current one of this task.</summary>
+        public readonly bool IsOf(QueueLine line, in WaitingTask entry) =>
+            !IsTurn && Line == line && DueMs == entry.DueMs && NeedsPlace == entry.NeedsPlace;
     }
 
     /// <summary>In the order of their turns.</summary>

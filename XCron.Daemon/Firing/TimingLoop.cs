@@ -67,7 +67,7 @@ internal sealed class TimingLoop(
     /// <inheritdoc cref="FiringOptions.MaxDue"/>
     public Func<long, long> MaxDue { get; init; } = static _ => long.MaxValue;
 
-    public OutageDoubt Doubt { get; init; } = new(tasks, TimeSpan.Zero, time, logger);
+    public OutageDoubt Doubt { get; init; } = new(TimeSpan.Zero, time, logger);
 
     public UnknownZones Zones { get; } = new(tasks);
 
@@ -138,7 +138,7 @@ internal sealed class TimingLoop(
 
     private void Change(long id, TaskRecord? record)
     {
-        if (!MayArm(id, record is not null && IsOwned(record.Id, record.Definition)))
+        if (!MayArm(id, record is not null && IsOwned(record.Id, record.Queue)))
             return;
         Arm(record!);
         Zones.Look(record!.Id, record.Definition, record.IsFinished);
@@ -251,28 +251,29 @@ internal sealed class TimingLoop(
             rest = rest[frame.Length..];
             var task = new TaskFrame(frame);
             cursor.After = task.Id;
-            Doubt.Look(task, _nowMs);
-            if (!cursor.OnlyQueues || !EncodedDefinition.QueueOf(task.Definition).IsEmpty)
-                Load(task);
+            var queue = tasks.Queues.Of(task.Definition);
+            Doubt.Look(task, queue, _nowMs);
+            if (!cursor.OnlyQueues || queue is not null)
+                Load(task, queue);
         }
     }
 
-    private void Load(in TaskFrame task)
+    private void Load(in TaskFrame task, TaskQueue? queue)
     {
         // With many tasks, most are waiting for their first run. Do not create an object for these.
         if (task.IsNew)
         {
-            if (MayArm(task.Id.Value, IsOwned(task.Id, task.Definition)))
+            if (MayArm(task.Id.Value, IsOwned(task.Id, queue)))
             {
                 var wakeMs = task.Phase == TaskPhase.Paused ? 0 : task.NextRunMs;
-                Arm(task.Id.Value, wakeMs, EncodedDefinition.QueueOf(task.Definition), needsPlace: true, wakeMs);
+                Arm(task.Id.Value, wakeMs, queue, needsPlace: true, wakeMs);
                 Zones.Look(task.Id, task.Definition, isFinished: task.NextDueMs == 0);
             }
 
             return;
         }
 
-        var record = task.ToRecord();
+        var record = task.ToRecord(queue);
         Change(record.Id.Value, record);
 
         // Observers are not called for a claim that was granted in a snapshot. The shard may have a new owner, which
@@ -292,7 +293,7 @@ internal sealed class TimingLoop(
 
     private void Expire(long id)
     {
-        if (tasks.Find(new TaskId(id)) is { } record && IsOwned(record.Id, record.Definition))
+        if (tasks.Find(new TaskId(id)) is { } record && IsOwned(record.Id, record.Queue))
             Arm(record);
         else
             _overdue.Remove(id);
@@ -302,7 +303,7 @@ internal sealed class TimingLoop(
     {
         _overdue.Remove(release.Task, out var overdue);
         _lines.Released(release.Task);
-        if (tasks.Find(new TaskId(release.Task)) is not { } record || !IsOwned(record.Id, record.Definition))
+        if (tasks.Find(new TaskId(release.Task)) is not { } record || !IsOwned(record.Id, record.Queue))
             return;
 
         var wakeMs = record.WakeAtMs(self);
@@ -322,13 +323,13 @@ internal sealed class TimingLoop(
     private void Arm(TaskRecord task)
     {
         // A finished task that is only to be removed does not wait for its queue.
-        var queue = task is { IsFinished: true, Runs: null } ? default : EncodedDefinition.QueueOf(task.Definition);
+        var queue = task is { IsFinished: true, Runs: null } ? null : task.Queue;
         var wakeMs = task.WakeAtMs(self);
-        var (needsPlace, dueMs) = queue.IsEmpty ? (true, wakeMs) : _lines.PositionOf(task, wakeMs);
+        var (needsPlace, dueMs) = queue is null ? (true, wakeMs) : _lines.PositionOf(task, wakeMs);
         Arm(task.Id.Value, wakeMs, queue, needsPlace, dueMs);
     }
 
-    private void Arm(long id, long wakeMs, ReadOnlySpan<byte> queue, bool needsPlace, long dueMs)
+    private void Arm(long id, long wakeMs, TaskQueue? queue, bool needsPlace, long dueMs)
     {
         var wasOverdue = _overdue.Remove(id, out var known);
         if (wakeMs > _nowMs)
@@ -340,7 +341,7 @@ internal sealed class TimingLoop(
         _wheel.Cancel(id);
         if (wakeMs == 0)
             return;
-        if (!queue.IsEmpty && !tasks.Queues.IsOpen(queue))
+        if (queue is { Limits.AreNone: false })
         {
             _lines.Wait(id, queue, needsPlace, dueMs);
         }
@@ -352,7 +353,7 @@ internal sealed class TimingLoop(
         {
             // While its queue held a task back, the task was not overdue.
             const long AtOnce = 1;
-            var sinceMs = wasOverdue ? known.SinceMs : wakeMs == AtOnce || !queue.IsEmpty ? _nowMs : wakeMs;
+            var sinceMs = wasOverdue ? known.SinceMs : wakeMs == AtOnce || queue is not null ? _nowMs : wakeMs;
             _overdue[id] = new Overdue(sinceMs, IsHandedOut: true);
             _handedOut.Add(id);
         }
@@ -360,7 +361,7 @@ internal sealed class TimingLoop(
 
     private bool IsHandedOut(long id) => _overdue.TryGetValue(id, out var overdue) && overdue.IsHandedOut;
 
-    private bool IsOwned(TaskId id, ReadOnlySpan<byte> definition) => _owned[Ownership.ShardOf(id, definition).Value];
+    private bool IsOwned(TaskId id, TaskQueue? queue) => _owned[Ownership.ShardOf(id, queue).Value];
 
     /// <summary>Hands out the tasks whose turn in their queue it is. Returns when the next turn is.</summary>
     private int TakeTurns()

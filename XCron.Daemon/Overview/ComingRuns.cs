@@ -213,7 +213,7 @@ internal readonly record struct ScheduleKey(ReadOnlyMemory<byte> Terms, long Nex
                     endAtMs = (long)reader.ReadVarint();
                     break;
                 case DefinitionTag.MaxRuns:
-                    runsLeft = (long)reader.ReadVarint() - (task.IsNew ? 0 : task.ToRecord().CountedRuns);
+                    runsLeft = (long)reader.ReadVarint() - (task.IsNew ? 0 : task.ToRecord(queue: null).CountedRuns);
                     break;
                 case var tag:
                     reader.Skip(tag);

@@ -50,9 +50,8 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver
         var ended = TaskRun.Of(before, run).Shorten(MostCharacters);
 
         // Runs that waited for their queue are not late.
-        var isInQueue = !EncodedDefinition.QueueOf(before.Definition).IsEmpty;
         var isLate = before.Runs?.Find(run.Sequence) is { IsByHand: false, Attempt: 1 } open
-            && run.StartMs - (isInQueue ? open.ClaimedMs : open.NotBeforeMs) > OnTimeMs;
+            && run.StartMs - (before.Queue is null ? open.NotBeforeMs : open.ClaimedMs) > OnTimeMs;
         lock (_lock)
         {
             Keep(_latest, ended);
@@ -252,7 +251,7 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver
     private static bool WasLate(TaskRecord task, FinishedRun run, List<FinishedRun> history) =>
         run.Attempt == 1 && run.StartMs - run.ScheduledMs > OnTimeMs
         && run.StartMs - run.ScheduledMs > OnTimeMs + EncodedDefinition.TermsOf(task.Definition).JitterMs
-        && EncodedDefinition.QueueOf(task.Definition).IsEmpty
+        && task.Queue is null
         && !Repeats(run, history);
 
     /// <summary>A run that repeats an older due time was started by hand.</summary>

@@ -48,7 +48,7 @@ internal static class ClaimHandler
             return true;
         }
 
-        if (ClaimRules.OpensAttempt(claim.Action) && tables.Queues.Of(record) is { HasPlace: false } queue
+        if (ClaimRules.OpensAttempt(claim.Action) && record.Queue is { HasPlace: false } queue
             && (queue.Limits.IsPaused || !ClaimRules.HasPlace(record, claim)))
             return false;
         if (ClaimRules.Grant(record, claim, session, tables.Owners.Current, nowMs) is not { } after)

@@ -149,7 +149,7 @@ internal static class CreateTasksHandler
             return new(isSame ? ResultCode.Ok : ResultCode.NameTaken, holder, isSame);
         }
 
-        if (!tables.Queues.Has(entry.Definition))
+        if (!tables.Queues.TryFind(entry.Definition, out var queue))
             return new(ResultCode.NoSuchQueue, default, false);
 
         var id = tables.NewId(entry.CreateTimeMs);
@@ -158,6 +158,7 @@ internal static class CreateTasksHandler
             Id = id,
             CreateTimeMs = entry.CreateTimeMs,
             Definition = entry.Definition.ToArray(),
+            Queue = queue,
             Revision = 1,
             Phase = entry.FirstDueMs == 0 ? TaskPhase.Completed : isPaused ? TaskPhase.Paused : TaskPhase.Scheduled,
             NextDueMs = entry.FirstDueMs,

@@ -32,10 +32,10 @@ internal static class ImportHandler
             return task.Definition.Span.SequenceEqual(known.Definition) ? ResultCode.Unchanged : ResultCode.IdTaken;
         if (name.Length > 0 && tables.Names.Find(name) is not null)
             return ResultCode.NameTaken;
-        if (!tables.Queues.Has(task.Definition.Span))
+        if (!tables.Queues.TryFind(task.Definition.Span, out var queue))
             return ResultCode.NoSuchQueue;
 
-        tables.Create(RecordOf(task), name);
+        tables.Create(RecordOf(task, queue), name);
         return ResultCode.Ok;
     }
 
@@ -45,11 +45,12 @@ internal static class ImportHandler
         && (task.NextDueMs != 0 || task.QueuedDueMs != 0 || task.OpenRuns.Count > 0)
         && task.RunsByHand >= 0 && task.RunsByHand <= task.RunSequence && ImportedRuns.Refusal(task) is null;
 
-    private static TaskRecord RecordOf(ImportTask task) => new()
+    private static TaskRecord RecordOf(ImportTask task, TaskQueue? queue) => new()
     {
         Id = new TaskId(task.TaskId),
         CreateTimeMs = task.CreateTimeMs,
         Definition = task.Definition.ToByteArray(),
+        Queue = queue,
         Revision = 1,
         Phase = task.Paused ? TaskPhase.Paused : TaskPhase.Scheduled,
         NextDueMs = task.NextDueMs,

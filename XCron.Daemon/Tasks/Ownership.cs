@@ -48,17 +48,13 @@ internal sealed record Ownership
     /// <summary>
     /// The session that sends the callbacks of a task. Each queue has only one sender, so its limits are exact.
     /// </summary>
-    public OwnerSession Of(TaskRecord task) => Of(ShardOf(task.Id, task.Definition));
+    public OwnerSession Of(TaskRecord task) => Of(ShardOf(task.Id, task.Queue));
 
     /// <summary>
     /// The shard whose owner sends the callbacks of a task. It depends on the queue, or on the id for tasks in the
     /// default queue.
     /// </summary>
-    public static ShardId ShardOf(TaskId id, ReadOnlySpan<byte> definition)
-    {
-        var queue = EncodedDefinition.QueueOf(definition);
-        return queue.IsEmpty ? ShardId.Of(id) : ShardId.OfQueue(queue);
-    }
+    public static ShardId ShardOf(TaskId id, TaskQueue? queue) => queue?.Shard ?? ShardId.Of(id);
 
     public LiveSession? Find(NodeId node)
     {

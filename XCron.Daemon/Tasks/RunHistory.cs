@@ -1,4 +1,3 @@
-using System.Text;
 using Google.Protobuf;
 using XCron.Proto.Tasks;
 
@@ -163,7 +162,7 @@ internal sealed class FailureLog
             Type = EncodedDefinition.TypeOf(task.Definition),
             Name = EncodedDefinition.NameOf(task.Definition),
             Url = RunEnding.Cut(EncodedDefinition.UrlOf(task.Definition), MostUrlCharacters),
-            Queue = Encoding.UTF8.GetString(EncodedDefinition.QueueOf(task.Definition)),
+            Queue = task.Queue?.Name ?? "",
         };
         var failed = new FailedRun
         {

@@ -74,11 +74,12 @@ internal static class SnapshotFormat
         NextDelayMs = record.NextDelayMs,
     };
 
-    public static TaskRecord RecordOf(TaskRecordMessage message) => new()
+    public static TaskRecord RecordOf(TaskRecordMessage message, TaskQueue? queue) => new()
     {
         Id = new TaskId(message.TaskId),
         CreateTimeMs = message.CreateTimeMs,
         Definition = ArrayOf(message.Definition),
+        Queue = queue,
         Revision = message.Revision,
         Phase = message.Phase is >= (int)TaskPhase.Scheduled and <= (int)TaskPhase.Expired
             ? (TaskPhase)message.Phase

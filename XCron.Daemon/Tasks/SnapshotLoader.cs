@@ -35,7 +35,7 @@ internal static class SnapshotLoader
         tables.Incidents.Load(header.Alerts);
         tables.Failures.Load(header.Failures);
         foreach (var queue in header.Queues)
-            tables.Queues.Add(QueueFormat.QueueOf(queue));
+            QueueFormat.Load(tables.Queues, queue);
 
         var gauges = new long[CounterNames.GaugeCount];
         var lastShard = 0;
@@ -85,10 +85,9 @@ internal static class SnapshotLoader
                 || !EncodedDefinition.TryRead(frame.Definition, out var type, out var name, out _))
                 throw new InvalidDataException($"The definition of task {frame.Id} cannot be read.");
 
-            var queue = queues.Of(frame.Definition, out var isMissing);
-            if (isMissing)
+            if (!queues.TryFind(frame.Definition, out var queue))
                 throw new InvalidDataException($"The queue of task {frame.Id} is not in the snapshot.");
-            result.EarliestRunsMs.Add(frame.EarliestRunMs);
+            result.Tasks.Add((queue, frame.EarliestRunMs));
             result.HasNames |= name.Length > 0;
             if (frame.IsCanonicalNew)
             {
@@ -97,9 +96,9 @@ internal static class SnapshotLoader
             }
             else
             {
-                var record = SnapshotFormat.RecordOf(RecordParser.Parse(TaskFrame.MessageOf(frameBytes)));
+                var record = SnapshotFormat.RecordOf(RecordParser.Parse(TaskFrame.MessageOf(frameBytes)), queue);
                 RequireRuns(record);
-                queue?.Count(null, record);
+                TaskQueue.CountChanged(null, record);
                 result.BytesToCome += TaskGrowth.Of(record);
             }
 
@@ -115,13 +114,13 @@ internal static class SnapshotLoader
             gauges[gauge] += block.Gauges[gauge];
         tables.ExpectBytes(block.BytesToCome);
         var rest = block.Frames.Bytes;
-        foreach (var earliestRunMs in block.EarliestRunsMs)
+        foreach (var (queue, earliestRunMs) in block.Tasks)
         {
             var frame = rest[..TaskFrame.LengthOf(rest)];
             rest = rest[frame.Length..];
             var id = TaskFrame.IdOf(frame);
             var shard = ShardId.Of(id).Value;
-            if (shard < lastShard || !tables.Tasks.TryAppend(id, frame, earliestRunMs))
+            if (shard < lastShard || !tables.Tasks.TryAppend(id, frame, queue, earliestRunMs))
                 throw new InvalidDataException($"Task {id} is out of its order in the snapshot.");
 
             lastShard = shard;
@@ -174,7 +173,7 @@ internal static class SnapshotLoader
         public long[] Gauges { get; } = new long[CounterNames.GaugeCount];
 
         /// <summary>One for each frame.</summary>
-        public List<long> EarliestRunsMs { get; } = new(frames.Count);
+        public List<(TaskQueue? Queue, long EarliestRunMs)> Tasks { get; } = new(frames.Count);
 
         public bool HasNames { get; set; }
 

@@ -25,7 +25,7 @@ internal sealed class StateTables(StateObservers observers, TaskIdSequence ids)
 
     public FailureLog Failures { get; } = new();
 
-    public QueueTable Queues { get; } = new();
+    public QueueTable Queues => Tasks.Queues;
 
     public StateObservers Observers => observers;
 
@@ -50,7 +50,7 @@ internal sealed class StateTables(StateObservers observers, TaskIdSequence ids)
         Tasks.Put(record);
         if (name.Length > 0)
             Names.Add(name, record.Id);
-        Queues.CountChanged(null, record);
+        TaskQueue.CountChanged(null, record);
         ExpectBytes(TaskGrowth.Of(record));
         Counters.CountCreated(record);
         observers.TaskChanged(record.Id, record);
@@ -60,7 +60,7 @@ internal sealed class StateTables(StateObservers observers, TaskIdSequence ids)
     {
         Tasks.Put(after);
         Counters.CountChanged(before, after);
-        Queues.CountChanged(before, after);
+        TaskQueue.CountChanged(before, after);
         ExpectBytes(TaskGrowth.Of(after) - TaskGrowth.Of(before));
         if (after.LastRun is { } last && !ReferenceEquals(before.LastRun, last))
             TellEnded(before, after, last);
@@ -84,7 +84,7 @@ internal sealed class StateTables(StateObservers observers, TaskIdSequence ids)
         }
 
         Change(before, after);
-        if (!EncodedDefinition.QueueOf(before.Definition).SequenceEqual(EncodedDefinition.QueueOf(after.Definition)))
+        if (before.Queue != after.Queue)
             observers.TaskMoved(after.Id);
     }
 
@@ -129,7 +129,7 @@ internal sealed class StateTables(StateObservers observers, TaskIdSequence ids)
         if (name.Length > 0)
             Names.Remove(name, record.Id);
         Tasks.Remove(record.Id);
-        Queues.CountChanged(record, null);
+        TaskQueue.CountChanged(record, null);
         Incidents.TaskGone(record.Id);
         ExpectBytes(-TaskGrowth.Of(record));
         observers.TaskChanged(record.Id, null);

@@ -125,7 +125,7 @@ internal static class RunTaskHandler
     private static ApplyResult Open(StateTables tables, TaskRecord record, long scheduledMs, RunTask command)
     {
         var nowMs = command.NowMs;
-        var waits = command.Waits || tables.Queues.Of(record) is not null;
+        var waits = command.Waits || record.Queue is not null;
         var owner = waits ? OwnerSession.None : tables.Owners.Current.Of(record);
         if (owner.IsNone && !waits)
             return new ApplyResult(ResultCode.NoOwner);
@@ -201,19 +201,20 @@ internal static class UpdateTaskHandler
             return new ApplyResult(ResultCode.TimeIsOver, record.ToChangeAnswer().Encode());
         if (name.Length > 0 && tables.Names.Find(name) is { } holder && holder != record.Id)
             return new ApplyResult(ResultCode.NameTaken, new ChangeAnswer(holder, 0).Encode());
-        if (!tables.Queues.Has(definition))
+        if (!tables.Queues.TryFind(definition, out var queue))
             return new ApplyResult(ResultCode.NoSuchQueue);
 
-        tables.Redefine(record, Update(record, command, definition), name);
+        tables.Redefine(record, Update(record, command, definition, queue), name);
         return new ApplyResult(ResultCode.Ok, record.ToChangeAnswer().Encode());
     }
 
-    private static TaskRecord Update(TaskRecord record, UpdateTask command, byte[] definition)
+    private static TaskRecord Update(TaskRecord record, UpdateTask command, byte[] definition, TaskQueue? queue)
     {
         var after = record with
         {
             Revision = record.Revision + 1,
             Definition = definition,
+            Queue = queue,
             Runs = KeepBodies(record, definition),
         };
         return command.ReplacesDue

@@ -1,4 +1,5 @@
 using System.Text;
+using Google.Protobuf;
 using XCron.Proto.Tasks;
 using XCron.Raft;
 
@@ -8,7 +9,7 @@ namespace XCron.Daemon.Tasks;
 /// A named queue. Limits how many callbacks of its tasks run at the same time and start per second, in the whole
 /// cluster. Only the applier changes it. Any thread can read it.
 /// </summary>
-internal sealed class TaskQueue(string name)
+internal sealed class TaskQueue(string name, int number)
 {
     /// <summary>The name of the queue of all tasks without a queue. It has no limits and is not in the table.</summary>
     public const string Default = "default";
@@ -24,6 +25,12 @@ internal sealed class TaskQueue(string name)
     private long _waiting;
 
     public string Name => name;
+
+    /// <summary>Stands for the queue in stored tasks. Other nodes may use another number.</summary>
+    public int Number => number;
+
+    /// <summary>The field of an encoded TaskDefinition that names this queue.</summary>
+    public byte[] Field { get; } = new TaskDefinition { Queue = name }.ToByteArray();
 
     /// <summary>The shard whose owner sends all callbacks of this queue.</summary>
     public ShardId Shard { get; } = ShardId.OfQueue(Encoding.UTF8.GetBytes(name));
@@ -59,8 +66,23 @@ internal sealed class TaskQueue(string name)
     public bool HasPlace => Limits is var limits && !limits.IsPaused
         && (limits.MaxConcurrent == 0 || Running < limits.MaxConcurrent);
 
-    /// <summary>Counts a change of a task, with one write for each number. Null: not in this queue.</summary>
-    public void Count(TaskRecord? before, TaskRecord? after)
+    /// <summary>
+    /// Updates the counts after a change of a task. Null means that the task did not exist before, or does not exist
+    /// any more.
+    /// </summary>
+    public static void CountChanged(TaskRecord? before, TaskRecord? after)
+    {
+        var isSameQueue = before?.Queue == after?.Queue;
+        after?.Queue?.Count(isSameQueue ? before : null, after);
+        if (!isSameQueue)
+            before?.Queue?.Count(before, null);
+    }
+
+    /// <summary>Adds a task that was never run.</summary>
+    public void CountNew() => Interlocked.Increment(ref _tasks);
+
+    /// <summary>Writes each number once, so that readers never see half of a change. Null: not in this queue.</summary>
+    private void Count(TaskRecord? before, TaskRecord? after)
     {
         Add(ref _tasks, static task => 1);
         Add(ref _open, static task => task.Runs is null ? 0 : 1);
@@ -70,9 +92,6 @@ internal sealed class TaskQueue(string name)
         void Add(ref long sum, Func<TaskRecord, int> count) =>
             Interlocked.Add(ref sum, (after is null ? 0 : count(after)) - (before is null ? 0 : count(before)));
     }
-
-    /// <summary>Adds a task that was never run.</summary>
-    public void CountNew() => Interlocked.Increment(ref _tasks);
 }
 
 /// <summary>The limits of a queue.</summary>
@@ -108,74 +127,55 @@ internal sealed class QueueTable
 
     private const int MostNameBytes = 128;
 
-    // Volatile: the whole object is replaced if a queue is created or deleted.
+    // Volatile: both are replaced as a whole if a queue is created or deleted.
     private volatile Dictionary<string, TaskQueue> _queues = new(StringComparer.Ordinal);
+    private volatile TaskQueue?[] _numbered = [];
 
     /// <summary>All queues sorted by name, so that equal states have the same order.</summary>
     public IEnumerable<TaskQueue> All => _queues.Values.OrderBy(static queue => queue.Name, StringComparer.Ordinal);
 
     public int Count => _queues.Count;
 
+    /// <summary>The queue with this <see cref="TaskQueue.Number"/>, which must exist.</summary>
+    public TaskQueue this[int number] => _numbered[number]!;
+
     public TaskQueue? Find(string name) => _queues.GetValueOrDefault(name);
 
-    /// <summary>The queue of a task, or null for the default queue.</summary>
-    public TaskQueue? Of(TaskRecord task) => Of(task.Definition);
+    /// <summary>The queue that a definition names. Null for the default queue, and for one that does not exist.</summary>
+    public TaskQueue? Of(ReadOnlySpan<byte> definition) => TryFind(definition, out var queue) ? queue : null;
 
-    /// <inheritdoc cref="Of(TaskRecord)"/>
-    public TaskQueue? Of(ReadOnlySpan<byte> definition) => Of(definition, out _);
-
-    /// <inheritdoc cref="Of(TaskRecord)"/>
-    /// <param name="definition">The task's.</param>
-    /// <param name="isMissing">Whether the queue of the task does not exist.</param>
-    public TaskQueue? Of(ReadOnlySpan<byte> definition, out bool isMissing)
+    /// <summary>Whether the queue that a definition names exists. The default queue does, and is null.</summary>
+    public bool TryFind(ReadOnlySpan<byte> definition, out TaskQueue? queue)
     {
+        queue = null;
         var name = EncodedDefinition.QueueOf(definition);
-        var queue = name.IsEmpty ? null : Find(name);
-        isMissing = !name.IsEmpty && queue is null;
+        if (name.IsEmpty)
+            return true;
+
+        Span<char> text = stackalloc char[MostNameBytes];
+        return Encoding.UTF8.TryGetChars(name, text, out var length)
+            && _queues.GetAlternateLookup<ReadOnlySpan<char>>().TryGetValue(text[..length], out queue);
+    }
+
+    /// <summary>Adds a queue with the lowest number that is free.</summary>
+    public TaskQueue Add(string name, QueueLimits limits)
+    {
+        TaskQueue?[] numbered = _numbered.Length == Count ? [.. _numbered, null] : [.. _numbered];
+        var queue = new TaskQueue(name, Array.IndexOf(numbered, null)) { Limits = limits };
+        numbered[queue.Number] = queue;
+        Replace(numbered);
         return queue;
     }
 
-    /// <summary>Whether the queue in this definition exists.</summary>
-    public bool Has(ReadOnlySpan<byte> definition)
+    public void Remove(TaskQueue queue) => Replace([.. _numbered.Select(other => other == queue ? null : other)]);
+
+    /// <summary>Returns a table that keeps the present queues under their numbers, even if they are deleted.</summary>
+    public QueueTable Copy() => new() { _queues = _queues, _numbered = _numbered };
+
+    private void Replace(TaskQueue?[] numbered)
     {
-        Of(definition, out var isMissing);
-        return !isMissing;
-    }
-
-    /// <summary>Whether the queue holds nothing back, because it has no limits and is not paused.</summary>
-    public bool IsOpen(ReadOnlySpan<byte> name) => Find(name) is { Limits.AreNone: true };
-
-    public void Add(TaskQueue queue) =>
-        _queues = _queues.Append(new(queue.Name, queue)).ToDictionary(StringComparer.Ordinal);
-
-    public void Remove(TaskQueue queue) =>
-        _queues = _queues.Where(other => other.Value != queue).ToDictionary(StringComparer.Ordinal);
-
-    /// <summary>
-    /// Updates the counts after a change of a task. Null means that the task did not exist before, or does not exist
-    /// any more.
-    /// </summary>
-    public void CountChanged(TaskRecord? before, TaskRecord? after)
-    {
-        if (_queues.Count == 0)
-            return;
-
-        var former = before is null ? null : Of(before);
-        var queue = after is null ? null : after.Definition == before?.Definition ? former : Of(after);
-        queue?.Count(queue == former ? before : null, after);
-        if (queue != former)
-            former?.Count(before, null);
-    }
-
-    private TaskQueue? Find(ReadOnlySpan<byte> name)
-    {
-        if (_queues.Count == 0)
-            return null;
-        Span<char> text = stackalloc char[MostNameBytes];
-        return Encoding.UTF8.TryGetChars(name, text, out var length)
-            && _queues.GetAlternateLookup<ReadOnlySpan<char>>().TryGetValue(text[..length], out var queue)
-                ? queue
-                : null;
+        _numbered = numbered;
+        _queues = numbered.OfType<TaskQueue>().ToDictionary(static queue => queue.Name, StringComparer.Ordinal);
     }
 }
 
@@ -198,7 +198,7 @@ internal static class QueueHandlers
             return new ApplyResult(ResultCode.TooManyQueues);
 
         if (queue is null)
-            tables.Queues.Add(new TaskQueue(command.Name) { Limits = limits });
+            tables.Queues.Add(command.Name, limits);
         else
             queue.Limits = limits;
         tables.Observers.QueueChanged();
@@ -245,7 +245,7 @@ internal static class QueueFormat
     };
 
     /// <exception cref="InvalidDataException">The limits are invalid.</exception>
-    public static TaskQueue QueueOf(QueueMessage message)
+    public static void Load(QueueTable queues, QueueMessage message)
     {
         var limits = new QueueLimits
         {
@@ -253,8 +253,8 @@ internal static class QueueFormat
             MaxPerSecond = message.MaxPerSecond,
             IsPaused = message.Paused,
         };
-        return limits.AreValid
-            ? new TaskQueue(message.Name) { Limits = limits, Waiting = message.Waiting }
-            : throw new InvalidDataException($"Queue {message.Name} of the snapshot has limits that none can have.");
+        if (!limits.AreValid)
+            throw new InvalidDataException($"Queue {message.Name} of the snapshot has invalid limits.");
+        queues.Add(message.Name, limits).Waiting = message.Waiting;
     }
 }

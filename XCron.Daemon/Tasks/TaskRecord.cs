@@ -17,6 +17,12 @@ internal sealed record TaskRecord
     /// <summary>The encoded TaskDefinition; the array never changes, an update brings another.</summary>
     public required byte[] Definition { get; init; }
 
+    /// <summary>
+    /// The queue that the definition names, or null for the default queue. A snapshot replaces all queues, so read the
+    /// task again to see the current limits.
+    /// </summary>
+    public TaskQueue? Queue { get; init; }
+
     /// <summary>Rises with every change, so that a claim that is based on an older record is not granted.</summary>
     public required long Revision { get; init; }
 

@@ -20,12 +20,19 @@ internal ref struct WireReader(ReadOnlySpan<byte> bytes)
 
     public readonly bool AtEnd => _rest.IsEmpty;
 
+    /// <summary>The bytes that have not been read yet.</summary>
+    public readonly ReadOnlySpan<byte> Rest => _rest;
+
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public uint ReadTag()
     {
         var tag = ReadVarint();
         return tag is 0 or > uint.MaxValue ? throw NoTag(tag) : (uint)tag;
     }
+
+    /// <summary>Reads the next tag only if it is this one. For fields with a number below 16.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    public bool TryReadTag(uint tag) => !AtEnd && _rest[0] == tag && ReadTag() == tag;
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public ulong ReadVarint()
@@ -133,15 +140,23 @@ internal ref struct WireWriter(Span<byte> destination)
     public void WriteBytes(int field, ReadOnlySpan<byte> value)
     {
         WriteLength(field, value.Length);
-        value.CopyTo(_destination[Written..]);
-        Written += value.Length;
+        Write(value);
+    }
+
+    public void Write(ReadOnlySpan<byte> bytes)
+    {
+        bytes.CopyTo(_destination[Written..]);
+        Written += bytes.Length;
     }
 
     public void WriteVarint(ulong value)
     {
+        var room = _destination[Written..];
+        var length = 0;
         for (; value >= 0x80; value >>= 7)
-            _destination[Written++] = (byte)(value | 0x80);
-        _destination[Written++] = (byte)value;
+            room[length++] = (byte)(value | 0x80);
+        room[length] = (byte)value;
+        Written += length + 1;
     }
 }
 

@@ -120,7 +120,7 @@ internal sealed class ImportEndpoint(ApiServices services, TaskValidator validat
 
         if (line.Name.Length > 0 && services.Tasks.FindByName(line.Name) is not null)
             return ResultCode.NameTaken;
-        return services.Tasks.Queues.Has(line.Task.Definition.Span) ? ResultCode.Ok : ResultCode.NoSuchQueue;
+        return services.Tasks.Queues.TryFind(line.Task.Definition.Span, out _) ? ResultCode.Ok : ResultCode.NoSuchQueue;
     }
 
     private bool IsThere(ImportTask task) =>

@@ -163,7 +163,8 @@ internal readonly record struct TaskPlace(TaskOrder Order, long Key, ReadOnlyMem
         {
             TaskOrder.NextRun => TaskAnswer.NextRunMs(task) is var nextMs and not 0 ? nextMs : long.MaxValue,
             TaskOrder.Name => 1,
-            TaskOrder.LastFailure => task.FailCount == 0 ? 0 : -(task.ToRecord().History?.LastFailureMs() ?? 0),
+            TaskOrder.LastFailure =>
+                task.FailCount == 0 ? 0 : -(task.ToRecord(queue: null).History?.LastFailureMs() ?? 0),
             _ => 0,
         };
         return new TaskPlace(order, key, default, task.Id);
@@ -336,7 +337,8 @@ internal sealed class TaskSearch(ITaskReader tasks, TaskFilter filter, TaskOrder
         if ((after is null || place.CompareTo(after.Value) > 0) && filter.Matches(task))
         {
             place = place with { Name = place.Name.ToArray() };
-            _first.Add((task.MessageBytes <= MaxBytes / limit ? task.ToRecord() : null, place), place);
+            var record = task.MessageBytes <= MaxBytes / limit ? task.ToRecord(tasks.Queues.Of(task.Definition)) : null;
+            _first.Add((record, place), place);
         }
 
         return true;

@@ -67,7 +67,7 @@ internal sealed class TaskAnswer(ApiServices services)
 
     /// <inheritdoc cref="StateOf(TaskRecord, TimeProvider)"/>
     public static string StateOf(in TaskFrame task, TimeProvider time) => task.IsRunning
-        ? StateOf(task.ToRecord(), time)
+        ? StateOf(task.ToRecord(queue: null), time)
         : StateOf(task.Definition, task.Phase, isRunning: false, NextRunMs(task), time);
 
     /// <summary>The state of a task, independent of the current time.</summary>

@@ -125,7 +125,7 @@ internal sealed class SetQueueEndpoint(ApiServices services) : IApiEndpoint
     }
 
     private void Write(Utf8JsonWriter json, string name) =>
-        QueueAnswer.Write(json, services.Tasks.Queues.Find(name) ?? new TaskQueue(name));
+        QueueAnswer.Write(json, services.Tasks.Queues.Find(name) ?? new TaskQueue(name, number: 0));
 }
 
 /// <summary>POST /xcron/deleteQueue.</summary>

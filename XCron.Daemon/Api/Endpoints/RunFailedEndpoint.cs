@@ -162,7 +162,7 @@ internal sealed class RunFailedEndpoint(ApiServices services) : IApiEndpoint
         {
             if (new TaskFrame(scan.Frame).FailCount == 0)
                 continue;
-            var task = new TaskFrame(scan.Frame).ToRecord();
+            var task = new TaskFrame(scan.Frame).ToRecord(queue: null);
             yield return recent.Remove(task.Id, out var runs)
                 ? [.. runs.UnionBy(TaskRun.AllOf(task), static run => run.Place.Sequence)]
                 : [.. TaskRun.AllOf(task)];

@@ -142,7 +142,7 @@ internal sealed class TaskFilter
 
     public bool Matches(in TaskFrame task) =>
         (State is null || TaskAnswer.StateOf(task, Time!) == State) &&
-        (!HasFailed || (task.FailCount > 0 && task.ToRecord().HasFailed)) &&
+        (!HasFailed || (task.FailCount > 0 && task.ToRecord(queue: null).HasFailed)) &&
         (!NeedsDefinition || Matches(task.Definition));
 
     private bool Matches(ReadOnlySpan<byte> definition)

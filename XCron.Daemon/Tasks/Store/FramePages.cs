@@ -4,15 +4,15 @@ using System.Numerics;
 namespace XCron.Daemon.Tasks.Store;
 
 /// <summary>
-/// The records of one shard in the format of a snapshot. Each record is a frame (the length and the message), which is
-/// appended to a page and never modified. A place consists of the number of a page and an offset. Not thread-safe,
-/// except for the bytes of retained pages.
+/// The records of one shard. Each record is a <see cref="TaskFrame"/>, or a <see cref="PackedFrame"/> if its task is in
+/// a named queue. It is appended to a page and never modified. A place consists of the number of a page and an offset.
+/// Not thread-safe, except for the bytes of retained pages.
 /// </summary>
 /// <remarks>
 /// A large task is kept beside the pages, as its decoded record. A run reads and changes its task a dozen times. If
 /// each of these copied a large body, the garbage collector could not keep up in a small container.
 /// </remarks>
-internal sealed class FramePages
+internal sealed class FramePages(QueueTable queues)
 {
     private const int OffsetBits = 17;
     private const int LargestPage = 1 << OffsetBits;
@@ -37,8 +37,8 @@ internal sealed class FramePages
     public long Bytes { get; private set; }
 
     public StoredTask this[uint place] => place >= FirstLarge
-        ? new(default, _large[(int)(place - FirstLarge)])
-        : new(_pages[place >> OffsetBits]!.FrameAt((int)(place & (LargestPage - 1))), null);
+        ? new(default, _large[(int)(place - FirstLarge)], queues)
+        : new(BytesAt(place), null, queues);
 
     /// <summary>Adds a task and returns its place.</summary>
     public uint Add(TaskRecord record)
@@ -46,17 +46,30 @@ internal sealed class FramePages
         var encoder = new TaskFrame.Encoder(record);
         if (encoder.FrameBytes > LongestFrame)
             return AddLarge(new LargeTask(record, encoder.FrameBytes));
-        encoder.WriteTo(Reserve(encoder.FrameBytes, out var place));
-        return place;
+        Span<byte> frame = stackalloc byte[encoder.FrameBytes];
+        encoder.WriteTo(frame);
+        return Add(frame, record.Queue);
     }
 
     /// <inheritdoc cref="Add(TaskRecord)"/>
-    public uint Add(ReadOnlySpan<byte> frame)
+    public uint Add(ReadOnlySpan<byte> frame, TaskQueue? queue)
     {
         if (frame.Length > LongestFrame)
-            return Add(new TaskFrame(frame).ToRecord());
-        frame.CopyTo(Reserve(frame.Length, out var place));
+            return AddLarge(new LargeTask(new TaskFrame(frame).ToRecord(queue), frame.Length));
+        if (queue is null)
+            return Append(frame);
+
+        var packed = new PackedFrame(frame, queue);
+        packed.WritePacked(Reserve(packed.PackedBytes, out var place));
         return place;
+    }
+
+    /// <summary>Moves a frame to the page that is being written. Returns its new place.</summary>
+    public uint Move(uint place)
+    {
+        var moved = Append(BytesAt(place));
+        Drop(place);
+        return moved;
     }
 
     /// <summary>The task at this place is no longer in use.</summary>
@@ -70,7 +83,7 @@ internal sealed class FramePages
 
         var number = (int)(place >> OffsetBits);
         var page = _pages[number]!;
-        var bytes = this[place].FrameBytes;
+        var bytes = BytesAt(place).Length;
         page.Live -= bytes;
         _live -= bytes;
         if (page.Live == 0 && number != _open)
@@ -102,12 +115,16 @@ internal sealed class FramePages
     }
 
     /// <summary>Enumerates the frames of a page, including outdated ones. Start with an offset of 0.</summary>
-    public bool Next(int number, ref int offset, out uint place, out ReadOnlySpan<byte> frame)
+    public bool Next(int number, ref int offset, out uint place, out TaskId id)
     {
-        place = ((uint)number << OffsetBits) | (uint)offset;
-        frame = _pages[number] is { } page && offset < page.Written ? page.FrameAt(offset) : default;
-        offset += frame.Length;
-        return !frame.IsEmpty;
+        (place, id) = (((uint)number << OffsetBits) | (uint)offset, default);
+        if (_pages[number] is not { } page || offset == page.Written)
+            return false;
+
+        var stored = page.FrameAt(offset);
+        id = PackedFrame.Is(stored) ? PackedFrame.IdOf(stored) : TaskFrame.IdOf(stored);
+        offset += stored.Length;
+        return true;
     }
 
     /// <summary>Returns a copy for reading, which later writes do not change. The caller must release it.</summary>
@@ -115,7 +132,7 @@ internal sealed class FramePages
     {
         foreach (var page in _pages)
             page?.Hold();
-        var copy = new FramePages { _pages = [.. _pages] };
+        var copy = new FramePages(queues.Copy()) { _pages = [.. _pages] };
         copy._large.AddRange(_large);
         return copy;
     }
@@ -124,6 +141,15 @@ internal sealed class FramePages
     {
         foreach (var page in _pages)
             page?.Release();
+    }
+
+    private ReadOnlySpan<byte> BytesAt(uint place) =>
+        _pages[place >> OffsetBits]!.FrameAt((int)(place & (LargestPage - 1)));
+
+    private uint Append(ReadOnlySpan<byte> stored)
+    {
+        stored.CopyTo(Reserve(stored.Length, out var place));
+        return place;
     }
 
     private uint AddLarge(LargeTask task)
@@ -199,29 +225,37 @@ internal sealed class FramePages
     }
 }
 
-/// <summary>A frame or a large task. Valid only while the shard is locked or the page is retained.</summary>
-internal readonly ref struct StoredTask(ReadOnlySpan<byte> frame, LargeTask? large)
+/// <summary>
+/// A frame, a packed frame or a large task. Valid only while the shard is locked or the page is retained.
+/// </summary>
+internal readonly ref struct StoredTask(ReadOnlySpan<byte> stored, LargeTask? large, QueueTable queues)
 {
-    private readonly ReadOnlySpan<byte> _frame = frame;
+    private readonly ReadOnlySpan<byte> _stored = stored;
 
-    public TaskId Id => large?.Record.Id ?? TaskFrame.IdOf(_frame);
+    public bool IsNew => large?.Record.IsNew ?? (IsPacked ? Packed.IsNew() : new TaskFrame(_stored).IsNew);
 
-    public bool IsNew => large?.Record.IsNew ?? new TaskFrame(_frame).IsNew;
+    public ReadOnlySpan<byte> Definition =>
+        large?.Record.Definition ?? (IsPacked ? Packed.ToDefinition() : new TaskFrame(_stored).Definition);
 
-    public ReadOnlySpan<byte> Definition => large?.Record.Definition ?? new TaskFrame(_frame).Definition;
+    public int FrameBytes => large?.FrameBytes ?? (IsPacked ? Packed.FrameBytes : _stored.Length);
 
-    public int FrameBytes => large?.FrameBytes ?? _frame.Length;
+    private bool IsPacked => PackedFrame.Is(_stored);
 
-    public TaskRecord ToRecord() => large?.Record ?? new TaskFrame(_frame).ToRecord();
+    private PackedFrame Packed => new(_stored, queues);
+
+    public TaskRecord ToRecord() =>
+        large?.Record ?? (IsPacked ? Packed.ToRecord() : new TaskFrame(_stored).ToRecord(queue: null));
 
     /// <summary>Writes the frame and returns its length.</summary>
     public int CopyTo(Span<byte> room)
     {
-        if (large is null)
-            _frame.CopyTo(room);
-        else
+        if (large is not null)
             new TaskFrame.Encoder(large.Record).WriteTo(room);
-        return FrameBytes;
+        else if (IsPacked)
+            return Packed.WriteFrame(room);
+        else
+            _stored.CopyTo(room);
+        return large?.FrameBytes ?? _stored.Length;
     }
 }
 

@@ -57,6 +57,14 @@ internal sealed class PlaceIndex
         return None;
     }
 
+    /// <summary>Changes the place of a task that is in the index.</summary>
+    public void Move(TaskId id, uint place)
+    {
+        var block = _blocks[BlockOf(id)];
+        ref var entry = ref block.Entries[block.Find(id)];
+        entry = entry with { Place = place };
+    }
+
     /// <summary>Removes a task. Returns its place, or <see cref="None"/>.</summary>
     public uint Remove(TaskId id)
     {
@@ -75,8 +83,11 @@ internal sealed class PlaceIndex
         return place;
     }
 
-    /// <summary>Copies the places of the next tasks after an id that may be due by a time, as many as fit.</summary>
-    public int CopyAfter(TaskId after, Span<uint> places, long dueByMs)
+    /// <summary>
+    /// Copies the places of the next tasks after an id that may be due by a time, as many as fit. Advances the id to
+    /// the last of them.
+    /// </summary>
+    public int CopyAfter(ref TaskId after, Span<uint> places, long dueByMs)
     {
         var dueBySecond = dueByMs / 1000;
         var number = Math.Max(0, BlockOf(after));
@@ -90,7 +101,7 @@ internal sealed class PlaceIndex
             {
                 if (entry.DueSecond > dueBySecond)
                     continue;
-                places[copied++] = entry.Place;
+                (places[copied++], after) = (entry.Place, entry.Task);
                 if (copied == places.Length)
                     return copied;
             }

@@ -10,9 +10,10 @@ namespace XCron.Daemon.Tasks.Store;
 /// </summary>
 internal readonly ref struct TaskFrame
 {
-    private const uint IdTag = (TaskRecordMessage.TaskIdFieldNumber << 3) | WireTag.Varint;
-    private const uint CreateTimeTag = (TaskRecordMessage.CreateTimeMsFieldNumber << 3) | WireTag.Varint;
-    private const uint DefinitionTag = (TaskRecordMessage.DefinitionFieldNumber << 3) | WireTag.Bytes;
+    public const uint IdTag = (TaskRecordMessage.TaskIdFieldNumber << 3) | WireTag.Varint;
+    public const uint CreateTimeTag = (TaskRecordMessage.CreateTimeMsFieldNumber << 3) | WireTag.Varint;
+    public const uint DefinitionTag = (TaskRecordMessage.DefinitionFieldNumber << 3) | WireTag.Bytes;
+
     private const uint RevisionTag = (TaskRecordMessage.RevisionFieldNumber << 3) | WireTag.Varint;
     private const uint PhaseTag = (TaskRecordMessage.PhaseFieldNumber << 3) | WireTag.Varint;
     private const uint NextDueTag = (TaskRecordMessage.NextDueMsFieldNumber << 3) | WireTag.Varint;
@@ -151,18 +152,20 @@ internal readonly ref struct TaskFrame
         return new TaskId((long)reader.ReadVarint());
     }
 
-    public TaskRecord ToRecord() => IsNew
+    /// <param name="queue">The queue that the definition names. Callers that only read the runs pass null.</param>
+    public TaskRecord ToRecord(TaskQueue? queue) => IsNew
         ? new TaskRecord
         {
             Id = Id,
             CreateTimeMs = _createTimeMs,
             Definition = Definition.ToArray(),
+            Queue = queue,
             Revision = Revision,
             Phase = Phase,
             NextDueMs = NextDueMs,
             NextDelayMs = (int)NextDelayMs,
         }
-        : SnapshotFormat.RecordOf(TaskRecordMessage.Parser.ParseFrom(_message));
+        : SnapshotFormat.RecordOf(TaskRecordMessage.Parser.ParseFrom(_message), queue);
 
     public static byte[] ToBytes(TaskRecord record)
     {

@@ -19,11 +19,14 @@ internal sealed class TaskStore
     public TaskStore()
     {
         for (var shard = 0; shard < _shards.Length; shard++)
-            _shards[shard] = new TaskShard(new ShardId(shard));
+            _shards[shard] = new TaskShard(new ShardId(shard), Queues);
         Names = new NameIndex(this);
     }
 
     public NameIndex Names { get; }
+
+    /// <summary>Stored tasks refer to these queues. So a queue can only be removed when it has no tasks.</summary>
+    public QueueTable Queues { get; } = new();
 
     /// <summary>The number of tasks. Exact on the applier's thread.</summary>
     public int Count
@@ -73,8 +76,8 @@ internal sealed class TaskStore
     public void Remove(TaskId id) => ShardOf(id).Remove(id, _freezes);
 
     /// <summary>Adds a frame from a snapshot. False if its id is not higher than all others in the shard.</summary>
-    public bool TryAppend(TaskId id, ReadOnlySpan<byte> frame, long earliestRunMs) =>
-        ShardOf(id).TryAppend(id, frame, earliestRunMs);
+    public bool TryAppend(TaskId id, ReadOnlySpan<byte> frame, TaskQueue? queue, long earliestRunMs) =>
+        ShardOf(id).TryAppend(id, frame, queue, earliestRunMs);
 
     /// <summary>
     /// Freezes all tasks as they are now, until the result is disposed. Can be called from any thread. A change in
@@ -99,11 +102,11 @@ internal sealed class TaskStore
 }
 
 /// <summary>One of the 256 shards with its lock. Creates records when they are needed.</summary>
-internal sealed class TaskShard(ShardId shard)
+internal sealed class TaskShard(ShardId shard, QueueTable queues)
 {
     private readonly Lock _lock = new();
     private readonly PlaceIndex _places = new();
-    private readonly FramePages _pages = new();
+    private readonly FramePages _pages = new(queues);
 
     // Written under the lock, read without it.
     private int _count;
@@ -142,7 +145,7 @@ internal sealed class TaskShard(ShardId shard)
         {
             while (true)
             {
-                var count = _places.CopyAfter(after, places, dueByMs);
+                var count = _places.CopyAfter(ref after, places, dueByMs);
                 foreach (var place in places[..count])
                 {
                     var task = _pages[place];
@@ -153,7 +156,6 @@ internal sealed class TaskShard(ShardId shard)
 
                 if (count < places.Length)
                     return copied;
-                after = _pages[places[^1]].Id;
             }
         }
     }
@@ -183,13 +185,13 @@ internal sealed class TaskShard(ShardId shard)
     }
 
     /// <summary>Adds a frame. False if its id is not higher than all others.</summary>
-    public bool TryAppend(TaskId id, ReadOnlySpan<byte> frame, long earliestRunMs)
+    public bool TryAppend(TaskId id, ReadOnlySpan<byte> frame, TaskQueue? queue, long earliestRunMs)
     {
         lock (_lock)
         {
             if (id.CompareTo(_places.Last) <= 0)
                 return false;
-            _places.Set(id, _pages.Add(frame), earliestRunMs);
+            _places.Set(id, _pages.Add(frame, queue), earliestRunMs);
             ShowFigures();
             return true;
         }
@@ -231,14 +233,11 @@ internal sealed class TaskShard(ShardId shard)
     /// <summary>Moves all frames that are in use out of a page, so that the page can be freed.</summary>
     private void Clear(int page)
     {
-        for (var offset = 0; _pages.Next(page, ref offset, out var place, out var frame);)
+        for (var offset = 0; _pages.Next(page, ref offset, out var place, out var id);)
         {
             // Only frames in the index are in use. Others are old versions of a task, or belong to a deleted one.
-            var id = TaskFrame.IdOf(frame);
-            if (_places.Find(id) != place)
-                continue;
-            _places.Set(id, _pages.Add(frame), new TaskFrame(frame).EarliestRunMs);
-            _pages.Drop(place);
+            if (_places.Find(id) == place)
+                _places.Move(id, _pages.Move(place));
         }
     }
 
