@@ -130,15 +130,15 @@ internal sealed class AlertFormatTests
         }
     }
 
-    [TestCase("slack", 2900)]
-    [TestCase("dingtalk", 15_000)]
+    [TestCase("slack", 3900)]
+    [TestCase("dingtalk", 20_000)]
     [TestCase("feishu", 20_000)]
     public void No_message_is_larger_than_its_product_takes(string product, int mostBytes)
     {
         var many = Enumerable.Range(1, 500).Select(id => Failing(id, $"task-{id}", new string('错', 250))).ToArray();
         var notice = Write($"{product}+https://a.test/", AlertMessage.Compose(State(many), 0, Options)!);
 
-        Assert.That(notice.Body.Length, Is.LessThan(mostBytes + 1000));
+        Assert.That(notice.Body.Length, Is.LessThan(mostBytes));
     }
 
     [TestCase("dingtalk", """{"errcode":0,"errmsg":"ok"}""", "")]
@@ -173,8 +173,19 @@ internal sealed class AlertFormatTests
         });
 
         Assert.That(isAddress);
-        Assert.That((answer.IsOk, answer.Error), Is.EqualTo((false, "HTTP 404: no_service for …")));
-        Assert.That(answer.Text, Is.EqualTo("no_service for …"));
+        Assert.That((answer.IsOk, answer.Error), Is.EqualTo((false, "HTTP 404: no_service for ***")));
+        Assert.That(answer.Text, Is.EqualTo("no_service for ***"));
+    }
+
+    [TestCase("bad token abc/def+ghi=", "bad token ***")]
+    [TestCase("bad token abc%2fdef%2bghi%3d", "bad token ***")]
+    [TestCase("""{"token":"abc\/def+ghi="}""", """{"token":"***"}""")]
+    [TestCase("cut after abc/def+g", "cut after ***")]
+    public void A_secret_is_hidden_however_the_response_writes_it(string response, string shown)
+    {
+        Assert.That(AlertAddress.TryParse("https://a.test/hook?token=abc%2Fdef%2Bghi%3D", out var to));
+
+        Assert.That(to!.Redact(response), Is.EqualTo(shown));
     }
 
     [Test]

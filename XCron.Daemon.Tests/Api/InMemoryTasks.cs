@@ -23,7 +23,7 @@ internal sealed class InMemoryTasks : ITaskReader
 
     public AlertState Alerts { get; set; } = new();
 
-    public IReadOnlyList<FailedRun> Failures => [];
+    public FailureLog Failures { get; } = new();
 
     public QueueTable Queues { get; } = new();
 

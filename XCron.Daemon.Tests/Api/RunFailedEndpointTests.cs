@@ -35,8 +35,10 @@ internal sealed class RunFailedEndpointTests
 
         using (Assert.EnterMultipleScope())
         {
-            Assert.That(first.Data.GetRawText(), Is.EqualTo("""{"started":3,"existing":0,"refused":0,"errors":[]}"""));
-            Assert.That(again.Data.GetRawText(), Is.EqualTo("""{"started":0,"existing":3,"refused":0,"errors":[]}"""));
+            Assert.That(
+                first.Data.GetRawText(),
+                Is.EqualTo("""{"started":3,"existing":0,"refused":0,"complete":true,"errors":[]}"""));
+            Assert.That(Counts(again), Is.EqualTo((0, 3, 0)));
             Assert.That(open.Select(static run => run.ScheduledMs).Order(), Is.EqualTo(times));
             Assert.That(open.Select(static run => run.Attempt), Is.All.Zero, "each waits for its turn");
             Assert.That(_state.FindByName("b")!.Runs, Is.Null, "of another queue");
@@ -142,6 +144,44 @@ internal sealed class RunFailedEndpointTests
 
         Assert.That((Counts(first), run.ScheduledMs), Is.EqualTo(((1, 0, 0), times[0])));
         Assert.That(Counts(await _host.PostAsync(Call, oldest)), Is.EqualTo((0, 1, 0)));
+    }
+
+    [Test]
+    public async Task After_a_restart_forgotten_runs_are_repeated_unless_they_were_before()
+    {
+        var times = await FailAsync("a", "http://a.test/x", "default", times: RunHistory.Kept + 2);
+        await _host.PostAsync(Call, $$"""{"until":"{{times[1] / 1000}}"}""");
+        var run = _state.FindByName("a")!.Run!;
+        await ClaimAsync("a", new ClaimRun { Action = ClaimAction.Retry, RunSequence = run.Sequence });
+        await EndAsync("a", AttemptOutcome.Succeeded);
+        await FailAsync("a", "http://a.test/x", "default", times: RunHistory.Kept);
+        var (snapshot, nowMs) = (await StateFixture.SnapshotOf(_state), _host.Time.NowMs);
+
+        _host = new ApiHost(state: _state = ApiHost.NewState());
+        _host.Time.NowMs = nowMs;
+        await _state.RestoreAsync(new MemoryStream(snapshot), default);
+        var answer = await _host.PostAsync(Call, $$"""{"until":"{{times[2] / 1000}}"}""");
+
+        Assert.That(answer.Data.GetProperty("started").GetInt32(), Is.EqualTo(1), answer.Text);
+        Assert.That(_state.FindByName("a")!.Run!.ScheduledMs, Is.EqualTo(times[1]));
+    }
+
+    [Test]
+    public async Task The_response_says_so_if_selected_runs_may_have_been_forgotten()
+    {
+        var running = new RunningHost();
+        var task = await running.CreateAsync("a", "http://a.test/");
+        for (var run = 0; run <= FailureLog.Kept; run++)
+            running.Run(task, httpStatus: 503);
+
+        // No run has this error, so nothing is started.
+        async Task<bool> IsCompleteAsync(string more) =>
+            (await running.Host.PostAsync(Call, $$"""{"error":"none",{{more}}}"""))
+            .Data.GetProperty("complete").GetBoolean();
+
+        Assert.That(await IsCompleteAsync("\"since\":\"1\""), Is.False);
+        Assert.That(await IsCompleteAsync("\"since\":\"1800010000\""), Is.True);
+        Assert.That(await IsCompleteAsync("\"url_prefix\":\"http://b.test/\""), Is.True);
     }
 
     [Test]

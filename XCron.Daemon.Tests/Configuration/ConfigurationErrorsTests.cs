@@ -47,6 +47,9 @@ internal sealed class ConfigurationErrorsTests
         + "\"10.0.0.0/8\".")]
     [TestCase("http_port = 1\nhttp_port = 2",
         "2: The key `http_port` is already defined at (1,1) with `http_port = 1` and cannot be redefined.")]
+    [TestCase("[alerts]\nto \"https://a.test/secret\"", "2: Expecting `=` after a key instead of \"…\".")]
+    [TestCase("api_keys = ['secret', 'other']\napi_keys = []",
+        "2: The key `api_keys` is already defined at (1,1) with `api_keys = ['…']` and cannot be redefined.")]
     [TestCase("http_port =\n", "1: Unexpected token end-of-line found while expecting a value.")]
     [TestCase("log.level = info", "1: Unexpected token `info` for a value.")]
     public void File_errors_say_line_key_value_and_what_would_be_right(string file, string error)

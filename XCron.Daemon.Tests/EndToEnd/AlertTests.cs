@@ -1,5 +1,7 @@
 using System.Globalization;
 using System.Net;
+using System.Security.Cryptography;
+using System.Text;
 using System.Text.Json;
 using XCron.Daemon.Alerts;
 using XCron.Daemon.Tasks;
@@ -15,6 +17,8 @@ internal sealed class AlertTests : DaemonFixture
     private const string Work = "/work";
 
     private static readonly string[] Hooks = ["/hook", "/slack", "/dingtalk", "/feishu", "/wecom"];
+
+    private static readonly byte[] SigningKey = [.. Enumerable.Range(1, 24).Select(static i => (byte)i)];
 
     private volatile bool _works;
 
@@ -39,6 +43,7 @@ internal sealed class AlertTests : DaemonFixture
         await Daemons.StartThreeAsync(_ =>
         [
             "--alerts.to", string.Join(',', to), "--alerts.console_url", "https://xcron.test", "--log.level", "trace",
+            "--callback.signing_secrets", $"whsec_{Convert.ToBase64String(SigningKey)}",
         ]);
     }
 
@@ -78,12 +83,35 @@ internal sealed class AlertTests : DaemonFixture
                 test.GetProperty("data").GetProperty("results").EnumerateArray()
                     .Select(static result => result.GetProperty("status").GetString()),
                 Is.EqualTo(Enumerable.Repeat("ok", Hooks.Length)), test.ToString());
+            foreach (var call in Receiver.Callbacks.Where(static call => call.Path != Work))
+                Assert.That(IsAccepted(call), $"{call.Path} would refuse {call.Body}");
             var messages = list.GetProperty("data").GetProperty("messages");
             Assert.That(messages.GetArrayLength(), Is.AtLeast(Hooks.Length), list.ToString());
             var said = $"{test}{list}{string.Concat(Daemons.All.Select(static daemon => daemon.Output))}";
             Assert.That(said, Does.Contain("(settle): run "), "the log says it too");
             Assert.That(said, Does.Not.Contain(Token).And.Not.Contain(Secret));
         }
+    }
+
+    /// <summary>Checks the form and the signature of a message as its product does.</summary>
+    private static bool IsAccepted(Callback call)
+    {
+        var body = JsonDocument.Parse(call.Body).RootElement;
+        string? Field(string name) => body.TryGetProperty(name, out var value) ? value.ToString() : null;
+        static string Sign(byte[] key, string text) =>
+            Convert.ToBase64String(HMACSHA256.HashData(key, Encoding.UTF8.GetBytes(text)));
+
+        return call.Query.Values.Contains(Token) && !call.Query.ContainsKey("secret") && call.Path switch
+        {
+            "/hook" => Field("incidents") is not null && call.Headers["webhook-signature"] == "v1," + Sign(
+                SigningKey, $"{call.Headers["webhook-id"]}.{call.Headers["webhook-timestamp"]}.{call.Body}"),
+            "/slack" => Field("text") is not null && Field("blocks") is not null,
+            "/dingtalk" => Field("msgtype") == "markdown"
+                && call.Query["sign"] == Sign(Encoding.UTF8.GetBytes(Secret), $"{call.Query["timestamp"]}\n{Secret}"),
+            "/feishu" => Field("msg_type") == "post"
+                && Field("sign") == Sign(Encoding.UTF8.GetBytes($"{Field("timestamp")}\n{Secret}"), ""),
+            _ => Field("msgtype") == "markdown",
+        };
     }
 
     /// <summary>The owner of the notifier's shard tells people: the worst case is that it runs the task too.</summary>

@@ -81,7 +81,10 @@ internal sealed class CallbackReceiver : IAsyncDisposable
             header => header.Key, header => header.Value.ToString(), StringComparer.OrdinalIgnoreCase);
         var nowMs = TimeProvider.System.GetUtcNow().ToUnixTimeMilliseconds();
         var text = Encoding.UTF8.GetString(body.ToArray());
-        var callback = new Callback(context.Request.Method, context.Request.Path, headers, text, nowMs);
+        var callback = new Callback(context.Request.Method, context.Request.Path, headers, text, nowMs)
+        {
+            Query = context.Request.Query.ToDictionary(pair => pair.Key, pair => pair.Value.ToString()),
+        };
         _callbacks.Enqueue(callback);
         if (Delay > TimeSpan.Zero)
             await Task.Delay(Delay, TimeProvider.System, context.RequestAborted);
@@ -96,6 +99,8 @@ internal sealed class CallbackReceiver : IAsyncDisposable
 internal sealed record Callback(
     string Method, string Path, IReadOnlyDictionary<string, string> Headers, string Body, long ReceivedMs)
 {
+    public IReadOnlyDictionary<string, string> Query { get; init; } = new Dictionary<string, string>();
+
     public string RunId => Headers["X-Xcron-Run-Id"];
 
     public string TaskId => Headers["X-Xcron-Task-Id"];

@@ -30,18 +30,18 @@ internal sealed class TelemetryTests : DaemonFixture
     public async Task StopCollectorAsync() => await _collector.DisposeAsync();
 
     [Test]
-    public async Task Attempts_of_two_processes_hang_under_one_run_and_each_callback_under_its_attempt()
+    public async Task Attempts_of_two_nodes_hang_under_one_run_and_each_callback_under_its_attempt()
     {
         Receiver.Answer = _ => Receiver.Callbacks.Count == 1 ? HttpStatusCode.InternalServerError : HttpStatusCode.OK;
-        var daemon = await Daemons.StartOneAsync(prepare: Export);
-        var created = await daemon.PostAsync("/xcron/createTask", $$"""
+        await Daemons.StartThreeAsync(prepare: (daemon, _) => Export(daemon));
+        var created = await Daemons[0].PostAsync("/xcron/createTask", $$"""
             {"type":2,"format":"{{NowMs / 1000}}","name":"settle","retry":{"min_backoff":2},
              "callback":{"url":"{{Receiver.Url}}/pay?token=secret"} }
             """);
         Assert.That(created.GetProperty("code").GetInt32(), Is.Zero, created.ToString());
         await Receiver.WaitForAsync(1, Limit);
-        await daemon.StopAsync(Limit);
-        daemon.Start();
+        var task = (await Daemons[0].GetAsync("/xcron/queryTask?name=settle")).GetProperty("data");
+        await Daemons.All.Single(daemon => daemon.Address == $"{task.GetProperty("owner")}").StopAsync(Limit);
         var callbacks = await Receiver.WaitForAsync(2, Limit);
 
         var spans = await _collector.SpansAsync(3, Limit);
@@ -63,6 +63,7 @@ internal sealed class TelemetryTests : DaemonFixture
             Assert.That(
                 attempts.Select(static span => Number(span, "http.response.status_code")), Is.EqualTo([500, 200]));
             Assert.That(attempts.Select(static span => span.Status?.Code ?? 0), Is.EqualTo([2, 0]));
+            Assert.That(attempts.Select(static span => Text(span, "error.type")), Is.EqualTo(["500", null]));
             Assert.That(
                 attempts.Select(static span => Text(span, "url.full")), Is.All.EqualTo($"{Receiver.Url}/pay?*"));
         }
@@ -92,6 +93,35 @@ internal sealed class TelemetryTests : DaemonFixture
             Assert.That(run.Status.Code, Is.EqualTo(2));
             Assert.That(_collector.Metrics, Does.Contain("xcron.run.lateness"));
         }
+    }
+
+    [TestCase("OTEL_EXPORTER_OTLP_ENDPOINT= OTEL_EXPORTER_OTLP_TRACES_ENDPOINT=URL", true, false, false)]
+    [TestCase("OTEL_METRICS_EXPORTER=none", true, false, true)]
+    [TestCase("OTEL_TRACES_SAMPLER=parentbased_traceidratio OTEL_TRACES_SAMPLER_ARG=0", false, true, true)]
+    [TestCase("OTEL_SDK_DISABLED=true", false, false, false)]
+    public async Task The_standard_variables_choose_what_is_exported(
+        string variables, bool hasSpans, bool hasMetrics, bool hasLogs)
+    {
+        var daemon = await Daemons.StartOneAsync(prepare: daemon =>
+        {
+            Export(daemon);
+            foreach (var variable in variables.Replace("URL", _collector.Url).Split(' '))
+                daemon.Environment[variable.Split('=')[0]] = variable.Split('=')[1];
+        });
+        await daemon.CreateOneShotAsync(NowMs / 1000, $"{Receiver.Url}/pay");
+        await Receiver.WaitForAsync(1, Limit);
+        using var client = new HttpClient();
+        var prometheus = await client.GetStringAsync(new Uri($"http://127.0.0.1:{daemon.Ports.Monitor}/metrics"));
+
+        // A node exports the rest when it stops.
+        await daemon.StopAsync(Limit);
+
+        var spans = await _collector.SpansAsync(0, Limit);
+        Assert.That(
+            (spans.Length > 0, !_collector.Metrics.IsEmpty, !_collector.Logs.IsEmpty),
+            Is.EqualTo((hasSpans, hasMetrics, hasLogs)));
+        Assert.That(prometheus, Does.Contain("xcron_raft_term"));
+        Assert.That(daemon.Output, Does.Not.Contain("could not be sent"));
     }
 
     [Test]

@@ -340,7 +340,7 @@ internal sealed class CallbackSenderTests
 
         release.SetResult();
         await serving;
-        Assert.That(answer, Is.EqualTo(new CallbackAnswer { IsOk = false, Error = "timed out after 1.5 s" }));
+        Assert.That(answer, Is.EqualTo(RawTarget.NoResponse("timed out after 1.5 s", "timeout")));
     }
 
     [Test]
@@ -349,7 +349,7 @@ internal sealed class CallbackSenderTests
         var answer = await AnswerAsync("", token);
 
         Assert.That(answer, Is.EqualTo(
-            new CallbackAnswer { IsOk = false, Error = "connection closed before the response" }));
+            RawTarget.NoResponse("connection closed before the response", "response_ended")));
     }
 
     [Test]

@@ -55,7 +55,8 @@ internal sealed class MisbehavingTargetTests
             },
             token);
 
-        Assert.That(answer, Is.EqualTo(new CallbackAnswer { IsOk = false, Error = "connection reset" }));
+        Assert.That(
+            answer, Is.EqualTo(RawTarget.NoResponse("connection reset", "System.Net.Sockets.SocketException")));
     }
 
     [Test]
@@ -173,7 +174,7 @@ internal sealed class MisbehavingTargetTests
             },
             token);
 
-        Assert.That(answer, Is.EqualTo(new CallbackAnswer { IsOk = false, Error = error }));
+        Assert.That(answer, Is.EqualTo(RawTarget.NoResponse(error, "configuration_limit_exceeded")));
         Assert.That(written, Is.LessThan(SocketBufferBytes));
     }
 
@@ -211,7 +212,7 @@ internal sealed class MisbehavingTargetTests
             },
             token);
 
-        Assert.That(answer, Is.EqualTo(new CallbackAnswer { IsOk = false, Error = "timed out after 1.5 s" }));
+        Assert.That(answer, Is.EqualTo(RawTarget.NoResponse("timed out after 1.5 s", "timeout")));
     }
 
     [Test]
@@ -315,7 +316,7 @@ internal sealed class MisbehavingTargetTests
         release.SetResult();
         await serving;
 
-        Assert.That(answer, Is.EqualTo(new CallbackAnswer { IsOk = false, Error = "timed out after 1.5 s" }));
+        Assert.That(answer, Is.EqualTo(RawTarget.NoResponse("timed out after 1.5 s", "timeout")));
     }
 
     private async Task<CallbackAnswer> AnswerAsync(

@@ -32,9 +32,12 @@ internal sealed class QueueLinesTests
             {
                 var (turns, room) = (new List<long>(), random.Next(1, 40));
                 var first = dueById.Keys.OrderBy(task => (dueById[task], task)).Take(room).ToList();
-                lines.TakeTurns(turns, room);
+                lines.TakeTurns(room, (task, line) =>
+                {
+                    turns.Add(task);
+                    lines.Released(task, line);
+                });
                 Assert.That(turns, Is.EqualTo(first), $"step {step}");
-                turns.ForEach(lines.Released);
                 first.ForEach(task => dueById.Remove(task));
             }
 

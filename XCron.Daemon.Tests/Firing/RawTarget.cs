@@ -1,6 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 using System.Text;
+using XCron.Daemon.Firing;
 
 namespace XCron.Daemon.Tests.Firing;
 
@@ -14,6 +15,10 @@ internal sealed class RawTarget : IDisposable
     public int Port => ((IPEndPoint)_listener.LocalEndpoint).Port;
 
     public string Url => $"http://127.0.0.1:{Port}/hook?a=1";
+
+    /// <summary>What a sender reports if no response comes.</summary>
+    public static CallbackAnswer NoResponse(string error, string type) =>
+        new() { IsOk = false, Error = error, ErrorType = type };
 
     /// <summary>Takes a request of this many body bytes, sends the answer, and returns the request's text.</summary>
     public async Task<string> ServeAsync(

@@ -21,12 +21,13 @@ internal sealed class QueueLimitTests : IDisposable
     private readonly long _dueMs;
     private readonly List<(string Url, long Id, long Ms)> _calls = [];
     private Func<long> _answerMs = static () => 5;
+    private Func<long> _connectMs = static () => 0;
     private int _underWay;
     private int _mostUnderWay;
 
     public QueueLimitTests()
     {
-        _firing = new VirtualFiring(new FiringOptions(), AnswerAsync);
+        _firing = new VirtualFiring(new FiringOptions(), ConnectAsync);
         _dueMs = _firing.NowMs + 20_000;
     }
 
@@ -206,6 +207,34 @@ internal sealed class QueueLimitTests : IDisposable
         Assert.That(MostWithin(TimesOf(Queued), 10_000), Is.AtMost(1050));
     }
 
+    [TestCase(10)]
+    [TestCase(100)]
+    public void After_connecting_has_stalled_the_callbacks_do_not_go_out_all_at_once(int perSecond)
+    {
+        _connectMs = () => _firing.NowMs - _dueMs is >= 3000 and < 6000 ? _dueMs + 6000 - _firing.NowMs : 0;
+        Set(new SetQueue { Name = "pay", MaxPerSecond = perSecond });
+        CreateMany(1, 20 * perSecond, Queued, "pay");
+
+        _firing.GoOn(TimeSpan.FromSeconds(45));
+
+        Assert.That(_calls.Select(static call => call.Id), Is.Unique.And.Exactly(20 * perSecond).Items);
+        Assert.That(MostWithin(TimesOf(Queued), 10_000), Is.AtMost(10.5 * perSecond));
+    }
+
+    [Test]
+    public void The_rate_is_used_although_each_connection_takes_another_time()
+    {
+        var random = new Random(1);
+        _connectMs = () => random.Next(2) * random.Next(600);
+        Set(new SetQueue { Name = "pay", MaxPerSecond = 20 });
+        CreateMany(1, 1000, Queued, "pay");
+
+        _firing.GoOn(TimeSpan.FromSeconds(20 + 30));
+
+        Assert.That(TimesOf(Queued), Has.Count.AtLeast(0.9 * 20 * 30));
+        Assert.That(MostWithin(TimesOf(Queued), 10_000), Is.AtMost(210));
+    }
+
     [Test]
     public void A_slow_host_does_not_hold_back_the_runs_of_its_queue_for_other_hosts()
     {
@@ -289,7 +318,21 @@ internal sealed class QueueLimitTests : IDisposable
         _firing.Log.Create(id, dueMs, definition);
     }
 
-    private Task<HttpResponseMessage> AnswerAsync(HttpRequestMessage request, CancellationToken cancellationToken)
+    private async Task<HttpResponseMessage> ConnectAsync(HttpRequestMessage request, CancellationToken stopping)
+    {
+        if (_connectMs() is > 0 and var connectMs)
+        {
+            var connected = new TaskCompletionSource();
+            _firing.Agenda.After(connectMs, connected.SetResult);
+            await connected.Task;
+        }
+
+        await using (var connection = new CallbackStream(Stream.Null))
+            await connection.WriteAsync(new byte[1], stopping);
+        return await AnswerAsync(request);
+    }
+
+    private Task<HttpResponseMessage> AnswerAsync(HttpRequestMessage request)
     {
         var id = long.Parse(
             request.Headers.GetValues("X-Xcron-Task-Id").Single(), System.Globalization.CultureInfo.InvariantCulture);

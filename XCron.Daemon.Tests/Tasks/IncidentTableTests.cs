@@ -170,6 +170,28 @@ internal sealed class IncidentTableTests
     }
 
     [Test]
+    public void A_second_flood_is_counted_too_and_a_task_that_fails_again_after_it_is_named()
+    {
+        Tell(Ops, upTo: 0);
+        for (var id = 1; id <= IncidentTable.MostTasks + 5; id++)
+            FailOneShot(id);
+        var first = Alerts.News;
+        Tell(Ops, upTo: first);
+
+        for (var id = 2001; id <= 2000 + IncidentTable.MostTasks + 2; id++)
+            FailOneShot(id);
+        _fixture.Create(5000, name: "settlement");
+        RunOnce(5000, AttemptOutcome.Failed, 1000);
+        var more = Alerts.Incidents.Single(incident => incident.Kind == IncidentKind.MoreFailing);
+        var second = Alerts.News;
+        Tell(Ops, upTo: second);
+        RunOnce(5000, AttemptOutcome.Failed, 2000);
+
+        Assert.That((more.Opened > first, more.Count), Is.EqualTo((true, 3)));
+        Assert.That(Alerts.Incidents.Where(i => i.Opened > second).Select(i => i.Name), Is.EqualTo(["settlement"]));
+    }
+
+    [Test]
     public void What_a_node_reports_again_and_again_is_news_once_for_each_change()
     {
         Tell(Ops, upTo: 0);

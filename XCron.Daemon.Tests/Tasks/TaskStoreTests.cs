@@ -214,7 +214,7 @@ internal sealed class TaskStoreTests
     {
         var front = random.Next(record.Definition.Length + 1);
         random.NextBytes(record.Definition);
-        byte[] definition = [.. record.Definition[..front], .. queue.Field, .. record.Definition[front..]];
+        byte[] definition = [.. record.Definition[..front], .. queue.EncodedField, .. record.Definition[front..]];
         return record with { Definition = definition, Queue = queue };
     }
 

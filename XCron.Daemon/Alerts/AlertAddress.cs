@@ -2,6 +2,7 @@ using System.Buffers.Binary;
 using System.Diagnostics.CodeAnalysis;
 using System.Security.Cryptography;
 using System.Text;
+using XCron.Daemon.Firing;
 
 namespace XCron.Daemon.Alerts;
 
@@ -16,9 +17,6 @@ internal sealed class AlertAddress : IEquatable<AlertAddress>
 
     private const int MaxLength = 2048;
     private const string SecretParameter = "secret=";
-
-    /// <summary>Shorter parts of a URL, such as "send" or "v2", are no secrets.</summary>
-    private const int LeastSecretLength = 8;
 
     private static readonly (string Prefix, AlertProduct Product)[] Products =
     [
@@ -36,9 +34,8 @@ internal sealed class AlertAddress : IEquatable<AlertAddress>
         [
             .. url.AbsolutePath.Split('/')
                 .Concat(url.Query.Split('&').Select(static parameter => parameter[(parameter.IndexOf('=') + 1)..]))
-                .Append(secret)
-                .Where(static part => part.Length >= LeastSecretLength)
-                .OrderByDescending(static part => part.Length),
+                .SelectMany(static part => (string[])[part, Uri.UnescapeDataString(part)])
+                .Append(secret),
         ];
     }
 
@@ -76,8 +73,7 @@ internal sealed class AlertAddress : IEquatable<AlertAddress>
     }
 
     /// <summary>Removes secrets from a text.</summary>
-    public string Redact(string text) => _secrets.Aggregate(
-        text, static (rest, secret) => rest.Replace(secret, "…", StringComparison.OrdinalIgnoreCase));
+    public string Redact(string text) => FailureText.WithoutSecrets(text, _secrets);
 
     public bool Equals(AlertAddress? other) => other is not null && Product == other.Product && Url == other.Url;
 

@@ -86,7 +86,8 @@ internal sealed class Notifier(
 
     private async Task TellAsync(AlertMessage message, CancellationToken stopping)
     {
-        var answer = await send(message, $"alert-{message.UpTo}", stopping);
+        // The time makes the id unique if several clusters share an address, because each numbers its events from 1.
+        var answer = await send(message, $"alert-{message.Incidents[0].BeganMs}-{message.UpTo}", stopping);
         if (answer.IsCutOff)
             return;
         var record = RecordOf(answer.IsOk ? message.UpTo : 0);

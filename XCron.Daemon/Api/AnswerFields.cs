@@ -162,6 +162,7 @@ internal static class AnswerFields
             Always("started", FieldType.Integer, "The number of runs that are repeated now."),
             Always("existing", FieldType.Integer, "The number of runs that had already been repeated."),
             Always("refused", FieldType.Integer, "The number of runs that cannot be repeated."),
+            Always("complete", FieldType.Boolean, "False if xcron has forgotten failed runs that may match too."),
             List("errors", "The first ten runs that cannot be repeated.", new FieldTable(
                 "",
                 [

@@ -270,14 +270,7 @@ internal sealed class Lease(
         var isFinishing = IsFinishing;
         lock (_gate)
         {
-            // If the disks have just become slow, the renewals in progress show it first. If this process does not see
-            // its renewals, the next one follows after the request timeout, and the last results need another one.
-            var trip = isFinishing ? (RequestTimeout / 2) + (ownerTimeout / 4)
-                : _underWay is [var oldest, ..] ? time.GetElapsedTime(oldest.Proposed) : TimeSpan.Zero;
-            var hold = TimeSpan.FromTicks(Math.Clamp(
-                4 * Math.Max(trip.Ticks, _lastTrip.Ticks),
-                ownerTimeout.Ticks,
-                Math.Max(LongestHold.Ticks, ownerTimeout.Ticks)));
+            var hold = NextHold(isFinishing);
 
             // This value identifies the renewal, so it must be unique.
             _lastProposed = Math.Max(time.GetTimestamp(), _lastProposed + 1);
@@ -304,6 +297,19 @@ internal sealed class Lease(
             LimitRight();
             return renewal;
         }
+    }
+
+    /// <summary>Four round trips of a renewal, and at least the owner timeout.</summary>
+    private TimeSpan NextHold(bool isFinishing)
+    {
+        // A process that is finishing does not see its renewals. So the next one follows after the request timeout, and
+        // its last results need another one. For all others, the renewals in progress show first that disks are slow.
+        var needed = isFinishing ? ownerTimeout + (2 * RequestTimeout)
+            : _underWay is [var oldest, ..] ? 4 * time.GetElapsedTime(oldest.Proposed) : TimeSpan.Zero;
+        return TimeSpan.FromTicks(Math.Clamp(
+            Math.Max(needed.Ticks, 4 * _lastTrip.Ticks),
+            ownerTimeout.Ticks,
+            Math.Max(LongestHold.Ticks, ownerTimeout.Ticks)));
     }
 
     private void LimitRight()

@@ -174,7 +174,14 @@ internal sealed class TomlSettings
         _ => name!.ToString().Trim(),
     };
 
-    private static string Sentence(string message) => message.TrimEnd('.').Replace("␤", "end of line") + ".";
+    /// <summary>Leaves out the strings that the parser quotes from the file, because they can be secrets.</summary>
+    private static string Sentence(string message)
+    {
+        var (first, last) = (message.AsSpan().IndexOfAny('"', '\''), message.AsSpan().LastIndexOfAny('"', '\''));
+        if (last > first)
+            message = $"{message[..(first + 1)]}…{message[last..]}";
+        return message.TrimEnd('.').Replace("␤", "end of line") + ".";
+    }
 }
 
 /// <summary>

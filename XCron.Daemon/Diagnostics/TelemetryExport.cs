@@ -2,9 +2,11 @@ using System.Collections;
 using System.Diagnostics.Tracing;
 using System.Globalization;
 using System.Net;
-using OpenTelemetry;
+using OpenTelemetry.Exporter;
+using OpenTelemetry.Logs;
 using OpenTelemetry.Metrics;
 using OpenTelemetry.Resources;
+using OpenTelemetry.Trace;
 
 namespace XCron.Daemon.Diagnostics;
 
@@ -25,17 +27,17 @@ internal static class TelemetryExport
 
     private const string Prefix = "OTEL_";
 
+    /// <summary>How many spans or log records can wait for their export. The default is too low for bursts.</summary>
+    private const string MostWaiting = "16384";
+
     /// <param name="builder">The host of the process. Its configuration gets only OpenTelemetry's environment
     /// variables.</param>
     /// <param name="env">The label of the installation.</param>
     /// <param name="node">The address of this node, which distinguishes it from others.</param>
     public static void Add(IHostApplicationBuilder builder, string env, string node)
     {
-        var variables = Environment.GetEnvironmentVariables().Cast<DictionaryEntry>()
-            .Select(static variable => KeyValuePair.Create((string)variable.Key, (string?)variable.Value))
-            .Where(static variable => variable.Key.StartsWith(Prefix, StringComparison.Ordinal))
-            .ToDictionary();
-        builder.Configuration.AddInMemoryCollection(variables);
+        var variables = ReadVariables();
+        builder.Configuration.AddInMemoryCollection(variables!);
         var telemetry = builder.Services.AddOpenTelemetry()
             .ConfigureResource(resource => resource
                 .Clear()
@@ -46,16 +48,21 @@ internal static class TelemetryExport
                 .AddMeter(DaemonMetrics.MeterName, RaftMeter, RuntimeMeter)
                 .AddPrometheusExporter(exporter => exporter.ScopeInfoEnabled = false));
         var endpoints = variables.Where(static variable => IsEndpoint(variable.Key, variable.Value))
-            .Select(static variable => variable.Value!).ToArray();
+            .Select(static variable => variable.Value).ToArray();
         if (endpoints.Length == 0)
             return;
 
         HttpClient.DefaultProxy = new CollectorsOnly(endpoints, HttpClient.DefaultProxy);
         builder.Services.AddSingleton<ExportFailures>();
-        telemetry
-            .WithTracing(traces => traces.AddSource(SourceName))
-            .WithLogging(null, static logs => logs.IncludeFormattedMessage = true)
-            .UseOtlpExporter();
+        if (ExporterOf("TRACES", variables) is { } spanExporter)
+            telemetry.WithTracing(traces => traces.AddSource(SourceName).AddOtlpExporter("traces", spanExporter));
+        if (ExporterOf("METRICS", variables) is { } metricExporter)
+            telemetry.WithMetrics(metrics => metrics.AddOtlpExporter("metrics", metricExporter));
+        if (ExporterOf("LOGS", variables) is { } logExporter)
+        {
+            telemetry.WithLogging(
+                logs => logs.AddOtlpExporter("logs", logExporter), static logs => logs.IncludeFormattedMessage = true);
+        }
     }
 
     /// <summary>Starts to collect. Call this before other parts start, because earlier measurements are lost.</summary>
@@ -69,6 +76,53 @@ internal static class TelemetryExport
     public static bool IsEndpoint(string name, string? value) =>
         name.StartsWith("OTEL_EXPORTER_OTLP_", StringComparison.Ordinal)
         && name.EndsWith("ENDPOINT", StringComparison.Ordinal) && !string.IsNullOrWhiteSpace(value);
+
+    /// <summary>OpenTelemetry's environment variables, as the library is to see them.</summary>
+    private static Dictionary<string, string> ReadVariables()
+    {
+        var variables = Environment.GetEnvironmentVariables().Cast<DictionaryEntry>()
+            .Select(static variable => KeyValuePair.Create((string)variable.Key, $"{variable.Value}".Trim()))
+            .Where(static variable => variable.Key.StartsWith(Prefix, StringComparison.Ordinal) && variable.Value != "")
+            .ToDictionary();
+
+        // The library would also turn off the metrics for Prometheus.
+        if (variables.Remove("OTEL_SDK_DISABLED", out var text) && bool.TryParse(text, out var isOff) && isOff)
+            variables.Clear();
+
+        // Every run is the root of its trace. Its spans only appear to have a parent, because they get fixed ids.
+        if (variables.TryGetValue("OTEL_TRACES_SAMPLER", out var sampler))
+            variables["OTEL_TRACES_SAMPLER"] = sampler.Replace("parentbased_", "", StringComparison.OrdinalIgnoreCase);
+        variables.TryAdd("OTEL_BSP_MAX_QUEUE_SIZE", MostWaiting);
+        variables.TryAdd("OTEL_BLRP_MAX_QUEUE_SIZE", MostWaiting);
+        return variables;
+    }
+
+    /// <summary>
+    /// Returns the settings of one signal's exporter, or null if the signal is not exported. The library can read the
+    /// variables of single signals only if it exports all three.
+    /// </summary>
+    private static Action<OtlpExporterOptions>? ExporterOf(string signal, Dictionary<string, string> variables)
+    {
+        var isOn = !"none".Equals(
+            variables.GetValueOrDefault($"OTEL_{signal}_EXPORTER"), StringComparison.OrdinalIgnoreCase);
+        if (!isOn || (Own("ENDPOINT") is null && !variables.ContainsKey("OTEL_EXPORTER_OTLP_ENDPOINT")))
+            return null;
+
+        return exporter =>
+        {
+            if (Uri.TryCreate(Own("ENDPOINT"), UriKind.Absolute, out var endpoint))
+                exporter.Endpoint = endpoint;
+            if (Own("PROTOCOL") is { } protocol)
+                exporter.Protocol = protocol == "grpc" ? OtlpExportProtocol.Grpc : OtlpExportProtocol.HttpProtobuf;
+            if (Enum.TryParse<OtlpExportCompression>(Own("COMPRESSION"), ignoreCase: true, out var compression))
+                exporter.Compression = compression;
+            if (int.TryParse(Own("TIMEOUT"), CultureInfo.InvariantCulture, out var timeoutMs))
+                exporter.TimeoutMilliseconds = timeoutMs;
+            exporter.Headers = Own("HEADERS") ?? exporter.Headers;
+        };
+
+        string? Own(string setting) => variables.GetValueOrDefault($"OTEL_EXPORTER_OTLP_{signal}_{setting}");
+    }
 }
 
 /// <summary>

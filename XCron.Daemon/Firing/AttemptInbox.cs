@@ -81,7 +81,7 @@ internal sealed class AttemptInbox(TimeProvider time)
     /// <summary>Ends a ticket that is not sent and has no result.</summary>
     public void Drop(in AttemptTicket ticket)
     {
-        ticket.Pace?.Ended(wasSent: false);
+        ticket.Pace?.Ended(hasToken: false);
         Forget(ticket.Task.Value, ticket.RunSequence, ticket.Attempt);
     }
 

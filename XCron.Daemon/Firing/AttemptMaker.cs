@@ -43,9 +43,12 @@ internal sealed class AttemptMaker(
     /// queue again. It stops counting towards the limits at once. If it counted until a slow disk has recorded
     /// this, the queue would give back all its other attempts too.
     /// </summary>
-    public async Task<AttemptStep> ReturnAsync(AttemptTicket ticket, CancellationToken stopping)
+    public Task<AttemptStep> ReturnAsync(AttemptTicket ticket, CancellationToken stopping) =>
+        ReturnAsync(ticket, hasToken: false, stopping);
+
+    private async Task<AttemptStep> ReturnAsync(AttemptTicket ticket, bool hasToken, CancellationToken stopping)
     {
-        ticket.Pace?.Ended(wasSent: false);
+        ticket.Pace?.Ended(hasToken);
         var returned = new FinishAttempt
         {
             TaskId = ticket.Task.Value,
@@ -65,7 +68,7 @@ internal sealed class AttemptMaker(
         var (definition, damage) = Decode(record);
         if (IsPastDeadline(run, definition, startMs))
         {
-            ticket.Pace?.Ended(wasSent: false);
+            ticket.Pace?.Ended(hasToken: false);
             await results.AddAsync(Skipped(record, startMs), stopping);
             return AttemptStep.Over;
         }
@@ -90,20 +93,23 @@ internal sealed class AttemptMaker(
             }
         }
 
+        var exceedsRate = false;
         using var span = RunTrace.StartAttempt(record, definition);
         var answer = damage
             ?? await sender.SendAsync(
-                record, definition, RunTrace.Parent(span, record.Id, run.Sequence), MaySend, stopping);
+                record, definition, RunTrace.Parent(span, record.Id, run.Sequence), MayWrite, stopping);
         RunTrace.End(span, answer);
         if (answer.IsCutOff)
             throw new OperationCanceledException(stopping);
+        if (answer.IsWithheld && exceedsRate)
+            return await ReturnAsync(ticket, hasToken: true, stopping);
         if (answer.IsWithheld || answer.IsShortage)
         {
             pace?.NotSent();
             return answer.IsWithheld ? AttemptStep.Later : AttemptStep.Short;
         }
 
-        ticket.Pace?.Ended(wasSent: pace is not null);
+        ticket.Pace?.Ended(hasToken: pace is not null);
 
         // If its queue held it back, the lateness counts from its turn.
         if (run.Attempt == 1)
@@ -114,6 +120,8 @@ internal sealed class AttemptMaker(
 
         bool MaySend() =>
             check.Look(ticket, out var latest) == SendVerdict.Clear && latest!.Queue is not { Limits.IsPaused: true };
+
+        bool MayWrite() => MaySend() && !(exceedsRate = pace?.TryWrite() == false);
     }
 
     private static bool HoldsBack(TaskQueue queue, QueuePace? pace) => queue.Limits is var limits && (limits.IsPaused
@@ -217,6 +225,9 @@ internal sealed record CallbackAnswer
     /// <summary>The reason of the failure, or empty.</summary>
     public string Error { get; init; } = "";
 
+    /// <summary>The kind of the failure if no response came, as OpenTelemetry's error.type wants it.</summary>
+    public string ErrorType { get; init; } = "_OTHER";
+
     /// <summary>The beginning of the response body, if it is text and the attempt failed or was a test.</summary>
     public string Text { get; init; } = "";
 
@@ -235,8 +246,8 @@ internal sealed record CallbackAnswer
     public bool IsShortage { get; init; }
 
     /// <summary>
-    /// Nothing was sent, because the session lost its right to send or the task was deleted while the connection was
-    /// opened.
+    /// Nothing was sent, because the last check failed when the connection was open. For example, the session had lost
+    /// its right to send, or the task was deleted.
     /// </summary>
     public bool IsWithheld { get; init; }
 

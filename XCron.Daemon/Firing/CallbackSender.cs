@@ -116,11 +116,11 @@ internal sealed class CallbackSender(
         }
         catch (OperationCanceledException) when (stopping.IsCancellationRequested)
         {
-            return new CallbackAnswer { IsOk = false, IsCutOff = true };
+            return new CallbackAnswer { IsOk = false, IsCutOff = true, ErrorType = "aborted" };
         }
         catch (OperationCanceledException) when (attempt.IsCancellationRequested)
         {
-            return new CallbackAnswer { IsOk = false, Error = FailureText.OfTimeout(timeoutMs) };
+            return new CallbackAnswer { IsOk = false, Error = FailureText.OfTimeout(timeoutMs), ErrorType = "timeout" };
         }
         catch (Exception exception) when (CauseOf<WithheldException>(exception) is not null)
         {
@@ -135,7 +135,8 @@ internal sealed class CallbackSender(
         catch (Exception exception) when (exception is HttpRequestException or IOException
             or OperationCanceledException or UriFormatException or FormatException or NotSupportedException)
         {
-            return new CallbackAnswer { IsOk = false, Error = FailureText.Of(exception, options.ConnectTimeout) };
+            var error = FailureText.Of(exception, options.ConnectTimeout);
+            return new CallbackAnswer { IsOk = false, Error = error, ErrorType = RunTrace.ErrorTypeOf(exception) };
         }
         catch (Exception exception)
         {
@@ -269,24 +270,27 @@ internal static class FailureText
     }
 
     /// <summary>Masks the task's headers in a response that quotes them: the role "read" must not see them.</summary>
-    public static string WithoutSecrets(string response, TaskDefinition definition)
+    public static string WithoutSecrets(string response, TaskDefinition definition) =>
+        response.Length == 0 ? response : WithoutSecrets(response, definition.Headers
+            .Where(static header => header.Name.ToUpperInvariant() is not ("CONTENT-TYPE" or "ACCEPT" or "USER-AGENT"))
+            .SelectMany(static header => header.Value.Split([' ', ',', ';', '=', '"'])));
+
+    /// <summary>Masks these words, also if the response has escaped them.</summary>
+    public static string WithoutSecrets(string response, IEnumerable<string> words)
     {
         // Shorter words, such as "Bearer", are not secrets.
         const int ShortestSecret = 8;
-        if (response.Length == 0)
-            return response;
-        return definition.Headers
-            .Where(static header => header.Name.ToUpperInvariant() is not ("CONTENT-TYPE" or "ACCEPT" or "USER-AGENT"))
-            .SelectMany(static header => header.Value.Split([' ', ',', ';', '=', '"']))
+        return words
             .Where(static word => word.Length >= ShortestSecret)
             .SelectMany(static word => (string[])
                 [word, word.Replace("/", "\\/"), JavaScriptEncoder.Default.Encode(word), Uri.EscapeDataString(word)])
+            .OrderByDescending(static secret => secret.Length)
             .Aggregate(response, Mask);
 
         // The response can be cut in the middle of a secret.
         static string Mask(string text, string secret)
         {
-            text = text.Replace(secret, "***", StringComparison.Ordinal);
+            text = text.Replace(secret, "***", StringComparison.OrdinalIgnoreCase);
             var cut = text.LastIndexOf(secret[..ShortestSecret], StringComparison.Ordinal);
             return cut >= 0 && secret.AsSpan().StartsWith(text.AsSpan(cut)) ? $"{text[..cut]}***" : text;
         }

@@ -1,6 +1,3 @@
-using System.Diagnostics;
-using System.Runtime.CompilerServices;
-using System.Runtime.InteropServices;
 using XCron.Daemon.Tasks;
 using XCron.Proto.Tasks;
 
@@ -12,7 +9,7 @@ namespace XCron.Daemon.Firing;
 /// tasks of a queue, so it knows all waiting tasks. Only for the thread of the timing loop.
 /// </summary>
 /// <remarks>
-/// Invariant: a task is in at most one line, or it is its turn. In that case, it was handed out and not released yet.
+/// Invariant: a task waits in at most one line, or it has a turn. Then it was handed out and is not released yet.
 /// </remarks>
 internal sealed class QueueLines(ITaskReader tasks, OwnerSession self, AttemptInbox attempts, TimeProvider time)
 {
@@ -23,14 +20,14 @@ internal sealed class QueueLines(ITaskReader tasks, OwnerSession self, AttemptIn
     private const int FewLeft = 64;
 
     private readonly Dictionary<string, QueueLine> _lines = new(StringComparer.Ordinal);
-    private readonly Dictionary<long, Position> _positions = [];
-    private readonly List<WaitingTask> _taken = [];
+    private readonly Dictionary<long, (QueueLine Line, WaitingTask Task)> _waiting = [];
+    private readonly List<(WaitingTask Task, QueueLine Line)> _taken = [];
 
     // When this session became the owner of each shard. Its sending rate is measured from then on.
     private readonly long[] _since = new long[ShardId.Count];
 
     /// <summary>The number of waiting tasks.</summary>
-    public int Count { get; private set; }
+    public int Count => _waiting.Count;
 
     /// <summary>
     /// A change of a task can end a wait, because a finished attempt frees its place for the next one.
@@ -43,7 +40,7 @@ internal sealed class QueueLines(ITaskReader tasks, OwnerSession self, AttemptIn
     /// Returns whether the next claim of a task needs a free place, and since when the task is due. A task must not
     /// wait for the place of its own attempt, to take it over from a lost owner or to skip a due time that overlaps it.
     /// </summary>
-    public (bool NeedsPlace, long DueMs) PositionOf(TaskRecord task, long wakeMs)
+    public (bool NeedsPlace, long DueMs) OrderOf(TaskRecord task, long wakeMs)
     {
         var (needsPlace, dueMs) = (true, task.QueuedDueMs != 0 ? task.QueuedDueMs : wakeMs);
         foreach (var run in task.Runs is null ? [] : task.Runs.AsSpan())
@@ -57,55 +54,61 @@ internal sealed class QueueLines(ITaskReader tasks, OwnerSession self, AttemptIn
         return (needsPlace, dueMs);
     }
 
+    /// <summary>
+    /// Gives a task its turn at once, if no task waits before it and the limits allow it. Otherwise returns null. Call
+    /// this only for tasks that come in the order of their due times.
+    /// </summary>
+    public QueueLine? TryTakeTurn(long id, TaskQueue queue)
+    {
+        var line = LineOf(queue);
+        return line.Waiting == 0 && !queue.Limits.IsPaused && !IsFull(line, queue)
+            && Ready(line, queue, waiting: 1, out _) > 0
+                ? GiveTurn(line, id)
+                : null;
+    }
+
     /// <summary>Adds a due task to the line of its queue.</summary>
     /// <param name="id">The task's.</param>
     /// <param name="queue">The task's queue.</param>
-    /// <param name="needsPlace">See <see cref="PositionOf"/>.</param>
+    /// <param name="needsPlace">See <see cref="OrderOf"/>.</param>
     /// <param name="dueMs">Since when it is due.</param>
     public void Wait(long id, TaskQueue queue, bool needsPlace, long dueMs)
     {
         Leave(id);
-        if (!_lines.TryGetValue(queue.Name, out var line))
-            _lines.Add(queue.Name, line = new QueueLine(queue.Name, attempts.PaceOf(queue.Name)));
+        var (line, task) = (LineOf(queue), new WaitingTask(needsPlace, dueMs, id));
         if (line.Order.Count > (2 * line.Waiting) + FewLeft)
             DropLeft(line);
-        line.Order.Enqueue(id, new WaitingTask(needsPlace, dueMs, id));
-        _positions.Add(id, new Position(line, dueMs, needsPlace, IsTurn: false));
-        CountWaiting(line, 1);
+        line.Order.Enqueue(id, task);
+        line.Waiting++;
+        _waiting.Add(id, (line, task));
     }
 
     /// <summary>Removes a task that has changed or has a new owner.</summary>
     public void Leave(long id)
     {
-        if (!_positions.Remove(id, out var position))
-            return;
-        if (position.IsTurn)
-            throw new UnreachableException($"Task {id} was armed before it was released.");
-        CountWaiting(position.Line, -1);
+        if (_waiting.Remove(id, out var place))
+            place.Line.Waiting--;
     }
 
-    /// <summary>Removes all tasks except those whose turn it is.</summary>
     public void Clear()
     {
-        foreach (var (id, position) in _positions)
-        {
-            if (!position.IsTurn)
-                Leave(id);
-        }
-
+        _waiting.Clear();
         foreach (var line in _lines.Values)
+        {
             line.Order.Clear();
+            line.Waiting = 0;
+        }
     }
 
     /// <summary>
-    /// Adds the tasks whose turn it is to the list, up to <paramref name="room"/>. Returns the time until the next turn
-    /// in milliseconds.
+    /// Hands out the tasks whose turn it is, up to <paramref name="room"/>. Returns the time until the next turn in
+    /// milliseconds.
     /// </summary>
-    public int TakeTurns(List<long> turns, long room)
+    public int TakeTurns(long room, Action<long, QueueLine> handOut)
     {
         WaitsForPlaces = false;
         var nextMs = int.MaxValue;
-        if (Count == 0)
+        if (_waiting.Count == 0)
             return nextMs;
         foreach (var line in _lines.Values)
         {
@@ -114,19 +117,16 @@ internal sealed class QueueLines(ITaskReader tasks, OwnerSession self, AttemptIn
         }
 
         // Oldest first across all queues, so that the backlog of one is not claimed before the tasks of another.
-        _taken.Sort();
-        foreach (var task in _taken)
-            turns.Add(task.Id);
+        _taken.Sort(static (one, other) => one.Task.CompareTo(other.Task));
+        foreach (var (task, line) in _taken)
+            handOut(task.Id, line);
         _taken.Clear();
         return nextMs;
     }
 
-    /// <summary>A task has returned from claiming, whatever the result was.</summary>
-    public void Released(long id)
+    /// <summary>A task that had its turn in this line has returned from claiming, whatever the result was.</summary>
+    public void Released(long id, QueueLine line)
     {
-        if (!_positions.Remove(id, out var position))
-            return;
-        var line = position.Line;
         line.Turns--;
         if (line.Timed?.Task != id)
             return;
@@ -160,96 +160,94 @@ internal sealed class QueueLines(ITaskReader tasks, OwnerSession self, AttemptIn
         return changes;
     }
 
+    private static bool IsFull(QueueLine line, TaskQueue queue) =>
+        queue.Limits.MaxConcurrent is > 0 and var most && Math.Max(queue.Running, line.Pace.Open) + line.Turns >= most;
+
+    private QueueLine LineOf(TaskQueue queue)
+    {
+        if (!_lines.TryGetValue(queue.Name, out var line))
+            _lines.Add(queue.Name, line = new QueueLine(queue.Name, attempts.PaceOf(queue.Name)));
+        return line;
+    }
+
+    private int Ready(QueueLine line, TaskQueue queue, int waiting, out int waitMs) =>
+        line.Pace.Ready(queue.Limits.MaxPerSecond, _since[queue.Shard.Value], line.Turns, waiting, out waitMs);
+
+    private QueueLine GiveTurn(QueueLine line, long id)
+    {
+        line.Turns++;
+        line.Timed ??= (id, time.GetTimestamp());
+        return line;
+    }
+
     private int TakeTurns(QueueLine line, TaskQueue queue, long room)
     {
-        var pace = line.Pace;
-        var most = pace.Ready(
-            queue.Limits.MaxPerSecond, _since[queue.Shard.Value], line.Turns, line.Waiting, out var waitMs);
+        var most = Ready(line, queue, line.Waiting, out var waitMs);
         if (room < Math.Min(most, line.Waiting))
             (most, waitMs) = ((int)room, LookAgainMs);
         for (; most > 0 && line.Waiting > 0; most--)
         {
-            ref var position = ref FirstOf(line, out var task);
-            if (task.NeedsPlace && queue.Limits.MaxConcurrent > 0
-                && Math.Max(queue.Running, pace.Open) + line.Turns >= queue.Limits.MaxConcurrent)
+            var task = FirstOf(line);
+            if (task.NeedsPlace && IsFull(line, queue))
             {
                 WaitsForPlaces = true;
                 return queue.Running + line.Turns >= queue.Limits.MaxConcurrent ? int.MaxValue : LookAgainMs;
             }
 
             line.Order.Dequeue();
-            position.IsTurn = true;
-            CountWaiting(line, -1);
-            line.Turns++;
-            line.Timed ??= (task.Id, time.GetTimestamp());
-            _taken.Add(task);
+            Leave(task.Id);
+            _taken.Add((task, GiveTurn(line, task.Id)));
         }
 
         return line.Waiting == 0 ? int.MaxValue : waitMs;
     }
 
-    private void CountWaiting(QueueLine line, int change)
-    {
-        line.Waiting += change;
-        Count += change;
-    }
+    private bool IsWaiting(QueueLine line, in WaitingTask task) =>
+        _waiting.TryGetValue(task.Id, out var place) && place.Line == line && place.Task == task;
 
-    /// <summary>The position of the first task in a line, which must not be empty.</summary>
-    private ref Position FirstOf(QueueLine line, out WaitingTask first)
+    /// <summary>The line must not be empty.</summary>
+    private WaitingTask FirstOf(QueueLine line)
     {
-        for (; line.Order.TryPeek(out var id, out first); line.Order.Dequeue())
-        {
-            ref var position = ref CollectionsMarshal.GetValueRefOrNullRef(_positions, id);
-            if (!Unsafe.IsNullRef(ref position) && position.IsOf(line, first))
-                return ref position;
-        }
-
-        throw new UnreachableException($"No task waits in the line of {line.Queue}.");
+        WaitingTask first;
+        while (line.Order.TryPeek(out _, out first) && !IsWaiting(line, first))
+            line.Order.Dequeue();
+        return first;
     }
 
     private void DropLeft(QueueLine line)
     {
-        var waiting = line.Order.UnorderedItems
-            .Where(item => _positions.GetValueOrDefault(item.Element).IsOf(line, item.Priority)).Distinct().ToList();
+        var waiting = line.Order.UnorderedItems.Where(item => IsWaiting(line, item.Priority)).Distinct().ToList();
         line.Order.Clear();
         line.Order.EnqueueRange(waiting);
     }
+}
 
-    /// <summary>One queue's due tasks.</summary>
-    private sealed class QueueLine(string queue, QueuePace pace)
-    {
-        public string Queue => queue;
+/// <summary>One queue's due tasks. Only <see cref="QueueLines"/> changes it.</summary>
+internal sealed class QueueLine(string queue, QueuePace pace)
+{
+    public string Queue => queue;
 
-        public QueuePace Pace => pace;
+    public QueuePace Pace => pace;
 
-        /// <summary>
-        /// The waiting tasks, and some that have left. A heap needs no object for each task, unlike a sorted set.
-        /// </summary>
-        public PriorityQueue<long, WaitingTask> Order { get; set; } = new();
+    /// <summary>
+    /// The waiting tasks, and some that have left. A heap needs no object for each task, unlike a sorted set.
+    /// </summary>
+    public PriorityQueue<long, WaitingTask> Order { get; set; } = new();
 
-        public int Waiting { get; set; }
+    public int Waiting { get; set; }
 
-        /// <summary>Tasks whose turn it is and that are not released yet.</summary>
-        public int Turns { get; set; }
+    /// <summary>Tasks whose turn it is and that are not released yet.</summary>
+    public int Turns { get; set; }
 
-        /// <summary>The one of them whose claim is being timed.</summary>
-        public (long Task, long Since)? Timed { get; set; }
-    }
+    /// <summary>The one of them whose claim is being timed.</summary>
+    public (long Task, long Since)? Timed { get; set; }
+}
 
-    /// <summary>Where a task waits, or in which line it is its turn.</summary>
-    private record struct Position(QueueLine Line, long DueMs, bool NeedsPlace, bool IsTurn)
-    {
-        /// <summary>Whether an entry of a line's heap is the current one of this task.</summary>
-        public readonly bool IsOf(QueueLine line, in WaitingTask entry) =>
-            !IsTurn && Line == line && DueMs == entry.DueMs && NeedsPlace == entry.NeedsPlace;
-    }
-
-    /// <summary>In the order of their turns.</summary>
-    private readonly record struct WaitingTask(bool NeedsPlace, long DueMs, long Id) : IComparable<WaitingTask>
-    {
-        public int CompareTo(WaitingTask other) =>
-            NeedsPlace != other.NeedsPlace ? NeedsPlace.CompareTo(other.NeedsPlace)
-            : DueMs != other.DueMs ? DueMs.CompareTo(other.DueMs)
-            : Id.CompareTo(other.Id);
-    }
+/// <summary>In the order of their turns.</summary>
+internal readonly record struct WaitingTask(bool NeedsPlace, long DueMs, long Id) : IComparable<WaitingTask>
+{
+    public int CompareTo(WaitingTask other) =>
+        NeedsPlace != other.NeedsPlace ? NeedsPlace.CompareTo(other.NeedsPlace)
+        : DueMs != other.DueMs ? DueMs.CompareTo(other.DueMs)
+        : Id.CompareTo(other.Id);
 }

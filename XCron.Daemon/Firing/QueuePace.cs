@@ -15,6 +15,9 @@ internal sealed class QueuePace(TimeProvider time)
     /// </summary>
     private const double LeastForBursts = 2;
 
+    /// <summary>How far the written requests may be ahead of the rate. This is 4 % of what ten seconds allow.</summary>
+    private const double WrittenAheadSeconds = 0.4;
+
     /// <summary>Turns are given for this many seconds at a time, so that one command can claim several runs.</summary>
     private const double TurnSeconds = 0.02;
 
@@ -38,6 +41,9 @@ internal sealed class QueuePace(TimeProvider time)
     // How many of those wait for a slow host: one for each token that did not fit into the bucket while they waited.
     // They reserve no tokens, so they do not delay runs for other hosts. Invariant: at most _unsent, after Accrue.
     private double _stuck;
+
+    // By how many requests the written ones are ahead of the rate.
+    private double _writtenAhead;
 
     // Written under the lock, and read by the timing loop without it.
     private volatile int _open;
@@ -117,10 +123,10 @@ internal sealed class QueuePace(TimeProvider time)
     }
 
     /// <summary>The attempt has ended or has a new owner.</summary>
-    public void Ended(bool wasSent)
+    public void Ended(bool hasToken)
     {
         lock (_lock)
-            (_open, _unsent) = (_open - 1, wasSent ? _unsent : _unsent - 1);
+            (_open, _unsent) = (_open - 1, hasToken ? _unsent : _unsent - 1);
     }
 
     /// <summary>Takes a token. Returns how long the callback must wait for it, if it was claimed ahead.</summary>
@@ -139,6 +145,24 @@ internal sealed class QueuePace(TimeProvider time)
         }
     }
 
+    /// <summary>
+    /// Counts a request right before its first byte. False if it would exceed the rate although it has a token. This
+    /// happens if connecting has stalled, and the requests of several seconds are then ready at once.
+    /// </summary>
+    public bool TryWrite()
+    {
+        lock (_lock)
+        {
+            if (_perSecond == 0)
+                return true;
+            Accrue();
+            if (_writtenAhead > _perSecond * WrittenAheadSeconds)
+                return false;
+            _writtenAhead++;
+            return true;
+        }
+    }
+
     /// <summary>The attempt could not be sent after all and waits again.</summary>
     public void NotSent()
     {
@@ -154,7 +178,9 @@ internal sealed class QueuePace(TimeProvider time)
     private void Accrue()
     {
         var now = time.GetTimestamp();
-        var tokens = _tokens + (_perSecond * time.GetElapsedTime(_asOf, now).TotalSeconds);
+        var earned = _perSecond * time.GetElapsedTime(_asOf, now).TotalSeconds;
+        var tokens = _tokens + earned;
+        _writtenAhead = Math.Clamp(_writtenAhead - earned, 0, 1 + (_perSecond * WrittenAheadSeconds));
         _tokens = Math.Min(BurstOf(_perSecond), tokens);
         _stuck = Math.Min(_unsent, _stuck + tokens - _tokens);
         _asOf = now;

@@ -2,6 +2,7 @@ using System.Buffers.Binary;
 using System.Diagnostics;
 using System.Globalization;
 using System.Runtime.CompilerServices;
+using System.Text.Json;
 using XCron.Daemon.Diagnostics;
 using XCron.Daemon.Tasks;
 using XCron.Proto.Tasks;
@@ -51,8 +52,8 @@ internal static class RunTrace
         if (span is null)
             return;
 
-        // Nothing was sent, and the attempt is repeated with the same number.
-        if (answer.IsShortage)
+        // Nothing was sent.
+        if (answer.IsShortage || answer.IsWithheld)
             span.ActivityTraceFlags &= ~ActivityTraceFlags.Recorded;
         if (answer.HttpStatus != 0)
             span.SetTag("http.response.status_code", answer.HttpStatus);
@@ -61,9 +62,18 @@ internal static class RunTrace
 
         var error = answer.IsCutOff ? "aborted, because the node stopped" : answer.Error;
         var status = answer.HttpStatus.ToString(CultureInfo.InvariantCulture);
-        span.SetTag("error.type", answer.HttpStatus != 0 ? status : error);
+        span.SetTag("error.type", answer.HttpStatus != 0 ? status : answer.ErrorType);
         span.SetStatus(ActivityStatusCode.Error, error);
     }
+
+    /// <summary>One of a few names, such as connection_error, as .NET's own HTTP client reports them.</summary>
+    public static string ErrorTypeOf(Exception exception) => exception switch
+    {
+        OperationCanceledException => "timeout",
+        HttpRequestException { HttpRequestError: not HttpRequestError.Unknown and var error } =>
+            JsonNamingPolicy.SnakeCaseLower.ConvertName(error.ToString()),
+        _ => exception.GetBaseException().GetType().FullName!,
+    };
 
     /// <summary>
     /// The traceparent header (W3C Trace Context) with the id of the attempt's span, or of the run's span if there is

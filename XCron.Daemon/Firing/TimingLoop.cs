@@ -102,7 +102,7 @@ internal sealed class TimingLoop(
         foreach (var id in CollectionsMarshal.AsSpan(_expired))
             Expire(id);
         _expired.Clear();
-        var turnsMs = TakeTurns();
+        var turnsMs = _lines.TakeTurns(Room, (id, line) => HandOut(id, _nowMs, line));
         if (_handedOut.Count > 0 && !Doubt.Lasts)
         {
             due.Add(_handedOut);
@@ -266,7 +266,7 @@ internal sealed class TimingLoop(
             if (MayArm(task.Id.Value, IsOwned(task.Id, queue)))
             {
                 var wakeMs = task.Phase == TaskPhase.Paused ? 0 : task.NextRunMs;
-                Arm(task.Id.Value, wakeMs, queue, needsPlace: true, wakeMs);
+                Arm(task.Id.Value, wakeMs, queue, needsPlace: true, wakeMs, isInOrder: false);
                 Zones.Look(task.Id, task.Definition, isFinished: task.NextDueMs == 0);
             }
 
@@ -294,7 +294,7 @@ internal sealed class TimingLoop(
     private void Expire(long id)
     {
         if (tasks.Find(new TaskId(id)) is { } record && IsOwned(record.Id, record.Queue))
-            Arm(record);
+            Arm(record, isInOrder: true);
         else
             _overdue.Remove(id);
     }
@@ -302,7 +302,8 @@ internal sealed class TimingLoop(
     private void TakeBack(ClaimRelease release)
     {
         _overdue.Remove(release.Task, out var overdue);
-        _lines.Released(release.Task);
+        if (overdue.Turn is { } line)
+            _lines.Released(release.Task, line);
         if (tasks.Find(new TaskId(release.Task)) is not { } record || !IsOwned(record.Id, record.Queue))
             return;
 
@@ -317,19 +318,19 @@ internal sealed class TimingLoop(
         // necessary. A change would arm the task immediately. This is in case none comes.
         _wheel.Set(release.Task, _clock.OfWall(Math.Max(release.NotBeforeMs, _nowMs + 1)));
         if (!release.IsWaiting)
-            _overdue[release.Task] = overdue with { IsHandedOut = false };
+            _overdue[release.Task] = new Overdue(overdue.SinceMs, IsHandedOut: false);
     }
 
-    private void Arm(TaskRecord task)
+    private void Arm(TaskRecord task, bool isInOrder = false)
     {
         // A finished task that is only to be removed does not wait for its queue.
         var queue = task is { IsFinished: true, Runs: null } ? null : task.Queue;
         var wakeMs = task.WakeAtMs(self);
-        var (needsPlace, dueMs) = queue is null ? (true, wakeMs) : _lines.PositionOf(task, wakeMs);
-        Arm(task.Id.Value, wakeMs, queue, needsPlace, dueMs);
+        var (needsPlace, dueMs) = queue is null ? (true, wakeMs) : _lines.OrderOf(task, wakeMs);
+        Arm(task.Id.Value, wakeMs, queue, needsPlace, dueMs, isInOrder);
     }
 
-    private void Arm(long id, long wakeMs, TaskQueue? queue, bool needsPlace, long dueMs)
+    private void Arm(long id, long wakeMs, TaskQueue? queue, bool needsPlace, long dueMs, bool isInOrder)
     {
         var wasOverdue = _overdue.Remove(id, out var known);
         if (wakeMs > _nowMs)
@@ -343,7 +344,10 @@ internal sealed class TimingLoop(
             return;
         if (queue is { Limits.AreNone: false })
         {
-            _lines.Wait(id, queue, needsPlace, dueMs);
+            if (isInOrder && Room > 0 && _lines.TryTakeTurn(id, queue) is { } line)
+                HandOut(id, _nowMs, line);
+            else
+                _lines.Wait(id, queue, needsPlace, dueMs);
         }
         else if (Room <= 0)
         {
@@ -353,25 +357,19 @@ internal sealed class TimingLoop(
         {
             // While its queue held a task back, the task was not overdue.
             const long AtOnce = 1;
-            var sinceMs = wasOverdue ? known.SinceMs : wakeMs == AtOnce || queue is not null ? _nowMs : wakeMs;
-            _overdue[id] = new Overdue(sinceMs, IsHandedOut: true);
-            _handedOut.Add(id);
+            HandOut(id, wasOverdue ? known.SinceMs : wakeMs == AtOnce || queue is not null ? _nowMs : wakeMs, null);
         }
+    }
+
+    private void HandOut(long id, long sinceMs, QueueLine? turn)
+    {
+        _overdue[id] = new Overdue(sinceMs, IsHandedOut: true, turn);
+        _handedOut.Add(id);
     }
 
     private bool IsHandedOut(long id) => _overdue.TryGetValue(id, out var overdue) && overdue.IsHandedOut;
 
     private bool IsOwned(TaskId id, TaskQueue? queue) => _owned[Ownership.ShardOf(id, queue).Value];
-
-    /// <summary>Hands out the tasks whose turn in their queue it is. Returns when the next turn is.</summary>
-    private int TakeTurns()
-    {
-        var first = _handedOut.Count;
-        var nextMs = _lines.TakeTurns(_handedOut, Room);
-        foreach (var id in CollectionsMarshal.AsSpan(_handedOut)[first..])
-            _overdue[id] = new Overdue(_nowMs, IsHandedOut: true);
-        return nextMs;
-    }
 
     private void ShowFigures()
     {
@@ -397,5 +395,6 @@ internal sealed class TimingLoop(
 
     /// <param name="SinceMs">The time at which it was due.</param>
     /// <param name="IsHandedOut">Whether it is being claimed. Otherwise, it is waiting to be tried again.</param>
-    private readonly record struct Overdue(long SinceMs, bool IsHandedOut);
+    /// <param name="Turn">The line in which it has a turn, if its queue has limits.</param>
+    private readonly record struct Overdue(long SinceMs, bool IsHandedOut, QueueLine? Turn = null);
 }

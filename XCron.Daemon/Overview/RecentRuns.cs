@@ -36,9 +36,6 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver
     private readonly OutcomeCounts _outcomes = new();
     private int _replaced;
 
-    // The numbers of the kept failed runs that this process has seen end, with no run for the same time since.
-    private readonly Dictionary<(TaskId Task, long ScheduledMs), long> _unrepeated = [];
-
     /// <summary>Longer URLs and responses are kept shortened. The tasks themselves have them in full.</summary>
     public int MostCharacters { get; init; } = int.MaxValue;
 
@@ -56,13 +53,8 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver
         {
             Keep(_latest, ended);
             _outcomes.Add(run.ScheduledMs, run.Status, isLate);
-            if (run.Status == RunStatus.Ok)
-                _unrepeated.Remove((before.Id, run.ScheduledMs));
             if (run.Status != RunStatus.Failed)
                 return;
-            if (_failed.Count == Kept && _failed.Peek() is var oldest && IsUnrepeated(oldest))
-                _unrepeated.Remove((oldest.Task, oldest.ScheduledMs));
-            _unrepeated[(before.Id, run.ScheduledMs)] = run.Sequence;
             Keep(_failed, ended);
             _failing.Add(before.Id, run.EndMs, run.EndMs);
         }
@@ -84,12 +76,6 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver
         }
     }
 
-    public void StateReplacing()
-    {
-        lock (_lock)
-            _unrepeated.Clear();
-    }
-
     public void StateReplaced()
     {
         int replaced;
@@ -105,7 +91,7 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver
 
         // Freeze the state at this log entry, so that no run is counted both from the histories and from a later
         // change.
-        var (view, failures) = (tasks.Freeze(), tasks.Failures);
+        var (view, failures) = (tasks.Freeze(), tasks.Failures.Read());
         var before = Seeded;
         Seeded = Task.Run(async () =>
         {
@@ -159,13 +145,6 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver
     {
         lock (_lock)
             return [.. _open.Values.SelectMany(static runs => runs)];
-    }
-
-    /// <summary>Whether it is certain that no run for the same time has ended since this failed one.</summary>
-    public bool IsUnrepeated(TaskRun failed)
-    {
-        lock (_lock)
-            return _unrepeated.GetValueOrDefault((failed.Task, failed.ScheduledMs)) == failed.Place.Sequence;
     }
 
     /// <summary>Returns the kept attempts of a task by the number of their run, newest first.</summary>

@@ -37,8 +37,8 @@ internal sealed class IncidentTable
     private long _news;
     private int _tasks;
 
-    // Whether the last search for a free place found one, so that the search is not repeated for each of many failures.
-    private bool _isFull;
+    // The results of the last search for a free place, so that it is not repeated for each of many failures.
+    private (Incident? Finished, Incident? Oldest)? _replaceable;
 
     /// <summary>The whole table at one moment, in the format of a snapshot. Do not modify the content.</summary>
     public AlertState Read()
@@ -138,7 +138,7 @@ internal sealed class IncidentTable
                     _messages.Dequeue();
             }
 
-            _isFull = false;
+            _replaceable = null;
             var told = ToldToAll();
             foreach (var incident in _incidents.Values.Where(incident => IsDone(incident, told)).ToArray())
                 Remove(incident);
@@ -166,9 +166,12 @@ internal sealed class IncidentTable
     private void Fail((IncidentKind, ulong) key, TaskRecord task, FinishedRun run, bool wasFailing)
     {
         if (!_open.TryGetValue(key, out var opened) && !_ended.ContainsKey(key) && _tasks >= MostTasks
-            && (wasFailing || !TryFreePlace()))
+            && !TryFreePlace(mayReplaceOldest: !wasFailing))
         {
+            // A new failure must be reported, even if the message about an earlier flood has been sent.
             key = More;
+            if (!wasFailing && _open.TryGetValue(More, out var earlier) && earlier <= ToldToAny())
+                Remove(_incidents[earlier]);
             opened = _open.GetValueOrDefault(key);
         }
 
@@ -225,29 +228,35 @@ internal sealed class IncidentTable
 
     /// <summary>
     /// Removes a task that succeeds again, or that has no future run and so will probably never succeed again. If there
-    /// is none, removes the oldest, whose recovery is then not reported. One address must know about the task. If it
+    /// is none, can remove the oldest, whose recovery is then not reported. One address must know about the task. If it
     /// had to be all, a single address that is down would keep new failures from the others.
     /// </summary>
-    private bool TryFreePlace()
+    private bool TryFreePlace(bool mayReplaceOldest)
     {
-        if (_isFull)
-            return false;
-        var told = ToldToAny();
-        var known = _incidents.Values.Where(incident =>
-            incident.Kind == IncidentKind.TaskFailing && Math.Max(incident.Opened, incident.Closed) <= told);
-        var old = known.FirstOrDefault(static incident => incident.Final || incident.Closed != 0)
-            ?? known.FirstOrDefault();
-        _isFull = old is null;
+        var (finished, oldest) = _replaceable ??= FindReplaceable();
+        var old = finished ?? (mayReplaceOldest ? oldest : null);
         if (old is not null)
             Remove(old);
         return old is not null;
     }
 
+    private (Incident? Finished, Incident? Oldest) FindReplaceable()
+    {
+        var told = ToldToAny();
+        var known = _incidents.Values.Where(incident =>
+            incident.Kind == IncidentKind.TaskFailing && Math.Max(incident.Opened, incident.Closed) <= told);
+        var finished = known.FirstOrDefault(static incident => incident.Final || incident.Closed != 0);
+        return (finished, known.FirstOrDefault());
+    }
+
     private void Put(Incident incident)
     {
         var key = (incident.Kind, incident.Subject);
-        if (!_incidents.ContainsKey(incident.Opened) && incident.Kind == IncidentKind.TaskFailing)
+        var before = _incidents.GetValueOrDefault(incident.Opened);
+        if (before is null && incident.Kind == IncidentKind.TaskFailing)
             _tasks++;
+        if ((before?.Final, before?.Closed) != (incident.Final, incident.Closed))
+            _replaceable = null;
         _incidents[incident.Opened] = incident;
         if (incident.Closed == 0)
         {
@@ -268,7 +277,7 @@ internal sealed class IncidentTable
             _open.Remove(key);
         if (_ended.GetValueOrDefault(key) == incident.Opened)
             _ended.Remove(key);
-        _isFull = false;
+        _replaceable = null;
         if (incident.Kind == IncidentKind.TaskFailing && --_tasks <= MostTasks / 2)
             End(More, 0, isNews: false);
     }

@@ -131,8 +131,8 @@ internal sealed class RunHistory : IEquatable<RunHistory>
 }
 
 /// <summary>
-/// The latest failed runs of all tasks. They are in the state so that a node still lists them after a restart, even if
-/// their tasks have forgotten them or are gone. Only the applier changes the log. Any thread can read it.
+/// The latest failed runs of all tasks. They are in the state so that a node can still list and repeat them after a
+/// restart, even if their tasks have forgotten them. Only the applier changes the log. Any thread can read it.
 /// </summary>
 internal sealed class FailureLog
 {
@@ -141,7 +141,20 @@ internal sealed class FailureLog
     private const int MostUrlCharacters = 256;
 
     private readonly Lock _lock = new();
-    private Queue<FailedRun> _runs = new();
+    private readonly Queue<FailedRun> _runs = new();
+
+    // The numbers of the kept runs after which no run for the same time has ended.
+    private readonly Dictionary<(long Task, long ScheduledMs), long> _unrepeated = [];
+
+    /// <summary>When the oldest kept run ended, if older ones may have been forgotten. Otherwise 0.</summary>
+    public long ForgottenUntilMs
+    {
+        get
+        {
+            lock (_lock)
+                return _runs.Count == Kept ? _runs.Peek().Run.EndMs : 0;
+        }
+    }
 
     public FailedRun[] Read()
     {
@@ -149,13 +162,56 @@ internal sealed class FailureLog
             return [.. _runs];
     }
 
-    /// <exception cref="InvalidDataException">The runs are invalid.</exception>
-    public void Load(IReadOnlyCollection<FailedRun> runs) =>
-        _runs = runs.Count <= Kept && runs.All(static failed => failed.Run?.Status == (int)RunStatus.Failed)
-            ? new(runs)
-            : throw new InvalidDataException("The failed runs of the snapshot are too many, or one has not failed.");
+    /// <summary>Whether it is certain that no run for the same time has ended since this failed one.</summary>
+    public bool IsUnrepeated(long task, long scheduledMs, long sequence)
+    {
+        lock (_lock)
+            return _unrepeated.GetValueOrDefault((task, scheduledMs)) == sequence;
+    }
 
-    public void Add(TaskRecord task, FinishedRun run)
+    public void WriteTo(SnapshotHeader header)
+    {
+        foreach (var failed in _runs)
+        {
+            if (IsUnrepeated(failed))
+                header.Unrepeated.Add(header.Failures.Count);
+            header.Failures.Add(failed);
+        }
+    }
+
+    /// <exception cref="InvalidDataException">The runs are invalid.</exception>
+    public void Load(SnapshotHeader header)
+    {
+        var runs = header.Failures;
+        if (runs.Count > Kept || runs.Any(static failed => failed.Run?.Status != (int)RunStatus.Failed)
+            || header.Unrepeated.Any(index => index < 0 || index >= runs.Count))
+            throw new InvalidDataException("The failed runs of the snapshot are invalid.");
+
+        foreach (var failed in runs)
+            _runs.Enqueue(failed);
+        foreach (var index in header.Unrepeated)
+            _unrepeated[KeyOf(runs[index])] = runs[index].Run.Sequence;
+    }
+
+    public void RunEnded(TaskRecord task, FinishedRun run)
+    {
+        // Most runs repeat nothing. The applier is the only writer, so it can check this without the lock.
+        if (run.Status == RunStatus.Failed)
+        {
+            Add(task, run);
+        }
+        else if (run.Status == RunStatus.Ok && _unrepeated.ContainsKey((task.Id.Value, run.ScheduledMs)))
+        {
+            lock (_lock)
+                _unrepeated.Remove((task.Id.Value, run.ScheduledMs));
+        }
+    }
+
+    private static (long, long) KeyOf(FailedRun failed) => (failed.TaskId, failed.Run.ScheduledMs);
+
+    private bool IsUnrepeated(FailedRun failed) => _unrepeated.GetValueOrDefault(KeyOf(failed)) == failed.Run.Sequence;
+
+    private void Add(TaskRecord task, FinishedRun run)
     {
         var shown = new TaskDefinition
         {
@@ -172,9 +228,10 @@ internal sealed class FailureLog
         };
         lock (_lock)
         {
-            if (_runs.Count == Kept)
-                _runs.Dequeue();
+            if (_runs.Count == Kept && _runs.Dequeue() is var oldest && IsUnrepeated(oldest))
+                _unrepeated.Remove(KeyOf(oldest));
             _runs.Enqueue(failed);
+            _unrepeated[KeyOf(failed)] = run.Sequence;
         }
     }
 }

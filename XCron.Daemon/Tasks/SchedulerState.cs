@@ -39,7 +39,7 @@ internal sealed class SchedulerState : IStateMachine, ITaskReader
 
     public AlertState Alerts => _tables.Incidents.Read();
 
-    public IReadOnlyList<FailedRun> Failures => _tables.Failures.Read();
+    public FailureLog Failures => _tables.Failures;
 
     /// <summary>
     /// Adds an observer for all following changes. It is called on the applier's thread. First add the observer, and
@@ -165,7 +165,7 @@ internal interface ITaskReader
     AlertState Alerts { get; }
 
     /// <summary>The latest failed runs, oldest first. Do not modify them.</summary>
-    IReadOnlyList<FailedRun> Failures { get; }
+    FailureLog Failures { get; }
 
     /// <summary>The memory of all tasks, including the space that they will need when they run.</summary>
     long TaskBytes { get; }

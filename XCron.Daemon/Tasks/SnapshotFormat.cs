@@ -198,7 +198,7 @@ internal sealed class SnapshotView : ISnapshotView
         _tasks = tables.Tasks.Freeze();
         _header = SnapshotFormat.HeaderOf(tables.Owners, tables.Counters.Copy(), tables.Queues, _tasks.Count);
         _header.Alerts = tables.Incidents.Read();
-        _header.Failures.Add(tables.Failures.Read());
+        tables.Failures.WriteTo(_header);
         _header.LastTaskId = tables.Ids.Last;
     }
 

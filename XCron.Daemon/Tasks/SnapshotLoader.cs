@@ -33,7 +33,7 @@ internal static class SnapshotLoader
         var counters = CountersOf(header);
         tables.Counters.Load(counters);
         tables.Incidents.Load(header.Alerts);
-        tables.Failures.Load(header.Failures);
+        tables.Failures.Load(header);
         foreach (var queue in header.Queues)
             QueueFormat.Load(tables.Queues, queue);
 

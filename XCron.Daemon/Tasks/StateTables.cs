@@ -117,8 +117,7 @@ internal sealed class StateTables(StateObservers observers, TaskIdSequence ids)
         for (var place = ended <= 1 ? 0 : Math.Min(runs.Count, (int)ended) - 1; place >= 0; place--)
         {
             Incidents.RunEnded(after, runs[place], before.HasFailed);
-            if (runs[place].Status == RunStatus.Failed)
-                Failures.Add(before, runs[place]);
+            Failures.RunEnded(before, runs[place]);
             observers.RunEnded(before, runs[place]);
         }
     }

@@ -30,7 +30,7 @@ internal sealed class TaskQueue(string name, int number)
     public int Number => number;
 
     /// <summary>The field of an encoded TaskDefinition that names this queue.</summary>
-    public byte[] Field { get; } = new TaskDefinition { Queue = name }.ToByteArray();
+    public byte[] EncodedField { get; } = new TaskDefinition { Queue = name }.ToByteArray();
 
     /// <summary>The shard whose owner sends all callbacks of this queue.</summary>
     public ShardId Shard { get; } = ShardId.OfQueue(Encoding.UTF8.GetBytes(name));

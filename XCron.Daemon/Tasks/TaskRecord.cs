@@ -18,8 +18,8 @@ internal sealed record TaskRecord
     public required byte[] Definition { get; init; }
 
     /// <summary>
-    /// The queue that the definition names, or null for the default queue. A snapshot replaces all queues, so read the
-    /// task again to see the current limits.
+    /// The queue that the definition names, or null for the default queue. Installing a snapshot replaces all queues,
+    /// so read the task again to see the current limits.
     /// </summary>
     public TaskQueue? Queue { get; init; }
 

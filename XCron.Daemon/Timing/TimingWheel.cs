@@ -1,4 +1,5 @@
 using System.Numerics;
+using System.Runtime.InteropServices;
 
 namespace XCron.Daemon.Timing;
 
@@ -149,8 +150,10 @@ internal sealed class TimingWheel
         return turn << TopShift;
     }
 
+    /// <summary>Keys that are due in the same millisecond are sorted, so that the older task runs first.</summary>
     private void Expire(int slot, List<long> expiredKeys)
     {
+        var first = expiredKeys.Count;
         for (var handle = TakeAll(slot); handle >= 0;)
         {
             ref var entry = ref _entries[handle];
@@ -159,6 +162,8 @@ internal sealed class TimingWheel
             _entries.Release(handle);
             handle = next;
         }
+
+        CollectionsMarshal.AsSpan(expiredKeys)[first..].Sort();
     }
 
     private void MoveDown(int slot)
@@ -184,10 +189,7 @@ internal sealed class TimingWheel
 
     private static int TopSlot(long turn) => TopLevel * SlotsPerLevel + (int)(turn & (SlotsPerLevel - 1));
 
-    /// <summary>
-    /// Appends an entry to the end of a slot, so that entries due in the same millisecond expire in the order in which
-    /// they were added.
-    /// </summary>
+    /// <summary>Appends an entry to the end of a slot. New keys usually rise, so most slots are sorted.</summary>
     private void Append(int slot, int handle)
     {
         ref var entry = ref _entries[handle];

@@ -76,7 +76,9 @@ internal sealed class RunFailedEndpoint(ApiServices services) : IApiEndpoint
     /// </summary>
     private async Task<ApiError?> RunAsync(Which which, Tally tally, CancellationToken cancellationToken)
     {
-        var all = RunsByTask().SelectMany(runs => ToRepeat(runs, which, tally));
+        // After a restart, the recent runs are read from the state in the background.
+        await services.Runs.Seeded.WaitAsync(cancellationToken);
+        var all = RunsByTask(which, tally).SelectMany(runs => ToRepeat(runs, which, tally));
         var error = await StartAsync(all, tally, cancellationToken);
         for (var idleLooks = 0; error is null && tally.Waiting.Count > 0 && idleLooks < MostIdleLooks;)
         {
@@ -139,12 +141,13 @@ internal sealed class RunFailedEndpoint(ApiServices services) : IApiEndpoint
                 continue;
             }
 
-            var nowMs = services.Time.GetUtcNow().ToUnixTimeMilliseconds();
+            var (nowMs, sequence) = (services.Time.GetUtcNow().ToUnixTimeMilliseconds(), run.Ended!.Sequence);
             var command = new RunTask
             {
-                TaskId = task.Value, NowMs = nowMs, Again = RunId.Format(task, run.Ended!.Sequence), Waits = true,
+                TaskId = task.Value, NowMs = nowMs, Again = RunId.Format(task, sequence), Waits = true,
             };
-            if (run.ScheduledMs <= nowMs && services.Runs.IsUnrepeated(run))
+            if (run.ScheduledMs <= nowMs
+                && services.Tasks.Failures.IsUnrepeated(task.Value, run.ScheduledMs, sequence))
                 (command.ScheduledMs, command.UnrepeatedAt) = (run.ScheduledMs, ended);
             yield return (run, TaskCommands.EncodeRun(command));
         }
@@ -154,8 +157,9 @@ internal sealed class RunFailedEndpoint(ApiServices services) : IApiEndpoint
     /// The known runs of each task that has failed, however many tasks these are. The recent runs of the cluster add
     /// those that a task has forgotten, and the URL that a run had before an update.
     /// </summary>
-    private IEnumerable<TaskRun[]> RunsByTask()
+    private IEnumerable<TaskRun[]> RunsByTask(Which which, Tally tally)
     {
+        var mayHaveForgotten = services.Tasks.Failures.ForgottenUntilMs > which.SinceMs;
         var recent = services.Runs.Read().GroupBy(static run => run.Task).ToDictionary(static runs => runs.Key);
         using var scan = new TaskScan(services.Tasks);
         while (scan.MoveNext())
@@ -163,9 +167,13 @@ internal sealed class RunFailedEndpoint(ApiServices services) : IApiEndpoint
             if (new TaskFrame(scan.Frame).FailCount == 0)
                 continue;
             var task = new TaskFrame(scan.Frame).ToRecord(queue: null);
-            yield return recent.Remove(task.Id, out var runs)
+            TaskRun[] known = recent.Remove(task.Id, out var runs)
                 ? [.. runs.UnionBy(TaskRun.AllOf(task), static run => run.Place.Sequence)]
                 : [.. TaskRun.AllOf(task)];
+            if (mayHaveForgotten && task.FailCount > known.Count(static run => run.Ended?.Status == RunStatus.Failed)
+                && known.Any(which.MatchesTarget) && known.Min(static run => run.ScheduledMs) > which.SinceMs)
+                tally.IsComplete = false;
+            yield return known;
         }
 
         foreach (var runs in recent.Values)
@@ -233,6 +241,7 @@ internal sealed class RunFailedEndpoint(ApiServices services) : IApiEndpoint
         json.WriteNumber("started"u8, tally.Started);
         json.WriteNumber("existing"u8, tally.Existing);
         json.WriteNumber("refused"u8, tally.Refused);
+        json.WriteBoolean("complete"u8, tally.IsComplete);
         json.WriteStartArray("errors"u8);
         foreach (var (run, message) in tally.Errors)
         {
@@ -256,8 +265,9 @@ internal sealed class RunFailedEndpoint(ApiServices services) : IApiEndpoint
 
         public bool Matches(TaskRun run) =>
             run.Ended is { Status: RunStatus.Failed } && run.ScheduledMs >= SinceMs && run.ScheduledMs < UntilMs
-            && HasPrefix(run.Url) && (Queue is null || run.Queue == Queue)
-            && (Error is null || run.Ended.Error == Error);
+            && MatchesTarget(run) && (Error is null || run.Ended.Error == Error);
+
+        public bool MatchesTarget(TaskRun run) => HasPrefix(run.Url) && (Queue is null || run.Queue == Queue);
 
         /// <summary>"http://shop/" selects "http://shop" too, and neither "http://shop2" nor its other ports.</summary>
         private bool HasPrefix(string url) =>
@@ -272,6 +282,9 @@ internal sealed class RunFailedEndpoint(ApiServices services) : IApiEndpoint
         public int Existing { get; private set; }
 
         public int Refused { get; private set; }
+
+        /// <summary>False if runs that are no longer known may have been selected too.</summary>
+        public bool IsComplete { get; set; } = true;
 
         /// <summary>The first few.</summary>
         public List<(string Run, string Message)> Errors { get; } = [];

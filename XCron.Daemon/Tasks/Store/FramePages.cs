@@ -55,7 +55,7 @@ internal sealed class FramePages(QueueTable queues)
     public uint Add(ReadOnlySpan<byte> frame, TaskQueue? queue)
     {
         if (frame.Length > LongestFrame)
-            return AddLarge(new LargeTask(new TaskFrame(frame).ToRecord(queue), frame.Length));
+            return Add(new TaskFrame(frame).ToRecord(queue));
         if (queue is null)
             return Append(frame);
 
@@ -122,7 +122,7 @@ internal sealed class FramePages(QueueTable queues)
             return false;
 
         var stored = page.FrameAt(offset);
-        id = PackedFrame.Is(stored) ? PackedFrame.IdOf(stored) : TaskFrame.IdOf(stored);
+        id = PackedFrame.IsPacked(stored) ? PackedFrame.IdOf(stored) : TaskFrame.IdOf(stored);
         offset += stored.Length;
         return true;
     }
@@ -239,7 +239,7 @@ internal readonly ref struct StoredTask(ReadOnlySpan<byte> stored, LargeTask? la
 
     public int FrameBytes => large?.FrameBytes ?? (IsPacked ? Packed.FrameBytes : _stored.Length);
 
-    private bool IsPacked => PackedFrame.Is(_stored);
+    private bool IsPacked => PackedFrame.IsPacked(_stored);
 
     private PackedFrame Packed => new(_stored, queues);
 

@@ -14,7 +14,7 @@ namespace XCron.Daemon.Tasks.Store;
 /// packed: length | number | id | create time | length front | length back | other fields
 /// </code>
 /// Front and back are the fields of the definition before and after the queue. The three tags that are left out make
-/// room for the number, which has two bytes, and for the second length.
+/// room for the number, which has two bytes, and for the length of the back, which is short.
 /// </remarks>
 internal readonly ref struct PackedFrame
 {
@@ -40,11 +40,11 @@ internal readonly ref struct PackedFrame
         _others = fields.Rest;
 
         // Any occurrence will do, even one in the body, because the same bytes are put back in the same place.
-        var start = definition.LastIndexOf(queue.Field);
+        var start = definition.LastIndexOf(queue.EncodedField);
         if (start < 0)
             throw new InvalidDataException($"The frame of task {_id} does not name its queue {queue.Name}.");
         _front = definition[..start];
-        _back = definition[(start + queue.Field.Length)..];
+        _back = definition[(start + queue.EncodedField.Length)..];
     }
 
     /// <summary>Reads a packed frame.</summary>
@@ -72,10 +72,10 @@ internal readonly ref struct PackedFrame
         WireWriter.SizeOfNumber(_id) + WireWriter.SizeOfNumber(_createTimeMs)
         + WireWriter.SizeOfBytes(DefinitionBytes) + _others.Length;
 
-    private int DefinitionBytes => _front.Length + _queue.Field.Length + _back.Length;
+    private int DefinitionBytes => _front.Length + _queue.EncodedField.Length + _back.Length;
 
     /// <summary>Whether these bytes of a page are a packed frame. Otherwise, they are a frame.</summary>
-    public static bool Is(ReadOnlySpan<byte> stored) => TaskFrame.MessageOf(stored) is [>= Mark, ..];
+    public static bool IsPacked(ReadOnlySpan<byte> stored) => TaskFrame.MessageOf(stored) is [>= Mark, ..];
 
     /// <summary>Reads only the id. This also works for outdated frames, whose queue may have been deleted.</summary>
     public static TaskId IdOf(ReadOnlySpan<byte> packed)
@@ -93,7 +93,7 @@ internal readonly ref struct PackedFrame
         return new TaskFrame(frame).IsNew;
     }
 
-    public byte[] ToDefinition() => [.. _front, .. _queue.Field, .. _back];
+    public byte[] ToDefinition() => [.. _front, .. _queue.EncodedField, .. _back];
 
     /// <summary>Does not write the frame first. That made each run in "bench scale" 2 % more expensive.</summary>
     public TaskRecord ToRecord()
@@ -127,7 +127,7 @@ internal readonly ref struct PackedFrame
         writer.WriteNumber(TaskRecordMessage.CreateTimeMsFieldNumber, _createTimeMs);
         writer.WriteLength(TaskRecordMessage.DefinitionFieldNumber, DefinitionBytes);
         writer.Write(_front);
-        writer.Write(_queue.Field);
+        writer.Write(_queue.EncodedField);
         writer.Write(_back);
         writer.Write(_others);
         return writer.Written;

@@ -105,6 +105,7 @@ export async function runFailed(filter) {
   const answer = await attempt('runFailed', filter);
   if (answer) say(text.done.repeated([answer.started, answer.existing, answer.refused].map(number)));
   if (answer?.refused) sayFailure(answer.errors[0].message);
+  else if (answer && !answer.complete) sayFailure(text.done.forgotten);
 }
 
 /** @param {Known[]} tasks */
