@@ -14,6 +14,8 @@ switch (args)
         break;
     case ["scale", .. var options]:
         return await ScaleProfile.RunAsync(options);
+    case ["queues", .. var options]:
+        return await QueueProfile.RunAsync(options);
     case ["steady", .. var options]:
         return await SteadyProfile.RunAsync(options);
     case ["failover", .. var options]:

@@ -124,13 +124,13 @@ internal static class ScaleProfile
         await using var sink = await CallbackSink.StartAsync();
         var load = new TaskLoad(client, sink.Url, queues);
         await load.MakeQueuesAsync();
-        var first = TimeProvider.System.GetUtcNow().ToUnixTimeSeconds() + tasks / LeastRate + 3;
+        var first = TimeProvider.System.GetUtcNow().ToUnixTimeSeconds() + tasks / LeastRate + 4;
         await load.RunAsync(tasks, i => first + (long)i * seconds / tasks);
-        var spare = first - TimeProvider.System.GetUtcNow().ToUnixTimeSeconds();
-        if (spare < 0)
-            throw new InvalidOperationException($"the load took {-spare} s longer than the first task's due time");
+        var spare = DateTimeOffset.FromUnixTimeSeconds(first) - TimeProvider.System.GetUtcNow();
+        if (spare < TimeSpan.Zero)
+            throw new InvalidOperationException($"the load ended {-spare.TotalSeconds:0.0} s after the first due time");
 
-        await Task.Delay(TimeSpan.FromSeconds(spare), TimeProvider.System);
+        await Task.Delay(spare, TimeProvider.System);
         var start = TimeProvider.System.GetTimestamp();
         var processorBefore = figures.ProcessorSeconds();
         await using (var probe = LatencyProbe.Start(client, ProbesPerSecond / 10))

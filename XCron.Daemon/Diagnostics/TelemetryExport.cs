@@ -133,7 +133,6 @@ internal sealed class CollectorsOnly(string[] endpoints, IWebProxy system) : IWe
 {
     // A request fails before it connects if its proxy has an unknown scheme.
     private static readonly Uri Nowhere = new("refused://xcron");
-    private static readonly string[] DefaultEndpoints = ["http://localhost:4317", "http://localhost:4318"];
 
     public ICredentials? Credentials { get; set; } = system.Credentials;
 
@@ -141,7 +140,7 @@ internal sealed class CollectorsOnly(string[] endpoints, IWebProxy system) : IWe
 
     public bool IsBypassed(Uri host) => IsCollector(host) && system.IsBypassed(host);
 
-    private bool IsCollector(Uri address) => endpoints.Concat(DefaultEndpoints).Any(endpoint =>
+    private bool IsCollector(Uri address) => endpoints.Any(endpoint =>
         Uri.TryCreate(endpoint, UriKind.Absolute, out var collector)
         && (collector.Host, collector.Port) == (address.Host, address.Port));
 }

@@ -264,7 +264,12 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver
 /// <summary>A run with the necessary data of its task, which may have been deleted since.</summary>
 internal sealed record TaskRun
 {
-    private TaskRun(TaskId task, ReadOnlySpan<byte> definition)
+    private TaskRun(TaskRecord task)
+        : this(task.Id, task.Definition, task.Queue)
+    {
+    }
+
+    private TaskRun(TaskId task, ReadOnlySpan<byte> definition, TaskQueue? queue = null)
     {
         Task = task;
         (Type, Name, Url, Queue) = (TaskType.Unspecified, "", "", TaskQueue.Default);
@@ -283,7 +288,8 @@ internal sealed record TaskRun
                     Url = Encoding.UTF8.GetString(reader.ReadBytes());
                     break;
                 case DefinitionTag.Queue:
-                    Queue = Encoding.UTF8.GetString(reader.ReadBytes());
+                    var name = reader.ReadBytes();
+                    Queue = queue?.Name ?? Encoding.UTF8.GetString(name);
                     break;
                 case var tag:
                     reader.Skip(tag);
@@ -321,9 +327,9 @@ internal sealed record TaskRun
         _ => RunPlace.OfDue(DueMs, Task),
     };
 
-    public static TaskRun Of(TaskRecord record, OpenRun run) => new(record.Id, record.Definition) { Open = run };
+    public static TaskRun Of(TaskRecord record, OpenRun run) => new(record) { Open = run };
 
-    public static TaskRun Of(TaskRecord record, FinishedRun run) => new(record.Id, record.Definition) { Ended = run };
+    public static TaskRun Of(TaskRecord record, FinishedRun run) => new(record) { Ended = run };
 
     public static TaskRun Of(FailedRun failed) =>
         new(new TaskId(failed.TaskId), failed.Definition.Span) { Ended = SnapshotFormat.FinishedOf(failed.Run) };
