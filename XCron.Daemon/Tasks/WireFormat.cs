@@ -48,6 +48,10 @@ internal ref struct WireReader(ReadOnlySpan<byte> bytes)
         return value;
     }
 
+    /// <summary>Returns the bytes of a number without decoding them.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    public ReadOnlySpan<byte> ReadEncodedVarint() => Take((ulong)(_rest.IndexOfAnyInRange<byte>(0, 0x7f) + 1));
+
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public ReadOnlySpan<byte> ReadBytes() => Take(ReadVarint());
 
@@ -143,7 +147,7 @@ internal ref struct WireWriter(Span<byte> destination)
         Write(value);
     }
 
-    public void Write(ReadOnlySpan<byte> bytes)
+    public void Write(scoped ReadOnlySpan<byte> bytes)
     {
         bytes.CopyTo(_destination[Written..]);
         Written += bytes.Length;

@@ -239,22 +239,28 @@ internal readonly ref struct StoredTask(ReadOnlySpan<byte> stored, LargeTask? la
 
     public int FrameBytes => large?.FrameBytes ?? (IsPacked ? Packed.FrameBytes : _stored.Length);
 
-    private bool IsPacked => PackedFrame.IsPacked(_stored);
+    private bool IsPacked => large is null && PackedFrame.IsPacked(_stored);
 
     private PackedFrame Packed => new(_stored, queues);
 
     public TaskRecord ToRecord() =>
         large?.Record ?? (IsPacked ? Packed.ToRecord() : new TaskFrame(_stored).ToRecord(queue: null));
 
-    /// <summary>Writes the frame and returns its length.</summary>
+    /// <summary>Writes the frame if it fits. Returns its length in any case.</summary>
     public int CopyTo(Span<byte> room)
     {
-        if (large is not null)
+        if (IsPacked)
+        {
+            var packed = Packed;
+            if (packed.FrameBytes <= room.Length)
+                packed.WriteFrame(room);
+            return packed.FrameBytes;
+        }
+
+        if (large is null)
+            _stored.TryCopyTo(room);
+        else if (large.FrameBytes <= room.Length)
             new TaskFrame.Encoder(large.Record).WriteTo(room);
-        else if (IsPacked)
-            return Packed.WriteFrame(room);
-        else
-            _stored.CopyTo(room);
         return large?.FrameBytes ?? _stored.Length;
     }
 }

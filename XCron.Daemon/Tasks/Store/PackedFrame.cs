@@ -22,8 +22,11 @@ internal readonly ref struct PackedFrame
     private const int Mark = 0x80;
 
     private readonly TaskQueue _queue;
-    private readonly ulong _id;
-    private readonly ulong _createTimeMs;
+
+    // Both stay encoded, because most frames are only copied.
+    private readonly ReadOnlySpan<byte> _id;
+    private readonly ReadOnlySpan<byte> _createTimeMs;
+
     private readonly ReadOnlySpan<byte> _front;
     private readonly ReadOnlySpan<byte> _back;
     private readonly ReadOnlySpan<byte> _others;
@@ -34,15 +37,15 @@ internal readonly ref struct PackedFrame
     {
         _queue = queue;
         var fields = new WireReader(TaskFrame.MessageOf(frame));
-        _id = fields.TryReadTag(TaskFrame.IdTag) ? fields.ReadVarint() : 0;
-        _createTimeMs = fields.TryReadTag(TaskFrame.CreateTimeTag) ? fields.ReadVarint() : 0;
+        _id = fields.TryReadTag(TaskFrame.IdTag) ? fields.ReadEncodedVarint() : Zero;
+        _createTimeMs = fields.TryReadTag(TaskFrame.CreateTimeTag) ? fields.ReadEncodedVarint() : Zero;
         var definition = fields.TryReadTag(TaskFrame.DefinitionTag) ? fields.ReadBytes() : [];
         _others = fields.Rest;
 
         // Any occurrence will do, even one in the body, because the same bytes are put back in the same place.
         var start = definition.LastIndexOf(queue.EncodedField);
         if (start < 0)
-            throw new InvalidDataException($"The frame of task {_id} does not name its queue {queue.Name}.");
+            throw new InvalidDataException($"The frame of task {Decode(_id)} does not name its queue {queue.Name}.");
         _front = definition[..start];
         _back = definition[(start + queue.EncodedField.Length)..];
     }
@@ -52,8 +55,8 @@ internal readonly ref struct PackedFrame
     {
         var parts = new WireReader(TaskFrame.MessageOf(packed));
         _queue = queues[(int)parts.ReadVarint() - Mark];
-        _id = parts.ReadVarint();
-        _createTimeMs = parts.ReadVarint();
+        _id = parts.ReadEncodedVarint();
+        _createTimeMs = parts.ReadEncodedVarint();
         _front = parts.ReadBytes();
         _back = parts.ReadBytes();
         _others = parts.Rest;
@@ -63,14 +66,14 @@ internal readonly ref struct PackedFrame
 
     public int FrameBytes => WithLength(MessageBytes);
 
+    private static ReadOnlySpan<byte> Zero => [0];
+
     private int PackedMessageBytes =>
-        WireWriter.SizeOfVarint((ulong)(Mark + _queue.Number)) + WireWriter.SizeOfVarint(_id)
-        + WireWriter.SizeOfVarint(_createTimeMs) + WithLength(_front.Length) + WithLength(_back.Length)
-        + _others.Length;
+        WireWriter.SizeOfVarint((ulong)(Mark + _queue.Number)) + _id.Length + _createTimeMs.Length
+        + WithLength(_front.Length) + WithLength(_back.Length) + _others.Length;
 
     private int MessageBytes =>
-        WireWriter.SizeOfNumber(_id) + WireWriter.SizeOfNumber(_createTimeMs)
-        + WireWriter.SizeOfBytes(DefinitionBytes) + _others.Length;
+        SizeOfField(_id) + SizeOfField(_createTimeMs) + WireWriter.SizeOfBytes(DefinitionBytes) + _others.Length;
 
     private int DefinitionBytes => _front.Length + _queue.EncodedField.Length + _back.Length;
 
@@ -99,7 +102,7 @@ internal readonly ref struct PackedFrame
     public TaskRecord ToRecord()
     {
         var message = TaskRecordMessage.Parser.ParseFrom(_others);
-        (message.TaskId, message.CreateTimeMs) = ((long)_id, (long)_createTimeMs);
+        (message.TaskId, message.CreateTimeMs) = (Decode(_id), Decode(_createTimeMs));
         message.Definition = UnsafeByteOperations.UnsafeWrap(ToDefinition());
         return SnapshotFormat.RecordOf(message, _queue);
     }
@@ -109,8 +112,8 @@ internal readonly ref struct PackedFrame
         var writer = new WireWriter(room);
         writer.WriteVarint((ulong)PackedMessageBytes);
         writer.WriteVarint((ulong)(Mark + _queue.Number));
-        writer.WriteVarint(_id);
-        writer.WriteVarint(_createTimeMs);
+        writer.Write(_id);
+        writer.Write(_createTimeMs);
         writer.WriteVarint((ulong)_front.Length);
         writer.Write(_front);
         writer.WriteVarint((ulong)_back.Length);
@@ -118,19 +121,30 @@ internal readonly ref struct PackedFrame
         writer.Write(_others);
     }
 
-    /// <summary>Writes the original frame and returns its length.</summary>
-    public int WriteFrame(Span<byte> room)
+    /// <summary>Writes the original frame.</summary>
+    public void WriteFrame(Span<byte> room)
     {
         var writer = new WireWriter(room);
         writer.WriteVarint((ulong)MessageBytes);
-        writer.WriteNumber(TaskRecordMessage.TaskIdFieldNumber, _id);
-        writer.WriteNumber(TaskRecordMessage.CreateTimeMsFieldNumber, _createTimeMs);
+        WriteField(ref writer, TaskFrame.IdTag, _id);
+        WriteField(ref writer, TaskFrame.CreateTimeTag, _createTimeMs);
         writer.WriteLength(TaskRecordMessage.DefinitionFieldNumber, DefinitionBytes);
         writer.Write(_front);
         writer.Write(_queue.EncodedField);
         writer.Write(_back);
         writer.Write(_others);
-        return writer.Written;
+    }
+
+    private static long Decode(ReadOnlySpan<byte> number) => (long)new WireReader(number).ReadVarint();
+
+    private static int SizeOfField(ReadOnlySpan<byte> number) => number is [0] ? 0 : 1 + number.Length;
+
+    private static void WriteField(ref WireWriter writer, uint tag, scoped ReadOnlySpan<byte> number)
+    {
+        if (number is [0])
+            return;
+        writer.WriteVarint(tag);
+        writer.Write(number);
     }
 
     private static int WithLength(int bytes) => WireWriter.SizeOfVarint((ulong)bytes) + bytes;

@@ -148,10 +148,10 @@ internal sealed class TaskShard(ShardId shard, QueueTable queues)
                 var count = _places.CopyAfter(ref after, places, dueByMs);
                 foreach (var place in places[..count])
                 {
-                    var task = _pages[place];
-                    if (task.FrameBytes > frames.Length - copied)
-                        return copied == 0 ? ~task.FrameBytes : copied;
-                    copied += task.CopyTo(frames[copied..]);
+                    var frameBytes = _pages[place].CopyTo(frames[copied..]);
+                    if (frameBytes > frames.Length - copied)
+                        return copied == 0 ? ~frameBytes : copied;
+                    copied += frameBytes;
                 }
 
                 if (count < places.Length)
