@@ -189,6 +189,18 @@ internal sealed class AlertFormatTests
     }
 
     [Test]
+    public void A_flood_of_failures_does_not_push_its_own_size_out_of_the_message()
+    {
+        var more = new Incident { Opened = 201, Kind = IncidentKind.MoreFailing, Count = 500 };
+        Incident[] flood = [.. Enumerable.Range(1, 200).Select(static id => Failing(id, $"p{id}")), more];
+
+        var body = Json(Write("https://a.test/", AlertMessage.Compose(State(flood), 0, Options)!));
+
+        Assert.That(body.GetProperty("title").GetString(), Does.EndWith("further tasks failed (500 runs)"));
+        Assert.That(body.GetProperty("incidents")[0].GetProperty("kind").GetString(), Is.EqualTo("more_failing"));
+    }
+
+    [Test]
     public void Beginnings_and_ends_are_told_in_one_message_with_what_is_worst_first()
     {
         var recovered = Failing(1, "report");

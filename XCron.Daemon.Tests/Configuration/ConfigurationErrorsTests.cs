@@ -50,6 +50,7 @@ internal sealed class ConfigurationErrorsTests
     [TestCase("[alerts]\nto \"https://a.test/secret\"", "2: Expecting `=` after a key instead of \"…\".")]
     [TestCase("api_keys = ['secret', 'other']\napi_keys = []",
         "2: The key `api_keys` is already defined at (1,1) with `api_keys = ['…']` and cannot be redefined.")]
+    [TestCase("api_keys = mysecretapikey", "1: Unexpected token `…` for a value.")]
     [TestCase("http_port =\n", "1: Unexpected token end-of-line found while expecting a value.")]
     [TestCase("log.level = info", "1: Unexpected token `info` for a value.")]
     public void File_errors_say_line_key_value_and_what_would_be_right(string file, string error)

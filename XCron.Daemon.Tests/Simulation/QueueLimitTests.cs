@@ -4,6 +4,7 @@ using XCron.Daemon.Firing;
 using XCron.Daemon.Tasks;
 using XCron.Daemon.Tests.Firing;
 using XCron.Proto.Tasks;
+using XCron.Raft;
 
 namespace XCron.Daemon.Tests.Simulation;
 
@@ -222,6 +223,33 @@ internal sealed class QueueLimitTests : IDisposable
     }
 
     [Test]
+    public void A_node_that_loses_the_queue_while_it_connects_leaves_the_rate_to_the_new_owner()
+    {
+        _connectMs = static () => 5000;
+        Set(new SetQueue { Name = "pay", MaxPerSecond = 10 });
+        CreateMany(1, 10, Queued, "pay");
+        _firing.GoOn(TimeSpan.FromSeconds(23));
+
+        _firing.Log.Apply(TaskCommands.EncodeDrain(new NodeId(1), renewals: 100));
+        _firing.GoOn(TimeSpan.FromSeconds(10));
+
+        Assert.That(_calls, Is.Empty);
+        Assert.That(_firing.Log.Tasks.Queues.Find("pay")!.Running, Is.Zero, "all are given back");
+    }
+
+    [Test]
+    public void At_a_low_rate_a_slow_connection_does_not_cost_the_next_run_its_turn()
+    {
+        _connectMs = () => _calls.Count == 0 ? 2000 : 0;
+        Set(new SetQueue { Name = "pay", MaxPerSecond = 0.05 });
+        CreateMany(1, 2, Queued, "pay");
+
+        _firing.GoOn(TimeSpan.FromSeconds(45));
+
+        Assert.That(TimesOf(Queued), Has.Count.EqualTo(2));
+    }
+
+    [Test]
     public void The_rate_is_used_although_each_connection_takes_another_time()
     {
         var random = new Random(1);
@@ -327,8 +355,14 @@ internal sealed class QueueLimitTests : IDisposable
             await connected.Task;
         }
 
-        await using (var connection = new CallbackStream(Stream.Null))
+        // As with "Expect: 100-continue", the target responds between the headers and the body.
+        await using (var connection = new CallbackStream(new MemoryStream(new byte[3])))
+        {
             await connection.WriteAsync(new byte[1], stopping);
+            await connection.ReadExactlyAsync(new byte[1], stopping);
+            await connection.WriteAsync(new byte[1], stopping);
+        }
+
         return await AnswerAsync(request);
     }
 

@@ -167,12 +167,18 @@ internal sealed class IncidentTableTests
         RunOnce(1, AttemptOutcome.Failed, 2000); // It has lost its place, and is not told again.
 
         Assert.That(Alerts.Incidents.Where(i => i.Opened > told).Select(i => i.Name), Is.EqualTo(["settlement"]));
+        FailOneShot(6000);
+        Tell(Ops, upTo: told = Alerts.News);
+        RunOnce(2, AttemptOutcome.Failed, 2000);
+        Assert.That(Alerts.News, Is.EqualTo(told), "nor does it take the place of a single finished task");
     }
 
     [Test]
     public void A_second_flood_is_counted_too_and_a_task_that_fails_again_after_it_is_named()
     {
         Tell(Ops, upTo: 0);
+        _fixture.Create(6000, name: "keeps failing");
+        RunOnce(6000, AttemptOutcome.Failed, 1000);
         for (var id = 1; id <= IncidentTable.MostTasks + 5; id++)
             FailOneShot(id);
         var first = Alerts.News;
@@ -186,8 +192,9 @@ internal sealed class IncidentTableTests
         var second = Alerts.News;
         Tell(Ops, upTo: second);
         RunOnce(5000, AttemptOutcome.Failed, 2000);
+        RunOnce(6000, AttemptOutcome.Failed, 2000);
 
-        Assert.That((more.Opened > first, more.Count), Is.EqualTo((true, 3)));
+        Assert.That((more.Opened > first, more.Count), Is.EqualTo((true, 4)));
         Assert.That(Alerts.Incidents.Where(i => i.Opened > second).Select(i => i.Name), Is.EqualTo(["settlement"]));
     }
 

@@ -42,9 +42,10 @@ internal sealed class AlertMessage
     /// <param name="options">The options of alerts.</param>
     public static AlertMessage? Compose(AlertState state, long? told, AlertOptions options)
     {
+        // Tasks come last, because long lists are cut.
         var news = state.Incidents
             .Where(incident => told is null ? incident.Closed == 0 : Math.Max(incident.Opened, incident.Closed) > told)
-            .OrderBy(static incident => IsOver(incident)).ToArray();
+            .OrderBy(static incident => (IsOver(incident), incident.Kind == IncidentKind.TaskFailing)).ToArray();
         return news.Length == 0 ? null : new AlertMessage(options, news, told ?? 0, state.News);
     }
 
@@ -97,7 +98,8 @@ internal sealed class AlertMessage
 
     private static string Short(Incident incident) => (incident.Kind, IsOver(incident)) switch
     {
-        (IncidentKind.TaskFailing or IncidentKind.MoreFailing, false) => "failed",
+        (IncidentKind.TaskFailing, false) => "failed",
+        (IncidentKind.MoreFailing, false) => $"failed ({Runs(incident.Count)})",
         (IncidentKind.TaskFailing, true) => "succeeds again",
         (_, true) when incident.Detail.Length > 0 => incident.Detail,
         (IncidentKind.RunsLate, false) => "sends runs late",
@@ -117,8 +119,6 @@ internal sealed class AlertMessage
                 ? $"{Failure(incident)}. It succeeds again."
                 : $"{Failure(incident)}.",
             IncidentKind.TaskFailing => $"succeeds again. {Runs(incident.Count)} failed since {At(incident.BeganMs)}.",
-            IncidentKind.MoreFailing =>
-                $"failed: {Runs(incident.Count)} of further tasks.",
             _ when IsOver(incident) => $"{Short(incident)}. It began at {At(incident.BeganMs)}.",
             _ when incident.Detail.Length > 0 => $"{Short(incident)}: {incident.Detail}.",
             _ => $"{Short(incident)}, since {At(incident.BeganMs)}.",

@@ -85,7 +85,7 @@ internal sealed class RawValue
 }
 
 /// <summary>The settings of a TOML file with their line numbers.</summary>
-internal sealed class TomlSettings
+internal sealed partial class TomlSettings
 {
     private const int MaxErrors = 20;
 
@@ -174,14 +174,12 @@ internal sealed class TomlSettings
         _ => name!.ToString().Trim(),
     };
 
-    /// <summary>Leaves out the strings that the parser quotes from the file, because they can be secrets.</summary>
-    private static string Sentence(string message)
-    {
-        var (first, last) = (message.AsSpan().IndexOfAny('"', '\''), message.AsSpan().LastIndexOfAny('"', '\''));
-        if (last > first)
-            message = $"{message[..(first + 1)]}…{message[last..]}";
-        return message.TrimEnd('.').Replace("␤", "end of line") + ".";
-    }
+    private static string Sentence(string message) =>
+        Quoted().Replace(message, "…").TrimEnd('.').Replace("␤", "end of line") + ".";
+
+    /// <summary>Strings and long words that the parser quotes from the file. They can be secrets.</summary>
+    [GeneratedRegex("""(?<=["']).+(?=["'])|(?<=token `)[^`]{12,}""", RegexOptions.Singleline)]
+    private static partial Regex Quoted();
 }
 
 /// <summary>

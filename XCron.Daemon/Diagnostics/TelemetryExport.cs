@@ -77,7 +77,7 @@ internal static class TelemetryExport
         name.StartsWith("OTEL_EXPORTER_OTLP_", StringComparison.Ordinal)
         && name.EndsWith("ENDPOINT", StringComparison.Ordinal) && !string.IsNullOrWhiteSpace(value);
 
-    /// <summary>OpenTelemetry's environment variables, as the library is to see them.</summary>
+    /// <summary>Reads OpenTelemetry's environment variables, and adjusts them for the library.</summary>
     private static Dictionary<string, string> ReadVariables()
     {
         var variables = Environment.GetEnvironmentVariables().Cast<DictionaryEntry>()

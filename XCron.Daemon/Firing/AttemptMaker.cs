@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Diagnostics.CodeAnalysis;
 using XCron.Daemon.Tasks;
 using XCron.Proto.Tasks;
 
@@ -86,14 +87,14 @@ internal sealed class AttemptMaker(
             (startMs, started) = (time.GetUtcNow().ToUnixTimeMilliseconds(), time.GetTimestamp());
 
             // If the queue has a new owner, that one uses the rate now.
-            if (!MaySend() || !check.IsOwned(ticket))
+            if (!MaySend(ticket, out var latest) || !check.IsOwned(latest))
             {
                 pace?.NotSent();
                 return check.IsOwned(ticket) ? AttemptStep.Later : await ReturnAsync(ticket, stopping);
             }
         }
 
-        var exceedsRate = false;
+        bool? isWithinRate = null;
         using var span = RunTrace.StartAttempt(record, definition);
         var answer = damage
             ?? await sender.SendAsync(
@@ -101,7 +102,7 @@ internal sealed class AttemptMaker(
         RunTrace.End(span, answer);
         if (answer.IsCutOff)
             throw new OperationCanceledException(stopping);
-        if (answer.IsWithheld && exceedsRate)
+        if (answer.IsWithheld && isWithinRate == false)
             return await ReturnAsync(ticket, hasToken: true, stopping);
         if (answer.IsWithheld || answer.IsShortage)
         {
@@ -118,11 +119,16 @@ internal sealed class AttemptMaker(
         await results.AddAsync(Result(record, definition, answer, startMs), stopping);
         return AttemptStep.Over;
 
-        bool MaySend() =>
-            check.Look(ticket, out var latest) == SendVerdict.Clear && latest!.Queue is not { Limits.IsPaused: true };
-
-        bool MayWrite() => MaySend() && !(exceedsRate = pace?.TryWrite() == false);
+        // This is asked again before the body if the target responds early, but the request counts only once.
+        bool MayWrite() => MaySend(ticket, out var latest) && (isWithinRate ??= IsWithinRate(latest, pace));
     }
+
+    private bool MaySend(in AttemptTicket ticket, [NotNullWhen(true)] out TaskRecord? latest) =>
+        check.Look(ticket, out latest) == SendVerdict.Clear && latest!.Queue is not { Limits.IsPaused: true };
+
+    /// <summary>Connecting may have taken long, and the queue may have a new owner, which uses the rate now.</summary>
+    private bool IsWithinRate(TaskRecord record, QueuePace? pace) =>
+        pace is null || record.Queue is not { Limits.MaxPerSecond: > 0 } || (check.IsOwned(record) && pace.TryWrite());
 
     private static bool HoldsBack(TaskQueue queue, QueuePace? pace) => queue.Limits is var limits && (limits.IsPaused
         || (limits.MaxConcurrent > 0 && queue.Running > limits.MaxConcurrent)

@@ -291,8 +291,9 @@ internal static class FailureText
         static string Mask(string text, string secret)
         {
             text = text.Replace(secret, "***", StringComparison.OrdinalIgnoreCase);
-            var cut = text.LastIndexOf(secret[..ShortestSecret], StringComparison.Ordinal);
-            return cut >= 0 && secret.AsSpan().StartsWith(text.AsSpan(cut)) ? $"{text[..cut]}***" : text;
+            var cut = text.LastIndexOf(secret[..ShortestSecret], StringComparison.OrdinalIgnoreCase);
+            var isCut = cut >= 0 && secret.StartsWith(text[cut..], StringComparison.OrdinalIgnoreCase);
+            return isCut ? $"{text[..cut]}***" : text;
         }
     }
 

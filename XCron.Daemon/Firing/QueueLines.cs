@@ -9,7 +9,7 @@ namespace XCron.Daemon.Firing;
 /// tasks of a queue, so it knows all waiting tasks. Only for the thread of the timing loop.
 /// </summary>
 /// <remarks>
-/// Invariant: a task waits in at most one line, or it has a turn. Then it was handed out and is not released yet.
+/// Invariant: a task waits in at most one line. A task that has its turn is in no line until it is released.
 /// </remarks>
 internal sealed class QueueLines(ITaskReader tasks, OwnerSession self, AttemptInbox attempts, TimeProvider time)
 {

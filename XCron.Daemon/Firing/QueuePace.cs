@@ -57,6 +57,9 @@ internal sealed class QueuePace(TimeProvider time)
     /// <summary>The claimed attempts whose requests have not ended, even if their tasks have left the queue.</summary>
     public int Open => _open;
 
+    // At low rates, half an interval. Otherwise, one slow connection would cost the next run its turn.
+    private double MostWrittenAhead => Math.Max(0.5, _perSecond * WrittenAheadSeconds);
+
     // The tokens that are kept for claimed attempts. Read under the lock.
     private double Reserved => _unsent - Math.Floor(_stuck);
 
@@ -156,7 +159,7 @@ internal sealed class QueuePace(TimeProvider time)
             if (_perSecond == 0)
                 return true;
             Accrue();
-            if (_writtenAhead > _perSecond * WrittenAheadSeconds)
+            if (_writtenAhead > MostWrittenAhead)
                 return false;
             _writtenAhead++;
             return true;
@@ -180,7 +183,7 @@ internal sealed class QueuePace(TimeProvider time)
         var now = time.GetTimestamp();
         var earned = _perSecond * time.GetElapsedTime(_asOf, now).TotalSeconds;
         var tokens = _tokens + earned;
-        _writtenAhead = Math.Clamp(_writtenAhead - earned, 0, 1 + (_perSecond * WrittenAheadSeconds));
+        _writtenAhead = Math.Clamp(_writtenAhead - earned, 0, 1 + MostWrittenAhead);
         _tokens = Math.Min(BurstOf(_perSecond), tokens);
         _stuck = Math.Min(_unsent, _stuck + tokens - _tokens);
         _asOf = now;

@@ -25,8 +25,10 @@ internal sealed class SendCheck(
         && (live.IsDraining || (live.LastRenewal.DiskFull && !owners.Owners.Contains(self)));
 
     /// <summary>Whether this session still owns the task, so that it would also make the next claim.</summary>
-    public bool IsOwned(in AttemptTicket ticket) =>
-        tasks.Find(ticket.Task) is { } record && tasks.Ownership.MayClaim(self, record);
+    public bool IsOwned(in AttemptTicket ticket) => tasks.Find(ticket.Task) is { } record && IsOwned(record);
+
+    /// <inheritdoc cref="IsOwned(in AttemptTicket)"/>
+    public bool IsOwned(TaskRecord record) => tasks.Ownership.MayClaim(self, record);
 
     /// <summary>
     /// Checks an attempt. Returns the record with the run of the ticket as its <see cref="TaskRecord.Run"/>.

@@ -38,7 +38,7 @@ internal sealed class IncidentTable
     private int _tasks;
 
     // The results of the last search for a free place, so that it is not repeated for each of many failures.
-    private (Incident? Finished, Incident? Oldest)? _replaceable;
+    private (Incident? First, int Finished)? _replaceable;
 
     /// <summary>The whole table at one moment, in the format of a snapshot. Do not modify the content.</summary>
     public AlertState Read()
@@ -166,7 +166,7 @@ internal sealed class IncidentTable
     private void Fail((IncidentKind, ulong) key, TaskRecord task, FinishedRun run, bool wasFailing)
     {
         if (!_open.TryGetValue(key, out var opened) && !_ended.ContainsKey(key) && _tasks >= MostTasks
-            && !TryFreePlace(mayReplaceOldest: !wasFailing))
+            && !TryFreePlace(wasFailing))
         {
             // A new failure must be reported, even if the message about an earlier flood has been sent.
             key = More;
@@ -228,25 +228,29 @@ internal sealed class IncidentTable
 
     /// <summary>
     /// Removes a task that succeeds again, or that has no future run and so will probably never succeed again. If there
-    /// is none, can remove the oldest, whose recovery is then not reported. One address must know about the task. If it
+    /// is none, removes the oldest, whose recovery is then not reported. One address must know about the task. If it
     /// had to be all, a single address that is down would keep new failures from the others.
     /// </summary>
-    private bool TryFreePlace(bool mayReplaceOldest)
+    /// <param name="wasFailing">Such a task gets a place only after a flood of finished tasks. Otherwise, tasks that
+    /// keep failing would replace each other and be reported again and again.</param>
+    private bool TryFreePlace(bool wasFailing)
     {
-        var (finished, oldest) = _replaceable ??= FindReplaceable();
-        var old = finished ?? (mayReplaceOldest ? oldest : null);
-        if (old is not null)
-            Remove(old);
-        return old is not null;
+        var (old, finished) = _replaceable ??= FindReplaceable();
+        if (old is null || (wasFailing && finished <= MostTasks / 2))
+            return false;
+        Remove(old);
+        return true;
     }
 
-    private (Incident? Finished, Incident? Oldest) FindReplaceable()
+    private (Incident? First, int Finished) FindReplaceable()
     {
         var told = ToldToAny();
         var known = _incidents.Values.Where(incident =>
-            incident.Kind == IncidentKind.TaskFailing && Math.Max(incident.Opened, incident.Closed) <= told);
-        var finished = known.FirstOrDefault(static incident => incident.Final || incident.Closed != 0);
-        return (finished, known.FirstOrDefault());
+            incident.Kind == IncidentKind.TaskFailing && Math.Max(incident.Opened, incident.Closed) <= told).ToList();
+        var finished = known.FindAll(static incident => incident.Final || incident.Closed != 0);
+
+        // If most of the table is news, this is a flood. It must not push out the few tasks that keep failing.
+        return (finished.FirstOrDefault() ?? (known.Count > MostTasks / 2 ? known[0] : null), finished.Count);
     }
 
     private void Put(Incident incident)

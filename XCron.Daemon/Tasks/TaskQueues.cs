@@ -141,7 +141,7 @@ internal sealed class QueueTable
 
     public TaskQueue? Find(string name) => _queues.GetValueOrDefault(name);
 
-    /// <summary>The queue that a definition names. Null for the default queue, and for one that does not exist.</summary>
+    /// <summary>The queue that a definition names. Null for the default queue, or if it does not exist.</summary>
     public TaskQueue? Of(ReadOnlySpan<byte> definition) => TryFind(definition, out var queue) ? queue : null;
 
     /// <summary>Whether the queue that a definition names exists. The default queue does, and is null.</summary>

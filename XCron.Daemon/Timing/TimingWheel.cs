@@ -189,7 +189,7 @@ internal sealed class TimingWheel
 
     private static int TopSlot(long turn) => TopLevel * SlotsPerLevel + (int)(turn & (SlotsPerLevel - 1));
 
-    /// <summary>Appends an entry to the end of a slot. New keys usually rise, so most slots are sorted.</summary>
+    /// <summary>Appends an entry to the end of a slot. Most slots are then already sorted by key.</summary>
     private void Append(int slot, int handle)
     {
         ref var entry = ref _entries[handle];

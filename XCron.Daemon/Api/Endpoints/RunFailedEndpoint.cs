@@ -171,7 +171,7 @@ internal sealed class RunFailedEndpoint(ApiServices services) : IApiEndpoint
                 ? [.. runs.UnionBy(TaskRun.AllOf(task), static run => run.Place.Sequence)]
                 : [.. TaskRun.AllOf(task)];
             if (mayHaveForgotten && task.FailCount > known.Count(static run => run.Ended?.Status == RunStatus.Failed)
-                && known.Any(which.MatchesTarget) && known.Min(static run => run.ScheduledMs) > which.SinceMs)
+                && known.Any(which.MatchesTarget) && known.Min(static run => run.Place.EndMs) > which.SinceMs)
                 tally.IsComplete = false;
             yield return known;
         }

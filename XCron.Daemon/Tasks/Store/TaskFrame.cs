@@ -4,7 +4,7 @@ using XCron.Proto.Tasks;
 namespace XCron.Daemon.Tasks.Store;
 
 /// <summary>
-/// A task as snapshots and scans have it: a length and a TaskRecordMessage. It is read without decoding the whole
+/// A task in the format of snapshots and scans: a length and a TaskRecordMessage. It is read without decoding the whole
 /// message, because most readers skip most tasks. Tasks that have never run are also written and decoded here. For all
 /// others, this is done by the generated classes. Both write the same bytes.
 /// </summary>

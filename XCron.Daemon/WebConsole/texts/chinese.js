@@ -89,7 +89,7 @@ export const chinese = {
     removed: what => `已删除 ${what}`,
     existing: '该时间已经执行过',
     repeated: ([started, existing, refused]) => `已开始 ${started} 次，此前已重做 ${existing} 次，被拒绝 ${refused} 次`,
-    forgotten: '更早的失败执行已无记录，未被重做',
+    forgotten: '可能还有更早的失败执行，xcron 已无记录',
     copied: '已复制',
   },
 

@@ -94,7 +94,7 @@ export const english = {
     existing: 'This time already has its run',
     repeated: (/** @type {string[]} */ [started, existing, refused]) =>
       `${started} started, ${existing} already repeated, ${refused} refused`,
-    forgotten: 'Older failed runs are no longer known and were not repeated',
+    forgotten: 'There may be older failed runs that xcron no longer knows',
     copied: 'Copied',
   },
 
