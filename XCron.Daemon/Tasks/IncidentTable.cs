@@ -37,8 +37,9 @@ internal sealed class IncidentTable
     private long _news;
     private int _tasks;
 
-    // The results of the last search for a free place, so that it is not repeated for each of many failures.
-    private (Incident? First, int Finished)? _replaceable;
+    // Whether a search for a free place has failed, so that it is not repeated for each of many failures. Every change
+    // that can make a place free resets this.
+    private (bool ForNew, bool ForFailing) _isFull;
 
     /// <summary>The whole table at one moment, in the format of a snapshot. Do not modify the content.</summary>
     public AlertState Read()
@@ -138,7 +139,7 @@ internal sealed class IncidentTable
                     _messages.Dequeue();
             }
 
-            _replaceable = null;
+            _isFull = default;
             var told = ToldToAll();
             foreach (var incident in _incidents.Values.Where(incident => IsDone(incident, told)).ToArray())
                 Remove(incident);
@@ -235,22 +236,23 @@ internal sealed class IncidentTable
     /// keep failing would replace each other and be reported again and again.</param>
     private bool TryFreePlace(bool wasFailing)
     {
-        var (old, finished) = _replaceable ??= FindReplaceable();
-        if (old is null || (wasFailing && finished <= MostTasks / 2))
+        ref var isFull = ref wasFailing ? ref _isFull.ForFailing : ref _isFull.ForNew;
+        if (isFull)
             return false;
-        Remove(old);
-        return true;
-    }
-
-    private (Incident? First, int Finished) FindReplaceable()
-    {
         var told = ToldToAny();
         var known = _incidents.Values.Where(incident =>
-            incident.Kind == IncidentKind.TaskFailing && Math.Max(incident.Opened, incident.Closed) <= told).ToList();
-        var finished = known.FindAll(static incident => incident.Final || incident.Closed != 0);
+            incident.Kind == IncidentKind.TaskFailing && Math.Max(incident.Opened, incident.Closed) <= told);
+        var finished = known.Where(static incident => incident.Final || incident.Closed != 0);
 
         // If most of the table is news, this is a flood. It must not push out the few tasks that keep failing.
-        return (finished.FirstOrDefault() ?? (known.Count > MostTasks / 2 ? known[0] : null), finished.Count);
+        var old = wasFailing ? FirstOfMany(finished) : finished.FirstOrDefault() ?? FirstOfMany(known);
+        isFull = old is null;
+        if (old is not null)
+            Remove(old);
+        return old is not null;
+
+        static Incident? FirstOfMany(IEnumerable<Incident> some) =>
+            some.Skip(MostTasks / 2).Any() ? some.First() : null;
     }
 
     private void Put(Incident incident)
@@ -260,7 +262,7 @@ internal sealed class IncidentTable
         if (before is null && incident.Kind == IncidentKind.TaskFailing)
             _tasks++;
         if ((before?.Final, before?.Closed) != (incident.Final, incident.Closed))
-            _replaceable = null;
+            _isFull = default;
         _incidents[incident.Opened] = incident;
         if (incident.Closed == 0)
         {
@@ -281,7 +283,7 @@ internal sealed class IncidentTable
             _open.Remove(key);
         if (_ended.GetValueOrDefault(key) == incident.Opened)
             _ended.Remove(key);
-        _replaceable = null;
+        _isFull = default;
         if (incident.Kind == IncidentKind.TaskFailing && --_tasks <= MostTasks / 2)
             End(More, 0, isNews: false);
     }
