@@ -27,7 +27,7 @@ internal static class TelemetryExport
 
     private const string Prefix = "OTEL_";
 
-    /// <summary>How many spans or log records can wait for their export. The default is too low for bursts.</summary>
+    /// <summary>How many spans or log records can wait for their export: eight times the default.</summary>
     private const string MostWaiting = "16384";
 
     /// <param name="builder">The host of the process. Its configuration gets only OpenTelemetry's environment
@@ -85,7 +85,7 @@ internal static class TelemetryExport
             .Where(static variable => variable.Key.StartsWith(Prefix, StringComparison.Ordinal) && variable.Value != "")
             .ToDictionary();
 
-        // The library would also turn off the metrics for Prometheus.
+        // If the library saw this variable, it would also turn off the metrics for Prometheus.
         if (variables.Remove("OTEL_SDK_DISABLED", out var text) && bool.TryParse(text, out var isOff) && isOff)
             variables.Clear();
 

@@ -119,14 +119,14 @@ internal sealed class AttemptMaker(
         await results.AddAsync(Result(record, definition, answer, startMs), stopping);
         return AttemptStep.Over;
 
-        // This is asked again before the body if the target responds early, but the request counts only once.
+        // If the target responds early, the connection asks again before the body. The request counts only once.
         bool MayWrite() => MaySend(ticket, out var latest) && (isWithinRate ??= IsWithinRate(latest, pace));
     }
 
     private bool MaySend(in AttemptTicket ticket, [NotNullWhen(true)] out TaskRecord? latest) =>
         check.Look(ticket, out latest) == SendVerdict.Clear && latest!.Queue is not { Limits.IsPaused: true };
 
-    /// <summary>Connecting may have taken long, and the queue may have a new owner, which uses the rate now.</summary>
+    /// <summary>Checks the rate again after connecting. If the queue has a new owner, only that one may send.</summary>
     private bool IsWithinRate(TaskRecord record, QueuePace? pace) =>
         pace is null || record.Queue is not { Limits.MaxPerSecond: > 0 } || (check.IsOwned(record) && pace.TryWrite());
 
@@ -231,7 +231,7 @@ internal sealed record CallbackAnswer
     /// <summary>The reason of the failure, or empty.</summary>
     public string Error { get; init; } = "";
 
-    /// <summary>The kind of the failure if no response came, as OpenTelemetry's error.type wants it.</summary>
+    /// <summary>The kind of the failure if no response came. Spans export it as error.type.</summary>
     public string ErrorType { get; init; } = "_OTHER";
 
     /// <summary>The beginning of the response body, if it is text and the attempt failed or was a test.</summary>

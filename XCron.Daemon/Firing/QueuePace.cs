@@ -42,7 +42,7 @@ internal sealed class QueuePace(TimeProvider time)
     // They reserve no tokens, so they do not delay runs for other hosts. Invariant: at most _unsent, after Accrue.
     private double _stuck;
 
-    // By how many requests the written ones are ahead of the rate.
+    // How many more requests were written than the rate allows so far.
     private double _writtenAhead;
 
     // Written under the lock, and read by the timing loop without it.

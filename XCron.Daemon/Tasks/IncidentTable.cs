@@ -244,7 +244,7 @@ internal sealed class IncidentTable
             incident.Kind == IncidentKind.TaskFailing && Math.Max(incident.Opened, incident.Closed) <= told);
         var finished = known.Where(static incident => incident.Final || incident.Closed != 0);
 
-        // If most of the table is news, this is a flood. It must not push out the few tasks that keep failing.
+        // If half of the table is not reported yet, this is a flood. It must not push out tasks that keep failing.
         var old = wasFailing ? FirstOfMany(finished) : finished.FirstOrDefault() ?? FirstOfMany(known);
         isFull = old is null;
         if (old is not null)

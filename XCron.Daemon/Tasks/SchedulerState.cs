@@ -164,7 +164,7 @@ internal interface ITaskReader
     /// <summary>The incidents, and which of them each address has received. Do not modify the result.</summary>
     AlertState Alerts { get; }
 
-    /// <summary>The latest failed runs, oldest first. Do not modify them.</summary>
+    /// <summary>The latest failed runs of all tasks.</summary>
     FailureLog Failures { get; }
 
     /// <summary>The memory of all tasks, including the space that they will need when they run.</summary>

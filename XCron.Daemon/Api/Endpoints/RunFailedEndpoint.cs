@@ -283,7 +283,7 @@ internal sealed class RunFailedEndpoint(ApiServices services) : IApiEndpoint
 
         public int Refused { get; private set; }
 
-        /// <summary>False if runs that are no longer known may have been selected too.</summary>
+        /// <summary>False if xcron has forgotten failed runs that may match too.</summary>
         public bool IsComplete { get; set; } = true;
 
         /// <summary>The first few.</summary>
