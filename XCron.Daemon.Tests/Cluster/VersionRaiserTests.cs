@@ -28,16 +28,16 @@ internal sealed class VersionRaiserTests
     [Test]
     public async Task The_version_rises_when_the_last_member_knows_it(CancellationToken cancellationToken)
     {
-        Start(2, ClusterVersion.V03);
+        Start(2, ClusterVersions.Newest);
         Start(3, ClusterVersion.V02);
         var running = _raiser.RunAsync(cancellationToken);
         await _raiser.Settled;
         Assert.That(_raft.Proposals, Is.Zero);
 
-        Start(3, ClusterVersion.V03);
+        Start(3, ClusterVersions.Newest);
         await _time.FireUntilAsync(running, Options.MostBackoff);
 
-        Assert.That(_state.Version, Is.EqualTo(ClusterVersion.V03));
+        Assert.That(_state.Version, Is.EqualTo(ClusterVersions.Newest));
     }
 
     [Test]
@@ -52,10 +52,10 @@ internal sealed class VersionRaiserTests
     [Test]
     public async Task An_earlier_answer_of_a_member_does_not_count(CancellationToken cancellationToken)
     {
-        Start(2, ClusterVersion.V03);
+        Start(2, ClusterVersions.Newest);
         await _raiser.RaiseAsync(cancellationToken);
         _dialer.Identities.Clear();
-        Start(3, ClusterVersion.V03);
+        Start(3, ClusterVersions.Newest);
 
         await _raiser.RaiseAsync(cancellationToken);
 
@@ -65,7 +65,7 @@ internal sealed class VersionRaiserTests
     [Test]
     public async Task Another_node_cannot_answer_for_a_member(CancellationToken cancellationToken)
     {
-        Start(2, ClusterVersion.V03);
+        Start(2, ClusterVersions.Newest);
         _dialer.Identities[InMemoryRaft.AddressOf(3)] = new PeerIdentity(new NodeId(9), "node3:8899", []).Reply;
 
         await _raiser.RaiseAsync(cancellationToken);
@@ -76,12 +76,12 @@ internal sealed class VersionRaiserTests
     [Test]
     public async Task A_member_that_joins_during_the_round_is_asked_too(CancellationToken cancellationToken)
     {
-        Start(2, ClusterVersion.V03);
+        Start(2, ClusterVersions.Newest);
         Start(4, ClusterVersion.V02);
         _dialer.Identities[InMemoryRaft.AddressOf(3)] = () =>
         {
             _raft.ChangeMembers(1, 2, 3, 4);
-            return new IdentifyReply { NodeId = 3, Version = (uint)ClusterVersion.V03 };
+            return new IdentifyReply { NodeId = 3, Version = (uint)ClusterVersions.Newest };
         };
 
         Assert.That(

@@ -49,7 +49,7 @@ internal sealed class SchedulerSimulationTests
         var state = simulation.World.Machines[0].Process!.State;
         Assert.That(report.Wrongs, Is.Empty, $"{report}");
         Assert.That(state.Version, Is.EqualTo(ClusterVersion.V02));
-        Assert.That(FieldsOf02.UnknownIn(await StateFixture.SnapshotOf(state)), Is.Empty);
+        Assert.That(ReleasedFields.Of(state.Version).UnknownIn(await StateFixture.SnapshotOf(state)), Is.Empty);
     }
 
     [Test]

@@ -9,13 +9,14 @@ namespace XCron.Daemon.Tests.Tasks;
 
 internal sealed class ClusterVersionTests
 {
-    [Test]
-    public void Exactly_the_fields_and_values_that_0_2_recorded_are_commands_of_0_2()
+    [TestCase(ClusterVersion.V02)]
+    [TestCase(ClusterVersion.V03)]
+    public void A_version_knows_exactly_the_fields_and_values_that_its_release_recorded(ClusterVersion version)
     {
-        var commands = OneForEachField(TaskCommand.Descriptor).ToArray();
+        var commands = OneForEachField(TaskCommand.Descriptor, ReleasedFields.Of(version)).ToArray();
 
         Assert.That(
-            commands.Where(static one => CommandsOf02.Include(one.Bytes) != one.IsOld).Select(static one => one.Path),
+            commands.Where(one => version.Knows(one.Bytes) != one.IsOld).Select(static one => one.Path),
             Is.Empty);
         Assert.That(commands.Select(static one => one.Path), Is.SupersetOf(["update.definition.tags.key", "raise"]));
     }
@@ -57,21 +58,23 @@ internal sealed class ClusterVersionTests
     }
 
     /// <summary>For each field at any depth, and each value of an enum: a message in which only that is set.</summary>
-    private static IEnumerable<(string Path, byte[] Bytes, bool IsOld)> OneForEachField(MessageDescriptor type)
+    private static IEnumerable<(string Path, byte[] Bytes, bool IsOld)> OneForEachField(
+        MessageDescriptor type, ReleasedFields release, bool isStep = false)
     {
         foreach (var field in type.Fields.InFieldNumberOrder())
         {
-            var (name, isOld) = (field.Name, FieldsOf02.Has(field));
+            var (name, isOld) = (field.Name, release.Has(field));
             yield return (name, Encode(field, []), isOld);
-            if (!isOld)
+            if (!isOld || (isStep && name == "batch"))
                 continue;
 
             foreach (var value in field.FieldType == FieldType.Enum ? field.EnumType.Values : [])
-                yield return ($"{name}={value.Name}", Encode(field, value.Number), FieldsOf02.Has(field, value.Number));
+                yield return ($"{name}={value.Name}", Encode(field, value.Number), release.Has(field, value.Number));
             var inner = name == "definition" ? TaskDefinition.Descriptor
-                : field.FieldType == FieldType.Message ? field.MessageType
+                : name == "earlier_runs" ? RunHistoryMessage.Descriptor
+                : field is { FieldType: FieldType.Message, IsMap: false } ? field.MessageType
                 : null;
-            foreach (var one in inner is null ? [] : OneForEachField(inner))
+            foreach (var one in inner is null ? [] : OneForEachField(inner, release, name == "steps"))
                 yield return ($"{name}.{one.Path}", Encode(field, one.Bytes), one.IsOld);
         }
     }

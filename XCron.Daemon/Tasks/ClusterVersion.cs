@@ -14,18 +14,31 @@ internal enum ClusterVersion
 
     /// <summary>xcron 0.3.</summary>
     V03 = 1,
+
+    /// <summary>xcron 0.4.</summary>
+    V04 = 2,
 }
 
 internal static class ClusterVersions
 {
     /// <summary>The version that this build knows.</summary>
-    public const ClusterVersion Newest = ClusterVersion.V03;
+    public const ClusterVersion Newest = ClusterVersion.V04;
 
     /// <summary>The number of the release, such as "0.3".</summary>
     public static string Name(this ClusterVersion version) => version switch
     {
         ClusterVersion.V02 => "0.2",
         ClusterVersion.V03 => "0.3",
+        ClusterVersion.V04 => "0.4",
+        _ => throw new UnreachableException($"No version: {version}."),
+    };
+
+    /// <summary>Whether every release that can run with this version understands an encoded TaskCommand.</summary>
+    public static bool Knows(this ClusterVersion version, ReadOnlySpan<byte> command) => version switch
+    {
+        ClusterVersion.V02 => CommandsOf02.Include(command),
+        ClusterVersion.V03 => CommandsOf03.Include(command),
+        ClusterVersion.V04 => true,
         _ => throw new UnreachableException($"No version: {version}."),
     };
 

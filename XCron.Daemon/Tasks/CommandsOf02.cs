@@ -1,4 +1,3 @@
-using System.Text;
 using XCron.Daemon.Schedules;
 using XCron.Proto.Tasks;
 
@@ -10,12 +9,12 @@ namespace XCron.Daemon.Tasks;
 /// </summary>
 internal static class CommandsOf02
 {
-    private static readonly Shape Session = new(2);
+    private static readonly MessageShape Session = new(2);
 
     /// <summary>Only a JSON object.</summary>
-    private static readonly Shape Body = new(0) { IsNewText = static body => body.TrimStart() is ['[' or '"', ..] };
+    private static readonly MessageShape Body = new(0) { IsNewText = static body => body.TrimStart() is ['[' or '"', ..] };
 
-    private static readonly Shape Definition = new(23)
+    private static readonly MessageShape Definition = new(23)
     {
         [TaskDefinition.TypeFieldNumber] = new(2),
         [TaskDefinition.FormatFieldNumber] = new(0) { IsNewText = ScheduleParser.HasNewSyntax },
@@ -26,13 +25,13 @@ internal static class CommandsOf02
         [TaskDefinition.OverlapFieldNumber] = new(2),
     };
 
-    private static readonly Shape Claim = new(12)
+    private static readonly MessageShape Claim = new(12)
     {
         [ClaimRun.ActionFieldNumber] = new(10),
         [ClaimRun.ReasonFieldNumber] = new(4),
     };
 
-    private static readonly Shape Command = new(21, unused: [12, 13, 15, 18, 19])
+    private static readonly MessageShape Command = new(21, unused: [12, 13, 15, 18, 19])
     {
         [TaskCommand.CreateFieldNumber] = new(1)
         {
@@ -73,43 +72,4 @@ internal static class CommandsOf02
 
     /// <param name="command">An encoded TaskCommand.</param>
     public static bool Include(ReadOnlySpan<byte> command) => Command.Fits(command);
-
-    /// <summary>A message or an enum, and those of its fields that are messages or enums themselves.</summary>
-    /// <param name="last">The number of the last field or value.</param>
-    /// <param name="unused">The numbers below it that 0.2 did not have.</param>
-    private sealed class Shape(uint last, ulong[]? unused = null)
-    {
-        private readonly Shape?[] _fields = new Shape?[last + 1];
-
-        /// <summary>Only for a text: whether it says something that 0.2 cannot read.</summary>
-        public Func<string, bool>? IsNewText { get; init; }
-
-        public Shape? this[int field]
-        {
-            get => _fields[field];
-            init => _fields[field] = value;
-        }
-
-        public bool Fits(ReadOnlySpan<byte> message)
-        {
-            if (IsNewText is not null)
-                return !IsNewText(Encoding.UTF8.GetString(message));
-
-            var reader = new WireReader(message);
-            while (!reader.AtEnd)
-            {
-                var tag = reader.ReadTag();
-                if (!Has(tag >> 3))
-                    return false;
-                if (this[(int)(tag >> 3)] is not { } inner)
-                    reader.Skip(tag);
-                else if ((tag & 7) == WireTag.Bytes ? !inner.Fits(reader.ReadBytes()) : !inner.Has(reader.ReadVarint()))
-                    return false;
-            }
-
-            return true;
-        }
-
-        private bool Has(ulong number) => number <= last && !unused.AsSpan().Contains(number);
-    }
 }

@@ -15,9 +15,7 @@ internal sealed class VersionGuard(
 {
     /// <exception cref="UpgradeNeededException">A member may not know the command. Nothing was written.</exception>
     public ValueTask<ProposeOutcome> ProposeAsync(ReadOnlyMemory<byte> command) =>
-        tasks.Version == ClusterVersions.Newest || CommandsOf02.Include(command.Span)
-            ? replica.ProposeAsync(command)
-            : RaiseAndProposeAsync(command);
+        tasks.Version.Knows(command.Span) ? replica.ProposeAsync(command) : RaiseAndProposeAsync(command);
 
     public ValueTask<bool> ReadBarrierAsync(CancellationToken cancellationToken) =>
         replica.ReadBarrierAsync(cancellationToken);

@@ -8,27 +8,35 @@ using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Tests.Upgrades;
 
-/// <summary>What xcron 0.2 knows of tasks.proto, from the messages that it recorded.</summary>
-internal static class FieldsOf02
+/// <summary>What a release knows of tasks.proto, from the messages that it recorded.</summary>
+internal sealed class ReleasedFields(string recording, int counters)
 {
-    private const int Counters = 13;
+    private static readonly ReleasedFields V02 = new("0.2.0-9b1b0a4", counters: 13);
+    private static readonly ReleasedFields V03 = new("0.3.0-11f92c8", counters: 14);
 
     // Each message was recorded with every field set, and each enum with its last value.
-    private static readonly ILookup<string, JsonObject> Recorded = File
-        .ReadLines(Path.Combine(RecordCommand.Folder, "messages-0.2.0-9b1b0a4.txt"))
+    private readonly ILookup<string, JsonObject> _recorded = File
+        .ReadLines(Path.Combine(RecordCommand.Folder, $"messages-{recording}.txt"))
         .Select(static line => line.Split(' ', 3))
         .ToLookup(static parts => parts[0], static parts => JsonNode.Parse(parts[2])!.AsObject());
 
-    public static bool Has(FieldDescriptor field) => ValueOf(field) is not null;
+    public static ReleasedFields Of(ClusterVersion version) => version switch
+    {
+        ClusterVersion.V02 => V02,
+        ClusterVersion.V03 => V03,
+        _ => throw new ArgumentOutOfRangeException(nameof(version), version, "This version is not released."),
+    };
 
-    public static bool Has(FieldDescriptor field, int enumValue) => ValueOf(field) is { } last
+    public bool Has(FieldDescriptor field) => ValueOf(field) is not null;
+
+    public bool Has(FieldDescriptor field, int enumValue) => ValueOf(field) is { } last
         && enumValue <= field.EnumType.FindValueByName(last.GetValue<string>()).Number;
 
-    /// <summary>The names of everything in a snapshot that 0.2 would stop at.</summary>
-    public static List<string> UnknownIn(ReadOnlySpan<byte> snapshot)
+    /// <summary>The names of everything in a snapshot that the release would stop at.</summary>
+    public List<string> UnknownIn(ReadOnlySpan<byte> snapshot)
     {
         var header = SnapshotHeader.Parser.ParseFrom(FirstOf(snapshot));
-        List<string> unknown = [.. UnknownIn(header), .. header.Counters.Keys.Except(CounterNames.All[..Counters])];
+        List<string> unknown = [.. UnknownIn(header), .. header.Counters.Keys.Except(CounterNames.All[..counters])];
         while (!(snapshot = snapshot[TaskFrame.LengthOf(snapshot)..]).IsEmpty)
         {
             var task = TaskRecordMessage.Parser.ParseFrom(FirstOf(snapshot));
@@ -42,7 +50,7 @@ internal static class FieldsOf02
     private static ReadOnlySpan<byte> FirstOf(ReadOnlySpan<byte> frames) =>
         TaskFrame.MessageOf(frames[..TaskFrame.LengthOf(frames)]);
 
-    private static IEnumerable<string> UnknownIn(IMessage message) =>
+    private IEnumerable<string> UnknownIn(IMessage message) =>
         message.Descriptor.Fields.InFieldNumberOrder().SelectMany(field => field.Accessor.GetValue(message) switch
         {
             var value when !Has(field) => IsSet(field, message, value) ? [field.FullName] : [],
@@ -55,6 +63,6 @@ internal static class FieldsOf02
         ? items.Count > 0
         : !Equals(value, field.Accessor.GetValue(message.Descriptor.Parser.ParseFrom(ByteString.Empty)));
 
-    private static JsonNode? ValueOf(FieldDescriptor field) => Recorded[field.ContainingType.FullName]
+    private JsonNode? ValueOf(FieldDescriptor field) => _recorded[field.ContainingType.FullName]
         .Select(message => message[field.JsonName]).FirstOrDefault(static value => value is not null);
 }
