@@ -23,14 +23,14 @@ internal sealed class OpenApiTests
     /// <summary>Path, method, parameters or fields (! where required), and codes beside the common ones.</summary>
     private const string OpenRun =
         "run_sequence! scheduled_time! delay attempt! failures retry_time by_hand body_text unsent start_time "
-        + "last_attempt job after_run_id";
+        + "last_attempt job after_run_id overtaken";
 
     private const string Job =
-        "secrets! revoked timeout! heartbeat node accept_time heartbeat_time queue progress message stopping";
+        "secrets! revoked in_doubt timeout! heartbeat node accept_time heartbeat_time queue progress message stopping";
 
     private const string FinishedRun =
         "run_sequence scheduled_time attempt status! http_status error response start_time end_time node secrets "
-        + "after_run_id message";
+        + "after_run_id message hung_up";
 
     private static readonly (string Name, string Method, string Fields, int[] Codes)[] Contract =
     [
@@ -93,6 +93,7 @@ internal sealed class OpenApiTests
             "task_name task_title task_url task_queue unrepeated format version time xcron end queues failed_runs " +
             "tasks calendar calendars calendar_plan " + Within("calendar", "name! weekdays off on through") +
             Within("calendar_plan", "calendar_hash used_mark used_time queued_mark start_time first_mark") +
+            "has_forgotten forgotten_until open_failure " + Within("open_failure", FinishedRun) +
             "has_followers " + Within("open_runs.job", Job) +
             Within("open_runs", OpenRun) + Within("open_runs.last_attempt", FinishedRun) +
             Within("history", FinishedRun) + Within("failed_run", FinishedRun) +

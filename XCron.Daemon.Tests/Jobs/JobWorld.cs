@@ -20,6 +20,7 @@ internal sealed class JobWorld : IDisposable
     private readonly MemoryLog _log = new();
     private readonly MemoryReplica _replica;
     private readonly MemoryProposer _proposer;
+    private readonly RecentRuns _runs;
     private readonly ApiEndpoints _api;
     private SteppedNode _node;
     private ulong _nodes;
@@ -28,13 +29,13 @@ internal sealed class JobWorld : IDisposable
     {
         _replica = new MemoryReplica(_log);
         _proposer = new MemoryProposer(_log, _replica);
-        var runs = new RecentRuns(_replica.Tasks) { Time = Clock };
-        _replica.Observe(runs);
+        _runs = new RecentRuns(_replica.Tasks) { Time = Clock };
+        _replica.Observe(_runs);
         _api = new ApiEndpoints(new ApiHost().Services with
         {
             Replica = _proposer,
             Tasks = _replica.Tasks,
-            Runs = runs,
+            Runs = _runs,
             Coming = new ComingRuns(_replica.Tasks, Clock),
             Time = Clock,
             NoteOutage = () => _node!.Timing.Outage.EndsNow(),
@@ -46,6 +47,11 @@ internal sealed class JobWorld : IDisposable
     public ManualClock Clock { get; } = new(StartMs);
 
     public ITaskReader Tasks => _log.Tasks;
+
+    public SchedulerState State => (SchedulerState)_log.Tasks;
+
+    /// <summary>If false, no connection to the service can be made.</summary>
+    public bool IsReachable { get; set; } = true;
 
     public MemoryProposer Replica => _proposer;
 
@@ -120,11 +126,20 @@ internal sealed class JobWorld : IDisposable
         }
     }
 
-    /// <summary>The node sends what is due, and dies before it records a result.</summary>
-    public async Task SendAndDieAsync()
+    /// <summary>Waits until the lists of all runs show what was imported.</summary>
+    public Task SeededAsync() => _runs.Seeded;
+
+    /// <summary>The node sends what is due, and has not recorded a result yet.</summary>
+    public async Task SendAndHangAsync()
     {
         await _node.FollowAndClaimAsync();
         await _node.SendAsync();
+    }
+
+    /// <summary>The node sends what is due, and dies before it records a result.</summary>
+    public async Task SendAndDieAsync()
+    {
+        await SendAndHangAsync();
         await RestartAsync(downSeconds: 0);
     }
 
@@ -168,10 +183,15 @@ internal sealed class JobWorld : IDisposable
 
     private async Task<HttpResponseMessage> ServeAsync(HttpRequestMessage request, CancellationToken cancellationToken)
     {
+        if (!IsReachable)
+            throw new HttpRequestException(HttpRequestError.ConnectionError);
         Assert.That(CallbackStream.PassesLastCheck());
         var call = new Call(
             request.RequestUri!.AbsolutePath[1..], HeaderOf("Run-Id")!, HeaderOf("Scheduled-Time")!,
-            HeaderOf("Report-Token"), HeaderOf("After-Run-Id"), Clock.NowMs - StartMs, HeaderOf("Heartbeat"));
+            HeaderOf("Report-Token"), HeaderOf("After-Run-Id"), Clock.NowMs - StartMs, HeaderOf("Heartbeat"))
+        {
+            Body = request.Content is null ? "" : await request.Content.ReadAsStringAsync(cancellationToken),
+        };
         Calls.Add(call);
         return await Respond(call) is { } status
             ? new HttpResponseMessage(status) { Content = new StringContent($"I got {call.Token}") }
@@ -183,5 +203,8 @@ internal sealed class JobWorld : IDisposable
 
     /// <summary>A callback as the service saw it, this many milliseconds after the start.</summary>
     internal sealed record Call(
-        string Task, string RunId, string Time, string? Token, string? AfterRunId, long AtMs, string? Heartbeat);
+        string Task, string RunId, string Time, string? Token, string? AfterRunId, long AtMs, string? Heartbeat)
+    {
+        public string Body { get; init; } = "";
+    }
 }

@@ -65,7 +65,7 @@ internal sealed class JobCheckerTests
     {
         var job = Accept(Create(1), out var worker);
         _history.Workers[0] = worker with { Kind = kind };
-        Change(9100, LogKind.Claim, job, JobRules.Expire(job, job.Run, 9100, 1)!);
+        Change(9100, LogKind.Claim, job, JobRules.Expire(job, job.Run, 9100, 1, ClusterVersions.Newest)!);
         _quiet.Take(0, 10_000);
 
         Assert.That(Judge(endMs: 10_000), Has.Exactly(wrongs).Contains("failed for silence"));
@@ -147,7 +147,7 @@ internal sealed class JobCheckerTests
     {
         var run = OpenRun.New(sequence, DueMs, 0, 1000).Claim(MadeHistory.Owner, 1000, isSentAtMostOnce: false);
         var secret = ByteString.CopyFrom(new byte[ReportToken.SecretBytes]);
-        job = Change(1000, LogKind.Claim, job, JobRules.WithToken(job.WithRun(run), secret));
+        job = Change(1000, LogKind.Claim, job, JobRules.WithToken(job.WithRun(run), secret, isInDoubt: false));
         var call = new TargetCall
         {
             StartMs = 1001, Sender = MadeHistory.Owner, AheadMs = 0, Story = 1, Task = job.Id, Run = sequence,

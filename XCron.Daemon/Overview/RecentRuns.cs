@@ -35,8 +35,9 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver, IRecentRun
     private readonly OutcomeCounts _outcomes = new();
     private int _replaced;
 
-    // A loaded state does not have the runs that its tasks have forgotten, nor those of tasks that are gone.
-    private long _unseenUntilMs;
+    // The latest end of a run that is not in _latest, and of a failed one that is not in _failed.
+    private long _forgottenUntilMs;
+    private long _failedForgottenUntilMs;
 
     /// <summary>Longer URLs and responses are kept shortened. The tasks themselves have them in full.</summary>
     public int MostCharacters { get; init; } = int.MaxValue;
@@ -57,11 +58,11 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver, IRecentRun
         {
             if (run.Status == RunStatus.Ok && before.Runs?.Find(run.Sequence) is null)
                 ForgetEarlierEnd(before.Id, run.Sequence);
-            Keep(_latest, ended);
+            Keep(_latest, ended, ref _forgottenUntilMs);
             _outcomes.Add(run.ScheduledMs, run.Status, isLate);
             if (run.Status != RunStatus.Failed)
                 return;
-            Keep(_failed, ended);
+            Keep(_failed, ended, ref _failedForgottenUntilMs);
             _failing.Add(before.Id, run.EndMs, run.EndMs);
         }
     }
@@ -69,7 +70,11 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver, IRecentRun
     public void AttemptFailed(TaskId task, FinishedRun attempt)
     {
         lock (_lock)
-            Keep(_attempts, (task, TaskRun.Shorten(attempt, MostCharacters)), AttemptsKept);
+        {
+            if (_attempts.Count == AttemptsKept)
+                _attempts.Dequeue();
+            _attempts.Enqueue((task, TaskRun.Shorten(attempt, MostCharacters)));
+        }
     }
 
     public void TaskChanged(TaskId id, TaskRecord? record)
@@ -95,6 +100,7 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver, IRecentRun
             _open.Clear();
             _outcomes.Clear();
             _failing.Clear();
+            (_forgottenUntilMs, _failedForgottenUntilMs) = (0, tasks.Failures.ForgottenUntilMs);
         }
 
         // Freeze the state at this log entry, so that no run is counted both from the histories and from a later
@@ -105,7 +111,7 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver, IRecentRun
         {
             await before;
             using (view)
-                Seed(view, failures, counters.RunsOk + counters.RunsFailed + counters.RunsCancelled, replaced);
+                Seed(view, failures, counters, replaced);
         });
     }
 
@@ -134,7 +140,7 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver, IRecentRun
         get
         {
             lock (_lock)
-                return Seeded.IsCompletedSuccessfully && _open.Count >= tasks.Counters.Running;
+                return Seeded.IsCompletedSuccessfully && _open.Count >= tasks.Counters.WithOpenRuns;
         }
     }
 
@@ -145,8 +151,7 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver, IRecentRun
         {
             if (!Seeded.IsCompletedSuccessfully)
                 return long.MaxValue;
-            var runs = onlyFailed ? _failed : _latest;
-            return Math.Max(runs.Count == Kept ? runs.Peek().Ended!.EndMs : 0, onlyFailed ? 0 : _unseenUntilMs);
+            return onlyFailed ? _failedForgottenUntilMs : _forgottenUntilMs;
         }
     }
 
@@ -194,10 +199,10 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver, IRecentRun
             _outcomes.AddTo(fromMs, stepMs, steps);
     }
 
-    private static void Keep<T>(Queue<T> runs, T run, int most = Kept)
+    private static void Keep(Queue<TaskRun> runs, TaskRun run, ref long forgottenUntilMs)
     {
-        if (runs.Count == most)
-            runs.Dequeue();
+        if (runs.Count == Kept)
+            forgottenUntilMs = Math.Max(forgottenUntilMs, runs.Dequeue().Ended!.EndMs);
         runs.Enqueue(run);
     }
 
@@ -231,25 +236,29 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver, IRecentRun
         return runs;
     }
 
-    private void Seed(FrozenTasks view, IReadOnlyList<FailedRun> failures, long endedRuns, int replaced)
+    private void Seed(FrozenTasks view, IReadOnlyList<FailedRun> failures, StateCounters counters, int replaced)
     {
-        var latest = new FirstFew<TaskRun, RunPlace>(Kept);
+        var latest = new FirstFew<TaskRun, RunPlace>(Kept + 1);
         var failed = new OrderedDictionary<RunPlace, TaskRun>();
         foreach (var run in failures.Reverse().Select(TaskRun.Of))
             failed[run.Place] = run;
         var outcomes = new OutcomeCounts();
-        var seen = 0L;
+        var (seenRuns, seenSkips, forgottenUntilMs, failedForgottenUntilMs) = (0L, 0L, 0L, 0L);
         foreach (var record in view.Tasks(onlyOld: true))
         {
             if (record.Runs is not null || record.HasFailed)
                 NoteNow(record);
             var history = record.History?.ToList() ?? [];
+            seenSkips += record.MissedCount;
+            forgottenUntilMs = Math.Max(forgottenUntilMs, record.ForgottenUntilMs(history));
             foreach (var run in history)
             {
-                seen += run.Status == RunStatus.Skipped ? 0 : 1;
+                seenRuns += run.Status == RunStatus.Skipped ? 0 : 1;
                 outcomes.Add(run.ScheduledMs, run.Status, WasLate(record, run, history));
                 var place = new RunPlace(run.EndMs, run.ScheduledMs, record.Id, run.Sequence);
                 var isFailed = failed.ContainsKey(place);
+                if (run.Status == RunStatus.Failed && !isFailed)
+                    failedForgottenUntilMs = Math.Max(failedForgottenUntilMs, run.EndMs);
                 if (!latest.Wants(place) && !isFailed)
                     continue;
 
@@ -265,10 +274,17 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver, IRecentRun
         {
             if (replaced != _replaced)
                 return;
-            PutBefore(_latest, latest.Take());
-            PutBefore(_failed, [.. failed.Values]);
+            PutBefore(_latest, latest.Take(), ref _forgottenUntilMs);
+            PutBefore(_failed, [.. failed.Values], ref _failedForgottenUntilMs);
             _outcomes.Add(outcomes);
-            _unseenUntilMs = seen >= endedRuns ? 0 : Time.GetUtcNow().ToUnixTimeMilliseconds();
+
+            // Only the counters tell of the runs of tasks that are gone.
+            var nowMs = Time.GetUtcNow().ToUnixTimeMilliseconds();
+            var hasAll = seenRuns >= counters.RunsOk + counters.RunsFailed + counters.RunsCancelled
+                && seenSkips >= counters.RunsSkipped;
+            _failedForgottenUntilMs = Math.Max(_failedForgottenUntilMs, failedForgottenUntilMs);
+            forgottenUntilMs = hasAll ? Math.Min(Math.Max(forgottenUntilMs, _failedForgottenUntilMs), nowMs) : nowMs;
+            _forgottenUntilMs = Math.Max(_forgottenUntilMs, forgottenUntilMs);
         }
     }
 
@@ -293,16 +309,16 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver, IRecentRun
         {
             var record = tasks.Find(seen.Id);
             NoteOpen(seen.Id, record);
-            if (firstFailure is not null && record is { HasFailed: true })
-                _failing.Add(seen.Id, firstFailure.EndMs, record.History!.LastFailureMs());
+            if (record is { OpenFailure: { } open })
+                _failing.Add(seen.Id, Math.Min((firstFailure ?? open).EndMs, open.EndMs), record.LastFailureMs());
         }
     }
 
-    private static void PutBefore(Queue<TaskRun> runs, List<TaskRun> earlierLatestFirst)
+    private static void PutBefore(Queue<TaskRun> runs, List<TaskRun> earlierLatestFirst, ref long forgottenUntilMs)
     {
         TaskRun[] heard = [.. runs];
         runs.Clear();
-        foreach (var run in earlierLatestFirst.Take(Kept - heard.Length).Reverse().Concat(heard))
-            runs.Enqueue(run);
+        foreach (var run in earlierLatestFirst.AsEnumerable().Reverse().Concat(heard))
+            Keep(runs, run, ref forgottenUntilMs);
     }
 }

@@ -82,7 +82,7 @@ internal sealed class BatchCheck(ITaskLookup state)
             return ResultCode.Invalid;
         Link(name, null);
         return CountFollowers(name) > 0 ? ResultCode.HasFollowers
-            : task.HasJobAtWork ? ResultCode.JobAtWork
+            : task.FindJobAtWork(state.Version) is not null ? ResultCode.JobAtWork
             : ResultCode.Ok;
     }
 

@@ -12,12 +12,15 @@ internal sealed class CounterTally
     private readonly Lock _lock = new();
     private readonly long[] _counts = new long[CounterNames.All.Length];
 
+    // The tasks whose pause holds all their runs. Snapshots count them as running, but users see them as paused.
+    private long _held;
+
     public void CountCreated(TaskRecord record)
     {
         lock (_lock)
         {
             _counts[(int)Counter.Created]++;
-            _counts[(int)GaugeOf(record)]++;
+            CountState(record, 1);
         }
     }
 
@@ -26,14 +29,14 @@ internal sealed class CounterTally
         lock (_lock)
         {
             _counts[(int)Counter.Deleted]++;
-            _counts[(int)GaugeOf(record)]--;
+            CountState(record, -1);
         }
     }
 
     public void CountSwept(TaskRecord record)
     {
         lock (_lock)
-            _counts[(int)GaugeOf(record)]--;
+            CountState(record, -1);
     }
 
     public void CountChanged(TaskRecord before, TaskRecord after, ClusterVersion version)
@@ -55,8 +58,8 @@ internal sealed class CounterTally
         };
         lock (_lock)
         {
-            _counts[(int)GaugeOf(before)]--;
-            _counts[(int)GaugeOf(after)]++;
+            CountState(before, -1);
+            CountState(after, 1);
             _counts[(int)Counter.RunsOk] += ended - failed - cancelled + lateOk;
             _counts[(int)Counter.RunsFailed] += failed;
             _counts[(int)Counter.RunsCancelled] += cancelled;
@@ -79,17 +82,30 @@ internal sealed class CounterTally
             counts.CopyTo(_counts);
     }
 
+    /// <summary>For a task of a snapshot. Several threads may call this.</summary>
+    public void CountLoaded(TaskRecord record)
+    {
+        if (!record.HasOnlyHeldRuns)
+            return;
+        lock (_lock)
+            _held++;
+    }
+
     public StateCounters Read()
     {
-        var counts = Copy();
+        long[] counts;
+        long held;
+        lock (_lock)
+            (counts, held) = ([.. _counts], _held);
         return new StateCounters
         {
             Scheduled = counts[(int)Counter.Scheduled],
-            Running = counts[(int)Counter.Running],
-            Paused = counts[(int)Counter.Paused],
+            Running = counts[(int)Counter.Running] - held,
+            Paused = counts[(int)Counter.Paused] + held,
             Completed = counts[(int)Counter.Completed],
             Failed = counts[(int)Counter.Failed],
             Expired = counts[(int)Counter.Expired],
+            WithOpenRuns = counts[(int)Counter.Running],
             Created = counts[(int)Counter.Created],
             Deleted = counts[(int)Counter.Deleted],
             RunsOk = counts[(int)Counter.RunsOk],
@@ -114,6 +130,12 @@ internal sealed class CounterTally
             TaskPhase.Expired => Counter.Expired,
             _ => throw new UnreachableException($"Phase {phase}"),
         };
+
+    private void CountState(TaskRecord record, int tasks)
+    {
+        _counts[(int)GaugeOf(record)] += tasks;
+        _held += record.HasOnlyHeldRuns ? tasks : 0;
+    }
 }
 
 /// <summary>The numbers of <see cref="StateCounters"/>, by place.</summary>

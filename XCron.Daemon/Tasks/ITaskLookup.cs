@@ -3,6 +3,9 @@ namespace XCron.Daemon.Tasks;
 /// <summary>Finds what users have stored. Rules that use only this give a proposer the answer of the applier.</summary>
 internal interface ITaskLookup
 {
+    /// <summary>The version in force. While this node replays its log, the cluster may have a newer one.</summary>
+    ClusterVersion Version { get; }
+
     QueueTable Queues { get; }
 
     CalendarTable Calendars { get; }

@@ -14,9 +14,6 @@ internal interface ITaskReader : ITaskLookup
     /// </summary>
     LogIndex Applied { get; }
 
-    /// <summary>The version in force. While this node replays its log, the cluster may have a newer one.</summary>
-    ClusterVersion Version { get; }
-
     /// <summary>Whether there is nothing that users stored.</summary>
     bool IsEmpty { get; }
 

@@ -87,7 +87,7 @@ internal sealed class IncidentTable
         // Most tasks never fail. The applier is the only writer, so it can check this without the lock.
         var key = KeyOf(task.Id);
         if (run.Status is RunStatus.Skipped or RunStatus.Cancelled
-            || (run.Status == RunStatus.Ok && !_open.ContainsKey(key)))
+            || (run.Status == RunStatus.Ok && (!_open.ContainsKey(key) || task.HasFailed)))
             return;
         lock (_lock)
         {

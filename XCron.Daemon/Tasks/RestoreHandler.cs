@@ -27,7 +27,7 @@ internal static class RestoreHandler
             RestoreItem.KindOneofCase.Task => Restore(tables, item.Task),
             RestoreItem.KindOneofCase.Queue => Restore(tables, item.Queue),
             RestoreItem.KindOneofCase.Calendar => CalendarHandlers.Restore(tables, item.Calendar),
-            RestoreItem.KindOneofCase.Failure => tables.Failures.Restore(item.Failure),
+            RestoreItem.KindOneofCase.Failure => tables.Failures.Restore(item.Failure, tables.Version),
             _ => throw new InvalidDataException("An item is of a kind that this version does not know."),
         }),
     ];

@@ -33,6 +33,8 @@ internal static class RestoredTask
             return $"runs_by_hand must be at most run_sequence ({task.RunSequence})";
         if ((TaskPhase)task.Phase is not (TaskPhase.Scheduled or TaskPhase.Paused) && HasWork(task))
             return "the task is finished; must have no due_time, queued_time or open_runs";
+        if (task.OpenFailure is { Status: not (int)RunStatus.Failed })
+            return "open_failure.status must be failed";
         return task.OpenRun is null ? null : RefuseRuns(task, OpenRunsOf(task));
     }
 

@@ -165,7 +165,7 @@ internal sealed record StateCounters
 {
     public long Scheduled { get; init; }
 
-    /// <summary>Tasks with an open run, including one that is waiting for its retry.</summary>
+    /// <summary>Tasks with an open run, also one that waits for its retry, but not one that a pause holds.</summary>
     public long Running { get; init; }
 
     public long Paused { get; init; }
@@ -175,6 +175,9 @@ internal sealed record StateCounters
     public long Failed { get; init; }
 
     public long Expired { get; init; }
+
+    /// <summary>The running tasks, and the paused ones whose runs wait.</summary>
+    public long WithOpenRuns { get; init; }
 
     /// <summary>Since the cluster was formed. The same applies to the following counters.</summary>
     public long Created { get; init; }

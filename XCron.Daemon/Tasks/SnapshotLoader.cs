@@ -112,6 +112,7 @@ internal static class SnapshotLoader
                 var record = frame.ToRecord(queue);
                 RequireRuns(record);
                 queues.CountChanged(null, record);
+                tables.Counters.CountLoaded(record);
                 if (record.Plan is not null && calendars.Of(record) is null)
                     throw new InvalidDataException($"The calendar of task {frame.Id} is not in the snapshot.");
                 calendars.TaskRedefined(null, record);

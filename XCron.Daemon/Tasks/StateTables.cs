@@ -51,8 +51,11 @@ internal sealed class StateTables(StateObservers observers, TaskIdSequence ids) 
 
     public ApplyResult Apply(RaiseVersion command)
     {
-        if (ClusterVersions.Read(command.Version) is var version && version > _version)
+        var (former, version) = (_version, ClusterVersions.Read(command.Version));
+        if (version > former)
             _version = version;
+        if (former < ClusterVersion.V04 && version >= ClusterVersion.V04)
+            Failures.AssumeForgotten(Counters.Read().RunsFailed);
         return new ApplyResult(ResultCode.Ok);
     }
 
@@ -83,17 +86,24 @@ internal sealed class StateTables(StateObservers observers, TaskIdSequence ids) 
         Chains.Relink(record.Id, default, record.Predecessor);
     }
 
-    public void Change(TaskRecord before, TaskRecord after)
+    /// <returns>The record as it is stored.</returns>
+    public TaskRecord Change(TaskRecord before, TaskRecord after)
     {
+        if (Version >= ClusterVersion.V04)
+            after = FailureRules.Carry(before, after);
+        var ended = after.JustEnded.AsSpan();
+        if (!ended.IsEmpty)
+            after = after with { JustEnded = [] };
         Tasks.Put(after);
         Counters.CountChanged(before, after, Version);
         if (Queues.CountChanged(before, after))
             observers.QueueChanged();
         ExpectBytes(TaskGrowth.Of(after) - TaskGrowth.Of(before));
-        if (after.LastRun is { } last && !ReferenceEquals(before.LastRun, last))
-            TellEnded(before, after, last);
+        if (!ended.IsEmpty)
+            TellEnded(before, after, ended);
         observers.TaskChanged(after.Id, after);
         Chains.PassOn();
+        return after;
     }
 
     /// <summary>Like <see cref="Change"/>, for a new definition.</summary>
@@ -146,20 +156,21 @@ internal sealed class StateTables(StateObservers observers, TaskIdSequence ids) 
     /// <summary>
     /// One change can end several runs, because a new due time ends all runs that are waiting for retries.
     /// </summary>
-    private void TellEnded(TaskRecord before, TaskRecord after, FinishedRun last)
+    private void TellEnded(TaskRecord before, TaskRecord after, ReadOnlySpan<FinishedRun> ended)
     {
-        var ended = after.RunCount - before.RunCount;
+        // 0.3 passes on only the runs that the history has room for.
+        if (Version < ClusterVersion.V04)
+            ended = ended[Math.Max(0, ended.Length - EncodedDefinition.KeptRunsOf(after.Definition))..];
         var hadFailed = after.FailCount < before.FailCount;
         if (hadFailed)
-            Failures.Forget(after.Id, last.Sequence);
-        var runs = ended <= 1 ? [last] : after.History!.ToList();
-        for (var place = ended <= 1 ? 0 : Math.Min(runs.Count, (int)ended) - 1; place >= 0; place--)
+            Failures.Forget(after.Id, ended[0].Sequence);
+        foreach (var run in ended)
         {
-            Incidents.RunEnded(after, runs[place], before.HasFailed);
-            Failures.RunEnded(before, runs[place]);
-            observers.RunEnded(before, runs[place]);
+            Incidents.RunEnded(after, run, before.HasFailed);
+            Failures.RunEnded(before, run, Version);
+            observers.RunEnded(before, run);
             if (!after.Followers.IsEmpty)
-                Chains.RunEnded(after.Id, runs[place], hadFailed);
+                Chains.RunEnded(after.Id, run, hadFailed);
         }
     }
 

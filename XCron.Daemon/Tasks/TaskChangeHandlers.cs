@@ -5,8 +5,8 @@ using XCron.Raft;
 namespace XCron.Daemon.Tasks;
 
 /// <summary>
-/// Deletes a task unless it has followers or a worker has one of its runs. Runs that were not claimed before this point
-/// in the log never will be. A later result finds no task and is ignored.
+/// Deletes a task unless it has followers or a worker may have one of its runs. Runs that were not claimed before this
+/// point in the log never will be. A later result finds no task and is ignored.
 /// </summary>
 internal static class DeleteTaskHandler
 {
@@ -17,7 +17,7 @@ internal static class DeleteTaskHandler
 
         if (!record.Followers.IsEmpty)
             return new ApplyResult(ResultCode.HasFollowers);
-        if (record.HasJobAtWork)
+        if (record.FindJobAtWork(tables.Version) is not null)
             return new ApplyResult(ResultCode.JobAtWork);
 
         tables.Delete(record);
@@ -60,11 +60,11 @@ internal static class PauseHandler
         if (!DueChange.IsValid(command.NextDueMs, command.NextDelayMs, record.NextDueMs) || command.Missed < 0)
             return new ApplyResult(ResultCode.Invalid);
 
-        tables.Change(record, Resume(record, command));
+        tables.Change(record, Resume(record, command, tables.Version));
         return new ApplyResult(ResultCode.Ok, record.ToChangeAnswer().Encode());
     }
 
-    private static TaskRecord Resume(TaskRecord record, ResumeTask command)
+    private static TaskRecord Resume(TaskRecord record, ResumeTask command, ClusterVersion version)
     {
         var after = record with { Revision = record.Revision + 1, Phase = TaskPhase.Scheduled };
         if (!command.ReplacesDue)
@@ -73,7 +73,7 @@ internal static class PauseHandler
         if (command.Missed > 0)
         {
             var skipped = RunEnding.Skipped(record.NextDueMs, SkipReason.Misfire, command.Missed, command.NowMs, 0);
-            after = after with { History = record.HistoryWith(skipped) };
+            after = RunEnding.Overtake(after, record.NextDueMs, version).WithEnded(skipped);
         }
 
         after = after with

@@ -44,7 +44,7 @@ internal sealed class TaskQueue(string name, int number)
     /// <summary>The number of its tasks, including finished ones.</summary>
     public long Tasks => Volatile.Read(ref _tasks);
 
-    /// <summary>The number of its tasks with a run that has not ended, even if it is waiting for a retry.</summary>
+    /// <summary>The number of its tasks that <see cref="StateCounters.Running"/> counts.</summary>
     public long Open => Volatile.Read(ref _open);
 
     /// <summary>The number of slots in use: claimed attempts, and long jobs that workers have.</summary>
@@ -76,7 +76,7 @@ internal sealed class TaskQueue(string name, int number)
     public void Count(TaskRecord? before, TaskRecord? after)
     {
         Add(ref _tasks, static task => 1);
-        Add(ref _open, static task => task.Runs is null ? 0 : 1);
+        Add(ref _open, static task => task.Runs is null || task.HasOnlyHeldRuns ? 0 : 1);
         Add(ref _running, task => task.Runs?.CountSlots(name) ?? 0);
         Add(ref _failed, static task => task.HasFailed ? 1 : 0);
 

@@ -67,6 +67,21 @@ internal sealed record TaskRecord
     /// <summary>Null unless the task has a calendar. Do not modify it.</summary>
     public CalendarPlan? Plan { get; init; }
 
+    /// <summary>
+    /// The <see cref="OpenFailure"/> if the history does not show it, because it has forgotten that run or has a newer
+    /// result for an earlier time. Otherwise null.
+    /// </summary>
+    public FinishedRun? KeptFailure { get; init; }
+
+    /// <summary>Whether the history had dropped runs before an update gave it more room.</summary>
+    public bool HasForgotten { get; init; }
+
+    /// <summary>
+    /// The runs that a rule has just ended, oldest first. The history may have no room for all of them. This is empty
+    /// in a stored record: <see cref="StateTables.Change"/> takes them out and passes them on.
+    /// </summary>
+    public ImmutableArray<FinishedRun> JustEnded { get; init; } = [];
+
     /// <summary>The task after which this one runs; 0 for none.</summary>
     public TaskId Predecessor => Links?.Predecessor ?? default;
 
@@ -95,7 +110,7 @@ internal sealed record TaskRecord
     public bool IsNew => this is
     {
         Runs: null, History: null, QueuedDueMs: 0, ExpireAtMs: 0, RunSequence: 0, RunCount: 0, FailCount: 0,
-        MissedCount: 0, Links: null, Plan: null,
+        MissedCount: 0, Links: null, Plan: null, KeptFailure: null, HasForgotten: false,
     };
 
     /// <summary>Whether the task is finished and will be removed.</summary>
@@ -119,9 +134,13 @@ internal sealed record TaskRecord
     /// <summary>Returns the next revision with this run, which is new or replaces its previous version.</summary>
     public TaskRecord WithRun(OpenRun run) => this with { Revision = Revision + 1, Runs = OpenRuns.With(Runs, run) };
 
-    /// <summary>Returns the history with one more entry, and without the oldest if it is full.</summary>
-    public RunHistory HistoryWith(FinishedRun run) =>
-        RunHistory.Add(History, run, LastRun is null ? RunHistory.Kept : EncodedDefinition.KeptRunsOf(Definition));
+    /// <summary>Returns the record with one more entry in its history, and without the oldest if that is full.</summary>
+    public TaskRecord WithEnded(FinishedRun run) => this with
+    {
+        History = RunHistory.Add(
+            History, run, LastRun is null ? RunHistory.Kept : EncodedDefinition.KeptRunsOf(Definition)),
+        JustEnded = JustEnded.Add(run),
+    };
 
     /// <summary>All runs that the task remembers, except skipped ones. The highest sequence comes first.</summary>
     public List<KnownRun> KnownRuns()
@@ -143,11 +162,12 @@ internal sealed record TaskRecord
     /// The latest scheduled time that a forgotten run can have, or 0 if none is forgotten. A forgotten run was
     /// scheduled before it ended, and it ended before the oldest one in the history.
     /// </summary>
-    public long ForgottenUntilMs()
+    /// <param name="runs">The history, if the caller has already decoded it.</param>
+    public long ForgottenUntilMs(List<FinishedRun>? runs = null)
     {
-        var runs = History?.ToList() ?? [];
+        runs ??= History?.ToList() ?? [];
         var skips = runs.Count(static run => run.Status == RunStatus.Skipped);
-        var hasForgotten = RunCount > runs.Count - skips
+        var hasForgotten = HasForgotten || RunCount > runs.Count - skips
             || (MissedCount > skips && runs.Count >= EncodedDefinition.KeptRunsOf(Definition));
         return !hasForgotten ? 0 : runs.Count == 0 ? long.MaxValue : runs[^1].EndMs;
     }
@@ -159,8 +179,8 @@ internal sealed record TaskRecord
     /// <summary>Whether a pause would hold back a run.</summary>
     public bool CanPause => HasFuture || Runs?.FindNotBegun() is { IsByHand: false };
 
-    /// <summary>Whether a worker has one of its runs.</summary>
-    public bool HasJobAtWork => Runs?.FindFirstToExpire(outageEndMs: 0) is not null;
+    /// <summary>Whether it has open runs, and its pause holds all of them back.</summary>
+    public bool HasOnlyHeldRuns => Phase == TaskPhase.Paused && Runs is { AreHeldByPause: true };
 
     /// <summary>
     /// Whether it stays after it has finished. Followers need their predecessor, and the next apply would start a task
@@ -168,13 +188,17 @@ internal sealed record TaskRecord
     /// </summary>
     public bool IsNeverSwept => !Followers.IsEmpty || !EncodedDefinition.SetOf(Definition).IsEmpty;
 
-    /// <summary>Whether its last run failed. Skipped due times and cancelled runs do not count.</summary>
-    public bool HasFailed => FailCount > 0 && LastRun?.Status switch
-    {
-        RunStatus.Skipped or RunStatus.Cancelled => History!.ToList()
-            .Find(static run => run.Status is RunStatus.Ok or RunStatus.Failed) is { Status: RunStatus.Failed },
-        var status => status == RunStatus.Failed,
-    };
+    /// <summary>The failed run that makes the task a failing one, or null. See <see cref="FailureRules"/>.</summary>
+    public FinishedRun? OpenFailure => FailCount == 0 ? null : KeptFailure ?? History?.FailureAtEnd();
+
+    public bool HasFailed => OpenFailure is not null;
+
+    /// <summary>When the newest failed run ended that the task knows; 0 if there is none.</summary>
+    public long LastFailureMs() => Math.Max(History?.LastFailureMs() ?? 0, KeptFailure?.EndMs ?? 0);
+
+    /// <summary>A run that keeps the task from being deleted, because a worker has it or may have it.</summary>
+    public OpenRun? FindJobAtWork(ClusterVersion version) =>
+        version < ClusterVersion.V04 ? Runs?.FindFirstToExpire(outageEndMs: 0) : Runs?.FindAtWork();
 
     /// <summary>The answer to a change, with the state of the task before the change.</summary>
     public ChangeAnswer ToChangeAnswer()
@@ -214,7 +238,7 @@ internal sealed record TaskRecord
     {
         const int ObjectBytes = 128;
         var bytes = ObjectBytes + Definition.Length + (History?.Earlier.Length ?? 0) + BytesOf(LastRun)
-            + (sizeof(long) * Followers.Length) + (Plan is null ? 0 : ObjectBytes);
+            + BytesOf(KeptFailure) + (sizeof(long) * Followers.Length) + (Plan is null ? 0 : ObjectBytes);
         foreach (var run in Runs is null ? [] : Runs.AsSpan())
         {
             bytes += ObjectBytes + (run.Body?.Length ?? 0) + BytesOf(run.LastAttempt)

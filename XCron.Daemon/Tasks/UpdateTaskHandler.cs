@@ -6,8 +6,8 @@ namespace XCron.Daemon.Tasks;
 
 /// <summary>
 /// Changes the definition of a task and, if the schedule has changed, its due time. A new name replaces the old one,
-/// which is then free. Open runs continue with the bodies that they started with. If the time of a one-time task has
-/// come, it cannot change, because the task would run twice.
+/// which is then free. Runs that have begun continue with their bodies. If the time of a one-time task has come, it
+/// cannot change, because the task would run twice.
 /// </summary>
 internal static class UpdateTaskHandler
 {
@@ -39,7 +39,7 @@ internal static class UpdateTaskHandler
         if (linking != ResultCode.Ok)
             return new ApplyResult(linking);
 
-        var after = Update(record, command, definition, queue) with { Plan = plan };
+        var after = Update(record, command, definition, queue, tables.Version) with { Plan = plan };
         tables.Redefine(record, WaitForEnds(after with { Links = ChainLinks.Of(predecessor, record.Followers) }), name);
         return new ApplyResult(ResultCode.Ok, record.ToChangeAnswer().Encode());
     }
@@ -65,7 +65,7 @@ internal static class UpdateTaskHandler
     /// </summary>
     public static TaskRecord Preview(TaskRecord record, UpdateTask command)
     {
-        var after = Update(record, command, command.Definition.ToByteArray(), record.Queue);
+        var after = Update(record, command, command.Definition.ToByteArray(), record.Queue, ClusterVersions.Newest);
         return WaitForEnds(after with
         {
             Plan = command.ReplacesDue ? command.Plan : record.Plan,
@@ -75,14 +75,18 @@ internal static class UpdateTaskHandler
         });
     }
 
-    private static TaskRecord Update(TaskRecord record, UpdateTask command, byte[] definition, TaskQueue? queue)
+    private static TaskRecord Update(
+        TaskRecord record, UpdateTask command, byte[] definition, TaskQueue? queue, ClusterVersion version)
     {
         var after = record with
         {
             Revision = record.Revision + 1,
             Definition = definition,
             Queue = queue,
-            Runs = KeepBodies(record, definition),
+            Runs = KeepBodies(record, definition, version),
+            HasForgotten = record.HasForgotten || (version >= ClusterVersion.V04
+                && EncodedDefinition.KeptRunsOf(definition) > EncodedDefinition.KeptRunsOf(record.Definition)
+                && record.ForgottenUntilMs() != 0),
         };
         return command.ReplacesDue
             ? after with
@@ -102,7 +106,7 @@ internal static class UpdateTaskHandler
             ? task with { NextDueMs = 0, NextDelayMs = 0, QueuedDueMs = 0 }
             : task;
 
-    private static OpenRuns? KeepBodies(TaskRecord record, byte[] definition)
+    private static OpenRuns? KeepBodies(TaskRecord record, byte[] definition, ClusterVersion version)
     {
         var body = EncodedDefinition.BodyOf(record.Definition);
         if (record.Runs is not { } runs || body.SequenceEqual(EncodedDefinition.BodyOf(definition)))
@@ -110,8 +114,8 @@ internal static class UpdateTaskHandler
 
         var kept = body.ToArray();
         var after = runs.AsSpan().ToArray();
-        for (var place = 0; place < after.Length; place++)
-            after[place] = after[place] with { Body = after[place].Body ?? kept };
+        foreach (ref var run in after.AsSpan())
+            run = run with { Body = version >= ClusterVersion.V04 && run.IsUntouched ? null : run.Body ?? kept };
         return OpenRuns.Of(after);
     }
 }

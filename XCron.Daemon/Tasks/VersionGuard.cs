@@ -32,7 +32,7 @@ internal sealed class VersionGuard(
 
 /// <summary>
 /// A command needs a newer cluster version. The API responds with 1040. Anywhere else this is a bug and stops the node:
-/// xcron's own loops must look at <see cref="ITaskReader.Version"/> first.
+/// xcron's own loops must look at <see cref="ITaskLookup.Version"/> first.
 /// </summary>
 internal sealed class UpgradeNeededException(string obstacle)
     : InvalidOperationException($"A command needs xcron {ClusterVersions.Newest.Name()} on every node, but {obstacle}.")

@@ -27,7 +27,9 @@ internal sealed class FailureLineKind : ILineKind
         .Text("task_url", MaxTextCharacters, line => line.Task.Url, (line, value) => line.Task.Url = value)
         .Text("task_queue", MaxTextCharacters, line => line.Task.Queue, (line, value) => line.Task.Queue = value)
         .Flag("unrepeated", line => line.IsUnrepeated, (line, value) => line.IsUnrepeated = value)
-            .Doc("Whether no run for the same time has ended since.");
+            .Doc("Whether no run for the same time has ended since.")
+        .Time("forgotten_until", line => line.ForgottenUntilMs, (line, value) => line.ForgottenUntilMs = value)
+            .Doc("Only with the last failed run: until when there were others that the cluster has forgotten.");
 
     public string Key => Name;
 
@@ -37,8 +39,11 @@ internal sealed class FailureLineKind : ILineKind
 
     public IEnumerable<RestoreItem> ItemsOf(StateView state)
     {
-        var unrepeated = state.Header.Unrepeated.ToHashSet();
-        return state.Header.Failures.Select((failed, index) => ItemOf(failed, unrepeated.Contains(index)));
+        var (header, unrepeated) = (state.Header, state.Header.Unrepeated.ToHashSet());
+        return header.Failures.Select((failed, index) => ItemOf(
+            failed,
+            unrepeated.Contains(index),
+            index == header.Failures.Count - 1 ? header.FailuresForgottenUntilMs : 0));
     }
 
     public void Write(LineWriter line, RestoreItem item) => Line.Write(line, new Failure
@@ -47,6 +52,7 @@ internal sealed class FailureLineKind : ILineKind
         TaskId = item.Failure.Failed.TaskId,
         Task = TaskDefinition.Parser.ParseFrom(item.Failure.Failed.Definition),
         IsUnrepeated = item.Failure.Unrepeated,
+        ForgottenUntilMs = item.Failure.ForgottenUntilMs,
     });
 
     public LineContent Read(ReadOnlyMemory<byte> line, LineContext context)
@@ -54,11 +60,15 @@ internal sealed class FailureLineKind : ILineKind
         if (Line.ReadLine(line, out var read) is { } error)
             return LineContent.Of(error);
         var failed = new FailedRun { TaskId = read.TaskId, Definition = read.Task.ToByteString(), Run = read.Run };
-        return FailureLog.IsValid(failed) ? new(ItemOf(failed, read.IsUnrepeated)) : LineContent.Of(NotFailed);
+        return FailureLog.IsValid(failed)
+            ? new(ItemOf(failed, read.IsUnrepeated, read.ForgottenUntilMs))
+            : LineContent.Of(NotFailed);
     }
 
-    private static RestoreItem ItemOf(FailedRun failed, bool isUnrepeated) =>
-        new() { Failure = new RestoreFailure { Failed = failed, Unrepeated = isUnrepeated } };
+    private static RestoreItem ItemOf(FailedRun failed, bool isUnrepeated, long forgottenUntilMs) => new()
+    {
+        Failure = new() { Failed = failed, Unrepeated = isUnrepeated, ForgottenUntilMs = forgottenUntilMs },
+    };
 
     private sealed class Failure
     {
@@ -69,5 +79,7 @@ internal sealed class FailureLineKind : ILineKind
         public TaskDefinition Task { get; init; } = new();
 
         public bool IsUnrepeated { get; set; }
+
+        public long ForgottenUntilMs { get; set; }
     }
 }

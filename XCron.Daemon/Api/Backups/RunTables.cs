@@ -32,7 +32,9 @@ internal static class RunTables
         .Node("node", run => run.NodeId, (run, value) => run.NodeId = value)
         .Secrets("secrets", run => run.Secrets, (run, value) => run.Secrets = value)
         .Run("after_run_id", run => run.AfterRun, (run, value) => run.AfterRun = value)
-        .Text("message", MaxMessage, run => run.Message, (run, value) => run.Message = value);
+        .Text("message", MaxMessage, run => run.Message, (run, value) => run.Message = value)
+        .Flag("hung_up", run => run.HungUp, (run, value) => run.HungUp = value)
+            .Doc("Whether the response was still open at the timeout.");
 
     public static LineTable<OpenRunMessage> Open(string prefix) => new LineTable<OpenRunMessage>(prefix)
         .Count("run_sequence", run => run.Sequence, (run, value) => run.Sequence = value).Required()
@@ -62,13 +64,17 @@ internal static class RunTables
         .Object("job", Job($"{prefix}job."), run => run.Job, (run, value) => run.Job = value)
             .Doc("The tokens, the limits and the last report of a long job.")
         .Run("after_run_id", run => run.AfterRun, (run, value) => run.AfterRun = value)
-            .Doc("The id of the run that it follows.");
+            .Doc("The id of the run that it follows.")
+        .Flag("overtaken", run => run.Overtaken, (run, value) => run.Overtaken = value)
+            .Doc("Whether a later due time has come, so that it gets no further retry.");
 
     private static LineTable<LongJobMessage> Job(string prefix) => new LineTable<LongJobMessage>(prefix)
         .Secrets("secrets", job => job.Secrets, (job, value) => job.Secrets = value).Required()
             .Doc("The secrets of its tokens, oldest first.")
         .Flag("revoked", job => job.Revoked, (job, value) => job.Revoked = value)
             .Doc("Whether the attempt of the newest token has failed.")
+        .Flag("in_doubt", job => job.InDoubt, (job, value) => job.InDoubt = value)
+            .Doc("Whether an earlier attempt with the newest token may have reached a worker.")
         .Seconds("timeout", UnixTime.LastMs, job => job.TimeoutMs, (job, value) => job.TimeoutMs = value).Required()
         .Seconds("heartbeat", UnixTime.LastMs, job => job.HeartbeatMs, (job, value) => job.HeartbeatMs = value)
         .Node("node", job => job.NodeId, (job, value) => job.NodeId = value)

@@ -46,6 +46,12 @@ internal sealed class TaskLineKind : ILineKind
             .Doc("The runs that have not ended. Each continues with its run id.")
         .List("history", RunHistory.MaxKept, RunTables.Finished("history."), line => line.History)
             .OnlyInBackups().Doc("The finished runs, newest first.")
+        .Flag("has_forgotten", line => line.Record.HasForgotten, (line, value) => line.Record.HasForgotten = value)
+            .OnlyInBackups().Doc("Whether the history had dropped runs before keep_runs was raised.")
+        .Object(
+            "open_failure", RunTables.Finished("open_failure."),
+            line => line.Record.OpenFailure, (line, value) => line.Record.OpenFailure = value)
+            .OnlyInBackups().Doc("The run that makes the task a failing one, if the history does not show that.")
         .Object("calendar_plan", CalendarLineKind.Plan, line => line.Record.Plan, (line, to) => line.Record.Plan = to)
             .Doc("Which runs a task with a calendar has had, so that none is repeated. Do not change it.")
         .Flag("has_followers", line => line.HasFollowers, (line, value) => line.HasFollowers = value)
@@ -70,7 +76,7 @@ internal sealed class TaskLineKind : ILineKind
     /// <summary>No task that max_request_bytes allows has a longer line.</summary>
     public static int MaxLineBytes(int maxRequestBytes) =>
         TaskSize.MostLineBytes(maxRequestBytes)
-        + ((RunHistory.MaxKept + OpenRuns.MostOfFollower) * MaxFinishedRunBytes);
+        + ((RunHistory.MaxKept + OpenRuns.MostOfFollower + 1) * MaxFinishedRunBytes);
 
     public IEnumerable<RestoreItem> ItemsOf(StateView state) =>
         state.Records().Select(static task => new RestoreItem { Task = SnapshotFormat.MessageOf(task) });

@@ -114,7 +114,7 @@ internal sealed class BulkChange(ApiServices services, TaskFilter filter, BulkAc
             BulkAction.Pause => task.Phase != TaskPhase.Paused && task.CanPause ? ResultCode.Ok : ResultCode.Unchanged,
             BulkAction.Resume => task.Phase == TaskPhase.Paused ? ResultCode.Ok : ResultCode.Unchanged,
             BulkAction.Delete => !IsFree(task) ? ResultCode.HasFollowers
-                : task.HasJobAtWork ? ResultCode.JobAtWork
+                : task.FindJobAtWork(services.Tasks.Version) is not null ? ResultCode.JobAtWork
                 : ResultCode.Ok,
         };
         if (code == ResultCode.Ok && action == BulkAction.Delete && task.IsFollower)

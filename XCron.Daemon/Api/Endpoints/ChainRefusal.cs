@@ -37,8 +37,8 @@ internal static class ChainRefusal
             + "them or change their format first"),
         ResultCode.JobAtWork => new ApiError(
             ApiCode.Conflict,
-            $"a worker has {RunOf(key, tasks)}, so the task cannot be deleted; wait for its report or call cancelRun. "
-            + "A second cancelRun ends the run without waiting for the worker"),
+            $"a worker has {RunOf(key, tasks)} or may have it, so the task cannot be deleted; wait for its report or "
+            + "call cancelRun. A second cancelRun ends the run without waiting for the worker"),
         _ => null,
     };
 
@@ -54,7 +54,7 @@ internal static class ChainRefusal
     }
 
     private static string RunOf(TaskKey key, ITaskReader tasks) =>
-        key.FindIn(tasks) is { } task && task.Runs?.FindFirstToExpire(outageEndMs: 0) is { } run
+        key.FindIn(tasks) is { } task && task.FindJobAtWork(tasks.Version) is { } run
             ? $"run {RunId.Format(task.Id, run.Sequence)}"
             : "a run";
 }

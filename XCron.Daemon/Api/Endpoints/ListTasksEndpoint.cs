@@ -157,7 +157,7 @@ internal readonly record struct TaskPlace(TaskOrder Order, long Key, ReadOnlyMem
             TaskOrder.NextRun => TaskAnswer.NextRunMs(task) is var nextMs and not 0 ? nextMs : long.MaxValue,
             TaskOrder.Name => 1,
             TaskOrder.LastFailure =>
-                task.FailCount == 0 ? 0 : -(task.ToRecord(queue: null).History?.LastFailureMs() ?? 0),
+                task.FailCount == 0 ? 0 : -task.ToRecord(queue: null).LastFailureMs(),
             _ => 0,
         };
         return new TaskPlace(order, key, default, task.Id);

@@ -150,5 +150,5 @@ internal sealed class ReportRunEndpoint(ApiServices services, ReportThrottle thr
     }
 
     private (int Code, TaskRecord? After) Judge(ReportRun report) =>
-        ReportRules.Judge(services.Tasks.Find(new TaskId(report.TaskId)), report);
+        ReportRules.Judge(services.Tasks.Find(new TaskId(report.TaskId)), report, services.Tasks.Version);
 }

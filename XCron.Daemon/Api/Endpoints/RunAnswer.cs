@@ -13,6 +13,9 @@ internal sealed class RunAnswer(ApiServices services)
     public const string Running = "running";
     public const string Waiting = "waiting";
 
+    private const string HungUp =
+        "xcron hung up, because the response was still open at callback.timeout; the service may not have finished";
+
     /// <summary>A run with the fields of its task, and with those of the attempts that came before its last.</summary>
     public TaskRunResponse Of(TaskRun run, IEnumerable<FinishedRun>? attempts = null)
     {
@@ -41,6 +44,7 @@ internal sealed class RunAnswer(ApiServices services)
         HttpStatus = ResponseValue.OrNull(run.HttpStatus),
         Error = ResponseValue.OrNull(run.Error),
         Answer = ResponseValue.OrNull(run.Answer),
+        Warning = run.HasHungUp ? HungUp : null,
         Node = NameOf(new NodeId(run.NodeId)),
         Message = ResponseValue.OrNull(run.Message),
         AfterRunId = ResponseValue.OrNull(run.AfterRun),

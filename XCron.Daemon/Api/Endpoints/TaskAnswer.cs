@@ -34,6 +34,7 @@ internal sealed class TaskAnswer(ApiServices services)
             NextRunTime = Moment.OrNull(NextRunMs(record)),
             Paused = record.Phase == TaskPhase.Paused,
             LastRun = record.LastRun is { } last ? _runs.Of(record.Id, last) : null,
+            OpenFailure = record.OpenFailure is { } failure ? _runs.Of(record.Id, failure) : null,
             CurrentRun = record.Runs?.FindFirstToExpire(outageEndMs: 0) is { } job ? _runs.Of(record.Id, job) : null,
             Predecessor = record.IsFollower && services.Shows(record.Predecessor)
                 ? record.Predecessor.ToString()
@@ -46,17 +47,17 @@ internal sealed class TaskAnswer(ApiServices services)
     }
 
     /// <summary>The state of a task in the API, including whether it is waiting for its queue now.</summary>
-    public static string StateOf(TaskRecord task, TimeProvider time) => task.Runs is { AreWaiting: true }
-        ? Waiting
-        : StateOf(task.Definition, task.Phase, task.Runs is not null, NextRunMs(task), time);
+    public static string StateOf(TaskRecord task, TimeProvider time) => task switch
+    {
+        { HasOnlyHeldRuns: true } => StateOf(TaskPhase.Paused, isRunning: false),
+        { Runs.AreWaiting: true } => Waiting,
+        _ => StateOf(task.Definition, task.Phase, task.Runs is not null, NextRunMs(task), time),
+    };
 
     /// <inheritdoc cref="StateOf(TaskRecord, TimeProvider)"/>
     public static string StateOf(in TaskFrame task, TimeProvider time) => task.IsRunning
         ? StateOf(task.ToRecord(queue: null), time)
         : StateOf(task.Definition, task.Phase, isRunning: false, NextRunMs(task), time);
-
-    /// <summary>The state of a task, independent of the current time.</summary>
-    public static string StateOf(TaskRecord record) => StateOf(record.Phase, record.Runs is not null);
 
     private static string StateOf(TaskPhase phase, bool isRunning) => isRunning ? "running" : phase switch
     {

@@ -38,6 +38,9 @@ internal record RunResponse
     [Description("The beginning of the response to a failed run, if it is text.")]
     public string? Answer { get; init; }
 
+    [Description("Says that xcron hung up, because the response was still open at the timeout.")]
+    public string? Warning { get; init; }
+
     [Description("The address of the node that sent it.")]
     [WrittenWith("attempt")]
     public string? Node { get; init; }

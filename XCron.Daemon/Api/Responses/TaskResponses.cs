@@ -104,6 +104,10 @@ internal sealed record TaskResponse
     [Description("The last run that has ended.")]
     public required RunResponse? LastRun { get; init; }
 
+    [Description("Only while the task is failing: the failed run after which none for the same or a later time has "
+        + "succeeded.")]
+    public RunResponse? OpenFailure { get; init; }
+
     [Description("The long job that a worker has now.")]
     public RunResponse? CurrentRun { get; init; }
 

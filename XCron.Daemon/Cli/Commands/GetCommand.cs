@@ -39,7 +39,7 @@ internal static class GetCommand
     {
         var callback = task.Options["callback"].Parse();
         var method = callback.TryGetProperty("method", out var given) ? given.GetString() : "POST";
-        var failed = task.LastRun is { Status: "failed" } last ? last : null;
+        var failed = task.OpenFailure ?? (task.LastRun is { Status: "failed" } last ? last : null);
         var runs = await RunsCommand.TableOfAsync(
             cli, cli.Api.ListRuns([("task_id", task.TaskId)], ShownRuns), showsTask: false);
         Show(

@@ -54,8 +54,10 @@ internal static class StatusCommand
         var table = new Table(new("FAILING TASK", MinCells: Words.NameCells), "FAILED", new("ERROR", MinCells: 20));
         foreach (var task in failing.Take(MaxShownTasks))
         {
-            var ago = task.LastRun?.EndTime is { } end ? cli.Times.Relative(end) : Words.Nothing;
-            table.Add(task.Label, ago, task.LastRun?.Error);
+            // A server of 0.3 has no open_failure.
+            var failure = task.OpenFailure ?? task.LastRun;
+            var ago = failure?.EndTime is { } end ? cli.Times.Relative(end) : Words.Nothing;
+            table.Add(task.Label, ago, failure?.Error);
         }
 
         if (!table.IsEmpty)
@@ -115,6 +117,7 @@ internal static class StatusCommand
                    ["task_id"] = task.TaskId,
                    ["name"] = task.Text("name"),
                    ["last_run"] = NodeOf(task.LastRun),
+                   ["open_failure"] = NodeOf(task.OpenFailure),
                },
         ]),
         ["cluster"] = NodeOf(health.Cluster),

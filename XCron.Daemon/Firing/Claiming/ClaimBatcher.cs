@@ -168,7 +168,7 @@ internal sealed class ClaimBatcher(
             return FindClaimByCalendar(record, terms, owners, nowMs);
         var anchorMs = record.QueuedDueMs != 0 ? record.QueuedDueMs : record.NextDueMs;
         var schedule = terms.Type == TaskType.Periodic ? _schedules.Find(terms, anchorMs) : null;
-        return _planner.Plan(record, terms, schedule, nowMs, owners, Outage.EndMs);
+        return _planner.Plan(record, terms, schedule, nowMs, owners, Outage.EndMs, tasks.Version);
     }
 
     private ClaimRun? FindClaimByCalendar(TaskRecord record, in ScheduleTerms terms, Ownership owners, long nowMs)
@@ -178,7 +178,7 @@ internal sealed class ClaimBatcher(
         if (!calendar.HasPlanned(record))
             return new ClaimRun(calendar.Replan(record, nowMs)) { ExpireAtMs = options.ExpireAtMs(nowMs) };
 
-        var claim = _planner.Plan(record, terms, calendar.Schedule, nowMs, owners, Outage.EndMs);
+        var claim = _planner.Plan(record, terms, calendar.Schedule, nowMs, owners, Outage.EndMs, tasks.Version);
         claim?.Plan = calendar.After(record.Plan!, claim, nowMs);
         return claim;
     }

@@ -18,10 +18,11 @@ internal sealed class ClaimPlanner(OwnerSession self, FiringOptions options)
     /// <param name="nowMs">The wall clock.</param>
     /// <param name="owners">Shows which other sessions are alive. Without it, none is.</param>
     /// <param name="outageEndMs">See <see cref="ReportOutage"/>.</param>
+    /// <param name="version">The version of the cluster.</param>
     /// <returns>The claim, or null if there is nothing to do now.</returns>
     public ClaimRun? Plan(
         TaskRecord record, in ScheduleTerms terms, ISchedule? schedule, long nowMs, Ownership? owners = null,
-        long outageEndMs = 0)
+        long outageEndMs = 0, ClusterVersion version = ClusterVersions.Newest)
     {
         if (record.Runs is not { } runs)
             return PlanIdle(record, terms, schedule, nowMs);
@@ -37,8 +38,16 @@ internal sealed class ClaimPlanner(OwnerSession self, FiringOptions options)
             return Ending(record, ClaimAction.GiveUp, lost.Sequence, nowMs);
         }
 
-        // A manual run is not dropped for the next due time, so it starts before that.
         var isPaused = record.Phase == TaskPhase.Paused;
+        if (version >= ClusterVersion.V04 && !isPaused && _due.IsPastEnd(terms, nowMs)
+            && runs.FindWaitingOfChain() is { } late)
+        {
+            var skip = Ending(record, ClaimAction.SkipWaiting, late.Sequence, nowMs);
+            skip.Reason = SkipReason.End;
+            return skip;
+        }
+
+        // A manual run is not dropped for the next due time, so it starts before that.
         if (runs.FindNotBegun(isPaused) is { } asked
             && (runs.CountUnderWay() == 0 || terms.Overlap == Overlap.Allow))
             return Claim(record, ClaimAction.Retry, asked.Sequence);

@@ -46,7 +46,7 @@ internal sealed class AttemptResults(ITaskReader tasks, RetryPolicy retries, Fir
             result.InDoubt = answer.HttpStatus == 0 && made.WasWritten;
         }
 
-        result.RetryAtMs = retries.RetryAtMs(definition, Latest(record), answer, result.EndMs);
+        result.RetryAtMs = retries.RetryAtMs(definition, Latest(record), answer, result.EndMs, tasks.Version);
         result.Pause = answer.IsGone && definition.Type == TaskType.Periodic;
         return result;
     }

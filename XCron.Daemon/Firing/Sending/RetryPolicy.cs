@@ -20,20 +20,22 @@ internal sealed class RetryPolicy(Random random)
     /// <param name="record">The current record of the task, with the open run.</param>
     /// <param name="answer">The result of the failed attempt.</param>
     /// <param name="endMs">When it ended.</param>
+    /// <param name="version">The version of the cluster.</param>
     /// <returns>The time of the next attempt, or 0 if there is none.</returns>
-    public long RetryAtMs(TaskDefinition definition, TaskRecord record, CallbackAnswer answer, long endMs)
+    public long RetryAtMs(
+        TaskDefinition definition, TaskRecord record, CallbackAnswer answer, long endMs,
+        ClusterVersion version = ClusterVersions.Newest)
     {
         var run = record.Run!;
-        return answer.IsFinal || HasNextCome(record, run, endMs)
+        return answer.IsFinal || RunEnding.HasNextCome(record, run, version)
+            || (version < ClusterVersion.V04 && ShowsLaterDueTime(record, run, endMs))
             ? 0
             : RetryTime.Of(definition, record, run, endMs, Chance(), answer.RetryAfterMs);
     }
 
-    /// <summary>Whether the next due time came during the attempt, and was started in parallel or skipped.</summary>
-    private static bool HasNextCome(TaskRecord record, OpenRun run, long nowMs)
+    /// <summary>Stands in for <see cref="OpenRun.IsOvertaken"/>, which a cluster of 0.3 does not store.</summary>
+    private static bool ShowsLaterDueTime(TaskRecord record, OpenRun run, long nowMs)
     {
-        if (RunEnding.HasNextCome(record, run))
-            return true;
         if (record.Plan is { } plan)
             return run.IsFromSchedule && plan.UsedMs > run.ScheduledMs;
 

@@ -25,12 +25,7 @@ internal static class CancelHandler
             };
         }
 
-        var mayBeAtWork = run.State switch
-        {
-            RunState.Accepted => true,
-            RunState.Claimed or RunState.GivenBack => run is { Job.IsRevoked: false, IsUnsent: false },
-            RunState.NotBegun or RunState.AwaitingRetry or RunState.Stopping => false,
-        };
+        var mayBeAtWork = run.State != RunState.Stopping && run.MayBeAtWork;
         tables.Change(
             record,
             mayBeAtWork

@@ -56,13 +56,20 @@ internal static class ClaimHandler
         if (ClaimRules.Grant(record, claim, session, tables.Owners.Current, nowMs, tables.Version) is not { } after)
             return false;
 
+        var earlier = after.Run is null ? null : record.Runs?.Find(after.Run.Sequence);
         var hasAttempt = ClaimRules.OpensAttempt(claim.Action) && after.Run is { } run
-            && run.Attempt != record.Runs?.Find(run.Sequence)?.Attempt;
+            && run.Attempt != earlier?.Attempt;
         if (hasAttempt && !claim.Secret.IsEmpty)
-            after = JobRules.WithToken(after, claim.Secret);
+        {
+            var isInDoubt = tables.Version >= ClusterVersion.V04 && earlier is { MayBeAtWork: true };
+            after = JobRules.WithToken(after, claim.Secret, isInDoubt);
+        }
+
+        if (ClaimRules.UsesDue(claim.Action) || claim.Missed > 0)
+            after = RunEnding.Overtake(after, claim.ScheduledMs, tables.Version);
         if (claim.Plan is not null && record.Plan is not null)
             after = after with { Plan = claim.Plan };
-        tables.Change(record, after);
+        after = tables.Change(record, after);
         if (hasAttempt)
             tables.Observers.AttemptGranted(session, after);
         return true;
@@ -82,7 +89,7 @@ internal static class ClaimRules
 
     public static void RequireKnown(ClaimRun claim)
     {
-        if (claim.Action is < ClaimAction.Start or > ClaimAction.Replan)
+        if (claim.Action is < ClaimAction.Start or > ClaimAction.SkipWaiting)
             throw new InvalidDataException($"This version does not know the claim action {(int)claim.Action}.");
         if (claim.Reason is < SkipReason.Unspecified or > SkipReason.Calendar)
             throw new InvalidDataException($"This version does not know the reason {(int)claim.Reason} to skip.");
@@ -128,8 +135,9 @@ internal static class ClaimRules
             ClaimAction.StartQueued => DueRules.StartQueued(record, claim, session, nowMs, version),
             ClaimAction.SkipQueued => DueRules.SkipQueued(record, claim, session, nowMs),
             ClaimAction.Replan => DueRules.Replan(record, claim, session, nowMs),
-            ClaimAction.Expire => JobRules.Expire(record, RunOf(record, claim), nowMs, claim.ExpireAtMs),
+            ClaimAction.Expire => JobRules.Expire(record, RunOf(record, claim), nowMs, claim.ExpireAtMs, version),
             ClaimAction.Finish => FollowerRules.Finish(record, nowMs, claim.ExpireAtMs),
+            ClaimAction.SkipWaiting => SkipWaiting(record, claim, session, nowMs),
             _ => throw new UnreachableException($"{claim.Action} is no claim that changes a record."),
         };
 
@@ -138,6 +146,15 @@ internal static class ClaimRules
         && !run.IsHeldBy(record.Phase == TaskPhase.Paused)
         && (record.Runs!.CountUnderWay() == 0 || EncodedDefinition.OverlapOf(record.Definition) == Overlap.Allow)
             ? NextAttempt(record, run, session, nowMs)
+            : null;
+
+    /// <summary>The task may have stopped being a follower while the run waited. It can then finish here.</summary>
+    private static TaskRecord? SkipWaiting(TaskRecord record, ClaimRun claim, OwnerSession session, long nowMs) =>
+        RunOf(record, claim) is { State: RunState.NotBegun, IsByHand: false } run
+            ? RunEnding.Settle(
+                RunEnding.Skip(record, run, claim.Reason, nowMs, session.Node.Value),
+                RunEnding.PhaseAfterSkip(record),
+                claim.ExpireAtMs)
             : null;
 
     private static TaskRecord? Reclaim(

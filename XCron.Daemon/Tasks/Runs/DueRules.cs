@@ -65,11 +65,7 @@ internal static class DueRules
 
         var skipped = RunEnding.Skipped(
             claim.ScheduledMs, claim.Reason, claim.Missed, nowMs, session.Node.Value);
-        var after = Advance(record, claim) with
-        {
-            Revision = record.Revision + 1,
-            History = record.HistoryWith(skipped),
-        };
+        var after = Advance(record.WithEnded(skipped), claim) with { Revision = record.Revision + 1 };
         return RunEnding.Settle(after, RunEnding.PhaseAfterSkip(record), claim.ExpireAtMs);
     }
 
@@ -83,12 +79,11 @@ internal static class DueRules
             return null;
 
         var skipped = RunEnding.Skipped(record.QueuedDueMs, claim.Reason, 1, nowMs, session.Node.Value);
-        var after = record with
+        var after = record.WithEnded(skipped) with
         {
             Revision = record.Revision + 1,
             QueuedDueMs = 0,
             MissedCount = record.MissedCount + 1,
-            History = record.HistoryWith(skipped),
         };
         after = RunEnding.MakeUp(after, record.QueuedDueMs, claim.NextDueMs, claim.NextDelayMs);
         return RunEnding.Settle(after, RunEnding.PhaseAfterSkip(record), claim.ExpireAtMs);
@@ -106,9 +101,13 @@ internal static class DueRules
         {
             Revision = record.Revision + 1,
             QueuedDueMs = claim.DropsQueued ? 0 : record.QueuedDueMs,
-            History = claim.Missed == 0 ? record.History : record.HistoryWith(
-                RunEnding.Skipped(claim.ScheduledMs, claim.Reason, claim.Missed, nowMs, session.Node.Value)),
         };
+        if (claim.Missed > 0)
+        {
+            after = after.WithEnded(
+                RunEnding.Skipped(claim.ScheduledMs, claim.Reason, claim.Missed, nowMs, session.Node.Value));
+        }
+
         return record.IsFinished && claim.NextDueMs != 0
             ? after with { Phase = TaskPhase.Scheduled, ExpireAtMs = 0 }
             : RunEnding.Settle(after, RunEnding.PhaseAfterSkip(record), claim.ExpireAtMs);

@@ -22,13 +22,16 @@ internal sealed class FailureLog
     // The numbers of the kept runs after which no run for the same time has ended.
     private readonly Dictionary<(long Task, long ScheduledMs), long> _unrepeated = [];
 
-    /// <summary>When the oldest kept run ended, if older ones may have been forgotten. Otherwise 0.</summary>
+    // The latest end of a run for which there was no room. Always 0 before the cluster version 0.4.
+    private long _forgottenUntilMs;
+
+    /// <summary>The latest end that a forgotten run can have, or 0 if none is forgotten.</summary>
     public long ForgottenUntilMs
     {
         get
         {
             lock (_lock)
-                return _runs.Count == Kept ? _runs.Peek().Run.EndMs : 0;
+                return _forgottenUntilMs == 0 && _runs.Count == Kept ? _runs.Peek().Run.EndMs : _forgottenUntilMs;
         }
     }
 
@@ -55,6 +58,8 @@ internal sealed class FailureLog
                 header.Unrepeated.Add(header.Failures.Count);
             header.Failures.Add(failed);
         }
+
+        header.FailuresForgottenUntilMs = _forgottenUntilMs;
     }
 
     /// <exception cref="InvalidDataException">The runs are invalid.</exception>
@@ -69,18 +74,30 @@ internal sealed class FailureLog
             _runs.Enqueue(failed);
         foreach (var index in header.Unrepeated)
             _unrepeated[KeyOf(runs[index])] = runs[index].Run.Sequence;
+        _forgottenUntilMs = header.FailuresForgottenUntilMs;
+    }
+
+    /// <summary>For the switch from 0.3, which did not store what it forgot.</summary>
+    /// <param name="failedRuns">How many runs have failed since the cluster was formed.</param>
+    public void AssumeForgotten(long failedRuns)
+    {
+        if (failedRuns > Kept && _runs.TryPeek(out var oldest))
+            NoteForgotten(oldest.Run.EndMs, ClusterVersion.V04);
     }
 
     /// <summary>
-    /// Adds a run of a backup, and returns a <see cref="ResultCode"/>. A full log takes none: it may have
-    /// forgotten the run and its repetition, and runFailed would then repeat the run again.
+    /// Adds a run of a backup, and returns a <see cref="ResultCode"/>. The log takes none that it may have had
+    /// before: it may have forgotten the repetition too, and runFailed would then repeat the run again.
     /// </summary>
-    public int Restore(RestoreFailure restored)
+    public int Restore(RestoreFailure restored, ClusterVersion version)
     {
         if (!IsValid(restored.Failed))
             return ResultCode.Invalid;
         var failed = restored.Failed;
-        if (_runs.Count == Kept || Has(failed))
+        var isNew = !Has(failed);
+        var isTaken = isNew && _runs.Count < Kept && (_forgottenUntilMs == 0 || failed.Run.EndMs > _forgottenUntilMs);
+        NoteForgotten(Math.Max(restored.ForgottenUntilMs, isNew && !isTaken ? failed.Run.EndMs : 0), version);
+        if (!isTaken)
             return ResultCode.Unchanged;
         lock (_lock)
         {
@@ -92,11 +109,13 @@ internal sealed class FailureLog
         return ResultCode.Ok;
     }
 
-    public void RunEnded(TaskRecord task, FinishedRun run)
+    public void RunEnded(TaskRecord task, FinishedRun run, ClusterVersion version)
     {
         // Most runs repeat nothing. The applier is the only writer, so it can check this without the lock.
         if (run.Status == RunStatus.Failed)
         {
+            if (_runs.Count == Kept)
+                NoteForgotten(_runs.Peek().Run.EndMs, version);
             Add(task, run);
         }
         else if (run.Status == RunStatus.Ok && _unrepeated.ContainsKey((task.Id.Value, run.ScheduledMs)))
@@ -119,6 +138,12 @@ internal sealed class FailureLog
     }
 
     private static (long, long) KeyOf(FailedRun failed) => (failed.TaskId, failed.Run.ScheduledMs);
+
+    private void NoteForgotten(long endMs, ClusterVersion version)
+    {
+        lock (_lock)
+            _forgottenUntilMs = version < ClusterVersion.V04 ? 0 : Math.Max(_forgottenUntilMs, endMs);
+    }
 
     private bool Has(FailedRun failed)
     {

@@ -18,7 +18,7 @@ internal static class FinishHandler
             FinishRules.RequireKnown(attempt.Outcome);
             if (tables.Tasks.Find(new TaskId(attempt.TaskId)) is not { } record)
                 continue;
-            if (FinishRules.Record(record, attempt, session) is not { } after)
+            if (FinishRules.Record(record, attempt, session, tables.Version) is not { } after)
                 continue;
 
             tables.Change(record, after);
@@ -42,7 +42,8 @@ internal static class FinishRules
             throw new InvalidDataException($"This version does not know the outcome {(int)outcome} of an attempt.");
     }
 
-    public static TaskRecord? Record(TaskRecord record, FinishAttempt attempt, OwnerSession session)
+    public static TaskRecord? Record(
+        TaskRecord record, FinishAttempt attempt, OwnerSession session, ClusterVersion version)
     {
         if (record.Runs?.Find(attempt.RunSequence) is not { } run || !run.IsAttempt(attempt.Attempt, session))
             return null;
@@ -67,10 +68,11 @@ internal static class FinishRules
             StartMs = attempt.StartMs,
             EndMs = attempt.EndMs,
             NodeId = session.Node.Value,
+            HasHungUp = attempt.HungUp,
         };
 
         var isRetried = attempt is { Outcome: AttemptOutcome.Failed, Pause: false } && attempt.RetryAtMs != 0
-            && !RunEnding.HasNextCome(record, run);
+            && !RunEnding.HasNextCome(record, run, version);
 
         // A worker may have the job, so it keeps its slot and no other run starts beside it.
         if (attempt.InDoubt && run.Job is { IsRevoked: false })
@@ -96,24 +98,7 @@ internal static class FinishRules
     /// </summary>
     private static TaskRecord Skip(TaskRecord record, OpenRun run, FinishAttempt attempt, OwnerSession session)
     {
-        var report = new FinishedRun
-        {
-            Sequence = run.Sequence,
-            ScheduledMs = run.ScheduledMs,
-            Attempt = run.Attempt,
-            Status = RunStatus.Skipped,
-            Error = RunEnding.WhySkipped(SkipReason.Deadline, 1),
-            EndMs = attempt.EndMs,
-            NodeId = session.Node.Value,
-        };
-        var history = record.HistoryWith(report);
-        var after = record with
-        {
-            Revision = record.Revision + 1,
-            Runs = OpenRuns.Without(record.Runs, run.Sequence),
-            History = run.IsByHand ? RunHistory.AddByHand(history, -1) : history,
-            MissedCount = record.MissedCount + 1,
-        };
+        var after = RunEnding.Skip(record, run, SkipReason.Deadline, attempt.EndMs, session.Node.Value);
         if (!run.IsByHand)
         {
             // If runs can overlap, later ones may have started in parallel.

@@ -36,6 +36,9 @@ internal sealed record FinishedRun
 
     /// <summary>The last message of its worker. Only the newest run of a task has it.</summary>
     public string Message { get; init; } = "";
+
+    /// <summary>Whether the response was still open at the timeout, so that xcron closed the connection.</summary>
+    public bool HasHungUp { get; init; }
 }
 
 internal enum RunStatus

@@ -70,11 +70,9 @@ internal static class FollowerRules
         return RunEnding.Finish(opened, run.EndedAs(RunStatus.Failed, ended.EndMs) with { Error = error });
     }
 
-    private static TaskRecord Skip(TaskRecord follower, FinishedRun ended, string why) => follower with
+    private static TaskRecord Skip(TaskRecord follower, FinishedRun ended, string why)
     {
-        Revision = follower.Revision + 1,
-        MissedCount = follower.MissedCount + 1,
-        History = follower.HistoryWith(new FinishedRun
+        var skipped = new FinishedRun
         {
             Sequence = 0,
             ScheduledMs = ended.ScheduledMs,
@@ -82,6 +80,11 @@ internal static class FollowerRules
             Status = RunStatus.Skipped,
             Error = RunEnding.Cut(why, RunEnding.MostErrorCharacters),
             EndMs = ended.EndMs,
-        }),
-    };
+        };
+        return follower.WithEnded(skipped) with
+        {
+            Revision = follower.Revision + 1,
+            MissedCount = follower.MissedCount + 1,
+        };
+    }
 }

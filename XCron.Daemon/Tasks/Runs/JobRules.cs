@@ -22,7 +22,8 @@ internal static class JobRules
     /// <summary>Gives the attempt that was just claimed its token, which is new unless a worker may have one.</summary>
     /// <param name="record">The task after the claim.</param>
     /// <param name="secret">The secret for a new token.</param>
-    public static TaskRecord WithToken(TaskRecord record, ByteString secret)
+    /// <param name="isInDoubt">See <see cref="LongJob.IsInDoubt"/>.</param>
+    public static TaskRecord WithToken(TaskRecord record, ByteString secret, bool isInDoubt)
     {
         if (secret.Length != ReportToken.SecretBytes)
             throw new InvalidDataException($"The secret of a token has {secret.Length} bytes.");
@@ -40,6 +41,7 @@ internal static class JobRules
             TimeoutMs = timeoutMs,
             HeartbeatMs = heartbeatMs,
             NodeId = run.ClaimedBy.Node.Value,
+            IsInDoubt = isInDoubt,
         };
         return record with { Runs = OpenRuns.With(record.Runs, run with { Job = job }) };
     }
@@ -49,7 +51,8 @@ internal static class JobRules
         record.WithRun(run.Accept(nowMs, record.Queue?.Name ?? ""));
 
     /// <summary>The worker is silent or has used up its time. Returns null if this is not so.</summary>
-    public static TaskRecord? Expire(TaskRecord record, OpenRun? run, long nowMs, long expireAtMs)
+    public static TaskRecord? Expire(
+        TaskRecord record, OpenRun? run, long nowMs, long expireAtMs, ClusterVersion version)
     {
         if (run is not { CanExpire: true, Job: { } job } || job.ExpiryMs(outageEndMs: 0) > nowMs)
             return null;
@@ -61,7 +64,7 @@ internal static class JobRules
                 CultureInfo.InvariantCulture,
                 $"{Silent}{since:s}Z; a report was due within {job.HeartbeatMs / 1000.0} s (async.heartbeat)")
             : string.Create(CultureInfo.InvariantCulture, $"{TimedOut}{job.TimeoutMs / 1000.0} s (async.timeout)");
-        return Fail(record, run, error, mayRetry: true, nowMs, expireAtMs);
+        return Fail(record, run, error, MayRetry(record, run, version), nowMs, expireAtMs);
     }
 
     /// <summary>Ends the attempt of a worker. A run that was cancelled ends as that.</summary>
@@ -79,7 +82,7 @@ internal static class JobRules
         // The state has no random numbers, so the jitter follows from the run.
         const int Steps = 1000;
         var chance = (double)Jitter.DelayMs(record.Id.Value, nowMs, Steps) / Steps;
-        var retryAtMs = mayRetry && !RunEnding.HasNextCome(record, run) && !HasLaterOneEnded(record, run)
+        var retryAtMs = mayRetry
             ? RetryTime.Of(EncodedDefinition.Decode(record.Definition), record, run, nowMs, chance)
             : 0;
         return retryAtMs != 0
@@ -87,7 +90,12 @@ internal static class JobRules
             : RunEnding.End(record, failure, expireAtMs);
     }
 
-    /// <summary>This happens if runs may overlap.</summary>
+    /// <summary>A run is not retried after a later due time has come.</summary>
+    public static bool MayRetry(TaskRecord record, OpenRun run, ClusterVersion version) =>
+        !RunEnding.HasNextCome(record, run, version)
+        && (version >= ClusterVersion.V04 || !HasLaterOneEnded(record, run));
+
+    /// <summary>The rule of 0.3, which takes a manual run for a due time.</summary>
     private static bool HasLaterOneEnded(TaskRecord record, OpenRun run) =>
         run.IsFromSchedule && record.History?.ToList().Exists(ended => ended.ScheduledMs > run.ScheduledMs) == true;
 }

@@ -19,6 +19,12 @@ internal sealed record LongJob
     /// </summary>
     public bool IsRevoked { get; init; }
 
+    /// <summary>
+    /// Whether an earlier attempt with the newest token may have reached a worker. A later attempt that reaches nobody
+    /// does not change that.
+    /// </summary>
+    public bool IsInDoubt { get; init; }
+
     public required long TimeoutMs { get; init; }
 
     /// <summary>0 if the worker may be silent until the timeout.</summary>

@@ -15,6 +15,7 @@ internal static class LongJobFormat
         {
             Secrets = job.Secrets,
             Revoked = job.IsRevoked,
+            InDoubt = job.IsInDoubt,
             TimeoutMs = job.TimeoutMs,
             HeartbeatMs = job.HeartbeatMs,
             NodeId = job.NodeId,
@@ -43,6 +44,7 @@ internal static class LongJobFormat
             ? message.Secrets
             : throw new InvalidDataException($"The tokens of a long job have {message.Secrets.Length} bytes."),
         IsRevoked = message.Revoked,
+        IsInDoubt = message.InDoubt,
         TimeoutMs = message.TimeoutMs,
         HeartbeatMs = message.HeartbeatMs,
         NodeId = message.NodeId,

@@ -66,6 +66,9 @@ internal sealed record OpenRun
     /// <summary>The id of the run that this one follows, or empty.</summary>
     public string AfterRun { get; init; } = "";
 
+    /// <summary>Whether a later due time has started a run or was skipped while this run was open.</summary>
+    public bool IsOvertaken { get; init; }
+
     /// <summary>Whether a due time opened the run, and neither a user nor the run of another task.</summary>
     public bool IsFromSchedule => !IsByHand && AfterRun.Length == 0;
 
@@ -81,6 +84,23 @@ internal sealed record OpenRun
     {
         RunState.Accepted or RunState.Stopping => true,
         RunState.NotBegun or RunState.Claimed or RunState.GivenBack or RunState.AwaitingRetry => false,
+    };
+
+    /// <summary>Whether a worker has the long job, or may have it although no 202 is recorded.</summary>
+    public bool MayBeAtWork => State switch
+    {
+        RunState.Accepted or RunState.Stopping => true,
+        RunState.Claimed or RunState.GivenBack => Job is { IsRevoked: false } job && (!IsUnsent || job.IsInDoubt),
+        RunState.AwaitingRetry => Job is { IsRevoked: false, IsInDoubt: true },
+        RunState.NotBegun => false,
+    };
+
+    /// <summary>Whether no service can have seen the run, and no session is about to send it.</summary>
+    public bool IsUntouched => State switch
+    {
+        RunState.NotBegun => true,
+        RunState.GivenBack => IsUnsent && Failures == 0 && !MayBeAtWork,
+        RunState.Claimed or RunState.AwaitingRetry or RunState.Accepted or RunState.Stopping => false,
     };
 
     /// <summary>Whether the silence of its worker or its timeout can end the attempt.</summary>

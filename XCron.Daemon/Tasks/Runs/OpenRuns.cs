@@ -24,6 +24,8 @@ internal sealed class OpenRuns : IEquatable<OpenRuns>
     /// <summary>Whether all of them are waiting for their turn.</summary>
     public bool AreWaiting => Array.TrueForAll(_runs, static run => run.IsWaiting);
 
+    public bool AreHeldByPause => Array.TrueForAll(_runs, static run => run.IsHeldBy(isPaused: true));
+
     public ReadOnlySpan<OpenRun> AsSpan() => _runs;
 
     public static OpenRuns? Of(ReadOnlySpan<OpenRun> runs) => runs.IsEmpty ? null : new OpenRuns(runs.ToArray());
@@ -42,6 +44,13 @@ internal sealed class OpenRuns : IEquatable<OpenRuns>
     /// <summary>The oldest run that has not begun and may begin, or null. A pause holds all but manual runs.</summary>
     public OpenRun? FindNotBegun(bool isPaused = false) =>
         Array.FindLast(_runs, run => run.State == RunState.NotBegun && !run.IsHeldBy(isPaused));
+
+    /// <summary>The oldest run that has not begun and that a predecessor has opened, or null.</summary>
+    public OpenRun? FindWaitingOfChain() =>
+        Array.FindLast(_runs, static run => run is { State: RunState.NotBegun, IsByHand: false });
+
+    /// <summary>A run that <see cref="OpenRun.MayBeAtWork"/>, or null.</summary>
+    public OpenRun? FindAtWork() => Array.Find(_runs, static run => run.MayBeAtWork);
 
     public int CountNotBegun() => _runs.Count(static run => run.State == RunState.NotBegun);
 

@@ -12,7 +12,7 @@ internal static class ReportHandler
             throw new InvalidDataException($"This version does not know the status {(int)report.Status} of a report.");
 
         var record = tables.Tasks.Find(new TaskId(report.TaskId));
-        var (code, after) = ReportRules.Judge(record, report);
+        var (code, after) = ReportRules.Judge(record, report, tables.Version);
         if (after is not null)
             tables.Change(record!, after);
         return new ApplyResult(code);
@@ -28,19 +28,20 @@ internal static class ReportRules
     public const int MaxMessageBytes = 1024;
 
     /// <returns>A <see cref="ResultCode"/>, and the task after the report, or null if it changes nothing.</returns>
-    public static (int Code, TaskRecord? After) Judge(TaskRecord? record, ReportRun report)
+    public static (int Code, TaskRecord? After) Judge(TaskRecord? record, ReportRun report, ClusterVersion version)
     {
         foreach (var run in record?.Runs is null ? [] : record.Runs.AsSpan())
         {
             if (run.Job is { } job && ReportToken.IsAmong(report.Secret.Span, job.Secrets.Span))
-                return OfOpen(record!, run, job, report);
+                return OfOpen(record!, run, job, report, version);
         }
 
         var ended = record?.History?.ToList().Find(run => ReportToken.IsAmong(report.Secret.Span, run.Secrets.Span));
         return ended is null ? (ResultCode.UnknownRun, null) : OfEnded(record!, ended, report);
     }
 
-    private static (int, TaskRecord?) OfOpen(TaskRecord record, OpenRun run, LongJob job, ReportRun report)
+    private static (int, TaskRecord?) OfOpen(
+        TaskRecord record, OpenRun run, LongJob job, ReportRun report, ClusterVersion version)
     {
         var message = report.HasMessage ? ReportToken.Mask(report.Message, job.Secrets.Span) : null;
         if (report.Status == ReportStatus.Ok)
@@ -60,7 +61,8 @@ internal static class ReportRules
             return (run.State == RunState.Stopping ? ResultCode.Stop : ResultCode.Ok, record.WithRun(run));
 
         var error = string.IsNullOrEmpty(message) ? "the job failed" : $"the job failed: {message}";
-        return (ResultCode.Ok, JobRules.Fail(record, run, error, !report.NoRetry, report.NowMs, report.ExpireAtMs));
+        var mayRetry = !report.NoRetry && JobRules.MayRetry(record, run, version);
+        return (ResultCode.Ok, JobRules.Fail(record, run, error, mayRetry, report.NowMs, report.ExpireAtMs));
     }
 
     private static (int, TaskRecord?) OfEnded(TaskRecord record, FinishedRun ended, ReportRun report) =>
@@ -90,6 +92,6 @@ internal static class ReportRules
             History = record.History!.Without(ended),
             FailCount = record.FailCount - (ended.Status == RunStatus.Failed ? 1 : 0),
         };
-        return without with { History = without.HistoryWith(success) };
+        return without.WithEnded(success);
     }
 }

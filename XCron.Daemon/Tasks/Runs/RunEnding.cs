@@ -16,10 +16,9 @@ internal static class RunEnding
     {
         if (record.Runs?.Find(run.Sequence) is ({ Job: not null } or { AfterRun: not "" }) and var open)
             run = run with { Secrets = open.Job?.Secrets ?? run.Secrets, AfterRun = open.AfterRun };
-        return record with
+        return record.WithEnded(run) with
         {
             Runs = OpenRuns.Without(record.Runs, run.Sequence),
-            History = record.HistoryWith(run),
             RunCount = record.RunCount + 1,
             FailCount = record.FailCount + (run.Status == RunStatus.Failed ? 1 : 0),
         };
@@ -30,6 +29,33 @@ internal static class RunEnding
         Finish(record, run) with { Revision = record.Revision + 1, ExpireAtMs = 0 },
         run.Status == RunStatus.Ok ? TaskPhase.Completed : TaskPhase.Failed,
         expireAtMs);
+
+    /// <summary>Ends a run that was never sent, in a new revision. It counts as a skipped due time.</summary>
+    public static TaskRecord Skip(TaskRecord record, OpenRun run, SkipReason reason, long nowMs, ulong node)
+    {
+        var after = record.WithEnded(
+            Skipped(run.ScheduledMs, reason, 1, nowMs, node) with { Sequence = run.Sequence, Attempt = run.Attempt });
+        return after with
+        {
+            Revision = record.Revision + 1,
+            Runs = OpenRuns.Without(record.Runs, run.Sequence),
+            History = run.IsByHand ? RunHistory.AddByHand(after.History, -1) : after.History,
+            MissedCount = record.MissedCount + 1,
+        };
+    }
+
+    /// <summary>This due time is being used, so the open runs of earlier ones get no further retry.</summary>
+    public static TaskRecord Overtake(TaskRecord record, long dueMs, ClusterVersion version)
+    {
+        // Usually the run of this due time is the only one.
+        if (record.Runs is null || version < ClusterVersion.V04
+            || (record.Runs.Count == 1 && record.Runs.First.ScheduledMs >= dueMs))
+            return record;
+        var runs = record.Runs.AsSpan().ToArray();
+        foreach (ref var run in runs.AsSpan())
+            run = run.IsFromSchedule && run.ScheduledMs < dueMs ? run with { IsOvertaken = true } : run;
+        return record with { Runs = OpenRuns.Of(runs) };
+    }
 
     /// <summary>
     /// The next run is due, so all runs that are waiting for a retry end. Manual runs that have not started stay open.
@@ -60,9 +86,9 @@ internal static class RunEnding
     /// Whether a later due time has come during an attempt of the run. It is then waiting, has started in parallel, or
     /// was skipped. The run is not retried in this case.
     /// </summary>
-    public static bool HasNextCome(TaskRecord record, OpenRun run)
+    public static bool HasNextCome(TaskRecord record, OpenRun run, ClusterVersion version)
     {
-        if (record.QueuedDueMs != 0)
+        if (record.QueuedDueMs != 0 || run.IsOvertaken)
             return true;
         if (!run.IsFromSchedule)
             return false;
@@ -72,7 +98,9 @@ internal static class RunEnding
                 return true;
         }
 
-        return record.LastRun is { Status: RunStatus.Skipped } last && last.ScheduledMs > run.ScheduledMs;
+        // 0.3 asks the history, which cannot tell a due time from a manual run.
+        return version < ClusterVersion.V04
+            && record.LastRun is { Status: RunStatus.Skipped } last && last.ScheduledMs > run.ScheduledMs;
     }
 
     /// <summary>

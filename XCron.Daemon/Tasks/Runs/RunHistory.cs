@@ -99,6 +99,16 @@ internal sealed class RunHistory : IEquatable<RunHistory>
         return runs;
     }
 
+    /// <summary>The newest run that succeeded or failed, if it failed. Otherwise null.</summary>
+    public FinishedRun? FailureAtEnd()
+    {
+        var run = Last;
+        var fields = new FieldReader(_earlier);
+        while (run is { Status: RunStatus.Skipped or RunStatus.Cancelled })
+            run = RecordCodec.ReadFinished(ref fields, RunsField);
+        return run is { Status: RunStatus.Failed } ? run : null;
+    }
+
     /// <summary>When the newest failed run ended; 0 if there is none.</summary>
     public long LastFailureMs() => Last is { Status: RunStatus.Failed }
         ? Last.EndMs

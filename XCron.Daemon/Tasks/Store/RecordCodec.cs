@@ -52,6 +52,9 @@ internal static class RecordCodec
 
         if (record.Plan is { } plan)
             fields.PresentBytes(TaskRecordMessage.PlanFieldNumber, plan.ToByteArray());
+        if (record.KeptFailure is { } failure)
+            Write(ref fields, TaskRecordMessage.OpenFailureFieldNumber, failure);
+        fields.Flag(TaskRecordMessage.HasForgottenFieldNumber, record.HasForgotten);
         fields.End(start);
         return fields.Length;
     }
@@ -106,6 +109,8 @@ internal static class RecordCodec
             Plan = fields.Has(TaskRecordMessage.PlanFieldNumber)
                 ? CalendarPlan.Parser.ParseFrom(fields.Bytes(TaskRecordMessage.PlanFieldNumber))
                 : null,
+            KeptFailure = ReadFinished(ref fields, TaskRecordMessage.OpenFailureFieldNumber),
+            HasForgotten = fields.Flag(TaskRecordMessage.HasForgottenFieldNumber),
         };
         fields.RequireEnd("a task");
         return record;
@@ -147,6 +152,7 @@ internal static class RecordCodec
                 : ByteString.Empty,
             AfterRun = fields.Text(FinishedRunMessage.AfterRunFieldNumber),
             Message = fields.Text(FinishedRunMessage.MessageFieldNumber),
+            HasHungUp = fields.Flag(FinishedRunMessage.HungUpFieldNumber),
         };
         fields.RequireEnd("a finished run");
         return run.Status is >= RunStatus.Ok and <= RunStatus.Cancelled
@@ -170,6 +176,7 @@ internal static class RecordCodec
         fields.Bytes(FinishedRunMessage.SecretsFieldNumber, run.Secrets.Span);
         fields.Text(FinishedRunMessage.AfterRunFieldNumber, run.AfterRun);
         fields.Text(FinishedRunMessage.MessageFieldNumber, run.Message);
+        fields.Flag(FinishedRunMessage.HungUpFieldNumber, run.HasHungUp);
         fields.End(start);
     }
 
@@ -194,6 +201,7 @@ internal static class RecordCodec
         if (LongJobFormat.MessageOf(run) is { } job)
             fields.PresentBytes(OpenRunMessage.JobFieldNumber, job.ToByteArray());
         fields.Text(OpenRunMessage.AfterRunFieldNumber, run.AfterRun);
+        fields.Flag(OpenRunMessage.OvertakenFieldNumber, run.IsOvertaken);
         fields.End(start);
     }
 
@@ -230,6 +238,8 @@ internal static class RecordCodec
             run = LongJobFormat.Read(run, fields.Bytes(OpenRunMessage.JobFieldNumber));
         if (fields.Has(OpenRunMessage.AfterRunFieldNumber))
             run = run with { AfterRun = fields.Text(OpenRunMessage.AfterRunFieldNumber) };
+        if (fields.Flag(OpenRunMessage.OvertakenFieldNumber))
+            run = run with { IsOvertaken = true };
         fields.RequireEnd("an open run");
         return run;
     }

@@ -17,6 +17,7 @@ interface Run {
   node: string | null;
   /** The first bytes of what a failed call was answered. */
   answer?: string;
+  warning?: string;
   /** Only while a worker has the long job; so are the next two. */
   accept_time?: string;
   heartbeat_time?: string;
@@ -57,6 +58,7 @@ interface Task {
   tags?: Record<string, string>;
   queue?: string;
   last_run: Run | null;
+  open_failure?: Run;
   current_run?: Run;
   /** Ids of tasks. */
   predecessor?: string;

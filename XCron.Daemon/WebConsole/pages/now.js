@@ -137,11 +137,11 @@ function drawFailing(tasks, count) {
       count > rows.length && h('a', { href: '/tasks?state=last_run_failed' }, text.now.all(number(count)))),
     h('ul', { class: 'lines' }, rows.map(task => h('li', { key: task.task_id },
       linkTo(task),
-      h('span', { class: 'error' }, task.last_run?.error),
+      h('span', { class: 'error' }, task.open_failure?.error),
       h('span', { class: 'end' },
         h('span', { class: 'wide-only' }, drawHistory(task.recent ?? [])),
-        h('small', { class: 'wide-only' }, time(task.last_run?.scheduled_time)),
-        may.write && h('button', { onclick: () => makeUpFor(task, task.last_run ?? {}) }, text.task.again))))));
+        h('small', { class: 'wide-only' }, time(task.open_failure?.scheduled_time)),
+        may.write && h('button', { onclick: () => makeUpFor(task, task.open_failure ?? {}) }, text.task.again))))));
 }
 
 /** @param {Run[]} runs The long jobs that workers have now. */

@@ -52,7 +52,7 @@ export function open(id) {
 
   /** After a failure, the first choice is to repeat that run, not to start another one. @param {Task} task */
   const drawActions = task => {
-    const failed = task.state !== 'running' && task.last_run?.status === 'failed' && task.last_run;
+    const failed = task.state !== 'running' && task.open_failure;
     return h('div', { class: 'buttons' },
       failed && h('button', { key: 'again', class: 'primary', onclick: act(() => makeUpFor(task, failed)) },
         text.action.repeat),

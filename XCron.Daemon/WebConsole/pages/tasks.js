@@ -139,8 +139,8 @@ export function open() {
       Object.entries(task.tags ?? {}).map(tag => tag.join(':')).map(tag =>
         h('button', { class: 'tag wide-only', onclick: () => want('tag', tag) }, tag)),
       !task.name && !task.title && drawBody(task),
-      task.last_run?.status === 'failed'
-        && h('p', { class: 'error narrow-only' }, words.states[LastRunFailed], ' · ', task.last_run.error)),
+      task.open_failure
+        && h('p', { class: 'error narrow-only' }, words.states[LastRunFailed], ' · ', task.open_failure.error)),
     h('td', { class: 'wide-only quiet', title: task.description }, drawSchedule(task)),
     h('td', { class: 'wide-only' }, drawHistory(task.recent ?? [])),
     h('td', {}, task.next_run_time && task.state === 'scheduled'
