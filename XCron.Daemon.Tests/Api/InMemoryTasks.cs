@@ -26,6 +26,8 @@ internal sealed class InMemoryTasks : ITaskReader
 
     public SetTable Sets { get; } = new();
 
+    public UnlinkedFollowers Unlinked { get; } = new();
+
     public StateCounters Counters { get; set; } = new();
 
     public AlertState Alerts { get; set; } = new();

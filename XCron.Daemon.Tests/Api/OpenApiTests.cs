@@ -79,7 +79,7 @@ internal sealed class OpenApiTests
         (
             "listTasks",
             "get",
-            "state type tag name_prefix url_prefix q last_run queue calendar set order limit cursor partial "
+            "state type tag name_prefix url_prefix q last_run queue calendar set order limit cursor partial predecessor "
                 + "consistency",
             [1020, 1050]),
         ("previewSchedule", "get", "format! timezone count after calendar day_off working_days", [1010, 1011, 1050]),

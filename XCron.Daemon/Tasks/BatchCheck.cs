@@ -13,6 +13,7 @@ internal sealed class BatchCheck(ITaskLookup state)
     // What the steps so far have changed. A task has the name of its predecessor, "" for none, or null if it is gone.
     private readonly Dictionary<string, string?> _tasks = new(StringComparer.Ordinal);
     private readonly Dictionary<string, int> _followers = new(StringComparer.Ordinal);
+    private readonly Dictionary<long, UpdateTask> _updates = [];
     private readonly HashSet<string> _newQueues = new(StringComparer.Ordinal);
     private readonly HashSet<string> _newCalendars = new(StringComparer.Ordinal);
 
@@ -25,7 +26,9 @@ internal sealed class BatchCheck(ITaskLookup state)
         Kind.Create when step.Create.Tasks is [var task] => Create(task),
         Kind.Update => Update(step.Update),
         Kind.Delete => Delete(step.Delete),
-        Kind.Pause or Kind.Resume => ResultCode.Ok,
+        Kind.Pause or Kind.Resume when state.Version < ClusterVersion.V04 => ResultCode.Ok,
+        Kind.Pause => FindStaying(step.Pause.TaskId) is null ? ResultCode.UnknownTask : ResultCode.Ok,
+        Kind.Resume => Resume(step.Resume),
         Kind.SetQueue => SetQueue(step.SetQueue),
         Kind.SetCalendar => SetCalendar(step.SetCalendar),
         _ => ResultCode.Invalid,
@@ -67,11 +70,27 @@ internal sealed class BatchCheck(ITaskLookup state)
             return ResultCode.UnknownTask;
         if (UpdateTaskHandler.Refuse(task, update) is not ResultCode.Ok and var code)
             return code;
+        _updates[update.TaskId] = update;
         var name = EncodedDefinition.NameOf(task.Definition);
         return name == EncodedDefinition.NameOf(update.Definition.Span)
             ? Define(name, update.Definition.Span)
             : ResultCode.Invalid;
     }
+
+    private int Resume(ResumeTask resume)
+    {
+        if (FindStaying(resume.TaskId) is not { } task)
+            return ResultCode.UnknownTask;
+        if (_updates.TryGetValue(resume.TaskId, out var update))
+            task = UpdateTaskHandler.Preview(task, update);
+        return PauseHandler.IsValid(resume, task) ? ResultCode.Ok : ResultCode.Invalid;
+    }
+
+    /// <summary>Null also if an earlier step has deleted or replaced the task.</summary>
+    private TaskRecord? FindStaying(long id) => state.Find(new TaskId(id)) is { } task
+        && (_updates.ContainsKey(id) || !_tasks.ContainsKey(EncodedDefinition.NameOf(task.Definition)))
+            ? task
+            : null;
 
     private int Delete(DeleteTask delete)
     {
@@ -113,8 +132,10 @@ internal sealed class BatchCheck(ITaskLookup state)
     {
         if (predecessor.Length == 0 || predecessor == PredecessorOf(name) || CountFollowers(name) == 0)
             return predecessor == name;
-        var earlier = predecessor;
-        while (earlier is not (null or "") && earlier != name)
+
+        // Unlinked followers of 0.3 can have a cycle of names.
+        var (earlier, seen) = (predecessor, new HashSet<string>(StringComparer.Ordinal));
+        while (earlier is not (null or "") && earlier != name && seen.Add(earlier))
             earlier = PredecessorOf(earlier);
         return earlier == name;
     }
@@ -132,6 +153,7 @@ internal sealed class BatchCheck(ITaskLookup state)
         : state.FindByName(name) is { } task ? EncodedDefinition.AfterOf(task.Definition)?.Name ?? ""
         : null;
 
-    private int CountFollowers(string name) =>
-        _followers.TryGetValue(name, out var count) ? count : state.FindByName(name)?.Followers.Length ?? 0;
+    private int CountFollowers(string name) => _followers.TryGetValue(name, out var count) ? count
+        : (state.FindByName(name)?.Followers.Length ?? 0)
+            + (state.Version < ClusterVersion.V04 ? 0 : state.Unlinked.CountOf(name));
 }

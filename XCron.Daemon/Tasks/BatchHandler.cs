@@ -10,7 +10,8 @@ namespace XCron.Daemon.Tasks;
 /// </summary>
 /// <remarks>
 /// The tables cannot undo a change. So an atomic batch is first checked completely, and changes nothing unless every
-/// step will succeed. Being one entry, it is whole or absent after any crash or change of the leader.
+/// step will succeed. Being one entry, it is whole or absent after any crash or change of the leader. If the check
+/// should miss a failure, the batch has the code of that step. Its proposer then plans again from what was applied.
 /// </remarks>
 internal static class BatchHandler
 {
@@ -18,7 +19,7 @@ internal static class BatchHandler
     {
         if (!batch.Atomic)
         {
-            return ResultOf(batch.Steps.Select(step =>
+            return ResultOf(ResultCode.Ok, batch.Steps.Select(step =>
                 step.KindCase is not (Kind.Delete or Kind.Pause or Kind.Resume) ? Refused(ResultCode.Invalid)
                 : Rebase(tables, step) is { } rebased ? Run(tables, rebased, index)
                 : Refused(ResultCode.Changed)));
@@ -29,13 +30,17 @@ internal static class BatchHandler
         var isRight = steps.Length == batch.Steps.Count
             && batch.Expected.All(expected => Expectations.Holds(expected, tables))
             && Array.TrueForAll(steps, step => check.Next(step) == ResultCode.Ok);
-        return isRight
-            ? ResultOf(steps.Select(step => Run(tables, step, index)))
-            : new ApplyResult(ResultCode.Changed);
+        if (!isRight)
+            return new ApplyResult(ResultCode.Changed);
+
+        var answers = Array.ConvertAll(steps, step => Run(tables, step, index));
+        var failed = Array.Find(answers, static answer =>
+            answer.Code is not (ResultCode.Ok or ResultCode.NothingToPause or ResultCode.NotPaused));
+        return ResultOf(failed.Code, answers);
     }
 
-    private static ApplyResult ResultOf(IEnumerable<CreateAnswer> answers) =>
-        new(ResultCode.Ok, CreateAnswers.Encode([.. answers]));
+    private static ApplyResult ResultOf(int code, IEnumerable<CreateAnswer> answers) =>
+        new(code, CreateAnswers.Encode([.. answers]));
 
     private static CreateAnswer Refused(int code) => new(code, default, false);
 
@@ -118,7 +123,9 @@ internal static class BatchHandler
             Definition = task.Definition.Span,
             Plan = task.Plan,
         });
-        if (former is { Followers.IsEmpty: false })
+
+        // From 0.4 on, every create does this by itself.
+        if (former is { Followers.IsEmpty: false } && tables.Version < ClusterVersion.V04)
             tables.Chains.HandOver(former.Followers, created.Id);
         return created;
     }

@@ -4,7 +4,7 @@ namespace XCron.Daemon.Tasks;
 
 /// <summary>
 /// The place of a task in a chain. Invariant: a task is among the followers of its predecessor, whose name is in its
-/// format.
+/// format. Otherwise it is one of the <see cref="UnlinkedFollowers"/>.
 /// </summary>
 /// <param name="Predecessor">The task after which it runs; 0 for none.</param>
 /// <param name="Followers">The tasks that run after it, sorted.</param>
@@ -14,9 +14,10 @@ internal sealed record ChainLinks(TaskId Predecessor, ImmutableArray<TaskId> Fol
     public const int MaxFollowers = 10_000;
 
     /// <summary>Returns null for a task that is in no chain.</summary>
-    public static ChainLinks? Of(TaskId predecessor, IEnumerable<TaskId> followers)
-    {
-        ImmutableArray<TaskId> sorted = [.. followers.Order()];
-        return predecessor == default && sorted.IsEmpty ? null : new ChainLinks(predecessor, sorted);
-    }
+    public static ChainLinks? Of(TaskId predecessor, IEnumerable<TaskId> followers) =>
+        OfSorted(predecessor, [.. followers.Order()]);
+
+    /// <inheritdoc cref="Of"/>
+    public static ChainLinks? OfSorted(TaskId predecessor, ImmutableArray<TaskId> followers) =>
+        predecessor == default && followers.IsEmpty ? null : new ChainLinks(predecessor, followers);
 }

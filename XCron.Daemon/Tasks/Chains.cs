@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using XCron.Daemon.Schedules;
 using XCron.Daemon.Tasks.Runs;
 
@@ -28,36 +29,51 @@ internal sealed class Chains(StateTables tables)
             return ResultCode.NoPredecessor;
 
         predecessor = found.Id;
-        if (found.Followers.Contains(task))
+        if (WouldFollowItsFollower(definition, found))
+            return ResultCode.Cycle;
+        if (found.HasFollower(task))
             return ResultCode.Ok;
-        for (var earlier = task != default && mayBeCycle ? found.Id : default; earlier != default;)
-        {
-            if (earlier == task)
-                return ResultCode.Cycle;
-            earlier = tables.Tasks.Find(earlier)?.Predecessor ?? default;
-        }
-
+        if (task != default && mayBeCycle && UpFrom(found).Contains(task))
+            return ResultCode.Cycle;
         return found.Followers.Length < ChainLinks.MaxFollowers ? ResultCode.Ok : ResultCode.TooManyFollowers;
     }
 
-    /// <summary>Tells the former and the new predecessor of a task about the change. 0 stands for none.</summary>
-    public void Relink(TaskId task, TaskId former, TaskId next)
+    /// <summary>
+    /// Brings the links of other tasks up to date. A task that gets a name gets the followers of that name.
+    /// </summary>
+    /// <param name="before">The task as it was, or null if it is new.</param>
+    /// <param name="after">The task as it is stored now, or null if it is gone.</param>
+    public void Relink(TaskRecord? before, TaskRecord? after)
     {
-        if (former == next)
-            return;
-        if (tables.Tasks.Find(former) is { } left)
-            SetFollowers(left, left.Followers.Remove(task));
-        if (tables.Tasks.Find(next) is { } joined && !joined.Followers.Contains(task))
-            SetFollowers(joined, joined.Followers.Add(task));
+        if (before?.Links is not null || after?.Links is not null)
+        {
+            RelinkPredecessors(before, after);
+            foreach (var id in after is null ? before!.Followers : [])
+                tables.Unlinked.Add(tables.Tasks.Find(id)!);
+            foreach (var id in before is null ? after!.Followers : [])
+                tables.Unlinked.Remove(tables.Tasks.Find(id)!);
+        }
+
+        if (after is not null && tables.Unlinked.Count > 0 && tables.Version >= ClusterVersion.V04)
+            Adopt(EncodedDefinition.NameOf(after.Definition));
     }
 
-    /// <summary>Gives the followers of a deleted task to the new task that has its name.</summary>
+    /// <summary>Mends the chains that 0.3 has left broken.</summary>
+    public void AdoptAll()
+    {
+        foreach (var name in tables.Unlinked.Names())
+            Adopt(name);
+    }
+
+    /// <summary>Links followers to the task that has the name which they follow.</summary>
     public void HandOver(IReadOnlyList<TaskId> followers, TaskId heir)
     {
-        SetFollowers(tables.Tasks.Find(heir)!, followers);
+        var predecessor = tables.Tasks.Find(heir)!;
+        SetFollowers(predecessor, [.. predecessor.Followers.Union(followers).Order()]);
         foreach (var id in followers)
         {
             var task = tables.Tasks.Find(id)!;
+            tables.Unlinked.Remove(task);
             tables.Change(task, task with { Revision = task.Revision + 1, Links = new(heir, task.Followers) });
         }
     }
@@ -91,6 +107,55 @@ internal sealed class Chains(StateTables tables)
         _isPassingOn = false;
     }
 
-    private void SetFollowers(TaskRecord task, IEnumerable<TaskId> followers) => tables.Change(
-        task, task with { Revision = task.Revision + 1, Links = ChainLinks.Of(task.Predecessor, followers) });
+    private void RelinkPredecessors(TaskRecord? before, TaskRecord? after)
+    {
+        var (task, former, next) = ((after ?? before)!.Id, before?.Predecessor, after?.Predecessor);
+        if (before is not null)
+            tables.Unlinked.Remove(before);
+        if (former != next && tables.Tasks.Find(former ?? default) is { } left)
+        {
+            var index = left.Followers.BinarySearch(task);
+            SetFollowers(left, index < 0 ? left.Followers : left.Followers.RemoveAt(index));
+        }
+
+        if (after is not { IsFollower: true })
+            return;
+        var joined = tables.Tasks.Find(after.Predecessor);
+        if (joined?.Followers.BinarySearch(task) is >= 0)
+            return;
+        if (joined is not null && former != next)
+            SetFollowers(joined, joined.Followers.Insert(~joined.Followers.BinarySearch(task), task));
+        else
+            tables.Unlinked.Add(after);
+    }
+
+    /// <summary>Only 0.3 can have left followers that would make a cycle, or too many. These stay unlinked.</summary>
+    private void Adopt(string name)
+    {
+        if (tables.Unlinked.Of(name) is not [_, ..] waiting || tables.Tasks.FindByName(name) is not { } task)
+            return;
+        TaskId[] followers = [.. waiting.Except(UpFrom(task)).Take(ChainLinks.MaxFollowers - task.Followers.Length)];
+        if (followers.Length > 0)
+            HandOver(followers, task.Id);
+    }
+
+    /// <summary>Whether a task that takes a free name would run after one that waits for this name.</summary>
+    private bool WouldFollowItsFollower(ReadOnlySpan<byte> definition, TaskRecord predecessor)
+    {
+        if (tables.Unlinked.Count == 0 || tables.Version < ClusterVersion.V04)
+            return false;
+        var name = EncodedDefinition.NameOf(definition);
+        return tables.Unlinked.CountOf(name) > 0 && tables.Tasks.FindByName(name) is null
+            && UpFrom(predecessor).Any(earlier => tables.Unlinked.Contains(name, earlier));
+    }
+
+    /// <summary>The task and all before it in its chain. The last of them may not exist.</summary>
+    private IEnumerable<TaskId> UpFrom(TaskRecord task)
+    {
+        for (var id = task.Id; id != default; id = tables.Tasks.Find(id)?.Predecessor ?? default)
+            yield return id;
+    }
+
+    private void SetFollowers(TaskRecord task, ImmutableArray<TaskId> sorted) => tables.Change(
+        task, task with { Revision = task.Revision + 1, Links = ChainLinks.OfSorted(task.Predecessor, sorted) });
 }

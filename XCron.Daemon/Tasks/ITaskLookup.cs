@@ -12,6 +12,8 @@ internal interface ITaskLookup
 
     SetTable Sets { get; }
 
+    UnlinkedFollowers Unlinked { get; }
+
     TaskRecord? Find(TaskId id);
 
     TaskRecord? FindByName(string name);

@@ -57,6 +57,8 @@ internal static class RestoreHandler
             && tables.Tasks.Find(new TaskId(task.Predecessor)) is null;
         if (linking != ResultCode.Ok && !comesLater)
             return linking;
+        if (RefuseChain(tables, task, comesLater) is not ResultCode.Ok and var code)
+            return code;
 
         var record = RestoredTask.RecordOf(task, queue, tables.Queues);
         var links = ChainLinks.Of(
@@ -64,6 +66,20 @@ internal static class RestoreHandler
             record.Followers.Distinct().Where(follower => tables.Tasks.Find(follower)?.Predecessor == id));
         tables.Create(record with { Links = links, Plan = plan }, name);
         return ResultCode.Ok;
+    }
+
+    /// <summary>A task that started without one of its followers would never pass those runs on.</summary>
+    private static int RefuseChain(StateTables tables, TaskRecordMessage task, bool waitsForPredecessor)
+    {
+        if (tables.Version < ClusterVersion.V04)
+            return ResultCode.Ok;
+        if (waitsForPredecessor && EncodedDefinition.AfterOf(task.Definition.Span) is { } after
+            && tables.Unlinked.CountOf(after.Name) >= ChainLinks.MaxFollowers)
+            return ResultCode.TooManyFollowers;
+        var name = task.Followers.Count == 0 ? "" : EncodedDefinition.NameOf(task.Definition.Span);
+        return task.Followers.All(follower => tables.Unlinked.Contains(name, new TaskId(follower)))
+            ? ResultCode.Ok
+            : ResultCode.FollowerMissing;
     }
 
     private static int Restore(StateTables tables, QueueMessage queue)

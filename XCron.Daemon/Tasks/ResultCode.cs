@@ -65,11 +65,14 @@ internal static class ResultCode
     /// <summary>CreateTasks, UpdateTask: no task has the name after @after.</summary>
     public const int NoPredecessor = 35;
 
-    /// <summary>UpdateTask: the task would follow itself.</summary>
+    /// <summary>CreateTasks, UpdateTask, Restore: the task would follow itself.</summary>
     public const int Cycle = 36;
 
     /// <summary>CreateTasks, UpdateTask: the predecessor already has the highest number of followers.</summary>
     public const int TooManyFollowers = 37;
+
+    /// <summary>Restore: a task that runs after this one in the file is not there.</summary>
+    public const int FollowerMissing = 38;
 
     /// <summary>CreateTasks, UpdateTask, Restore, DeleteCalendar: the calendar does not exist.</summary>
     public const int NoSuchCalendar = 50;

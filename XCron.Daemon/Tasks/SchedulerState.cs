@@ -50,6 +50,8 @@ internal sealed class SchedulerState : IStateMachine, ITaskReader
 
     public SetTable Sets => _tables.Sets;
 
+    public UnlinkedFollowers Unlinked => _tables.Unlinked;
+
     public long TaskBytes => _tables.TaskBytes;
 
     public AlertState Alerts => _tables.Incidents.Read();

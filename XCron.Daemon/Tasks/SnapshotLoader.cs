@@ -49,6 +49,7 @@ internal static class SnapshotLoader
 
         var gauges = new long[CounterNames.GaugeCount];
         var lastShard = 0;
+        List<(TaskId Follower, TaskId Predecessor)> links = [];
         var checking = new Queue<Task<CheckedBlock>>();
         try
         {
@@ -62,7 +63,7 @@ internal static class SnapshotLoader
                     ? Task.Run(() => Check(tables, next), cancellationToken)
                     : Task.FromResult(Check(tables, next)));
                 while (checking.Count > (left > 0 ? BlocksAhead : 0))
-                    Add(tables, await checking.Dequeue(), gauges, ref lastShard);
+                    Add(tables, await checking.Dequeue(), gauges, links, ref lastShard);
             }
         }
         finally
@@ -73,6 +74,12 @@ internal static class SnapshotLoader
         await frames.RequireEndAsync(cancellationToken);
         if (!gauges.AsSpan().SequenceEqual(counters.AsSpan(0, gauges.Length)))
             throw new InvalidDataException("The counters of the snapshot are not those of its tasks.");
+        foreach (var (follower, predecessor) in links)
+        {
+            if (tables.Find(predecessor)?.HasFollower(follower) != true)
+                tables.Unlinked.Add(tables.Find(follower)!);
+        }
+
         return tables;
     }
 
@@ -113,6 +120,8 @@ internal static class SnapshotLoader
                 RequireRuns(record);
                 queues.CountChanged(null, record);
                 tables.Counters.CountLoaded(record);
+                if (record.IsFollower)
+                    result.Links.Add((record.Id, record.Predecessor));
                 if (record.Plan is not null && calendars.Of(record) is null)
                     throw new InvalidDataException($"The calendar of task {frame.Id} is not in the snapshot.");
                 calendars.TaskRedefined(null, record);
@@ -125,8 +134,10 @@ internal static class SnapshotLoader
         return result;
     }
 
-    private static void Add(StateTables tables, CheckedBlock block, long[] gauges, ref int lastShard)
+    private static void Add(
+        StateTables tables, CheckedBlock block, long[] gauges, List<(TaskId, TaskId)> links, ref int lastShard)
     {
+        links.AddRange(block.Links);
         for (var gauge = 0; gauge < gauges.Length; gauge++)
             gauges[gauge] += block.Gauges[gauge];
         tables.ExpectBytes(block.BytesToCome);
@@ -191,6 +202,8 @@ internal static class SnapshotLoader
 
         /// <summary>One for each frame.</summary>
         public List<(TaskQueue? Queue, long EarliestRunMs)> Tasks { get; } = new(frames.Count);
+
+        public List<(TaskId Follower, TaskId Predecessor)> Links { get; } = [];
 
         public bool HasNames { get; set; }
 

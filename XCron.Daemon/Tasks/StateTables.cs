@@ -44,6 +44,8 @@ internal sealed class StateTables(StateObservers observers, TaskIdSequence ids) 
 
     public SetTable Sets { get; } = new();
 
+    public UnlinkedFollowers Unlinked { get; } = new();
+
     public StateObservers Observers => observers;
 
     /// <summary>The memory of all tasks, including the space that they will need when they run.</summary>
@@ -55,7 +57,11 @@ internal sealed class StateTables(StateObservers observers, TaskIdSequence ids) 
         if (version > former)
             _version = version;
         if (former < ClusterVersion.V04 && version >= ClusterVersion.V04)
+        {
             Failures.AssumeForgotten(Counters.Read().RunsFailed);
+            Chains.AdoptAll();
+        }
+
         return new ApplyResult(ResultCode.Ok);
     }
 
@@ -83,7 +89,7 @@ internal sealed class StateTables(StateObservers observers, TaskIdSequence ids) 
         ExpectBytes(TaskGrowth.Of(record));
         Counters.CountCreated(record);
         observers.TaskChanged(record.Id, record);
-        Chains.Relink(record.Id, default, record.Predecessor);
+        Chains.Relink(null, record);
     }
 
     /// <returns>The record as it is stored.</returns>
@@ -127,7 +133,7 @@ internal sealed class StateTables(StateObservers observers, TaskIdSequence ids) 
         Change(before, after);
         if (before.Queue != after.Queue)
             observers.TaskMoved(after.Id);
-        Chains.Relink(after.Id, before.Predecessor, after.Predecessor);
+        Chains.Relink(before, after);
     }
 
     public TaskRecord? Find(TaskId id) => Tasks.Find(id);
@@ -192,6 +198,6 @@ internal sealed class StateTables(StateObservers observers, TaskIdSequence ids) 
         Incidents.TaskGone(record.Id);
         ExpectBytes(-TaskGrowth.Of(record));
         observers.TaskChanged(record.Id, null);
-        Chains.Relink(record.Id, record.Predecessor, default);
+        Chains.Relink(record, null);
     }
 }

@@ -57,12 +57,15 @@ internal static class PauseHandler
             return new ApplyResult(ResultCode.NotPaused);
         if (record.Revision != command.Revision)
             return new ApplyResult(ResultCode.Changed);
-        if (!DueChange.IsValid(command.NextDueMs, command.NextDelayMs, record.NextDueMs) || command.Missed < 0)
+        if (!IsValid(command, record))
             return new ApplyResult(ResultCode.Invalid);
 
         tables.Change(record, Resume(record, command, tables.Version));
         return new ApplyResult(ResultCode.Ok, record.ToChangeAnswer().Encode());
     }
+
+    public static bool IsValid(ResumeTask command, TaskRecord record) =>
+        DueChange.IsValid(command.NextDueMs, command.NextDelayMs, record.NextDueMs) && command.Missed >= 0;
 
     private static TaskRecord Resume(TaskRecord record, ResumeTask command, ClusterVersion version)
     {

@@ -123,6 +123,8 @@ internal sealed record TaskRecord
 
     public override int GetHashCode() => HashCode.Combine(Id, Revision);
 
+    public bool HasFollower(TaskId task) => Followers.BinarySearch(task) >= 0;
+
     /// <summary>Returns the record with the given run as <see cref="Run"/>, or null if the run is not open.</summary>
     public TaskRecord? WithCurrentRun(long runSequence)
     {

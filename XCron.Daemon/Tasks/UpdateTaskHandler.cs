@@ -40,7 +40,8 @@ internal static class UpdateTaskHandler
             return new ApplyResult(linking);
 
         var after = Update(record, command, definition, queue, tables.Version) with { Plan = plan };
-        tables.Redefine(record, WaitForEnds(after with { Links = ChainLinks.Of(predecessor, record.Followers) }), name);
+        after = after with { Links = ChainLinks.OfSorted(predecessor, record.Followers) };
+        tables.Redefine(record, WaitForEnds(after), name);
         return new ApplyResult(ResultCode.Ok, record.ToChangeAnswer().Encode());
     }
 

@@ -16,6 +16,7 @@ internal sealed class ListTasksEndpoint(ApiServices services) : IApiEndpoint
     private static readonly int Cursor = Order + 2;
     private static readonly int Partial = Order + 3;
     private static readonly int Consistency = Order + 4;
+    private static readonly int Predecessor = Order + 5;
 
     /// <summary>After this time, a search returns what it has found so far.</summary>
     private static readonly TimeSpan LongestSearch = TimeSpan.FromMilliseconds(50);
@@ -33,6 +34,10 @@ internal sealed class ListTasksEndpoint(ApiServices services) : IApiEndpoint
                     + "other orders, data.complete is then false; the same call without partial finds all tasks.",
             },
             ReadConsistency.Parameter,
+            new("predecessor", FieldType.Text, "\"missing\"")
+            {
+                Doc = "Only followers whose predecessor is missing, because an import has not written it.",
+            },
         ]);
 
     private readonly TaskAnswer _answer = new(services);
@@ -49,7 +54,8 @@ internal sealed class ListTasksEndpoint(ApiServices services) : IApiEndpoint
             ?? TaskFilter.Read(Parameters, values, services.Time, out filter)
             ?? ReadPlace(values, out order, out after)
             ?? PageLimit.Read(Parameters, Limit, values, out limit)
-            ?? ReadPartial(values[Partial])
+            ?? RequireOnly("true", Partial, values)
+            ?? RequireOnly("missing", Predecessor, values)
             ?? await ReadConsistency.AwaitAsync(services, values[Consistency], context.RequestAborted);
         if (error is not null)
         {
@@ -57,8 +63,10 @@ internal sealed class ListTasksEndpoint(ApiServices services) : IApiEndpoint
             return;
         }
 
-        var page = Find(
-            new TaskSearch(services.Tasks, filter!, order, after, limit), isPartial: values[Partial] is not null);
+        var search = new TaskSearch(services.Tasks, filter!, order, after, limit);
+        var page = values[Predecessor] is null
+            ? Find(search, isPartial: values[Partial] is not null)
+            : FindUnlinked(search);
         var audience = Audience.Of(context.Request, services.Keys);
         await Answer.DataAsync(context, requestId, new TaskListResponse
         {
@@ -82,8 +90,16 @@ internal sealed class ListTasksEndpoint(ApiServices services) : IApiEndpoint
         bool HasTime() => services.Time.GetElapsedTime(started) < LongestSearch;
     }
 
-    private static ApiError? ReadPartial(string? value) =>
-        value is null or "true" ? null : QueryParameters.Refuse(Parameters, Partial, value);
+    private TaskPage FindUnlinked(TaskSearch search)
+    {
+        using var scan = new TaskScan(services.Tasks, services.Tasks.Unlinked.All());
+        return search.Read(scan, hasTime: null);
+    }
+
+    private static ApiError? RequireOnly(string allowed, int parameter, QueryValues values) =>
+        (values[parameter] ?? allowed) == allowed
+            ? null
+            : QueryParameters.Refuse(Parameters, parameter, values[parameter]!);
 
     private static ApiError? ReadPlace(QueryValues values, out TaskOrder order, out TaskPlace? after)
     {

@@ -38,6 +38,7 @@ internal sealed class StatsEndpoint(ApiServices services) : IApiEndpoint
             Tasks = TasksOf(counters),
             Runs = RunsOf(counters),
             Failing = new FailingCount { Tasks = failing.Tasks, Since = Moment.OrNull(failing.SinceMs) },
+            PredecessorMissing = services.Tasks.Unlinked.Count,
             Rates = services.Rates() is { } rates ? RatesOf(rates) : null,
             Node = services.Cluster.HostOf(cluster.Self) ?? cluster.Self.ToString(),
             Leader = ClusterEndpoint.LeaderName(cluster),

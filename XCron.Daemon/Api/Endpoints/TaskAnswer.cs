@@ -21,6 +21,7 @@ internal sealed class TaskAnswer(ApiServices services)
     {
         var definition = EncodedDefinition.Decode(record.Definition);
         TaskId[] followers = [.. record.Followers.Where(services.Shows)];
+        var isUnlinked = services.Tasks.Unlinked.Contains(record);
         return new TaskResponse
         {
             TaskId = record.Id.ToString(),
@@ -36,9 +37,10 @@ internal sealed class TaskAnswer(ApiServices services)
             LastRun = record.LastRun is { } last ? _runs.Of(record.Id, last) : null,
             OpenFailure = record.OpenFailure is { } failure ? _runs.Of(record.Id, failure) : null,
             CurrentRun = record.Runs?.FindFirstToExpire(outageEndMs: 0) is { } job ? _runs.Of(record.Id, job) : null,
-            Predecessor = record.IsFollower && services.Shows(record.Predecessor)
+            Predecessor = record.IsFollower && !isUnlinked && services.Shows(record.Predecessor)
                 ? record.Predecessor.ToString()
                 : null,
+            PredecessorMissing = isUnlinked,
             Followers = followers.Length == 0 ? null : followers.Select(static id => id.ToString()),
             Recent = record.History?.ToList(RunHistory.Kept).Select(static run => RunAnswer.StatusName(run.Status))
                 ?? [],

@@ -14,6 +14,9 @@ internal sealed record StatsResponse
     [Description("Tasks whose last run failed.")]
     public required FailingCount Failing { get; init; }
 
+    [Description("How many followers do not run, because their predecessor is missing.")]
+    public int PredecessorMissing { get; init; }
+
     [Description("Rates per second.")]
     public required RatesResponse? Rates { get; init; }
 

@@ -114,6 +114,9 @@ internal sealed record TaskResponse
     [Description("The id of the task after which this one runs.")]
     public string? Predecessor { get; init; }
 
+    [Description("True if the task does not run, because the task that it follows is missing.")]
+    public bool PredecessorMissing { get; init; }
+
     [Description("The ids of the tasks that run after this one.")]
     public IEnumerable<string>? Followers { get; init; }
 

@@ -23,6 +23,9 @@ internal sealed class GuardedTasks(ITaskReader all, PrefixGuard guard) : ITaskRe
     /// <summary>It has only ids, which <see cref="Find"/> hides.</summary>
     public SetTable Sets => all.Sets;
 
+    /// <inheritdoc cref="Sets"/>
+    public UnlinkedFollowers Unlinked => all.Unlinked;
+
     /// <summary>For questions about the runs of a task that the key sees.</summary>
     public FailureLog Failures => all.Failures;
 

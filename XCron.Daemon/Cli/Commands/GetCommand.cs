@@ -57,6 +57,7 @@ internal static class GetCommand
                 ("runs", $"{Words.Number(task.RunCount)}, of which {Words.Number(task.FailCount)} failed"),
                 ("last error", Styled.Red(failed?.Error)),
                 ("last answer", failed?.Answer),
+                ("predecessor", Styled.Red(task.PredecessorMissing ? "missing, so this task does not run" : null)),
                 ("followers", await FollowersAsync(cli.Api, [.. task.Followers ?? []])),
                 ("callback", $"{method} {callback.GetProperty("url").GetString()}"),
                 .. from option in task.Options

@@ -10,6 +10,7 @@ internal sealed record Health
     public const string NoLeader = "no_leader";
 
     private const int MaxFailingTasks = 100;
+    private const int MaxNamedFollowers = 3;
     private const decimal MaxClockOffsetSeconds = 1;
 
     public ClusterResponse? Cluster { get; init; }
@@ -22,6 +23,9 @@ internal sealed record Health
 
     /// <summary>The tasks whose last run failed, the latest failure first.</summary>
     public TaskListResponse? Failing { get; init; }
+
+    /// <summary>The first followers whose predecessor is missing.</summary>
+    public TaskListResponse? Unlinked { get; init; }
 
     public static async Task<Health> ReadAsync(ApiClient api)
     {
@@ -42,6 +46,7 @@ internal sealed record Health
         {
             Queues = queues,
             Failing = (await api.SendAsync<TaskListResponse>(failing)).Data,
+            Unlinked = await ReadUnlinkedAsync(api),
             Cluster = await ReadIfAllowedAsync<ClusterResponse>(api, "cluster"),
             Stats = await ReadIfAllowedAsync<StatsResponse>(api, "stats"),
             Alerts = await ReadIfAllowedAsync<AlertListResponse>(api, "listAlerts"),
@@ -70,6 +75,17 @@ internal sealed record Health
         foreach (var queue in Queues?.Queues.Where(queue => queue.Paused) ?? [])
             yield return new("queue_paused", $"Queue {queue.Name} is paused; runs waiting: {queue.Waiting}.");
 
+        if (Unlinked?.Tasks.ToArray() is [_, ..] followers)
+        {
+            var named = string.Join(", ", followers.Select(static task => $"{task.Label} ({task.Format})"));
+            var rest = Unlinked.NextCursor is null ? ""
+                : Stats?.PredecessorMissing - followers.Length is > 0 and var others ? $" and {others} more"
+                : " and more";
+            yield return new(
+                "predecessor_missing",
+                $"A predecessor is missing, so these tasks do not run: {named}{rest}. Create or restore it.");
+        }
+
         var listed = Failing?.Tasks.Count() ?? 0;
         var count = Math.Max(listed, Stats?.Failing.Tasks ?? 0);
         var more = Stats is null && Failing?.NextCursor is not null ? "More than " : "";
@@ -92,6 +108,20 @@ internal sealed record Health
         "calendar_ending" => $"Calendar {incident.Name} has dates only through {incident.Detail}",
         _ => Words.Join(" ", $"Incident {incident.Kind}:", incident.Name, incident.Detail),
     };
+
+    /// <summary>A server of 0.3 does not know this filter.</summary>
+    private static async Task<TaskListResponse?> ReadUnlinkedAsync(ApiClient api)
+    {
+        var request = ApiRequest.Get("listTasks", ("predecessor", "missing"), ("limit", $"{MaxNamedFollowers}"));
+        try
+        {
+            return (await api.SendAsync<TaskListResponse>(request)).Data;
+        }
+        catch (ApiException error) when (error.Code == ApiCode.BadRequest)
+        {
+            return null;
+        }
+    }
 
     /// <summary>A key with a prefix may not ask about the whole cluster.</summary>
     private static async Task<TData?> ReadIfAllowedAsync<TData>(ApiClient api, string call)

@@ -12,8 +12,8 @@ internal static class StatusCommand
 
     public static readonly CliCommand Command = new("status", "Say whether everything is all right", RunAsync)
     {
-        Remarks = "It exits with 0 if so; with 1 if a node is down, a task is failing, a queue is paused or there is "
-            + "an incident; and with 4 if no node responds or there is no leader.",
+        Remarks = "It exits with 0 if so; with 1 if a node is down, a task is failing or lacks its predecessor, a "
+            + "queue is paused or there is an incident; and with 4 if no node responds or there is no leader.",
         Examples = ["xcron status", "xcron status --url 10.0.0.1,10.0.0.2,10.0.0.3", "xcron status --json | jq .ok"],
     };
 

@@ -165,6 +165,7 @@ interface Stats {
   tasks: Record<TaskState, number>;
   /** Tasks whose last run failed. */
   failing: { tasks: number, since: string | null };
+  predecessor_missing?: number;
   uptime: number;
 }
 

@@ -91,7 +91,7 @@ export function open() {
  * @param {Slot | undefined} hour
  * @param {Cluster | null} cluster
  */
-function drawHeadline({ failing, tasks }, hour, cluster) {
+function drawHeadline({ failing, tasks, predecessor_missing: unlinked }, hour, cluster) {
   const words = text.now;
   const ran = (hour?.ok ?? 0) + (hour?.failed ?? 0) + (hour?.overdue ?? 0);
   const silent = cluster?.members.filter(member => !member.up) ?? [];
@@ -101,6 +101,7 @@ function drawHeadline({ failing, tasks }, hour, cluster) {
   lines.push(...(cluster?.members ?? []).filter(isNearlyFull).map(({ host }) =>
     /** @type {[string, string]} */ (['late', words.full(host)])));
   if (hour?.late) lines.unshift(['late', words.late(number(hour.late), number(ran))]);
+  if (unlinked) lines.unshift(['failed', words.unlinked(number(unlinked))]);
   if (failing.tasks > 0) {
     lines.unshift(['failed', [words.failing(number(failing.tasks)), words.since, time(failing.since, clock)]]);
   }

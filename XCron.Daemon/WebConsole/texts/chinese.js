@@ -22,6 +22,7 @@ export const chinese = {
     nothingRan: '一切平静：过去一小时没有到期的任务',
     tasks: (count, state) => `${state} ${count} 个`,
     failing: tasks => `${tasks} 个任务正在失败`,
+    unlinked: tasks => `${tasks} 个任务因缺少前置任务而不会执行`,
     since: '，始于 ',
     late: (late, all) => `过去一小时的 ${all} 次执行中有 ${late} 次迟到`,
     silent: host => `节点 ${host} 失联`,

@@ -25,6 +25,7 @@ export const english = {
     nothingRan: 'All quiet: no runs in the last hour',
     tasks: (count = '', state = '') => `${count} ${state}`,
     failing: (tasks = '') => (tasks === '1' ? '1 task is failing' : `${tasks} tasks are failing`),
+    unlinked: (tasks = '') => `Tasks that do not run because their predecessor is missing: ${tasks}`,
     since: ', since ',
     late: (late = '', all = '') =>
       `${late} of ${all} runs in the last hour were late`,
