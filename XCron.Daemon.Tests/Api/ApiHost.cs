@@ -60,7 +60,7 @@ internal sealed class ApiHost
                 _ => null,
             }),
             Rates = () => Rates,
-            RefuseGrowth = () => NoMemory ?? (tasks.TaskBytes < MaxTaskBytes ? null : Full),
+            RefuseGrowth = more => NoMemory ?? (tasks.TaskBytes + more < MaxTaskBytes ? null : Full),
             MaxTaskBytes = () => MaxTaskBytes,
             DefaultTimezone = "Asia/Shanghai",
             Version = "0.2.0",

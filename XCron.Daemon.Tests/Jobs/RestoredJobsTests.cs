@@ -1,4 +1,5 @@
 using System.Net;
+using XCron.Daemon.Tasks;
 
 namespace XCron.Daemon.Tests.Jobs;
 
@@ -65,9 +66,50 @@ internal sealed class RestoredJobsTests : IDisposable
         Assert.That(_new.Tasks.Counters.Created, Is.Zero);
     }
 
+    [TestCase("")]
+    [TestCase("+1s")]
+    [TestCase("@after settle")]
+    public async Task A_job_keeps_the_slot_of_its_queue_wherever_its_line_is(string follower)
+    {
+        const string InQueue = """ "queue": "bank", "async": {"timeout": 500} """;
+        await _old.DoAsync("setQueue", """{"name": "bank", "max_concurrent": 1}""");
+        await _old.CreateAsync("settle", "+1s", InQueue);
+        await _old.PassAsync(1);
+        await _old.CreateAsync("waits", "+1s", InQueue);
+        if (follower.Length > 0)
+        {
+            await _old.CreateAsync("check", follower, InQueue);
+            await _old.DoAsync("runTask", """{"name": "check"}""");
+        }
+
+        var filler = string.Join(',', Enumerable.Range(0, 510).Select(static n => JobWorld.TaskOf($"t{n}", "+1h")));
+        await _old.DoAsync("createTasks", $$"""{"tasks": [{{filler}}]}""");
+        await _old.PassAsync(2);
+        await _new.PassAsync(3);
+        var lines = (await _old.BackupAsync()).TrimEnd().Split('\n');
+        var tasks = lines[2..^1].OrderBy(static line => line.Contains("/settle\"") ? 2 : line.Contains("bank") ? 0 : 1);
+        var slots = new SlotWatch(_new.State);
+        _new.State.Observe(slots);
+
+        await _new.DoAsync("import", string.Join('\n', [.. lines[..2], .. tasks, lines[^1]]));
+        await _new.PassAsync(2);
+
+        Assert.That(slots.HadFreeSlotAndWaitingRun, Is.False);
+        Assert.That(_new.Calls, Is.Empty);
+    }
+
     public void Dispose()
     {
         _old.Dispose();
         _new.Dispose();
+    }
+
+    /// <summary>Looks at the queue between the log entries of an import, where its owner could claim a run.</summary>
+    private sealed class SlotWatch(SchedulerState state) : IStateObserver
+    {
+        public bool HadFreeSlotAndWaitingRun { get; private set; }
+
+        public void Restoring() =>
+            HadFreeSlotAndWaitingRun |= state.Queues.Find("bank") is { Tasks: > 0, Running: 0 };
     }
 }

@@ -22,18 +22,33 @@ internal sealed class BatchHandlerTests
 
             if (result.Code != ResultCode.Ok)
             {
+                Assert.That(result.Code, Is.EqualTo(ResultCode.Changed), $"round {round}");
                 Assert.That(state.StateHash(), Is.EqualTo(hash), $"round {round}");
                 continue;
             }
 
             applied++;
-            var codes = CreateAnswers.Decode(result.Data.Span).Where((_, index) => batch.Steps[index].Pause is null);
+            var codes = CreateAnswers.Decode(result.Data.Span)
+                .Where(static answer => answer.Code is not (ResultCode.NothingToPause or ResultCode.NotPaused));
             Assert.That(codes.Select(static answer => answer.Code), Is.All.Zero, $"round {round}");
             AssertLinksAndSet(state);
         }
 
         AssertLinksAndSet(await StateFixture.Restored(await StateFixture.SnapshotOf(state)));
         Assert.That(applied, Is.InRange(100, 900));
+    }
+
+    [TestCase(ClusterVersion.V03, ResultCode.UnknownTask)]
+    [TestCase(ClusterVersion.V04, ResultCode.Changed)]
+    public void An_atomic_batch_with_a_step_that_fails_is_never_ok(ClusterVersion version, int code)
+    {
+        var fixture = new StateFixture(version);
+        TaskCommand[] steps = [new() { SetQueue = new() { Name = "bank" } }, new() { Pause = new() { TaskId = 1 } }];
+
+        var result = fixture.Apply(TaskCommands.EncodeBatch(new Batch { Atomic = true, Steps = { steps } }));
+
+        Assert.That(result.Code, Is.EqualTo(code));
+        Assert.That(fixture.State.Queues.Count, Is.EqualTo(code == ResultCode.Changed ? 0 : 1));
     }
 
     private static void AssertLinksAndSet(SchedulerState state)
@@ -78,7 +93,14 @@ internal sealed class BatchHandlerTests
                 },
             },
             5 => new() { Delete = new() { TaskId = id } },
-            6 => new() { Pause = new() { TaskId = id } },
+            6 when random.Next(2) == 0 => new() { Pause = new() { TaskId = id } },
+            6 => new()
+            {
+                Resume = new()
+                {
+                    TaskId = id, Revision = task?.Revision ?? 1, ReplacesDue = true, NextDueMs = random.Next(5) * 1000,
+                },
+            },
             7 => new() { SetQueue = new() { Name = $"queue-{random.Next(100)}", MaxConcurrent = random.Next(-1, 9) } },
             _ => new() { SetCalendar = new() { Name = $"calendar-{random.Next(150)}", Weekdays = 62 } },
         };

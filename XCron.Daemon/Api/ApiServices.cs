@@ -67,8 +67,13 @@ internal sealed record ApiServices
     /// <summary>Waits until no node can start an attempt of a deleted task any more.</summary>
     public Func<CancellationToken, Task> AwaitRecalls { get; init; } = static _ => Task.CompletedTask;
 
-    /// <summary>The error if there is no memory for more or larger tasks, or null.</summary>
-    public Func<ApiError?> RefuseGrowth { get; init; } = static () => null;
+    /// <summary>
+    /// The error if tasks could not grow once they have this many more bytes, or null. A call that makes them grow uses
+    /// a <see cref="MemoryReservation"/>.
+    /// </summary>
+    public Func<long, ApiError?> RefuseGrowth { get; init; } = static _ => null;
+
+    public ReservedMemory Reserved { get; init; } = new();
 
     /// <summary>The memory of tasks from which <see cref="RefuseGrowth"/> returns an error.</summary>
     public Func<long> MaxTaskBytes { get; init; } = static () => long.MaxValue;

@@ -224,9 +224,9 @@ internal sealed class Scheduler : IAsyncDisposable
     }
 
     /// <summary>Not 1040, which tells the client of a create that the task exists.</summary>
-    private ApiError? RefuseGrowth() => _lone.WhyUndecided is { } why
+    private ApiError? RefuseGrowth(long moreBytes) => _lone.WhyUndecided is { } why
         ? new ApiError(ApiCode.NoLeader, $"{why}. Nothing was written")
-        : _memory.Refusal();
+        : _memory.Refusal(moreBytes);
 
     /// <summary>How many other voters are running and are not stopping.</summary>
     private int StayingVoters => _state.Ownership.Live.Count(live => live.Session.Node != Session.Node

@@ -43,13 +43,15 @@ internal sealed class TaskMemory(
     public bool IsScarce => tasks.TaskBytes > _limit.Bytes * WarnsAt;
 
     /// <summary>Returns why tasks cannot be created or grow now; null if they can.</summary>
-    public ApiError? Refusal()
+    /// <param name="moreBytes">What counts as used in addition to the stored tasks.</param>
+    public ApiError? Refusal(long moreBytes)
     {
         var (used, limit) = (tasks.TaskBytes, _limit);
-        return used < limit.Bytes ? null : new ApiError(
+        return used + moreBytes < limit.Bytes ? null : new ApiError(
             ApiCode.Overloaded,
-            $"tasks use {used} bytes of memory; must be below {limit.Bytes}, the max_task_memory_bytes of "
-            + $"{limit.Member}. Nothing was written; delete tasks, or give that node more memory")
+            $"tasks {(used < limit.Bytes ? $"would use {used + moreBytes}" : $"use {used}")} bytes of memory; must be "
+            + $"below {limit.Bytes}, the max_task_memory_bytes of {limit.Member}. Nothing was written; delete tasks, "
+            + "or give that node more memory")
         {
             MayBeRepeatedCreate = true,
         };

@@ -100,20 +100,28 @@ internal sealed record TaskRun
 
     [return: NotNullIfNotNull(nameof(run))]
     public static FinishedRun? Shorten(FinishedRun? run, int mostCharacters) =>
-        run?.Answer.Length > mostCharacters ? run with { Answer = RunEnding.Cut(run.Answer, mostCharacters) } : run;
+        run is null || run.Answer.Length + run.Message.Length <= mostCharacters ? run : run with
+        {
+            Answer = RunEnding.Cut(run.Answer, mostCharacters),
+            Message = RunEnding.Cut(run.Message, mostCharacters),
+        };
 
-    /// <summary>Returns the run without its body, and with at most so much of the URL and the response.</summary>
+    /// <summary>Returns the run without its body, and with at most so much of each long text.</summary>
     public TaskRun Shorten(int mostCharacters)
     {
         // Every node does this twice for every run, and there is rarely anything to cut.
-        if (Url.Length <= mostCharacters && Open is null or { Body: null, LastAttempt: null }
-            && Ended is null or { Answer: "" })
+        if (Url.Length <= mostCharacters && Ended is null or { Answer: "", Message: "" }
+            && Open is null or { Body: null, LastAttempt: null, Job: null or { Message: "" } })
             return this;
-        var lastAttempt = Shorten(Open?.LastAttempt, mostCharacters);
         return this with
         {
             Url = RunEnding.Cut(Url, mostCharacters),
-            Open = Open is null ? null : Open with { Body = null, LastAttempt = lastAttempt },
+            Open = Open is null ? null : Open with
+            {
+                Body = null,
+                LastAttempt = Shorten(Open.LastAttempt is { } last ? last with { Message = "" } : null, mostCharacters),
+                Job = Open.Job is { } job ? job with { Message = RunEnding.Cut(job.Message, mostCharacters) } : null,
+            },
             Ended = Shorten(Ended, mostCharacters),
         };
     }

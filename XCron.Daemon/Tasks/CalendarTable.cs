@@ -20,6 +20,18 @@ internal sealed class CalendarTable
 
     public int Count => _calendars.Count;
 
+    /// <summary>About how much memory the calendars take.</summary>
+    public long Bytes
+    {
+        get
+        {
+            var bytes = 0L;
+            foreach (var calendar in _calendars.Values)
+                bytes += StoredCalendar.BytesOf(calendar.Message);
+            return bytes;
+        }
+    }
+
     public StoredCalendar? Find(string name) => _calendars.GetValueOrDefault(name);
 
     /// <summary>Null if the task names no calendar, or if it does not exist.</summary>

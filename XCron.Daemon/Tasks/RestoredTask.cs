@@ -13,6 +13,15 @@ internal static class RestoredTask
     public static bool HasWork(TaskRecordMessage task) =>
         task is not { NextDueMs: 0, QueuedDueMs: 0, OpenRun: null };
 
+    /// <summary>Whether the task has an open run, or a due time that has come.</summary>
+    public static bool StartsAtOnce(TaskRecordMessage task, long nowMs) => task.OpenRun is not null
+        || (task.Phase == (int)TaskPhase.Scheduled && HasWork(task)
+            && (task.QueuedDueMs != 0 || task.NextDueMs <= nowMs));
+
+    /// <summary>Whether a worker has one of its runs, and with it a slot of a queue.</summary>
+    public static bool HoldsSlot(TaskRecordMessage task) =>
+        Array.Exists(OpenRunsOf(task), static run => run.Job is { AcceptedMs: not 0, Queue: not "" });
+
     public static OpenRunMessage[] OpenRunsOf(TaskRecordMessage task) =>
         task.OpenRun is null ? [] : [task.OpenRun, .. task.MoreRuns];
 

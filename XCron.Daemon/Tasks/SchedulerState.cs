@@ -29,10 +29,16 @@ internal sealed class SchedulerState : IStateMachine, ITaskReader
 
     private long _applied;
 
+    // The sum over all shards, made once for each batch. The API reads it for every task that it accepts.
+    private long _taskBytes;
+
     /// <param name="ids">Gives ids to new tasks.</param>
     /// <param name="version">The version before the first command. A node's log begins with the oldest.</param>
-    public SchedulerState(TaskIdSequence? ids = null, ClusterVersion version = ClusterVersions.Newest) =>
+    public SchedulerState(TaskIdSequence? ids = null, ClusterVersion version = ClusterVersions.Newest)
+    {
         _tables = new StateTables(_observers, ids ?? new()) { Version = version };
+        _taskBytes = _tables.TaskBytes;
+    }
 
     public ClusterVersion Version => _tables.Version;
 
@@ -52,7 +58,7 @@ internal sealed class SchedulerState : IStateMachine, ITaskReader
 
     public UnlinkedFollowers Unlinked => _tables.Unlinked;
 
-    public long TaskBytes => _tables.TaskBytes;
+    public long TaskBytes => Volatile.Read(ref _taskBytes);
 
     public AlertState Alerts => _tables.Incidents.Read();
 
@@ -83,6 +89,8 @@ internal sealed class SchedulerState : IStateMachine, ITaskReader
                     $"The command at {batch[i].Index} of the log cannot be applied. {exception.Message}", exception);
             }
         }
+
+        Volatile.Write(ref _taskBytes, tables.TaskBytes);
     }
 
     public ISnapshotView Capture() => new SnapshotView(_tables);
@@ -92,6 +100,7 @@ internal sealed class SchedulerState : IStateMachine, ITaskReader
         var tables = await SnapshotLoader.LoadAsync(snapshot, _observers, _tables.Ids, cancellationToken);
         _observers.StateReplacing();
         _tables = tables;
+        Volatile.Write(ref _taskBytes, tables.TaskBytes);
         _observers.StateReplaced();
     }
 

@@ -100,7 +100,7 @@ internal static class SnapshotLoader
             var frame = new TaskFrame(frameBytes);
             rest = rest[frameBytes.Length..];
             if (frame.Id.Value <= 0 || TaskFrame.IdOf(frameBytes) != frame.Id
-                || !EncodedDefinition.TryRead(frame.Definition, out var type, out var name, out _))
+                || !EncodedDefinition.TryRead(frame.Definition, out _, out var name, out _))
                 throw new InvalidDataException($"The definition of task {frame.Id} cannot be read.");
 
             if (!queues.TryFind(frame.Definition, out var queue))
@@ -110,7 +110,7 @@ internal static class SnapshotLoader
             tables.Sets.Add(frame.Id, frame.Definition);
             if (frame.IsCanonicalNew)
             {
-                result.BytesToCome += TaskGrowth.OfNew(type, frame.Definition);
+                result.BytesToCome += TaskGrowth.OfNew(frame.Definition);
                 queue?.CountNew();
             }
             else

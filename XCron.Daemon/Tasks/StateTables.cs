@@ -11,8 +11,9 @@ namespace XCron.Daemon.Tasks;
 /// </summary>
 internal sealed class StateTables(StateObservers observers, TaskIdSequence ids) : ITaskLookup
 {
-    // Written by the applier, read by any thread.
     private long _bytesToCome;
+
+    // Written by the applier, read by any thread.
     private volatile ClusterVersion _version;
 
     /// <summary>The version by whose rules the next command is applied.</summary>
@@ -48,8 +49,10 @@ internal sealed class StateTables(StateObservers observers, TaskIdSequence ids) 
 
     public StateObservers Observers => observers;
 
-    /// <summary>The memory of all tasks, including the space that they will need when they run.</summary>
-    public long TaskBytes => Tasks.Bytes + Volatile.Read(ref _bytesToCome);
+    /// <summary>
+    /// The memory of all tasks and calendars, including the space that tasks will need when they run. For the applier.
+    /// </summary>
+    public long TaskBytes => Tasks.Bytes + Calendars.Bytes + _bytesToCome;
 
     public ApplyResult Apply(RaiseVersion command)
     {
@@ -157,7 +160,7 @@ internal sealed class StateTables(StateObservers observers, TaskIdSequence ids) 
     }
 
     /// <summary>Reserves the memory that tasks will need when they run.</summary>
-    public void ExpectBytes(long bytes) => Volatile.Write(ref _bytesToCome, _bytesToCome + bytes);
+    public void ExpectBytes(long bytes) => _bytesToCome += bytes;
 
     /// <summary>
     /// One change can end several runs, because a new due time ends all runs that are waiting for retries.

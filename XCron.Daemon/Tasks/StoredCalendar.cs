@@ -39,6 +39,9 @@ internal sealed class StoredCalendar
     public static long HashOf(ReadOnlySpan<byte> bytes) =>
         1 + (long)(BinaryPrimitives.ReadUInt64LittleEndian(SHA256.HashData(bytes)) >> 12);
 
+    /// <summary>About how much memory a calendar takes: each date is in its message and in a set.</summary>
+    public static long BytesOf(CalendarMessage message) => 512 + (32L * (message.Off.Count + message.On.Count));
+
     public static bool IsValid(CalendarMessage message) =>
         message is { Name: not "", Weekdays: <= EveryWeekday, Through: >= 0 }
         && message.Through <= DateOnly.MaxValue.DayNumber

@@ -23,6 +23,8 @@ internal sealed class VersionGuard(
     private async ValueTask<ProposeOutcome> RaiseAndProposeAsync(ReadOnlyMemory<byte> command) =>
         await raiseVersion(CancellationToken.None) switch
         {
+            // This node may have been behind. The attempt to raise the version brings it up to date.
+            _ when tasks.Version.Knows(command.Span) => await replica.ProposeAsync(command),
             MemberAnswer.Done => await replica.ProposeAsync(command),
             MemberAnswer.Refused refused => throw new UpgradeNeededException(refused.Why),
             MemberAnswer.NoLeader or MemberAnswer.Unknown => new ProposeOutcome.Rejected(RejectReason.NoLeader),

@@ -11,12 +11,12 @@ namespace XCron.Daemon.Api.Backups;
 /// nothing, so an import that was interrupted can be repeated.
 /// </summary>
 internal sealed class FileImport(
-    ApiServices services, TaskValidator validator, IImportTarget target, ImportReport report)
+    ApiServices services, TaskValidator validator, IImportTarget target, ImportReport report) : IDisposable
 {
-    private static readonly ApiError PartOfChain =
-        ApiError.BadRequest("the task was not imported, because the file is cut off and its chain may lack tasks");
+    private static readonly ApiError MayLackOthers = ApiError.BadRequest(
+        "the task was not imported, because the file is cut off and may lack tasks of its chain or jobs of its queue");
 
-    private readonly ChainLines _chains = new(services.Tasks);
+    private readonly HeldTasks _held = new(services, target);
     private readonly int _maxLineBytes = TaskLineKind.MaxLineBytes(services.MaxRequestBytes);
     private readonly ImportBatch _batch = new(services, target, report);
 
@@ -25,7 +25,7 @@ internal sealed class FileImport(
     private long _lastLine;
     private bool _isCutOff;
 
-    // Not null once the cluster was asked. The error is null if the cluster has the version that backups need.
+    // Not null once the cluster was asked. The error is null if the cluster has the newest version.
     private Task<ApiError?>? _upgrade;
 
     public async Task RunAsync(PipeReader file, CancellationToken cancellationToken)
@@ -33,7 +33,7 @@ internal sealed class FileImport(
         try
         {
             await ReadAsync(file, cancellationToken);
-            await WriteChainsAsync();
+            await WriteHeldAsync();
             await _batch.EndAsync();
 
             // Many clients read no response before they have sent everything.
@@ -44,10 +44,12 @@ internal sealed class FileImport(
             await _batch.EndAsync();
             report.Stop(_lastLine + 1, ApiError.BadRequest($"the body could not be read: {exception.Message}"));
         }
-        finally
-        {
-            _chains.ReleaseMemory();
-        }
+    }
+
+    public void Dispose()
+    {
+        _held.Dispose();
+        _batch.Dispose();
     }
 
     private async Task ReadAsync(PipeReader file, CancellationToken cancellationToken)
@@ -85,7 +87,11 @@ internal sealed class FileImport(
             _ => await AddAsync(KindOf(key), line, cancellationToken),
         };
         if (error is not null)
+        {
             report.Reject(line.Number, error);
+            _held.NoteRefused(line.Bytes.Span);
+        }
+
         _lastLine = line.Number;
     }
 
@@ -111,30 +117,54 @@ internal sealed class FileImport(
         if (content.Item is not { } item)
             return content.Error;
         if (NeedsUpgrade(item, content.IsInChain)
-            && await RefuseUntilUpgradedAsync("this line", cancellationToken) is { } error)
+            && await (_upgrade ??= AskForUpgradeAsync(cancellationToken)) is { } error
+            && NeedsUpgrade(item, content.IsInChain))
             return error;
-        if (!content.IsInChain)
+        if (item.Task is not { } task)
             return await _batch.AddAsync(kind, item, line.Number);
-        _chains.Hold(item, line.Number);
+
+        // Whether a task has to wait depends on its queue.
+        if (_batch.HasQueues)
+            await _batch.WriteAsync();
+        if (_held.TryHold(task, content.IsInChain, line.Number, out var noMemory))
+            return null;
+        if (noMemory is null)
+            return await _batch.AddAsync(kind, item, line.Number);
+        await _batch.WriteAsync();
+        report.Stop(line.Number, noMemory);
         return null;
     }
 
-    /// <summary>If the file is cut off, a chain may lack tasks, so none is written.</summary>
-    private async Task WriteChainsAsync()
+    /// <summary>
+    /// If the file is cut off, what these tasks waited for may be missing. Then no task of a chain is written, and none
+    /// that would take a slot at once.
+    /// </summary>
+    private async Task WriteHeldAsync()
     {
-        foreach (var (item, line, wrong) in _chains.InOrder().TakeWhile(_ => !report.HasStopped))
+        var nowMs = services.Time.GetUtcNow().ToUnixTimeMilliseconds();
+        foreach (var held in _held.InOrder().TakeWhile(_ => !report.HasStopped))
         {
-            var error = _isCutOff ? PartOfChain : wrong ?? await _batch.AddAsync(TaskLineKind.Instance, item, line);
+            if (held.BeginsGroup)
+                await _batch.WriteAsync();
+            var error = _isCutOff && (held.IsInChain || RestoredTask.StartsAtOnce(held.Item.Task, nowMs))
+                ? MayLackOthers
+                : held.Error ?? await _batch.AddAsync(TaskLineKind.Instance, held.Item, held.Line);
             if (error is not null)
-                report.Reject(line, error);
+                report.Reject(held.Line, error);
         }
     }
 
-    private bool NeedsUpgrade(RestoreItem item, bool isInChain) =>
-        services.Tasks.Version < ClusterVersion.V03 && (isInChain || ImportHandler.TaskOf(item) is null);
+    private bool NeedsUpgrade(RestoreItem item, bool isInChain) => services.Tasks.Version switch
+    {
+        ClusterVersions.Newest => false,
+        ClusterVersion.V02 => isInChain || ImportHandler.TaskOf(item) is not { } task
+            || !ClusterVersion.V02.Knows(TaskCommands.EncodeImport([task])),
+        var version => !version.Knows(TaskCommands.EncodeRestore(new Restore { Items = { item } })),
+    };
 
-    private Task<ApiError?> RefuseUntilUpgradedAsync(string what, CancellationToken cancellationToken) =>
-        _upgrade ??= services.RefuseUntilUpgradedAsync(what, cancellationToken);
+    /// <summary>Afterwards this node knows the version of the cluster, even if it was behind.</summary>
+    private Task<ApiError?> AskForUpgradeAsync(CancellationToken cancellationToken) =>
+        services.RefuseUntilUpgradedAsync(ClusterVersions.Newest, "this line", cancellationToken);
 
     /// <summary>If the first line is wrong, the import stops, because the other lines could be misread.</summary>
     private async Task<ApiError?> BeginBackupAsync(LineReader.Line line, CancellationToken cancellationToken)
@@ -149,7 +179,7 @@ internal sealed class FileImport(
                 + "of xcron that wrote it, or a later one");
         }
 
-        error ??= await RefuseUntilUpgradedAsync("a backup", cancellationToken);
+        error ??= await services.RefuseUntilUpgradedAsync(ClusterVersion.V03, "a backup", cancellationToken);
         _backup = error is null ? new() : null;
         if (error is not null)
         {

@@ -3,24 +3,40 @@ using System.Text;
 using XCron.Daemon.Api.Definitions;
 using XCron.Daemon.Api.Endpoints;
 using XCron.Daemon.Tasks;
+using XCron.Daemon.Tasks.Store;
 using XCron.Proto.Tasks;
 using XCron.Raft;
 
 namespace XCron.Daemon.Api.Backups;
 
 /// <summary>Collects the items of one log entry, writes them, and reports the result of each.</summary>
-internal sealed class ImportBatch(ApiServices services, IImportTarget target, ImportReport report)
+internal sealed class ImportBatch(ApiServices services, IImportTarget target, ImportReport report) : IDisposable
 {
     private const int MaxItems = 256;
+
+    /// <summary>The memory is checked before each entry, so tasks can exceed their limit by this much.</summary>
+    private const int MaxGrowthBytes = 1024 * 1024;
 
     /// <summary>Leaves room for the tags and lengths around an item.</summary>
     private static readonly int MaxItemBytes = new RaftOptions().MaxEntryBytes - 64;
 
     private readonly List<RestoreItem> _items = [];
     private readonly List<(ILineKind Kind, long Number)> _lines = [];
+    private readonly MemoryReservation _memory = new(services);
     private int _bytes;
+    private long _growthBytes;
+    private bool _hasWritten;
     private bool _hasHistory;
     private bool _hasCreated;
+
+    /// <summary>Whether a queue is among the items that are not written yet.</summary>
+    public bool HasQueues { get; private set; }
+
+    /// <summary>
+    /// How far an import that has begun may exceed the limit of task memory. Otherwise the backup of a full node would
+    /// not fit into an equal one.
+    /// </summary>
+    public static long SpareBytes(ApiServices services) => services.MaxTaskBytes() / 20;
 
     /// <summary>Returns the error if the item can never be written, or null.</summary>
     public async ValueTask<ApiError?> AddAsync(ILineKind kind, RestoreItem item, long line)
@@ -34,11 +50,15 @@ internal sealed class ImportBatch(ApiServices services, IImportTarget target, Im
                 + "some of its open_runs");
         }
 
-        if (_items.Count == MaxItems || _bytes + bytes > services.MaxRequestBytes)
+        var growthBytes = bytes + (item.Task is { } task ? TaskGrowth.WithTask(task.Definition.Span) : 0);
+        if (_items.Count == MaxItems || _bytes + bytes > services.MaxRequestBytes
+            || _growthBytes + growthBytes > MaxGrowthBytes)
             await WriteAsync();
         _items.Add(item);
         _lines.Add((kind, line));
         _bytes += bytes;
+        _growthBytes += growthBytes;
+        HasQueues |= item.Queue is not null;
         _hasHistory |= item is { Failure: not null } or { Task.LastRun: not null };
         return null;
     }
@@ -48,7 +68,12 @@ internal sealed class ImportBatch(ApiServices services, IImportTarget target, Im
     {
         if (_items.Count > 0 && !report.HasStopped)
         {
-            var (codes, error) = await target.WriteAsync(_items);
+            var (codes, error) =
+                _memory.Add(_growthBytes, target.UncountedBytes - (_hasWritten ? SpareBytes(services) : 0)) is { } full
+                    ? ([], full)
+                    : await target.WriteAsync(_items);
+            _memory.ReleaseAll();
+            _hasWritten = true;
             if (error is not null)
                 report.Stop(_lines[0].Number, error);
             for (var index = 0; index < codes.Count; index++)
@@ -57,7 +82,7 @@ internal sealed class ImportBatch(ApiServices services, IImportTarget target, Im
 
         _items.Clear();
         _lines.Clear();
-        _bytes = 0;
+        (_bytes, _growthBytes, HasQueues) = (0, 0, false);
     }
 
     public async Task EndAsync()
@@ -67,6 +92,8 @@ internal sealed class ImportBatch(ApiServices services, IImportTarget target, Im
             await target.ShowHistoryAsync();
         _hasCreated = false;
     }
+
+    public void Dispose() => _memory.Dispose();
 
     private static ApiError ErrorOf(int code, RestoreItem item) => code switch
     {
@@ -92,6 +119,10 @@ internal sealed class ImportBatch(ApiServices services, IImportTarget target, Im
             $"the queue \"{item.Queue.Name}\" does not fit: there are already {QueueTable.Most}, which is the limit"),
         ResultCode.NoPredecessor or ResultCode.Cycle or ResultCode.TooManyFollowers =>
             ChainRefusal.OfDefinition(code, item.Task.Definition.Span)!,
+        ResultCode.FollowerMissing => new(
+            ApiCode.Conflict,
+            $"\"{EncodedDefinition.NameOf(item.Task.Definition.Span)}\" was not imported, because the line of a task "
+            + "that runs after it was refused; correct or remove that line, and import the file again"),
         _ => throw new UnreachableException($"The state machine answered an import with code {code}."),
     };
 

@@ -58,8 +58,8 @@ internal sealed class ImportEndpoint(ApiServices services, TaskValidator validat
     private async Task ImportAsync(HttpContext context, Guid requestId, IImportTarget target)
     {
         var report = new ImportReport(isDryRun: target is DryRunTarget);
-        await new FileImport(services, validator, target, report)
-            .RunAsync(context.Request.BodyReader, context.RequestAborted);
+        using (var import = new FileImport(services, validator, target, report))
+            await import.RunAsync(context.Request.BodyReader, context.RequestAborted);
         await Answer.DataAsync(context, requestId, report.ToResponse(), report.Error);
     }
 }

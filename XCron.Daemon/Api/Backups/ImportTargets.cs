@@ -8,6 +8,12 @@ namespace XCron.Daemon.Api.Backups;
 /// <summary>Where an import writes.</summary>
 internal interface IImportTarget
 {
+    /// <summary>The queues, including those that were written.</summary>
+    QueueTable Queues { get; }
+
+    /// <summary>The memory of what was written, if the state does not count it.</summary>
+    long UncountedBytes { get; }
+
     /// <summary>Returns a <see cref="ResultCode"/> for each item, or no codes and the error.</summary>
     Task<(IReadOnlyList<int> Codes, ApiError? Error)> WriteAsync(IReadOnlyList<RestoreItem> items);
 
@@ -23,11 +29,12 @@ internal interface IImportTarget
 /// <summary>Writes to the log.</summary>
 internal sealed class ClusterTarget(ApiServices services) : IImportTarget
 {
+    public QueueTable Queues => services.Tasks.Queues;
+
+    public long UncountedBytes => 0;
+
     public async Task<(IReadOnlyList<int> Codes, ApiError? Error)> WriteAsync(IReadOnlyList<RestoreItem> items)
     {
-        if (services.RefuseGrowth() is { } refusal)
-            return ([], refusal);
-
         // The version never falls, and the import lets only such items pass that the version at that time can take.
         var outcome = await services.Replica.ProposeAsync(services.Tasks.Version >= ClusterVersion.V03
             ? TaskCommands.EncodeRestore(new Restore { Items = { items } })
@@ -54,12 +61,13 @@ internal sealed class ClusterTarget(ApiServices services) : IImportTarget
 internal sealed class DryRunTarget : IImportTarget
 {
     private readonly ApiServices _services;
-    private readonly StateTables _tables = new(new StateObservers(), new TaskIdSequence());
+    private readonly StateTables _tables;
     private readonly long _emptyBytes;
 
     public DryRunTarget(ApiServices services)
     {
         _services = services;
+        _tables = new(new StateObservers(), new TaskIdSequence()) { Version = services.Tasks.Version };
 
         // The tasks are too many to copy, so they are looked up in the real state.
         using var state = services.Tasks.View();
@@ -68,12 +76,12 @@ internal sealed class DryRunTarget : IImportTarget
         _emptyBytes = _tables.TaskBytes;
     }
 
-    public Task<(IReadOnlyList<int> Codes, ApiError? Error)> WriteAsync(IReadOnlyList<RestoreItem> items)
-    {
-        var error = RefuseGrowth();
-        IReadOnlyList<int> codes = error is null ? Restore(items) : [];
-        return Task.FromResult((codes, error));
-    }
+    public QueueTable Queues => _tables.Queues;
+
+    public long UncountedBytes => _tables.TaskBytes - _emptyBytes;
+
+    public Task<(IReadOnlyList<int> Codes, ApiError? Error)> WriteAsync(IReadOnlyList<RestoreItem> items) =>
+        Task.FromResult<(IReadOnlyList<int>, ApiError?)>((Restore(items), null));
 
     public Task ShowHistoryAsync() => Task.CompletedTask;
 
@@ -84,7 +92,8 @@ internal sealed class DryRunTarget : IImportTarget
     private int[] Restore(IReadOnlyList<RestoreItem> items)
     {
         var conflicts = items.Select(item => item.Task is { } task ? ConflictOf(task) : null).ToArray();
-        var codes = new Queue<int>(RestoreHandler.Restore(_tables, [.. items.Where((_, i) => conflicts[i] is null)]));
+        var codes = new Queue<int>(
+            RestoreHandler.Restore(_tables, items.Where((_, i) => conflicts[i] is null).Select(WithoutRealFollowers)));
         return Array.ConvertAll(conflicts, conflict => conflict ?? codes.Dequeue());
     }
 
@@ -96,12 +105,15 @@ internal sealed class DryRunTarget : IImportTarget
         return name.Length > 0 && _services.Tasks.FindByName(name) is not null ? ResultCode.NameTaken : null;
     }
 
-    private ApiError? RefuseGrowth()
+    /// <summary>Followers that already wait in the real state are not in the tables here.</summary>
+    private RestoreItem WithoutRealFollowers(RestoreItem item)
     {
-        var (bytes, limit) = (_services.Tasks.TaskBytes + _tables.TaskBytes - _emptyBytes, _services.MaxTaskBytes());
-        return _services.RefuseGrowth() ?? (bytes < limit ? null : new ApiError(
-            ApiCode.Overloaded,
-            $"tasks would use {bytes} bytes of memory; must be below {limit}, the lowest max_task_memory_bytes in the "
-            + "cluster, so give the nodes more memory"));
+        if (item.Task is not { Followers.Count: > 0 } task)
+            return item;
+        var name = EncodedDefinition.NameOf(task.Definition.Span);
+        long[] others = [.. task.Followers.Where(id => !_services.Tasks.Unlinked.Contains(name, new TaskId(id)))];
+        task.Followers.Clear();
+        task.Followers.Add(others);
+        return item;
     }
 }

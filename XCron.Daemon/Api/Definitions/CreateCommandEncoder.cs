@@ -26,14 +26,17 @@ internal static class CreateCommandEncoder
     }
 
     /// <summary>Adds one task to those of a command to be finished by <see cref="EncodeBatch"/>.</summary>
-    public static void Append(IBufferWriter<byte> tasks, in TaskDraft task, long nowMs)
+    /// <returns>The encoded definition, in the buffer.</returns>
+    public static ReadOnlySpan<byte> Append(IBufferWriter<byte> tasks, in TaskDraft task, long nowMs)
     {
         var definitionBytes = task.EncodedBytes;
         var taskBytes = TaskBytes(definitionBytes, in task, nowMs);
         var fieldBytes = WireWriter.SizeOfBytes(taskBytes);
-        var writer = new WireWriter(tasks.GetSpan(fieldBytes));
-        WriteTask(ref writer, taskBytes, definitionBytes, in task, nowMs);
+        var room = tasks.GetSpan(fieldBytes);
+        var writer = new WireWriter(room);
+        var definitionStart = WriteTask(ref writer, taskBytes, definitionBytes, in task, nowMs);
         tasks.Advance(fieldBytes);
+        return room.Slice(definitionStart, definitionBytes);
     }
 
     /// <summary>A whole command that creates the tasks appended.</summary>
@@ -48,17 +51,20 @@ internal static class CreateCommandEncoder
         NumberBytes(nowMs) + NumberBytes(task.FirstDueMs) + WireWriter.SizeOfBytes(definitionBytes)
         + NumberBytes(task.MostDelayMs) + (task.Plan is { } plan ? WireWriter.SizeOfBytes(plan.CalculateSize()) : 0);
 
-    private static void WriteTask(
+    /// <returns>Where the definition begins.</returns>
+    private static int WriteTask(
         ref WireWriter writer, int taskBytes, int definitionBytes, in TaskDraft task, long nowMs)
     {
         writer.WriteLength(CreateTasks.TasksFieldNumber, taskBytes);
         writer.WriteNumber(CreateTask.CreateTimeMsFieldNumber, (ulong)nowMs);
         writer.WriteNumber(CreateTask.FirstDueMsFieldNumber, (ulong)task.FirstDueMs);
         writer.WriteLength(CreateTask.DefinitionFieldNumber, definitionBytes);
+        var definitionStart = writer.Written;
         task.Encode(ref writer);
         writer.WriteNumber(CreateTask.MostDelayMsFieldNumber, (ulong)task.MostDelayMs);
         if (task.Plan is { } plan)
             writer.WriteBytes(CreateTask.PlanFieldNumber, plan.ToByteArray());
+        return definitionStart;
     }
 
     private static int NumberBytes(long value) => WireWriter.SizeOfNumber((ulong)value);

@@ -20,7 +20,7 @@ internal sealed class SetCalendarEndpoint(ApiServices services) : IApiEndpoint
 
         // A calendar that exists can be corrected even if memory is short.
         var before = services.Tasks.Calendars.Find(read.Calendar.Name);
-        error ??= before is null ? services.RefuseGrowth() : null;
+        error ??= before is null ? services.RefuseGrowth(0) : null;
         if (error is null && !read.IsDryRun)
         {
             var outcome = await services.Replica.ProposeAsync(TaskCommands.EncodeCalendar(read.Calendar));

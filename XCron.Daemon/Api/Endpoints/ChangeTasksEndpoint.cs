@@ -37,8 +37,7 @@ internal sealed class ChangeTasksEndpoint(ApiServices services) : IApiEndpoint
         ApiError? error;
         using (var body = await RequestBody.ReadAsync(context.Request, services.MaxRequestBytes))
             error = body.Error ?? QueryParameters.ReadNone(context.Request.QueryString) ?? Read(body.Json, out change);
-        if (error is null && services.Tasks.Version < ClusterVersion.V03)
-            error = await services.RefuseUntilUpgradedAsync("changeTasks", context.RequestAborted);
+        error ??= await services.RefuseUntilUpgradedAsync(ClusterVersion.V03, "changeTasks", context.RequestAborted);
         if (error is null && !await services.Replica.ReadBarrierAsync(context.RequestAborted))
             error = WriteOutcome.OfBarrier;
         if (error is not null)

@@ -4,6 +4,7 @@ using Microsoft.Extensions.ObjectPool;
 using XCron.Daemon.Api.Definitions;
 using XCron.Daemon.Api.Responses;
 using XCron.Daemon.Tasks;
+using XCron.Daemon.Tasks.Store;
 using XCron.Raft;
 
 namespace XCron.Daemon.Api.Endpoints;
@@ -27,13 +28,16 @@ internal sealed class CreateTaskEndpoint(ApiServices services, TaskValidator val
         byte[]? replacing = null;
         ApiError? error;
         var created = default(CreateOutcome);
+        using var memory = new MemoryReservation(services);
         using (var body = await RequestBody.ReadAsync(context.Request, services.MaxRequestBytes))
         {
             error = body.Error ?? QueryParameters.ReadNone(context.Request.QueryString);
             command = error is null ? Encode(body.Json, out error, out replacing) : null;
-            if (command is null)
+            error ??= memory.Add(BytesOf(command!));
+            if (error is not null)
             {
-                created = error!.MayBeRepeatedCreate && replacing is null
+                command = null;
+                created = error.MayBeRepeatedCreate && replacing is null
                     ? (await _repeated.FindAsync([new LateCreate(body.Json, error)], CancellationToken.None))[0]
                     : CreateOutcome.Of(error);
             }
@@ -48,6 +52,7 @@ internal sealed class CreateTaskEndpoint(ApiServices services, TaskValidator val
         if (services.Audit is not null)
             AuditNotes.Of(context)?.AddCreates(command);
         var outcome = await services.Replica.ProposeAsync(command);
+        memory.ReleaseAll();
         if (outcome is not ProposeOutcome.Applied applied)
         {
             await Answer.ErrorAsync(context, requestId, WriteOutcome.Of(outcome)!);
@@ -67,9 +72,17 @@ internal sealed class CreateTaskEndpoint(ApiServices services, TaskValidator val
     {
         var task = new TaskDraft();
         var nowMs = services.Time.GetUtcNow().ToUnixTimeMilliseconds();
-        error = TaskJson.Read(body, ref task) ?? validator.CompleteNew(ref task, nowMs) ?? services.RefuseGrowth();
+        error = TaskJson.Read(body, ref task) ?? validator.CompleteNew(ref task, nowMs);
         replacing = TaskReplacement.IsAsked(in task) ? body.ToArray() : null;
         return error is null ? CreateCommandEncoder.EncodeOne(in task, nowMs) : null;
+    }
+
+    private static long BytesOf(byte[] command)
+    {
+        var bytes = 0L;
+        foreach (var entry in new CreateCommand(command))
+            bytes += TaskGrowth.WithTask(entry.Definition);
+        return bytes;
     }
 
     private static Task AnswerAsync(HttpContext context, Guid requestId, CreateOutcome created) => created switch
@@ -129,10 +142,11 @@ internal sealed class CreateTasksEndpoint(ApiServices services, TaskValidator va
         var replacing = new List<ReplacingCreate>();
         byte[]? command;
         ApiError? error;
+        using var memory = new MemoryReservation(services);
         using (var body = await RequestBody.ReadAsync(context.Request, services.MaxRequestBytes))
         {
             error = body.Error ?? QueryParameters.ReadNone(context.Request.QueryString);
-            command = error is null ? Encode(body.Json, settled, late, replacing, out error) : null;
+            command = error is null ? Encode(body.Json, memory, settled, late, replacing, out error) : null;
         }
 
         if (error is null && late.Count > 0)
@@ -143,6 +157,7 @@ internal sealed class CreateTasksEndpoint(ApiServices services, TaskValidator va
         {
             AuditNotes.Of(context)?.AddCreates(command);
             var outcome = await services.Replica.ProposeAsync(command);
+            memory.ReleaseAll();
             error = WriteOutcome.Of(outcome);
             if (outcome is ProposeOutcome.Applied applied)
             {
@@ -174,12 +189,14 @@ internal sealed class CreateTasksEndpoint(ApiServices services, TaskValidator va
     /// Returns the command for the valid tasks. Null if there are none, or if the whole request is invalid.
     /// </summary>
     /// <param name="body">The request.</param>
+    /// <param name="memory">Receives the memory of the tasks in the command.</param>
     /// <param name="settled">Receives the outcome of each task, or null for tasks in the command.</param>
     /// <param name="late">Receives the tasks that are too late and may already exist.</param>
     /// <param name="replacing">Receives the tasks with if_exists = replace.</param>
     /// <param name="error">The error of the whole request, or null.</param>
     private byte[]? Encode(
         ReadOnlyMemory<byte> body,
+        MemoryReservation memory,
         List<CreateOutcome?> settled,
         List<(int Place, LateCreate Create)> late,
         List<ReplacingCreate> replacing,
@@ -192,7 +209,7 @@ internal sealed class CreateTasksEndpoint(ApiServices services, TaskValidator va
             json.OpenDocument();
             var seen = 0u;
             while (json.NextField(Fields, ref seen) == Tasks && json.Array(Fields, Tasks))
-                EncodeEach(ref json, tasks, settled, late, replacing);
+                EncodeEach(ref json, tasks, memory, settled, late, replacing);
             error = json.Finish(Fields, seen);
             return error is null && tasks.WrittenCount > 0
                 ? CreateCommandEncoder.EncodeBatch(tasks.WrittenSpan)
@@ -208,12 +225,12 @@ internal sealed class CreateTasksEndpoint(ApiServices services, TaskValidator va
     private void EncodeEach(
         ref StrictJson json,
         ArrayBufferWriter<byte> tasks,
+        MemoryReservation memory,
         List<CreateOutcome?> settled,
         List<(int Place, LateCreate Create)> late,
         List<ReplacingCreate> replacing)
     {
         var nowMs = services.Time.GetUtcNow().ToUnixTimeMilliseconds();
-        var noRoom = services.RefuseGrowth();
         while (json.NextElement())
         {
             if (settled.Count == MaxTasks)
@@ -226,14 +243,14 @@ internal sealed class CreateTasksEndpoint(ApiServices services, TaskValidator va
             var atStart = json;
             var task = new TaskDraft();
             var isRead = json.Object(Elements, 0) && TaskJson.Read(ref json, ref task);
-            var error = isRead ? validator.CompleteNew(ref task, nowMs) ?? noRoom : json.Error;
+            var error = isRead ? validator.CompleteNew(ref task, nowMs) ?? memory.Refusal() : json.Error;
             if (isRead && TaskReplacement.IsAsked(in task))
                 replacing.Add(new(settled.Count, task.Text(TaskFields.Name), atStart.SkipValue().ToArray()));
             else if (error is { MayBeRepeatedCreate: true })
                 late.Add((settled.Count, new LateCreate(atStart.SkipValue().ToArray(), error)));
             settled.Add(error is null ? null : CreateOutcome.Of(error));
             if (error is null)
-                CreateCommandEncoder.Append(tasks, in task, nowMs);
+                memory.Hold(TaskGrowth.WithTask(CreateCommandEncoder.Append(tasks, in task, nowMs)));
             if (isRead)
                 continue;
             json = atStart;

@@ -105,18 +105,6 @@ internal sealed class TaskPlanner(ApiServices services, TaskValidator validator)
         return null;
     }
 
-    /// <summary>Returns the error if the tasks would need this much more memory than there is, or null.</summary>
-    public ApiError? RefuseGrowth(long bytes)
-    {
-        if (bytes <= 0)
-            return null;
-        var (needed, limit) = (services.Tasks.TaskBytes + bytes, services.MaxTaskBytes());
-        return services.RefuseGrowth() ?? (needed < limit ? null : new ApiError(
-            ApiCode.Overloaded,
-            $"tasks would use {needed} bytes of memory; must be below {limit}, the lowest max_task_memory_bytes in the "
-            + "cluster. Nothing was written; delete tasks, or give the nodes more memory"));
-    }
-
     /// <summary>
     /// The error for a <see cref="ResultCode"/> about a new definition; null for other codes.
     /// </summary>
@@ -143,9 +131,5 @@ internal sealed record PlannedTask(TaskRecord? Before, ByteString Definition, Li
     public bool IsPaused { get; init; }
 
     /// <summary>About how much more memory the task needs afterwards.</summary>
-    public long GrowthBytes => BytesOf(Definition.Span) - BytesOf(Before?.Definition);
-
-    private static long BytesOf(ReadOnlySpan<byte> definition) => definition.IsEmpty
-        ? 0
-        : definition.Length + TaskGrowth.OfNew(EncodedDefinition.TypeOf(definition), definition);
+    public long GrowthBytes => TaskGrowth.OfChange(Before, Definition.Span);
 }

@@ -54,9 +54,13 @@ internal sealed class TaskReplacement(ApiServices services, TaskValidator valida
             if (steps.Count == 0)
                 return CreateOutcome.OfExisting(before!.Id).WithWarnings(services, definition.Span);
 
+            using var memory = new MemoryReservation(services);
+            if (memory.AddAll(planned.GrowthBytes) is { } noMemory)
+                return CreateOutcome.Of(noMemory);
+
             // Other tasks of a createTasks are written by now, so this must be the error of one task.
-            if (services.Tasks.Version < ClusterVersion.V03
-                && await services.RefuseUntilUpgradedAsync("if_exists", CancellationToken.None) is { } old)
+            if (await services.RefuseUntilUpgradedAsync(ClusterVersion.V03, "if_exists", CancellationToken.None)
+                is { } old)
                 return CreateOutcome.Of(old);
             var outcome = await services.Replica.ProposeAsync(TaskCommands.EncodeBatch(
                 new Batch { Atomic = true, Steps = { steps }, Expected = { Expectations.OfTask(name, before) } }));
@@ -91,8 +95,7 @@ internal sealed class TaskReplacement(ApiServices services, TaskValidator valida
             : _planner.Create(ref task, null, nowMs, out planned);
         if (error is not null || planned!.Steps.Count == 0)
             return error;
-        return TaskPlanner.ErrorOf(new BatchCheck(services.Tasks).Next(planned.Steps[0]), planned.Definition.Span)
-            ?? _planner.RefuseGrowth(planned.GrowthBytes);
+        return TaskPlanner.ErrorOf(new BatchCheck(services.Tasks).Next(planned.Steps[0]), planned.Definition.Span);
     }
 
     private ApiError? Plan(ref TaskDraft task, TaskRecord record, long nowMs, out PlannedTask? planned)

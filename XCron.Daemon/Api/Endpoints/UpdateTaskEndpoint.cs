@@ -3,6 +3,7 @@ using XCron.Daemon.Api.Definitions;
 using XCron.Daemon.Schedules;
 using XCron.Daemon.Tasks;
 using XCron.Daemon.Tasks.Runs;
+using XCron.Daemon.Tasks.Store;
 using XCron.Proto.Tasks;
 using XCron.Raft;
 
@@ -52,7 +53,8 @@ internal sealed class UpdateTaskEndpoint(ApiServices services, TaskValidator val
                 return;
             }
 
-            if (Grows(record, update.Definition.Span) && services.RefuseGrowth() is { } refusal)
+            using var memory = new MemoryReservation(services);
+            if (memory.Add(TaskGrowth.OfChange(record, update.Definition.Span)) is { } refusal)
             {
                 error = refusal;
                 break;
@@ -117,13 +119,6 @@ internal sealed class UpdateTaskEndpoint(ApiServices services, TaskValidator val
             ClientMemory.Release(bytes);
         }
     }
-
-    /// <summary>An open run keeps the old body beside the new one.</summary>
-    private static bool Grows(TaskRecord record, ReadOnlySpan<byte> definition) =>
-        definition.Length > record.Definition.Length
-        || EncodedDefinition.KeptRunsOf(definition) > EncodedDefinition.KeptRunsOf(record.Definition)
-        || (record.Runs is not null
-            && !EncodedDefinition.BodyOf(definition).SequenceEqual(EncodedDefinition.BodyOf(record.Definition)));
 
     private static ApiError NameTaken(TaskId holder) =>
         new(ApiCode.Conflict, $"name belongs to task {holder}; choose another name");

@@ -37,8 +37,7 @@ internal sealed class ApplyEndpoint(ApiServices services) : IApiEndpoint
         if (error is null)
             AuditNotes.Of(context)?.Purpose = $"set {request.Set}";
         error ??= services.Guard?.RefuseName("set", request.Set);
-        if (error is null && services.Tasks.Version < ClusterVersion.V03)
-            error = await services.RefuseUntilUpgradedAsync("apply", context.RequestAborted);
+        error ??= await services.RefuseUntilUpgradedAsync(ClusterVersion.V03, "apply", context.RequestAborted);
         ApplyResponse? response = null;
         var leadMs = 0L;
         for (var looks = 0; error is null && response is null; looks++)
@@ -73,7 +72,8 @@ internal sealed class ApplyEndpoint(ApiServices services) : IApiEndpoint
         plan.AddCalendars(request);
         plan.AddQueues(request);
         var tasks = new SetTasks(plan, request, leadMs);
-        var noMemory = tasks.AddSteps();
+        using var memory = new MemoryReservation(services);
+        var noMemory = memory.AddAll(tasks.AddSteps());
         var response = plan.Report.ToResponse(request.IsDryRun);
         if (plan.Report.Error is { } wrong)
             return (response, wrong);

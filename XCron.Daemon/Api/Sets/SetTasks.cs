@@ -41,8 +41,8 @@ internal sealed class SetTasks
         _leadMs = leadMs;
     }
 
-    /// <summary>Adds the steps. Returns the error if there is no memory for them, or null.</summary>
-    public ApiError? AddSteps()
+    /// <summary>Adds the steps. Returns about how much more memory they need.</summary>
+    public long AddSteps()
     {
         foreach (var (item, json) in _plan.ItemsOf(ApplyItem.Task, _request.Tasks))
             PlanTask(item, json);
@@ -63,10 +63,9 @@ internal sealed class SetTasks
             _plan.Report.Add(ChangeOf(item, task));
         }
 
-        return _planner.RefuseGrowth(
-            changed.Sum(static one => one.Task.GrowthBytes)
+        return changed.Sum(static one => one.Task.GrowthBytes)
             + _plan.Batch.Steps.Sum(step => step.SetCalendar is { } calendar
-                && _state.Calendars.Find(calendar.Name) is null ? calendar.CalculateSize() : 0));
+                && _state.Calendars.Find(calendar.Name) is null ? StoredCalendar.BytesOf(calendar) : 0);
     }
 
     /// <summary>Logs the warnings that tasks have got. Call this after the batch was applied.</summary>

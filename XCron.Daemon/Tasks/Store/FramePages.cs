@@ -272,7 +272,9 @@ internal sealed record LargeTask(TaskRecord Record, int FrameBytes)
     /// <summary>About what a record or an open run takes as objects, in addition to its content.</summary>
     private const int ObjectBytes = 256;
 
-    public int MemoryBytes => FrameBytes + (ObjectBytes * (1 + (Record.Runs?.Count ?? 0)));
+    /// <summary>Texts take up to twice as much as in the frame.</summary>
+    public int MemoryBytes { get; } =
+        Math.Max(FrameBytes, Record.EstimateBytes()) + (ObjectBytes * (1 + (Record.Runs?.Count ?? 0)));
 }
 
 /// <summary>An array of frames, which is reused when it is no longer retained.</summary>

@@ -1,3 +1,4 @@
+using System.Text;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Tasks.Store;
@@ -16,29 +17,66 @@ internal static class TaskGrowth
     private const int Token = 18;
     private const int AfterRun = 36;
 
-    /// <summary>An entry among the tasks of a calendar, in a set that doubles when it is full.</summary>
-    private const int CalendarEntry = 40;
+    /// <summary>An entry among the tasks of a calendar or a set, in a table that doubles when it is full.</summary>
+    private const int TableEntry = 40;
 
-    public static long Of(TaskRecord record) =>
-        Of(
-            EncodedDefinition.TypeOf(record.Definition),
-            record.Definition,
-            record.History?.Last is not null,
-            record.History?.Earlier.Length ?? 0,
-            record.IsFollower)
-        + (record.Plan is null ? 0 : CalendarEntry);
+    /// <summary>The fields of a new record beside its definition, and its entries in the indexes.</summary>
+    private const int NewRecord = 64;
 
-    public static long OfNew(TaskType type, ReadOnlySpan<byte> definition) =>
-        Of(type, definition, hasRun: false, earlierBytes: 0, isFollower: false);
-
-    private static long Of(TaskType type, ReadOnlySpan<byte> definition, bool hasRun, int earlierBytes, bool isFollower)
+    public static long Of(TaskRecord record)
     {
-        var first = Timer + (hasRun ? 0 : FirstRun);
-        if (type != TaskType.Periodic)
-            return first;
+        var bytes = Timer + (record.LastRun is null ? FirstRun : 0L) + (record.Plan is null ? 0 : TableEntry);
+
+        // If the worker fails or goes silent, its last message is stored with the failed attempt too.
+        foreach (var run in record.Runs is null ? [] : record.Runs.AsSpan())
+            bytes += run.IsWithWorker ? Encoding.UTF8.GetByteCount(run.Job!.Message) : 0;
+
+        // A run with a long error must not use up what is reserved for the runs after it.
+        var earlierRuns = Math.Max(0, record.RunCount + record.MissedCount - 1);
+        var earlierBytes = record.History?.Earlier.Length ?? 0;
+        return bytes + OfPeriodic(record.Definition, record.IsFollower, earlierRuns, earlierBytes);
+    }
+
+    /// <summary>For a task that <see cref="TaskRecord.IsNew"/>.</summary>
+    public static long OfNew(ReadOnlySpan<byte> definition) =>
+        Timer + FirstRun + OfPeriodic(definition, isFollower: false, earlierRuns: 0, earlierBytes: 0);
+
+    /// <summary>About all the memory that a task with this definition will count for; 0 for an empty one.</summary>
+    public static long WithTask(ReadOnlySpan<byte> definition)
+    {
+        if (definition.IsEmpty)
+            return 0;
+        var isFollower = EncodedDefinition.TypeOf(definition) == TaskType.Periodic
+            && EncodedDefinition.AfterOf(definition) is not null;
+        return NewRecord + definition.Length + Timer + FirstRun
+            + OfPeriodic(definition, isFollower, earlierRuns: 0, earlierBytes: 0);
+    }
+
+    /// <summary>About how much more memory a task counts for with a new definition. It can be negative.</summary>
+    /// <param name="before">The task, or null if it is new.</param>
+    /// <param name="definition">Empty if the task is deleted.</param>
+    public static long OfChange(TaskRecord? before, ReadOnlySpan<byte> definition)
+    {
+        var bytes = WithTask(definition) - WithTask(before?.Definition);
+        if (before?.Runs is null || definition.IsEmpty)
+            return bytes;
+
+        // Each run that has begun keeps the old body beside the new one.
+        var body = EncodedDefinition.BodyOf(before.Definition);
+        foreach (var run in body.SequenceEqual(EncodedDefinition.BodyOf(definition)) ? [] : before.Runs.AsSpan())
+            bytes += run is { Body: null, IsUntouched: false } ? body.Length : 0;
+        return bytes;
+    }
+
+    private static long OfPeriodic(ReadOnlySpan<byte> definition, bool isFollower, long earlierRuns, int earlierBytes)
+    {
+        if (EncodedDefinition.TypeOf(definition) != TaskType.Periodic)
+            return 0;
 
         // Twice the size, because a task that changes often has old frames that are not removed yet.
         var run = EarlierRun + (EncodedDefinition.IsAsync(definition) ? Token : 0) + (isFollower ? AfterRun : 0);
-        return first + (2 * Math.Max(0, ((EncodedDefinition.KeptRunsOf(definition) - 1) * run) - earlierBytes));
+        var room = EncodedDefinition.KeptRunsOf(definition) - 1;
+        var usedBytes = Math.Min(earlierBytes, Math.Min(earlierRuns, room) * run);
+        return (2 * ((room * run) - usedBytes)) + (EncodedDefinition.SetOf(definition).IsEmpty ? 0 : TableEntry);
     }
 }

@@ -1,0 +1,106 @@
+using System.Text;
+using XCron.Daemon.Tasks;
+
+namespace XCron.Daemon.Tests.Api;
+
+/// <summary>No call takes more task memory than there is, and what fits into a node can be restored into it.</summary>
+internal sealed class MemoryReservationTests
+{
+    private const long Limit = 8_000_000;
+
+    /// <summary>The pages of the store, and one task or one entry of an import.</summary>
+    private const long Tolerance = 2_000_000;
+
+    private const string Large = """
+        {"type": 1, "format": "@daily", "keep_runs": 2000, "callback": {"url": "http://a.test"}}
+        """;
+
+    [Test]
+    public async Task One_createTasks_takes_only_the_tasks_that_fit()
+    {
+        var (state, host) = NewHost();
+
+        var answer = await host.PostAsync(
+            "/xcron/createTasks", $$"""{"tasks": [{{string.Join(',', Enumerable.Repeat(Large, 1000))}}]}""");
+
+        var codes = answer.Data.GetProperty("results").EnumerateArray().Select(static one => one.GetProperty("code"));
+        Assert.That(codes.Select(static code => code.GetInt32()).Distinct(), Is.EqualTo([0, 1051]));
+        AssertFull(state, host);
+    }
+
+    [Test]
+    public async Task Concurrent_calls_do_not_take_the_same_memory([Values("createTask", "updateTask")] string call)
+    {
+        var (state, host) = NewHost();
+        var small = Large.Replace("\"keep_runs\": 2000", "\"name\": \"#\"");
+        var body = call == "createTask" ? Large : """{"name": "#", "keep_runs": 2000}""";
+        for (var number = 0; number < 200; number++)
+            await host.PostAsync("/xcron/createTask", small.Replace("#", $"{number}"));
+        host.Replica.Gate = new TaskCompletionSource();
+
+        var calls = Enumerable.Range(0, 200)
+            .Select(number => host.PostAsync($"/xcron/{call}", body.Replace("#", $"{number}"))).ToArray();
+        host.Replica.Gate.SetResult();
+
+        Assert.That((await Task.WhenAll(calls)).Select(static one => one.Code).Distinct(), Is.EqualTo([0, 1051]));
+        AssertFull(state, host);
+    }
+
+    [Test]
+    public async Task An_import_stops_at_the_limit_however_much_its_tasks_reserve()
+    {
+        var (state, host) = NewHost();
+        var lines = Enumerable.Range(1, 256).Select(static id => $$"""{"task_id": "{{id}}", "task": {{Large}} }""");
+
+        var answer = await host.PostAsync("/xcron/import", string.Join('\n', lines));
+
+        Assert.That(answer.Code, Is.EqualTo(1051));
+        AssertFull(state, host);
+    }
+
+    [TestCase("fan-out", 100_000)]
+    [TestCase("chain", 0)]
+    [TestCase("queue", 0)]
+    public async Task The_backup_of_a_full_node_fits_into_an_equal_one(string shape, int bodyBytes)
+    {
+        var ((state, host), (restored, other)) = (NewHost(), NewHost());
+        await host.PostAsync("/xcron/setQueue", """{"name": "bank", "max_concurrent": 1}""");
+        for (var (number, code) = (0, 0); code == 0; number++)
+        {
+            var format = number == 0 || shape == "queue" ? "@daily" : $"@after t{(shape == "chain" ? number - 1 : 0)}";
+            code = (await host.PostAsync("/xcron/createTask", $$"""
+                {"type": 1, "name": "t{{number}}", "format": "{{format}}", "queue": "bank",
+                 "callback": {"url": "http://a.test", "body": ["{{new string('a', bodyBytes)}}"]} }
+                """)).Code;
+        }
+
+        var backup = await BackupAsync(host);
+        var dry = await other.PostAsync("/xcron/import?dry_run=true", backup);
+        var real = await other.PostAsync("/xcron/import", backup);
+
+        Assert.That((dry.Code, real.Code), Is.EqualTo((0, 0)), dry.Text + real.Text);
+        Assert.That(restored.Counters.Scheduled, Is.EqualTo(state.Counters.Scheduled));
+        Assert.That(restored.Unlinked.Count, Is.Zero);
+        AssertFull(restored, other);
+    }
+
+    private static (SchedulerState, ApiHost) NewHost()
+    {
+        var state = ApiHost.NewState();
+        return (state, new ApiHost(state: state) { MaxTaskBytes = Limit });
+    }
+
+    private static void AssertFull(SchedulerState state, ApiHost host)
+    {
+        Assert.That(state.TaskBytes, Is.InRange(Limit - Tolerance, Limit + Tolerance));
+        Assert.That(host.Services.Reserved.Bytes, Is.Zero);
+    }
+
+    private static async Task<string> BackupAsync(ApiHost host)
+    {
+        var context = ApiHost.Request("GET", "/xcron/backup");
+        await host.Endpoints.HandleAsync(context);
+        await context.Response.CompleteAsync();
+        return Encoding.UTF8.GetString(((MemoryStream)context.Response.Body).ToArray());
+    }
+}
