@@ -387,41 +387,6 @@ internal sealed class CallbackSenderTests
     }
 
     [Test]
-    public async Task An_endless_answer_is_cut_off_and_its_status_counts(CancellationToken token)
-    {
-        var written = 0L;
-        var serving = _target.ServeAsync(
-            2,
-            async (stream, cancellation) =>
-            {
-                var chunk = new byte[16 * 1024];
-                await stream.WriteAsync(Encoding.Latin1.GetBytes("HTTP/1.1 200 OK\r\n\r\n"), cancellation);
-                try
-                {
-                    while (true)
-                    {
-                        await stream.WriteAsync(chunk, cancellation);
-                        written += chunk.Length;
-                    }
-                }
-                catch (IOException)
-                {
-                    // Cut off, as it should be.
-                }
-            },
-            token);
-
-        var answer = await SendAsync(Definitions.OneShot(_target.Url), token);
-
-        await serving;
-        using (Assert.EnterMultipleScope())
-        {
-            Assert.That(answer.IsOk, Is.True);
-            Assert.That(written, Is.LessThan(64 * 1024 * 1024), "more only fills the sockets' buffers");
-        }
-    }
-
-    [Test]
     public async Task A_silent_target_times_out(CancellationToken token)
     {
         var definition = Definitions.OneShot(_target.Url);

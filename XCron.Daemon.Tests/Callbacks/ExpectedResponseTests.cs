@@ -1,3 +1,4 @@
+using System.IO.Compression;
 using System.Net.Sockets;
 using System.Text;
 using Google.Protobuf;
@@ -62,6 +63,10 @@ internal sealed class ExpectedResponseTests
     [TestCase("Transfer-Encoding: chunked\r\n\r\n2\r\n{\"\r\n", "is cut off")]
     [TestCase("\r\n{\"code\":", "is cut off")]
     [TestCase("Content-Encoding: gzip\r\n\r\nx", "is compressed")]
+    [TestCase("Content-Encoding: X-Gzip\r\n\r\nnot packed", "is compressed")]
+    [TestCase("Content-Encoding: br\r\n\r\n\u00FF\u00FF\u00FF", "is compressed")]
+    [TestCase("Content-Encoding: ZSTD\r\n\r\n(\u00B5/\u00FD", "is compressed")]
+    [TestCase("Content-Encoding: compress, gzip\r\n\r\nx", "is compressed")]
     [TestCase("\r\n{\"code\":1e99999999999}", "has a value that cannot be compared")]
     public async Task A_body_that_cannot_be_judged_ends_the_run(string rest, string why, CancellationToken token)
     {
@@ -81,6 +86,48 @@ internal sealed class ExpectedResponseTests
         Assert.That(longer.Error, Does.StartWith("may have been sent: the response has more than 65536 bytes"));
     }
 
+    [TestCase("Content-Encoding: gzip", "gzip")]
+    [TestCase("Content-Encoding: GZIP", "gzip")]
+    [TestCase("content-encoding: x-gzip", "gzip")]
+    [TestCase("Content-Encoding: Deflate", "zlib")]
+    [TestCase("Content-Encoding: deflate", "raw")]
+    [TestCase("Content-Encoding: BR", "br")]
+    [TestCase("Content-Encoding: identity, deflate ,, br", "zlib br")]
+    [TestCase("Content-Encoding: br\r\nContent-Encoding: gzip", "br gzip")]
+    [TestCase("Content-Encoding: br\r\nTransfer-Encoding: gzip", "br gzip")]
+    [TestCase("X-Lost: the header", "gzip")]
+    [TestCase("Content-Encoding: Identity", "")]
+    [TestCase("Content-Encoding: UTF-8", "")]
+    [TestCase("Content-Encoding: binary", "")]
+    public async Task A_body_is_judged_and_shown_as_it_was_before_its_codings(
+        string headers, string formats, CancellationToken token)
+    {
+        var right = await AnswerAsync(Zero, $"200 OK\r\n{headers}\r\n\r\n{Pack(Zero, formats)}", token);
+        var wrong = await AnswerAsync(Zero, $"200 OK\r\n{headers}\r\n\r\n{Pack("""{"code":7}""", formats)}", token);
+        var failed = await AnswerAsync(Zero, $"500 Oops\r\n{headers}\r\n\r\n{Pack("no stock", formats)}", token);
+
+        using (Assert.EnterMultipleScope())
+        {
+            Assert.That(right, Is.EqualTo(new CallbackAnswer { IsOk = true, HttpStatus = 200 }));
+            Assert.That((wrong.Error, wrong.IsFinal), Is.EqualTo(("code is 7; expected 0", false)));
+            Assert.That(failed.Text, Is.EqualTo("no stock"));
+        }
+    }
+
+    [TestCase(1_000_000, 0, "has more than 65536 bytes")]
+    [TestCase(0, 14, "is cut off")]
+    public async Task A_packed_body_that_is_too_large_or_incomplete_ends_the_run(
+        int width, int lostBytes, string why, CancellationToken token)
+    {
+        var body = Pack(Zero.PadLeft(width), "gzip")[..^lostBytes];
+
+        var answer = await AnswerAsync(
+            Zero, $"200 OK\r\nContent-Encoding: gzip\r\nContent-Length: {body.Length}\r\n\r\n{body}", token);
+
+        Assert.That(answer.Error, Does.StartWith($"may have been sent: the response {why}"));
+        Assert.That(answer.IsFinal);
+    }
+
     [TestCase(29_000, true)]
     [TestCase(30_000, false)]
     public async Task The_body_has_the_whole_timeout_to_come(long lateMs, bool isOk, CancellationToken token)
@@ -97,6 +144,29 @@ internal sealed class ExpectedResponseTests
             token);
 
         Assert.That(answer.IsOk, Is.EqualTo(isOk), answer.Error);
+    }
+
+    /// <summary>Returns the packed bytes, one character for each.</summary>
+    private static string Pack(string text, string formats)
+    {
+        foreach (var format in formats.Split(' ', StringSplitOptions.RemoveEmptyEntries))
+        {
+            using var packed = new MemoryStream();
+            using (Stream stream = format switch
+            {
+                "gzip" => new GZipStream(packed, CompressionMode.Compress),
+                "zlib" => new ZLibStream(packed, CompressionMode.Compress),
+                "raw" => new DeflateStream(packed, CompressionMode.Compress),
+                _ => new BrotliStream(packed, CompressionMode.Compress),
+            })
+            {
+                stream.Write(Encoding.Latin1.GetBytes(text));
+            }
+
+            text = Encoding.Latin1.GetString(packed.ToArray());
+        }
+
+        return text;
     }
 
     private Task<CallbackAnswer> AnswerAsync(string expect, string response, CancellationToken token) => AnswerAsync(

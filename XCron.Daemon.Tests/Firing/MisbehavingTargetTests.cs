@@ -141,19 +141,41 @@ internal sealed class MisbehavingTargetTests
         Assert.That(answer, Is.EqualTo(new CallbackAnswer { IsOk = true, HttpStatus = 200 }));
     }
 
-    [Test]
-    public async Task A_reset_in_the_body_leaves_what_the_status_said(CancellationToken token)
+    [TestCase("Content-Length: 1000\r\n\r\nhalf", true)]
+    [TestCase("Content-Length: 1000\r\n\r\nhalf", false)]
+    [TestCase("Transfer-Encoding: chunked\r\n\r\n4\r\nhalf\r\n", false)]
+    [TestCase("Transfer-Encoding: chunked\r\n\r\nno chunk\r\n", false)]
+    [TestCase("\r\nhalf", true)]
+    public async Task A_2xx_that_breaks_off_is_in_doubt_and_not_retried(
+        string rest, bool isReset, CancellationToken token)
     {
         var answer = await AnswerAsync(
             async (stream, cancellation) =>
             {
-                await WriteAsync(stream, "HTTP/1.1 200 OK\r\nContent-Length: 1000\r\n\r\nhalf", cancellation);
-                await _clock.TimerWithinAsync(CallbackSender.DrainMs).WaitAsync(cancellation);
-                Reset(stream);
+                await WriteAsync(stream, $"HTTP/1.1 200 OK\r\n{rest}", cancellation);
+                if (isReset)
+                    Reset(stream);
             },
             token);
 
-        Assert.That(answer, Is.EqualTo(new CallbackAnswer { IsOk = true, HttpStatus = 200 }));
+        Assert.That(answer, Is.EqualTo(new CallbackAnswer
+        {
+            IsOk = false,
+            IsFinal = true,
+            HttpStatus = 200,
+            Error = "may have been sent: the connection broke before the end of the response; not sent again",
+        }));
+    }
+
+    [Test]
+    public async Task A_failure_that_breaks_off_stays_what_its_status_said(CancellationToken token)
+    {
+        var answer = await AnswerAsync(
+            (stream, stop) => WriteAsync(stream, "HTTP/1.1 500 Oops\r\nContent-Length: 1000\r\n\r\nhalf", stop), token);
+
+        Assert.That(
+            answer,
+            Is.EqualTo(new CallbackAnswer { IsOk = false, HttpStatus = 500, Error = "HTTP 500", Text = "half" }));
     }
 
     [TestCase("HTTP/1.1 200 OK\r\nX: ", "a", "the response headers are too long")]
@@ -178,11 +200,9 @@ internal sealed class MisbehavingTargetTests
         Assert.That(written, Is.LessThan(SocketBufferBytes));
     }
 
-    [TestCase("Transfer-Encoding: chunked\r\n\r\n", "1\r\nx\r\n")]
     [TestCase("Transfer-Encoding: chunked\r\n\r\n1;", "extension")]
     [TestCase("Transfer-Encoding: chunked\r\n\r\n0\r\n", "X-Trailer: 1\r\n")]
-    [TestCase("Content-Length: 99999999999\r\n\r\n", "x")]
-    public async Task A_body_without_an_end_is_cut_off_and_the_status_counts(
+    public async Task Framing_without_an_end_is_cut_off_and_the_status_counts(
         string framing, string repeated, CancellationToken token)
     {
         var written = 0L;
@@ -194,10 +214,7 @@ internal sealed class MisbehavingTargetTests
             },
             token);
 
-        Assert.That(
-            answer with { Text = "" },
-            Is.EqualTo(new CallbackAnswer { IsOk = false, HttpStatus = 500, Error = "HTTP 500" }));
-        Assert.That(answer.Text, Is.Empty.Or.EqualTo(new string('x', 1024)), "the first KiB of what there was");
+        Assert.That(answer, Is.EqualTo(new CallbackAnswer { IsOk = false, HttpStatus = 500, Error = "HTTP 500" }));
         Assert.That(written, Is.LessThan(SocketBufferBytes));
     }
 
@@ -215,23 +232,29 @@ internal sealed class MisbehavingTargetTests
         Assert.That(answer, Is.EqualTo(RawTarget.NoResponse("timed out after 1.5 s", "timeout")));
     }
 
-    [Test]
-    public async Task A_body_that_drips_is_not_waited_for(CancellationToken token)
+    [TestCase(200, "Transfer-Encoding: chunked\r\n\r\n", "400\r\nLINE\r\n")]
+    [TestCase(200, "\r\n", "LINE")]
+    [TestCase(500, "Content-Length: 99999999999\r\n\r\n", "LINE")]
+    public async Task A_body_without_an_end_is_read_until_the_timeout_and_the_status_counts(
+        int status, string framing, string repeated, CancellationToken token)
     {
-        var startMs = _clock.NowMs;
+        var line = new string('x', 1024);
+        var piece = string.Concat(Enumerable.Repeat(repeated.Replace("LINE", line), 1024));
         var answer = await AnswerAsync(
             async (stream, cancellation) =>
             {
-                await WriteAsync(stream, "HTTP/1.1 200 OK\r\nContent-Length: 1000\r\n\r\n", cancellation);
-                await _clock.TimerWithinAsync(CallbackSender.DrainMs).WaitAsync(cancellation);
-                _clock.Advance(CallbackSender.DrainMs);
-                await WriteUntilClosedAsync(stream, "x", cancellation);
+                // The sockets cannot hold so much, so the sender has the headers and is reading.
+                await WriteAsync(stream, $"HTTP/1.1 {status} Said\r\n{framing}", cancellation);
+                for (var written = 0L; written <= SocketBufferBytes; written += piece.Length)
+                    await WriteAsync(stream, piece, cancellation);
+                _clock.Advance(TimeoutMs);
+                await WriteUntilClosedAsync(stream, piece, cancellation);
             },
-            token,
-            timeoutMs: 1_800_000);
+            token);
 
-        Assert.That(answer, Is.EqualTo(new CallbackAnswer { IsOk = true, HttpStatus = 200 }));
-        Assert.That(_clock.NowMs - startMs, Is.EqualTo(CallbackSender.DrainMs));
+        Assert.That(
+            (answer.IsOk, answer.HttpStatus, answer.IsFinal, answer.HasHungUp, answer.Text),
+            Is.EqualTo((status == 200, status, false, true, status == 200 ? "" : line)));
     }
 
     [TestCase("HTTP/1.1 100 Continue\r\n\r\n")]
@@ -320,10 +343,10 @@ internal sealed class MisbehavingTargetTests
     }
 
     private async Task<CallbackAnswer> AnswerAsync(
-        Func<NetworkStream, CancellationToken, Task> answer, CancellationToken token, long timeoutMs = TimeoutMs)
+        Func<NetworkStream, CancellationToken, Task> answer, CancellationToken token)
     {
         var serving = _target.ServeAsync(2, answer, token);
-        var received = await SendAsync(_target.Url, timeoutMs, token);
+        var received = await SendAsync(_target.Url, TimeoutMs, token);
         await serving;
         return received;
     }

@@ -66,6 +66,9 @@ internal sealed class JobWorld : IDisposable
     /// <summary>The status for a call, or null if its response is lost. By default 202.</summary>
     public Func<Call, Task<HttpStatusCode?>> Respond { get; set; } = Always(HttpStatusCode.Accepted);
 
+    /// <summary>The body of the response to a call.</summary>
+    public Func<Call, HttpContent> Content { get; set; } = static call => new StringContent($"I got {call.Token}");
+
     public static Func<Call, Task<HttpStatusCode?>> Always(HttpStatusCode? status) => _ => Task.FromResult(status);
 
     public Task<ApiAnswer> PostAsync(string call, string body) => SendAsync("POST", call, body);
@@ -194,7 +197,7 @@ internal sealed class JobWorld : IDisposable
         };
         Calls.Add(call);
         return await Respond(call) is { } status
-            ? new HttpResponseMessage(status) { Content = new StringContent($"I got {call.Token}") }
+            ? new HttpResponseMessage(status) { Content = Content(call) }
             : throw new HttpRequestException(HttpRequestError.ResponseEnded);
 
         string? HeaderOf(string name) =>

@@ -39,4 +39,20 @@ internal sealed record CallbackAnswer
 
     /// <summary>The node was stopping and aborted the attempt. The outcome is unknown and not recorded.</summary>
     public bool IsCutOff { get; init; }
+
+    /// <summary>
+    /// The response was still open at the timeout, so xcron closed the connection. That may have ended the work of the
+    /// service, even if the attempt counts as a success.
+    /// </summary>
+    public bool HasHungUp { get; init; }
+
+    /// <summary>
+    /// For the 202 of a long job, which counts before its response has ended: the reading of the rest. It never fails,
+    /// and the caller awaits it after it has passed on the result. Otherwise null.
+    /// </summary>
+    public Task? Rest { get; init; }
+
+    /// <summary>The service has answered with 2xx and may have done the work, so the run is not retried.</summary>
+    public CallbackAnswer InDoubt(string why) =>
+        this with { IsOk = false, IsFinal = true, Error = $"may have been sent: {why}; not sent again" };
 }

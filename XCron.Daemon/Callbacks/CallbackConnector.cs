@@ -12,9 +12,6 @@ namespace XCron.Daemon.Callbacks;
 internal sealed class CallbackConnector(
     CallbackRules rules, NameLookups names, CallbackTls tls, CallbackProxy? proxy, TimeProvider time)
 {
-    /// <summary>If a name has several addresses, tries the next one after this time.</summary>
-    private static readonly TimeSpan OneOfSeveral = TimeSpan.FromSeconds(2);
-
     /// <summary>How long to wait for the address of a host behind the proxy. Often, only the proxy knows it.</summary>
     private static readonly TimeSpan LookBehindProxy = TimeSpan.FromSeconds(1);
 
@@ -111,29 +108,11 @@ internal sealed class CallbackConnector(
                 ? $"host {endPoint.Host} has no address"
                 : $"address {addresses[0]} is not allowed");
 
-        for (var i = 0; i < allowed.Length - 1; i++)
-        {
-            using var patience = new CancellationTokenSource(OneOfSeveral, time);
-            using var linked = CancellationTokenSource.CreateLinkedTokenSource(patience.Token, cancellationToken);
-            try
-            {
-                return await ConnectAsync(allowed[i], endPoint.Port, linked.Token);
-            }
-            catch (SocketException)
-            {
-                // The next address may work. The error of the last one is reported.
-            }
-            catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
-            {
-                // Silent; likewise.
-            }
-        }
-
-        return await ConnectAsync(allowed[^1], endPoint.Port, cancellationToken);
+        return await AddressRace.RunAsync(
+            allowed, (address, token) => ConnectAsync(address, endPoint.Port, token), time, cancellationToken);
     }
 
-    private async ValueTask<Stream> ConnectAsync(
-        IPAddress address, int port, CancellationToken cancellationToken)
+    private async Task<Stream> ConnectAsync(IPAddress address, int port, CancellationToken cancellationToken)
     {
         var socket = new Socket(address.AddressFamily, SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
         try

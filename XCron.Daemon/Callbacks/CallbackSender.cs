@@ -6,18 +6,13 @@ using XCron.Proto.Tasks;
 namespace XCron.Daemon.Callbacks;
 
 /// <summary>
-/// Sends attempts over HTTP/1.1 and evaluates the responses. Never throws because of the behaviour of a target.
+/// Sends attempts over HTTP/1.1 and evaluates the responses. Never throws because of the behaviour of a target. Reads
+/// each response to its end, because many servers end a script when its client hangs up.
 /// </summary>
 internal sealed class CallbackSender(
     HttpMessageHandler handler, SenderOptions options, TimeProvider time, ILogger logger)
     : IDisposable
 {
-    /// <summary>
-    /// How long to wait for the rest of a response. The status already decides the outcome, so it is better to record
-    /// the result soon.
-    /// </summary>
-    public const long DrainMs = 1000;
-
     private readonly HttpMessageInvoker _invoker = new(handler, disposeHandler: true);
 
     private readonly LogThrottle _warnings = new(time);
@@ -91,25 +86,16 @@ internal sealed class CallbackSender(
         try
         {
             using var request = build(time.GetUtcNow().ToUnixTimeMilliseconds());
-            using var response = await _invoker.SendAsync(request, attempt.Token);
+            var response = await _invoker.SendAsync(request, attempt.Token);
             var answer = Judge(request, response);
-            var isAccepted = response.StatusCode == HttpStatusCode.Accepted && record?.Run!.Job is { IsRevoked: false };
-            if (answer.IsOk && !isAccepted && definition is { Expect.IsEmpty: false })
+            if (response.StatusCode == HttpStatusCode.Accepted && record?.Run!.Job is { IsRevoked: false })
             {
-                var whole = await ResponseBody.ReadAsync(response, ResponseBody.MaxBytes, attempt.Token);
-                if (whole.WhyUnknown is not null)
-                    stopping.ThrowIfCancellationRequested();
-                answer = ExpectedResponse.Judge(answer, whole, definition);
-                return answer.IsOk && !keepsText
-                    ? answer
-                    : answer with { Text = whole.Show(), IsFinal = answer.IsFinal || IsNoRetry(response) };
+                var leftMs = Math.Max(0, timeoutMs - (long)time.GetElapsedTime(started).TotalMilliseconds);
+                return answer with { Rest = DiscardAsync(response, leftMs, stopping) };
             }
 
-            var leftMs = timeoutMs - (long)time.GetElapsedTime(started).TotalMilliseconds;
-            attempt.CancelAfter(TimeSpan.FromMilliseconds(Math.Clamp(leftMs, 0, DrainMs)));
-            var keptBytes = keepsText || !answer.IsOk ? ResponseBody.MaxShownBytes : 0;
-            var text = (await ResponseBody.ReadAsync(response, keptBytes, attempt.Token)).Show();
-            return text.Length == 0 ? answer : answer with { Text = text };
+            using (response)
+                return await ReadAsync(answer, response, definition, keepsText, attempt.Token, stopping);
         }
         catch (OperationCanceledException) when (stopping.IsCancellationRequested)
         {
@@ -141,6 +127,45 @@ internal sealed class CallbackSender(
             logger.AttemptDefect(exception, record?.Id ?? default);
             return new CallbackAnswer { IsOk = false, Error = FailureText.Of(exception, options.ConnectTimeout) };
         }
+    }
+
+    /// <summary>Reads the body, and returns what becomes of the answer that the status alone would mean.</summary>
+    private static async ValueTask<CallbackAnswer> ReadAsync(
+        CallbackAnswer answer, HttpResponseMessage response, TaskDefinition? definition, bool keepsText,
+        CancellationToken attempt, CancellationToken stopping)
+    {
+        var isExpecting = answer.IsOk && definition is { Expect.IsEmpty: false };
+        var keptBytes = isExpecting ? ResponseBody.MaxBytes
+            : keepsText || !answer.IsOk ? ResponseBody.MaxShownBytes : 0;
+        var body = await ResponseBody.ReadAsync(response, keptBytes, attempt);
+        var isStopped = body.End == ResponseEnd.Abandoned && stopping.IsCancellationRequested;
+        if (isExpecting)
+        {
+            // Without its body, such a response has said nothing yet, so the next owner makes the attempt again.
+            if (isStopped)
+                throw new OperationCanceledException(stopping);
+            answer = ExpectedResponse.Judge(answer, body, definition!);
+            if (!answer.IsOk && IsNoRetry(response))
+                answer = answer with { IsFinal = true };
+        }
+        else if (answer.IsOk && definition is not null && (isStopped || body.End == ResponseEnd.Broken))
+        {
+            // Only for callbacks. An alert has arrived once its status says so.
+            var cause = isStopped ? "the node stopped" : "the connection broke";
+            answer = answer.InDoubt($"{cause} before the end of the response");
+        }
+
+        var text = keepsText || !answer.IsOk ? body.Show() : "";
+        var hasHungUp = body.End == ResponseEnd.Abandoned && !isStopped;
+        return text.Length > 0 || hasHungUp ? answer with { Text = text, HasHungUp = hasHungUp } : answer;
+    }
+
+    private async Task DiscardAsync(HttpResponseMessage response, long leftMs, CancellationToken stopping)
+    {
+        using var limit = new CancellationTokenSource(TimeSpan.FromMilliseconds(leftMs), time);
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(limit.Token, stopping);
+        using (response)
+            await ResponseBody.ReadAsync(response, maxKeptBytes: 0, either.Token);
     }
 
     private static T? CauseOf<T>(Exception? exception)

@@ -31,7 +31,9 @@ internal static class ExpectedResponse
         }
         catch (JsonException)
         {
-            return body.EndsWithConnection && IsBeginningOfJson(json)
+            if (body.HasUnknownCoding)
+                return InDoubt(answer, ResponseBody.Compressed);
+            return body.MayBeCut && IsBeginningOfJson(json)
                 ? InDoubt(answer, "is cut off")
                 : answer with { IsOk = false, Error = "the response is not JSON; expected the fields of expect" };
         }
@@ -42,13 +44,8 @@ internal static class ExpectedResponse
         }
     }
 
-    /// <summary>The service may have done the work, so the run is not retried.</summary>
-    private static CallbackAnswer InDoubt(CallbackAnswer answer, string why) => answer with
-    {
-        IsOk = false,
-        IsFinal = true,
-        Error = $"may have been sent: the response {why}, so expect cannot be checked; not sent again",
-    };
+    private static CallbackAnswer InDoubt(CallbackAnswer answer, string why) =>
+        answer.InDoubt($"the response {why}, so expect cannot be checked");
 
     /// <summary>Describes the first difference. Null if there is none.</summary>
     private static string? Difference(JsonElement found, JsonElement expected, string path, TaskDefinition definition)

@@ -8,18 +8,26 @@ namespace XCron.Daemon.Callbacks;
 /// <summary>What was read of the body of a response.</summary>
 internal sealed partial record ResponseBody
 {
-    /// <summary>How much is read, so that the connection can be reused. After that, it is closed.</summary>
+    /// <summary>How much is kept for callback.expect, before and after unpacking.</summary>
     public const int MaxBytes = 64 * 1024;
 
     /// <summary>How much is shown to users.</summary>
     public const int MaxShownBytes = 1024;
 
+    /// <summary>The <see cref="WhyUnknown"/> of a body that cannot be unpacked.</summary>
+    public const string Compressed = "is compressed in a form that xcron cannot read";
+
     private const int BufferBytes = 8 * 1024;
+
+    /// <summary>A fast target always has more bytes ready, and must not keep a thread to itself.</summary>
+    private const int MaxReadsInTurn = 128;
 
     private static readonly Encoding Utf8 = new UTF8Encoding(false, throwOnInvalidBytes: true);
     private static readonly ResponseBody Dropped = new();
 
-    /// <summary>The beginning that was kept.</summary>
+    public ResponseEnd End { get; init; }
+
+    /// <summary>The beginning that was kept, unpacked.</summary>
     public ReadOnlyMemory<byte> Bytes { get; init; }
 
     /// <summary>The header. If it has no charset, HTML and XML can declare theirs in the body.</summary>
@@ -28,49 +36,61 @@ internal sealed partial record ResponseBody
     /// <summary>Why <see cref="Bytes"/> is not the whole content, as a text after "the response". Or null.</summary>
     public string? WhyUnknown { get; init; }
 
-    /// <summary>Whether it has no length, so that a body that is cut off looks complete.</summary>
-    public bool EndsWithConnection { get; init; }
+    /// <summary>Whether a body that is cut off would look complete, for example because it has no length.</summary>
+    public bool MayBeCut { get; init; }
 
-    /// <summary>Reads to the end, or until an error, the cancellation or <see cref="MaxBytes"/>.</summary>
+    /// <summary>Whether <see cref="Bytes"/> may still be packed.</summary>
+    public bool HasUnknownCoding { get; init; }
+
+    /// <summary>Reads to the end, or until an error or the cancellation. Keeps only the beginning.</summary>
     public static async ValueTask<ResponseBody> ReadAsync(
         HttpResponseMessage response, int maxKeptBytes, CancellationToken cancellationToken)
     {
         // Each further read overwrites what the buffer has behind the kept bytes.
         var buffer = ArrayPool<byte>.Shared.Rent(maxKeptBytes + BufferBytes);
-        var (keptBytes, totalBytes, isEnded) = (0, 0, false);
+        var (keptBytes, totalBytes, end) = (0, 0L, ResponseEnd.Complete);
         try
         {
             var stream = await response.Content.ReadAsStreamAsync(cancellationToken);
-            while (!isEnded && totalBytes <= MaxBytes)
+            for (var reads = 1L; ; reads++)
             {
                 var read = await stream.ReadAsync(buffer.AsMemory(keptBytes, BufferBytes), cancellationToken);
+                if (read == 0)
+                    break;
                 totalBytes += read;
-                keptBytes = Math.Min(maxKeptBytes, totalBytes);
-                isEnded = read == 0;
+                keptBytes = (int)Math.Min(maxKeptBytes, totalBytes);
+                if (reads % MaxReadsInTurn == 0)
+                    await Task.Yield();
             }
         }
         catch (Exception exception) when (exception is HttpRequestException or IOException
             or OperationCanceledException)
         {
             // The connection is closed with the response.
+            end = cancellationToken.IsCancellationRequested ? ResponseEnd.Abandoned : ResponseEnd.Broken;
         }
 
-        var headers = response.Content.Headers;
-        var body = maxKeptBytes == 0 ? Dropped : new ResponseBody
-        {
-            Bytes = buffer.AsSpan(0, keptBytes).ToArray(),
-            ContentType = headers.NonValidated.TryGetValues("Content-Type", out var type) ? type.ToString() : "",
-            WhyUnknown = totalBytes > keptBytes ? $"has more than {maxKeptBytes} bytes"
-                : !isEnded ? "is cut off"
-                : headers.ContentEncoding.Any(static name => name is "gzip" or "deflate" or "br" or "zstd")
-                    ? "is compressed"
-                    : null,
-            EndsWithConnection = response.StatusCode != HttpStatusCode.NoContent
-                && !headers.NonValidated.Contains("Content-Length") && response.Headers.TransferEncodingChunked != true,
-        };
+        var kept = buffer.AsSpan(0, keptBytes).ToArray();
         ArrayPool<byte>.Shared.Return(buffer);
-        return body;
+        if (maxKeptBytes == 0)
+            return end == ResponseEnd.Complete ? Dropped : new ResponseBody { End = end };
+
+        var headers = response.Content.Headers.NonValidated;
+        var body = new ResponseBody
+        {
+            End = end,
+            Bytes = kept,
+            ContentType = headers.TryGetValues("Content-Type", out var type) ? type.ToString() : "",
+            WhyUnknown = totalBytes > keptBytes ? TooLarge(maxKeptBytes)
+                : end == ResponseEnd.Complete ? null : "is cut off",
+            MayBeCut = response.StatusCode != HttpStatusCode.NoContent
+                && !headers.Contains("Content-Length") && response.Headers.TransferEncodingChunked != true,
+        };
+        return ContentCodings.Undo(body, response, maxKeptBytes);
     }
+
+    /// <summary>The <see cref="WhyUnknown"/> of a body of which only the beginning was kept.</summary>
+    public static string TooLarge(int maxBytes) => $"has more than {maxBytes} bytes";
 
     /// <summary>
     /// The beginning, to show to users. Empty if it is not text: invalid, or with control characters other than tabs
@@ -139,4 +159,16 @@ internal sealed partial record ResponseBody
 
     [GeneratedRegex(@"[\p{Cc}-[\t\n\r]]")]
     private static partial Regex Control();
+}
+
+/// <summary>How the reading of a response has ended.</summary>
+internal enum ResponseEnd
+{
+    Complete,
+
+    /// <summary>The connection broke, or the body was not valid HTTP.</summary>
+    Broken,
+
+    /// <summary>xcron stopped reading while the response was still open.</summary>
+    Abandoned,
 }

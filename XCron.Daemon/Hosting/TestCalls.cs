@@ -32,5 +32,8 @@ internal sealed class TestCalls(FiringStation firing, AlertStation alerts, TimeP
     }
 
     private CallbackTest TestOf(CallbackAnswer answer, long started) =>
-        new(answer.IsOk, answer.HttpStatus, answer.Error, time.GetElapsedTime(started), answer.Text);
+        new(answer.IsOk, answer.HttpStatus, answer.Error, time.GetElapsedTime(started), answer.Text)
+        {
+            HasHungUp = answer.HasHungUp,
+        };
 }

@@ -74,6 +74,9 @@ internal sealed class TestCallbackEndpoint(ApiServices services, TaskValidator v
 /// <param name="Answer">The beginning of the response body, if it is text.</param>
 internal sealed record CallbackTest(bool IsOk, int HttpStatus, string Error, TimeSpan Duration, string Answer)
 {
+    /// <summary>Whether the response was still open at the timeout.</summary>
+    public bool HasHungUp { get; init; }
+
     public CallbackTestResponse ToResponse() => new()
     {
         Status = IsOk ? "ok" : "failed",
@@ -81,5 +84,8 @@ internal sealed record CallbackTest(bool IsOk, int HttpStatus, string Error, Tim
         Error = ResponseValue.OrNull(Error),
         Duration = ResponseValue.Seconds((long)Duration.TotalMilliseconds),
         Answer = ResponseValue.OrNull(Answer),
+        Warning = HasHungUp
+            ? "xcron hung up, because the response was still open at the timeout; this may have ended the work"
+            : null,
     };
 }

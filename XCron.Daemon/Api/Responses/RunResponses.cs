@@ -155,6 +155,9 @@ internal record CallbackTestResponse
 
     [Description("The beginning of the response body, if it is text.")]
     public required string? Answer { get; init; }
+
+    [Description("Only if xcron hung up, because the response was still open at the timeout.")]
+    public string? Warning { get; init; }
 }
 
 internal sealed record ReportResponse

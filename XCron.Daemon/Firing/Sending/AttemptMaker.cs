@@ -23,6 +23,10 @@ internal sealed class AttemptMaker(
         var permit = new SendPermit(ticket, check, time);
         var outcome = await permit.AcquireAsync(stopping) ?? await CallAsync(permit, stopping);
         await SettleAsync(permit, outcome, stopping);
+
+        // The job is accepted, but its connection counts towards the limits of its target until the response ends.
+        if (outcome is SendOutcome.Made { Answer.Rest: { } rest })
+            await rest;
         return outcome;
     }
 
