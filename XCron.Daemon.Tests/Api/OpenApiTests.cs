@@ -66,7 +66,7 @@ internal sealed class OpenApiTests
             [1001, 1002, 1003, 1005, 1010, 1011, 1020, 1040, 1041, 1050, 1051, 1052]),
         ("runTask", "post", "task_id name scheduled_time again", [1030, 1040, 1041, 1050, 1051, 1052]),
         ("listRuns", "get", "task_id name status url_prefix since until queue limit cursor consistency", [1030, 1050]),
-        ("runFailed", "post", "since until url_prefix queue error run_ids", [1041, 1050, 1051, 1052]),
+        ("runFailed", "post", "since until url_prefix queue error run_ids set", [1041, 1050, 1051, 1052]),
         ("reportRun", "post", "token! status! progress message retry", [1030, 1040, 1041, 1050, 1051, 1052]),
         ("cancelRun", "post", "run_id!", [1030, 1040, 1041, 1050, 1051, 1052]),
         ("setQueue", "post", "name! max_concurrent max_per_second paused", [1040, 1041, 1050, 1051, 1052]),

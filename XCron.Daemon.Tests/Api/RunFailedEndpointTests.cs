@@ -61,6 +61,23 @@ internal sealed class RunFailedEndpointTests
     }
 
     [Test]
+    public async Task A_set_selects_the_runs_of_its_tasks_and_no_others()
+    {
+        foreach (var name in (string[])["member", "stranger", "loner", "gone"])
+            await FailAsync(name, "http://a.test/x", "pay", times: 2);
+        await _host.PostAsync("/xcron/updateTask", """{"name":"member","set":"night"}""");
+        await _host.PostAsync("/xcron/updateTask", """{"name":"stranger","set":"nightly"}""");
+        await _host.PostAsync("/xcron/deleteTask", """{"name":"gone"}""");
+
+        var elsewhere = await _host.PostAsync(Call, """{"set":"night","queue":"default"}""");
+        var answer = await _host.PostAsync(Call, """{"set":"night"}""");
+        var empty = await _host.PostAsync(Call, """{"set":""}""");
+
+        Assert.That((Counts(elsewhere), Counts(answer), empty.Code), Is.EqualTo(((0, 0, 0), (2, 0, 0), 1000)));
+        Assert.That(_state.FindByName("member")!.Runs!.Count, Is.EqualTo(2));
+    }
+
+    [Test]
     public async Task Wrong_run_ids_are_refused([Values("[]", "[\"a\"]", "[1]", "\"1-1\"")] string ids)
     {
         var answer = await _host.PostAsync(Call, $$"""{"run_ids":{{ids}}}""");
@@ -220,7 +237,7 @@ internal sealed class RunFailedEndpointTests
 
         Assert.That((none.Code, none.Message), Is.EqualTo(
             (1000, "the request has no field; must have at least one of since, until, url_prefix, queue, error, "
-                + "run_ids")));
+                + "run_ids, set")));
         Assert.That(gone.Data.GetProperty("refused").GetInt32(), Is.EqualTo(1));
         Assert.That($"{gone.Data.GetProperty("errors")[0].GetProperty("message")}", Does.StartWith("there is no"));
     }

@@ -22,6 +22,7 @@ internal sealed class RunFailedEndpoint(ApiServices services) : IApiEndpoint
     private const int Queue = 3;
     private const int Error = 4;
     private const int RunIds = 5;
+    private const int Set = 6;
 
     /// <summary>The number of concurrent commands, which share a few log entries.</summary>
     private const int AtOnce = 256;
@@ -52,6 +53,11 @@ internal sealed class RunFailedEndpoint(ApiServices services) : IApiEndpoint
             {
                 Doc = "Only these runs.",
                 ValueType = FieldType.Text,
+            },
+            new("set", FieldType.Text, TaskKey.ExpectedName)
+            {
+                Doc = "Only runs of the tasks that are now in this set of apply.",
+                TakesNumber = true,
             },
         ]);
 
@@ -169,7 +175,7 @@ internal sealed class RunFailedEndpoint(ApiServices services) : IApiEndpoint
         using var scan = new TaskScan(services.Tasks);
         while (scan.MoveNext())
         {
-            if (new TaskFrame(scan.Frame).FailCount == 0)
+            if (new TaskFrame(scan.Frame).FailCount == 0 || !which.MatchesSet(new TaskFrame(scan.Frame).Definition))
                 continue;
             var task = new TaskFrame(scan.Frame).ToRecord(queue: null);
             TaskRun[] known = recent.Remove(task.Id, out var runs)
@@ -181,8 +187,11 @@ internal sealed class RunFailedEndpoint(ApiServices services) : IApiEndpoint
             yield return known;
         }
 
-        foreach (var runs in recent.Values)
-            yield return [.. runs];
+        foreach (var (task, runs) in recent)
+        {
+            if (which.Set is null || (services.Tasks.Find(task) is { } record && which.MatchesSet(record.Definition)))
+                yield return [.. runs];
+        }
     }
 
     /// <summary>
@@ -228,6 +237,7 @@ internal sealed class RunFailedEndpoint(ApiServices services) : IApiEndpoint
                 Until => json.Time(Fields, field, nowMs, out which.UntilMs),
                 UrlPrefix => (which.UrlPrefix = text).Length > 0,
                 Queue => TaskKey.IsName(utf8) && (which.Queue = text).Length > 0,
+                Set => TaskKey.IsName(utf8) && (which.Set = utf8.ToArray()).Length > 0,
                 Error => (which.Error = text).Length > 0,
                 _ => throw new UnreachableException($"field {field}"),
             };
@@ -271,6 +281,7 @@ internal sealed class RunFailedEndpoint(ApiServices services) : IApiEndpoint
         public long UntilMs = long.MaxValue;
         public string UrlPrefix = "";
         public string? Queue;
+        public byte[]? Set;
         public string? Error;
         public HashSet<(TaskId Task, long Sequence)>? Runs;
 
@@ -278,6 +289,9 @@ internal sealed class RunFailedEndpoint(ApiServices services) : IApiEndpoint
             run.Ended is { Status: RunStatus.Failed } && run.ScheduledMs >= SinceMs && run.ScheduledMs < UntilMs
             && MatchesTarget(run) && (Error is null || run.Ended.Error == Error)
             && Runs?.Contains((run.Task, run.Ended.Sequence)) != false;
+
+        public bool MatchesSet(ReadOnlySpan<byte> definition) =>
+            Set is null || EncodedDefinition.SetOf(definition).SequenceEqual(Set);
 
         public bool MatchesTarget(TaskRun run) => HasPrefix(run.Url) && (Queue is null || run.Queue == Queue);
 
