@@ -76,6 +76,9 @@ internal sealed class ApiKeys(IReadOnlyList<ApiKeyHash> hashes, bool isOpenToAll
     /// <summary>The label of the key that was sent, or null if there is no valid key.</summary>
     public string? LabelOf(HttpRequest request) => Find(request)?.Label;
 
+    /// <summary>Tells keys apart, even if they have the same label. Null if there is no valid key.</summary>
+    public string? IdOf(HttpRequest request) => Find(request)?.Hex;
+
     public static string Name(ApiRole role) => role switch
     {
         ApiRole.Read => "read",

@@ -18,6 +18,7 @@ namespace XCron.Daemon.Api.Endpoints;
 /// <param name="readStats">Returns the data of the call stats.</param>
 internal sealed class EventFeed(ApiServices services, Func<StatsResponse> readStats) : IStateObserver
 {
+    /// <summary>For each API key, so that no key can take the streams of the others.</summary>
     public const int MostReaders = 300;
 
     /// <summary>How many messages can wait for a reader. This is about 10 seconds.</summary>
@@ -60,16 +61,20 @@ internal sealed class EventFeed(ApiServices services, Func<StatsResponse> readSt
 
     public TimeProvider Time => services.Time;
 
-    /// <summary>Adds a reader. Null if there are too many, or if this node is stopping.</summary>
+    public ApiKeys Keys => services.Keys;
+
+    /// <summary>Adds a reader. Null if its key has too many, or if this node is stopping.</summary>
     /// <param name="filter">Selects the tasks, or null for all.</param>
     /// <param name="prefix">That of the reader's key, or null.</param>
-    public ChannelReader<ReadOnlyMemory<byte>>? TryOpen(TaskFilter? filter = null, NamePrefix? prefix = null)
+    /// <param name="key">Identifies the reader's key. Null if the API has no keys.</param>
+    public ChannelReader<ReadOnlyMemory<byte>>? TryOpen(
+        TaskFilter? filter = null, NamePrefix? prefix = null, string? key = null)
     {
         lock (_lock)
         {
-            if (_isStopped || _readers.Count == MostReaders)
+            if (_isStopped || _readers.Count(reader => reader.Key == key) == MostReaders)
                 return null;
-            var reader = new Reader(Channel.CreateBounded<ReadOnlyMemory<byte>>(MostWaiting), filter, prefix);
+            var reader = new Reader(Channel.CreateBounded<ReadOnlyMemory<byte>>(MostWaiting), filter, prefix, key);
             _readers.Add(reader);
             _hasNewReader = true;
             if (!_isWatched)
@@ -195,20 +200,25 @@ internal sealed class EventFeed(ApiServices services, Func<StatsResponse> readSt
         }
     }
 
-    /// <summary>Readers without a filter get the same bytes.</summary>
+    /// <summary>Readers with the same prefix and without a filter get the same bytes.</summary>
     /// <param name="changes">Those of this turn.</param>
     /// <param name="common">The events about the whole cluster.</param>
     /// <param name="alive">Replaces them for readers with a prefix.</param>
     private void SendEach(Changes changes, ReadOnlySpan<byte> common, ReadOnlySpan<byte> alive)
     {
-        ReadOnlyMemory<byte>? toAll = null;
-        foreach (var reader in changes.Readers)
+        foreach (var team in changes.Readers.GroupBy(static reader => reader.Prefix))
         {
-            var message = reader.Prefix is { } prefix ? Encode(changes.Within(prefix), reader.Filter, alive)
-                : reader.Filter is null ? toAll ??= Encode(changes, null, common)
-                : Encode(changes, reader.Filter, common);
-            if (!message.IsEmpty)
-                reader.Send(message);
+            var visible = team.Key is { } prefix ? changes.Within(prefix) : changes;
+            var ending = team.Key is null ? common : alive;
+            ReadOnlyMemory<byte>? toAll = null;
+            foreach (var reader in team)
+            {
+                var message = reader.Filter is null
+                    ? toAll ??= Encode(visible, null, ending)
+                    : Encode(visible, reader.Filter, ending);
+                if (!message.IsEmpty)
+                    reader.Send(message);
+            }
         }
     }
 
@@ -307,7 +317,8 @@ internal sealed class EventFeed(ApiServices services, Func<StatsResponse> readSt
         };
     }
 
-    private sealed record Reader(Channel<ReadOnlyMemory<byte>> Messages, TaskFilter? Filter, NamePrefix? Prefix)
+    private sealed record Reader(
+        Channel<ReadOnlyMemory<byte>> Messages, TaskFilter? Filter, NamePrefix? Prefix, string? Key)
     {
         public void Send(ReadOnlyMemory<byte> message)
         {
@@ -330,7 +341,8 @@ internal sealed class EventsEndpoint(EventFeed feed, NamePrefix? prefix) : IApiE
 {
     private static readonly ApiError NoMore = new(
         ApiCode.Overloaded,
-        $"this node is stopping, or it already has {EventFeed.MostReaders} readers of events, which is the limit");
+        $"this node is stopping, or it already has {EventFeed.MostReaders} readers of events with this API key, which "
+        + "is the limit");
 
     public static readonly FieldTable Parameters = new("", [.. TaskFilter.Fields]);
 
@@ -342,7 +354,8 @@ internal sealed class EventsEndpoint(EventFeed feed, NamePrefix? prefix) : IApiE
         var query = context.Request.QueryString;
         var error = QueryParameters.Read(query, Parameters, out var values)
             ?? TaskFilter.Read(Parameters, values, feed.Time, out filter);
-        var events = error is null ? feed.TryOpen(query.HasValue ? filter : null, prefix) : null;
+        var key = feed.Keys.IdOf(context.Request);
+        var events = error is null ? feed.TryOpen(query.HasValue ? filter : null, prefix, key) : null;
         if (events is null)
         {
             await Answer.ErrorAsync(context, requestId, error ?? NoMore);

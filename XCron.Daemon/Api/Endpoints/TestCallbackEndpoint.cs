@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using XCron.Daemon.Api.Definitions;
 using XCron.Daemon.Api.Responses;
 using XCron.Daemon.Tasks;
@@ -14,10 +15,11 @@ internal sealed class TestCallbackEndpoint(ApiServices services, TaskValidator v
     public static readonly FieldTable Fields = new("", [TaskFields.Callback.Describe(FieldUse.Create)]);
 
     private static readonly ApiError TooMany = new(
-        ApiCode.Overloaded, $"this node is already sending {MostAtOnce} test callbacks, which is the limit");
+        ApiCode.Overloaded,
+        $"this node is already sending {MostAtOnce} test callbacks for this API key, which is the limit");
 
-    // Changed by requests on different threads.
-    private int _underWay;
+    // The number of tests in progress for each API key.
+    private readonly ConcurrentDictionary<string, int> _underWay = new();
 
     public string Method => HttpMethods.Post;
 
@@ -37,9 +39,10 @@ internal sealed class TestCallbackEndpoint(ApiServices services, TaskValidator v
             return;
         }
 
+        var key = services.Keys.IdOf(context.Request) ?? "";
         try
         {
-            await (Interlocked.Increment(ref _underWay) > MostAtOnce
+            await (_underWay.AddOrUpdate(key, 1, static (_, count) => count + 1) > MostAtOnce
                 ? Answer.ErrorAsync(context, requestId, TooMany)
                 : Answer.DataAsync(
                     context,
@@ -48,7 +51,7 @@ internal sealed class TestCallbackEndpoint(ApiServices services, TaskValidator v
         }
         finally
         {
-            Interlocked.Decrement(ref _underWay);
+            _underWay.AddOrUpdate(key, 0, static (_, count) => count - 1);
         }
     }
 
