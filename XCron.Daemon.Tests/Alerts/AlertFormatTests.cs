@@ -182,6 +182,63 @@ internal sealed class AlertFormatTests
         Assert.That(notice.Body.Length, Is.LessThan(mostBytes));
     }
 
+    [Test]
+    public void Every_limit_holds_in_bytes_and_the_first_incident_is_always_shown(
+        [Values("slack", "dingtalk", "feishu", "wecom")] string product,
+        [Values("错", "😀", "\e", "\"", "&", "@")] string letter)
+    {
+        var text = string.Concat(Enumerable.Repeat(letter, 256));
+        var calendars = Enumerable.Range(100, 300).Select(id => new Incident
+        {
+            Opened = id, Kind = IncidentKind.CalendarEnding, Name = text, Detail = text,
+        });
+        Incident[] incidents = [.. Enumerable.Range(1, 30).Select(id => Failing(id, text, text)), .. calendars];
+        var notice = Write($"{product}+https://a.test/", AlertMessage.Compose(State(incidents), 0, Options)!);
+
+        var texts = TextsOf(Json(notice)).ToArray();
+        using (Assert.EnterMultipleScope())
+        {
+            Assert.That(notice.Body.Length, Is.LessThan(20_000));
+            Assert.That(
+                texts.Max(Encoding.UTF8.GetByteCount),
+                Is.LessThanOrEqualTo(product switch { "slack" => 3000, "wecom" => 4096, _ => 20_000 }));
+            Assert.That(texts, Has.Some.Match("and 3[0-9]{2} more$").And.Some.Contain("example.com/calendars"));
+            Assert.That(string.Concat(texts), Does.Not.Match("\uFFFD"));
+        }
+    }
+
+    [Test]
+    public void What_others_wrote_is_no_mention_link_or_markup_in_any_chat(
+        [Values("slack", "dingtalk", "feishu", "wecom")] string product)
+    {
+        const string Text = "@channel <!here> <@U1> <at user_id=\"all\"></at> ![a](b) <font>c</font> *d* _e_ ~f~ `g` "
+            + "https://a.test www.a.test &#64;all \e[2J \u009B \u202E \u2066 \r\n# h pay_day";
+        var message = AlertMessage.Compose(State(Failing(7, Text, Text)), 0, new AlertOptions { Env = Text })!;
+
+        var texts = string.Join(' ', TextsOf(Json(Write($"{product}+https://a.test/", message))));
+
+        Assert.That(texts, Does.Not.Match(@"@\w|[<>\[\]~`]|\*d|_e|://|www\.|&#|\n#|[\e\r\u009B\u202E\u2066]"));
+        Assert.That(texts, Does.Contain("channel").And.Contain(@"\u202E").And.Contain("pay_day"));
+    }
+
+    [Test]
+    public void Shorter_forms_count_what_they_leave_out()
+    {
+        var state = State([.. Enumerable.Range(1, 30).Select(static id => Failing(id, $"p{id}", "secret"))]);
+        var forms = AlertMessage.Compose(state, 0, Options)!.ShorterForms();
+
+        var hooks = Array.ConvertAll(forms, static form => Json(Write("https://a.test/", form)));
+        var chats = Array.ConvertAll(forms, static form => TextsOf(Json(Write("wecom+https://a.test/", form))).Last());
+
+        using (Assert.EnterMultipleScope())
+        {
+            Assert.That(hooks.Select(static hook => hook.GetProperty("more").GetInt32()), Is.EqualTo([25, 30]));
+            Assert.That(chats[0], Does.Contain("p1, p2 and 28 more failed").And.EndWith("\nand 25 more"));
+            Assert.That(chats[1], Does.Not.Contain("p1").And.EndWith("not shown: 30"));
+            Assert.That($"{hooks[0]} {chats[0]}", Does.Not.Contain("secret"));
+        }
+    }
+
     [TestCase("dingtalk", """{"errcode":0,"errmsg":"ok"}""", "")]
     [TestCase("dingtalk", """{"errcode":310000,"errmsg":"keywords not in content"}""",
         "refused with errcode 310000: keywords not in content")]
@@ -288,6 +345,13 @@ internal sealed class AlertFormatTests
     }
 
     private static JsonElement Json(Notice notice) => JsonDocument.Parse(notice.Body).RootElement;
+
+    private static IEnumerable<string> TextsOf(JsonElement json) => json.ValueKind switch
+    {
+        JsonValueKind.Object => json.EnumerateObject().SelectMany(static field => TextsOf(field.Value)),
+        JsonValueKind.Array => json.EnumerateArray().SelectMany(TextsOf),
+        _ => [$"{json}"],
+    };
 
     private static AlertState State(params Incident[] incidents)
     {

@@ -22,6 +22,7 @@ internal sealed class NotifierTests
     private readonly MemoryLog _log = new();
     private readonly ManualClock _clock = new(StartMs);
     private readonly List<string> _heard = [];
+    private readonly List<AlertMessage> _offered = [];
     private Func<CallbackAnswer> _answer = static () => new CallbackAnswer { IsOk = true, HttpStatus = 200 };
 
     [SetUp]
@@ -132,6 +133,49 @@ internal sealed class NotifierTests
         Assert.That(_heard, Is.Empty);
     }
 
+    [TestCase(400, "poison", "task-1 failed")]
+    [TestCase(403, "poison", "task-1 failed")]
+    [TestCase(200, "task-1", "this address refused an alert; see xcron status")]
+    public async Task A_message_that_is_refused_for_its_content_is_shortened_and_blocks_no_later_one(
+        int status, string forbidden, string shortened)
+    {
+        var node = Node(First);
+        List<AlertMessage> taken = [];
+        _answer = () =>
+        {
+            if (_offered[^1].Lines.Any(line => $"{line.Subject} {line.Text}".Contains(forbidden)))
+                return new CallbackAnswer { IsOk = false, HttpStatus = status, Error = "refused" };
+            taken.Add(_offered[^1]);
+            return new CallbackAnswer { IsOk = true, HttpStatus = 200 };
+        };
+
+        End(1, ok: false, "poison");
+        await TurnAsync(node, 12);
+        End(2, ok: false, "no stock");
+        await TurnAsync(node, 600);
+
+        Assert.That(taken.Select(static message => message.Summary), Is.EqualTo([shortened, "task-2 failed"]));
+        Assert.That((taken[0].Count, taken[1].Incidents.Single().Detail), Is.EqualTo((1, "no stock")));
+    }
+
+    [Test]
+    public async Task An_address_that_refuses_everything_gets_all_details_once_it_is_mended(
+        [Values(200, 401, 404, 429)] int status)
+    {
+        var node = Node(First);
+        _answer = () => new CallbackAnswer { IsOk = false, HttpStatus = status, Error = "refused" };
+        End(1, ok: false, "no stock");
+        await TurnAsync(node, 100);
+        End(2, ok: false, "no money");
+        await TurnAsync(node, 100);
+
+        _offered.Clear();
+        _answer = static () => new CallbackAnswer { IsOk = true, HttpStatus = 200 };
+        await TurnAsync(node, 400);
+
+        Assert.That(_offered.Single().Incidents.Select(static one => one.Detail), Is.EqualTo(["no stock", "no money"]));
+    }
+
     [Test]
     public async Task A_message_that_did_not_arrive_is_sent_again_ever_more_seldom()
     {
@@ -219,7 +263,7 @@ internal sealed class NotifierTests
 
     [TestCase("", "\"name\":\"pay\",\"title\":\"结算 <!here> [a](b) @all\"")]
     [TestCase("slack+", "*结算 (!here) (a)(b) @\u200Ball (pay)*")]
-    [TestCase("wecom+", "**结算 (!here) (a)(b) @all (pay)**")]
+    [TestCase("wecom+", "**结算 (!here) (a)(b) @\u200Ball (pay)**")]
     public void A_message_shows_the_title_of_a_task_as_text(string product, string expected)
     {
         const string Title = "结算 <!here> [a](b) @all";
@@ -258,11 +302,12 @@ internal sealed class NotifierTests
     private Task<CallbackAnswer> HearAsync(AlertMessage message, string id, CancellationToken stopping)
     {
         _heard.Add(message.Summary);
+        _offered.Add(message);
         return Task.FromResult(_answer());
     }
 
     /// <summary>A run of the task, which is created with its first.</summary>
-    private void End(long id, bool ok)
+    private void End(long id, bool ok, string error = "")
     {
         var task = new TaskId(id);
         if (_log.Tasks.Find(task) is null)
@@ -288,6 +333,7 @@ internal sealed class NotifierTests
             RunSequence = run.Sequence,
             Attempt = run.Attempt,
             Outcome = ok ? AttemptOutcome.Succeeded : AttemptOutcome.Failed,
+            Error = error,
             EndMs = _clock.NowMs,
         }]));
     }

@@ -25,6 +25,14 @@ internal static class AlertFormat
 
     private const int MostErrorCharacters = 256;
 
+    /// <summary>DingTalk and Feishu take 20,000 bytes, and escapes in JSON count for that.</summary>
+    private const int MaxChatBytes = 19_000;
+
+    // The parts of a chat message. A title and one line fit into the smallest limit, which is that of Slack.
+    private const int MaxTitleBytes = 500;
+    private const int MaxSubjectBytes = 700;
+    private const int MaxTextBytes = 1200;
+
     private static readonly JsonWriterOptions Json = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
 
     /// <param name="to">The address of the receiver.</param>
@@ -35,10 +43,11 @@ internal static class AlertFormat
         to.Product switch
         {
             AlertProduct.Webhook => new(to.Url, Body(json => WriteWebhook(json, message, now)), id) { IsSigned = true },
-            AlertProduct.Slack => new(to.Url, Body(json => WriteSlack(json, message)), id),
-            AlertProduct.DingTalk => new(SignDingTalk(to, now), Body(json => WriteDingTalk(json, message)), id),
-            AlertProduct.Feishu => new(to.Url, Body(json => WriteFeishu(json, message, to.Secret, now)), id),
-            _ => new(to.Url, Body(json => WriteWeCom(json, message)), id),
+            AlertProduct.Slack => new(to.Url, ChatBody(message, WriteSlack), id),
+            AlertProduct.DingTalk => new(SignDingTalk(to, now), ChatBody(message, WriteDingTalk), id),
+            AlertProduct.Feishu =>
+                new(to.Url, ChatBody(message, (json, chat) => WriteFeishu(json, chat, to.Secret, now)), id),
+            _ => new(to.Url, ChatBody(message, WriteWeCom), id),
         };
 
     /// <summary>Interprets the response of the product, and removes the secrets of the address from it.</summary>
@@ -85,7 +94,7 @@ internal static class AlertFormat
         foreach (var incident in message.Incidents.Take(MostIncidents))
             WriteIncident(json, incident, message.TaskTitleOf(incident), message.LinkOf(incident));
         json.WriteEndArray();
-        json.WriteNumber("more"u8, Math.Max(0, message.Incidents.Count - MostIncidents));
+        json.WriteNumber("more"u8, message.Count - Math.Min(message.Incidents.Count, MostIncidents));
     }
 
     private static void WriteIncident(Utf8JsonWriter json, Incident incident, string title, string? link)
@@ -117,22 +126,14 @@ internal static class AlertFormat
         json.WriteEndObject();
     }
 
-    private static void WriteSlack(Utf8JsonWriter json, AlertMessage message)
+    private static void WriteSlack(Utf8JsonWriter json, Chat chat)
     {
         // A section has at most 3000 characters.
         const int MostBytes = 2900;
-        var text = Fit(
-            $"*{Escape(message.Title)}*", message, MostBytes,
-            static line => line.Link is null
-                ? $"• *{Inert(line.Subject)}* {Escape(line.Text)}"
-                : $"• <{Escape(line.Link)}|{Inert(line.Subject)}> {Escape(line.Text)}");
+        var text = Fit($"*{chat.Title(ChatText.OfSlack)}*", chat, MostBytes, line => LineOf(line, ChatText.OfSlack));
 
         // Slack shows this in notifications. Mattermost shows nothing else, and reads it as Markdown with @mentions.
-        json.WriteString("text"u8, Fit(
-            Inert(message.Title), message, MostBytes,
-            static line => line.Link is null
-                ? $"• {Inert(line.Subject)} {Inert(line.Text)}"
-                : $"• <{Escape(line.Link)}|{Inert(line.Subject)}> {Inert(line.Text)}"));
+        json.WriteString("text"u8, Fit(chat.Title(Inert), chat, MostBytes, line => LineOf(line, Inert, bold: "")));
         json.WriteStartArray("blocks"u8);
         json.WriteStartObject();
         json.WriteString("type"u8, "section"u8);
@@ -143,33 +144,38 @@ internal static class AlertFormat
         json.WriteEndObject();
         json.WriteEndArray();
 
-        static string Escape(string text) => text.Replace("&", "&amp;").Replace("<", "&lt;").Replace(">", "&gt;");
+        static string Inert(string text) => ChatText.EscapeForSlack(ChatText.Of(text));
 
-        static string Inert(string text) => Escape(Plain(text)).Replace("@", "@\u200B");
+        static string LineOf(AlertLine line, Func<string, string> inert, string bold = "*")
+        {
+            var (subject, text) = (SubjectOf(line, Inert), TextOf(line, inert));
+            return line.Link is null
+                ? $"• {bold}{subject}{bold} {text}"
+                : $"• <{ChatText.EscapeForSlack(line.Link)}|{subject}> {text}";
+        }
     }
 
-    private static void WriteDingTalk(Utf8JsonWriter json, AlertMessage message)
+    private static void WriteDingTalk(Utf8JsonWriter json, Chat chat)
     {
-        // The whole request has at most 20,000 bytes.
         const int MostBytes = 15_000;
         json.WriteString("msgtype"u8, "markdown"u8);
         json.WriteStartObject("markdown"u8);
-        json.WriteString("title"u8, message.Title);
-        json.WriteString("text"u8, Markdown(message, MostBytes));
+        json.WriteString("title"u8, chat.Title(ChatText.Of));
+        json.WriteString("text"u8, Markdown(chat, MostBytes));
         json.WriteEndObject();
     }
 
-    private static void WriteWeCom(Utf8JsonWriter json, AlertMessage message)
+    private static void WriteWeCom(Utf8JsonWriter json, Chat chat)
     {
         // The content has at most 4096 bytes.
         const int MostBytes = 4000;
         json.WriteString("msgtype"u8, "markdown"u8);
         json.WriteStartObject("markdown"u8);
-        json.WriteString("content"u8, Markdown(message, MostBytes));
+        json.WriteString("content"u8, Markdown(chat, MostBytes));
         json.WriteEndObject();
     }
 
-    private static void WriteFeishu(Utf8JsonWriter json, AlertMessage message, string secret, DateTimeOffset now)
+    private static void WriteFeishu(Utf8JsonWriter json, Chat chat, string secret, DateTimeOffset now)
     {
         if (secret.Length > 0)
         {
@@ -183,25 +189,25 @@ internal static class AlertFormat
         json.WriteStartObject("content"u8);
         json.WriteStartObject("post"u8);
         json.WriteStartObject("zh_cn"u8);
-        json.WriteString("title"u8, message.Title);
+        json.WriteString("title"u8, chat.Title(ChatText.Of));
         json.WriteStartArray("content"u8);
-        foreach (var line in message.Lines.Take(MostLines))
+        foreach (var line in chat.Lines)
         {
             json.WriteStartArray();
             json.WriteStartObject();
             json.WriteString("tag"u8, line.Link is null ? "text"u8 : "a"u8);
-            json.WriteString("text"u8, line.Subject);
+            json.WriteString("text"u8, SubjectOf(line, ChatText.Of));
             if (line.Link is not null)
                 json.WriteString("href"u8, line.Link);
             json.WriteEndObject();
-            WriteText(json, $" {line.Text}");
+            WriteText(json, $" {TextOf(line, ChatText.Of)}");
             json.WriteEndArray();
         }
 
-        if (message.Lines.Count > MostLines)
+        if (chat.Message.RestAfter(chat.Listed) is { } rest)
         {
             json.WriteStartArray();
-            WriteText(json, message.More(message.Lines.Count - MostLines));
+            WriteText(json, rest);
             json.WriteEndArray();
         }
 
@@ -219,26 +225,28 @@ internal static class AlertFormat
         json.WriteEndObject();
     }
 
-    private static string Markdown(AlertMessage message, int mostBytes) => Fit(
-        $"**{Plain(message.Title)}**\n", message, mostBytes,
+    private static string Markdown(Chat chat, int mostBytes) => Fit(
+        $"**{chat.Title(ChatText.Of)}**\n", chat, mostBytes,
         static line => line.Link is null
-            ? $"- **{Plain(line.Subject)}** {Plain(line.Text)}"
-            : $"- [{Plain(line.Subject)}]({line.Link}) {Plain(line.Text)}");
+            ? $"- **{SubjectOf(line, ChatText.Of)}** {TextOf(line, ChatText.Of)}"
+            : $"- [{SubjectOf(line, ChatText.Of)}]({line.Link}) {TextOf(line, ChatText.Of)}");
 
-    /// <summary>These products have no common escaping, and the text of an error must not become markup.</summary>
-    private static string Plain(string text) =>
-        text.Replace('*', ' ').Replace('[', '(').Replace(']', ')').Replace('<', '(').Replace('>', ')');
+    private static string SubjectOf(AlertLine line, Func<string, string> inert) =>
+        ChatText.Cut(inert(line.Subject), MaxSubjectBytes);
+
+    private static string TextOf(AlertLine line, Func<string, string> inert) =>
+        ChatText.Cut(inert(line.Text), MaxTextBytes);
 
     /// <summary>As many lines as fit, followed by the number of the others.</summary>
-    private static string Fit(string title, AlertMessage message, int mostBytes, Func<AlertLine, string> write)
+    private static string Fit(string title, Chat chat, int mostBytes, Func<AlertLine, string> write)
     {
-        const int RestBytes = 32;
+        const int RestBytes = 48;
         var text = new StringBuilder(title);
         var leftBytes = mostBytes - RestBytes - Encoding.UTF8.GetByteCount(title);
         var written = 0;
-        foreach (var line in message.Lines.Take(MostLines))
+        foreach (var line in chat.Lines)
         {
-            var next = $"\n{write(line).ReplaceLineEndings(" ")}";
+            var next = $"\n{write(line)}";
             leftBytes -= Encoding.UTF8.GetByteCount(next);
             if (leftBytes < 0)
                 break;
@@ -246,8 +254,8 @@ internal static class AlertFormat
             written++;
         }
 
-        if (written < message.Lines.Count)
-            text.Append('\n').Append(message.More(message.Lines.Count - written));
+        if (chat.Message.RestAfter(written) is { } rest)
+            text.Append('\n').Append(rest);
         return text.ToString();
     }
 
@@ -276,6 +284,17 @@ internal static class AlertFormat
         return $"the answer has no {code}: {answer}";
     }
 
+    /// <summary>Leaves out lines until the request is small enough as it is sent.</summary>
+    private static byte[] ChatBody(AlertMessage message, Action<Utf8JsonWriter, Chat> write)
+    {
+        for (var listed = Math.Min(message.Lines.Count, MostLines); ; listed--)
+        {
+            var body = Body(json => write(json, new Chat(message, listed)));
+            if (body.Length <= MaxChatBytes || listed == 0)
+                return body;
+        }
+    }
+
     private static byte[] Body(Action<Utf8JsonWriter> write)
     {
         using var stream = new MemoryStream();
@@ -287,5 +306,13 @@ internal static class AlertFormat
         }
 
         return stream.ToArray();
+    }
+
+    /// <summary>A message with at most so many of its lines.</summary>
+    private sealed record Chat(AlertMessage Message, int Listed)
+    {
+        public IEnumerable<AlertLine> Lines => Message.Lines.Take(Listed);
+
+        public string Title(Func<string, string> inert) => ChatText.Cut(inert(Message.Title), MaxTitleBytes);
     }
 }

@@ -9,13 +9,20 @@ namespace XCron.Daemon.Alerts;
 /// <summary>The content of a message, independent of the product.</summary>
 internal sealed class AlertMessage
 {
+    /// <summary>How many incidents of nodes and calendars a summary names.</summary>
+    private const int MaxNamedOthers = 8;
+
+    /// <summary>How many incidents a message lists after the address has refused it.</summary>
+    private const int MaxListedInShort = 5;
+
     private readonly AlertOptions _options;
     private readonly ITaskReader? _tasks;
+    private readonly long _told;
 
     private AlertMessage(
         AlertOptions options, ITaskReader? tasks, IReadOnlyList<Incident> incidents, long told, long upTo)
     {
-        (_options, _tasks, Incidents, UpTo) = (options, tasks, incidents, upTo);
+        (_options, _tasks, _told, Incidents, Count, UpTo) = (options, tasks, told, incidents, incidents.Count, upTo);
         Lines = [.. incidents.Select(incident => LineOf(incident, isNew: incident.Opened > told))];
         Summary = SummaryOf(incidents, told);
     }
@@ -28,7 +35,7 @@ internal sealed class AlertMessage
     }
 
     /// <summary>A short summary.</summary>
-    public string Summary { get; }
+    public string Summary { get; private init; }
 
     /// <summary>The summary with the name of the cluster.</summary>
     public string Title => $"xcron ({_options.Env}): {Summary}";
@@ -37,6 +44,9 @@ internal sealed class AlertMessage
     public IReadOnlyList<AlertLine> Lines { get; }
 
     public IReadOnlyList<Incident> Incidents { get; }
+
+    /// <summary>The number of incidents, including those that a shorter form leaves out.</summary>
+    public int Count { get; private init; }
 
     /// <summary>The number of the last event in this message.</summary>
     public long UpTo { get; }
@@ -79,8 +89,30 @@ internal sealed class AlertMessage
     /// <summary>Whether the incident has ended and this has to be reported.</summary>
     public static bool IsOver(Incident incident) => incident.Closed > incident.Opened;
 
-    /// <summary>Ends a list that was cut.</summary>
-    public string More(int count) => Say($"and {count} more", $"另有 {count} 条");
+    /// <summary>
+    /// The forms to try if an address refuses this message. The first has no errors and titles, and is small. The
+    /// second has nothing that a user or a service wrote.
+    /// </summary>
+    public AlertMessage[] ShorterForms()
+    {
+        var listed = Incidents.Take(MaxListedInShort).Select(static incident =>
+            incident.Kind is IncidentKind.TaskFailing or IncidentKind.MoreFailing
+                ? new Incident(incident) { Detail = "" }
+                : incident);
+        var refused = Say("this address refused an alert; see xcron status", "此地址拒收了一条告警，请查看 xcron status");
+        return
+        [
+            new(_options, null, [.. listed], _told, UpTo) { Summary = Summary, Count = Count },
+            new(_options, null, [], _told, UpTo) { Summary = refused, Count = Count },
+        ];
+    }
+
+    /// <summary>Ends a list of so many lines. Null if it is complete.</summary>
+    public string? RestAfter(int listed) => Count <= listed ? null
+        : listed == 0 ? Say($"incidents that are not shown: {Count}", $"有 {Count} 条未显示")
+        : More(Count - listed);
+
+    private string More(int count) => Say($"and {count} more", $"另有 {count} 条");
 
     private string Say(string english, string chinese) => _options.Language == Language.Chinese ? chinese : english;
 
@@ -92,13 +124,16 @@ internal sealed class AlertMessage
         var tasks = incidents.Where(static incident => incident.Kind == IncidentKind.TaskFailing).ToArray();
         var failed = tasks.Where(incident => incident.Opened > told).ToArray();
         var recovered = tasks.Where(IsOver).ToArray();
-        var others = incidents.Except(tasks).Select(incident => $"{SubjectOf(incident)} {Short(incident)}");
+        var others = incidents.Except(tasks).ToArray();
         var parts = new List<string>();
         if (failed.Length > 0)
             parts.Add($"{Names(failed)} {Say("failed", "执行失败")}");
         if (recovered.Length > 0)
             parts.Add($"{Names(recovered)} {Say(recovered.Length == 1 ? "succeeds again" : "succeed again", "已恢复")}");
-        return string.Join(Say(", ", "，"), parts.Concat(others));
+        parts.AddRange(others.Take(MaxNamedOthers).Select(incident => $"{SubjectOf(incident)} {Short(incident)}"));
+        if (others.Length > MaxNamedOthers)
+            parts.Add(More(others.Length - MaxNamedOthers));
+        return string.Join(Say(", ", "，"), parts);
     }
 
     private string Names(Incident[] tasks) => tasks.Take(4).Select(SubjectOf).ToArray() switch

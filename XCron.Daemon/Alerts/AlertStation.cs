@@ -142,4 +142,7 @@ internal static partial class AlertTrace
     [LoggerMessage(3102, LogLevel.Warning,
         "The cluster no longer sends alerts: it is this node's turn to send them, and its [alerts] to is empty.")]
     public static partial void AlertsOff(this ILogger logger);
+
+    [LoggerMessage(3103, LogLevel.Warning, "{Address} refused an alert ({Error}), and got it without its details.")]
+    public static partial void AlertShortened(this ILogger logger, string address, string error);
 }

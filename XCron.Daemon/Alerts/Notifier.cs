@@ -43,6 +43,9 @@ internal sealed class Notifier(
     private TimeSpan _wait;
     private (long News, long Since)? _toSkip;
 
+    // The first message that the address has refused since it received the event Told.
+    private (long? Told, AlertMessage Message)? _refused;
+
     // The result of the last message, until it is in the log. No other message is sent before that.
     private RecordAlert? _unrecorded;
 
@@ -91,7 +94,7 @@ internal sealed class Notifier(
             return;
         state = ReadState();
         if (AlertMessage.Compose(state, ToldOf(state), options, tasks) is { } message)
-            await TellAsync(message, stopping);
+            await TellAsync(message, ToldOf(state), stopping);
     }
 
     /// <summary>
@@ -131,10 +134,45 @@ internal sealed class Notifier(
         await RecordAsync(RecordOf(upTo));
     }
 
-    private async Task TellAsync(AlertMessage message, CancellationToken stopping)
+    /// <summary>
+    /// Each message includes all that the address has not received. So one that it refuses for its content or its size
+    /// would block all later ones. After the second refusal, the first message is offered in shorter forms, and later
+    /// events get a message of their own. If the address refuses these too, it is broken, and nothing is given up.
+    /// </summary>
+    private async Task<(AlertMessage Sent, CallbackAnswer Answer)> OfferAsync(
+        AlertMessage message, long? told, CancellationToken stopping)
     {
-        // The time makes the id unique if several clusters share an address, because each numbers its events from 1.
-        var answer = await send(message, $"alert-{message.Incidents[0].BeganMs}-{message.UpTo}", stopping);
+        var answer = await send(message, IdOf(message), stopping);
+        if (!IsRefusal(answer))
+            return (message, answer);
+        if (_refused is not { } first || first.Told != told)
+        {
+            _refused = (told, message);
+            return (message, answer);
+        }
+
+        foreach (var (index, form) in first.Message.ShorterForms().Index())
+        {
+            var next = await send(form, $"{IdOf(first.Message)}-short{index + 1}", stopping);
+            if (next.IsOk)
+                logger.AlertShortened(to.ToString(), answer.Error);
+            if (!IsRefusal(next))
+                return (form, next);
+        }
+
+        return (message, answer);
+    }
+
+    /// <summary>The time makes the id unique if clusters share an address, because each counts from 1.</summary>
+    private static string IdOf(AlertMessage message) => $"alert-{message.Incidents[0].BeganMs}-{message.UpTo}";
+
+    /// <summary>Whether the address has read the message and said no. Some products do that with HTTP 200.</summary>
+    private static bool IsRefusal(CallbackAnswer answer) =>
+        answer is { IsOk: false, HttpStatus: (>= 200 and < 300) or (>= 400 and < 500 and not (408 or 429)) };
+
+    private async Task TellAsync(AlertMessage news, long? told, CancellationToken stopping)
+    {
+        var (message, answer) = await OfferAsync(news, told, stopping);
         if (answer.IsCutOff)
             return;
         var record = RecordOf(answer.IsOk ? message.UpTo : 0);
@@ -142,7 +180,7 @@ internal sealed class Notifier(
         (record.Title, record.Error) = (message.Summary, answer.Error);
         if (answer.IsOk)
         {
-            (_newsSince, _waitsSince, _wait) = (null, null, TimeSpan.Zero);
+            (_newsSince, _waitsSince, _refused, _wait) = (null, null, null, TimeSpan.Zero);
         }
         else
         {
