@@ -164,6 +164,28 @@ internal sealed class LongJobTests
         Assert.That(await OutcomeAsync(), Is.EqualTo("A ok"));
     }
 
+    [TestCase("404 page not found")]
+    [TestCase("""{"code":404,"message":"no route"}""")]
+    [TestCase("""{"code":0,"data":{}}""")]
+    [TestCase("""{"code":0,"data":null}""")]
+    public async Task What_a_proxy_says_stops_no_job_and_the_next_server_is_asked(string foreign)
+    {
+        _responses["one.test"] = _ => Task.FromResult(foreign);
+        var asked = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        _responses["two.test"] = _ =>
+        {
+            asked.TrySetResult();
+            return Task.FromResult("""{"code":0,"data":{"stop":false}}""");
+        };
+
+        var work = await StartAsync("A");
+        await asked.Task.WaitAsync(Limit);
+        var wasStopped = work.Cancelled.IsCompleted;
+        work.End(XCronOutcome.Done);
+
+        Assert.That((wasStopped, await OutcomeAsync()), Is.EqualTo((false, "A ok")));
+    }
+
     [Test]
     public async Task An_application_that_stops_cancels_its_jobs_and_waits_for_their_reports()
     {

@@ -45,7 +45,7 @@ internal sealed class Servers(IHttpClientFactory clients, XCronOptions options, 
             cancellationToken);
 
     /// <summary>Sends a report, to each server at most once.</summary>
-    /// <returns>Whether the worker must stop.</returns>
+    /// <returns>Whether the worker must stop. Only the body says so, because a proxy can send any status.</returns>
     public async Task<bool> ReportAsync(JsonObject report, TimeSpan attemptLimit, CancellationToken cancellationToken)
     {
         var body = BytesOf(report);
@@ -55,7 +55,9 @@ internal sealed class Servers(IHttpClientFactory clients, XCronOptions options, 
             try
             {
                 var data = await SendAsync(server, "reportRun", body, attemptLimit, cancellationToken);
-                return data.GetProperty("stop").GetBoolean();
+                return data.ValueKind == JsonValueKind.Object && data.TryGetProperty("stop", out var stop)
+                    ? stop.ValueKind == JsonValueKind.True
+                    : throw new XCronException($"{options.Servers[server]} responded without a verdict of xcron");
             }
             catch (XCronException over) when (over.Code is NotFound or Conflict)
             {

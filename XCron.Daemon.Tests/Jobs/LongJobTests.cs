@@ -359,8 +359,9 @@ internal sealed class LongJobTests : IDisposable
 
     [TestCase("""{"token": "TOKEN"}""", ApiCode.BadRequest, "status")]
     [TestCase("""{"token": "TOKEN", "status": "done"}""", ApiCode.BadRequest, "one of running, ok, failed")]
-    [TestCase("""{"token": "TOKEN", "status": "running", "progress": 40}""", ApiCode.BadRequest, "0 to 1")]
-    [TestCase("""{"token": "TOKEN", "status": "ok", "message": "LONG"}""", ApiCode.BadRequest, "1026 bytes")]
+    [TestCase("""{"token": "TOKEN", "status": "failed", "status": "ok"}""", ApiCode.BadRequest, "given twice")]
+    [TestCase("""{"token": "TOKEN", "more": {"a": 1, "status": "ok"}}""", ApiCode.BadRequest, "unknown field")]
+    [TestCase("""{"token": "TOKEN", "status": "o""", ApiCode.BadRequest, "not JSON")]
     [TestCase("""{"token": "TOKEN0", "status": "ok"}""", ApiCode.BadRequest, "X-Xcron-Report-Token")]
     [TestCase("""{"token": "WRONG", "status": "ok"}""", ApiCode.NoSuchTask, "no run has this token")]
     public async Task A_bad_report_says_why_and_is_not_written(string body, int code, string why)
@@ -369,7 +370,7 @@ internal sealed class LongJobTests : IDisposable
         var length = _world.LogLength;
 
         var answer = await _world.PostAsync("reportRun", body.Replace("TOKEN", token)
-            .Replace("WRONG", token[..^1] + (token[^1] == '0' ? '1' : '0')).Replace("LONG", new string('支', 342)));
+            .Replace("WRONG", token[..^1] + (token[^1] == '0' ? '1' : '0')));
 
         Assert.That((answer.Code, _world.LogLength), Is.EqualTo((code, length)));
         Assert.That(answer.Message, Does.Contain(why).And.Not.Contain(token[^20..^1]));

@@ -134,7 +134,7 @@ internal static class ApiCalls
         {
             NeedsTime = true,
             Data = typeof(ReportResponse),
-            Body = ReportRunEndpoint.Fields,
+            Body = ReportReader.Fields,
             Codes = ChangeCodes,
         };
 

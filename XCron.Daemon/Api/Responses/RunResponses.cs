@@ -160,7 +160,7 @@ internal record CallbackTestResponse
     public string? Warning { get; init; }
 }
 
-internal sealed record ReportResponse
+internal sealed record ReportResponse : ResponseWithWarnings
 {
     [Description("True if the worker should stop: its run was cancelled or has ended, or its attempt has failed.")]
     public required bool Stop { get; init; }

@@ -1,0 +1,161 @@
+using System.Text;
+using System.Text.Unicode;
+using Google.Protobuf;
+using XCron.Daemon.Diagnostics;
+using XCron.Daemon.Tasks.Runs;
+using XCron.Proto.Tasks;
+
+namespace XCron.Daemon.Api.Endpoints;
+
+/// <summary>
+/// Reads the body of reportRun. Unlike other requests, a report counts whenever its token and its status are valid,
+/// because a refused "ok" would have finished work sent again. Whatever else is wrong is cut or dropped with a warning.
+/// </summary>
+internal static class ReportReader
+{
+    private const int Token = 0;
+    private const int Status = 1;
+    private const int Progress = 2;
+    private const int Message = 3;
+
+    private const int MaxWarnings = 10;
+
+    /// <summary>How many different values of one field are read.</summary>
+    private const int MaxRepeats = 16;
+
+    public static readonly FieldTable Fields = new(
+        "",
+        [
+            new("token", FieldType.Text, "the header X-Xcron-Report-Token of the callback") { IsRequired = true },
+            new("status", FieldType.Text, "one of running, ok, failed") { IsRequired = true },
+            new("progress", FieldType.Number, "a number, 0 to 1") { Doc = "How much of the work is done." },
+            new("message", FieldType.Text, $"a string of at most {ReportRules.MaxMessageBytes} bytes")
+            {
+                Doc = "What the worker is doing, or why it failed. Lists and alerts show it. A longer one is cut.",
+            },
+            new("retry", FieldType.Boolean, "true or false")
+            {
+                Doc = "For failed: false fails the run for good. By default it is retried like any failed run.",
+            },
+        ]);
+
+    // Does not repeat the token, which may be almost right.
+    private static readonly ApiError NoToken =
+        ApiError.BadRequest($"token is not one that xcron made; must be {Fields.Expected(Token)}, unchanged");
+
+    /// <returns>The error, or null if the report counts.</returns>
+    public static ApiError? Read(ReadOnlyMemory<byte> body, out ReportRun report, out string[] warnings)
+    {
+        (report, warnings) = (new ReportRun(), []);
+        if (ReadStrictly(body, report, out var seen) is not { } error)
+            return Fields.FirstMissing(seen);
+
+        report = new ReportRun();
+        List<string> faults = [];
+        if (!TrySalvage(body.Span, report, faults))
+            return error;
+        warnings = faults.Count == 0 ? [error.Message] : [.. faults.Distinct().Take(MaxWarnings)];
+        return null;
+    }
+
+    private static ApiError? ReadStrictly(ReadOnlyMemory<byte> body, ReportRun report, out uint seen)
+    {
+        var json = new StrictJson(body);
+        json.OpenDocument();
+        seen = 0;
+        int field;
+        while ((field = json.NextField(Fields, ref seen)) != StrictJson.End)
+            ReadField(ref json, field, report);
+        json.CloseDocument();
+        return json.Error;
+    }
+
+    private static void ReadField(ref StrictJson json, int field, ReportRun report)
+    {
+        switch (field)
+        {
+            case Token when json.Text(Fields, field, out var token):
+                if (ReportToken.TryParse(Encoding.UTF8.GetString(token).Trim(), out var task, out var secret))
+                    (report.TaskId, report.Secret) = (task.Value, ByteString.CopyFrom(secret));
+                else
+                    json.Fail(NoToken);
+                break;
+            case Status when json.Text(Fields, field, out var status):
+                report.Status = Ascii.EqualsIgnoreCase(status, "running"u8) ? ReportStatus.Running
+                    : Ascii.EqualsIgnoreCase(status, "ok"u8) ? ReportStatus.Ok
+                    : Ascii.EqualsIgnoreCase(status, "failed"u8) ? ReportStatus.Failed
+                    : ReportStatus.Unspecified;
+                if (report.Status == ReportStatus.Unspecified)
+                    json.Refuse(Fields, field);
+                break;
+            case Progress when json.Number(Fields, field, 0, 1, out var progress):
+                report.Progress = progress;
+                break;
+            case Message when json.Text(Fields, field, out var message):
+                report.Message = Encoding.UTF8.GetString(message);
+                if (message.Length > ReportRules.MaxMessageBytes)
+                    json.Fail(ApiError.BadRequest(TooLong(message.Length)));
+                break;
+            case > Message when json.Boolean(Fields, field, out var mayRetry):
+                report.NoRetry = !mayRetry;
+                break;
+        }
+    }
+
+    /// <summary>Reads each field by itself. False unless the body has one valid token and one valid status.</summary>
+    private static bool TrySalvage(ReadOnlySpan<byte> body, ReportRun report, List<string> faults)
+    {
+        var fields = LooseJson.FieldsOf(Encoding.UTF8.GetString(body), out var isWhole)
+            .ToLookup(static field => field.Name, static field => field.Value);
+        if (!Utf8.IsValid(body))
+            faults.Add("the body is not valid UTF-8; the invalid bytes were replaced");
+        if (!isWhole)
+            faults.Add("the body is not JSON to its end; the rest was ignored");
+
+        for (var field = 0; field < Fields.Names.Length; field++)
+        {
+            string[] values = [.. fields[Fields.Names[field]].Where(static value => value != "null")];
+            if (values.Length > 1)
+                faults.Add($"{Fields.Duplicate(field).Message}; the last valid value counts");
+            var parts = values.Distinct().TakeLast(MaxRepeats).Select(value => ReadAlone(field, value, faults))
+                .OfType<ReportRun>().ToList();
+
+            // Nobody knows which of two tokens or statuses is meant.
+            if (field is Token or Status && parts.Distinct().Count() != 1)
+                return false;
+            report.MergeFrom(parts.LastOrDefault());
+        }
+
+        if (report.HasMessage)
+            FitMessage(report, faults);
+        faults.AddRange(fields.Select(static field => field.Key).Except(Fields.Names).Take(MaxWarnings)
+            .Select(static name => $"ignored: {Fields.Unknown(Encoding.UTF8.GetBytes(name)).Message}"));
+        return true;
+    }
+
+    /// <summary>Returns a report with only this field, or null if its value is wrong.</summary>
+    private static ReportRun? ReadAlone(int field, string value, List<string> faults)
+    {
+        if (field == Message && value.StartsWith('"'))
+            return new ReportRun { Message = LooseJson.Unescape(value) };
+        var part = new ReportRun();
+        if (ReadStrictly(Encoding.UTF8.GetBytes($"{{\"{Fields.Names[field]}\":{value}}}"), part, out _) is null)
+            return part;
+        faults.Add($"ignored: {Fields.Names[field]} is not {Fields.Expected(field)}");
+        return null;
+    }
+
+    private static void FitMessage(ReportRun report, List<string> faults)
+    {
+        // The state masks only whole tokens, and the cut can go through one.
+        var message = ReportToken.Mask(report.Message, report.Secret.Span);
+        report.Message = Utf8Text.Cut(message, ReportRules.MaxMessageBytes);
+        if (Encoding.UTF8.GetByteCount(message) is > ReportRules.MaxMessageBytes and var bytes)
+            faults.Add($"cut: {TooLong(bytes)}");
+        else if (report.Message != message)
+            faults.Add("message has half of a surrogate pair, which was replaced");
+    }
+
+    private static string TooLong(int bytes) =>
+        $"message has {bytes} bytes; must have at most {ReportRules.MaxMessageBytes}";
+}
