@@ -59,6 +59,9 @@ internal sealed class ApplyFileTests
     [TestCase("9007199254740993", "9007199254740993")]
     [TestCase("1E-7", "1E-7")]
     [TestCase("0xff", "255")]
+    [TestCase("[0x7FFF_FFFF_FFFF_FFFF, 0o17, 0b101, 0x0A, -0, +7]", "[9223372036854775807,15,5,10,-0,7]")]
+    [TestCase("[-9223372036854775808, -0.0, 1e-400]", "[-9223372036854775808,-0.0,1e-400]")]
+    [TestCase("2026-10-01T09:00:00.1234560Z", "\"2026-10-01T09:00:00.1234560Z\"")]
     [TestCase("2026-10-01", "\"2026-10-01\"")]
     [TestCase("2026-10-01 09:00:00.250+08:00", "\"2026-10-01 09:00:00.250+08:00\"")]
     [TestCase("[2026-10-01, 09:30:00]", "[\"2026-10-01\",\"09:30:00\"]")]
@@ -66,6 +69,15 @@ internal sealed class ApplyFileTests
     [TestCase("\"http://${HOST}/$${HOST}/$HOST/$$\"", "\"http://pay.internal/${HOST}/$HOST/$$\"")]
     public void Values_stay_as_they_were_written(string toml, string json) =>
         Assert.That(Read($"value = {toml}")["value"], Is.EqualTo(json));
+
+    [Test]
+    public void A_value_that_TOML_or_JSON_does_not_have_is_refused_with_its_line(
+        [Values(
+            "0xFFFFFFFFFFFFFFFF", "0x8000000000000000", "0x1_0000_0000_0000_0001", "0o1777777777777777777777",
+            "0b1111111111111111111111111111111111111111111111111111111111111111", "9223372036854775808",
+            "-9223372036854775809", "18446744073709551617", "007", "01.5", "-0x1", "-inf", "+nan", "2026-02-30")]
+        string value) =>
+        Assert.That(ErrorsOf($"a = [\n1,\n{value}]"), Is.Not.Empty.And.All.StartsWith("f:3: "));
 
     [TestCase("{ note = \"${ODD}\" }")]
     [TestCase("'{\"note\": \"${ODD}\", \"nothing\": null}'")]
@@ -146,6 +158,8 @@ internal sealed class ApplyFileTests
     [TestCase("""{"${a}":"${b}$${c}"}""", """{ "${a}" = "$${b}$$${c}" }""")]
     [TestCase("""{"a": null, "b": "${c}"}""", """'{"a": null, "b": "$${c}"}'""")]
     [TestCase("""[123456789012345678901234567890]""", """'[123456789012345678901234567890]'""")]
+    [TestCase("""[18446744073709551615]""", """'[18446744073709551615]'""")]
+    [TestCase("""[-0,1.10,1E+2]""", """[-0, 1.10, 1E+2]""")]
     [TestCase("""{"a":1,"a":2}""", """'{"a":1,"a":2}'""")]
     [TestCase("""["\ud800"]""", """'["\ud800"]'""")]
     [TestCase("[\"it's\",\nnull]", "\"[\\\"it's\\\",\\nnull]\"")]

@@ -1,4 +1,6 @@
 using System.Globalization;
+using System.Numerics;
+using System.Text.RegularExpressions;
 using Tomlyn;
 using Tomlyn.Parsing;
 using Tomlyn.Syntax;
@@ -7,7 +9,7 @@ using XCron.Daemon.Configuration;
 namespace XCron.Daemon.Cli.Files;
 
 /// <summary>Reads TOML with its line numbers, into the values that JSON has.</summary>
-internal sealed class TomlFile
+internal sealed partial class TomlFile
 {
     private readonly string _text;
     private readonly List<FileProblem> _errors = [];
@@ -48,6 +50,12 @@ internal sealed class TomlFile
 
     private static string NameOf(BareKeyOrStringValueSyntax? name) =>
         (name as StringValueSyntax)?.Value ?? (name as BareKeySyntax)?.Key?.Text ?? "";
+
+    private static string DigitsOf(SyntaxToken? number) =>
+        (number?.Text ?? "").Replace("_", "", StringComparison.Ordinal).TrimStart('+');
+
+    [GeneratedRegex(@"^-?(0|[1-9][0-9]*)(\.[0-9]+)?([eE][-+]?[0-9]+)?$")]
+    private static partial Regex JsonNumber();
 
     private static string Explain(DiagnosticMessage mistake, string line)
     {
@@ -133,10 +141,10 @@ internal sealed class TomlFile
             case BooleanValueSyntax boolean:
                 return new FileValue.Literal(line, boolean.Value ? "true" : "false");
             case IntegerValueSyntax whole:
-                return new FileValue.Literal(line, whole.Value.ToString(CultureInfo.InvariantCulture));
+                return IntegerOf(DigitsOf(whole.Token), line);
             case FloatValueSyntax number:
-                var digits = (number.Token?.Text ?? "").Replace("_", "", StringComparison.Ordinal).TrimStart('+');
-                if (digits.TrimStart('-') is "inf" or "nan")
+                var digits = DigitsOf(number.Token);
+                if (!JsonNumber().IsMatch(digits))
                     _errors.Add(new(line, $"{digits} cannot be sent as JSON; must be a number with digits"));
                 return new FileValue.Literal(line, digits);
             case InlineTableSyntax table:
@@ -149,6 +157,22 @@ internal sealed class TomlFile
                 // The parser has reported a mistake here.
                 return new FileValue.Literal(line, "null");
         }
+    }
+
+    /// <summary>The parser's own value wraps around at 64 bits, so this reads the digits.</summary>
+    private FileValue.Literal IntegerOf(string digits, int line)
+    {
+        var radix = digits switch { ['0', 'x', _, ..] => 16, ['0', 'o', _, ..] => 8, ['0', 'b', _, ..] => 2, _ => 10 };
+        var json = radix == 10 ? digits : digits[2..]
+            .Aggregate(BigInteger.Zero, (sum, digit) => (sum * radix) + (digit <= '9' ? digit - '0' : (digit & 7) + 9))
+            .ToString(CultureInfo.InvariantCulture);
+        if (!JsonNumber().IsMatch(json) || !long.TryParse(json, CultureInfo.InvariantCulture, out _))
+        {
+            _errors.Add(new(line, $"{digits} is no integer of TOML; must be from {long.MinValue} to {long.MaxValue}. "
+                + "For a larger one, write the body as JSON in a string"));
+        }
+
+        return new(line, json);
     }
 
     private void NoteTwice(string[] names, int line, FileValue first) =>
