@@ -203,6 +203,40 @@ internal sealed class ApplyCommandTests : SharedNode
     }
 
     [Test]
+    public async Task A_listed_file_lacks_the_tasks_that_could_not_be_created_again()
+    {
+        await CallAsync("setCalendar", """{"name": "over"}""");
+        (string Name, string Fields)[] tasks =
+        [
+            ("once", """ "type": 2, "format": "2090-01-01T00:00:00Z" """),
+            ("ends", """ "type": 1, "format": "@daily", "end_at": "2080-01-01T00:00:00Z", "paused": true """),
+            ("neverAgain", """ "type": 1, "format": "0 0 9 2 1 * 2090", "calendar": "over", "paused": true """),
+            ("afterEnds", """ "type": 1, "format": "@after over/ends" """),
+            ("afterAfter", """ "type": 1, "format": "@after over/afterEnds fails" """),
+            ("afterOnce", """ "type": 1, "format": "@after over/once" """),
+            ("paused", """ "type": 1, "format": "@delay 1h", "paused": true, "start_at": "2089-01-01T00:00:00Z" """),
+            ("afterPaused", """ "type": 1, "format": "@after over/paused" """),
+        ];
+        foreach (var (name, fields) in tasks)
+            await CallAsync("createTask", $$"""{"name":"over/{{name}}", "callback":{"url":"{{Url}}"}, {{fields}}}""");
+        await CallAsync("setCalendar", """{"name": "over", "off": ["2090-01-02"]}""");
+
+        var listed = await SucceedAsync(Shell with { Time = new In2085() }, "list", "--toml", "--prefix", "over/");
+
+        // Under other names, the tasks are as new to this cluster as they are to an empty one.
+        var renamed = Save("new.toml", listed.Output.Replace("over/", "new/", StringComparison.Ordinal));
+        var plan = await SucceedAsync(Shell, "apply", renamed, "--dry-run", "--json");
+        using (Assert.EnterMultipleScope())
+        {
+            Assert.That(
+                plan.Json.GetProperty("changes").EnumerateArray().Select(one => one.GetProperty("name").GetString()),
+                Is.EquivalentTo(["new/paused", "new/afterPaused"]));
+            Assert.That(listed.Errors, Does.Contain("has ended, which prune would delete: over/ends, over/neverAgain"));
+            Assert.That(listed.Errors, Does.Contain("would delete: over/afterOnce, over/afterEnds, over/afterAfter"));
+        }
+    }
+
+    [Test]
     [Category("Slow")]
     public async Task The_real_program_applies_lists_and_restores()
     {
@@ -235,6 +269,11 @@ internal sealed class ApplyCommandTests : SharedNode
     private async Task CreateAsync(string callback, string fields) => await CallAsync(
         "createTask",
         $$"""{"type": 1, "format": "{{Format}}", "callback": {"url": "{{Url}}", {{callback}}}, {{fields}}}""");
+
+    private sealed class In2085 : TimeProvider
+    {
+        public override DateTimeOffset GetUtcNow() => new(2085, 1, 1, 0, 0, 0, TimeSpan.Zero);
+    }
 
     /// <summary>A user who types "y" when the test says so.</summary>
     private sealed class LateYes() : MemoryStream("y\n"u8.ToArray())

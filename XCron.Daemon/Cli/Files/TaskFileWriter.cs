@@ -15,7 +15,6 @@ namespace XCron.Daemon.Cli.Files;
 /// </summary>
 internal sealed class TaskFileWriter(Invocation cli, bool withSecrets)
 {
-    private const int MaxNamedInWarning = 10;
     private const int DatesInLine = 5;
 
     /// <summary>Any other header can be a secret.</summary>
@@ -39,8 +38,9 @@ internal sealed class TaskFileWriter(Invocation cli, bool withSecrets)
         if (filters.Contains(("type", "2")))
             throw CommandException.Usage("apply takes only periodic tasks; leave out --type once");
         var listed = await ListAsync(filters, type: "1", int.MaxValue);
-        TaskResponse[] tasks = [.. listed.Where(IsNamed).OrderBy(static task => task.Label, StringComparer.Ordinal)];
-        var set = SetOf(tasks);
+        TaskResponse[] named = [.. listed.Where(IsNamed).OrderBy(static task => task.Label, StringComparer.Ordinal)];
+        var set = SetOf(named);
+        var tasks = await new ListedTasks(cli).ChooseAsync(named);
         await AddCalendarsAsync(UsedBy(tasks, "calendar"));
         await AddQueuesAsync(UsedBy(tasks, "queue"));
         var pausedByFile = await FindPausedByFileAsync(tasks);
@@ -50,8 +50,9 @@ internal sealed class TaskFileWriter(Invocation cli, bool withSecrets)
 
         if (!filters.Contains(("type", "1")) && await ListAsync(filters, type: "2", limit: 1) is not [])
             cli.Terminal.Warn("apply takes only periodic tasks, so the file lacks the one-time tasks");
-        Warn("apply needs a name, so the file lacks these tasks", listed.Where(static task => !IsNamed(task)));
-        Warn(
+        ListedTasks.Warn(cli, "apply needs a name, so the file lacks these tasks", listed.Where(one => !IsNamed(one)));
+        ListedTasks.Warn(
+            cli,
             "the file does not say that these tasks are paused",
             tasks.Where(task => task.Paused && !pausedByFile.Contains(task.TaskId)));
         if (tasks.Length > ApplyRequest.MaxTasks)
@@ -239,13 +240,5 @@ internal sealed class TaskFileWriter(Invocation cli, bool withSecrets)
     {
         if (value is not null)
             _items.Append(path).Append(" = ").Append(value).Append('\n');
-    }
-
-    private void Warn(string what, IEnumerable<TaskResponse> tasks)
-    {
-        string[] names = [.. tasks.Select(static task => task.Label)];
-        var more = names.Length > MaxNamedInWarning ? $" and {names.Length - MaxNamedInWarning} more" : "";
-        if (names.Length > 0)
-            cli.Terminal.Warn($"{what}: {string.Join(", ", names.Take(MaxNamedInWarning))}{more}");
     }
 }
