@@ -19,7 +19,7 @@ internal sealed partial class ConsoleFilesTests
     private static readonly string[][] OnDemand =
     [
         ["pages/edit.js", "parts/schedule-form.js", "texts/edit.js"],
-        ["pages/calendars.js", "parts/calendar-draft.js", "texts/calendars.js"],
+        ["pages/calendars.js", "parts/calendar-draft.js", "parts/calendar-files.js", "texts/calendars.js"],
         ["parts/chain.js"],
     ];
 

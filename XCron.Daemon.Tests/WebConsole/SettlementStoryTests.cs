@@ -145,10 +145,12 @@ internal sealed class SettlementStoryTests
         await _page.GoToAsync("/calendars");
         await _page.ClickAsync("New calendar");
         await _page.FillAsync("Name", "cn");
+        await _page.Page.GetByLabel("Load days from files").SetInputFilesAsync(FileOf("open.csv", "\n2097-10-03,1"));
+        await _page.SeesAsync("open.csv:2: \"2097-10-03,1\" is not clearly a day off or a working day");
         await _page.Page.GetByLabel("Load days from files").SetInputFilesAsync(
         [
             FileOf("2097.json", """{"year":2097,"days":[{"date":"2097-10-01","isOffDay":true}]}"""),
-            FileOf("ours.txt", "2097-10-02\r\n2097-10-05 on # a Saturday\r\n"),
+            FileOf("ours.txt", "2097-10-02\r\n2097-10-05,National Day,on # a Saturday\r\n"),
         ]);
         await _page.Page.GetByTitle("2097-10-03: working day").ClickAsync();
         await _page.ClickAsync("Save");

@@ -1,6 +1,6 @@
-// A calendar while it is edited, and the files that can be loaded into it. Dates are written as "2026-10-01".
+// A calendar while it is edited. Dates are written as "2026-10-01".
 
-import { words } from '../texts/calendars.js';
+import { readDays } from './calendar-files.js';
 
 export const Weekdays = ['mon', 'tue', 'wed', 'thu', 'fri', 'sat', 'sun'];
 
@@ -57,12 +57,12 @@ export class Draft {
   }
 
   /**
-   * Adds the days of files. A later year's file can change the December before it, so it comes later.
-   * @param {File[]} files @returns {Promise<Days[]>} What they have. @throws {Error} Nothing is changed then.
+   * Adds the days of files. A later year's file can change the December before it, so it comes later. Lists come last.
+   * @param {File[]} files @returns What they have. @throws {Error} Nothing is changed then.
    */
   async load(files) {
-    const read = await Promise.all(files.map(async file => readDays(file.name, await file.text())));
-    read.sort((one, other) => (one.through ?? '').localeCompare(other.through ?? ''));
+    const read = await Promise.all(files.map(readDays));
+    read.sort((one, other) => (one.through ?? 'list').localeCompare(other.through ?? 'list'));
     for (const { days, through } of read) {
       for (const [date, list] of days) {
         if (this.stored[list].includes(date)) this.#days.delete(date);
@@ -71,41 +71,5 @@ export class Draft {
       if (days.length > 0 && through && through > (this.request.through ?? '')) this.settings.through = through;
     }
     return read;
-  }
-}
-
-/** @typedef {{ name: string, days: [string, 'off' | 'on'][], through?: string }} Days What a file has. */
-
-/**
- * Reads a yearly file of holiday-cn, or a list of days off. In a list, "on" after a date makes it a working day.
- * @param {string} name @param {string} content @returns {Days}
- */
-function readDays(name, content) {
-  /** @param {string} date @param {unknown} source @param {boolean} works @returns {Days['days'][0]} */
-  const checked = (date, source, works) => {
-    if (!Date.parse(date) || addDays(date, 0) !== date) {
-      throw new Error(words.noDate(name, JSON.stringify(source).slice(0, 80)));
-    }
-    return [date, works ? 'on' : 'off'];
-  };
-
-  if (content.trimStart().startsWith('{')) {
-    const { year, days } = parse(content);
-    if (!Number.isInteger(year) || !Array.isArray(days)) throw new Error(words.unknownFile(name));
-    return { name, days: days.map(day => checked(day?.date, day, day?.isOffDay === false)), through: `${year}-12-31` };
-  }
-
-  const entries = content.replace(/#.*/g, '').split(/\n|(?=\b\d{4}-\d\d?-\d)/)
-    .map(entry => entry.replace(/[\s,;"[\]]+/g, ' ').trim()).filter(Boolean);
-  if (entries.length === 0) throw new Error(words.unknownFile(name));
-  return { name, days: entries.map(entry => checked(entry.split(' ')[0], entry, /^\S+ (on|班)( |$)/i.test(entry))) };
-}
-
-/** @param {string} json @returns {any} Empty if it is no JSON. */
-function parse(json) {
-  try {
-    return JSON.parse(json);
-  } catch {
-    return {};
   }
 }
