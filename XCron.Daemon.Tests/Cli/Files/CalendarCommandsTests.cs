@@ -89,6 +89,29 @@ internal sealed class CalendarCommandsTests : SharedNode
     }
 
     [Test]
+    public async Task A_trading_calendar_wins_over_ICS_and_leaves_only_what_differs_from_the_week()
+    {
+        var table = Save("t.csv", "date,is_open\n2090-10-02,0\n2090-10-03,1\n2090-10-07,1\n2090-10-08,0");
+        var ics = Save("h.ics", """
+            BEGIN:VCALENDAR
+            BEGIN:VEVENT
+            DTSTART:20001003
+            RRULE:FREQ=YEARLY
+            END:VEVENT
+            END:VCALENDAR
+            """);
+
+        var loaded = await SucceedAsync(
+            Shell, "calendar", "load", "trade", table, ics, "--from=2090-01-01", "--through=2091-12-31", "--json");
+
+        using (Assert.EnterMultipleScope())
+        {
+            Assert.That(loaded.Json.GetProperty("off").ToString(), Is.EqualTo("""["2090-10-02","2091-10-03"]"""));
+            Assert.That(loaded.Json.GetProperty("on").ToString(), Is.EqualTo("""["2090-10-07"]"""));
+        }
+    }
+
+    [Test]
     public async Task A_calendar_is_deleted_only_without_tasks()
     {
         await CallAsync("setCalendar", """{"name": "used"}""");

@@ -74,6 +74,9 @@ internal sealed class HolidayFiles
         {
             if (table.Find(name) is >= 0 and var field)
             {
+                // The second value would replace the first one in silence.
+                if (table == Day && (seen & (1u << field)) != 0)
+                    json.Fail(ApiError.BadRequest($"{table.Path(field)} is given twice in one day; remove one"));
                 seen |= 1u << field;
                 return field;
             }

@@ -1,54 +1,126 @@
-using System.Globalization;
 using System.Text;
-using System.Text.RegularExpressions;
-using XCron.Daemon.Api;
 using XCron.Daemon.Api.Calendars;
 using XCron.Daemon.Tasks;
 
 namespace XCron.Daemon.Cli.Files;
 
-/// <summary>
-/// The days of a file for a calendar: a yearly file of holiday-cn, or a list of days off. In a list, "on" after a date
-/// makes it a working day. The console reads the same forms, in calendar-draft.js.
-/// </summary>
-internal sealed partial class DaysFile
+/// <summary>The kinds of files for a calendar. A later kind wins over an earlier one.</summary>
+internal enum DaysFormat
 {
-    private const string Date = "[0-9]{4}[-/][0-9]{1,2}[-/][0-9]{1,2}";
+    HolidayCn,
+    Ics,
+    ListOrTable,
+}
 
-    private static readonly char[] Separators = [.. " \t\u00A0\u3000,;\"[]，；、"];
+/// <summary>
+/// The days of a file for a calendar. Every line is understood, or is refused by its number. The console reads plain
+/// lists and holiday-cn, in calendar-files.js.
+/// </summary>
+internal sealed class DaysFile
+{
+    private const int MaxErrors = 50;
 
-    public DaysFile(string text)
+    /// <summary>If most of so many days are off, the file may list something else.</summary>
+    private const int MinDaysForWarning = 60;
+
+    private readonly DateOnly? _firstWanted;
+
+    /// <param name="text">The content, see <see cref="TextFile"/>.</param>
+    /// <param name="firstWanted">Earlier dates are left out.</param>
+    /// <param name="lastWanted">Where events that repeat are cut off.</param>
+    public DaysFile(string text, DateOnly? firstWanted = null, DateOnly? lastWanted = null)
     {
-        IsYearly = text.TrimStart().StartsWith('{');
-        if (IsYearly)
+        (_firstWanted, LastWanted) = (firstWanted, lastWanted);
+        if (text.TrimStart().StartsWith('{'))
         {
             ReadYear(text);
             return;
         }
 
-        foreach (var (index, line) in text.Split('\n').Index())
-            ReadLine(line.Split('#')[0], index + 1);
-        if (Days.Count == 0 && Errors.Count == 0)
-            Errors.Add(new(0, "has no dates; must be a list of dates such as 2026-10-01, or a file of holiday-cn"));
+        Format = IcsComponent.Begins(text) ? DaysFormat.Ics : DaysFormat.ListOrTable;
+        if (Format == DaysFormat.Ics)
+            IcsFile.Read(text, this);
+        else if (WrittenDates.Plain(text).Split('\n') is var lines && !DayTable.TryRead(lines, this))
+            DayList.Read(lines, this);
+        if (Errors.Count == 0)
+            CheckWhole();
     }
 
-    public bool IsYearly { get; }
+    public DaysFormat Format { get; }
+
+    public DateOnly? LastWanted { get; }
 
     /// <summary>Whether each date is a day off.</summary>
     public Dictionary<DateOnly, bool> Days { get; } = [];
 
-    /// <summary>The end of the year of a file of holiday-cn. Null for a list, and for a year without days.</summary>
+    /// <summary>Whether the file also has ordinary weekdays and weekends, which a calendar need not list.</summary>
+    public bool HasUsualDays { get; set; }
+
+    /// <summary>The end of the year of a file of holiday-cn. Null for other files, and for an empty year.</summary>
     public DateOnly? Through { get; private set; }
 
     public List<FileProblem> Errors { get; } = [];
+
+    public List<FileProblem> Warnings { get; } = [];
+
+    /// <summary>Returns false if the days are refused.</summary>
+    public bool Add(int line, DaySpan days, bool isOff)
+    {
+        if (days.Count is < 1 or > DaySpan.MaxDays)
+        {
+            Refuse(line, $"{days.First:O} to {days.Last:O} is no range of 1 to {DaySpan.MaxDays} days");
+            return false;
+        }
+
+        foreach (var date in days.Dates.Where(date => !(date < _firstWanted)))
+        {
+            if (date.Year is < StoredCalendar.FirstYear or > StoredCalendar.LastYear)
+                Refuse(line, $"{date:O} must be from {StoredCalendar.FirstYear} to {StoredCalendar.LastYear}");
+            else if (!Days.TryAdd(date, isOff) && Days[date] != isOff)
+                Refuse(line, $"{date:O} is listed as a day off and as a working day");
+            else
+                continue;
+            return false;
+        }
+
+        return true;
+    }
+
+    public void Refuse(int line, string message)
+    {
+        if (Errors.Count <= MaxErrors)
+            Errors.Add(Errors.Count < MaxErrors ? new(line, message) : new(0, $"has more than {MaxErrors} errors"));
+    }
+
+    public void Warn(int line, string message) => Warnings.Add(new(line, message));
+
+    private static string? RefusalOf(string year, CalendarJson read) =>
+        read.Read(Encoding.UTF8.GetBytes($$"""{"name": "file", "holiday_cn": [{{year}}]}"""))?.Message;
+
+    /// <summary>The line of the first day that is refused by itself, or 0.</summary>
+    private static int LineOfRefusal(string text)
+    {
+        var root = JsonFile.Read(text, []);
+        var year = JsonOf(root["year"]);
+        var days = RefusalOf($$"""{"year": {{year}}, "days": []}""", new()) is null ? root["days"] : null;
+        return (days as FileValue.Array)?.Items.Find(day => RefusalOf(Alone(day), new()) is not null)?.Line ?? 0;
+
+        string Alone(FileValue day)
+        {
+            var (date, isOff) = (JsonOf((day as FileValue.Table)?["date"]), (day as FileValue.Table)?["isOffDay"]);
+            return $$"""{"year": {{year}}, "days": [{"date": {{date}}, "isOffDay": {{JsonOf(isOff)}} }]}""";
+        }
+
+        static string JsonOf(FileValue? value) =>
+            value is FileValue.Text text ? FileValue.Quote(text.Value) : (value as FileValue.Literal)?.Json ?? "null";
+    }
 
     private void ReadYear(string text)
     {
         var read = new CalendarJson();
         var problem = JsonFile.Check(text);
-        var request = Encoding.UTF8.GetBytes($$"""{"name": "file", "holiday_cn": [{{text}}]}""");
-        if (problem is null && read.Read(request) is { } error)
-            problem = new(0, $"is not a yearly file of holiday-cn: {error.Message}");
+        if (problem is null && RefusalOf(text, read) is { } refusal)
+            problem = new(LineOfRefusal(text), $"is not a yearly file of holiday-cn: {refusal}");
         if (problem is not null)
         {
             Errors.Add(problem);
@@ -57,35 +129,23 @@ internal sealed partial class DaysFile
 
         Through = StoredCalendar.ThroughOf(read.Calendar);
         foreach (var day in read.Calendar.Off.Concat(read.Calendar.On))
-            Days[DateOnly.FromDayNumber(day)] = read.Calendar.Off.Contains(day);
+            Add(0, new(DateOnly.FromDayNumber(day)), read.Calendar.Off.Contains(day));
+        if (Through is null)
+            Warn(0, "has no days, because the holidays of its year are not published yet");
     }
 
-    private void ReadLine(string line, int number)
+    private void CheckWhole()
     {
-        // The days between would be lost in silence.
-        if (Range().Match(line) is { Success: true } range)
+        if (Days.Count == 0)
         {
-            Errors.Add(new(number, $"{Shown.Text(range.Value)} is a range; list each of its days"));
+            Refuse(0, "has no dates of days off or working days; must be a list of dates such as 2026-10-01, a table, "
+                + "ICS, or a file of holiday-cn");
             return;
         }
 
-        foreach (var entry in BeforeDate().Split(line))
-        {
-            if (entry.Split(Separators, StringSplitOptions.RemoveEmptyEntries) is not [var first, .. var remarks])
-                continue;
-            var isOff = remarks.FirstOrDefault()?.ToUpperInvariant() is not ("ON" or "班" or "补班" or "上班");
-            var isDate = DateOnly.TryParseExact(
-                first.Replace('/', '-'), "yyyy-M-d", CultureInfo.InvariantCulture, DateTimeStyles.None, out var date);
-            if (!isDate)
-                Errors.Add(new(number, $"{Shown.Text(first)} is not a date such as 2026-10-01; begin a remark with #"));
-            else if (!Days.TryAdd(date, isOff) && Days[date] != isOff)
-                Errors.Add(new(number, $"{first} is listed as a day off and as a working day"));
-        }
+        var all = new DaySpan(Days.Keys.Min(), Days.Keys.Max());
+        var daysOff = Days.Count(static day => day.Value);
+        if (all.Count >= MinDaysForWarning && daysOff * 2 > all.Count && !HasUsualDays)
+            Warn(0, $"has {daysOff} days off in {all.Count} days; for trading days, add the header trade_date");
     }
-
-    [GeneratedRegex($"(?<![0-9])(?={Date})")]
-    private static partial Regex BeforeDate();
-
-    [GeneratedRegex(Date + @"\s*(\.\.+|[-–—~～至到]+|to|through|until)\s*[0-9][-/0-9]*(?=$|[\s,;])")]
-    private static partial Regex Range();
 }

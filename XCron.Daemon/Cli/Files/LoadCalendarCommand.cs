@@ -1,4 +1,5 @@
 using System.CommandLine;
+using System.Globalization;
 using System.Text;
 using System.Text.Json.Nodes;
 using XCron.Daemon.Api.Calendars;
@@ -14,12 +15,15 @@ internal static class LoadCalendarCommand
 
     private static readonly Argument<string[]> FileNames = new("FILE")
     {
-        Description = "A yearly file of holiday-cn, or a list of dates. - is the standard input",
+        Description = "A list of dates, CSV, ICS, or a yearly file of holiday-cn. - is the standard input",
         Arity = ArgumentArity.OneOrMore,
     };
 
     private static readonly Option<string> Weekdays =
         Options.Text("--weekdays", "DAYS", "The usual working days, such as sun,mon,tue,wed,thu");
+
+    private static readonly Option<string> From =
+        Options.Text("--from", "DATE", "Leave out the earlier dates of the files");
 
     private static readonly Option<string> Through =
         Options.Text("--through", "DATE", "The last date that the calendar covers");
@@ -29,13 +33,15 @@ internal static class LoadCalendarCommand
 
     public static readonly CliCommand Command = new("load", "Add the days of files to a calendar", RunAsync)
     {
-        Takes = [Name, FileNames, Weekdays, Through, Replace],
+        Takes = [Name, FileNames, Weekdays, From, Through, Replace],
         Remarks = "A list has days off, such as 2026-10-01. \"2026-10-10 on\" is an extra working day, and # begins a "
-            + "remark. Lists win over holiday-cn. It asks before it changes an existing calendar.",
+            + "remark. A table has a header such as date,is_open. Lists and tables win over ICS and holiday-cn. It "
+            + "asks before it changes an existing calendar.",
         Examples =
         [
             "xcron calendar load cn 2026.json 2027.json",
             "xcron calendar load office holidays.txt --through 2027-12-31",
+            "xcron calendar load uk england-and-wales.ics --from 2026-01-01",
             "echo 2026-12-31 | xcron calendar load cn - --yes",
         ],
     };
@@ -76,19 +82,30 @@ internal static class LoadCalendarCommand
     {
         List<DaysFile> files = [];
         List<string> errors = [];
+        var (from, through) = (DateOf(cli, From), DateOf(cli, Through));
         foreach (var path in cli.Get(FileNames)!)
         {
-            var file = new DaysFile(await TextFile.ReadAsync(path, cli));
+            var bytes = await TextFile.ReadBytesAsync(path, cli);
+            IcsComponent.MendFolds(bytes);
+            var file = new DaysFile(TextFile.Decode(path, bytes), from, through);
             files.Add(file);
-            errors.AddRange(file.Errors.Select(error => error.In(path)));
-            if (file is { IsYearly: true, Through: null, Errors: [] })
-                cli.Terminal.Warn($"{path} has no days, because the holidays of its year are not published yet");
+            errors.AddRange(file.Errors.OrderBy(static error => error.Line).Select(error => error.In(path)));
+            foreach (var warning in file.Warnings)
+                cli.Terminal.Warn(warning.Line == 0 ? $"{path} {warning.Message}" : warning.In(path));
         }
 
         return errors.Count == 0
-            ? [.. files.OrderBy(static file => file.Through ?? DateOnly.MaxValue)]
+            ? [.. files.OrderBy(static file => (file.Format, file.Through))]
             : throw FileProblem.Report(cli.Terminal, errors);
     }
+
+    private static DateOnly? DateOf(Invocation cli, Option<string> option) => cli.Get(option) switch
+    {
+        null => null,
+        var text when DateOnly.TryParseExact(text, "O", CultureInfo.InvariantCulture, DateTimeStyles.None, out var date)
+            => date,
+        var text => throw CommandException.Usage($"{option.Name} is \"{text}\"; must be a date such as 2026-12-31"),
+    };
 
     private static async Task<CalendarResponse?> FindAsync(Invocation cli) =>
         (await CalendarCommands.FetchAsync(cli)).Data.Calendars.FirstOrDefault(one => one.Name == cli.Get(Name));
@@ -98,12 +115,22 @@ internal static class LoadCalendarCommand
         var kept = cli.Get(Replace) ? null : stored;
         var isOff = (kept?.Off ?? []).Select(static date => (date, true))
             .Concat((kept?.On ?? []).Select(static date => (date, false))).ToDictionary();
-        foreach (var (date, off) in files.SelectMany(static file => file.Days))
-            isOff[CalendarJson.TextOf(date)] = off;
+        var weekdays = cli.Get(Weekdays)?.Split(',', StringSplitOptions.TrimEntries) ?? stored?.Weekdays;
+        var usual = (weekdays ?? CalendarJson.WeekdaysOf(new CalendarJson().Calendar))
+            .ToHashSet(StringComparer.OrdinalIgnoreCase);
+        foreach (var file in files)
+        {
+            foreach (var (date, off) in file.Days)
+            {
+                if (file.HasUsualDays && off != usual.Contains(date.ToString("ddd", CultureInfo.InvariantCulture)))
+                    isOff.Remove(CalendarJson.TextOf(date));
+                else
+                    isOff[CalendarJson.TextOf(date)] = off;
+            }
+        }
 
         var through = files.Select(static file => file.Through is { } end ? CalendarJson.TextOf(end) : null)
             .Append(kept?.Through).Max(StringComparer.Ordinal);
-        var weekdays = cli.Get(Weekdays)?.Split(',', StringSplitOptions.TrimEntries) ?? stored?.Weekdays;
         return new JsonObject
         {
             ["name"] = cli.Get(Name),

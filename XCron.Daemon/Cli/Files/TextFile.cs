@@ -12,7 +12,10 @@ internal static class TextFile
     /// <summary>
     /// "-" is the standard input. Lines end with \n in the result, so a checkout on Windows gives the same tasks.
     /// </summary>
-    public static async Task<string> ReadAsync(string path, Invocation cli)
+    public static async Task<string> ReadAsync(string path, Invocation cli) =>
+        Decode(path, await ReadBytesAsync(path, cli));
+
+    public static async Task<byte[]> ReadBytesAsync(string path, Invocation cli)
     {
         await using var file = path == "-" ? null : Open(path);
         using var content = new MemoryStream();
@@ -24,7 +27,7 @@ internal static class TextFile
                 throw CommandException.Usage($"{path}: is too large; must have at most {MaxBytes >> 20} MiB");
         }
 
-        return Decode(path, content.ToArray()).Replace("\r\n", "\n", StringComparison.Ordinal).Replace('\r', '\n');
+        return content.ToArray();
     }
 
     /// <summary>Opens any file for reading, or says why that is not possible.</summary>
@@ -45,15 +48,17 @@ internal static class TextFile
         }
     }
 
-    private static string Decode(string path, byte[] bytes)
+    public static string Decode(string path, byte[] bytes)
     {
         var heldBytes = 0L;
         var error = BodyDecoding.Decode(ref bytes, "", MaxBytes, ref heldBytes);
         ClientMemory.Release(heldBytes);
+        if (bytes is [(byte)'P', (byte)'K', 3, 4, ..])
+            throw CommandException.Usage($"{path}: is not text; save a spreadsheet as CSV in UTF-8");
         if (error is not null || bytes.Contains((byte)0))
             throw CommandException.Usage($"{path}: is not text; must be saved as UTF-8 or UTF-16");
         if (Utf8.IsValid(bytes))
-            return Encoding.UTF8.GetString(bytes);
+            return Encoding.UTF8.GetString(bytes).Replace("\r\n", "\n", StringComparison.Ordinal).Replace('\r', '\n');
 
         // GBK and Windows-1252 cannot be told apart, so guessing could change a title or a body.
         Utf8.ToUtf16(bytes, new char[bytes.Length], out var valid, out _, replaceInvalidSequences: false);
