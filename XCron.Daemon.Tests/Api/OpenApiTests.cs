@@ -54,12 +54,12 @@ internal sealed class OpenApiTests
         (
             "changeTasks",
             "post",
-            "action! dry_run state type tag name_prefix url_prefix q last_run queue calendar set",
+            "action! dry_run state type tag name_prefix url_prefix q last_run queue calendar set task_ids list_ids",
             [1020, 1040, 1041, 1050, 1051, 1052]),
         (
             "apply",
             "post",
-            "set! tasks queues calendars prune adopt dry_run "
+            "set! tasks queues calendars prune adopt dry_run plan "
                 + Within("tasks", Task.Replace("type!", "type").Replace(" name ", " name! "))
                 + Within("queues", "name! max_concurrent max_per_second paused")
                 + Within("calendars", "name! weekdays off on through holiday_cn").TrimEnd(),

@@ -87,6 +87,50 @@ internal sealed class ApplyRaceTests
         Assert.That(ChangesOf((await slow).Data), Is.EqualTo("create a; delete b"));
     }
 
+    [TestCase("updateTask", """{"name": "a", "title": "another value of the same field"}""")]
+    [TestCase("updateTask", """{"name": "old", "title": "still needed"}""")]
+    [TestCase("pauseTask", """{"name": "a"}""")]
+    [TestCase("setQueue", """{"name": "bank", "max_concurrent": 7}""")]
+    [TestCase("setCalendar", """{"name": "cn", "off": ["2030-01-01"]}""")]
+    [TestCase("apply", """{"set":"pay","tasks":[{"name":"x","format":"@daily","callback":{"url":"http://a.test"}}]}""")]
+    public async Task A_plan_does_not_count_after_an_edit(string call, string body)
+    {
+        var request = await ConfirmedRequestAsync();
+        await _world.DoAsync(call, body);
+        var before = await _world.BackupAsync();
+
+        var answer = await _world.PostAsync("apply", request);
+
+        Assert.That(answer.Code, Is.EqualTo(1040));
+        Assert.That(await _world.BackupAsync(), Is.EqualTo(before));
+    }
+
+    [Test]
+    public async Task A_plan_outlasts_runs_is_for_one_request_and_can_be_repeated()
+    {
+        var request = await ConfirmedRequestAsync();
+        await _world.PassAsync(3);
+
+        var other = await _world.PostAsync("apply", request.Replace("mine", "other", StringComparison.Ordinal));
+        var first = await _world.DoAsync("apply", request);
+        var second = await _world.DoAsync("apply", request);
+
+        Assert.That(Seconds, Is.Not.Empty);
+        Assert.That(other.Code, Is.EqualTo(1040));
+        Assert.That(ChangesOf(first), Does.EndWith("update a title; delete b; delete old"));
+        Assert.That(ChangesOf(second), Is.Empty);
+    }
+
+    /// <summary>A request with the plan of its dry run.</summary>
+    private async Task<string> ConfirmedRequestAsync()
+    {
+        const string Options =
+            """ "prune": true, "queues": [{"name": "bank", "max_concurrent": 2}], "calendars": [{"name": "cn"}] """;
+        var task = Item("a", EverySecond, "\"title\": \"mine\"");
+        var dryRun = await _world.DoAsync("apply", Request($"{Options}, \"dry_run\": true", task));
+        return Request($"{Options}, \"plan\": \"{dryRun.GetProperty("plan")}\"", task);
+    }
+
     private async Task PlanAsync(string options, params string[] tasks)
     {
         _world.Proposer.NextFault = static () => MemoryProposer.Fault.UnknownAndAppliedLate;

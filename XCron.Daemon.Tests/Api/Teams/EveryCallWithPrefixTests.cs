@@ -62,6 +62,8 @@ internal sealed class EveryCallWithPrefixTests
             """{"action":"pause","type":1}""", """{"action":"resume","state":"paused"}""",
             """{"action":"delete","name_prefix":"shop/"}""", """{"action":"delete","last_run":"failed"}""",
             """{"action":"delete","set":"pay/all"}""", """{"action":"pause","queue":"pay/q","dry_run":true}""",
+            $$"""{"action":"delete","task_ids":["{{Foreign}}","{{Unnamed}}","{{Own}}"]}""",
+            $$"""{"action":"pause","task_ids":["{{Foreign}}","{{Own}}"],"dry_run":true,"list_ids":true}""",
         ],
         [ApiCalls.UpdateTask] =
         [

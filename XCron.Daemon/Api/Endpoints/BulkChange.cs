@@ -2,7 +2,6 @@ using XCron.Daemon.Api.Responses;
 using XCron.Daemon.Tasks;
 using XCron.Daemon.Tasks.Store;
 using XCron.Proto.Tasks;
-using XCron.Raft;
 
 namespace XCron.Daemon.Api.Endpoints;
 
@@ -15,7 +14,18 @@ internal sealed class BulkChange(ApiServices services, TaskFilter filter, BulkAc
     private const int MaxSteps = 500;
     private const int MaxShown = 20;
 
-    private readonly List<(TaskId Id, string Name, TaskCommand Command)> _steps = [];
+    /// <summary>What a task of the list needs, here and in the response.</summary>
+    private const int ListedBytes = 64;
+
+    private const string Edited = "the task was edited, paused or resumed after it was shown, so it was left alone";
+
+    private static readonly long MaxListed = Math.Min(1_000_000, ClientMemory.Most / ListedBytes);
+
+    private static readonly ApiError TooMany = new(
+        ApiCode.TooLarge, $"this node lists at most {MaxListed} tasks, and more match; use narrower filters");
+
+    private readonly List<BulkStep> _steps = [];
+    private readonly List<ListedTask> _listed = [];
     private readonly List<MatchedTask> _changedTasks = [];
     private readonly List<MatchedTask> _refusedTasks = [];
 
@@ -27,6 +37,12 @@ internal sealed class BulkChange(ApiServices services, TaskFilter filter, BulkAc
     private long _unchanged;
     private long _refused;
 
+    /// <summary>The only tasks that may change, or null for all that match.</summary>
+    public Dictionary<TaskId, ListedTask>? Only { get; init; }
+
+    /// <summary>Whether a dry run lists all tasks that would change, in an order in which they can.</summary>
+    public bool ListsIds { get; init; }
+
     /// <summary>Returns the error at which it stopped, or null.</summary>
     /// <param name="audit">Gets the action and the tasks that change, or null.</param>
     public async Task<ApiError?> RunAsync(AuditNotes? audit)
@@ -36,7 +52,7 @@ internal sealed class BulkChange(ApiServices services, TaskFilter filter, BulkAc
         var error = await ChangeAsync(Matches()) ?? await ChangeAsync(Predecessors());
         if (action == BulkAction.Delete && !isDryRun && (error is null || _changed > 0))
             await services.AwaitRecalls(CancellationToken.None);
-        return error is null || _changed == 0 ? error : error with
+        return error is null || isDryRun || _changed == 0 ? error : error with
         {
             Message = $"{_changed} tasks were changed; repeat the call for the others. It stopped at: {error.Message}",
         };
@@ -50,11 +66,14 @@ internal sealed class BulkChange(ApiServices services, TaskFilter filter, BulkAc
         Refused = _refused,
         Tasks = _changedTasks,
         Errors = _refusedTasks,
+        TaskIds = ListsIds && _listed.Count == _changed ? _listed.Select(static task => task.ToString()) : null,
     };
 
     private IEnumerable<TaskRecord> Matches()
     {
-        using var scan = new TaskScan(services.Tasks);
+        // A listed task that is gone needs no change.
+        _unchanged += Only?.Keys.Count(id => services.Tasks.Find(id) is null) ?? 0;
+        using var scan = Only is null ? new TaskScan(services.Tasks) : new TaskScan(services.Tasks, [.. Only.Keys]);
         while (NextMatch(scan) is { } task)
         {
             if (action == BulkAction.Delete && !task.Followers.IsEmpty)
@@ -100,31 +119,45 @@ internal sealed class BulkChange(ApiServices services, TaskFilter filter, BulkAc
         foreach (var task in tasks)
         {
             Add(task);
+            if (ListsIds && _changed > MaxListed)
+                return TooMany;
             if (_steps.Count == MaxSteps && await WriteAsync() is { } error)
                 return error;
         }
 
-        return _steps.Count == 0 ? null : await WriteAsync();
+        return await WriteAsync();
     }
 
     private void Add(TaskRecord task)
     {
-        var code = action switch
-        {
-            BulkAction.Pause => task.Phase != TaskPhase.Paused && task.CanPause ? ResultCode.Ok : ResultCode.Unchanged,
-            BulkAction.Resume => task.Phase == TaskPhase.Paused ? ResultCode.Ok : ResultCode.Unchanged,
-            BulkAction.Delete => !IsFree(task) ? ResultCode.HasFollowers
-                : task.FindJobAtWork(services.Tasks.Version) is not null ? ResultCode.JobAtWork
-                : ResultCode.Ok,
-        };
+        var code = Predict(task, IsFree(task));
         if (code == ResultCode.Ok && action == BulkAction.Delete && task.IsFollower)
             _deletedFollowers.Add(task.Id);
+        if (code == ResultCode.Ok && ListsIds && _listed.Count < MaxListed)
+            _listed.Add(ListedTask.Of(task));
+
+        // The log knows expectations only by name. A task without a name has no followers, so it may go first.
         var name = EncodedDefinition.NameOf(task.Definition);
         if (code != ResultCode.Ok || isDryRun)
             Count(task.Id, name, code);
         else
-            _steps.Add((task.Id, name, CommandFor(task)));
+            _steps.Add(new(task.Id, name, CommandFor(task), IsGuarded(name) ? Expectations.OfTask(name, task) : null));
     }
+
+    private bool IsGuarded(string name) => Only is not null && name.Length > 0;
+
+    private bool IsEdited(TaskRecord task) => Only is not null && !Only[task.Id].Describes(task);
+
+    /// <summary>The <see cref="ResultCode"/> that the step for this task would have.</summary>
+    private int Predict(TaskRecord task, bool isFree) => action switch
+    {
+        BulkAction.Pause when task.Phase == TaskPhase.Paused || !task.CanPause => ResultCode.Unchanged,
+        BulkAction.Resume when task.Phase != TaskPhase.Paused => ResultCode.Unchanged,
+        _ when IsEdited(task) => ResultCode.Changed,
+        BulkAction.Delete when !isFree => ResultCode.HasFollowers,
+        BulkAction.Delete when task.FindJobAtWork(services.Tasks.Version) is not null => ResultCode.JobAtWork,
+        _ => ResultCode.Ok,
+    };
 
     private TaskCommand CommandFor(TaskRecord task) => action switch
     {
@@ -135,15 +168,17 @@ internal sealed class BulkChange(ApiServices services, TaskFilter filter, BulkAc
 
     private async Task<ApiError?> WriteAsync()
     {
-        var outcome = await services.Replica.ProposeAsync(
-            TaskCommands.EncodeBatch(new Batch { Steps = { _steps.Select(static step => step.Command) } }));
-        if (outcome is not ProposeOutcome.Applied applied)
-            return WriteOutcome.Of(outcome);
-        foreach (var (step, answer) in _steps.Zip(CreateAnswers.Decode(applied.Result.Data.Span)))
-            Count(step.Id, step.Name, answer.Code);
+        var writer = new BulkWriter(services.Replica, (step, code) =>
+            Count(step.Id, step.Name, code == ResultCode.Changed ? Explain(step.Id) : code));
+        var error = await writer.WriteAsync(_steps);
         _steps.Clear();
-        return null;
+        return error;
     }
+
+    /// <summary>The log does not say why it has refused an atomic batch, but the task does.</summary>
+    private int Explain(TaskId id) => services.Tasks.Find(id) is not { } task ? ResultCode.UnknownTask
+        : Predict(task, task.Followers.IsEmpty) is not ResultCode.Ok and var code ? code
+        : ResultCode.Changed;
 
     private void Count(TaskId id, string name, int code)
     {
@@ -157,8 +192,9 @@ internal sealed class BulkChange(ApiServices services, TaskFilter filter, BulkAc
         {
             if (++_refused > MaxShown)
                 return;
-            var why = ChainRefusal.OfTask(code, new TaskKey(id, null), services.Tasks) ?? ChangeRefusal.Restless;
-            _refusedTasks.Add(Shown() with { Message = why.Message });
+            var why = ChainRefusal.OfTask(code, new TaskKey(id, null), services.Tasks)?.Message
+                ?? (services.Tasks.Find(id) is { } task && IsEdited(task) ? Edited : ChangeRefusal.Restless.Message);
+            _refusedTasks.Add(Shown() with { Message = why });
         }
         else
         {

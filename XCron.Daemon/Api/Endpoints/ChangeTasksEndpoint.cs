@@ -6,10 +6,17 @@ namespace XCron.Daemon.Api.Endpoints;
 /// <summary>POST /xcron/changeTasks: pauses, resumes or deletes all tasks that match a filter.</summary>
 internal sealed class ChangeTasksEndpoint(ApiServices services) : IApiEndpoint
 {
+    public const int MaxTaskIds = 1000;
+
     private const int MaxTags = 16;
+
+    /// <summary>A full task_ids fits, however small max_request_bytes is.</summary>
+    private const int MaxTaskIdsBytes = MaxTaskIds * 48;
 
     private static readonly int Action = TaskFilter.Fields.Count;
     private static readonly int DryRun = Action + 1;
+    private static readonly int TaskIds = Action + 2;
+    private static readonly int ListIds = Action + 3;
 
     public static readonly FieldTable Fields = new(
         "",
@@ -23,11 +30,22 @@ internal sealed class ChangeTasksEndpoint(ApiServices services) : IApiEndpoint
             }),
             new("action", FieldType.Text, "\"pause\", \"resume\" or \"delete\"") { IsRequired = true },
             new("dry_run", FieldType.Boolean, "true or false") { Doc = "Counts the tasks without changing them." },
+            new("task_ids", FieldType.Array, $"an array of at most {MaxTaskIds} ids, or of elements from list_ids")
+            {
+                ValueType = FieldType.Text,
+                Doc = "Only these tasks. An element from list_ids is refused if its task has been edited since.",
+            },
+            new("list_ids", FieldType.Boolean, "true or false")
+            {
+                Doc = "With dry_run: returns task_ids, which names every task that would change, as it is now.",
+            },
         ]);
 
     private static readonly ApiError NoFilter = ApiError.BadRequest(
         "the request has no filter; must have at least one of "
-        + string.Join(", ", TaskFilter.Fields.Select(static field => field.Name)));
+        + string.Join(", ", TaskFilter.Fields.Select(static field => field.Name).Append("task_ids")));
+
+    private static readonly ApiError NoDryRun = ApiError.BadRequest("list_ids is true, so dry_run must be true too");
 
     public string Method => HttpMethods.Post;
 
@@ -35,8 +53,12 @@ internal sealed class ChangeTasksEndpoint(ApiServices services) : IApiEndpoint
     {
         BulkChange? change = null;
         ApiError? error;
-        using (var body = await RequestBody.ReadAsync(context.Request, services.MaxRequestBytes))
+        using (var body = await RequestBody.ReadAsync(
+            context.Request, Math.Max(services.MaxRequestBytes, MaxTaskIdsBytes)))
+        {
             error = body.Error ?? QueryParameters.ReadNone(context.Request.QueryString) ?? Read(body.Json, out change);
+        }
+
         error ??= await services.RefuseUntilUpgradedAsync(ClusterVersion.V03, "changeTasks", context.RequestAborted);
         if (error is null && !await services.Replica.ReadBarrierAsync(context.RequestAborted))
             error = WriteOutcome.OfBarrier;
@@ -64,6 +86,7 @@ internal sealed class ChangeTasksEndpoint(ApiServices services) : IApiEndpoint
     {
         change = null;
         var (values, action, isDryRun, seen) = (new QueryValues(Fields), default(BulkAction), false, 0u);
+        var (only, listsIds) = (default(Dictionary<TaskId, ListedTask>), false);
         var json = new StrictJson(body);
         json.OpenDocument();
         int field;
@@ -71,6 +94,10 @@ internal sealed class ChangeTasksEndpoint(ApiServices services) : IApiEndpoint
         {
             if (field == DryRun)
                 json.Boolean(Fields, field, out isDryRun);
+            else if (field == ListIds)
+                json.Boolean(Fields, field, out listsIds);
+            else if (field == TaskIds)
+                only = ReadTaskIds(ref json);
             else if (field == Action)
                 action = ReadAction(ref json);
             else if (Fields.Fields[field].IsRepeated && !json.Scalar(out _) && json.Array(Fields, field))
@@ -82,10 +109,28 @@ internal sealed class ChangeTasksEndpoint(ApiServices services) : IApiEndpoint
 
         TaskFilter? filter = null;
         var error = json.Finish(Fields, seen) ?? TaskFilter.Read(Fields, values, services.Time, out filter)
-            ?? (Enumerable.Range(0, Action).All(each => values[each] is null) ? NoFilter : null);
+            ?? (only is null && Enumerable.Range(0, Action).All(each => values[each] is null) ? NoFilter : null)
+            ?? (listsIds && !isDryRun ? NoDryRun : null);
         if (error is null)
-            change = new BulkChange(services, filter!, action, isDryRun);
+            change = new BulkChange(services, filter!, action, isDryRun) { Only = only, ListsIds = listsIds };
         return error;
+    }
+
+    private static Dictionary<TaskId, ListedTask> ReadTaskIds(ref StrictJson json)
+    {
+        Dictionary<TaskId, ListedTask> tasks = [];
+        json.Array(Fields, TaskIds);
+        for (var count = 1; json.NextElement(); count++)
+        {
+            if (count > MaxTaskIds)
+                json.Fail(ApiError.BadRequest($"task_ids has too many elements; must be {Fields.Expected(TaskIds)}"));
+            else if (!json.Scalar(out var text) || ListedTask.Parse(Encoding.UTF8.GetString(text.Span)) is not { } task)
+                json.Refuse(Fields, TaskIds);
+            else if (task.Fingerprint is not null || !tasks.ContainsKey(task.Id))
+                tasks[task.Id] = task;
+        }
+
+        return tasks;
     }
 
     private static BulkAction ReadAction(ref StrictJson json)

@@ -14,6 +14,9 @@ internal sealed record ApplyResponse : ResponseWithWarnings
     [Description("The number of items that already are as the request says.")]
     public required int Unchanged { get; init; }
 
+    [Description("Only for a dry run with changes. Send it with the same request, to make only these changes.")]
+    public string? Plan { get; init; }
+
     [Description("Only if the call was refused: everything that is wrong with its items.")]
     public IReadOnlyList<ApplyError>? Errors { get; init; }
 }
@@ -86,6 +89,9 @@ internal sealed record ChangeTasksResponse
 
     [Description("The first 20 of the refused tasks, each with its message.")]
     public required IReadOnlyList<MatchedTask> Errors { get; init; }
+
+    [Description("With list_ids: all tasks that would change, to be sent as task_ids in this order.")]
+    public IEnumerable<string>? TaskIds { get; init; }
 }
 
 internal sealed record MatchedTask

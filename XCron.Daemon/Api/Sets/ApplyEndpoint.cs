@@ -26,6 +26,11 @@ internal sealed class ApplyEndpoint(ApiServices services) : IApiEndpoint
     private static readonly ApiError Restless = new(
         ApiCode.Conflict, "the tasks kept changing during this call; nothing was changed, try again");
 
+    private static readonly ApiError Outdated = new(
+        ApiCode.Conflict,
+        "the cluster has changed since this plan was made, or the request has; nothing was changed, so look at a new "
+        + "plan");
+
     public string Method => HttpMethods.Post;
 
     public async ValueTask HandleAsync(HttpContext context, Guid requestId)
@@ -77,13 +82,20 @@ internal sealed class ApplyEndpoint(ApiServices services) : IApiEndpoint
         var response = plan.Report.ToResponse(request.IsDryRun);
         if (plan.Report.Error is { } wrong)
             return (response, wrong);
+
+        // Also with an old plan, so that a call whose response was lost can be repeated.
         if (plan.Batch.Steps.Count == 0)
             return (response, null);
+
+        // The batch expects what the fingerprint stands for, so no edit gets between this check and the log.
+        var fingerprint = request.IsDryRun || request.Plan is not null ? plan.FingerprintOf(request) : null;
+        if (request.Plan is not null && request.Plan != fingerprint)
+            return (null, Outdated);
         var command = TaskCommands.EncodeBatch(plan.Batch);
         if ((command.Length > MaxBytes ? TooLarge : noMemory) is { } refusal)
             return (null, refusal);
         if (request.IsDryRun)
-            return (response, null);
+            return (response with { Plan = fingerprint }, null);
 
         var outcome = await services.Replica.ProposeAsync(command);
         if (outcome is not ProposeOutcome.Applied { Result.Code: ResultCode.Ok })

@@ -1,3 +1,6 @@
+using System.Security.Cryptography;
+using System.Text;
+using Google.Protobuf;
 using XCron.Daemon.Api.Calendars;
 using XCron.Daemon.Api.Endpoints;
 using XCron.Daemon.Tasks;
@@ -11,6 +14,8 @@ namespace XCron.Daemon.Api.Sets;
 /// </summary>
 internal sealed class ApplyPlan : IDisposable
 {
+    private const int FingerprintBytes = 16;
+
     private readonly Dictionary<(string Kind, string Name), int?> _listed = [];
     private readonly BatchCheck _check;
 
@@ -128,6 +133,28 @@ internal sealed class ApplyPlan : IDisposable
                 ? FieldValues.Creation(item, Values.Of(after))
                 : FieldValues.Update(item, Values.Of(before), Values.Of(after)));
         }
+    }
+
+    /// <summary>
+    /// Stands for the request and for all that the finished plan has read. Runs do not change it. A pause or a resume
+    /// does, because the plan could undo it.
+    /// </summary>
+    public string FingerprintOf(ApplyRequest request)
+    {
+        using var hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
+        hash.AppendData(Encoding.UTF8.GetBytes($"{request.Set} {request.Prunes} {request.Adopts}"));
+        foreach (var item in request.Calendars.Concat(request.Queues).Concat(request.Tasks))
+            hash.AppendData(item.Span);
+
+        // The size of the set also counts tasks that the key does not see. The others each have an expectation.
+        foreach (var expected in Batch.Expected.Where(static expected => expected.Set.Length == 0))
+        {
+            var isPaused = expected.Task is not "" and var name
+                && Services.Tasks.FindByName(name) is { Phase: TaskPhase.Paused };
+            hash.AppendData([.. expected.ToByteArray(), isPaused ? (byte)1 : (byte)0]);
+        }
+
+        return Convert.ToHexStringLower(hash.GetHashAndReset(), 0, FingerprintBytes);
     }
 
     public void Dispose() => Values.Dispose();

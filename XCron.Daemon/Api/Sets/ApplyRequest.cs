@@ -51,6 +51,10 @@ internal sealed class ApplyRequest
             new("prune", FieldType.Boolean, TrueOrFalse) { Doc = "Deletes the tasks of the set that are not listed." },
             new("adopt", FieldType.Boolean, TrueOrFalse) { Doc = "Takes over listed tasks that belong to no set." },
             new("dry_run", FieldType.Boolean, TrueOrFalse) { Doc = "Returns the changes without making them." },
+            new("plan", FieldType.Text, "the plan that a dry run of this request has returned")
+            {
+                Doc = "Changes nothing if somebody has created, edited or deleted an item since that dry run.",
+            },
         ]);
 
     public string Set { get; private set; } = "";
@@ -66,6 +70,9 @@ internal sealed class ApplyRequest
     public bool Adopts { get; private set; }
 
     public bool IsDryRun { get; private set; }
+
+    /// <summary>The fingerprint that the plan must have, or null for any.</summary>
+    public string? Plan { get; private set; }
 
     /// <summary>Returns the error of the request as a whole, or null.</summary>
     public ApiError? Read(ReadOnlyMemory<byte> body)
@@ -118,6 +125,10 @@ internal sealed class ApplyRequest
                 break;
             case "adopt":
                 Adopts = ReadFlag(ref json, field);
+                break;
+            case "plan":
+                json.String(Fields, field, out var plan);
+                Plan = plan;
                 break;
             default:
                 IsDryRun = ReadFlag(ref json, field);
