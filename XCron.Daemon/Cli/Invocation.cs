@@ -20,7 +20,7 @@ internal sealed class Invocation(ParseResult arguments, Shell shell, Cancellatio
 
     public TimeProvider Time => shell.Time;
 
-    public LocalTimes Times => new(shell.Time);
+    public LocalTimes Times => field ??= new(shell.Time, shell.Variable(LocalZone.Variable), shell.Terminal.Warn);
 
     /// <summary>Cancelled by Ctrl-C. The calls of <see cref="Api"/> observe it by themselves.</summary>
     public CancellationToken Interrupt => interrupt;

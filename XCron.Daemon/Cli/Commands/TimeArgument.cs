@@ -35,19 +35,12 @@ internal static class TimeArgument
         return new Moment(time.Form switch
         {
             TimeForm.Delay when given[0] is not ('+' or '-') => now.UnixMs - (time.UnixMs - now.UnixMs),
-            TimeForm.LocalDate => time.UnixMs - OffsetMs(cli.Time.LocalTimeZone, time.UnixMs),
+            TimeForm.LocalDate => cli.Times.Find(time.UnixMs)?.UnixMs ?? throw CommandException.Usage(
+                $"{option.Name} is a local time, but {cli.Times.Problem}. Correct TZ, or add a zone to the time"),
             _ => time.UnixMs,
         });
     }
 
     /// <summary>As the value of a parameter or field.</summary>
     public static string? ToApi(this Moment? moment) => moment is { } time ? UnixTime.Format(time.UnixMs) : null;
-
-    /// <summary>As in schedules, a time that the clock repeats means the first one.</summary>
-    private static long OffsetMs(TimeZoneInfo zone, long localMs)
-    {
-        var local = DateTimeOffset.FromUnixTimeMilliseconds(localMs).DateTime;
-        var offset = zone.IsAmbiguousTime(local) ? zone.GetAmbiguousTimeOffsets(local).Max() : zone.GetUtcOffset(local);
-        return (long)offset.TotalMilliseconds;
-    }
 }

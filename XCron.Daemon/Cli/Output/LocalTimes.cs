@@ -1,12 +1,34 @@
 using System.Globalization;
 using XCron.Daemon.Api.Responses;
+using XCron.Daemon.Schedules;
 
 namespace XCron.Daemon.Cli.Output;
 
-/// <summary>Times and durations for people, in the time zone of this machine.</summary>
-internal sealed class LocalTimes(TimeProvider time)
+/// <summary>Times and durations for people, in the local time zone.</summary>
+/// <param name="time">The clock, and the zone of this machine.</param>
+/// <param name="tz">The variable TZ, or null.</param>
+/// <param name="warn">Is told when a time is shown in UTC, because TZ has no meaning.</param>
+internal sealed class LocalTimes(TimeProvider time, string? tz, Action<string> warn)
 {
+    /// <summary>The largest offset that a DateTimeOffset can have.</summary>
+    private const int MaxOffsetMinutes = 14 * 60;
+
+    private readonly ZoneClock? _zone = LocalZone.Find(tz, time);
+
+    /// <summary>Why local times cannot be read, or null.</summary>
+    public string? Problem => _zone is null
+        ? $"TZ is \"{tz}\", which is not a zone such as Asia/Shanghai, a rule such as CST-8, or the file of a zone"
+        : null;
+
     public Moment Now => new(time.GetUtcNow().ToUnixTimeMilliseconds());
+
+    /// <summary>
+    /// When the local clock shows a time, or null if there is a <see cref="Problem"/>. As in schedules, a time that the
+    /// clock repeats means the first one, and one that it skips means the end of the gap.
+    /// </summary>
+    /// <param name="localMs">The date and time as if its zone were UTC, from 1970 on.</param>
+    public Moment? Find(long localMs) =>
+        _zone is null ? null : new Moment((_zone.FirstReached(localMs / 1000) * 1000) + (localMs % 1000));
 
     /// <summary>Such as "2026-12-24 08:00:00".</summary>
     public string Exact(Moment moment) => Format(moment, "yyyy-MM-dd HH:mm:ss");
@@ -49,6 +71,12 @@ internal sealed class LocalTimes(TimeProvider time)
     private static string TwoUnits(int large, string largeUnit, int small, string smallUnit) =>
         small == 0 ? $"{large}{largeUnit}" : $"{large}{largeUnit} {small}{smallUnit}";
 
-    private DateTimeOffset Local(Moment moment) =>
-        TimeZoneInfo.ConvertTime(DateTimeOffset.FromUnixTimeMilliseconds(moment.UnixMs), time.LocalTimeZone);
+    private DateTimeOffset Local(Moment moment)
+    {
+        if (Problem is { } problem)
+            warn($"{problem}; times are shown in UTC");
+        var utc = DateTimeOffset.FromUnixTimeMilliseconds(moment.UnixMs);
+        var minutes = (_zone?.At(utc.ToUnixTimeSeconds()).Offset ?? 0) / 60;
+        return utc.ToOffset(TimeSpan.FromMinutes(Math.Clamp(minutes, -MaxOffsetMinutes, MaxOffsetMinutes)));
+    }
 }
