@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Net;
+using System.Text;
 using System.Text.Json.Nodes;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
@@ -11,6 +12,7 @@ using XCron.Daemon.Api.Responses;
 using XCron.Daemon.Cli;
 using XCron.Daemon.Cli.Output;
 using XCron.Daemon.Tests.EndToEnd;
+using XCron.Daemon.Tests.Firing;
 using XCron.Raft;
 
 namespace XCron.Daemon.Tests.Cli;
@@ -19,6 +21,11 @@ namespace XCron.Daemon.Tests.Cli;
 [Category("EndToEnd")]
 internal sealed class ApiClientTests
 {
+    private const string FirstLine = "{\"format\":\"xcron-backup\",\"version\":1}\n";
+    private const string LastLine = "{\"end\":true,\"tasks\":0}\n";
+
+    private static readonly Terminal Silent = new(Stream.Null, Stream.Null, Stream.Null, TimeProvider.System);
+
     private readonly ConcurrentQueue<string> _asked = [];
     private WebApplication _server = null!;
 
@@ -96,11 +103,107 @@ internal sealed class ApiClientTests
         Assert.That(error!.Details, Has.Some.Contain("no response within 0.1 s"));
     }
 
-    private ApiClient Connect(params string[] nodes) => new(
-        new ConnectionSettings([.. nodes.Select(node => $"{AddressOf(node)}/{node}")], null, null),
-        new Terminal(Stream.Null, Stream.Null, Stream.Null, TimeProvider.System),
-        TimeProvider.System,
-        CancellationToken.None);
+    [Test]
+    public void A_repeatable_change_that_no_node_confirms_has_an_unknown_outcome()
+    {
+        using var api = Connect("dying", "leaderless");
+
+        var error = Assert.CatchAsync<CommandException>(
+            () => api.SendAsync<RawJson>(ApiRequest.Post("apply", new JsonObject(), isRepeatable: true)));
+
+        Assert.That(error!.Message, Does.Contain("the outcome is unknown"));
+        Assert.That(error.Details, Has.Some.Contain("--dry-run"));
+    }
+
+    [Test]
+    public async Task Ctrl_C_during_a_change_says_that_the_outcome_is_unknown([Values] bool isDryRun)
+    {
+        using var interrupt = new CancellationTokenSource();
+        using var errors = new MemoryStream();
+        var terminal = new Terminal(Stream.Null, Stream.Null, errors, TimeProvider.System);
+        using var api = new ApiClient(SettingsOf("busy"), terminal, TimeProvider.System, interrupt.Token);
+        var call = api.SendAsync<RawJson>(ApiRequest.Post("apply", new JsonObject { ["dry_run"] = isDryRun }, true));
+        await UntilAskedAsync();
+
+        await interrupt.CancelAsync();
+
+        Assert.CatchAsync<OperationCanceledException>(() => call);
+        Assert.That(
+            Encoding.UTF8.GetString(errors.ToArray()),
+            isDryRun ? Is.Empty : Does.Contain("the outcome is unknown").And.Contain("--dry-run"));
+    }
+
+    [Test]
+    public async Task An_upload_without_end_leaves_a_node_that_has_stopped_reading()
+    {
+        var clock = new ManualClock(0);
+        using var api = new ApiClient(SettingsOf("deaf", "well"), Silent, clock, CancellationToken.None);
+        var piece = new ReadOnlyMemory<byte>(new byte[64 * 1024]);
+        var bodies = new Queue<int>([int.MaxValue, 1]);
+        var call = api.SendAsync<RawJson>(new ApiRequest("import")
+        {
+            Body = () => AsyncEnumerable.Repeat(piece, bodies.Dequeue()),
+            IsRepeatable = true,
+            Timeout = TimeSpan.FromDays(1000),
+        });
+        await UntilAskedAsync();
+
+        await PassUntilAsync(clock, () => bodies.Count == 0);
+
+        await call;
+        Assert.That(api.Node, Does.EndWith("/well"));
+    }
+
+    [Test]
+    public async Task A_backup_that_falls_silent_comes_from_the_next_node()
+    {
+        var (clock, folder) = (new ManualClock(0), Directory.CreateTempSubdirectory("xcron-frozen-"));
+        var shell = new FakeShell(string.Join(',', SettingsOf("halting", "whole").Nodes)) { Time = clock, Width = 200 };
+        using var command = shell.Start("backup", Path.Combine(folder.FullName, "x.jsonl"));
+        await Eventually.HoldsAsync(() => Task.FromResult(command.Errors.Length > 0), () => "it shows no progress");
+
+        await PassUntilAsync(clock, () => command.Errors.Contains("trying the next node", StringComparison.Ordinal));
+
+        var outcome = await command.EndAsync();
+        var saved = folder.GetFiles().Select(file => File.ReadAllText(file.FullName)).ToList();
+        folder.Delete(recursive: true);
+        Assert.That(outcome.Exit, Is.Zero, outcome.Errors);
+        Assert.That(saved, Is.EqualTo(new[] { FirstLine + LastLine }));
+    }
+
+    [Test]
+    public async Task The_proxy_of_XCRON_PROXY_gets_every_call_with_its_password()
+    {
+        var proxy = _server.Urls.Single().Replace("//", "//me:p%40ss@", StringComparison.Ordinal);
+        var settings = new ConnectionSettings([$"{AddressOf("down")}/well"], null, null)
+        {
+            Proxy = ConnectionSettings.ReadProxy(null, name => name == "XCRON_PROXY" ? proxy : null),
+        };
+        using var api = new ApiClient(settings, Silent, TimeProvider.System, CancellationToken.None);
+
+        await api.SendAsync<RawJson>(ApiRequest.Post("runTask", new JsonObject(), isRepeatable: false));
+
+        Assert.That(_asked, Is.EqualTo(new[] { $"Basic {Convert.ToBase64String("me:p@ss"u8)}", "well" }));
+    }
+
+    /// <summary>The clock stands still afterwards, so the next node has all the time that it needs.</summary>
+    private static async Task PassUntilAsync(ManualClock clock, Func<bool> isOver) => await Eventually.HoldsAsync(
+        () =>
+        {
+            if (!isOver())
+                clock.Advance(2500);
+            return Task.FromResult(isOver());
+        },
+        () => "it still waits for the first node");
+
+    private Task UntilAskedAsync() =>
+        Eventually.HoldsAsync(() => Task.FromResult(!_asked.IsEmpty), () => "no request has come");
+
+    private ApiClient Connect(params string[] nodes) =>
+        new(SettingsOf(nodes), Silent, TimeProvider.System, CancellationToken.None);
+
+    private ConnectionSettings SettingsOf(params string[] nodes) =>
+        new([.. nodes.Select(node => $"{AddressOf(node)}/{node}")], null, null);
 
     private string AddressOf(string node) =>
         node == "down" ? $"http://127.0.0.1:{FreePorts.Take(1)[0]}" : _server.Urls.Single();
@@ -108,11 +211,21 @@ internal sealed class ApiClientTests
     private async Task RespondAsync(HttpContext context)
     {
         var (path, id) = (context.Request.Path.Value!.Split('/'), Guid.NewGuid());
-        await context.Request.Body.CopyToAsync(Stream.Null, context.RequestAborted);
-        if (path[1] != "frozen")
+        if (path[1] != "deaf")
+            await context.Request.Body.CopyToAsync(Stream.Null, context.RequestAborted);
+        if (context.Request.Headers.ProxyAuthorization is [{ } login])
+            _asked.Enqueue(login);
+        var isFrozen = path[1] is "frozen" or "deaf" or "halting";
+        if (!isFrozen || path[^1] == "import")
             _asked.Enqueue(path[1]);
-        switch (path[^1] == "whoami" ? "well" : path[1])
+        switch (path[^1] != "whoami" ? path[1] : isFrozen ? "frozen" : "well")
         {
+            case "whole" or "halting":
+                await Answer.BeginLinesAsync(context, id);
+                await context.Response.WriteAsync(isFrozen ? FirstLine : FirstLine + LastLine, context.RequestAborted);
+                if (isFrozen)
+                    goto case "frozen";
+                break;
             case "well":
                 await Answer.DataAsync(context, id, new ReportResponse { Stop = false });
                 break;
@@ -126,7 +239,13 @@ internal sealed class ApiClientTests
                 context.Response.StatusCode = StatusCodes.Status502BadGateway;
                 break;
             case "frozen":
-                await Task.Delay(Timeout.InfiniteTimeSpan, TimeProvider.System, context.RequestAborted);
+            case "deaf" or "busy":
+                using (var end = CancellationTokenSource.CreateLinkedTokenSource(
+                    context.RequestAborted, _server.Lifetime.ApplicationStopping))
+                {
+                    await Task.Delay(Timeout.InfiniteTimeSpan, TimeProvider.System, end.Token);
+                }
+
                 break;
             default:
                 context.Abort();

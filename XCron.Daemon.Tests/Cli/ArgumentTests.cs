@@ -37,6 +37,7 @@ internal sealed class ArgumentTests
         using var configuration = new LoadedConfiguration()
             .WithVariable("XCRON_URL", "http://a")
             .WithVariable("XCRON_API_KEY", "key")
+            .WithVariable("XCRON_PROXY", "http://b")
             .WithVariable("XCRON_CA_FILE", "ca.pem");
 
         Assert.That(configuration.Load(), Is.InstanceOf<ConfigurationOutcome.Run>());
@@ -60,6 +61,8 @@ internal sealed class ArgumentTests
     [TestCase("looks like milliseconds", "runs", "--since", "1797513572000")]
     [TestCase("XCRON_URL has \"ftp://none\"", "status")]
     [TestCase("--url must not have a user or password", "status", "--url", "http://me:secret@a")]
+    [TestCase("--proxy must not have a user or password", "status", "--url", "[::1]:1", "--proxy", "me:secret@b")]
+    [TestCase("--proxy is not the URL of a proxy", "status", "--url", "[::1]:1", "--proxy", "ftp://b")]
     public async Task A_mistake_is_explained(string message, params string[] arguments)
     {
         var outcome = await Shell.RunAsync(arguments);

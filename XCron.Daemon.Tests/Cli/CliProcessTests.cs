@@ -71,7 +71,7 @@ internal sealed class CliProcessTests : DaemonFixture
             using var _ = Assert.EnterMultipleScope();
             Assert.That(untrusted.Exit, Is.EqualTo(4));
             Assert.That(untrusted.Errors, Does.Contain("--ca-file"));
-            Assert.That(outcome.Lines, Is.EqualTo(new[] { "{\"event\": 141", "130", "2", "paused" }));
+            Assert.That(outcome.Lines, Is.EqualTo(new[] { "{\"event\": 141", "143", "2", "paused" }));
             Assert.That(outcome.Errors, Does.Match("^Watching .*\nerror: \"stauts\" is not a command.*\n  See .*\n$"));
         }
         finally
@@ -100,6 +100,27 @@ internal sealed class CliProcessTests : DaemonFixture
         Assert.That(outcome.Exit, Is.Zero, outcome.Output);
         Assert.That(outcome.Output, Does.Contain("[y/N]").And.Contain("Deleted"));
         Assert.That(outcome.Output.ToCharArray(), Has.None.EqualTo('\e'));
+    }
+
+    [Test]
+    [Platform("Linux")]
+    public async Task Ctrl_C_stops_the_script_too_and_no_variable_sends_a_call_to_a_proxy()
+    {
+        var node = await Daemons.StartOneAsync();
+
+        // Like a terminal, this signals the whole group. The port of the proxy is closed.
+        var outcome = await BashAsync(
+            node.HttpAddress,
+            $$"""
+            export http_proxy=http://127.0.0.1:{{FreePorts.Take(1)[0]}}
+            export ALL_PROXY=$http_proxy
+            xcron list --json
+            set -m
+            coproc { exec env --default-signal=INT bash -c '"$@" watch 2>&1; exit 7' bash "${program[@]}"; }
+            pid=$COPROC_PID; read -r <&"${COPROC[0]}"; kill -INT -- "-$pid"; wait "$pid"; echo $?
+            """);
+
+        Assert.That(outcome.Lines, Is.EqualTo(new[] { """{"tasks":[],"complete":true}""", "130" }), outcome.Errors);
     }
 
     private static Task UntilStatusAsync(FakeShell shell, string part)

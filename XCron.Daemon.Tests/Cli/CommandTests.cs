@@ -126,10 +126,13 @@ internal sealed class CommandTests : CommandFixture
         await Pipe.RunAsync("run", "again/older", "--wait");
 
         var unasked = await Pipe.RunAsync("run", "again/older", "--again");
+        var edit = $$"""{"task_id": "{{id}}", "title": "edited"}""";
+        var outdated = await (Terminal with { Input = "y\n", Meanwhile = () => PostAsync("updateTask", edit) })
+            .RunAsync("run", "again/older", "--again");
         var named = await Pipe.RunAsync("run", "again/older", "--again", "--at", "2024-02-29 09:00", "--wait");
 
         using var _ = Assert.EnterMultipleScope();
-        Assert.That((unasked.Exit, named.Exit), Is.EqualTo((2, 0)));
+        Assert.That((unasked.Exit, outdated.Exit, named.Exit), Is.EqualTo((2, 1, 0)));
         Assert.That(unasked.Errors, Does.Contain("There are later runs").And.Contain("2024-02-29 09:00:00"));
         Assert.That(CallbacksOf(id), Has.Length.EqualTo(3));
     }

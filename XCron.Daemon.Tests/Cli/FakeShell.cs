@@ -2,6 +2,7 @@ using System.Text;
 using System.Text.Json;
 using XCron.Daemon.Cli;
 using XCron.Daemon.Cli.Output;
+using XCron.Daemon.Tests.EndToEnd;
 
 namespace XCron.Daemon.Tests.Cli;
 
@@ -16,6 +17,9 @@ internal sealed record FakeShell(string Url)
 
     /// <summary>What the user types, or the content of the pipe.</summary>
     public string Input { get; init; } = "";
+
+    /// <summary>What others do while a question is open, before the user answers.</summary>
+    public Func<Task>? Meanwhile { get; init; }
 
     public Dictionary<string, string> Variables { get; init; } = [];
 
@@ -32,11 +36,15 @@ internal sealed class RunningCommand : IDisposable
     private readonly SharedStream _output = new();
     private readonly SharedStream _errors = new();
     private readonly CancellationTokenSource _interrupt = new();
+    private readonly Keyboard _input;
+    private readonly Func<Task>? _meanwhile;
     private readonly Task<int> _exit;
 
     public RunningCommand(FakeShell shell, string[] arguments)
     {
-        var terminal = new Terminal(new MemoryStream(Encoding.UTF8.GetBytes(shell.Input)), _output, _errors, shell.Time)
+        _meanwhile = shell.Meanwhile;
+        _input = new Keyboard(shell.Input, waits: _meanwhile is not null);
+        var terminal = new Terminal(_input, _output, _errors, shell.Time)
         {
             Width = shell.Width,
             ErrorWidth = shell.Width,
@@ -52,7 +60,17 @@ internal sealed class RunningCommand : IDisposable
 
     public string Errors => _errors.Text;
 
-    public async Task<CommandOutcome> EndAsync() => new(await _exit, Output, Errors);
+    public async Task<CommandOutcome> EndAsync()
+    {
+        if (_meanwhile is not null)
+        {
+            Assert.That(await Task.WhenAny(_input.Asked, _exit), Is.SameAs(_input.Asked), Errors);
+            await _meanwhile();
+            _input.Answer();
+        }
+
+        return new(await _exit, Output, Errors);
+    }
 
     /// <summary>Presses Ctrl-C.</summary>
     public async Task<CommandOutcome> InterruptAsync()
@@ -65,8 +83,33 @@ internal sealed class RunningCommand : IDisposable
     {
         _interrupt.Cancel();
         _interrupt.Dispose();
+        _input.Dispose();
         _output.Dispose();
         _errors.Dispose();
+    }
+
+    private sealed class Keyboard(string typed, bool waits) : MemoryStream(Encoding.UTF8.GetBytes(typed))
+    {
+        private readonly TaskCompletionSource _asked = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        private readonly ManualResetEventSlim _answered = new(initialState: !waits);
+
+        public Task Asked => _asked.Task;
+
+        public void Answer() => _answered.Set();
+
+        public override int Read(byte[] buffer, int offset, int count)
+        {
+            _asked.TrySetResult();
+            _answered.Wait(Eventually.Limit);
+            return base.Read(buffer, offset, count);
+        }
+
+        protected override void Dispose(bool disposing)
+        {
+            if (disposing)
+                _answered.Dispose();
+            base.Dispose(disposing);
+        }
     }
 
     private sealed class SharedStream : MemoryStream

@@ -1,6 +1,4 @@
-using System.Net;
 using System.Security.Authentication;
-using System.Security.Cryptography.X509Certificates;
 using System.Text.Json;
 using XCron.Daemon.Api;
 using XCron.Daemon.Api.Responses;
@@ -15,11 +13,19 @@ namespace XCron.Daemon.Cli;
 internal sealed class ApiClient(
     ConnectionSettings settings, Terminal terminal, TimeProvider time, CancellationToken interrupt) : IDisposable
 {
-    private readonly HttpClient[] _clients = [.. settings.Nodes.Select(node => Connect(node, settings))];
+    private readonly HttpClient[] _clients = [.. settings.Nodes.Select(node => NodeConnection.Open(node, settings))];
     private int _current;
 
     /// <summary>The URL of the node that responded last.</summary>
     public string Node => settings.Nodes[_current];
+
+    public int NodeCount => _clients.Length;
+
+    /// <summary>Makes the next call begin with another node, because a stream of this one has broken off.</summary>
+    public void SkipNode() => _current = (_current + 1) % _clients.Length;
+
+    /// <summary>Limits the wait for the reads of a stream that was just opened.</summary>
+    public NodeWatch Watch(TimeSpan maxSilence) => Watch(_current, maxSilence);
 
     /// <exception cref="ApiException">The node responded with an error.</exception>
     /// <exception cref="CommandException">No node works, or the outcome is unknown.</exception>
@@ -55,46 +61,74 @@ internal sealed class ApiClient(
     {
         var failures = new List<string>();
         ApiException? refusal = null;
+
+        // Whether a node that has failed may have made the change.
+        var isInDoubt = false;
         for (var (first, tried) = (_current, 0); tried < _clients.Length; tried++)
         {
             var index = (first + tried) % _clients.Length;
             var node = settings.Nodes[index];
-            var body = request.WriteBody is { } write ? new WatchedBody(write) : null;
+            await using var watch = Watch(index, request.Timeout);
+            var body = request.Body is { } pieces ? new WatchedBody(pieces(), watch) : null;
             using var message = new HttpRequestMessage(
                 body is null ? HttpMethod.Get : HttpMethod.Post, node + request.PathAndQuery) { Content = body };
-            using var timeout = new CancellationTokenSource(request.Timeout, time);
-            using var either = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, interrupt);
             try
             {
                 var response = await _clients[index].SendAsync(
-                    message, HttpCompletionOption.ResponseHeadersRead, either.Token);
+                    message, HttpCompletionOption.ResponseHeadersRead, watch.Token);
                 _current = index;
-                return await read(response, either.Token);
+                return await read(response, watch.Token);
             }
             catch (ApiException error) when (
                 error.Code == ApiCode.NoLeader && (request.IsRepeatable || SaysThatNothingWasWritten(error)))
             {
                 refusal = error;
-                failures.Add($"{node}: code {error.Code}");
+                var mayHaveWritten = body is not null && !request.IsDryRun && !SaysThatNothingWasWritten(error);
+                failures.Add($"{node}: {(mayHaveWritten ? error.Message : $"code {error.Code}")}");
+                isInDoubt |= mayHaveWritten;
+            }
+            catch (ApiException) when (isInDoubt)
+            {
+                terminal.Warn($"another node may have made the change before it failed. {request.HowToCheck}");
+                throw;
             }
             catch (Exception error) when (
                 error is HttpRequestException or IOException or JsonException or OperationCanceledException)
             {
+                isInDoubt |= body is { HasBegun: true } && !request.IsDryRun;
+                if (interrupt.IsCancellationRequested && isInDoubt)
+                    terminal.Error("interrupted; the outcome is unknown", [request.HowToCheck]);
                 interrupt.ThrowIfCancellationRequested();
-                failures.Add($"{node}: {Describe(error, timeout.IsCancellationRequested ? request.Timeout : null)}");
-                if (body is { HasBegun: true } && !request.IsRepeatable)
-                {
-                    throw new CommandException(
-                        ExitCode.Unavailable, "the outcome is unknown; check it before you try again")
-                    { Details = [failures[^1]] };
-                }
+                failures.Add($"{node}: {watch.Failure ?? Describe(error)}");
+                if (isInDoubt && !request.IsRepeatable)
+                    break;
             }
         }
 
-        throw refusal is not null
+        throw isInDoubt
+            ? new CommandException(ExitCode.Unavailable, "the outcome is unknown; check it before you try again")
+                { Details = [.. failures, request.HowToCheck] }
+            : refusal is not null
             ? new ApiException(refusal.Envelope) { Details = failures.Count > 1 ? failures : [] }
             : new CommandException(ExitCode.Unavailable, "cannot reach xcron")
                 { Details = [.. failures, $"Name the nodes with --url or {ConnectionSettings.UrlVariable}."] };
+    }
+
+    private NodeWatch Watch(int index, TimeSpan maxSilence) =>
+        new(token => ProbeAsync(index, token), maxSilence, time, interrupt);
+
+    /// <summary>Returns at any sign of life. A node that is stopping refuses connections, but ends its calls.</summary>
+    private async Task ProbeAsync(int index, CancellationToken cancellationToken)
+    {
+        try
+        {
+            using var response = await _clients[index].GetAsync(
+                new Uri($"{settings.Nodes[index]}/xcron/whoami"), cancellationToken);
+        }
+        catch (HttpRequestException)
+        {
+            // If the node is gone, the call that is waiting gets an error of its own.
+        }
     }
 
     /// <summary>Reads a response to its end, and throws if it is an error.</summary>
@@ -133,75 +167,13 @@ internal sealed class ApiClient(
     private static HttpRequestException NotOfXCron(HttpResponseMessage response) =>
         new($"the response is not from xcron (HTTP {(int)response.StatusCode})");
 
-    /// <summary>Includes the handshake of TLS. It is shorter if there is another node to try.</summary>
-    private static TimeSpan ConnectTimeoutOf(ConnectionSettings settings) =>
-        TimeSpan.FromSeconds(settings.Nodes.Count > 1 ? 5 : 15);
-
-    private string Describe(Exception error, TimeSpan? timeout) => error switch
+    private string Describe(Exception error) => error switch
     {
-        _ when timeout is { } limit => $"no response within {limit.TotalSeconds} s",
-        OperationCanceledException => $"no connection within {ConnectTimeoutOf(settings).TotalSeconds} s",
+        OperationCanceledException => $"no connection within {NodeConnection.TimeoutOf(settings).TotalSeconds} s",
         JsonException => "the response is not from xcron",
         { InnerException: AuthenticationException tls } when tls.Message.Contains("chain", StringComparison.Ordinal) =>
             $"{tls.Message.TrimEnd('.')}. For your own authority, use --ca-file",
+        _ when settings.Proxy is { } proxy => $"{error.GetBaseException().Message} (proxy {proxy.Authority})",
         _ => error.GetBaseException().Message,
     };
-
-    private static HttpClient Connect(string node, ConnectionSettings settings)
-    {
-        var handler = new SocketsHttpHandler
-        {
-            AllowAutoRedirect = false,
-            UseCookies = false,
-            UseProxy = !new Uri(node).IsLoopback,
-            ConnectTimeout = ConnectTimeoutOf(settings),
-        };
-        if (settings.Authorities is { } roots)
-        {
-            handler.SslOptions.CertificateChainPolicy = new X509ChainPolicy
-            {
-                TrustMode = X509ChainTrustMode.CustomRootTrust,
-                RevocationMode = X509RevocationMode.NoCheck,
-            };
-            handler.SslOptions.CertificateChainPolicy.CustomTrustStore.AddRange(roots);
-        }
-
-        var client = new HttpClient(handler) { Timeout = Timeout.InfiniteTimeSpan };
-        if (settings.ApiKey is { } key)
-            client.DefaultRequestHeaders.TryAddWithoutValidation("Authorization", $"Bearer {key}");
-        return client;
-    }
-
-    /// <summary>A body that knows whether sending has begun. Until then, no node can have acted on it.</summary>
-    private sealed class WatchedBody : HttpContent
-    {
-        private readonly Func<Stream, CancellationToken, Task> _write;
-
-        public WatchedBody(Func<Stream, CancellationToken, Task> write)
-        {
-            _write = write;
-            Headers.ContentType = new("application/json");
-        }
-
-        public bool HasBegun { get; private set; }
-
-        protected override Task SerializeToStreamAsync(Stream stream, TransportContext? context) =>
-            SerializeToStreamAsync(stream, context, CancellationToken.None);
-
-        protected override Task SerializeToStreamAsync(
-            Stream stream, TransportContext? context, CancellationToken cancellationToken)
-        {
-            // HttpClient must not repeat a request by itself.
-            if (HasBegun)
-                throw new IOException("the connection was closed");
-            HasBegun = true;
-            return _write(stream, cancellationToken);
-        }
-
-        protected override bool TryComputeLength(out long length)
-        {
-            length = 0;
-            return false;
-        }
-    }
 }

@@ -17,14 +17,30 @@ internal sealed record ApiRequest(string Call)
     /// <summary>The parameters of the query. Those with the value null are left out.</summary>
     public IReadOnlyList<(string Name, string? Value)> Query { get; init; } = [];
 
-    /// <summary>Writes the whole body of a POST, once for each node that is tried. Null for a GET.</summary>
-    public Func<Stream, CancellationToken, Task>? WriteBody { get; init; }
+    /// <summary>Reads the whole body of a POST in pieces, once for each node that is tried. Null for a GET.</summary>
+    public Func<IAsyncEnumerable<ReadOnlyMemory<byte>>>? Body { get; init; }
 
     /// <summary>Whether it may go to another node although the first one may have carried it out.</summary>
     public bool IsRepeatable { get; init; }
 
-    /// <summary>How long to wait for one node, including the upload. For a stream, it ends at the headers.</summary>
+    /// <summary>Whether it changes nothing although it is a POST.</summary>
+    public bool IsDryRun { get; init; }
+
+    /// <summary>
+    /// How long to wait for one node after the last piece of the body. For a stream, it ends at the headers.
+    /// </summary>
     public TimeSpan Timeout { get; init; } = WriteTimeout;
+
+    /// <summary>How a person finds out whether this change was made.</summary>
+    public string HowToCheck => Call switch
+    {
+        "apply" => "Run the same command with --dry-run. It shows no changes if they were made.",
+        "changeTasks" or "import" => "Run the same command with --dry-run. It shows what is left to do.",
+        "runTask" or "cancelRun" => "\"xcron runs TASK\" shows the runs.",
+        "setQueue" => "\"xcron queue list\" shows the queues.",
+        "setCalendar" or "deleteCalendar" => "\"xcron calendar show NAME\" shows the calendar.",
+        _ => "\"xcron get TASK\" shows the task.",
+    };
 
     public string PathAndQuery =>
         $"/xcron/{Call}?{string.Join('&', Query.Where(pair => pair.Value is not null).Select(Encode))}".TrimEnd('?');
@@ -33,11 +49,14 @@ internal sealed record ApiRequest(string Call)
         new(call) { Query = query, IsRepeatable = true, Timeout = ReadTimeout };
 
     public static ApiRequest Post(string call, JsonObject body, bool isRepeatable) =>
-        Post(call, Encoding.UTF8.GetBytes(body.ToJsonString()), isRepeatable);
+        Post(call, Encoding.UTF8.GetBytes(body.ToJsonString()), isRepeatable) with
+        {
+            IsDryRun = body["dry_run"]?.GetValueKind() == JsonValueKind.True,
+        };
 
     public static ApiRequest Post(string call, ReadOnlyMemory<byte> body, bool isRepeatable) => new(call)
     {
-        WriteBody = (stream, cancellationToken) => stream.WriteAsync(body, cancellationToken).AsTask(),
+        Body = () => new[] { body }.ToAsyncEnumerable(),
         IsRepeatable = isRepeatable,
     };
 

@@ -1,4 +1,3 @@
-using System.Runtime.InteropServices;
 using XCron.Daemon.Cli.Output;
 
 namespace XCron.Daemon.Cli;
@@ -13,22 +12,13 @@ internal static class CliProgram
     public static bool Handles(IReadOnlyList<string> arguments) =>
         arguments is [var first, ..] && first != "recover"
         && (!first.StartsWith('-')
-            || first.Split('=')[0] is "--url" or "--ca-file" or "--json" or "--yes" or "-y" or "--dry-run");
+            || first.Split('=')[0] is "--url" or "--ca-file" or "--proxy"
+                or "--json" or "--yes" or "-y" or "--dry-run");
 
-    public static async Task<int> RunInThisProcessAsync(IReadOnlyList<string> arguments)
+    public static Task<int> RunInThisProcessAsync(IReadOnlyList<string> arguments)
     {
-        using var interrupt = new CancellationTokenSource();
-        using var onInterrupt = PosixSignalRegistration.Create(PosixSignal.SIGINT, Interrupt);
-        using var onTerminate = PosixSignalRegistration.Create(PosixSignal.SIGTERM, Interrupt);
         var shell = new Shell(ProcessTerminal.Open(), Environment.GetEnvironmentVariable, TimeProvider.System);
-        return await RunAsync(arguments, shell, interrupt.Token);
-
-        // The first signal lets the command clean up. The second one ends the process at once.
-        void Interrupt(PosixSignalContext signal)
-        {
-            signal.Cancel = !interrupt.IsCancellationRequested;
-            interrupt.Cancel();
-        }
+        return Signals.RunAsync(interrupt => RunAsync(arguments, shell, interrupt), shell.Time);
     }
 
     public static async Task<int> RunAsync(IReadOnlyList<string> arguments, Shell shell, CancellationToken interrupt)

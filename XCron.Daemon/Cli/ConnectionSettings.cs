@@ -15,8 +15,12 @@ internal sealed record ConnectionSettings(
     public const string UrlVariable = "XCRON_URL";
     public const string KeyVariable = "XCRON_API_KEY";
     public const string CaVariable = "XCRON_CA_FILE";
+    public const string ProxyVariable = "XCRON_PROXY";
 
     private const int DefaultPort = 8000;
+
+    /// <summary>Null for none. Variables such as http_proxy do not count, because a proxy sees the key.</summary>
+    public Uri? Proxy { get; init; }
 
     public static ConnectionSettings Read(string[] urls, string? caFile, Func<string, string?> variable)
     {
@@ -33,6 +37,22 @@ internal sealed record ConnectionSettings(
         if (!OpenSsl.IsThere)
             throw CommandException.Usage($"https needs {OpenSsl.Missing}");
         return new(nodes, key, (caFile ?? variable(CaVariable)) is { Length: > 0 } path ? ReadRoots(path) : null);
+    }
+
+    /// <summary>No message shows the value, which can have a password.</summary>
+    public static Uri? ReadProxy(string? option, Func<string, string?> variable)
+    {
+        if ((option ?? variable(ProxyVariable))?.Trim() is not { Length: > 0 } text)
+            return null;
+        if (option is not null && text.Contains('@', StringComparison.Ordinal))
+            throw CommandException.Usage($"--proxy must not have a user or password; put that URL in {ProxyVariable}");
+        var hasScheme = text.Contains("://", StringComparison.Ordinal);
+        return Uri.TryCreate(hasScheme ? text : $"http://{text}", UriKind.Absolute, out var url)
+            && url is { Scheme: "http" or "https" or "socks5", PathAndQuery: "/", Fragment: "", Host: not "" }
+                ? url
+                : throw CommandException.Usage(
+                    $"{(option is null ? ProxyVariable : "--proxy")} is not the URL of a proxy; must be such as "
+                    + "http://proxy:3128 or socks5://proxy:1080");
     }
 
     /// <summary>In a container, a command has the same environment as the node.</summary>

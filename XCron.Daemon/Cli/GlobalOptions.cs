@@ -19,6 +19,13 @@ internal static class GlobalOptions
         Recursive = true,
     };
 
+    public static readonly Option<string> Proxy = new("--proxy")
+    {
+        Description = "Connect through this proxy. Default: XCRON_PROXY, or none",
+        HelpName = "URL",
+        Recursive = true,
+    };
+
     public static readonly Option<bool> Json = Switch("Print JSON, for scripts", "--json");
 
     public static readonly Option<bool> Yes = Switch("Do not ask before a change", "--yes", "-y");
@@ -27,7 +34,7 @@ internal static class GlobalOptions
 
     public static readonly Option<bool> Help = Switch("Show the help", "--help", "-h");
 
-    public static Option[] All => [Url, CaFile, Json, Yes, DryRun, Help];
+    public static Option[] All => [Url, CaFile, Proxy, Json, Yes, DryRun, Help];
 
     private static Option<bool> Switch(string description, string name, params string[] aliases)
     {

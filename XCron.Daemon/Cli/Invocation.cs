@@ -30,8 +30,14 @@ internal sealed class Invocation(ParseResult arguments, Shell shell, Cancellatio
     /// <summary>Every command that changes something must check this.</summary>
     public bool IsDryRun => Get(GlobalOptions.DryRun);
 
+    /// <summary>False with --yes, which agrees to whatever the command finds when it makes its change.</summary>
+    public bool Asks => !Get(GlobalOptions.Yes);
+
     public ApiClient Api => _api ??= new ApiClient(
-        ConnectionSettings.Read(Get(GlobalOptions.Url) ?? [], Get(GlobalOptions.CaFile), shell.Variable),
+        ConnectionSettings.Read(Get(GlobalOptions.Url) ?? [], Get(GlobalOptions.CaFile), shell.Variable) with
+        {
+            Proxy = ConnectionSettings.ReadProxy(Get(GlobalOptions.Proxy), shell.Variable),
+        },
         shell.Terminal,
         shell.Time,
         interrupt);
@@ -43,10 +49,11 @@ internal sealed class Invocation(ParseResult arguments, Shell shell, Cancellatio
     public string? Variable(string name) => shell.Variable(name);
 
     /// <summary>Returns if --yes was given or the user says yes. Otherwise it ends the command.</summary>
+    /// <remarks>The question can stay open for long. The caller must see to it that nothing else changes.</remarks>
     /// <param name="question">Such as "Delete 3 tasks?".</param>
     public async Task ConfirmAsync(string question)
     {
-        if (Get(GlobalOptions.Yes))
+        if (!Asks)
             return;
         if (!Terminal.CanAsk)
             throw CommandException.Usage($"there is no terminal to ask \"{question}\" Add --yes to go ahead");
@@ -54,6 +61,20 @@ internal sealed class Invocation(ParseResult arguments, Shell shell, Cancellatio
         var answer = await Terminal.AskAsync($"{question} [y/N] ", interrupt);
         if (answer?.Trim().ToLowerInvariant() is not ("y" or "yes"))
             throw new CommandException(ExitCode.Failed, "not confirmed; nothing was changed");
+    }
+
+    /// <summary>The same, but it also ends the command if the yes is for something that has changed since.</summary>
+    /// <param name="question">Such as "Delete the calendar cn?".</param>
+    /// <param name="subject">What it is about, such as "the calendar cn".</param>
+    /// <param name="isUnchanged">Looks at the subject again, after the yes.</param>
+    public async Task ConfirmAsync(string question, string subject, Func<Task<bool>> isUnchanged)
+    {
+        await ConfirmAsync(question);
+        if (Asks && !await isUnchanged())
+        {
+            throw new CommandException(
+                ExitCode.Failed, $"{subject} has changed while the question was open; nothing was done, so try again");
+        }
     }
 
     /// <summary>Prints the result of a change: a sentence, or with --json the data of the response.</summary>

@@ -215,7 +215,8 @@ internal static partial class EnvironmentSettings
         .. from variable in environment
            where variable.Key.StartsWith(Prefix, StringComparison.Ordinal) && variable.Key != FileVariable
            where variable.Key is not
-               (ConnectionSettings.UrlVariable or ConnectionSettings.KeyVariable or ConnectionSettings.CaVariable)
+               (ConnectionSettings.UrlVariable or ConnectionSettings.KeyVariable or ConnectionSettings.CaVariable
+               or ConnectionSettings.ProxyVariable)
            let path = variable.Key[Prefix.Length..].ToLowerInvariant().Replace("__", ".")
            where !IsServiceLink(variable.Key, variable.Value, path)
            orderby variable.Key

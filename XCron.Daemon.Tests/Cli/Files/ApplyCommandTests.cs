@@ -1,7 +1,6 @@
 using System.Diagnostics;
 using System.Text;
 using XCron.Daemon.Cli;
-using XCron.Daemon.Cli.Output;
 using XCron.Daemon.Tests.EndToEnd;
 
 namespace XCron.Daemon.Tests.Cli.Files;
@@ -85,21 +84,16 @@ internal sealed class ApplyCommandTests : SharedNode
     [Test]
     public async Task A_task_that_joins_the_set_while_the_question_is_open_is_not_pruned()
     {
-        using var input = new LateYes();
-        var terminal = new Terminal(input, Stream.Null, Stream.Null, TimeProvider.System)
+        var shell = Shell with
         {
-            ErrorWidth = 80,
-            IsInputTerminal = true,
+            Width = 80,
+            Input = "y\n",
+            Meanwhile = () => SucceedAsync(Shell, "apply", Save("theirs.toml", Toml("race", "theirs")), "--yes"),
         };
-        string[] arguments = ["apply", Save("mine.toml", Toml("race", "mine")), "--prune", "--url", Node.HttpAddress];
-        var shell = new Shell(terminal, static _ => null, TimeProvider.System);
-        var exit = CliProgram.RunAsync(arguments, shell, CancellationToken.None);
-        await Task.WhenAny(input.Asked.Task, exit);
 
-        await SucceedAsync(Shell, "apply", Save("theirs.toml", Toml("race", "theirs")), "--yes");
-        input.Answer.Set();
+        var outcome = await shell.RunAsync("apply", Save("mine.toml", Toml("race", "mine")), "--prune");
 
-        Assert.That(await exit, Is.EqualTo(ExitCode.Failed));
+        Assert.That(outcome.Exit, Is.EqualTo(ExitCode.Failed));
         Assert.That((await CallAsync("listTasks?set=race")).ToString(), Does.Contain("theirs").And.Not.Contain("mine"));
     }
 
@@ -273,20 +267,5 @@ internal sealed class ApplyCommandTests : SharedNode
     private sealed class In2085 : TimeProvider
     {
         public override DateTimeOffset GetUtcNow() => new(2085, 1, 1, 0, 0, 0, TimeSpan.Zero);
-    }
-
-    /// <summary>A user who types "y" when the test says so.</summary>
-    private sealed class LateYes() : MemoryStream("y\n"u8.ToArray())
-    {
-        public TaskCompletionSource Asked { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
-
-        public ManualResetEventSlim Answer { get; } = new();
-
-        public override int Read(byte[] buffer, int offset, int count)
-        {
-            Asked.TrySetResult();
-            Answer.Wait(Eventually.Limit);
-            return base.Read(buffer, offset, count);
-        }
     }
 }

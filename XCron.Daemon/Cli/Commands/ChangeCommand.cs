@@ -53,28 +53,33 @@ internal sealed class ChangeCommand(string verb)
 
     private async Task<ChangeTasksResponse> ChangeMatchingAsync(Invocation cli)
     {
-        var plan = await SendAsync(isDryRun: true);
+        var (calls, filters) = (new BulkCalls(cli, verb), TaskFilters.Body(cli));
+        var listed = cli.Asks && !cli.IsDryRun ? await calls.ListAsync(filters) : null;
+
+        // A node of 0.3 lists no ids, so the command compares the tasks by itself.
+        var snapshot = cli.Asks && !cli.IsDryRun && listed is null
+            ? await TaskSnapshot.TakeAsync(cli.Api, TaskFilters.Query(cli))
+            : null;
+        var plan = listed ?? await calls.SendAsync(filters, isDryRun: true);
         if (plan.Changed == 0 || cli.IsDryRun)
         {
             Say(cli, $"{(plan.Changed == 0 ? $"No task to {verb}" : $"Would {verb} {Count(plan)}")}{Unchanged(plan)}.");
             foreach (var line in LinesOf(plan))
                 Say(cli, line);
-            return plan with { DryRun = cli.IsDryRun };
+            return plan with { DryRun = cli.IsDryRun, TaskIds = null };
         }
 
         foreach (var line in LinesOf(plan))
             cli.Terminal.Note(line);
-        await cli.ConfirmAsync($"{Verb} {Count(plan)}?");
-        var done = await SendAsync(isDryRun: false);
+        await cli.ConfirmAsync(
+            $"{Verb} {Count(plan)}?",
+            "the list of matching tasks",
+            () => snapshot?.CoversAllAsync() ?? Task.FromResult(true));
+        var done = listed is null ? await calls.SendAsync(filters, isDryRun: false) : await calls.ChangeAsync(listed);
         Say(cli, $"{Verb}d {Count(done)}{Unchanged(done)}.");
+        if (listed is not null)
+            await calls.WarnOfOthersAsync(filters, listed);
         return done;
-
-        async Task<ChangeTasksResponse> SendAsync(bool isDryRun)
-        {
-            var body = TaskFilters.Body(cli);
-            (body["action"], body["dry_run"]) = (verb, isDryRun);
-            return (await cli.Api.SendAsync<ChangeTasksResponse>(ApiRequest.Post("changeTasks", body, isDryRun))).Data;
-        }
     }
 
     /// <summary>Finds all tasks first, so that a misspelt name changes nothing.</summary>
@@ -84,8 +89,14 @@ internal sealed class ChangeCommand(string verb)
         foreach (var name in names)
             tasks.Add((await cli.Api.FindTaskAsync(name)).Data);
         tasks = [.. tasks.DistinctBy(task => task.TaskId)];
-        if (verb == "delete" && !cli.IsDryRun)
+        if (verb == "delete")
+            tasks = FollowersFirst(tasks);
+        Dictionary<string, string>? shown = null;
+        if (verb == "delete" && !cli.IsDryRun && cli.Asks)
+        {
+            shown = await new BulkCalls(cli, verb).ListAsync(tasks);
             await cli.ConfirmAsync($"Delete {(tasks is [var only] ? only.Label : Words.Count(tasks.Count, "task"))}?");
+        }
 
         var (changed, refused) = (new List<MatchedTask>(), new List<MatchedTask>());
         foreach (var task in tasks)
@@ -93,10 +104,10 @@ internal sealed class ChangeCommand(string verb)
             var match = new MatchedTask { TaskId = task.TaskId, Name = task.Text("name") };
             try
             {
-                if (await ChangeOneAsync(cli, task))
+                if (shown is null ? await ChangeOneAsync(cli, task) : await DeleteShownAsync(cli, task, shown))
                     changed.Add(match);
             }
-            catch (ApiException error) when (!error.IsTemporary)
+            catch (CommandException error) when (!error.IsTemporary)
             {
                 refused.Add(match with { Message = error.Message });
             }
@@ -111,6 +122,38 @@ internal sealed class ChangeCommand(string verb)
             Tasks = changed,
             Errors = refused,
         };
+    }
+
+    /// <summary>A task can be deleted only after its followers. Apart from that, the order stays.</summary>
+    private static List<TaskResponse> FollowersFirst(List<TaskResponse> tasks)
+    {
+        var followers = tasks.ToLookup(task => task.Predecessor);
+        var ids = tasks.Select(task => task.TaskId).ToHashSet();
+        List<TaskResponse[]> levels = [[.. tasks.Where(task => !ids.Contains(task.Predecessor ?? ""))]];
+        while (levels[^1].Length > 0)
+            levels.Add([.. levels[^1].SelectMany(task => followers[task.TaskId])]);
+
+        // The tasks were read one after another, so changes in between can make them look like a cycle.
+        return [.. Enumerable.Reverse(levels).SelectMany(level => level).UnionBy(tasks, task => task.TaskId)];
+    }
+
+    /// <summary>Deletes a task only if it is still as it was when the question came.</summary>
+    /// <param name="cli">The command.</param>
+    /// <param name="task">As it was read.</param>
+    /// <param name="shown">By id. Without the tasks that the node would have refused. Empty for a node of 0.3.</param>
+    private async Task<bool> DeleteShownAsync(Invocation cli, TaskResponse task, Dictionary<string, string> shown)
+    {
+        if (!shown.TryGetValue(task.TaskId, out var element))
+            return await cli.Api.IsUnchangedAsync(task) ? await ChangeOneAsync(cli, task) : throw Stale();
+
+        var isRunning = (await cli.Api.FindByIdAsync(task.TaskId) ?? throw Stale()).Data.State == "running";
+        if ((await new BulkCalls(cli, verb).ChangeAsync([element])).Errors is [var refused])
+            throw new CommandException(ExitCode.Failed, refused.Message!);
+        SayDone(cli, task, isRunning);
+        return true;
+
+        static CommandException Stale() => new(
+            ExitCode.Failed, "the task was edited, replaced or deleted while the question was open; nothing was done");
     }
 
     /// <returns>Whether the task needed the change.</returns>
@@ -131,9 +174,12 @@ internal sealed class ChangeCommand(string verb)
         var body = new JsonObject { ["task_id"] = task.TaskId };
         var reply = await cli.Api.SendAsync<ChangeResponse>(
             ApiRequest.Post($"{verb}Task", body, isRepeatable: verb == "pause"));
-        Say(cli, $"{Verb}d {task.Label}.{(reply.Data.Running ? " A run is still in progress." : "")}");
+        SayDone(cli, task, reply.Data.Running);
         return true;
     }
+
+    private void SayDone(Invocation cli, TaskResponse task, bool isRunning) =>
+        Say(cli, $"{Verb}d {task.Label}.{(isRunning ? " A run is still in progress." : "")}");
 
     private static void Say(Invocation cli, Styled line)
     {

@@ -55,12 +55,20 @@ internal static class RunCommand
             return cli.ReportDryRun($"Would {(former is null ? "run" : "repeat")} {what}.", body);
 
         if (former is { Status: "ok" })
-            await cli.ConfirmAsync($"The run of {what} has succeeded. Repeat it anyway?");
+            await cli.ConfirmAsync(task, $"The run of {what} has succeeded. Repeat it anyway?");
 
         // Typed twice, "--again" must not silently go on to a failure of last month.
         var isLatest = former?.RunId == task.LastRun?.RunId && task.State is not ("running" or "waiting");
         if (former is not null && named is null && at is null && !isLatest)
-            await cli.ConfirmAsync($"There are later runs. Repeat the failed run of {what}?");
+        {
+            // A late report of its worker can turn the failure into a success.
+            await cli.ConfirmAsync(
+                $"There are later runs. Repeat the failed run of {what}?",
+                $"{task.Label} or its run",
+                async () => await cli.Api.IsUnchangedAsync(task)
+                    && await cli.Api.FindRunAsync(task.TaskId, former.RunId!) is { Data.Status: "failed" });
+        }
+
         var reply = await cli.Api.SendAsync<ChangeResponse>(
             ApiRequest.Post("runTask", body, isRepeatable: former is not null || at is not null));
         return await ReportAsync(cli, task, what, reply);
@@ -114,7 +122,7 @@ internal static class RunCommand
             $"{task.Label} was not due at {cli.Times.WithOffset(at)}. Its schedule in {task.Text("timezone")}: "
             + task.Description);
         if (!cli.IsDryRun)
-            await cli.ConfirmAsync("Run it for this time anyway?");
+            await cli.ConfirmAsync(task, "Run it for this time anyway?");
     }
 
     /// <summary>Null if the due times do not follow from the clock alone, as for intervals.</summary>

@@ -42,6 +42,15 @@ internal static partial class TaskLookup
             ? await FindAsync(api, "task_id", text)
             : null;
 
+    /// <summary>Whether the task still exists, and nobody has edited it since it was read.</summary>
+    public static async Task<bool> IsUnchangedAsync(this ApiClient api, TaskResponse task) =>
+        await api.FindByIdAsync(task.TaskId) is { } now
+        && TaskSnapshot.FingerprintOf(now.Data) == TaskSnapshot.FingerprintOf(task);
+
+    /// <summary>Asks about a task. The yes does not count if the task was edited or replaced meanwhile.</summary>
+    public static Task ConfirmAsync(this Invocation cli, TaskResponse task, string question) =>
+        cli.ConfirmAsync(question, task.Label, () => cli.Api.IsUnchangedAsync(task));
+
     /// <param name="api">The connection.</param>
     /// <param name="taskId">The task of the run.</param>
     /// <param name="runId">The id of the run.</param>

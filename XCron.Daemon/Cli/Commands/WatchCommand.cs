@@ -45,6 +45,7 @@ internal sealed class WatchCommand(Invocation cli, TaskResponse? task)
             cli.Terminal.Note(Styled.Dim($"Watching {cli.Api.Node}. Press Ctrl-C to stop."));
             await watch.ReadAsync(events);
             cli.Terminal.Warn($"lost the connection at {cli.Times.Short(cli.Times.Now)}; runs may be missing");
+            cli.Api.SkipNode();
         }
     }
 

@@ -1,4 +1,5 @@
 using System.CommandLine;
+using System.Text.Json;
 using System.Text.Json.Nodes;
 using XCron.Daemon.Api;
 using XCron.Daemon.Api.Responses;
@@ -59,15 +60,13 @@ internal static class ApplyCommand
             return differs && cli.Get(Check) ? ExitCode.Differs : ExitCode.Ok;
         }
 
-        await cli.ConfirmAsync($"Apply {Words.Count(plan.Data.Changes.Count, "change")}?");
-
-        // The question can have been open for a long time.
-        if (!cli.Get(GlobalOptions.Yes)
-            && !Outline((await SendAsync(cli, path, file, isDryRun: true)).Data).SequenceEqual(Outline(plan.Data)))
-        {
-            throw new CommandException(
-                ExitCode.Failed, "the cluster has changed since this plan was made; nothing was applied, so try again");
-        }
+        var question = $"Apply {Words.Count(plan.Data.Changes.Count, "change")}?";
+        if (plan.Data.Plan is null && cli.Asks)
+            await ConfirmWithoutPlanAsync(cli, question, path, file, plan.Data);
+        else
+            await cli.ConfirmAsync(question);
+        if (plan.Data.Plan is { } fingerprint && cli.Asks)
+            file["plan"] = FileValue.Quote(fingerprint);
 
         var applied = await SendAsync(cli, path, file, isDryRun: false);
         if (cli.IsJson)
@@ -75,6 +74,15 @@ internal static class ApplyCommand
         else
             cli.Terminal.Line(Styled.Green("Applied: "), PlanView.Totals(applied.Data));
         return ExitCode.Ok;
+    }
+
+    /// <summary>A node of 0.3 takes no plan, so the command compares by itself. A plan hides headers.</summary>
+    private static async Task ConfirmWithoutPlanAsync(
+        Invocation cli, string question, string path, ApplyFile file, ApplyResponse plan)
+    {
+        var tasks = await TaskSnapshot.TakeAsync(cli.Api, [("set", JsonElement.Parse(file["set"]!).ToString())]);
+        await cli.ConfirmAsync(question, "the cluster", async () => await tasks.CoversAllAsync()
+            && Outline((await SendAsync(cli, path, file, isDryRun: true)).Data).SequenceEqual(Outline(plan)));
     }
 
     private static async Task<(string Path, ApplyFile File)> ReadAsync(Invocation cli)
@@ -105,7 +113,7 @@ internal static class ApplyCommand
         IEnumerable<FileProblem> found = [];
         try
         {
-            var request = ApiRequest.Post("apply", file.ToRequest(), isRepeatable: true);
+            var request = ApiRequest.Post("apply", file.ToRequest(), isRepeatable: true) with { IsDryRun = isDryRun };
             var reply = await cli.Api.SendAsync<ApplyResponse>(request);
             if (file.Errors.Count == 0)
                 return reply;
@@ -151,5 +159,6 @@ internal static class ApplyCommand
     }
 
     private static IEnumerable<string> Outline(ApplyResponse plan) => plan.Changes.Select(static change =>
-        $"{change.Action} {change.Kind} {change.Name} {string.Join(' ', change.Fields)}");
+        $"{change.Action} {change.Kind} {change.Name} {string.Join(' ', change.Fields)} "
+        + string.Join(' ', change.Before?.Values.Select(static value => value.Parse().GetRawText()) ?? []));
 }

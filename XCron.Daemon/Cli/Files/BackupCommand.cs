@@ -44,8 +44,7 @@ internal static class BackupCommand
     {
         try
         {
-            return await BackupFile.SaveAsync(
-                path, file => DownloadAsync(cli, file), backup => MayReplaceAsync(cli, path, backup), cli.Interrupt);
+            return await TryNodesAsync(cli, path);
         }
         catch (Exception error) when (
             error is CommandException or InvalidDataException or IOException or UnauthorizedAccessException)
@@ -65,30 +64,47 @@ internal static class BackupCommand
         }
     }
 
-    private static async Task DownloadAsync(Invocation cli, Stream file)
+    /// <summary>Each node has a backup of its own moment, so the next one starts from the beginning.</summary>
+    private static async Task<BackupFile.Summary> TryNodesAsync(Invocation cli, string path)
     {
-        await using var backup = await cli.Api.OpenAsync(ApiRequest.Get("backup"));
-        var step = new byte[StepBytes];
-        for (var total = 0L; await ReadAsync(cli, backup, step) is > 0 and var count; total += count)
+        for (var tried = 1; ; tried++)
         {
-            await file.WriteAsync(step.AsMemory(0, count), cli.Interrupt);
-            cli.Terminal.ShowProgress(null, $"Saving {BackupWords.Size(total + count)}");
+            try
+            {
+                return await BackupFile.SaveAsync(
+                    path, file => DownloadAsync(cli, file), saved => MayReplaceAsync(cli, path, saved), cli.Interrupt);
+            }
+            catch (BrokenOffException error) when (tried < cli.Api.NodeCount)
+            {
+                cli.Terminal.Warn($"{error.Message}; trying the next node");
+                cli.Api.SkipNode();
+            }
         }
     }
 
-    private static async Task<int> ReadAsync(Invocation cli, Stream backup, byte[] step)
+    private static async Task DownloadAsync(Invocation cli, Stream file)
     {
-        using var silence = new CancellationTokenSource(MaxSilence, cli.Time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(silence.Token, cli.Interrupt);
+        await using var backup = await cli.Api.OpenAsync(ApiRequest.Get("backup"));
+        await using var watch = cli.Api.Watch(MaxSilence);
+        var step = new byte[StepBytes];
+        for (var total = 0L; await ReadAsync(cli, backup, step, watch) is > 0 and var count; total += count)
+        {
+            await file.WriteAsync(step.AsMemory(0, count), cli.Interrupt);
+            cli.Terminal.ShowProgress(null, $"Saving {BackupWords.Size(total + count)}");
+            watch.NoteProgress();
+        }
+    }
+
+    private static async Task<int> ReadAsync(Invocation cli, Stream backup, byte[] step, NodeWatch watch)
+    {
         try
         {
-            return await backup.ReadAsync(step, either.Token);
+            return await backup.ReadAsync(step, watch.Token);
         }
         catch (Exception error) when (error is IOException or OperationCanceledException)
         {
             cli.Interrupt.ThrowIfCancellationRequested();
-            var reason = error is IOException ? error.Message : $"nothing came for {MaxSilence.TotalSeconds} s";
-            throw new CommandException(ExitCode.Unavailable, $"the backup from {cli.Api.Node} broke off: {reason}");
+            throw new BrokenOffException($"the backup from {cli.Api.Node} broke off: {watch.Failure ?? error.Message}");
         }
     }
 
@@ -99,8 +115,17 @@ internal static class BackupCommand
     {
         if (cli.IsDryRun)
             return false;
+        var written = File.GetLastWriteTimeUtc(path);
         if (backup.Tasks == 0 && await BackupFile.CountTasksAsync(path, cli.Interrupt) is > 0 and var old)
-            await cli.ConfirmAsync($"The cluster has no tasks, but {path} has {old}. Replace it?");
+        {
+            await cli.ConfirmAsync(
+                $"The cluster has no tasks, but {path} has {old}. Replace it?",
+                path,
+                () => Task.FromResult(File.GetLastWriteTimeUtc(path) == written));
+        }
+
         return true;
     }
+
+    private sealed class BrokenOffException(string message) : CommandException(ExitCode.Unavailable, message);
 }

@@ -85,7 +85,7 @@ internal static class CalendarCommands
         var body = new JsonObject { ["name"] = calendar.Name };
         if (!cli.IsDryRun)
         {
-            await cli.ConfirmAsync($"Delete the calendar {calendar.Name}?");
+            await CalendarQuestion.ConfirmAsync(cli, calendar, $"Delete the calendar {calendar.Name}?");
             var request = ApiRequest.Post("deleteCalendar", body, isRepeatable: false);
             await cli.Api.SendAsync<DeleteCalendarResponse>(request);
         }

@@ -58,15 +58,7 @@ internal static class LoadCalendarCommand
         if (differs)
             new PlanView(cli).Show(change);
         if (differs && !cli.IsDryRun)
-        {
-            if (stored is not null)
-                await cli.ConfirmAsync($"Change {stored.Name}, the calendar of {Words.Count(stored.Tasks, "task")}?");
-
-            // setCalendar replaces everything, also what somebody else has saved while the question was open.
-            if (!FieldsOf(await FindAsync(cli)).SequenceEqual(FieldsOf(stored)))
-                throw new CommandException(ExitCode.Failed, "the calendar has changed meanwhile; try again");
-            result = await SetAsync(cli, request, isDryRun: false);
-        }
+            result = await CalendarQuestion.SaveAsync(cli, stored, request, result);
 
         if (cli.IsJson)
             cli.Terminal.Json(result.Json);

@@ -12,6 +12,9 @@ internal static class RestoreCommand
     private const int StepBytes = 256 * 1024;
     private const string Repeat = "A part may have been written. Run the same command again to write the rest.";
 
+    /// <summary>A reverse proxy may take the whole file before the node sees any of it.</summary>
+    private static readonly TimeSpan MaxSilence = TimeSpan.FromMinutes(15);
+
     private static readonly Argument<string> FileName = new("FILE") { Description = "A backup or an export" };
 
     private static readonly Option<bool> SkipConflicts =
@@ -32,6 +35,7 @@ internal static class RestoreCommand
         await using var file = path == "-" ? null : TextFile.Open(path);
         if (file is not { CanSeek: true })
             throw CommandException.Usage($"{path}: must be a file, because it is read once to check and once to write");
+        var version = VersionOf(file);
         var origin = await DescribeAsync(cli, path, file);
 
         var result = await ImportAsync(cli, path, file, isDryRun: true);
@@ -45,7 +49,11 @@ internal static class RestoreCommand
             Say(cli, $"Skipped: {Words.Count(found.Finished, "finished task")}.");
         if (isNeeded && !cli.IsDryRun)
         {
-            await cli.ConfirmAsync($"Tasks start at once. Restore into {cli.Api.Node}?");
+            await cli.ConfirmAsync(
+                $"Tasks start at once. Restore into {cli.Api.Node}?",
+                $"the cluster or {path}",
+                async () => IsWithin((await ImportAsync(cli, path, file, isDryRun: true)).Data, found)
+                    && VersionOf(file) == version);
             result = await ImportAsync(cli, path, file, isDryRun: false);
             Say(cli, Styled.Green("Restored."));
         }
@@ -54,6 +62,15 @@ internal static class RestoreCommand
             cli.Terminal.Json(result.Json);
         return ExitCode.Ok;
     }
+
+    /// <summary>Changes if the open file is written again in place.</summary>
+    private static (long Bytes, DateTime Written) VersionOf(FileStream file) =>
+        (RandomAccess.GetLength(file.SafeFileHandle), File.GetLastWriteTimeUtc(file.SafeFileHandle));
+
+    /// <summary>Whether it creates no more than was shown. A task that was deleted since must not come back.</summary>
+    private static bool IsWithin(ImportResponse now, ImportResponse shown) =>
+        now.Created <= shown.Created && now.Failed == shown.Failed && (now.Others ?? []).All(kind =>
+            kind.Created <= (shown.Others?.FirstOrDefault(other => other.Kind == kind.Kind)?.Created ?? 0));
 
     private static void Say(Invocation cli, Styled line)
     {
@@ -96,9 +113,10 @@ internal static class RestoreCommand
             return await cli.Api.SendAsync<ImportResponse>(new ApiRequest("import")
             {
                 Query = [("dry_run", isDryRun ? "true" : null)],
-                WriteBody = (body, token) => UploadAsync(cli, file, body, isDryRun ? "Checking" : "Restoring", token),
+                Body = () => ReadAsync(cli, file, isDryRun ? "Checking" : "Restoring"),
                 IsRepeatable = true,
-                Timeout = Timeout.InfiniteTimeSpan,
+                IsDryRun = isDryRun,
+                Timeout = MaxSilence,
             });
         }
         catch (ApiException error) when (error.Envelope.DataAs<ImportResponse>() is { } refused)
@@ -143,14 +161,14 @@ internal static class RestoreCommand
         return new(exit, $"{path}: {message}") { Details = [outcome + advice] };
     }
 
-    private static async Task UploadAsync(
-        Invocation cli, FileStream file, Stream body, string activity, CancellationToken cancellationToken)
+    private static async IAsyncEnumerable<ReadOnlyMemory<byte>> ReadAsync(
+        Invocation cli, FileStream file, string activity)
     {
         var (step, length) = (new byte[StepBytes], file.Length);
         file.Position = 0;
-        while (await file.ReadAsync(step, cancellationToken) is > 0 and var count)
+        while (await file.ReadAsync(step, cli.Interrupt) is > 0 and var count)
         {
-            await body.WriteAsync(step.AsMemory(0, count), cancellationToken);
+            yield return step.AsMemory(0, count);
             cli.Terminal.ShowProgress((double)file.Position / length, activity);
         }
     }

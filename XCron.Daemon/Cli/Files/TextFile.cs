@@ -20,7 +20,8 @@ internal static class TextFile
         await using var file = path == "-" ? null : Open(path);
         using var content = new MemoryStream();
         var step = new byte[64 * 1024];
-        while (await (file ?? cli.Terminal.Input).ReadAsync(step, cli.Interrupt) is > 0 and var count)
+        var input = file ?? cli.Terminal.Input;
+        while (await input.ReadAsync(step, cli.Interrupt).AsTask().WaitAsync(cli.Interrupt) is > 0 and var count)
         {
             content.Write(step, 0, count);
             if (content.Length > MaxBytes)

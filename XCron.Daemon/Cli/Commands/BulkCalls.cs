@@ -1,0 +1,117 @@
+using System.Text.Json.Nodes;
+using XCron.Daemon.Api;
+using XCron.Daemon.Api.Endpoints;
+using XCron.Daemon.Api.Responses;
+
+namespace XCron.Daemon.Cli.Commands;
+
+/// <summary>The calls of changeTasks. They list tasks before a question, and change only those after it.</summary>
+/// <param name="cli">The command.</param>
+/// <param name="action">pause, resume or delete.</param>
+internal sealed class BulkCalls(Invocation cli, string action)
+{
+    /// <summary>As in one response.</summary>
+    private const int MaxNamed = 20;
+
+    public async Task<ChangeTasksResponse> SendAsync(JsonObject filters, bool isDryRun, bool listsIds = false)
+    {
+        var body = filters.DeepClone().AsObject();
+        (body["action"], body["dry_run"]) = (action, isDryRun);
+        if (listsIds)
+            body["list_ids"] = true;
+
+        // Sent again, a filter could find other tasks.
+        var request = ApiRequest.Post("changeTasks", body, isRepeatable: isDryRun || body.ContainsKey("task_ids"));
+        return (await cli.Api.SendAsync<ChangeTasksResponse>(request)).Data;
+    }
+
+    /// <summary>
+    /// A dry run that lists all its tasks. Null for a node of 0.3, and during an upgrade from 0.2.
+    /// A wrong filter gets null too, and the next call with it gets the error.
+    /// </summary>
+    public async Task<ChangeTasksResponse?> ListAsync(JsonObject filters)
+    {
+        try
+        {
+            return await SendAsync(filters, isDryRun: true, listsIds: true);
+        }
+        catch (ApiException error) when (error.Code is ApiCode.BadRequest or ApiCode.Conflict or ApiCode.NoSuchPath)
+        {
+            return null;
+        }
+        catch (ApiException error) when (error.Code == ApiCode.TooLarge)
+        {
+            throw new ApiException(error.Envelope) { Details = [$"With --yes, it can {action} any number of tasks."] };
+        }
+    }
+
+    /// <summary>The elements of task_ids by id, for those of the tasks that the node would change.</summary>
+    public async Task<Dictionary<string, string>> ListAsync(IEnumerable<TaskResponse> tasks)
+    {
+        Dictionary<string, string> elements = [];
+        foreach (var ids in tasks.Select(task => task.TaskId).Chunk(ChangeTasksEndpoint.MaxTaskIds))
+        {
+            foreach (var element in (await ListAsync(Only(ids)))?.TaskIds ?? [])
+                elements[IdOf(element)] = element;
+        }
+
+        return elements;
+    }
+
+    public Task<ChangeTasksResponse> ChangeAsync(string[] elements) => SendAsync(Only(elements), isDryRun: false);
+
+    /// <summary>Changes the tasks of a dry run. The result also counts those that the dry run has left out.</summary>
+    public async Task<ChangeTasksResponse> ChangeAsync(ChangeTasksResponse plan)
+    {
+        var total = plan with { DryRun = false, Changed = 0, Tasks = [], TaskIds = null };
+        try
+        {
+            foreach (var elements in plan.TaskIds!.Chunk(ChangeTasksEndpoint.MaxTaskIds))
+            {
+                var part = await ChangeAsync(elements);
+                total = total with
+                {
+                    Changed = total.Changed + part.Changed,
+                    Unchanged = total.Unchanged + part.Unchanged,
+                    Refused = total.Refused + part.Refused,
+                    Tasks = [.. total.Tasks.Concat(part.Tasks).Take(MaxNamed)],
+                    Errors = [.. total.Errors.Concat(part.Errors).Take(MaxNamed)],
+                };
+                if (plan.Changed > ChangeTasksEndpoint.MaxTaskIds)
+                    cli.Terminal.ShowProgress((double)total.Changed / plan.Changed, $"{action}d");
+            }
+        }
+        catch (Exception error) when (total.Changed > 0 && error is CommandException or OperationCanceledException)
+        {
+            cli.Terminal.Warn($"at least {Words.Number(total.Changed)} of the tasks were {action}d before it stopped");
+            throw;
+        }
+
+        return total;
+    }
+
+    /// <summary>Tells the person about the tasks that have come to match since the dry run.</summary>
+    public async Task WarnOfOthersAsync(JsonObject filters, ChangeTasksResponse plan)
+    {
+        try
+        {
+            var shown = plan.TaskIds!.Select(IdOf).ToHashSet();
+            if ((await ListAsync(filters))?.TaskIds?.Count(each => !shown.Contains(IdOf(each))) is > 0 and var others)
+            {
+                cli.Terminal.Warn(
+                    $"left alone: {Words.Count(others, "task")} that did not match yet when the question came. "
+                    + $"To {action} those too, run the command again");
+            }
+        }
+        catch (CommandException error)
+        {
+            // The change is made, and the exit code must say so.
+            cli.Terminal.Warn($"more tasks may match by now, but they cannot be counted: {error.Message}");
+        }
+    }
+
+    private static JsonObject Only(string[] elements) =>
+        new() { ["task_ids"] = new JsonArray([.. elements.Select(element => (JsonNode)element)]) };
+
+    private static string IdOf(string element) => element.Split(':')[0];
+}

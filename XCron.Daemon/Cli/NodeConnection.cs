@@ -1,0 +1,52 @@
+using System.Net;
+using System.Security.Cryptography.X509Certificates;
+using System.Text;
+
+namespace XCron.Daemon.Cli;
+
+/// <summary>Sets up the HTTP client of one node: its proxy, the authorities that it trusts, and the key.</summary>
+internal static class NodeConnection
+{
+    /// <summary>Includes the handshake of TLS. It is shorter if there is another node to try.</summary>
+    public static TimeSpan TimeoutOf(ConnectionSettings settings) =>
+        TimeSpan.FromSeconds(settings.Nodes.Count > 1 ? 5 : 15);
+
+    public static HttpClient Open(string node, ConnectionSettings settings)
+    {
+        var login = settings.Proxy?.UserInfo is [_, ..] userInfo ? userInfo.Split(':', 2) : null;
+        var credential = login is null ? null : new NetworkCredential(
+            Uri.UnescapeDataString(login[0]), Uri.UnescapeDataString(login.ElementAtOrDefault(1) ?? ""));
+        var handler = new SocketsHttpHandler
+        {
+            AllowAutoRedirect = false,
+            UseCookies = false,
+            UseProxy = settings.Proxy is not null,
+            Proxy = settings.Proxy is { } proxy
+                ? new WebProxy($"{proxy.Scheme}://{proxy.Authority}") { Credentials = credential }
+                : null,
+            ConnectTimeout = TimeoutOf(settings),
+        };
+        if (settings.Authorities is { } roots)
+        {
+            handler.SslOptions.CertificateChainPolicy = new X509ChainPolicy
+            {
+                TrustMode = X509ChainTrustMode.CustomRootTrust,
+                RevocationMode = X509RevocationMode.NoCheck,
+            };
+            handler.SslOptions.CertificateChainPolicy.CustomTrustStore.AddRange(roots);
+        }
+
+        var client = new HttpClient(handler) { Timeout = Timeout.InfiniteTimeSpan };
+        if (settings.ApiKey is { } key)
+            client.DefaultRequestHeaders.TryAddWithoutValidation("Authorization", $"Bearer {key}");
+
+        // Without a tunnel, .NET would wait for the proxy to ask, and then have to send the body a second time.
+        if (credential is not null && settings.Proxy!.Scheme != "socks5" && new Uri(node).Scheme == "http")
+        {
+            var pair = Encoding.UTF8.GetBytes($"{credential.UserName}:{credential.Password}");
+            client.DefaultRequestHeaders.ProxyAuthorization = new("Basic", Convert.ToBase64String(pair));
+        }
+
+        return client;
+    }
+}
