@@ -93,7 +93,8 @@ export function open() {
 
   /** @param {(tasks: Task[]) => Promise<boolean>} action */
   const act = action => async () => {
-    if (await action([...selected.values()])) selected.clear();
+    const current = new Map(shown.map(task => [task.task_id, task]));
+    if (await action([...selected].map(([id, task]) => current.get(id) ?? task))) selected.clear();
     await search();
   };
 

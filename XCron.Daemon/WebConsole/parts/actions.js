@@ -1,13 +1,15 @@
 // What people do to tasks and runs. What can be undone is done at once, with a way back. Everything else asks first,
 // and whatever sends a callback says for which task, for which time, and how many.
 
-import { post } from '../core/api.js';
+import { get, post } from '../core/api.js';
 import { dateAndClock, exact, now, number, text } from '../core/language.js';
 import { confirmLoss, say, sayFailure } from '../core/notices.js';
 import { nameOf } from './runs.js';
+import { valuesOf } from './task-request.js';
 
 const CallsAtOnce = 25;
 const RunsInOneCall = 1000;
+const TasksInOneCall = 1000;
 const LinesShown = 8;
 
 /** @typedef {Pick<Task, 'task_id'> & Partial<Task>} Known */
@@ -28,6 +30,27 @@ const isInDoubt = ({ error }) => /^(may have been sent|silent since|no final rep
  */
 export const attempt = (call, body) => post(call, body).then(data => data ?? {}, sayFailure);
 
+/** @template Item @param {Item[]} items @param {number} size */
+const chunks = (items, size) =>
+  Array.from({ length: Math.ceil(items.length / size) }, (_, index) => items.slice(index * size, (index + 1) * size));
+
+/** @param {Known} task */
+const definitionOf = task => JSON.stringify({ ...valuesOf(task), paused: undefined });
+
+/** A yes is for the tasks as they were shown. This leaves out the others, and says so. @param {Known[]} tasks */
+async function unedited(tasks) {
+  /** @type {Map<string, string>} */
+  const current = new Map();
+  for (const some of chunks(tasks, CallsAtOnce)) {
+    await Promise.all(some.map(({ task_id }) =>
+      get('queryTask', { task_id }).then(task => current.set(task_id, definitionOf(task)), sayFailure)));
+  }
+  const found = tasks.filter(task => current.has(task.task_id));
+  const edited = new Set(found.filter(task => task.callback && current.get(task.task_id) !== definitionOf(task)));
+  if (edited.size > 0) say(text.done.edited(named([...edited])), { kind: 'warning' });
+  return found.filter(task => !edited.has(task));
+}
+
 /**
  * Makes one call for each task. The notice and its undo cover only the tasks that have changed.
  * @param {string} call @param {Known[]} tasks @param {(what: string) => string} words
@@ -36,8 +59,8 @@ export const attempt = (call, body) => post(call, body).then(data => data ?? {},
 async function change(call, tasks, words, undo) {
   /** @type {Known[]} */
   const done = [];
-  for (let first = 0; first < tasks.length; first += CallsAtOnce) {
-    await Promise.all(tasks.slice(first, first + CallsAtOnce).map(async task => {
+  for (const some of chunks(tasks, CallsAtOnce)) {
+    await Promise.all(some.map(async task => {
       if (await attempt(call, { task_id: task.task_id })) done.push({ ...task, state: undefined });
     }));
   }
@@ -52,10 +75,48 @@ export const pause = tasks =>
 /** @param {Known[]} tasks */
 export const resume = tasks => change('resumeTask', tasks, text.done.resumed, pause);
 
-/** @param {Known[]} tasks */
+/** The node lists the tasks as they are before the question, and deletes only those. @param {Known[]} tasks */
 export async function remove(tasks) {
+  const plan = await listForDelete(tasks);
   const question = { title: text.remove.title(named(tasks)), loss: text.remove.loss, action: text.action.remove };
-  return await confirmLoss(question) && change('deleteTask', tasks, text.done.removed);
+  if (!await confirmLoss(question)) return false;
+
+  /** @type {Set<string>} */
+  const listed = new Set(plan.map(element => element.split(':')[0]));
+  let count = 0;
+  for (const task_ids of chunks(plan, TasksInOneCall)) {
+    const answer = await attempt('changeTasks', { action: 'delete', task_ids });
+    if (!answer) return false;
+    count += answer.changed + answer.unchanged;
+    if (answer.refused === 0) continue;
+    const [first] = answer.errors;
+    const what = answer.refused === 1 ? nameOf(first) : text.tasks.count(number(answer.refused));
+    say(text.done.kept(what, first.message), { kind: 'warning' });
+  }
+
+  // These say why they are refused. Or their followers were in another list, and are gone now.
+  const others = await unedited(tasks.filter(task => !listed.has(task.task_id)));
+  for (const task of followersFirst(others)) {
+    if (await attempt('deleteTask', { task_id: task.task_id })) count++;
+  }
+  if (count > 0) say(text.done.removed(count === tasks.length ? named(tasks) : text.tasks.count(number(count))));
+  return count > 0;
+}
+
+/** Empty during an upgrade from 0.2. @param {Known[]} tasks @returns {Promise<string[]>} */
+async function listForDelete(tasks) {
+  const lists = await Promise.all(chunks(tasks.map(task => task.task_id), TasksInOneCall).map(task_ids =>
+    post('changeTasks', { action: 'delete', task_ids, dry_run: true, list_ids: true }).catch(() => null)));
+  return lists.flatMap(list => list?.task_ids ?? []);
+}
+
+/** A task can be deleted only after its followers. @param {Known[]} tasks */
+function followersFirst(tasks) {
+  const ids = new Set(tasks.map(task => task.task_id));
+  const followers = Map.groupBy(tasks, task => task.predecessor);
+  const order = tasks.filter(task => !ids.has(task.predecessor ?? ''));
+  for (const task of order) order.push(...followers.get(task.task_id) ?? []);
+  return order.reverse();
 }
 
 /** One more run, for the current time. @param {Known[]} tasks */
@@ -67,7 +128,7 @@ export async function runNow(tasks) {
     lines: tasks.length > 1 ? firstOf(tasks.map(nameOf)) : [],
     warning: tasks.some(task => task.last_run?.status === 'failed') && words.noRepetition,
     action: text.action.run,
-  }) && change('runTask', tasks, text.done.started);
+  }) && change('runTask', await unedited(tasks), text.done.started);
 }
 
 /**
@@ -85,7 +146,8 @@ export async function makeUpFor(task, run) {
     action: wasSent ? text.task.again : words.makeUp,
   });
   const which = wasSent ? { again: run_id } : { scheduled_time };
-  const answer = isWanted && await attempt('runTask', { task_id: task.task_id, ...which });
+  const answer = isWanted && (await unedited([task])).length > 0
+    && await attempt('runTask', { task_id: task.task_id, ...which });
   if (answer) say(answer.existing ? text.done.existing : text.done.started(nameOf(task)));
 }
 

@@ -96,6 +96,8 @@ export const chinese = {
     resumed: what => `已恢复 ${what}`,
     started: what => `已开始执行 ${what}`,
     removed: what => `已删除 ${what}`,
+    kept: (what, why) => `未删除 ${what}：${why}`,
+    edited: what => `${what} 在显示之后被修改过，未作处理`,
     existing: '该时间已经执行过',
     repeated: ([started, existing, refused]) => `已开始 ${started} 次，此前已重新执行 ${existing} 次，被拒绝 ${refused} 次`,
     cancelled: what => `已取消 ${what} 的这次执行`,

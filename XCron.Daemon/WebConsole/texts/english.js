@@ -101,6 +101,8 @@ export const english = {
     resumed: (what = '') => `Resumed ${what}`,
     started: (what = '') => `Started ${what}`,
     removed: (what = '') => `Deleted ${what}`,
+    kept: (what = '', why = '') => `Did not delete ${what}: ${why}`,
+    edited: (what = '') => `Left ${what} alone: edited since it was shown`,
     existing: 'This time already has its run',
     repeated: (/** @type {string[]} */ [started, existing, refused]) =>
       `${started} started, ${existing} already repeated, ${refused} refused`,
