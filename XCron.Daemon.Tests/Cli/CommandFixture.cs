@@ -65,12 +65,12 @@ internal abstract class CommandFixture
         return data.GetProperty("task_id").GetString()!;
     }
 
-    protected async Task<JsonElement> PostAsync(string call, string body)
+    protected async Task<JsonElement> PostAsync(string call, string body, bool isRefused = false)
     {
         using var content = new StringContent(body);
         using var response = await Http.PostAsync(new Uri($"{Pipe.Url}/xcron/{call}"), content);
         var text = await response.Content.ReadAsStringAsync();
-        Assert.That(response.IsSuccessStatusCode, text);
+        Assert.That(response.IsSuccessStatusCode, Is.EqualTo(!isRefused), text);
         return JsonElement.Parse(text).GetProperty("data");
     }
 

@@ -29,6 +29,9 @@ internal sealed class CallbackReceiver : IAsyncDisposable
     /// <summary>What its body is; by default nothing.</summary>
     public Func<Callback, string> Text { get; set; } = static _ => "";
 
+    /// <summary>Whether the response stays open after its status, until the caller hangs up.</summary>
+    public Func<Callback, bool> KeepsOpen { get; set; } = static _ => false;
+
     /// <summary>How long each answer takes.</summary>
     public TimeSpan Delay { get; set; }
 
@@ -93,6 +96,10 @@ internal sealed class CallbackReceiver : IAsyncDisposable
         if (Text(callback) is { Length: > 0 } answer)
             await context.Response.WriteAsync(answer, context.RequestAborted);
         _arrived.Release();
+        if (!KeepsOpen(callback))
+            return;
+        await context.Response.Body.FlushAsync(context.RequestAborted);
+        await Task.Delay(Timeout.InfiniteTimeSpan, TimeProvider.System, context.RequestAborted);
     }
 }
 

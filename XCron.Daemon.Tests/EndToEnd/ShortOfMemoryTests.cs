@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Net;
 using System.Net.Sockets;
 using System.Text;
@@ -35,6 +36,39 @@ internal sealed class ShortOfMemoryTests : DaemonFixture
 
         Assert.That(refusal, Does.Contain("max_task_memory_bytes").And.Contain(node.Address));
         Assert.That(await CountAsync(node, "scheduled"), Is.EqualTo(created));
+    }
+
+    [Test]
+    public async Task All_reports_count_and_stay_within_the_limit_however_long_their_messages_are()
+    {
+        const int Jobs = 4000;
+        const int Limit = 6_000_000;
+        Receiver.Answer = static _ => HttpStatusCode.Accepted;
+        var node = await Daemons.StartOneAsync(["--max_task_memory_bytes", $"{Limit}"], prepare: LimitHeap);
+        var job = $$"""
+            {"type":2,"format":"+1s","async":{"timeout":3600},"retry":{"min_backoff":3600,"max_backoff":3600},
+             "callback":{"url":"{{Receiver.Url}}"} }
+            """;
+        var batch = $$"""{"tasks":[{{string.Join(',', Enumerable.Repeat(job, 1000))}}]}""";
+        for (var created = 0; created < Jobs; created += 1000)
+            await node.PostAsync("/xcron/createTasks", batch);
+        var (message, answers) = (new string('x', 1000), new List<JsonElement>());
+
+        foreach (var some in (await Receiver.WaitForAsync(Jobs)).Chunk(32))
+        {
+            answers.AddRange(await Task.WhenAll(some.Select(callback => node.PostAsync("/xcron/reportRun", $$"""
+                {"token":"{{callback.Headers["X-Xcron-Report-Token"]}}","status":"failed","message":"{{message}}"}
+                """))));
+        }
+
+        using var client = new HttpClient();
+        var metrics = await client.GetStringAsync(new Uri($"http://127.0.0.1:{node.Ports.Monitor}/metrics"));
+        var line = metrics.Split('\n')
+            .Single(static line => line.StartsWith("xcron_task_memory_used", StringComparison.Ordinal));
+        var used = double.Parse(line.Split(' ')[1], CultureInfo.InvariantCulture);
+        Assert.That(answers.Select(static answer => answer.GetProperty("code").GetInt32()), Is.All.Zero);
+        Assert.That($"{answers[^1]}", Does.Contain("memory for tasks is short"));
+        Assert.That(used, Is.InRange(Limit * 0.8, Limit * 1.2), "the whole messages would take twice the limit");
     }
 
     [Test]

@@ -1,6 +1,7 @@
 using System.Text;
 using System.Text.Json;
 using XCron.Daemon.Api.Endpoints;
+using XCron.Daemon.Tasks.Runs;
 
 namespace XCron.Daemon.Tests.Jobs;
 
@@ -59,7 +60,7 @@ internal sealed class FaultyReportTests
     {
         var error = ReportReader.Read(
             Body($", \"message\": \"{string.Concat(Enumerable.Repeat(letter, count))}\"}}"),
-            out var report, out var warnings);
+            ReportRules.MaxMessageBytes, out var report, out var warnings);
 
         Assert.That(error, Is.Null);
         Assert.That(report.Message, Is.EqualTo(string.Concat(Enumerable.Repeat(letter, kept))));
@@ -69,7 +70,9 @@ internal sealed class FaultyReportTests
     [Test]
     public void A_cut_leaves_no_part_of_the_token()
     {
-        ReportReader.Read(Body($", \"message\": \"{new string('x', 1000)}{Token}\"}}"), out var report, out _);
+        ReportReader.Read(
+            Body($", \"message\": \"{new string('x', 1000)}{Token}\"}}"), ReportRules.MaxMessageBytes, out var report,
+            out _);
 
         Assert.That(report.Message, Does.EndWith("x1.***"));
     }
@@ -82,7 +85,8 @@ internal sealed class FaultyReportTests
     public void A_damaged_body_counts_as_far_as_it_can_be_read(string latin1, string message, string warning)
     {
         var error = ReportReader.Read(
-            (byte[])[.. Body(""), .. Encoding.Latin1.GetBytes(latin1)], out var report, out var warnings);
+            (byte[])[.. Body(""), .. Encoding.Latin1.GetBytes(latin1)], ReportRules.MaxMessageBytes, out var report,
+            out var warnings);
 
         Assert.That((error?.Message, report.Message), Is.EqualTo(((string?)null, message)));
         Assert.That(warnings.Single(), Does.Contain(warning));
@@ -93,7 +97,7 @@ internal sealed class FaultyReportTests
     {
         var fields = string.Concat(Enumerable.Range(0, 5000).Select(static number => $", \"f{number}\": 1"));
 
-        ReportReader.Read(Body($"{fields}}}"), out _, out var warnings);
+        ReportReader.Read(Body($"{fields}}}"), ReportRules.MaxMessageBytes, out _, out var warnings);
 
         Assert.That(warnings, Has.Length.EqualTo(10));
     }

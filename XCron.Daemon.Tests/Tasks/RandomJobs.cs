@@ -37,6 +37,7 @@ internal static class RandomJobs
             var run = state.Find(new TaskId(attempt.TaskId))?.Runs?.Find(attempt.RunSequence);
             if (run?.Job is not null && attempt.Outcome == AttemptOutcome.Succeeded)
                 attempt.Outcome = AttemptOutcome.Accepted;
+            attempt.InDoubt = run?.Job is not null && attempt is { Outcome: AttemptOutcome.Failed, HttpStatus: < 400 };
         }
 
         return command;

@@ -3,6 +3,7 @@ using XCron.Daemon.Api.Teams;
 using XCron.Daemon.Diagnostics;
 using XCron.Daemon.Overview;
 using XCron.Daemon.Tasks;
+using XCron.Daemon.Tasks.Runs;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Api;
@@ -77,6 +78,9 @@ internal sealed record ApiServices
 
     /// <summary>The memory of tasks from which <see cref="RefuseGrowth"/> returns an error.</summary>
     public Func<long> MaxTaskBytes { get; init; } = static () => long.MaxValue;
+
+    /// <summary>How many bytes of a worker's message there is memory for now.</summary>
+    public Func<int> MaxMessageBytes { get; init; } = static () => ReportRules.MaxMessageBytes;
 
     /// <summary>Sends a callback once, with the same rules as for tasks.</summary>
     public Func<TaskDefinition, CancellationToken, Task<CallbackTest>> TestCallback { get; init; } =

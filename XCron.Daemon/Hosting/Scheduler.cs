@@ -289,6 +289,7 @@ internal sealed class Scheduler : IAsyncDisposable
             RefuseGrowth = RefuseGrowth,
             DefaultTimezone = options.DefaultTimezone.Timezone,
             MaxTaskBytes = () => _memory.LimitBytes,
+            MaxMessageBytes = () => _memory.MaxMessageBytes,
             Version = DaemonVersion.Number,
             MaxRequestBytes = options.MaxRequestBytes,
             CompletedRetention = options.CompletedRetention,

@@ -2,6 +2,7 @@ using XCron.Daemon.Api;
 using XCron.Daemon.Diagnostics;
 using XCron.Daemon.Firing.Claiming;
 using XCron.Daemon.Tasks;
+using XCron.Daemon.Tasks.Runs;
 
 namespace XCron.Daemon.Hosting;
 
@@ -16,6 +17,7 @@ internal sealed class TaskMemory(
     private const double WarnsAt = 0.8;
     private const double SweepsAt = 0.9;
     private const double SweepsTo = 0.85;
+    private const int ShortMessageBytes = 40;
 
     /// <summary>
     /// Which part of the memory is freed in one step. The list of tasks to remove also needs memory, so they are not
@@ -41,6 +43,10 @@ internal sealed class TaskMemory(
 
     /// <summary>Whether tasks are close to their limit, so that they should not grow by long error texts.</summary>
     public bool IsScarce => tasks.TaskBytes > _limit.Bytes * WarnsAt;
+
+    /// <summary>A report always counts, so its message must not take memory that there is not.</summary>
+    public int MaxMessageBytes =>
+        !IsScarce ? ReportRules.MaxMessageBytes : tasks.TaskBytes < _limit.Bytes ? ShortMessageBytes : 0;
 
     /// <summary>Returns why tasks cannot be created or grow now; null if they can.</summary>
     /// <param name="moreBytes">What counts as used in addition to the stored tasks.</param>

@@ -1,5 +1,6 @@
 using Google.Protobuf;
 using XCron.Daemon.Tasks;
+using XCron.Daemon.Tasks.Runs;
 using XCron.Daemon.Tests.Tasks;
 using XCron.Proto.Tasks;
 using XCron.Raft;
@@ -20,6 +21,22 @@ internal sealed class RandomBackupTests
     private static readonly byte[] SetCalendar = TaskCommands.EncodeCalendar(new CalendarMessage
     {
         Name = "cn", Weekdays = 0b010_1111, Off = { 739_000, 739_001 }, On = { 739_005 }, Through = 740_000,
+    });
+
+    /// <summary>Random commands make too few failures to fill their log.</summary>
+    private static readonly byte[] ForgetFailures = TaskCommands.EncodeRestore(new Restore
+    {
+        Items =
+        {
+            new RestoreItem
+            {
+                Failure = new()
+                {
+                    Failed = new() { TaskId = 1, Run = new() { Status = (int)RunStatus.Failed, EndMs = 2 } },
+                    ForgottenUntilMs = 1,
+                },
+            },
+        },
     });
 
     [Test]
@@ -43,6 +60,8 @@ internal sealed class RandomBackupTests
         log.Apply(Sessions.Renew(new OwnerSession(new NodeId(1), 11)));
         log.Apply(TaskCommands.EncodeQueue(new SetQueue { Name = "queue-0", MaxConcurrent = 2, MaxPerSecond = 0.25 }));
         log.Apply(SetCalendar);
+        if (seed % 2 == 0)
+            log.Apply(ForgetFailures);
         var last = "";
         for (var i = 0; i < CommandCount; i++)
         {
@@ -125,6 +144,7 @@ internal sealed class RandomBackupTests
         foreach (var attempt in command.Finish?.Attempts ?? [])
         {
             attempt.Answer = attempt.Outcome == AttemptOutcome.Failed ? "<p>\"忙\" 😀\0\n" : "";
+            attempt.HungUp = attempt.HttpStatus % 3 == 0;
             if (random.Next(10) == 0)
                 attempt.Outcome = AttemptOutcome.Returned;
         }

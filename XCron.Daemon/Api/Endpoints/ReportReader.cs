@@ -43,18 +43,21 @@ internal static class ReportReader
     private static readonly ApiError NoToken =
         ApiError.BadRequest($"token is not one that xcron made; must be {Fields.Expected(Token)}, unchanged");
 
-    /// <returns>The error, or null if the report counts.</returns>
-    public static ApiError? Read(ReadOnlyMemory<byte> body, out ReportRun report, out string[] warnings)
+    /// <summary>Returns the error, or null if the report counts. Its message is cut to the given size.</summary>
+    public static ApiError? Read(
+        ReadOnlyMemory<byte> body, int maxMessageBytes, out ReportRun report, out string[] warnings)
     {
         (report, warnings) = (new ReportRun(), []);
-        if (ReadStrictly(body, report, out var seen) is not { } error)
-            return Fields.FirstMissing(seen);
-
-        report = new ReportRun();
         List<string> faults = [];
-        if (!TrySalvage(body.Span, report, faults))
+        var error = ReadStrictly(body, report, out var seen);
+        if (error is null && Fields.FirstMissing(seen) is { } missing)
+            return missing;
+        if (error is not null && !TrySalvage(body.Span, report = new ReportRun(), faults))
             return error;
-        warnings = faults.Count == 0 ? [error.Message] : [.. faults.Distinct().Take(MaxWarnings)];
+
+        if (report.HasMessage)
+            FitMessage(report, maxMessageBytes, faults);
+        warnings = faults.Count == 0 && error is not null ? [error.Message] : [.. faults.Distinct().Take(MaxWarnings)];
         return null;
     }
 
@@ -93,8 +96,6 @@ internal static class ReportReader
                 break;
             case Message when json.Text(Fields, field, out var message):
                 report.Message = Encoding.UTF8.GetString(message);
-                if (message.Length > ReportRules.MaxMessageBytes)
-                    json.Fail(ApiError.BadRequest(TooLong(message.Length)));
                 break;
             case > Message when json.Boolean(Fields, field, out var mayRetry):
                 report.NoRetry = !mayRetry;
@@ -126,8 +127,6 @@ internal static class ReportReader
             report.MergeFrom(parts.LastOrDefault());
         }
 
-        if (report.HasMessage)
-            FitMessage(report, faults);
         faults.AddRange(fields.Select(static field => field.Key).Except(Fields.Names).Take(MaxWarnings)
             .Select(static name => $"ignored: {Fields.Unknown(Encoding.UTF8.GetBytes(name)).Message}"));
         return true;
@@ -145,17 +144,19 @@ internal static class ReportReader
         return null;
     }
 
-    private static void FitMessage(ReportRun report, List<string> faults)
+    private static void FitMessage(ReportRun report, int maxBytes, List<string> faults)
     {
         // The state masks only whole tokens, and the cut can go through one.
         var message = ReportToken.Mask(report.Message, report.Secret.Span);
-        report.Message = Utf8Text.Cut(message, ReportRules.MaxMessageBytes);
-        if (Encoding.UTF8.GetByteCount(message) is > ReportRules.MaxMessageBytes and var bytes)
-            faults.Add($"cut: {TooLong(bytes)}");
+        report.Message = Utf8Text.Cut(message, maxBytes);
+        if (Encoding.UTF8.GetByteCount(message) is var bytes && bytes > maxBytes)
+        {
+            var why = maxBytes < ReportRules.MaxMessageBytes ? " while the memory for tasks is short" : "";
+            faults.Insert(0, $"cut: message has {bytes} bytes; must have at most {maxBytes}{why}");
+        }
         else if (report.Message != message)
+        {
             faults.Add("message has half of a surrogate pair, which was replaced");
+        }
     }
-
-    private static string TooLong(int bytes) =>
-        $"message has {bytes} bytes; must have at most {ReportRules.MaxMessageBytes}";
 }

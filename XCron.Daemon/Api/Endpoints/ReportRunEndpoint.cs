@@ -31,7 +31,7 @@ internal sealed class ReportRunEndpoint(ApiServices services, ReportThrottle thr
         ApiError? error;
         using (var body = await RequestBody.ReadAsync(context.Request, services.MaxRequestBytes))
         {
-            var wrong = ReportReader.Read(body.Json, out report, out warnings);
+            var wrong = ReportReader.Read(body.Json, services.MaxMessageBytes(), out report, out warnings);
             error = body.Error ?? wrong;
         }
 

@@ -13,8 +13,8 @@ internal sealed class RunAnswer(ApiServices services)
     public const string Running = "running";
     public const string Waiting = "waiting";
 
-    private const string HungUp =
-        "xcron hung up, because the response was still open at callback.timeout; the service may not have finished";
+    public const string HungUp =
+        "xcron hung up, because the response was still open at the timeout; this may have ended the work";
 
     /// <summary>A run with the fields of its task, and with those of the attempts that came before its last.</summary>
     public TaskRunResponse Of(TaskRun run, IEnumerable<FinishedRun>? attempts = null)

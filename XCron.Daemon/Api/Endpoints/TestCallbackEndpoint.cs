@@ -87,8 +87,6 @@ internal sealed record CallbackTest(bool IsOk, int HttpStatus, string Error, Tim
         Error = ResponseValue.OrNull(Error),
         Duration = ResponseValue.Seconds((long)Duration.TotalMilliseconds),
         Answer = ResponseValue.OrNull(Answer),
-        Warning = HasHungUp
-            ? "xcron hung up, because the response was still open at the timeout; this may have ended the work"
-            : null,
+        Warning = HasHungUp ? RunAnswer.HungUp : null,
     };
 }

@@ -33,6 +33,7 @@ internal sealed class AttemptResults(ITaskReader tasks, RetryPolicy retries, Fir
         var result = EndedNow(record, outcome);
         result.StartMs = made.StartMs;
         result.HttpStatus = answer.HttpStatus;
+        result.HungUp = answer.HasHungUp && tasks.Version >= ClusterVersion.V04;
         if (answer.IsOk)
             return result;
 

@@ -154,6 +154,7 @@ export function open(id) {
 const drawTest = tried => [
   h('span', { class: `status ${tried.status}` }, tried.error ?? tried.http_status ?? text.outcome.running), ' ',
   tried.duration !== undefined && h('small', {}, duration(tried.duration)),
+  tried.warning && h('p', { class: 'error' }, tried.warning),
   tried.answer && h('pre', { tabindex: 0 }, tried.answer),
 ];
 
