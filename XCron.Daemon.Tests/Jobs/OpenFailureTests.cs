@@ -69,6 +69,22 @@ internal sealed class OpenFailureTests : IDisposable
     }
 
     [Test]
+    public async Task An_open_failure_can_be_repeated_although_the_history_has_forgotten_it()
+    {
+        await _world.CreateAsync("settle", "@every 2s", $$"""{{Once}}, {{Job}}, "keep_runs": 1, "misfire": "skip" """);
+        await _world.PassAsync(2);
+        await _world.StopsAsync(_world.Calls[0], "failed");
+        await _world.RestartAsync(downSeconds: 600);
+        var statuses = await _world.StatusesAsync("settle");
+
+        await _world.DoAsync("runTask", $$"""{"name": "settle", "again": "{{_world.Calls[0].RunId}}"}""");
+        await _world.StopsAsync(_world.Calls[1], "ok");
+
+        Assert.That((statuses, _world.Calls[1].Time), Is.EqualTo(("skipped", _world.Calls[0].Time)));
+        await AssertFailingAsync(_world, null);
+    }
+
+    [Test]
     public async Task Each_run_that_fails_in_one_log_entry_opens_a_follower_although_only_one_is_remembered()
     {
         _world.Respond = call => Task.FromResult<HttpStatusCode?>(

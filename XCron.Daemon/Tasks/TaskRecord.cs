@@ -156,6 +156,8 @@ internal sealed record TaskRecord
                 runs.Add(new KnownRun(run.Sequence, run.ScheduledMs, IsOpen: false, run.AfterRun));
         }
 
+        if (KeptFailure is { } failure && !runs.Exists(run => run.Sequence == failure.Sequence))
+            runs.Add(new KnownRun(failure.Sequence, failure.ScheduledMs, IsOpen: false, failure.AfterRun));
         runs.Sort(static (one, other) => other.Sequence.CompareTo(one.Sequence));
         return runs;
     }

@@ -66,7 +66,7 @@ internal static class RunCommand
                 $"There are later runs. Repeat the failed run of {what}?",
                 $"{task.Label} or its run",
                 async () => await cli.Api.IsUnchangedAsync(task)
-                    && await cli.Api.FindRunAsync(task.TaskId, former.RunId!) is { Data.Status: "failed" });
+                    && await cli.Api.FindRunAsync(task.TaskId, former.RunId!) is null or { Data.Status: "failed" });
         }
 
         var reply = await cli.Api.SendAsync<ChangeResponse>(
@@ -96,11 +96,12 @@ internal static class RunCommand
     }
 
     /// <summary>The run to repeat. A failed run that has been repeated since is not the one that is meant.</summary>
-    private static async Task<TaskRunResponse> FindFormerAsync(Invocation cli, TaskResponse task, Moment? at)
+    private static async Task<RunResponse> FindFormerAsync(Invocation cli, TaskResponse task, Moment? at)
     {
         var latest = cli.Api.RunsOfAsync(task.TaskId, at).Select(run => run.Data)
             .Where(run => run.RunId is not null).DistinctBy(run => run.ScheduledTime);
         return await latest.FirstOrDefaultAsync(run => at is not null || run.Status == "failed", cli.Interrupt)
+            ?? (at is null || at == task.OpenFailure?.ScheduledTime ? task.OpenFailure : null)
             ?? throw new CommandException(
                 ExitCode.Failed,
                 at is { } time
