@@ -55,14 +55,36 @@ internal sealed class CorrectedClockTests
     }
 
     [Test]
-    public void A_clock_that_is_set_back_by_mistake_repeats_nothing([Values(100_000, HourMs)] long backMs)
+    public void A_due_time_that_ran_early_is_not_made_up_for_after_an_outage()
+    {
+        var cluster = SimulatedCluster.Form(4, nodes: 1);
+        var task = cluster.Create("*/10 * * * *", 1);
+        cluster.GoOn(10_000);
+        Set(cluster, HourMs);
+        cluster.GoOn(30_000);
+        var earlyMs = cluster.Served(task).Max();
+        Set(cluster, 0);
+        cluster.GoOn(30_000);
+
+        cluster.Kill(cluster.World.Machines[0]);
+        cluster.GoOn(earlyMs + 60_000 - cluster.NowMs);
+        cluster.World.Machines[0].TryStart();
+        cluster.GoOn(700_000);
+
+        var calls = cluster.History.Calls.Select(static call => call.ScheduledMs);
+        Assert.That(calls, Is.Unique.And.Contains(earlyMs + 600_000));
+    }
+
+    [Test]
+    public void A_clock_that_is_set_back_by_mistake_repeats_nothing(
+        [Values(100_000, HourMs)] long backMs, [Values] bool isDown)
     {
         var cluster = SimulatedCluster.Form(3, nodes: 1);
         var task = cluster.Create("*/2 * * * * *", 1);
         cluster.GoOn(120_000);
         var served = cluster.Served(task);
 
-        Set(cluster, -backMs);
+        Set(cluster, -backMs, isDown);
         cluster.GoOn(60_000);
 
         Assert.That(cluster.Served(task), Is.EqualTo(served).And.Length.AtLeast(55));

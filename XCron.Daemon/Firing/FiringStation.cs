@@ -258,7 +258,7 @@ internal sealed class FiringStation : IStateObserver, IDisposable, IAsyncDisposa
     {
         const long CatchingUpMs = 60_000;
         var run = record.Run!;
-        _rewind.Gaps.Note(run.ClaimedMs);
+        _rewind.Gaps.NoteClaim(run.ClaimedMs);
         if (session != _self)
             return;
 

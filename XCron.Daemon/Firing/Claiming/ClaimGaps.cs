@@ -5,8 +5,8 @@ namespace XCron.Daemon.Firing.Claiming;
 /// across a restart, and its correction leads back into it. A clock that is set back by mistake leads into a time whose
 /// runs were sent. Follows from the log, so a restart forgets only what is before the last snapshot. Thread-safe.
 /// </summary>
-/// <param name="startMs">When this process began to see claims.</param>
-internal sealed class ClaimGaps(long startMs)
+/// <param name="time">The clock of this process.</param>
+internal sealed class ClaimGaps(TimeProvider time)
 {
     /// <summary>Shorter jumps do little harm.</summary>
     public const long LeastMs = 10_000;
@@ -15,7 +15,20 @@ internal sealed class ClaimGaps(long startMs)
 
     // A correction is as long as the jump, so a gap is dropped when it is older than it is long. Few remain.
     private readonly List<(long FromMs, long ToMs)> _gaps = [];
-    private long _lastMs = startMs;
+    private long _lastMs = time.GetUtcNow().ToUnixTimeMilliseconds();
+    private bool _hasSeenClaim;
+
+    public void NoteClaim(long claimedMs)
+    {
+        lock (_gate)
+        {
+            // A first claim that lies in the future is older than this process, whose own clock may be the wrong one.
+            if (!_hasSeenClaim && claimedMs - time.GetUtcNow().ToUnixTimeMilliseconds() >= LeastMs)
+                _lastMs = claimedMs;
+            _hasSeenClaim = true;
+            Note(claimedMs);
+        }
+    }
 
     /// <summary>Notes the time of a claim, or the last time that a clock showed before it was set back.</summary>
     public void Note(long unixMs)
@@ -41,7 +54,7 @@ internal sealed class ClaimGaps(long startMs)
     public void SkipTo(long nowMs)
     {
         lock (_gate)
-            _lastMs = nowMs;
+            (_lastMs, _hasSeenClaim) = (nowMs, false);
     }
 
     public bool Contain(long nowMs)

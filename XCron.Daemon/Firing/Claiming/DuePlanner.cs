@@ -47,6 +47,14 @@ internal sealed class DuePlanner(FiringOptions options)
                 throw new InvalidDataException($"misfire is {(int)terms.Misfire}, which this version does not know.");
         }
 
+        // The latest missed time can be one that ran early, while the clock was ahead.
+        if (claim.ScheduledMs != record.NextDueMs && claim.ScheduledMs <= record.RunSequence
+            && HasRun(record, claim.ScheduledMs))
+        {
+            var lastMs = due.LatestBegun(record.NextDueMs, claim.ScheduledMs - 1);
+            return SkipUpTo(claim, record, due, lastMs, SkipReason.Misfire, nowMs);
+        }
+
         claim.DelayMs = DelayOf(claim.ScheduledMs, record, due);
         if (IsPastDeadline(claim.ScheduledMs + claim.DelayMs, terms, nowMs))
         {

@@ -27,7 +27,7 @@ internal sealed class DueRewind(
     private readonly ChangeSignal _signal = new();
     private readonly ScheduleCache _schedules = new();
 
-    public ClaimGaps Gaps { get; } = new(time.GetUtcNow().ToUnixTimeMilliseconds());
+    public ClaimGaps Gaps { get; } = new(time);
 
     private long NowMs => time.GetUtcNow().ToUnixTimeMilliseconds();
 
