@@ -24,6 +24,7 @@ internal sealed class ListTasksEndpointTests
     {
         foreach (var id in (long[])[30, 10, 50, 20, 40])
             await CreateAsync(id);
+        var barriers = _host.Replica.Barriers;
 
         var first = await _host.GetAsync($"{Path}?limit=2");
         var second = await _host.GetAsync($"{Path}?limit=2&cursor={CursorOf(first)}");
@@ -35,7 +36,7 @@ internal sealed class ListTasksEndpointTests
             Assert.That(IdsOf(second), Is.EqualTo((long[])[30, 40]));
             Assert.That(IdsOf(third), Is.EqualTo((long[])[50]));
             Assert.That(CursorOf(third), Is.Null);
-            Assert.That(_host.Replica.Barriers, Is.EqualTo(3));
+            Assert.That(_host.Replica.Barriers - barriers, Is.EqualTo(3));
         }
     }
 

@@ -76,6 +76,20 @@ internal sealed class ShortOfMemoryTests
         Assert.That((created.Code, listed.Code), Is.EqualTo((0, 1051)));
     }
 
+    [Test]
+    public async Task A_task_can_be_run_by_hand_once_but_gets_no_further_open_runs()
+    {
+        const string First = """{"name":"pay","scheduled_time":"1700000000"}""";
+        const string Second = """{"name":"pay","scheduled_time":"1700000001"}""";
+        _host.NoMemory = null;
+        await _host.PostAsync("/xcron/updateTask", """{"name":"pay","async":{"timeout":60}}""");
+        _host.NoMemory = NoMemory;
+
+        Assert.That((await _host.PostAsync("/xcron/runTask", First)).Code, Is.Zero);
+        Assert.That((await _host.PostAsync("/xcron/runTask", First)).Code, Is.Zero);
+        Assert.That((await _host.PostAsync("/xcron/runTask", Second)).Code, Is.EqualTo(1051));
+    }
+
     [TestCase("pauseTask")]
     [TestCase("deleteTask")]
     public async Task All_else_goes_on(string call)

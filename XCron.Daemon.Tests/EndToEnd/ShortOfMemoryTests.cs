@@ -133,9 +133,11 @@ internal sealed class ShortOfMemoryTests : DaemonFixture
         var task = $$"""{"type":2,"format":"+1s","queue":"q","retry":{"min_backoff":300},"callback":{{callback}}}""";
         var create = $$"""{"tasks":[{{string.Join(',', Enumerable.Repeat(task, batch))}}]}""";
         var created = 0;
-        while ((await node.PostAsync("/xcron/createTasks", create)).GetProperty("data").GetProperty("results")[0]
-            .GetProperty("code").GetInt32() == 0)
-            created += batch;
+        for (var accepted = batch; accepted == batch; created += accepted)
+        {
+            accepted = (await node.PostAsync("/xcron/createTasks", create)).GetProperty("data").GetProperty("results")
+                .EnumerateArray().Count(static result => result.GetProperty("code").GetInt32() == 0);
+        }
 
         await node.PostAsync("/xcron/setQueue", """{"name":"q","paused":false}""");
         await Receiver.WaitForAsync(created);

@@ -85,6 +85,19 @@ internal sealed class OpenFailureTests : IDisposable
     }
 
     [Test]
+    public async Task A_late_success_ends_an_open_failure_that_the_history_has_forgotten()
+    {
+        await _world.CreateAsync("settle", "@every 2s", $$"""{{Once}}, {{Job}}, "keep_runs": 1, "misfire": "skip" """);
+        await _world.PassAsync(2);
+        await _world.StopsAsync(_world.Calls[0], "failed");
+        await _world.RestartAsync(downSeconds: 600);
+
+        await _world.StopsAsync(_world.Calls[0], "ok");
+
+        await AssertFailingAsync(_world, null);
+    }
+
+    [Test]
     public async Task Each_run_that_fails_in_one_log_entry_opens_a_follower_although_only_one_is_remembered()
     {
         _world.Respond = call => Task.FromResult<HttpStatusCode?>(

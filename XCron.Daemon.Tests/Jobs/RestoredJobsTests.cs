@@ -98,6 +98,24 @@ internal sealed class RestoredJobsTests : IDisposable
         Assert.That(_new.Calls, Is.Empty);
     }
 
+    [Test]
+    public async Task No_job_starts_in_the_slot_of_one_whose_line_is_refused()
+    {
+        const string InQueue = """ "queue": "bank", "async": {"timeout": 500} """;
+        await _old.DoAsync("setQueue", """{"name": "bank", "max_concurrent": 1}""");
+        await _old.CreateAsync("settle", "+1s", InQueue);
+        await _old.CreateAsync("waits", "+2s", InQueue);
+        await _old.PassAsync(3);
+        await _new.PassAsync(3);
+        await _new.CreateAsync("settle", "+1h");
+
+        var import = await _new.PostAsync("import", await _old.BackupAsync());
+        await _new.PassAsync(2);
+
+        Assert.That(import.Text, Does.Contain("a job that holds a slot of its queue was refused"));
+        Assert.That(_new.Calls, Is.Empty);
+    }
+
     public void Dispose()
     {
         _old.Dispose();

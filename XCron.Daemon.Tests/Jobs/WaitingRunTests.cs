@@ -1,4 +1,7 @@
 using System.Net;
+using XCron.Daemon.Tasks;
+using XCron.Daemon.Tasks.Store;
+using XCron.Daemon.Tests.Tasks;
 
 namespace XCron.Daemon.Tests.Jobs;
 
@@ -45,7 +48,7 @@ internal sealed class WaitingRunTests : IDisposable
 
         var tasks = (await _world.GetAsync("stats")).GetProperty("tasks");
         var paused = (await _world.GetAsync("listTasks?state=paused")).GetProperty("tasks");
-        var loaded = await Tasks.StateFixture.Restored(await Tasks.StateFixture.SnapshotOf(_world.State));
+        var loaded = await StateFixture.Restored(await StateFixture.SnapshotOf(_world.State));
 
         using (Assert.EnterMultipleScope())
         {
@@ -62,7 +65,7 @@ internal sealed class WaitingRunTests : IDisposable
     {
         await WaitInPausedFollowerAsync(""", "end_at": "+10s" """);
         await _world.CreateAsync("send", "@after check");
-        _world.Clock.Advance(3_600_000);
+        _world.Clock.Advance(9000);
 
         await _world.DoAsync("resumeTask", """{"name": "check"}""");
         await _world.PassAsync(1);
@@ -139,6 +142,39 @@ internal sealed class WaitingRunTests : IDisposable
 
         Assert.That((one.Code, report.Code), Is.EqualTo((1040, 0)), one.Text);
         Assert.That(one.Text, Does.Contain(_world.Calls[0].RunId));
+    }
+
+    [Test]
+    public async Task A_job_in_doubt_keeps_its_slot_through_attempts_that_reach_no_worker([Values] bool hasGateway)
+    {
+        _world.Respond = JobWorld.Always(null);
+        await _world.DoAsync("setQueue", """{"name": "bank", "max_concurrent": 1}""");
+        await _world.CreateAsync("settle", "+1s", $$"""{{Job}}, "retry": {"max_attempts": 3}, "queue": "bank" """);
+        await _world.PassAsync(1);
+        (_world.IsReachable, _world.Respond) = (hasGateway, JobWorld.Always(HttpStatusCode.ServiceUnavailable));
+
+        await _world.PassAsync(60);
+
+        Assert.That((await _world.RunsAsync("settle")).Single().GetProperty("attempt").GetInt32(), Is.EqualTo(3));
+        Assert.That(_world.Tasks.Queues.Find("bank")!.Running, Is.EqualTo(1));
+        Assert.That((await _world.PostAsync("deleteTask", """{"name": "settle"}""")).Code, Is.EqualTo(1040));
+        Assert.That(await _world.StopsAsync(_world.Calls[0], "ok"), Is.False);
+    }
+
+    [Test]
+    public async Task The_runs_that_wait_in_a_follower_take_no_more_than_was_counted_for_it([Values(1, 20)] int kept)
+    {
+        await _world.CreateAsync("settle", "@every 1s");
+        await _world.CreateAsync("check", "@after settle", $""" "paused": true, "keep_runs": {kept}""");
+        var before = BytesOf(_world.Tasks.FindByName("check")!);
+
+        await _world.PassAsync(16);
+
+        var follower = _world.Tasks.FindByName("check")!;
+        Assert.That(follower.Runs!.Count, Is.EqualTo(16));
+        Assert.That(BytesOf(follower), Is.LessThanOrEqualTo(before));
+
+        static long BytesOf(TaskRecord task) => TaskFrame.ToBytes(task).Length + TaskGrowth.Of(task);
     }
 
     [Test]

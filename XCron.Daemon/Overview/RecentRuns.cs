@@ -39,7 +39,7 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver, IRecentRun
     private long _forgottenUntilMs;
     private long _failedForgottenUntilMs;
 
-    /// <summary>Longer URLs, responses and messages are kept shortened. The tasks themselves have them in full.</summary>
+    /// <summary>Longer URLs, responses and messages are shortened here. The tasks have them in full.</summary>
     public int MostCharacters { get; init; } = int.MaxValue;
 
     public TimeProvider Time { get; init; } = TimeProvider.System;

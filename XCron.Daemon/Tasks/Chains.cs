@@ -26,7 +26,13 @@ internal sealed class Chains(StateTables tables)
         if (EncodedDefinition.AfterOf(definition) is not { } after)
             return ResultCode.Ok;
         if (tables.Tasks.FindByName(after.Name) is not { } found)
-            return ResultCode.NoPredecessor;
+        {
+            // A follower that waits for its predecessor can be edited, and goes on waiting.
+            if (tables.Version < ClusterVersion.V04 || !tables.Unlinked.Contains(after.Name, task))
+                return ResultCode.NoPredecessor;
+            predecessor = tables.Tasks.Find(task)!.Predecessor;
+            return EncodedDefinition.NameOf(definition) == after.Name ? ResultCode.Cycle : ResultCode.Ok;
+        }
 
         predecessor = found.Id;
         if (WouldFollowItsFollower(definition, found))
@@ -149,11 +155,21 @@ internal sealed class Chains(StateTables tables)
             && UpFrom(predecessor).Any(earlier => tables.Unlinked.Contains(name, earlier));
     }
 
-    /// <summary>The task and all before it in its chain. The last of them may not exist.</summary>
+    /// <summary>
+    /// The task and all before it in its chain. An unlinked follower still has the id of its former predecessor, which
+    /// another task can have by now. 0.3 follows that id too, so the way can be a circle.
+    /// </summary>
     private IEnumerable<TaskId> UpFrom(TaskRecord task)
     {
-        for (var id = task.Id; id != default; id = tables.Tasks.Find(id)?.Predecessor ?? default)
+        var seen = new HashSet<TaskId>();
+        for (var id = task.Id; id != default && seen.Add(id);)
+        {
             yield return id;
+            id = tables.Tasks.Find(id) is { } found
+                && (tables.Version < ClusterVersion.V04 || !tables.Unlinked.Contains(found))
+                    ? found.Predecessor
+                    : default;
+        }
     }
 
     private void SetFollowers(TaskRecord task, ImmutableArray<TaskId> sorted) => tables.Change(

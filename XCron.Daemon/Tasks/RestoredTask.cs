@@ -18,9 +18,9 @@ internal static class RestoredTask
         || (task.Phase == (int)TaskPhase.Scheduled && HasWork(task)
             && (task.QueuedDueMs != 0 || task.NextDueMs <= nowMs));
 
-    /// <summary>Whether a worker has one of its runs, and with it a slot of a queue.</summary>
-    public static bool HoldsSlot(TaskRecordMessage task) =>
-        Array.Exists(OpenRunsOf(task), static run => run.Job is { AcceptedMs: not 0, Queue: not "" });
+    /// <summary>The queues in which workers hold slots for its runs.</summary>
+    public static IEnumerable<string> QueuesOfJobs(TaskRecordMessage task) => OpenRunsOf(task)
+        .Where(static run => run.Job is { AcceptedMs: not 0, Queue: not "" }).Select(static run => run.Job.Queue);
 
     public static OpenRunMessage[] OpenRunsOf(TaskRecordMessage task) =>
         task.OpenRun is null ? [] : [task.OpenRun, .. task.MoreRuns];

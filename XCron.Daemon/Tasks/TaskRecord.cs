@@ -136,7 +136,7 @@ internal sealed record TaskRecord
     /// <summary>Returns the next revision with this run, which is new or replaces its previous version.</summary>
     public TaskRecord WithRun(OpenRun run) => this with { Revision = Revision + 1, Runs = OpenRuns.With(Runs, run) };
 
-    /// <summary>Returns the record with one more entry in its history, and without the oldest if that is full.</summary>
+    /// <summary>Returns the record with one more entry in its history. A full history drops its oldest.</summary>
     public TaskRecord WithEnded(FinishedRun run) => this with
     {
         History = RunHistory.Add(

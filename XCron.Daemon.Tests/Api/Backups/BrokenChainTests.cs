@@ -116,6 +116,64 @@ internal sealed class BrokenChainTests
     }
 
     [Test]
+    public async Task A_line_that_is_damaged_before_its_format_holds_back_every_predecessor()
+    {
+        var state = ApiHost.NewState();
+        var file = Chain();
+
+        await new ApiHost(state: state).PostAsync(Import, $"{file[..file.LastIndexOf("\"format")]}\n");
+
+        Assert.That(state.IsEmpty);
+    }
+
+    [Test]
+    public async Task A_predecessor_without_its_followers_is_imported_with_a_warning()
+    {
+        var answer = await new ApiHost(state: ApiHost.NewState()).PostAsync(Import, Line(1, "pay/settle", "@daily"));
+
+        Assert.That((answer.Code, answer.Text.Contains("the file has none of them")), Is.EqualTo((0, true)));
+    }
+
+    [Test]
+    public async Task A_follower_that_has_left_its_chain_does_not_hold_back_its_former_predecessor()
+    {
+        var (state, host) = await BreakAsync(ClusterVersions.Newest);
+        await host.PostAsync("/xcron/updateTask", """{"name": "pay/check", "format": "@hourly"}""");
+
+        var answer = await host.PostAsync(Import, Chain());
+
+        Assert.That(answer.Data.GetProperty("failed").GetInt32(), Is.EqualTo(1), answer.Text);
+        Assert.That(state.FindByName("pay/settle")!.Followers, Is.Empty);
+    }
+
+    [Test]
+    public async Task A_follower_can_be_edited_while_its_predecessor_is_missing()
+    {
+        var (state, host) = await BreakAsync(ClusterVersions.Newest);
+
+        var edit = await host.PostAsync("/xcron/updateTask", """{"name": "pay/check", "title": "new"}""");
+        await host.PostAsync("/xcron/createTask", Settle);
+
+        Assert.That(edit.Code, Is.Zero, edit.Text);
+        await AssertWholeAsync(state, host);
+    }
+
+    [Test]
+    public async Task Another_task_with_the_id_of_the_missing_predecessor_makes_no_endless_chain(
+        [Values(ClusterVersion.V03, ClusterVersion.V04)] ClusterVersion version)
+    {
+        var (state, host) = await BreakAsync(version);
+        await host.PostAsync(Import, $"{Line(1, "other", "@daily")}\n{Line(9, "last", "@daily")}");
+        await host.PostAsync(
+            "/xcron/apply", $$"""{"set": "x", "adopt": true, "tasks": [{{TaskOf("other", "@after pay/check")}}]}""");
+
+        var answer = await host.PostAsync("/xcron/updateTask", """{"name": "last", "format": "@after pay/check"}""");
+
+        Assert.That(answer.Code, Is.Zero, answer.Text);
+        Assert.That(state.FindByName("pay/check")!.Followers, Has.Length.EqualTo(3));
+    }
+
+    [Test]
     public async Task A_dry_run_knows_the_followers_that_are_waiting()
     {
         var (_, host) = await BreakAsync(ClusterVersions.Newest);

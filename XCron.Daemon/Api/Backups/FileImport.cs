@@ -13,8 +13,13 @@ namespace XCron.Daemon.Api.Backups;
 internal sealed class FileImport(
     ApiServices services, TaskValidator validator, IImportTarget target, ImportReport report) : IDisposable
 {
+    private const string LacksFollowers = "Other tasks ran after this one, but the file has none of them.";
+
     private static readonly ApiError MayLackOthers = ApiError.BadRequest(
         "the task was not imported, because the file is cut off and may lack tasks of its chain or jobs of its queue");
+
+    private static readonly ApiError LacksJob = ApiError.BadRequest(
+        "the task was not imported, because the line of a job that holds a slot of its queue was refused");
 
     private readonly HeldTasks _held = new(services, target);
     private readonly int _maxLineBytes = TaskLineKind.MaxLineBytes(services.MaxRequestBytes);
@@ -87,11 +92,9 @@ internal sealed class FileImport(
             _ => await AddAsync(KindOf(key), line, cancellationToken),
         };
         if (error is not null)
-        {
             report.Reject(line.Number, error);
-            _held.NoteRefused(line.Bytes.Span);
-        }
-
+        if (error is not null && key == TaskLineKind.Instance.Key)
+            _held.NoteRefused(line);
         _lastLine = line.Number;
     }
 
@@ -120,13 +123,13 @@ internal sealed class FileImport(
             && await (_upgrade ??= AskForUpgradeAsync(cancellationToken)) is { } error
             && NeedsUpgrade(item, content.IsInChain))
             return error;
-        if (item.Task is not { } task)
+        if (item.Task is null)
             return await _batch.AddAsync(kind, item, line.Number);
 
         // Whether a task has to wait depends on its queue.
         if (_batch.HasQueues)
             await _batch.WriteAsync();
-        if (_held.TryHold(task, content.IsInChain, line.Number, out var noMemory))
+        if (_held.TryHold(content, line.Number, out var noMemory))
             return null;
         if (noMemory is null)
             return await _batch.AddAsync(kind, item, line.Number);
@@ -146,11 +149,14 @@ internal sealed class FileImport(
         {
             if (held.BeginsGroup)
                 await _batch.WriteAsync();
-            var error = _isCutOff && (held.IsInChain || RestoredTask.StartsAtOnce(held.Item.Task, nowMs))
-                ? MayLackOthers
+            var startsAtOnce = RestoredTask.StartsAtOnce(held.Item.Task, nowMs);
+            var error = _isCutOff && (held.IsInChain || startsAtOnce) ? MayLackOthers
+                : startsAtOnce && _batch.HasRefusedJobOf(held.Item.Task) ? LacksJob
                 : held.Error ?? await _batch.AddAsync(TaskLineKind.Instance, held.Item, held.Line);
             if (error is not null)
                 report.Reject(held.Line, error);
+            else if (held.LacksFollowers)
+                report.Warn(held.Line, [LacksFollowers]);
         }
     }
 

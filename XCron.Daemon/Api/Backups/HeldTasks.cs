@@ -1,3 +1,4 @@
+using System.Diagnostics.CodeAnalysis;
 using System.Text;
 using System.Text.RegularExpressions;
 using Google.Protobuf;
@@ -32,6 +33,9 @@ internal sealed partial class HeldTasks(ApiServices services, IImportTarget targ
     private readonly Dictionary<string, List<int>> _followers = new(StringComparer.Ordinal);
     private readonly HashSet<string> _lackFollower = new(StringComparer.Ordinal);
 
+    // Whether a task was refused whose format could not be read, so that it may follow any other.
+    private bool _mayAllLackFollower;
+
     /// <summary>In the order in which tasks are written, as far as chains allow.</summary>
     private enum Rank
     {
@@ -45,24 +49,29 @@ internal sealed partial class HeldTasks(ApiServices services, IImportTarget targ
     }
 
     /// <summary>Keeps a task if it has to wait. Returns whether it did, or the error if there is no memory.</summary>
-    public bool TryHold(TaskRecordMessage task, bool isInChain, long line, out ApiError? error)
+    public bool TryHold(LineContent content, long line, out ApiError? error)
     {
         error = null;
-        var holdsSlot = RestoredTask.HoldsSlot(task);
+        var (task, isInChain) = (content.Item!.Task, content.IsInChain);
+        var holdsSlot = task.OpenRun is not null && RestoredTask.QueuesOfJobs(task).Any();
         var needsSlot = !holdsSlot && RestoredTask.HasWork(task)
             && target.Queues.Of(task.Definition.Span) is { Limits.MaxConcurrent: > 0 };
         if (!isInChain && !needsSlot)
             return false;
 
         // A line whose id is taken changes nothing, so it need not wait. But its chain goes through it.
-        var isNew = target.Find(new TaskId(task.TaskId)) is null;
+        var existing = target.Find(new TaskId(task.TaskId));
+        var isNew = existing is null;
         if (!isNew && !isInChain)
             return false;
         var definition = task.Definition.Span;
         var entry = new Entry(task.TaskId, line, isNew ? task.ToByteArray() : null, holdsSlot, needsSlot)
         {
             Name = isInChain ? EncodedDefinition.NameOf(definition) : null,
-            After = EncodedDefinition.AfterOf(definition)?.Name,
+            HasFollowers = content.HasFollowers,
+
+            // Somebody may have taken the task out of its chain since the file was written.
+            After = EncodedDefinition.AfterOf(IsSameTask(existing, task) ? existing.Definition : definition)?.Name,
         };
         if ((error = Reserve(entry.Bytes)) is not null)
             return false;
@@ -72,10 +81,12 @@ internal sealed partial class HeldTasks(ApiServices services, IImportTarget targ
         return isNew;
     }
 
-    /// <summary>The line may be damaged, so this looks for the format of a follower anywhere in it.</summary>
-    public void NoteRefused(ReadOnlySpan<byte> line)
+    /// <summary>The line of a task may be damaged, so this looks for the format of a follower anywhere in it.</summary>
+    public void NoteRefused(LineReader.Line line)
     {
-        var text = Encoding.UTF8.GetString(line).Replace("\\/", "/", StringComparison.Ordinal);
+        var text = Encoding.UTF8.GetString(line.Bytes.Span).Replace("\\/", "/", StringComparison.Ordinal);
+        _mayAllLackFollower |= (line.IsTooLong || text.Contains("\"task_id\"", StringComparison.Ordinal))
+            && !AnyFormat().IsMatch(text);
         if (FollowerFormat().Match(text) is { Success: true } found && Reserve(EntryBytes) is null)
             _lackFollower.Add(found.Groups[1].Value);
     }
@@ -95,15 +106,14 @@ internal sealed partial class HeldTasks(ApiServices services, IImportTarget targ
             .ToLookup(index => _entries[index].Name!);
         var ready = new PriorityQueue<int, (Rank, int)>(Enumerable.Range(0, _entries.Count)
             .Where(index => FollowersOf(_entries[index]).Count == 0).Select(index => (index, (ranks[index], index))));
-        var hasBegunGroup = false;
+        var reached = Rank.Holder;
         while (ready.TryDequeue(out var index, out _))
         {
             var entry = _entries[index];
             if (entry.Record is not null)
             {
-                var beginsGroup = ranks[index] == Rank.BeforeHolder && !hasBegunGroup;
-                hasBegunGroup |= beginsGroup;
-                yield return Take(index, ids) with { BeginsGroup = beginsGroup };
+                yield return Take(index, ids) with { BeginsGroup = ranks[index] > reached };
+                reached = ranks[index] > reached ? ranks[index] : reached;
             }
 
             foreach (var next in entry.After is { } after && --unwritten[after] == 0 ? blocked[after] : [])
@@ -116,8 +126,16 @@ internal sealed partial class HeldTasks(ApiServices services, IImportTarget targ
 
     public void Dispose() => _memory.Dispose();
 
-    [GeneratedRegex("""format"\s*:\s*"\s*@after\s+([A-Za-z0-9._:/-]{1,128})""", RegexOptions.IgnoreCase)]
+    [GeneratedRegex("""format"\s*:\s*"\s*@after\s+([A-Za-z0-9._:/-]{1,128})["\s]""", RegexOptions.IgnoreCase)]
     private static partial Regex FollowerFormat();
+
+    [GeneratedRegex("""format"\s*:\s*("[^"]*"|[0-9])""")]
+    private static partial Regex AnyFormat();
+
+    private static bool IsSameTask([NotNullWhen(true)] TaskRecord? existing, TaskRecordMessage task) =>
+        existing is not null && (existing.CreateTimeMs == task.CreateTimeMs
+            || (EncodedDefinition.NameOf(existing.Definition) is not "" and var name
+                && name == EncodedDefinition.NameOf(task.Definition.Span)));
 
     private ApiError? Reserve(long bytes) => _memory.Add(bytes, -ImportBatch.SpareBytes(services));
 
@@ -165,11 +183,15 @@ internal sealed partial class HeldTasks(ApiServices services, IImportTarget targ
         if (entry.After is { } after)
             task.Predecessor = ids.GetValueOrDefault(after, services.Tasks.FindByName(after)?.Id.Value ?? 0);
         task.Followers.Add(FollowersOf(entry).Select(follower => _entries[follower].Id));
-        if (entry.Name is not null && _lackFollower.Contains(entry.Name))
+        if ((entry.HasFollowers && _mayAllLackFollower) || _lackFollower.Contains(entry.Name ?? ""))
             task.Followers.Add(RefusedId);
         _entries[index] = entry with { Record = null };
         _memory.Release(entry.Bytes);
-        return new HeldTask(new RestoreItem { Task = task }, entry.Line, IsInChain: entry.Name is not null);
+        return new HeldTask(new RestoreItem { Task = task }, entry.Line, IsInChain: entry.Name is not null)
+        {
+            LacksFollowers = entry.HasFollowers && task.Followers.Count == 0
+                && services.Tasks.Unlinked.CountOf(entry.Name!) == 0,
+        };
     }
 
     /// <summary>A task of the file. Its record is null if the task exists already, or has been taken.</summary>
@@ -177,6 +199,9 @@ internal sealed partial class HeldTasks(ApiServices services, IImportTarget targ
     {
         /// <summary>Null unless the task is in a chain.</summary>
         public string? Name { get; init; }
+
+        /// <summary>What its line says.</summary>
+        public bool HasFollowers { get; init; }
 
         /// <summary>The name of its predecessor, or null.</summary>
         public string? After { get; init; }
@@ -188,8 +213,11 @@ internal sealed partial class HeldTasks(ApiServices services, IImportTarget targ
 /// <summary>A task with its links, and its line in the file.</summary>
 internal readonly record struct HeldTask(RestoreItem Item, long Line, bool IsInChain)
 {
-    /// <summary>Whether it should begin a log entry, to share it with the tasks whose jobs hold slots.</summary>
+    /// <summary>Whether it is the first of a later rank, and should begin a log entry.</summary>
     public bool BeginsGroup { get; init; }
+
+    /// <summary>Whether its line says that it has followers, but neither the file nor the cluster has any.</summary>
+    public bool LacksFollowers { get; init; }
 
     /// <summary>Why it cannot be written, or null.</summary>
     public ApiError? Error { get; init; }

@@ -39,5 +39,8 @@ internal readonly record struct LineContent(RestoreItem? Item, ApiError? Error =
     /// <summary>Whether the item is a task of a chain, which is written when all of them are known.</summary>
     public bool IsInChain { get; init; }
 
+    /// <summary>Whether the line says that other tasks run after its task.</summary>
+    public bool HasFollowers { get; init; }
+
     public static LineContent Of(ApiError error) => new(null, error);
 }

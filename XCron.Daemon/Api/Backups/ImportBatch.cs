@@ -23,6 +23,7 @@ internal sealed class ImportBatch(ApiServices services, IImportTarget target, Im
     private readonly List<RestoreItem> _items = [];
     private readonly List<(ILineKind Kind, long Number)> _lines = [];
     private readonly MemoryReservation _memory = new(services);
+    private readonly HashSet<string> _queuesOfRefusedJobs = new(StringComparer.Ordinal);
     private int _bytes;
     private long _growthBytes;
     private bool _hasWritten;
@@ -37,6 +38,11 @@ internal sealed class ImportBatch(ApiServices services, IImportTarget target, Im
     /// not fit into an equal one.
     /// </summary>
     public static long SpareBytes(ApiServices services) => services.MaxTaskBytes() / 20;
+
+    /// <summary>Whether the task needs a slot in a queue that lacks one of its long jobs.</summary>
+    public bool HasRefusedJobOf(TaskRecordMessage task) =>
+        target.Queues.Of(task.Definition.Span) is { Limits.MaxConcurrent: > 0 } queue
+        && _queuesOfRefusedJobs.Contains(queue.Name) && !RestoredTask.QueuesOfJobs(task).Any();
 
     /// <summary>Returns the error if the item can never be written, or null.</summary>
     public async ValueTask<ApiError?> AddAsync(ILineKind kind, RestoreItem item, long line)
@@ -137,6 +143,10 @@ internal sealed class ImportBatch(ApiServices services, IImportTarget target, Im
             report.CountUnchanged(kind);
         else
             report.Reject(line, ErrorOf(code, item));
+
+        // If the id is taken, the task is usually there, and was edited.
+        if (code is not (ResultCode.Ok or ResultCode.Unchanged or ResultCode.IdTaken) && item.Task is { } refused)
+            _queuesOfRefusedJobs.UnionWith(RestoredTask.QueuesOfJobs(refused));
     }
 
     /// <summary>The bytes are different, but this may only be the case of the header names.</summary>

@@ -30,6 +30,10 @@ internal sealed class ImportEndpoint(ApiServices services, TaskValidator validat
         var error = QueryParameters.Read(context.Request.QueryString, Parameters, out var values);
         if (error is null && values[DryRun] is not (null or "true" or "false"))
             error = QueryParameters.Refuse(Parameters, DryRun, values[DryRun]!);
+
+        // The order in which tasks are written depends on the queues and tasks that exist.
+        if (error is null && !await services.Replica.ReadBarrierAsync(context.RequestAborted))
+            error = WriteOutcome.OfBarrier;
         if (error is not null)
             await Answer.ErrorAsync(context, requestId, error);
         else if (values[DryRun] == "true")
@@ -44,8 +48,6 @@ internal sealed class ImportEndpoint(ApiServices services, TaskValidator validat
         {
             if (Interlocked.Increment(ref _dryRuns) > 1)
                 await Answer.ErrorAsync(context, requestId, OneDryRun);
-            else if (!await services.Replica.ReadBarrierAsync(context.RequestAborted))
-                await Answer.ErrorAsync(context, requestId, WriteOutcome.OfBarrier);
             else
                 await ImportAsync(context, requestId, new DryRunTarget(services));
         }

@@ -95,6 +95,7 @@ internal static class LineDefinition
         {
             Warning = isReformatted ? Reformatted : null,
             IsInChain = isFollower || line.HasFollowers,
+            HasFollowers = line.HasFollowers,
         };
     }
 }

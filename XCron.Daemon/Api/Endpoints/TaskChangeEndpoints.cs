@@ -177,6 +177,11 @@ internal sealed class RunTaskEndpoint(ApiServices services) : IApiEndpoint
                 UnixTime.Format(nowMs));
         }
 
+        // The memory that is counted for a task includes only its first open run.
+        var task = error is null ? key.FindIn(services.Tasks) : null;
+        if (task?.Runs is not null
+            && !task.KnownRuns().Exists(run => run.IsOpen && run.ScheduledMs == which.ScheduledMs))
+            error = services.RefuseGrowth(0);
         if (error is not null)
         {
             await Answer.ErrorAsync(context, requestId, error);
@@ -184,7 +189,7 @@ internal sealed class RunTaskEndpoint(ApiServices services) : IApiEndpoint
         }
 
         AuditNotes.Of(context)?.AddTask(key, services.Tasks);
-        var isOffSchedule = key.FindIn(services.Tasks) is { } task && IsOffSchedule(task, which.ScheduledMs);
+        var isOffSchedule = task is not null && IsOffSchedule(task, which.ScheduledMs);
         var command = TaskCommands.EncodeRun(key.Id, key.Name, nowMs, which.ScheduledMs, which.Again, isOffSchedule);
         var outcome = await services.Replica.ProposeAsync(command);
         await ChangeAnswerWriter.AnswerAsync(context, requestId, key, outcome);

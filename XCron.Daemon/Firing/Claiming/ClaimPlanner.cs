@@ -38,8 +38,9 @@ internal sealed class ClaimPlanner(OwnerSession self, FiringOptions options)
             return Ending(record, ClaimAction.GiveUp, lost.Sequence, nowMs);
         }
 
+        // An idle follower finishes exactly at its end_at, so a waiting run gets no more time either.
         var isPaused = record.Phase == TaskPhase.Paused;
-        if (version >= ClusterVersion.V04 && !isPaused && _due.IsPastEnd(terms, nowMs)
+        if (version >= ClusterVersion.V04 && !isPaused && terms.EndAtMs != 0 && terms.EndAtMs < nowMs
             && runs.FindWaitingOfChain() is { } late)
         {
             var skip = Ending(record, ClaimAction.SkipWaiting, late.Sequence, nowMs);

@@ -125,10 +125,6 @@ internal sealed class DuePlanner(FiringOptions options)
                 Math.Max(RunEnding.LastDueMs(record), record.NextDueMs));
     }
 
-    /// <summary>A run that was due before end_at can still start late, within the misfire threshold.</summary>
-    public bool IsPastEnd(in ScheduleTerms terms, long nowMs) =>
-        terms.EndAtMs != 0 && nowMs - terms.EndAtMs > _thresholdMs;
-
     /// <summary>The next due time that has not run already, as it has if the clock was ahead.</summary>
     public static (long DueMs, long DelayMs) NextRunAfter(TaskRecord record, DueTimes due, long afterMs)
     {
@@ -173,6 +169,10 @@ internal sealed class DuePlanner(FiringOptions options)
         return isLeft && terms.Type == TaskType.Periodic
             && (terms.Misfire == Misfire.Skip || (terms.Misfire == Misfire.FireOnce && isLaterOneDue));
     }
+
+    /// <summary>A run that was due before end_at can still start late, within the misfire threshold.</summary>
+    private bool IsPastEnd(in ScheduleTerms terms, long nowMs) =>
+        terms.EndAtMs != 0 && nowMs - terms.EndAtMs > _thresholdMs;
 
     private ClaimRun SkipUpTo(
         ClaimRun claim, TaskRecord record, DueTimes due, long lastMs, SkipReason reason, long nowMs)

@@ -1,4 +1,3 @@
-using Google.Protobuf;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Tasks.Runs;
@@ -32,7 +31,7 @@ internal static class FailureRules
 
         return open is null || open.Sequence == after.History!.FailureAtEnd()?.Sequence
             ? null
-            : open with { Answer = "", Message = "", Secrets = ByteString.Empty };
+            : open with { Answer = "", Message = "" };
     }
 
     /// <summary>

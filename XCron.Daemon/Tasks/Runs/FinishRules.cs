@@ -75,7 +75,7 @@ internal static class FinishRules
             && !RunEnding.HasNextCome(record, run, version);
 
         // A worker may have the job, so it keeps its slot and no other run starts beside it.
-        if (attempt.InDoubt && run.Job is { IsRevoked: false })
+        if (run.Job is { IsRevoked: false } job && (attempt.InDoubt || (job.IsInDoubt && !IsFromService(attempt))))
         {
             var presumed = run.Accept(attempt.EndMs, record.Queue?.Name ?? "") with { LastAttempt = report };
             return record.WithRun(presumed with { RetryAtMs = isRetried ? attempt.RetryAtMs : 0 });
@@ -85,6 +85,9 @@ internal static class FinishRules
             ? record.WithRun(run.AwaitRetry(report, attempt.RetryAtMs, mayBeAccepted: attempt.HttpStatus == 0))
             : End(record, report, attempt);
     }
+
+    /// <summary>Without a status, or with that of a gateway, a failure says nothing about an earlier attempt.</summary>
+    private static bool IsFromService(FinishAttempt attempt) => attempt.HttpStatus is not (0 or 502 or 503 or 504);
 
     private static TaskRecord End(TaskRecord record, FinishedRun report, FinishAttempt attempt)
     {

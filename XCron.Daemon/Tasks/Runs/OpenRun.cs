@@ -91,8 +91,7 @@ internal sealed record OpenRun
     {
         RunState.Accepted or RunState.Stopping => true,
         RunState.Claimed or RunState.GivenBack => Job is { IsRevoked: false } job && (!IsUnsent || job.IsInDoubt),
-        RunState.AwaitingRetry => Job is { IsRevoked: false, IsInDoubt: true },
-        RunState.NotBegun => false,
+        RunState.NotBegun or RunState.AwaitingRetry => false,
     };
 
     /// <summary>Whether no service can have seen the run, and no session is about to send it.</summary>

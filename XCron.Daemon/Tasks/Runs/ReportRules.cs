@@ -36,7 +36,8 @@ internal static class ReportRules
                 return OfOpen(record!, run, job, report, version);
         }
 
-        var ended = record?.History?.ToList().Find(run => ReportToken.IsAmong(report.Secret.Span, run.Secrets.Span));
+        var ended = record?.History?.ToList().Append(record.KeptFailure)
+            .FirstOrDefault(run => run is not null && ReportToken.IsAmong(report.Secret.Span, run.Secrets.Span));
         return ended is null ? (ResultCode.UnknownRun, null) : OfEnded(record!, ended, report);
     }
 

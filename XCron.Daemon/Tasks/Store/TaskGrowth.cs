@@ -1,4 +1,5 @@
 using System.Text;
+using XCron.Daemon.Tasks.Runs;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Tasks.Store;
@@ -17,6 +18,9 @@ internal static class TaskGrowth
     private const int Token = 18;
     private const int AfterRun = 36;
 
+    /// <summary>A run that waits in a follower, with its share of the old frames in its page.</summary>
+    private const int WaitingRun = 100;
+
     /// <summary>An entry among the tasks of a calendar or a set, in a table that doubles when it is full.</summary>
     private const int TableEntry = 40;
 
@@ -34,7 +38,8 @@ internal static class TaskGrowth
         // A run with a long error must not use up what is reserved for the runs after it.
         var earlierRuns = Math.Max(0, record.RunCount + record.MissedCount - 1);
         var earlierBytes = record.History?.Earlier.Length ?? 0;
-        return bytes + OfPeriodic(record.Definition, record.IsFollower, earlierRuns, earlierBytes);
+        var later = OfPeriodic(record.Definition, record.IsFollower, earlierRuns, earlierBytes);
+        return bytes + Math.Max(0, later - (record.IsFollower ? WaitingRun * (record.Runs?.Count ?? 0) : 0));
     }
 
     /// <summary>For a task that <see cref="TaskRecord.IsNew"/>.</summary>
@@ -77,6 +82,9 @@ internal static class TaskGrowth
         var run = EarlierRun + (EncodedDefinition.IsAsync(definition) ? Token : 0) + (isFollower ? AfterRun : 0);
         var room = EncodedDefinition.KeptRunsOf(definition) - 1;
         var usedBytes = Math.Min(earlierBytes, Math.Min(earlierRuns, room) * run);
-        return (2 * ((room * run) - usedBytes)) + (EncodedDefinition.SetOf(definition).IsEmpty ? 0 : TableEntry);
+
+        // A follower cannot refuse the runs of its predecessor. While they wait, they leave the history as it is.
+        return Math.Max(2 * ((room * run) - usedBytes), isFollower ? FollowerRules.MaxWaiting * WaitingRun : 0)
+            + (EncodedDefinition.SetOf(definition).IsEmpty ? 0 : TableEntry);
     }
 }
