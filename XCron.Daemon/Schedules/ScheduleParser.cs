@@ -60,9 +60,7 @@ internal static class ScheduleParser
         return !TakeZonePrefix(ref rest).IsEmpty;
     }
 
-    /// <summary>
-    /// Returns whether xcron 0.2 cannot read a valid format. This is false for every format of a one-time task.
-    /// </summary>
+    /// <summary>Returns whether a valid format is no schedule for xcron 0.2. A single time never is one.</summary>
     public static bool HasNewSyntax(string format)
     {
         var rest = format.AsSpan().Trim(Spaces);
@@ -74,7 +72,7 @@ internal static class ScheduleParser
         }
 
         var words = WordsOf(rest);
-        return WrapperOf(rest) is not null || CrontabLine.Read(words, Dialect.Cron, out _)?.HasNewSyntax == true;
+        return WrapperOf(rest) is not null || CrontabLine.Read(words, Dialect.Cron, out _)?.HasNewSyntax != false;
     }
 
     /// <summary>Returns whether the due times depend on the start, so that tasks cannot share the schedule.</summary>

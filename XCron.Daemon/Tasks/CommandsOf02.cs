@@ -1,4 +1,3 @@
-using XCron.Daemon.Schedules;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Tasks;
@@ -10,14 +9,13 @@ namespace XCron.Daemon.Tasks;
 internal static class CommandsOf02
 {
     private static readonly MessageShape Session = new(2);
-
-    /// <summary>Only a JSON object.</summary>
-    private static readonly MessageShape Body = new(0) { IsNewText = static body => body.TrimStart() is ['[' or '"', ..] };
+    private static readonly MessageShape Body = new(0) { IsNewText = TextsOf02.IsNewBody };
 
     private static readonly MessageShape Definition = new(23)
     {
         [TaskDefinition.TypeFieldNumber] = new(2),
-        [TaskDefinition.FormatFieldNumber] = new(0) { IsNewText = ScheduleParser.HasNewSyntax },
+        [TaskDefinition.FormatFieldNumber] = new(0) { IsNewText = TextsOf02.IsNewFormat },
+        [TaskDefinition.TimezoneFieldNumber] = new(0) { IsNewText = TextsOf02.IsNewTimezone },
         [TaskDefinition.BodyFieldNumber] = Body,
         [TaskDefinition.HeadersFieldNumber] = new(2),
         [TaskDefinition.MisfireFieldNumber] = new(2),

@@ -72,10 +72,14 @@ internal sealed class ExportEndpoint(ApiServices services, bool isBackup) : IApi
             await writer.EndLineAsync(cancellationToken);
         }
 
+        // 0.2 reads no backups, so they keep everything.
+        var isFor02 = !isBackup && state.Header.Version == (uint)ClusterVersion.V02;
         foreach (var kind in isBackup ? BackupFormat.Kinds : [TaskLineKind.Instance])
         {
             foreach (var item in kind.ItemsOf(state))
             {
+                if (isFor02)
+                    LinesOf02.Adapt(item.Task);
                 kind.Write(writer, item);
                 counts[kind]++;
                 if (!await writer.EndLineAsync(cancellationToken))

@@ -163,8 +163,7 @@ internal sealed class FileImport(
     private bool NeedsUpgrade(RestoreItem item, bool isInChain) => services.Tasks.Version switch
     {
         ClusterVersions.Newest => false,
-        ClusterVersion.V02 => isInChain || ImportHandler.TaskOf(item) is not { } task
-            || !ClusterVersion.V02.Knows(TaskCommands.EncodeImport([task])),
+        ClusterVersion.V02 => isInChain || !LinesOf02.Include(item),
         var version => !version.Knows(TaskCommands.EncodeRestore(new Restore { Items = { item } })),
     };
 

@@ -36,7 +36,8 @@ internal sealed class TaskValidator(ApiServices services, CalendarTable? calenda
 
     /// <summary>Completes the fields of a task that a user has just written. Returns the error, or null.</summary>
     public ApiError? CompleteNew(ref TaskDraft task, long nowMs) =>
-        Complete(ref task, nowMs) ?? CheckNewFormat(in task) ?? services.Guard?.RefuseTask(task.Encode());
+        Complete(ref task, nowMs) ?? CheckNewFormat(in task) ?? services.Guard?.RefuseTask(task.Encode())
+        ?? CheckRepeatedBeforeUpgrade(in task);
 
     /// <summary>Refuses the expressions that only tasks which already have them may keep.</summary>
     public static ApiError? CheckNewFormat(in TaskDraft task) =>
@@ -138,6 +139,17 @@ internal sealed class TaskValidator(ApiServices services, CalendarTable? calenda
             ? (ScheduleParser.Parse(format, "UTC", nowMs) as ScheduleParse.Parsed)?.Timezone
             : null;
     }
+
+    /// <summary>
+    /// A node of 0.3 stores times that 0.2 cannot read, also before the cluster has its version. The repetition of such
+    /// a create must find its task, so it must not get as far as <see cref="VersionGuard"/>.
+    /// </summary>
+    private ApiError? CheckRepeatedBeforeUpgrade(in TaskDraft task) =>
+        services.Tasks.Version == ClusterVersion.V02 && task.IsSet(TaskFields.Name)
+        && TextsOf02.IsNewFormat(task.Text(TaskFields.Format))
+        && services.Tasks.FindByName(task.Text(TaskFields.Name)) is not null
+            ? UpgradeCheck.ErrorOf("this format", "the cluster version is 0.2") with { MayBeRepeatedCreate = true }
+            : null;
 
     private static ApiError? CompleteOneShot(ref TaskDraft task, long nowMs)
     {
