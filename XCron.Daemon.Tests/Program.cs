@@ -27,7 +27,7 @@ internal static class Program
                 await RecordCommand.RunAsync(args.ElementAtOrDefault(1));
                 return 0;
             case ["upgrade", var oldServer]:
-                await UpgradeCommand.RunAsync(oldServer);
+                await UpgradeCommand.RunAsync(await Release.OfServerAsync(oldServer));
                 return 0;
             default:
                 await Console.Error.WriteLineAsync(SoakOptions.Usage);

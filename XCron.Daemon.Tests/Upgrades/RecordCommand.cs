@@ -35,12 +35,9 @@ internal static class RecordCommand
             _ => HttpStatusCode.OK,
         };
         await using var daemons = new DaemonGroup();
-        var daemon = await daemons.StartOneAsync(
-            ["--raft.segment_bytes", $"{1 << 20}", "--raft.snapshot_log_bytes", $"{1 << 20}"]);
+        var daemon = await daemons.StartOneAsync(UpgradeSteps.SmallLog);
         await FillAsync(daemon, receiver);
-        using var client = new HttpClient();
-        var tasks = await client.GetStringAsync(new Uri($"{daemon.HttpAddress}/xcron/export"));
-        var backup = await client.GetStringAsync(new Uri($"{daemon.HttpAddress}/xcron/backup"));
+        var (tasks, backup) = (await daemon.SaveAsync("export"), await daemon.SaveAsync("backup"));
         await daemon.StopAsync(TimeSpan.FromSeconds(60));
 
         await File.WriteAllTextAsync(Path.Combine(Folder, $"tasks-{version}.jsonl"), tasks);
@@ -52,8 +49,8 @@ internal static class RecordCommand
     /// </summary>
     private static async Task FillAsync(DaemonProcess daemon, CallbackReceiver receiver)
     {
-        await CallAsync(daemon, "setQueue", """{"name":"bank","max_concurrent":2,"max_per_second":0.5}""");
-        await CreateAsync(daemon, $$"""
+        await daemon.CallAsync("setQueue", """{"name":"bank","max_concurrent":2,"max_per_second":0.5}""");
+        await daemon.CallAsync("createTask", $$"""
             {"type":2,"format":"{{Far}}","name":"once","queue":"bank","tags":{"team":"billing"},"deadline":60,
              "retry":{"max_attempts":3,"min_backoff":2,"max_backoff":60},
              "callback":{"url":"https://shop.example/settle","method":"PUT","body":{"a": 1.0,"b":"é"},
@@ -61,41 +58,31 @@ internal static class RecordCommand
             """);
         foreach (var path in (string[])["works", "fails"])
         {
-            await CreateAsync(daemon, $$"""
+            await daemon.CallAsync("createTask", $$"""
                 {"type":1,"format":"*/5 1 * * 1-5","timezone":"Asia/Shanghai","name":"{{path}}","misfire":"skip",
                  "overlap":"allow","jitter":3,"max_runs":9,"paused":true,"retry":{"max_attempts":1},
                  "callback":{"url":"{{receiver.Url}}/{{path}}"} }
                 """);
-            await CallAsync(daemon, "runTask", $$"""{"name":"{{path}}"}""");
+            await daemon.CallAsync("runTask", $$"""{"name":"{{path}}"}""");
         }
 
-        await CallAsync(daemon, "setQueue", """{"name":"closed","paused":true}""");
+        await daemon.CallAsync("setQueue", """{"name":"closed","paused":true}""");
         await WaitInQueueAsync(daemon, "waits");
         await receiver.WaitForAsync(2);
         await SettleAsync(daemon, receiver, "pay");
 
-        // Repeated letters take no room in the recorded file.
-        var body = new string('a', 200_000);
-        while (!Directory.EnumerateFiles(daemon.Directory, "snapshot-*").Any(static file => !file.Contains('.')))
-        {
-            await CreateAsync(daemon, $$"""
-                {"type":2,"format":"{{Far}}","name":"large",
-                 "callback":{"url":"http://a.test","body":{"a":"{{body}}"} } }
-                """);
-            await CallAsync(daemon, "deleteTask", """{"name":"large"}""");
-        }
-
-        await CreateAsync(daemon, $$"""
+        await daemon.WriteSnapshotAsync();
+        await daemon.CallAsync("createTask", $$"""
             {"type":1,"format":"@every 1h30m","name":"later","start_at":"{{Far}}",
              "callback":{"url":"http://a.test"} }
             """);
-        await CallAsync(daemon, "updateTask", """{"name":"once","jitter":1}""");
-        await CallAsync(daemon, "pauseTask", """{"name":"later"}""");
-        await CallAsync(daemon, "resumeTask", """{"name":"later"}""");
-        await CallAsync(daemon, "setQueue", """{"name":"gone"}""");
-        await CallAsync(daemon, "deleteQueue", """{"name":"gone"}""");
+        await daemon.CallAsync("updateTask", """{"name":"once","jitter":1}""");
+        await daemon.CallAsync("pauseTask", """{"name":"later"}""");
+        await daemon.CallAsync("resumeTask", """{"name":"later"}""");
+        await daemon.CallAsync("setQueue", """{"name":"gone"}""");
+        await daemon.CallAsync("deleteQueue", """{"name":"gone"}""");
         await WaitInQueueAsync(daemon, "waits-too");
-        await CallAsync(daemon, "import", $$"""
+        await daemon.CallAsync("import", $$"""
             {"task_id":"7","task":{"type":2,"format":"{{Far}}","callback":{"url":"http://a.test"} } }
             """);
         await SettleAsync(daemon, receiver, "payroll");
@@ -107,7 +94,7 @@ internal static class RecordCommand
     /// </summary>
     private static async Task SettleAsync(DaemonProcess daemon, CallbackReceiver receiver, string set)
     {
-        await CallAsync(daemon, "apply", $$"""
+        await daemon.CallAsync("apply", $$"""
             {"set":"{{set}}",
              "calendars":[{"name":"{{set}}","off":["2026-10-01"],"on":["2026-10-10"],"through":"2026-12-31"}],
              "tasks":[{"name":"{{set}}/settle","title":"月末结算","format":"quartz(0 0 1 L * ?)","paused":true,
@@ -121,9 +108,9 @@ internal static class RecordCommand
         foreach (var status in (string[])["ok", "running"])
         {
             var count = receiver.Callbacks.Count + 1;
-            await CallAsync(daemon, "runTask", $$"""{"name":"{{set}}/settle"}""");
+            await daemon.CallAsync("runTask", $$"""{"name":"{{set}}/settle"}""");
             var token = (await receiver.WaitForAsync(count)).Last().Headers["X-Xcron-Report-Token"];
-            await CallAsync(daemon, "reportRun", $$"""
+            await daemon.CallAsync("reportRun", $$"""
                 {"token":"{{token}}","status":"{{status}}","progress":0.5,"message":"第 1 批"}
                 """);
         }
@@ -132,19 +119,11 @@ internal static class RecordCommand
     /// <summary>A run that stays open, with a body that its task no longer has.</summary>
     private static async Task WaitInQueueAsync(DaemonProcess daemon, string name)
     {
-        await CreateAsync(daemon, $$"""
+        await daemon.CallAsync("createTask", $$"""
             {"type":2,"format":"{{Far}}","name":"{{name}}","queue":"closed","alert":false,
              "callback":{"url":"http://a.test","body":{"a":1} } }
             """);
-        await CallAsync(daemon, "runTask", $$"""{"name":"{{name}}"}""");
-        await CallAsync(daemon, "updateTask", $$"""{"name":"{{name}}","callback":{"body":{"a":2} } }""");
-    }
-
-    private static Task CreateAsync(DaemonProcess daemon, string task) => CallAsync(daemon, "createTask", task);
-
-    private static async Task CallAsync(DaemonProcess daemon, string call, string body)
-    {
-        var answer = await daemon.PostAsync($"/xcron/{call}", body);
-        Assert.That(answer.GetProperty("code").GetInt32(), Is.Zero, $"{call}: {answer}");
+        await daemon.CallAsync("runTask", $$"""{"name":"{{name}}"}""");
+        await daemon.CallAsync("updateTask", $$"""{"name":"{{name}}","callback":{"body":{"a":2} } }""");
     }
 }

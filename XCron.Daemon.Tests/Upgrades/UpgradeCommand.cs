@@ -9,7 +9,8 @@ namespace XCron.Daemon.Tests.Upgrades;
 /// </summary>
 internal static class UpgradeCommand
 {
-    public const string Usage = "upgrade SERVER        upgrades three nodes under load from this xcron_server of 0.2";
+    public const string Usage =
+        "upgrade SERVER        upgrades three nodes under load from this xcron_server of 0.2 or 0.3, and goes back";
 
     /// <summary>0.2 does not know the last day of the month.</summary>
     private const string NewCreate = """{"type":1,"format":"0 12 L * *","callback":{"url":"http://127.0.0.1:9/"}}""";
@@ -18,16 +19,20 @@ internal static class UpgradeCommand
 
     private static readonly TimeSpan Limit = TimeSpan.FromSeconds(90);
 
-    /// <summary>Small, so that both versions write snapshots, and a node that was down needs one.</summary>
-    private static readonly string[] SmallLog =
-        ["--raft.segment_bytes", $"{1 << 20}", "--raft.snapshot_log_bytes", $"{1 << 20}"];
-
-    public static async Task RunAsync(string oldServer)
+    public static async Task RunAsync(Release old)
     {
-        string[] old = [Path.GetFullPath(oldServer)];
+        await UpgradeUnderLoadAsync(old);
+        await WayBack.CheckAsync(old);
+        Console.WriteLine($"{old} works with the data and the files that this version wrote before the switch");
+    }
+
+    private static async Task UpgradeUnderLoadAsync(Release old)
+    {
         await using var receiver = await CallbackReceiver.StartAsync();
         await using var daemons = new DaemonGroup();
-        await daemons.StartThreeAsync(static _ => SmallLog, (daemon, _) => daemon.Program = old);
+        await daemons.StartThreeAsync(
+            static _ => UpgradeSteps.SmallLog, (daemon, _) => daemon.Program = old.Program);
+        await daemons[0].WaitForVersionAsync(old.Version);
         using var end = new CancellationTokenSource();
         var creating = Task.WhenAll(
             Enumerable.Range(0, Clients).Select(client => CreateAsync(daemons, client, receiver.Url, end.Token)));
@@ -42,81 +47,72 @@ internal static class UpgradeCommand
         await RefuseOldNodesAsync(daemons, old);
     }
 
-    private static async Task UpgradeAsync(DaemonGroup daemons, string[] old)
+    private static async Task UpgradeAsync(DaemonGroup daemons, Release old)
     {
         var (first, second, third) = (daemons[0], daemons[1], daemons[2]);
-        await RestartAsync(first, DaemonProcess.ThisVersion);
-        await ExpectRefusalAsync(first, "one node is upgraded", $"{second.Address} runs 0.2");
-        await RestartAsync(second, DaemonProcess.ThisVersion);
+        await first.RestartAsync(DaemonProcess.ThisVersion);
+        await ExpectNoSwitchAsync(first, old, "one node is upgraded", $"{second.Address} runs {old}");
+        await second.RestartAsync(DaemonProcess.ThisVersion);
 
         await third.StopAsync(Limit);
-        await ExpectRefusalAsync(first, "the last old node is down", $"{third.Address} does not respond");
-        await FillAsync(first);
-        await StartAsync(third, old);
-        await RestartAsync(first, old);
-        await RestartAsync(third, DaemonProcess.ThisVersion);
-        await ExpectRefusalAsync(third, "0.2 has read the new nodes' snapshots", $"but {first.Address} runs 0.2");
+        await ExpectNoSwitchAsync(first, old, "the last old node is down", $"{third.Address} does not respond");
+        for (var snapshots = 0; snapshots < 4; snapshots++)
+            await first.WriteSnapshotAsync();
+        await third.StartAsync(old.Program);
+        await first.RestartAsync(old.Program);
+        await third.RestartAsync(DaemonProcess.ThisVersion);
+        await ExpectNoSwitchAsync(third, old, $"{old} has read the new snapshots", $"{first.Address} runs {old}");
 
-        await RestartAsync(first, DaemonProcess.ThisVersion);
+        await first.RestartAsync(DaemonProcess.ThisVersion);
         foreach (var daemon in daemons.All)
         {
             var answer = await daemon.PostAsync("/xcron/createTask", NewCreate);
             Assert.That(answer.GetProperty("code").GetInt32(), Is.Zero, $"{answer}");
-            Assert.That(await VersionAsync(daemon), Is.EqualTo(ClusterVersions.Newest.Name()));
+            await daemon.WaitForVersionAsync(ClusterVersions.Newest);
         }
 
-        Console.WriteLine("all nodes are upgraded, and each accepts the new schedule");
+        Console.WriteLine("all nodes are upgraded, and each has the new cluster version");
     }
 
-    private static async Task RefuseOldNodesAsync(DaemonGroup daemons, string[] old)
+    private static async Task RefuseOldNodesAsync(DaemonGroup daemons, Release old)
     {
         var joiner = daemons.Add("--peer.join", daemons[1].Address);
-        joiner.Program = old;
+        joiner.Program = old.Program;
         joiner.Start();
         await Eventually.HoldsAsync(
             () => Task.FromResult(joiner.Output.Contains("upgrade the node first", StringComparison.Ordinal)),
             () => joiner.Output);
         Assert.That(await daemons[1].MembersAsync(), Has.Length.EqualTo(3));
-        Console.WriteLine("a new node of 0.2 cannot join");
+        Console.WriteLine($"a new node of {old} cannot join");
 
         await daemons[0].StopAsync(Limit);
-        daemons[0].Program = old;
+        daemons[0].Program = old.Program;
         daemons[0].Start();
         Assert.That(await daemons[0].WaitForExitAsync(Limit), Is.EqualTo(1), daemons[0].Output);
-        await StartAsync(daemons[0], DaemonProcess.ThisVersion);
-        Console.WriteLine("a member that goes back to 0.2 exits, and is ready again with this version");
+        await daemons[0].StartAsync(DaemonProcess.ThisVersion);
+        Console.WriteLine($"a member that goes back to {old} exits, and is ready again with this version");
     }
 
-    private static async Task ExpectRefusalAsync(DaemonProcess daemon, string when, string obstacle)
+    private static async Task ExpectNoSwitchAsync(DaemonProcess daemon, Release old, string when, string obstacle)
     {
         // On a loaded machine, a node may take longer to answer than the other one waits.
-        JsonElement answer = default;
+        var said = "";
         await Eventually.HoldsAsync(
             async () =>
             {
-                answer = await daemon.PostAsync("/xcron/createTask", NewCreate);
-                Assert.That(answer.GetProperty("code").GetInt32(), Is.AnyOf(1040, 1050), $"{answer}");
-                return $"{answer}".Contains(obstacle, StringComparison.Ordinal);
+                said = old.Version == ClusterVersion.V02 ? await RefusalAsync(daemon) : daemon.Output;
+                return said.Contains(obstacle, StringComparison.Ordinal);
             },
-            () => $"{answer}");
-        Assert.That(await VersionAsync(daemon), Is.EqualTo("0.2"));
-        Console.WriteLine($"{when}: {answer.GetProperty("code")} {answer.GetProperty("message")}");
+            () => said);
+        Assert.That(await daemon.VersionAsync(), Is.EqualTo(old.Version.Name()));
+        Console.WriteLine($"{when}: the cluster version stays {old}, because {obstacle}");
     }
 
-    private static async Task<string?> VersionAsync(DaemonProcess daemon) =>
-        (await daemon.GetAsync("/xcron/cluster")).GetProperty("data").GetProperty("cluster_version").GetString();
-
-    private static async Task RestartAsync(DaemonProcess daemon, string[] program)
+    private static async Task<string> RefusalAsync(DaemonProcess daemon)
     {
-        Assert.That(await daemon.StopAsync(Limit), Is.Zero, daemon.Output);
-        await StartAsync(daemon, program);
-    }
-
-    private static Task StartAsync(DaemonProcess daemon, string[] program)
-    {
-        daemon.Program = program;
-        daemon.Start();
-        return daemon.WaitUntilReadyAsync();
+        var answer = await daemon.PostAsync("/xcron/createTask", NewCreate);
+        Assert.That(answer.GetProperty("code").GetInt32(), Is.AnyOf(1040, 1050), $"{answer}");
+        return $"{answer}";
     }
 
     /// <summary>Up to fifty a second, on any node that answers. A repeat under its name makes no second one.</summary>
@@ -153,20 +149,5 @@ internal static class UpgradeCommand
         {
             return null; // this node is being upgraded
         }
-    }
-
-    /// <summary>Writes enough for several snapshots.</summary>
-    private static async Task FillAsync(DaemonProcess daemon)
-    {
-        var body = new string('a', 200_000);
-        for (var i = 0; i < 30; i++)
-        {
-            await daemon.PostAsync("/xcron/createTask", $$"""
-                {"type":2,"format":"+9h","name":"large","callback":{"url":"http://a.test","body":{"a":"{{body}}"} } }
-                """);
-            await daemon.PostAsync("/xcron/deleteTask", """{"name":"large"}""");
-        }
-
-        Assert.That(Directory.EnumerateFiles(daemon.Directory, "snap*"), Is.Not.Empty);
     }
 }

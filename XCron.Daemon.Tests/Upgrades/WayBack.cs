@@ -1,0 +1,150 @@
+using System.Text.Json.Nodes;
+using XCron.Daemon.Tasks;
+using XCron.Daemon.Tests.EndToEnd;
+
+namespace XCron.Daemon.Tests.Upgrades;
+
+/// <summary>
+/// The way back of docs/upgrading.md, with real processes. One node of three has this version and takes all requests.
+/// Then the release gets that node's files and its data directory.
+/// </summary>
+internal sealed class WayBack(Release old, DaemonGroup daemons, CallbackReceiver receiver)
+{
+    /// <summary>With one callback at a time for a service, a run that is claimed can wait unsent.</summary>
+    private static readonly string[] Options =
+        [.. UpgradeSteps.SmallLog, "--callback.max_per_host", "1", "--drain_timeout", "1"];
+
+    private readonly TaskSample[] _stored = [.. TaskSamples.All.Where(sample => sample.Since <= old.Version)];
+
+    private DaemonProcess Upgraded => daemons[0];
+
+    public static async Task CheckAsync(Release old)
+    {
+        await using var receiver = await CallbackReceiver.StartAsync();
+        await using var silent = await CallbackReceiver.StartAsync();
+        await using var daemons = new DaemonGroup();
+        silent.Delay = TimeSpan.FromHours(1);
+        await daemons.StartThreeAsync(
+            static _ => Options, (daemon, place) => daemon.Program = place == 0 ? daemon.Program : old.Program);
+        await daemons[0].WaitForVersionAsync(old.Version);
+        await new WayBack(old, daemons, receiver).CheckAsync(new MixedWork(daemons[0], receiver, silent));
+    }
+
+    private async Task CheckAsync(MixedWork work)
+    {
+        var empty = await StartEmptyAsync();
+        await CreateSamplesAsync(empty);
+        await work.LeaveRunsOpenAsync();
+        await Upgraded.WriteSnapshotAsync();
+        if (old.Version >= ClusterVersion.V03)
+            await work.RunChainsAndJobsAsync();
+
+        var export = await SaveFromAllAsync("export");
+        await ImportAsync(empty, export);
+        Assert.That(SamplesIn(await empty.SaveAsync("export")), Is.EqualTo(SamplesIn(export)));
+        await empty.KillAsync();
+        if (old.Version >= ClusterVersion.V03)
+            await RestoreAsync(await SaveFromAllAsync("backup"));
+
+        await Upgraded.RestartAsync(old.Program);
+        Assert.That(SamplesIn(await Upgraded.SaveAsync("export")), Is.EqualTo(SamplesIn(export)));
+        await UseSamplesAsync();
+    }
+
+    private Task<DaemonProcess> StartEmptyAsync() => daemons.StartOneAsync([], daemon => daemon.Program = old.Program);
+
+    /// <summary>What the release cannot read gets 1040, and nothing else does.</summary>
+    private async Task CreateSamplesAsync(DaemonProcess empty)
+    {
+        foreach (var sample in _stored)
+        {
+            var first = await Upgraded.CallAsync("createTask", sample.Create(receiver.Url));
+            var repeated = await Upgraded.CallAsync("createTask", sample.Create(receiver.Url));
+            Assert.That($"{repeated.GetProperty("task_id")}", Is.EqualTo($"{first.GetProperty("task_id")}"));
+        }
+
+        foreach (var sample in TaskSamples.All.Except(_stored))
+        {
+            var answer = await Upgraded.PostAsync("/xcron/createTask", sample.Create(receiver.Url));
+            Assert.That(answer.GetProperty("code").GetInt32(), Is.EqualTo(1040), $"{sample}: {answer}");
+            answer = await empty.PostAsync("/xcron/createTask", sample.Create(receiver.Url));
+            Assert.That(answer.GetProperty("code").GetInt32(), Is.Not.Zero, $"{old} takes {sample}");
+        }
+    }
+
+    /// <summary>Returns the file of the new node, at a moment when the old nodes write the same.</summary>
+    private async Task<string> SaveFromAllAsync(string call)
+    {
+        string[] files = [], differing = [];
+        await Eventually.HoldsAsync(
+            async () =>
+            {
+                files = await Task.WhenAll(daemons.All.Take(3).Select(daemon => daemon.SaveAsync(call)));
+                var lines = files.Select(file => LinesOf(file).Where(static line => line["format"] is null));
+                differing =
+                [
+                    .. lines.SelectMany(static file => file).CountBy(Comparable)
+                        .Where(static line => line.Value != 3).Select(static line => line.Key),
+                ];
+                return differing.Length == 0;
+            },
+            () => $"not every node has these lines in its {call}:\n{string.Join('\n', differing)}");
+        return files[0];
+    }
+
+    private async Task RestoreAsync(string backup)
+    {
+        var empty = await StartEmptyAsync();
+        await empty.CallAsync("import", backup);
+        Assert.That(SamplesIn(await empty.SaveAsync("backup")), Is.EqualTo(SamplesIn(backup)));
+        await empty.KillAsync();
+    }
+
+    private static async Task ImportAsync(DaemonProcess empty, string export)
+    {
+        await empty.CallAsync("setQueue", MixedWork.ClosedQueue);
+        var report = await empty.CallAsync("import", export);
+        Assert.That(
+            report.GetProperty("created").GetInt32() + report.GetProperty("finished").GetInt32(),
+            Is.EqualTo(LinesOf(export).Count()),
+            $"{report}");
+    }
+
+    /// <summary>The release shows, changes and sends each task.</summary>
+    private async Task UseSamplesAsync()
+    {
+        foreach (var sample in _stored)
+        {
+            await Upgraded.CallAsync("updateTask", $$"""{"name":"{{sample.Name}}","deadline":600}""");
+            await Upgraded.CallAsync("runTask", $$"""{"name":"{{sample.Name}}"}""");
+            var task = (await Upgraded.GetAsync($"/xcron/queryTask?name={sample.Name}")).GetProperty("data");
+            Assert.That(task.GetProperty("deadline").GetInt32(), Is.EqualTo(600));
+        }
+
+        var unsent = _stored.Where(sample => receiver.Callbacks.All(callback => callback.Path != $"/{sample.Name}"));
+        await Eventually.HoldsAsync(
+            () => Task.FromResult(!unsent.Any()), () => $"these were not called:\n{string.Join('\n', unsent)}");
+    }
+
+    private static IEnumerable<JsonNode> LinesOf(string file) =>
+        file.Split('\n', StringSplitOptions.RemoveEmptyEntries).Select(static line => JsonNode.Parse(line)!);
+
+    /// <summary>The samples have no runs yet, so their lines stay the same.</summary>
+    private string[] SamplesIn(string file)
+    {
+        var lines = LinesOf(file).Where(line => _stored.Any(sample => sample.Name == (string?)line["task"]?["name"]));
+        string[] samples = [.. lines.Select(Comparable).Order(StringComparer.Ordinal)];
+        Assert.That(samples, Has.Length.EqualTo(_stored.Length));
+        return samples;
+    }
+
+    /// <summary>A value with sorted fields, because releases write them in different orders.</summary>
+    private static string Comparable(JsonNode? value) => value switch
+    {
+        JsonObject fields => $"{{{string.Join(',', fields.Select(Comparable).Order(StringComparer.Ordinal))}}}",
+        JsonArray items => $"[{string.Join(',', items.Select(Comparable))}]",
+        _ => value?.ToJsonString() ?? "null",
+    };
+
+    private static string Comparable(KeyValuePair<string, JsonNode?> field) => $"{field.Key}:{Comparable(field.Value)}";
+}
