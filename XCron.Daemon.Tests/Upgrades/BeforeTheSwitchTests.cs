@@ -66,6 +66,27 @@ internal sealed class BeforeTheSwitchTests
         }
     }
 
+    [TestCase("overlap")]
+    [TestCase("misfire")]
+    public async Task An_option_that_a_follower_ignores_is_refused_in_an_update_and_left_out_of_a_line(string option)
+    {
+        var host = HostOf(ClusterVersion.V03);
+        await host.PostAsync("/xcron/createTask", CreateOf("+1h"));
+        var definition = new TaskDefinition { Type = TaskType.Periodic, Name = "b", Format = "@after a", Url = Url };
+        (definition.TimeoutMs, definition.MaxAttempts) = (1000, 1);
+        (definition.MinBackoffMs, definition.MaxBackoffMs) = (1000, 1000);
+        (definition.Timezone, definition.Overlap, definition.Misfire) = ("UTC", Overlap.Skip, Misfire.Skip);
+        var create = new CreateTask { CreateTimeMs = FixedTime.StartMs, Definition = definition.ToByteString() };
+        await host.Replica.ProposeAsync(new TaskCommand { Create = new() { Tasks = { create } } }.ToByteArray());
+
+        var refused = await host.PostAsync("/xcron/updateTask", $$"""{"name":"b","{{option}}":"skip"}""");
+        var other = await host.PostAsync("/xcron/updateTask", """{"name":"b","deadline":60}""");
+        var restored = await HostOf(ClusterVersion.V03).PostAsync(Import, await host.SaveAsync("backup"));
+
+        Assert.That(refused.Message, Does.Contain("has no due times"));
+        Assert.That((other.Code, restored.Code), Is.EqualTo((0, 0)), $"{other} {restored}");
+    }
+
     [Test]
     public async Task A_cluster_with_the_version_of_0_3_restores_a_backup()
     {

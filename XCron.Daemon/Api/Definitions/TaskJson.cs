@@ -31,12 +31,14 @@ internal static class TaskJson
             json, Options, TaskDraft.Decode(definition), showsSecrets ? TaskView.Query : TaskView.QueryWithoutSecrets);
 
     /// <summary>Writes the fields of a create that gives the same definition into the open object.</summary>
-    public static void WriteCreate(Utf8JsonWriter json, ReadOnlyMemory<byte> definition, bool withBody) =>
-        FieldGroup.Write(
-            json,
-            TaskFields.Task.Fields,
-            TaskDraft.Decode(definition),
-            withBody ? TaskView.Export : TaskView.ExportWithoutBody);
+    public static void WriteCreate(Utf8JsonWriter json, ReadOnlyMemory<byte> definition, bool withBody)
+    {
+        // An update of 0.3 could give a follower options that it ignores, and that a create refuses.
+        var task = TaskDraft.Decode(definition);
+        while (FollowerOptions.FindIgnored(in task) is { } ignored)
+            task.Reset(ignored);
+        FieldGroup.Write(json, TaskFields.Task.Fields, task, withBody ? TaskView.Export : TaskView.ExportWithoutBody);
+    }
 }
 
 /// <summary>For whom a task is written.</summary>

@@ -103,7 +103,8 @@ internal sealed class TaskValidator(ApiServices services, CalendarTable? calenda
 
     /// <summary>Checks everything that does not depend on the current time.</summary>
     public ApiError? CompleteRest(ref TaskDraft task) =>
-        CheckCallback(in task) ?? CheckObjects(in task) ?? CheckName(in task) ?? CompleteRetry(ref task);
+        CheckCallback(in task) ?? CheckObjects(in task) ?? CheckName(in task) ?? CheckUpdatedFollower(in task)
+        ?? CompleteRetry(ref task);
 
     /// <summary>Checks the size of tasks that were not created by a single request.</summary>
     public ApiError? CheckSize(int definitionBytes) => TaskSize.Check(definitionBytes, services.MaxRequestBytes);
@@ -179,7 +180,7 @@ internal sealed class TaskValidator(ApiServices services, CalendarTable? calenda
         if (TaskCalendar.Check(in task, parsed.Schedule, out var terms) is { } wrong)
             return wrong;
         if (parsed.Schedule is AfterSchedule)
-            return CheckFollower(in task);
+            return FollowerOptions.Check(in task);
 
         // If this node does not have the calendar yet, the log decides whether it exists, and the owner makes the plan.
         var planner = terms is { } work && Calendars.Find(work.Name) is { } calendar
@@ -200,17 +201,11 @@ internal sealed class TaskValidator(ApiServices services, CalendarTable? calenda
         return null;
     }
 
-    /// <summary>A follower has no due times, so options about them would be ignored.</summary>
-    private static ApiError? CheckFollower(in TaskDraft task)
-    {
-        var ignored = task.IsSet(TaskFields.Jitter) ? TaskFields.Jitter
-            : task.IsSet(TaskFields.Misfire) ? TaskFields.Misfire
-            : task.Number(TaskFields.Overlap) == (long)Overlap.Skip ? (TaskField)TaskFields.Overlap
+    /// <summary>These two options move no runs, so an update that sets them does not check the schedule.</summary>
+    private static ApiError? CheckUpdatedFollower(in TaskDraft task) =>
+        task.IsUpdate && (task.Has(TaskFields.Misfire) || task.Has(TaskFields.Overlap))
+            ? FollowerOptions.Check(in task)
             : null;
-        return ignored is null ? null : ApiError.BadRequest(
-            $"{ignored.Path} is given, but a task with @after has no due times, and its runs wait while it is paused "
-            + "or busy; leave it out");
-    }
 
     private static ApiError? CheckWindow(long startAtMs, long endAtMs, long nowMs)
     {
