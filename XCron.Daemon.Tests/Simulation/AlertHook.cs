@@ -78,5 +78,5 @@ internal sealed class AlertChecks(History history, FreeTimes quiet, SimulatedTim
 
     private static bool HasFailedForGood(LogEvent happened) =>
         happened is { Before: { } before, After: { LastRun.Status: RunStatus.Failed } after }
-        && after.RunCount > before.RunCount;
+        && after.RunCount > before.RunCount && !TaskChronicle.DefinitionOf(after).NoAlert;
 }

@@ -3,52 +3,45 @@ using XCron.Daemon.Tasks.Runs;
 
 namespace XCron.Daemon.Tests.Simulation;
 
-/// <summary>Whether each follower got one run for each end of its predecessor that concerns it, and no other.</summary>
+/// <summary>
+/// Whether each follower got one run for each end of its predecessor that concerns it, and no other. The predecessor is
+/// the task that has the name in the follower's format at that moment, whatever the links say.
+/// </summary>
 internal sealed class ChainChecks(History history, Action<string> wrong)
 {
+    /// <summary>The tasks that are followers at the current place in the log.</summary>
+    private readonly Dictionary<TaskId, Follower> _current = [];
+
     /// <summary>How many runs of followers were opened.</summary>
     public int Followed { get; private set; }
 
     public void Check(IEnumerable<TaskChronicle> tasks)
     {
-        foreach (var follower in tasks.Where(static task => task.Created.After!.IsFollower))
+        var followers = tasks.Where(static task => task.WasFollower)
+            .ToDictionary(static task => task.Id, static task => new Follower(task));
+        foreach (var happened in history.Log)
         {
-            var opened = Opened(follower).ToLookup(static run => run.ScheduledMs, static run => run.Sequence);
-            var owed = Owed(follower).CountBy(static run => run.ScheduledMs).ToDictionary();
-            foreach (var timeMs in owed.Keys.Union(opened.Select(static runs => runs.Key)))
-            {
-                var (runs, must) = (opened[timeMs].ToArray(), owed.GetValueOrDefault(timeMs));
-                Followed += runs.Length;
-                if (runs.Length != must)
-                    wrong($"follower {follower.Id} has {runs.Length} runs for {timeMs}; must have {must}");
-                else if (runs[0] != timeMs || runs.Distinct().Count() != runs.Length)
-                    wrong($"follower {follower.Id} has the run ids {string.Join(", ", runs)} for {timeMs}");
-            }
+            if (followers.GetValueOrDefault(happened.Task) is { } follower)
+                Track(follower, happened);
+            if (happened is { Before: not null, After: not null })
+                PassOn(happened);
         }
+
+        foreach (var follower in followers.Values)
+            Compare(follower);
     }
 
-    private static IEnumerable<KnownRun> Opened(TaskChronicle follower) =>
-        from happened in follower.Changes
-        where happened is { Kind: not LogKind.Run, After: not null }
-        let known = happened.Before?.KnownRuns().Select(static run => run.Sequence).ToHashSet() ?? []
-        from run in happened.After!.KnownRuns()
-        where run.Sequence != 0 && !known.Contains(run.Sequence)
-        select run;
+    private static string[] WordsOf(TaskRecord? task) =>
+        task is null ? [] : TaskChronicle.DefinitionOf(task).Format.Split(' ');
 
-    /// <summary>The runs of the predecessor that must open a run, since the follower was created.</summary>
-    private IEnumerable<FinishedRun> Owed(TaskChronicle follower)
+    private static IEnumerable<KnownRun> NewRuns(LogEvent happened)
     {
-        var ended = history.Log.SkipWhile(happened => !ReferenceEquals(happened, follower.Created))
-            .Where(happened => happened.Task == follower.Created.After!.Predecessor)
-            .SelectMany(Ended);
-        return follower.FirstDefinition.Format.Split(' ')[^1] switch
-        {
-            "fails" => ended.Where(static run => run.Status == RunStatus.Failed).DistinctBy(static run => run.Sequence),
-            "ends" => ended.Where(static run => run.Status is RunStatus.Ok or RunStatus.Failed)
-                .DistinctBy(static run => run.Sequence),
-            _ => ended.Where(static run => run.Status == RunStatus.Ok).DistinctBy(static run => run.ScheduledMs),
-        };
+        var known = happened.Before?.KnownRuns().Select(static run => run.Sequence).ToHashSet() ?? [];
+        return happened.After?.KnownRuns().Where(run => run.Sequence != 0 && !known.Contains(run.Sequence)) ?? [];
     }
+
+    private static bool IsFollowing(LogEvent happened) =>
+        happened.Kind != LogKind.Run && WordsOf(happened.Before) is ["@after", ..];
 
     /// <summary>Includes a run that a late report has turned into a success.</summary>
     private static IEnumerable<FinishedRun> Ended(LogEvent happened) =>
@@ -57,4 +50,79 @@ internal sealed class ChainChecks(History history, Action<string> wrong)
             static run => (run.Sequence, run.Status));
 
     private static List<FinishedRun> HistoryOf(TaskRecord? task) => task?.History?.ToList() ?? [];
+
+    private void Track(Follower follower, LogEvent happened)
+    {
+        // Those that it was imported with, or had by a schedule of its own.
+        if (happened.Kind != LogKind.Run && !IsFollowing(happened))
+            follower.OwnTimes.UnionWith(NewRuns(happened).Select(static run => run.ScheduledMs));
+        follower.Format = WordsOf(happened.After);
+        if (follower.Format is ["@after", ..])
+            _current[happened.Task] = follower;
+        else
+            _current.Remove(happened.Task);
+    }
+
+    private void PassOn(LogEvent happened)
+    {
+        var name = EncodedDefinition.NameOf(happened.After!.Definition);
+        FinishedRun[]? ended = null;
+        foreach (var follower in _current.Values.Where(follower => follower.Format[1] == name))
+        {
+            // Before 0.4, an import can leave a chain broken.
+            if (happened.Version < ClusterVersion.V04 && follower.Task.Created.Cause == Cause.Import
+                && !happened.After.Followers.Contains(follower.Task.Id))
+                continue;
+            foreach (var run in ended ??= [.. Ended(happened)])
+                follower.Hear(happened.Task, run);
+        }
+    }
+
+    private void Compare(Follower follower)
+    {
+        var task = follower.Task;
+        var opened = task.Changes.Where(IsFollowing).SelectMany(NewRuns)
+            .ToLookup(static run => run.ScheduledMs, static run => run.Sequence);
+        foreach (var timeMs in follower.Owed.Keys.Union(opened.Select(static runs => runs.Key)))
+        {
+            var (runs, must) = (opened[timeMs].ToArray(), follower.Owed.GetValueOrDefault(timeMs));
+            Followed += runs.Length;
+
+            // An export has no history, so its task cannot tell whether it has had a run for this time.
+            var mayRepeat = follower.OwnTimes.Contains(timeMs) || task.Created.After!.RunCount > 0;
+            if (runs.Length != must)
+                wrong($"follower {task.Id} has {runs.Length} runs for {timeMs}; must have {must}");
+            else if ((runs[0] != timeMs && !mayRepeat) || runs.Distinct().Count() != runs.Length)
+                wrong($"follower {task.Id} has the run ids {string.Join(", ", runs)} for {timeMs}");
+        }
+    }
+
+    private sealed class Follower(TaskChronicle task)
+    {
+        private readonly HashSet<(TaskId Predecessor, long Run)> _heard = [];
+
+        public TaskChronicle Task => task;
+
+        /// <summary>The words of its current format.</summary>
+        public string[] Format { get; set; } = [];
+
+        /// <summary>The scheduled times of the runs that no predecessor has opened.</summary>
+        public HashSet<long> OwnTimes { get; } = [];
+
+        /// <summary>How many runs its predecessors must have opened for each scheduled time.</summary>
+        public Dictionary<long, int> Owed { get; } = [];
+
+        public void Hear(TaskId predecessor, FinishedRun run)
+        {
+            var isOwed = Format[^1] switch
+            {
+                "fails" => run.Status == RunStatus.Failed && _heard.Add((predecessor, run.Sequence)),
+                "ends" => run.Status is RunStatus.Ok or RunStatus.Failed && _heard.Add((predecessor, run.Sequence)),
+                _ => run.Status == RunStatus.Ok && !OwnTimes.Contains(run.ScheduledMs)
+                    && !Owed.ContainsKey(run.ScheduledMs),
+            };
+            if (isOwed)
+                Owed[run.ScheduledMs] = Owed.GetValueOrDefault(run.ScheduledMs) + 1;
+        }
+    }
 }

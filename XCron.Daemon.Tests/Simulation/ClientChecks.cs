@@ -10,7 +10,10 @@ internal sealed class ClientChecks(
     public void Check()
     {
         var byStory = tasks.ToLookup(static task => task.Story);
-        foreach (var story in operations.GroupBy(static operation => operation.Story))
+
+        // The tasks of sets share one story. SetChecks and LinkChecks judge what their clients were told.
+        foreach (var story in operations.Where(static operation => operation.Story != SetTask.Story)
+            .GroupBy(static operation => operation.Story))
         {
             var mine = byStory[story.Key].ToArray();
             var creates = story.Where(static operation => operation.Call == "createTask").ToArray();

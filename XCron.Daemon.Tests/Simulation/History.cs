@@ -1,3 +1,4 @@
+using System.Text.Json;
 using XCron.Daemon.Tasks;
 using XCron.Daemon.Tasks.Runs;
 using XCron.Raft;
@@ -23,6 +24,16 @@ internal sealed class History(VirtualTime time)
 
     public List<Trouble> Troubles { get; } = [];
 
+    /// <summary>In the order of the log. The first is of the empty state.</summary>
+    public List<Census> Censuses { get; } = [new(0, Cause.Other, ClusterVersion.V02, [])];
+
+    public List<StateSample> Samples { get; } = [];
+
+    public List<(ClientOperation Operation, SetFile File)> Applies { get; } = [];
+
+    /// <summary>The imports of chains, each with the tasks that its file had before it was damaged.</summary>
+    public List<(ClientOperation Operation, ImportedTask[] Tasks)> Imports { get; } = [];
+
     /// <summary>Of the narrow queue: from the answer to the pause until it is asked to go on.</summary>
     public List<(long FromMs, long ToMs)> QueuePauses { get; } = [];
 
@@ -35,6 +46,11 @@ internal sealed class History(VirtualTime time)
 
     /// <summary>When the run was over and everything had come to rest.</summary>
     public long EndMs { get; set; }
+
+    /// <summary>The states that an operation can have seen or left, beginning with the one before it.</summary>
+    public IEnumerable<Census> CensusesDuring(ClientOperation operation) => Censuses
+        .Skip(Censuses.FindLastIndex(census => census.AtMs < operation.InvokedMs))
+        .TakeWhile(census => operation.Code is null || census.AtMs <= operation.EndedMs);
 
     public IEnumerable<string> Lines() => Log.Select(static happened => (happened.AtMs, Text: happened.ToString()))
         .Concat(Calls.Select(static call => (AtMs: call.StartMs, Text: call.ToString())))
@@ -52,6 +68,8 @@ internal sealed record LogEvent(long AtMs, LogKind Kind, TaskId Task, TaskRecord
 
     /// <summary>The rules by which the command was applied.</summary>
     public ClusterVersion Version { get; init; }
+
+    public Cause Cause { get; init; }
 
     /// <summary>Of a result that was recorded.</summary>
     public (long Run, int Attempt, bool Succeeded) Recorded { get; init; }
@@ -97,7 +115,7 @@ internal enum LogKind
     Report,
     Cancel,
 
-    /// <summary>The command changed a predecessor of the task, and with it the task.</summary>
+    /// <summary>The command changed another task of its chain, and with it the task.</summary>
     Follow,
 }
 
@@ -166,6 +184,9 @@ internal sealed record ClientOperation
     public int? Code { get; set; }
 
     public string Text { get; set; } = "";
+
+    /// <summary>Of an answer with the code 0.</summary>
+    public JsonElement Data { get; set; }
 
     /// <summary>Of a create.</summary>
     public TaskId TaskId { get; set; }

@@ -14,6 +14,7 @@ internal sealed class HistoryChecker
     private readonly SimulatedTimeouts _timeouts;
     private readonly IReadOnlyList<AlertCall>? _alerts;
     private readonly ExpectedTimes _expected;
+    private readonly long _limitBytes;
     private readonly Dictionary<TaskId, TaskChronicle> _chronicles = [];
     private readonly List<string> _wrongs = [];
 
@@ -24,7 +25,7 @@ internal sealed class HistoryChecker
     public HistoryChecker(
         History history, SimulationPlan plan, SimulatedTimeouts timeouts, IReadOnlyList<AlertCall>? alerts = null)
     {
-        (_history, _timeouts, _alerts) = (history, timeouts, alerts);
+        (_history, _timeouts, _alerts, _limitBytes) = (history, timeouts, alerts, plan.MaxTaskMemoryBytes);
         var slackMs = plan.IsLong ? 2 * 86_400_000L : 2 * 3_600_000L;
         _expected = new ExpectedTimes(history.StartMs - slackMs, history.EndMs + slackMs);
     }
@@ -38,9 +39,7 @@ internal sealed class HistoryChecker
         foreach (var chronicle in _chronicles.Values)
         {
             calls.Check(chronicle);
-
-            // These have no due times, or wait long for a slot. The checks of chains and jobs look at them.
-            if (!chronicle.Created.After!.IsFollower && chronicle.FirstDefinition.Queue != JobWorkload.Queue)
+            if (HasPlainDueTimes(chronicle))
                 dues.Check(chronicle);
         }
 
@@ -51,6 +50,10 @@ internal sealed class HistoryChecker
             new AlertChecks(_history, quiet, _timeouts, Wrong).Check(_alerts);
         new QueueChecks(_history, _timeouts, Wrong).Check(_chronicles.Values);
         new ClientChecks(_history.Operations, [.. _chronicles.Values], Wrong).Check();
+        var (sets, links) = (new SetChecks(_history, Wrong), new LinkChecks(_history, Wrong));
+        sets.Check();
+        links.Check();
+        new StateChecks(_history, quiet, Wrong).Check(_limitBytes);
         return new SimulationReport
         {
             Wrongs = _wrongs,
@@ -66,9 +69,19 @@ internal sealed class HistoryChecker
             Calls = _history.Operations.GroupBy(static operation => (operation.Via ?? operation.Call).Split('?')[0])
                 .ToDictionary(static calls => calls.Key, static calls => calls.Count()),
             Jobs = new Dictionary<string, int>(jobs.Counts) { ["followed"] = chains.Followed },
+            Sets = sets.Counts.Concat(links.Counts).ToDictionary(),
             Lateness = dues.Lateness,
         };
     }
+
+    /// <summary>
+    /// The others have no due times, wait long for a slot, or have begun in another cluster. The checks of chains and
+    /// jobs look at them.
+    /// </summary>
+    private static bool HasPlainDueTimes(TaskChronicle task) => !task.WasFollower
+        && (task.Story == SetTask.Story
+            ? task.Created.Cause != Cause.Import && task.Queues.SetEquals([""])
+            : task.FirstDefinition.Queue != JobWorkload.Queue);
 
     private void Gather()
     {

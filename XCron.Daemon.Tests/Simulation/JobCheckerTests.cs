@@ -117,6 +117,41 @@ internal sealed class JobCheckerTests
         Assert.That(Judge(endMs: 4000), Has.Exactly(1).Contains(wrong));
     }
 
+    [TestCase(ClusterVersion.V03, 0)]
+    [TestCase(ClusterVersion.V04, 1)]
+    public void An_imported_follower_without_a_link_is_owed_its_runs_from_0_4_on(ClusterVersion version, int wrongs)
+    {
+        CreateFollower("@after job");
+        _history.Log[^1] = _history.Log[^1] with { Cause = Cause.Import };
+        var job = Accept(Create(1), out _);
+        Change(3000, LogKind.Report, job, Ended(job, RunStatus.Ok));
+        _history.Log[^1] = _history.Log[^1] with { Version = version };
+
+        Assert.That(Judge(endMs: 4000), Has.Exactly(wrongs).Contains("has 0 runs for 60000; must have 1"));
+    }
+
+    [TestCase("@after other", "@after job", 1)]
+    [TestCase("@after job", "@after other", 0)]
+    public void A_follower_is_owed_the_runs_of_its_newest_predecessor(string before, string after, int wrongs)
+    {
+        var job = Accept(Create(1), out _);
+        Change(2000, LogKind.Update, CreateFollower(before), New(2, after, "") with { Revision = 2 });
+        Change(3000, LogKind.Report, job, Ended(job, RunStatus.Ok));
+
+        Assert.That(Judge(endMs: 4000), Has.Exactly(wrongs).Contains("has 0 runs for 60000; must have 1"));
+    }
+
+    [Test]
+    public void An_accepted_job_that_is_imported_into_a_full_queue_is_found()
+    {
+        TaskRecord? job = null;
+        for (var id = 1; id <= JobWorkload.Slots; id++)
+            job = Accept(Create(id, "restored"), out _);
+        Change(1500, LogKind.Create, null, job! with { Id = new TaskId(9) });
+
+        Assert.That(Judge(endMs: 2000), Has.Exactly(1).Contains("jobs of one queue"));
+    }
+
     private static TaskRecord Ended(TaskRecord job, RunStatus status) =>
         RunEnding.End(job, job.Run!.EndedAs(status, 3000), expireAtMs: 1);
 
@@ -129,6 +164,7 @@ internal sealed class JobCheckerTests
         Definition = new TaskDefinition
         {
             Type = TaskType.Periodic,
+            Name = id == 1 ? "job" : "",
             Format = format,
             Queue = queue,
             MaxAttempts = 1,

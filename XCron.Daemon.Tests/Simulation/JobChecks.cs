@@ -7,7 +7,11 @@ namespace XCron.Daemon.Tests.Simulation;
 /// <summary>Whether the promises about long jobs held, according to the log and to what the workers did.</summary>
 internal sealed class JobChecks(History history, FreeTimes quiet, SimulatedTimeouts timeouts, Action<string> wrong)
 {
-    private readonly FreeTimes _withFreeSlot = new(quiet);
+    /// <summary>For each queue, the quiet times in which it had a free slot.</summary>
+    private readonly Dictionary<string, FreeTimes> _withFreeSlot = [];
+
+    /// <summary>An import counts as an outage, after which every worker has one more heartbeat.</summary>
+    private readonly FreeTimes _withoutImports = new(quiet);
 
     /// <summary>How often what the checks are about has happened.</summary>
     public Dictionary<string, int> Counts { get; } = [];
@@ -15,9 +19,14 @@ internal sealed class JobChecks(History history, FreeTimes quiet, SimulatedTimeo
     public void Check(IEnumerable<TaskChronicle> tasks)
     {
         var jobs = tasks.Where(static task => task.FirstDefinition.AsyncTimeoutMs != 0).ToArray();
-        var queued = jobs.Where(static task => task.FirstDefinition.Queue == JobWorkload.Queue).ToArray();
-        CheckSlots(queued);
-        CheckWorkersAtOnce(queued, JobWorkload.Slots, "max_concurrent");
+        foreach (var import in history.Censuses.Where(static census => census.Cause == Cause.Import))
+            _withoutImports.Take(import.AtMs - 1, import.AtMs);
+        foreach (var queued in jobs.GroupBy(static task => task.FirstDefinition.Queue).Where(static q => q.Key != ""))
+        {
+            _withFreeSlot[queued.Key] = CheckSlots([.. queued]);
+            CheckWorkersAtOnce([.. queued], JobWorkload.Slots, "max_concurrent");
+        }
+
         foreach (var task in jobs)
         {
             if (task.FirstDefinition.Overlap != Overlap.Allow)
@@ -107,7 +116,7 @@ internal sealed class JobChecks(History history, FreeTimes quiet, SimulatedTimeo
         if (happened.After is not { } record)
             return;
 
-        var free = record.Queue is null ? quiet : _withFreeSlot;
+        var free = record.Queue is null ? quiet : _withFreeSlot[record.Queue.Name];
         var isPaused = record.Phase == TaskPhase.Paused;
         if (record is { Runs: null, NextDueMs: not 0 } && !isPaused && IsStuck(free, record.NextRunMs, 0))
             wrong($"a due job was not started: {happened}");
@@ -116,7 +125,7 @@ internal sealed class JobChecks(History history, FreeTimes quiet, SimulatedTimeo
             var isStuck = run switch
             {
                 { IsWithWorker: true, RetryAtMs: 0, Job: { } job } => IsStuck(
-                    quiet,
+                    _withoutImports,
                     Math.Min(
                         job.AcceptedMs + job.TimeoutMs,
                         job.HeartbeatMs == 0 ? long.MaxValue : Math.Max(job.AcceptedMs, job.HeardMs) + job.HeartbeatMs),
@@ -149,9 +158,11 @@ internal sealed class JobChecks(History history, FreeTimes quiet, SimulatedTimeo
         }
     }
 
-    /// <summary>By the log: nothing is claimed while all slots are taken.</summary>
-    private void CheckSlots(TaskChronicle[] queued)
+    /// <summary>By the log: nothing is claimed or imported as accepted while all slots are taken.</summary>
+    /// <returns>The quiet times with a free slot.</returns>
+    private FreeTimes CheckSlots(TaskChronicle[] queued)
     {
+        var withFreeSlot = new FreeTimes(quiet);
         var ids = queued.Select(static task => task.Id).ToHashSet();
         var slots = new Dictionary<TaskId, int>();
         var (taken, sinceMs) = (0, 0L);
@@ -159,7 +170,7 @@ internal sealed class JobChecks(History history, FreeTimes quiet, SimulatedTimeo
         {
             var before = taken;
             if (before >= JobWorkload.Slots)
-                _withFreeSlot.Take(sinceMs, happened.AtMs);
+                withFreeSlot.Take(sinceMs, happened.AtMs);
             slots[happened.Task] = SlotsOf(happened.After);
             (taken, sinceMs) = (slots.Values.Sum(), happened.AtMs);
             if (taken > before && taken > JobWorkload.Slots && happened.Granted().Any())
@@ -167,7 +178,8 @@ internal sealed class JobChecks(History history, FreeTimes quiet, SimulatedTimeo
         }
 
         if (taken >= JobWorkload.Slots)
-            _withFreeSlot.Take(sinceMs, long.MaxValue);
+            withFreeSlot.Take(sinceMs, long.MaxValue);
+        return withFreeSlot;
     }
 
     /// <summary>

@@ -16,7 +16,6 @@ internal sealed class JobWorkload(
 
     private const int OneShots = 10;
     private const int Meddlings = 20;
-    private const int MaxTries = 20;
 
     private static readonly string[] DenseFormats = ["*/20 * * * * *", "@every 17s", "*/10 * * * * *"];
     private static readonly string[] LongFormats = ["0 2 * * *", "@every 13h"];
@@ -28,7 +27,12 @@ internal sealed class JobWorkload(
 
     private long UnitMs => world.Timeouts.JobUnitMs;
 
-    public void Begin() => Insist("setQueue", 0, $$"""{"name":"{{Queue}}","max_concurrent":{{Slots}}}""", () =>
+    public void Begin() =>
+        client.Insist("setQueue", 0, $$"""{"name":"{{Queue}}","max_concurrent":{{Slots}}}""", CreateJobs);
+
+    private static string InQueue() => $",\"queue\":\"{Queue}\"";
+
+    private void CreateJobs()
     {
         var formats = plan.IsLong ? LongFormats : DenseFormats;
         var overlap = $",\"timezone\":\"UTC\",\"overlap\":\"{Overlaps[Random.Next(Overlaps.Length)]}\"";
@@ -41,9 +45,7 @@ internal sealed class JobWorkload(
 
         for (var i = 0; i < Meddlings; i++)
             world.Agenda.After(Random.NextInt64(plan.LengthMs * 9 / 10), Meddle);
-    });
-
-    private static string InQueue() => $",\"queue\":\"{Queue}\"";
+    }
 
     private void CreateFollowers()
     {
@@ -66,7 +68,7 @@ internal sealed class JobWorkload(
             {{options}},"keep_runs":1000,"async":{"timeout":{{Seconds(SimulatedWorkers.TimeoutUnits)}}{{heartbeat}}},
             "retry":{"max_attempts":{{Random.Next(1, 4)}},"min_backoff":{{backoff}},"max_backoff":{{2 * backoff}} }
             """));
-        Insist("createTask", story.Number, story.CreateBody(), () =>
+        client.Insist("createTask", story.Number, story.CreateBody(), () =>
         {
             _stories.Add(story);
             created?.Invoke();
@@ -107,25 +109,4 @@ internal sealed class JobWorkload(
         client.Ask(call, story.Number, $"{{{story.Key}{more}}}", static _ => { });
 
     private string Seconds(int units) => (units * UnitMs / 1000).ToString(CultureInfo.InvariantCulture);
-
-    /// <summary>Asks until it is done. While the nodes are being upgraded, it never is.</summary>
-    private void Insist(string call, int story, string body, Action done, int tries = 1)
-    {
-        var isOver = false;
-        client.Ask(call, story, body, ended =>
-        {
-            Assert.That(ended.Code, Is.Not.EqualTo(1000).And.Not.EqualTo(1010), ended.Text);
-            if (!ended.IsAcknowledged || isOver)
-                return;
-            isOver = true;
-            done();
-        });
-        world.Agenda.After(2 * (long)world.Timeouts.Request.TotalMilliseconds, () =>
-        {
-            if (isOver || tries == MaxTries)
-                return;
-            isOver = true;
-            Insist(call, story, body, done, tries + 1);
-        });
-    }
 }

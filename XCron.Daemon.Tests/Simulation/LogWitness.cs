@@ -9,6 +9,9 @@ internal sealed class LogWitness(History history)
 {
     private LogIndex _seen;
 
+    /// <summary>Whether it reads all tasks after each change that a client has asked for.</summary>
+    public bool TakesCensuses { get; init; }
+
     /// <summary>The command before it is applied; null where a node has applied it already.</summary>
     public Look? Before(LogEntry entry, SchedulerState state)
     {
@@ -17,7 +20,13 @@ internal sealed class LogWitness(History history)
 
         _seen = entry.Index;
         var command = TaskCommand.Parser.ParseFrom(entry.Payload.Span);
-        var look = new Look(command);
+        var look = new Look(command, TakesCensuses ? state.TaskBytes : 0);
+        if (ChangesMany(command))
+        {
+            look.Touched.AddRange(Census.RecordsOf(state).Select(static task => (task.Id, (TaskRecord?)task)));
+            return look;
+        }
+
         foreach (var id in TouchedBy(command, state))
             look.Touched.Add((id, state.Find(id)));
         foreach (var (_, record) in look.Touched)
@@ -39,7 +48,23 @@ internal sealed class LogWitness(History history)
                 .Select(static answer => (answer.Id, (TaskRecord?)null)));
         }
 
+        if (ChangesMany(command))
+        {
+            look.Touched.AddRange([.. Census.RecordsOf(state)
+                .ExceptBy(look.Touched.Select(static touched => touched.Id), static task => task.Id)
+                .Select(static task => (task.Id, (TaskRecord?)null))]);
+        }
+
         var first = history.Log.Count;
+        EnterTouched(look, state);
+        EnterFollowers(look, state, first);
+        if (TakesCensuses && ChangesDefinitions(command) && (result.Code == ResultCode.Ok || history.Log.Count > first))
+            history.Censuses.Add(Census.Of(state, history.NowMs, CauseOf(command), look.TaskBytes));
+    }
+
+    private void EnterTouched(Look look, SchedulerState state)
+    {
+        var command = look.Command;
         for (var i = 0; i < look.Touched.Count; i++)
         {
             var (id, before) = look.Touched[i];
@@ -47,10 +72,11 @@ internal sealed class LogWitness(History history)
             if (before?.Revision == after?.Revision)
                 continue;
 
-            var happened = new LogEvent(history.NowMs, KindOf(command, after), id, before, after)
+            var happened = new LogEvent(history.NowMs, KindOf(command, before, after), id, before, after)
             {
                 Session = SessionOf(command),
                 Version = state.Version,
+                Cause = CauseOf(command),
             };
             if (command.KindCase == TaskCommand.KindOneofCase.Finish)
             {
@@ -70,12 +96,18 @@ internal sealed class LogWitness(History history)
 
             history.Log.Add(happened);
         }
+    }
 
+    private void EnterFollowers(Look look, SchedulerState state, int first)
+    {
         foreach (var before in look.Followers)
         {
             if (state.Find(before.Id) is { } after && after.Revision != before.Revision
                 && history.Log.FindIndex(first, happened => happened.Task == before.Id) < 0)
-                history.Log.Add(new LogEvent(history.NowMs, LogKind.Follow, before.Id, before, after));
+            {
+                history.Log.Add(
+                    new LogEvent(history.NowMs, LogKind.Follow, before.Id, before, after) { Version = state.Version });
+            }
         }
     }
 
@@ -88,10 +120,34 @@ internal sealed class LogWitness(History history)
         }
     }
 
-    private static LogKind KindOf(TaskCommand command, TaskRecord? after) => command.KindCase switch
+    /// <summary>What these do is found by comparing all tasks.</summary>
+    private static bool ChangesMany(TaskCommand command) =>
+        command is { Batch: not null } or { Restore: not null } or { Raise: not null };
+
+    private static bool ChangesDefinitions(TaskCommand command) => ChangesMany(command) || command
+        is { Create: not null } or { Update: not null } or { Delete: not null } or { Pause: not null }
+        or { Resume: not null } or { SetQueue: not null };
+
+    private static Cause CauseOf(TaskCommand command) => command switch
     {
-        TaskCommand.KindOneofCase.Create or TaskCommand.KindOneofCase.Import
-            or TaskCommand.KindOneofCase.Restore => LogKind.Create,
+        { Batch.Atomic: true } => Cause.Apply,
+        { Batch: not null } => Cause.BulkChange,
+        { Restore: not null } => Cause.Import,
+        _ => Cause.Other,
+    };
+
+    private static LogKind KindOf(TaskRecord? before, TaskRecord? after) =>
+        before is null ? LogKind.Create
+        : after is null ? LogKind.Delete
+        : !before.Definition.AsSpan().SequenceEqual(after.Definition) ? LogKind.Update
+        : (before.Phase == TaskPhase.Paused) == (after.Phase == TaskPhase.Paused) ? LogKind.Follow
+        : after.Phase == TaskPhase.Paused ? LogKind.Pause
+        : LogKind.Resume;
+
+    private static LogKind KindOf(TaskCommand command, TaskRecord? before, TaskRecord? after) => command.KindCase switch
+    {
+        _ when ChangesMany(command) => KindOf(before, after),
+        TaskCommand.KindOneofCase.Create or TaskCommand.KindOneofCase.Import => LogKind.Create,
         TaskCommand.KindOneofCase.Delete => LogKind.Delete,
         TaskCommand.KindOneofCase.Claim => after is null ? LogKind.Sweep : LogKind.Claim,
         TaskCommand.KindOneofCase.Finish => LogKind.Finish,
@@ -118,8 +174,6 @@ internal sealed class LogWitness(History history)
         return command.KindCase switch
         {
             TaskCommand.KindOneofCase.Import => command.Import.Tasks.Select(static task => new TaskId(task.TaskId)),
-            TaskCommand.KindOneofCase.Restore => command.Restore.Items
-                .Where(static item => item.Task is not null).Select(static item => new TaskId(item.Task.TaskId)),
             TaskCommand.KindOneofCase.Delete => [ByName(command.Delete.TaskId, command.Delete.Name)],
             TaskCommand.KindOneofCase.Claim => command.Claim.Claims.Select(static claim => new TaskId(claim.TaskId)),
             TaskCommand.KindOneofCase.Finish =>
@@ -134,7 +188,7 @@ internal sealed class LogWitness(History history)
         };
     }
 
-    internal sealed record Look(TaskCommand Command)
+    internal sealed record Look(TaskCommand Command, long TaskBytes)
     {
         public List<(TaskId Id, TaskRecord? Before)> Touched { get; } = [];
 

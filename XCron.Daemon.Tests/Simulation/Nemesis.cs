@@ -8,6 +8,8 @@ namespace XCron.Daemon.Tests.Simulation;
 /// </summary>
 internal sealed class Nemesis
 {
+    private const int MaxDownUnits = 8;
+
     /// <summary>None of these costs a session its shards before its results are recorded.</summary>
     private static readonly FaultKind[] GentleKinds =
     [
@@ -70,6 +72,16 @@ internal sealed class Nemesis
 
     /// <summary>Whoever was to come or go has, and whoever was damaged is whole; else who is not. Null: all.</summary>
     public string? Unsettled() => _members.Unsettled();
+
+    /// <summary>kill -9 at a moment that a workload has chosen, also outside a storm.</summary>
+    public void KillNow(SimulatedMachine machine)
+    {
+        if (_hasEnded)
+            return;
+        Note(nameof(FaultKind.Kill), machine.Id, MaxDownUnits * _unitMs);
+        Counts[FaultKind.Kill] = Counts.GetValueOrDefault(FaultKind.Kill) + 1;
+        Kill(machine, losesPower: false);
+    }
 
     private void BeginStorm()
     {
@@ -227,7 +239,7 @@ internal sealed class Nemesis
         if (machine.Process is null)
             return;
         machine.Crash(losesPower);
-        _world.Agenda.After(Random.NextInt64(8 * _unitMs), () => Start(machine));
+        _world.Agenda.After(Random.NextInt64(MaxDownUnits * _unitMs), () => Start(machine));
     }
 
     private void Start(SimulatedMachine machine)

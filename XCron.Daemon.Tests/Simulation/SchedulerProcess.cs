@@ -21,6 +21,9 @@ namespace XCron.Daemon.Tests.Simulation;
 /// </summary>
 internal sealed class SchedulerProcess : IDisposable
 {
+    /// <summary>So that the import of a few tasks takes several log entries.</summary>
+    private const int SmallRequestBytes = 10 * 1024;
+
     private static readonly CallbackTls NoCertificates = new SenderOptions().Tls;
 
     private readonly SimulatedMachine _machine;
@@ -144,7 +147,8 @@ internal sealed class SchedulerProcess : IDisposable
         OwnerTimeout = world.Timeouts.Owner,
         DrainTimeout = world.Timeouts.Drain,
         MisfireThreshold = world.Timeouts.MisfireThreshold,
-        MaxTaskMemoryBytes = 1L << 32,
+        MaxTaskMemoryBytes = world.Plan.MaxTaskMemoryBytes,
+        MaxRequestBytes = world.Plan.HasSets ? SmallRequestBytes : new XCronOptions().MaxRequestBytes,
         Peer = new PeerSection { Self = machine.Address },
         Auth = new AuthSection { Open = true },
         Alerts = world.Alerts?.Options ?? new(),
@@ -191,7 +195,7 @@ internal sealed class SchedulerProcess : IDisposable
             HeartbeatInterval = _world.Timeouts.Heartbeat,
             RequestTimeout = _world.Timeouts.Request,
             SegmentBytes = 64 * 1024,
-            SnapshotLogBytes = _world.SnapshotLogBytes,
+            SnapshotLogBytes = _world.Plan.SnapshotLogBytes,
             CachedLogBytes = 64 * 1024,
             TimeProvider = _clock,
             Seed = random.Next(),

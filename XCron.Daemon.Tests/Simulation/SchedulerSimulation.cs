@@ -6,11 +6,14 @@ namespace XCron.Daemon.Tests.Simulation;
 /// </summary>
 internal sealed class SchedulerSimulation
 {
+    private const int Samples = 8;
+
     private readonly SimulationWorld _world;
     private readonly SimulationTurns _turns;
     private readonly Nemesis _nemesis;
     private readonly Workload _workload;
     private readonly AlertHook _alerts;
+    private readonly Upgrade _upgrade;
 
     public SchedulerSimulation(int seed)
     {
@@ -19,8 +22,9 @@ internal sealed class SchedulerSimulation
         _world = new SimulationWorld(Plan, random);
         _turns = new SimulationTurns(_world);
         _nemesis = new Nemesis(Plan, _world);
-        _workload = new Workload(Plan, _world);
+        _workload = new Workload(Plan, _world, _nemesis);
         _alerts = new AlertHook(_world);
+        _upgrade = new Upgrade(Plan, _world);
     }
 
     public SimulationPlan Plan { get; }
@@ -35,10 +39,13 @@ internal sealed class SchedulerSimulation
     public SimulationReport Run()
     {
         _alerts.Begin();
+        _upgrade.Begin();
         foreach (var machine in _world.Machines)
             machine.TryStart();
         _workload.Begin();
         _nemesis.Begin();
+        for (var sample = 1; sample <= Samples && Plan.HasSets; sample++)
+            _world.Agenda.After(Plan.LengthMs * sample / Samples, TakeSample);
         _turns.GoOn(Plan.LengthMs);
         _nemesis.End();
         _world.History.Troubles.Add(new Trouble("end", default, History.NowMs, History.NowMs));
@@ -46,8 +53,15 @@ internal sealed class SchedulerSimulation
         RequireSettled();
         History.EndMs = History.NowMs;
         new EqualStates(_world, _turns).Require();
+        _upgrade.RequireDone();
         var report = new HistoryChecker(History, Plan, _world.Timeouts, _alerts.Calls).Judge();
         return Report = report with { Faults = _nemesis.Counts, Outcomes = _world.Outcomes };
+    }
+
+    private void TakeSample()
+    {
+        if (_world.Machines[_world.Random.Next(_world.Machines.Count)].Process is { } process)
+            History.Samples.Add(StateSample.Of(process.State, History.NowMs));
     }
 
     /// <summary>An operator may have to ask more than once, of nodes that are none of the members too.</summary>

@@ -34,6 +34,8 @@ internal sealed class SchedulerSimulationTests
         TestContext.Out.WriteLine(total);
         Assert.That(total.Sent, Is.GreaterThan(0), "the simulation did something");
         Assert.That(total.Jobs["followed"], Is.GreaterThan(0), "long jobs ended and opened their followers");
+        Assert.That(total.Sets["applied"], Is.GreaterThan(0), "sets were applied");
+        Assert.That(total.Sets["orphans"], Is.GreaterThan(0), "imports wrote followers before their predecessors");
     }
 
     [Test]
@@ -41,8 +43,9 @@ internal sealed class SchedulerSimulationTests
     {
         // If a loop proposes something new, the guard ends the simulation.
         var simulation = new SchedulerSimulation(Enumerable.Range(1, int.MaxValue).First(
-            static seed => SimulationPlan.Draw(seed, new Random(seed)) is { Nodes: 5, IsLong: false }));
-        simulation.World.IsUpgrading = true;
+            static seed => SimulationPlan.Draw(seed, new Random(seed))
+                is { Nodes: 5, IsLong: false, HasSets: false }));
+        simulation.World.Release = ClusterVersion.V02;
 
         var report = simulation.Run();
 

@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Text;
 using System.Text.Json;
 using XCron.Daemon.Api;
 using XCron.Daemon.Tasks;
@@ -11,6 +12,10 @@ namespace XCron.Daemon.Tests.Simulation;
 /// </summary>
 internal sealed class SimulatedClient(SimulationWorld world)
 {
+    private const int MaxTries = 20;
+
+    private long PatienceMs => 2 * (long)world.Timeouts.Request.TotalMilliseconds;
+
     /// <param name="call">The call's name, such as createTask.</param>
     /// <param name="story">The number of the workload's task.</param>
     /// <param name="body">JSON; null for a query.</param>
@@ -27,6 +32,48 @@ internal sealed class SimulatedClient(SimulationWorld world)
         var process = machine.Process!;
         process.Context.Do(() => _ = AskAsync(process, operation, ended));
         return operation;
+    }
+
+    /// <summary>As <see cref="Ask"/>. Goes on after the answer, or when it has waited long enough for one.</summary>
+    public ClientOperation? AskOnce(string call, int story, string body, Action? next)
+    {
+        if (next is not null)
+            world.Agenda.After(PatienceMs, GoOn);
+        return Ask(call, story, body, _ => world.Agenda.After(0, GoOn));
+
+        void GoOn()
+        {
+            (var once, next) = (next, null);
+            once?.Invoke();
+        }
+    }
+
+    /// <summary>Asks until it is done. While the nodes are being upgraded, it never is.</summary>
+    public void Insist(string call, int story, string body, Action done, int tries = 1)
+    {
+        var isOver = false;
+        Ask(call, story, body, ended =>
+        {
+            Assert.That(ended.Code, Is.Not.EqualTo(1000).And.Not.EqualTo(1010), ended.Text);
+            if (!ended.IsAcknowledged || isOver)
+                return;
+            isOver = true;
+            done();
+        });
+        world.Agenda.After(PatienceMs, () =>
+        {
+            if (isOver || tries == MaxTries)
+                return;
+            isOver = true;
+            Insist(call, story, body, done, tries + 1);
+        });
+    }
+
+    /// <summary>Asks for an export or a backup, and passes it on if it comes.</summary>
+    public void Download(string call, Action<string> downloaded)
+    {
+        if (Running()?.Process is { } process)
+            process.Context.Do(() => _ = DownloadAsync(process, call, downloaded));
     }
 
     /// <summary>Creates several tasks by one request: an operation for each, which share its fate.</summary>
@@ -79,6 +126,15 @@ internal sealed class SimulatedClient(SimulationWorld world)
         if (answer.Code == 0)
             ReadData(operation, answer.Data);
         ended(operation);
+    }
+
+    private async Task DownloadAsync(SchedulerProcess process, string call, Action<string> downloaded)
+    {
+        var context = ApiHost.Request("GET", "/xcron/" + call);
+        await process.Endpoints.HandleAsync(context);
+        var text = Encoding.UTF8.GetString(((MemoryStream)context.Response.Body).ToArray());
+        if (context.Response.StatusCode == 200)
+            world.Agenda.After(0, () => downloaded(text));
     }
 
     private async Task AskManyAsync(
@@ -143,6 +199,7 @@ internal sealed class SimulatedClient(SimulationWorld world)
 
     private static void ReadData(ClientOperation operation, JsonElement data)
     {
+        operation.Data = data;
         if (data.TryGetProperty("task_id", out var id))
             operation.TaskId = new TaskId(long.Parse(id.GetString()!, CultureInfo.InvariantCulture));
         if (data.TryGetProperty("running", out var running))

@@ -1,6 +1,5 @@
 using System.Net.Sockets;
 using XCron.Daemon.Cluster;
-using XCron.Daemon.Tasks;
 using XCron.Proto.Cluster;
 using XCron.Raft;
 
@@ -28,8 +27,7 @@ internal sealed class SimulatedDialer(NodeId self, SimulationWorld world) : IPee
     private async Task<IdentifyReply> IdentifyAsync(SchedulerProcess there, IdentifyRequest request)
     {
         var reply = await there.Scheduler.Cluster.Identify(request, null!);
-        if (world.IsUpgrading)
-            reply.Version = (uint)ClusterVersion.V02;
+        reply.Version = (uint)world.Release;
         return reply;
     }
 

@@ -3,6 +3,8 @@ namespace XCron.Daemon.Tests.Simulation;
 /// <summary>What kind of run a seed means: dense minutes full of faults, or long months with few.</summary>
 internal sealed record SimulationPlan
 {
+    public const long Never = long.MaxValue;
+
     private const long MinuteMs = 60_000;
     private const long DayMs = 24 * 60 * MinuteMs;
 
@@ -34,11 +36,36 @@ internal sealed record SimulationPlan
 
     public required int UsualDelayMs { get; init; }
 
+    /// <summary>Whether clients also apply sets, change tasks in bulk and import chains.</summary>
+    public bool HasSets { get; init; }
+
+    /// <summary>For how long the members say that they run 0.3. 0 if they have the newest release at once.</summary>
+    public long UpgradeMs { get; init; }
+
+    public long MaxTaskMemoryBytes { get; init; } = 1L << 32;
+
     public static SimulationPlan Draw(int seed, Random random)
     {
         var isLong = seed % 3 == 0;
         var nodes = random.Next(10) switch { < 2 => 1, < 8 => 3, _ => 5 };
-        return isLong ? DrawLong(seed, random, Math.Min(nodes, 3)) : DrawDense(seed, random, nodes);
+        var plan = isLong ? DrawLong(seed, random, Math.Min(nodes, 3)) : DrawDense(seed, random, nodes);
+        return seed % 2 == 0 ? plan.WithSets() : plan;
+    }
+
+    /// <summary>The seed itself decides, so that a few seeds in a row have every variant.</summary>
+    private SimulationPlan WithSets()
+    {
+        var upgradeMs = (Seed % 16) switch { 4 or 12 => LengthMs * 6 / 10, 8 => Never, _ => 0 };
+        return this with
+        {
+            HasSets = true,
+            Tasks = Tasks / 2,
+            UpgradeMs = upgradeMs,
+
+            // A single node has no member that could keep it from raising the version.
+            Nodes = upgradeMs == 0 ? Nodes : Math.Max(Nodes, 3),
+            MaxTaskMemoryBytes = Seed % 10 == 0 ? MemoryWorkload.LimitBytes : MaxTaskMemoryBytes,
+        };
     }
 
     private static SimulationPlan DrawDense(int seed, Random random, int nodes)

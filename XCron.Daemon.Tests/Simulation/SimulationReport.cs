@@ -37,6 +37,9 @@ internal sealed record SimulationReport
     /// <summary>How often what happened to long jobs and their followers.</summary>
     public IReadOnlyDictionary<string, int> Jobs { get; init; } = new Dictionary<string, int>();
 
+    /// <summary>How often what happened to sets and to imported chains.</summary>
+    public IReadOnlyDictionary<string, int> Sets { get; init; } = new Dictionary<string, int>();
+
     /// <summary>Of first attempts in quiet times, in ms.</summary>
     public IReadOnlyList<long> Lateness { get; init; } = [];
 
@@ -60,6 +63,7 @@ internal sealed record SimulationReport
         Lateness = [.. Lateness, .. other.Lateness],
         Calls = Sum(Calls, other.Calls),
         Jobs = Sum(Jobs, other.Jobs),
+        Sets = Sum(Sets, other.Sets),
         Outcomes = Sum(Outcomes, other.Outcomes),
         Faults = Sum(Faults, other.Faults),
     };
@@ -75,8 +79,8 @@ internal sealed record SimulationReport
             $"due {Due}, sent {Sent}, lost {Lost}, early {Early}, doubled {Doubled}, after delete {AfterDelete}, "
             + $"given up {GivenUp}; "
             + $"lateness in quiet p50 {At(0.5)} p99 {At(0.99)} max {At(1)} ms; operations {Operations}, "
-            + $"in doubt {InDoubt}: {Shown(Calls)}; jobs: {Shown(Jobs)}; faults: {Shown(Faults)}; "
-            + $"members: {Shown(Outcomes)}");
+            + $"in doubt {InDoubt}: {Shown(Calls)}; jobs: {Shown(Jobs)}; sets: {Shown(Sets)}; "
+            + $"faults: {Shown(Faults)}; members: {Shown(Outcomes)}");
     }
 
     private static string Shown<TKey>(IReadOnlyDictionary<TKey, int> counts) => string.Join(

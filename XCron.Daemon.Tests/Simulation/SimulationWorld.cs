@@ -1,3 +1,4 @@
+using XCron.Daemon.Tasks;
 using XCron.Raft;
 using XCron.Raft.Runtime;
 using XCron.Raft.Tests.Simulation;
@@ -13,6 +14,7 @@ internal sealed class SimulationWorld
 
     public SimulationWorld(SimulationPlan plan, Random random)
     {
+        Plan = plan;
         Timeouts = new SimulatedTimeouts(plan.Stretch);
         Time.Advance(plan.StartMs);
         Random = random;
@@ -20,9 +22,8 @@ internal sealed class SimulationWorld
         Network = new DaemonNetwork(Time, random) { MaxDelayMs = plan.UsualDelayMs };
         Wires = new SimulatedWires(Network, id => _machines.GetValueOrDefault(id)?.Process);
         History = new History(Time);
-        Witness = new LogWitness(History);
+        Witness = new LogWitness(History) { TakesCensuses = plan.HasSets };
         Target = new SimulatedTarget(this);
-        SnapshotLogBytes = plan.SnapshotLogBytes;
         _lastId = (ulong)plan.Nodes;
         var ids = Enumerable.Range(1, plan.Nodes).Select(static number => new NodeId((ulong)number)).ToArray();
         Initial = new Membership(
@@ -30,6 +31,8 @@ internal sealed class SimulationWorld
         foreach (var member in Initial.Members)
             Enter(new SimulatedMachine(member.Id, member.Address, null, new MachineClock(Time), this, random));
     }
+
+    public SimulationPlan Plan { get; }
 
     public VirtualTime Time { get; } = new();
 
@@ -52,10 +55,8 @@ internal sealed class SimulationWorld
     /// <summary>Gets the alerts of the processes that start from now on; null for none.</summary>
     public AlertHook? Alerts { get; set; }
 
-    /// <summary>While this is true, the nodes tell each other that they run 0.2.</summary>
-    public bool IsUpgrading { get; set; }
-
-    public long SnapshotLogBytes { get; }
+    /// <summary>The release that the nodes tell each other they run.</summary>
+    public ClusterVersion Release { get; set; } = ClusterVersions.Newest;
 
     public Membership Initial { get; }
 

@@ -25,6 +25,12 @@ internal sealed class TaskChronicle(TaskId id, int story)
 
     public TaskDefinition FirstDefinition { get; private set; } = new();
 
+    /// <summary>Whether it ever had the format @after.</summary>
+    public bool WasFollower { get; private set; }
+
+    /// <summary>The queues that it was ever in.</summary>
+    public HashSet<string> Queues { get; } = [];
+
     /// <summary>Where the log granted an attempt.</summary>
     public Dictionary<(long Run, int Attempt), (LogEvent By, OpenRun Run)> Grants { get; } = [];
 
@@ -38,6 +44,13 @@ internal sealed class TaskChronicle(TaskId id, int story)
     {
         if (Log.Count == 0)
             FirstDefinition = DefinitionOf(happened.After!);
+        if (happened is { Kind: LogKind.Create or LogKind.Update, After: { } defined })
+        {
+            var definition = DefinitionOf(defined);
+            WasFollower |= SeenTask.NameIn(definition.Format) is not null;
+            Queues.Add(definition.Queue);
+        }
+
         Log.Add(happened);
         foreach (var run in happened.Granted())
         {

@@ -6,7 +6,7 @@ namespace XCron.Daemon.Tests.Simulation;
 /// Clients that create tasks and later delete, pause, resume, update, run and query them; deletes race the due times,
 /// and creates under a name are repeated until their outcome is known.
 /// </summary>
-internal sealed class Workload(SimulationPlan plan, SimulationWorld world)
+internal sealed class Workload(SimulationPlan plan, SimulationWorld world, Nemesis nemesis)
 {
     private const int MostCreates = 8;
 
@@ -29,6 +29,17 @@ internal sealed class Workload(SimulationPlan plan, SimulationWorld world)
         var meddlings = plan.Tasks / 2;
         for (var i = 0; i < meddlings; i++)
             world.Agenda.After(Random.NextInt64(plan.LengthMs * 9 / 10), Meddle);
+        if (plan.HasSets)
+            BeginSets();
+    }
+
+    private void BeginSets()
+    {
+        var sets = new SetWorkload(plan, world, _client);
+        sets.Begin();
+        new ImportWorkload(plan, world, _client, sets, nemesis).Begin();
+        if (plan.MaxTaskMemoryBytes == MemoryWorkload.LimitBytes)
+            new MemoryWorkload(plan, world, _client, sets).Begin();
     }
 
     /// <summary>Asked for until it is there; from then on some tasks are in it.</summary>

@@ -1,0 +1,55 @@
+using XCron.Daemon.Tasks;
+using XCron.Daemon.Tasks.Store;
+using XCron.Daemon.Tests.Tasks;
+using XCron.Daemon.Tests.Upgrades;
+
+namespace XCron.Daemon.Tests.Simulation;
+
+/// <summary>What a look at the whole state of one node has found.</summary>
+/// <param name="AtMs">When it was taken.</param>
+/// <param name="Live">The memory of the state.</param>
+/// <param name="Recounted">The memory of a new state that has loaded its snapshot.</param>
+internal sealed record StateSample(long AtMs, MemoryFigures Live, MemoryFigures Recounted)
+{
+    /// <summary>What the snapshot has that the release of the cluster version would stop at.</summary>
+    public IReadOnlyList<string> UnknownFields { get; init; } = [];
+
+    public static StateSample Of(SchedulerState state, long atMs) =>
+        TakeAsync(state, atMs) is { IsCompleted: true } taken
+            ? taken.Result
+            : throw new InvalidOperationException("A snapshot in memory has nothing to wait for.");
+
+    private static async ValueTask<StateSample> TakeAsync(SchedulerState state, long atMs)
+    {
+        var snapshot = await StateFixture.SnapshotOf(state);
+        var loaded = new SchedulerState();
+        using var stream = new MemoryStream(snapshot);
+        await loaded.RestoreAsync(stream, CancellationToken.None);
+        return new StateSample(atMs, MemoryFigures.Of(state), MemoryFigures.Of(loaded))
+        {
+            UnknownFields = state.Version == ClusterVersions.Newest
+                ? []
+                : ReleasedFields.Of(state.Version).UnknownIn(snapshot),
+        };
+    }
+}
+
+/// <summary>The memory of the tasks of a state, beyond that of an empty state.</summary>
+/// <param name="CountedBytes">What the product counts, including what it reserves.</param>
+/// <param name="HeldBytes">The size of the pages, indexes and objects in the store.</param>
+internal sealed record MemoryFigures(long CountedBytes, long HeldBytes)
+{
+    private static readonly long EmptyBytes = StoreBytesOf(new SchedulerState());
+
+    /// <summary>This does not depend on how the tasks are spread over pages.</summary>
+    public long ReservedBytes => CountedBytes - HeldBytes;
+
+    public static MemoryFigures Of(SchedulerState state) => new(state.TaskBytes, StoreBytesOf(state) - EmptyBytes);
+
+    /// <summary>A freeze refers to the store. Other freezes keep old pages only while a snapshot is written.</summary>
+    private static long StoreBytesOf(SchedulerState state)
+    {
+        using var frozen = state.Freeze();
+        return HeapSize.Of(frozen, skipped: typeof(FrozenTasks[]));
+    }
+}

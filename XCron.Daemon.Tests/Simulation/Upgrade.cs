@@ -1,0 +1,43 @@
+using Google.Protobuf;
+using XCron.Daemon.Tasks;
+using XCron.Proto.Tasks;
+
+namespace XCron.Daemon.Tests.Simulation;
+
+/// <summary>Keeps a cluster at the version 0.3 for as long as its plan says.</summary>
+internal sealed class Upgrade(SimulationPlan plan, SimulationWorld world)
+{
+    private static readonly byte[] RaiseTo03 =
+        new TaskCommand { Raise = new RaiseVersion { Version = (uint)ClusterVersion.V03 } }.ToByteArray();
+
+    public void Begin()
+    {
+        if (plan.UpgradeMs == 0)
+            return;
+
+        world.Release = ClusterVersion.V03;
+        world.Agenda.After(1, Raise);
+        if (plan.UpgradeMs != SimulationPlan.Never)
+            world.Agenda.After(plan.UpgradeMs, () => world.Release = ClusterVersions.Newest);
+    }
+
+    /// <summary>At the end, every node has the version of the release that the members run.</summary>
+    public void RequireDone()
+    {
+        if (world.Machines.FirstOrDefault(machine => machine.Process!.State.Version != world.Release) is { } other)
+        {
+            throw new InvalidOperationException(
+                $"{other.Address} has the version {other.Process!.State.Version}; must have {world.Release}.");
+        }
+    }
+
+    /// <summary>This build only proposes the newest version, so the simulation does what a node of 0.3 did.</summary>
+    private void Raise()
+    {
+        if (world.Machines.Any(static machine => machine.Process?.State.Version >= ClusterVersion.V03))
+            return;
+        if (world.Machines.FirstOrDefault(static machine => machine.IsRunning)?.Process is { } process)
+            process.Context.Do(() => _ = process.Raft.ProposeAsync(RaiseTo03).AsTask());
+        world.Agenda.After(world.Timeouts.JobUnitMs, Raise);
+    }
+}
