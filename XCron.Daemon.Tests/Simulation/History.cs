@@ -32,7 +32,7 @@ internal sealed class History(VirtualTime time)
     public List<(ClientOperation Operation, SetFile File)> Applies { get; } = [];
 
     /// <summary>The imports of chains, each with the tasks that its file had before it was damaged.</summary>
-    public List<(ClientOperation Operation, ImportedTask[] Tasks)> Imports { get; } = [];
+    public List<(ClientOperation Operation, ImportedTask[] Tasks, bool IsWhole)> Imports { get; } = [];
 
     /// <summary>Of the narrow queue: from the answer to the pause until it is asked to go on.</summary>
     public List<(long FromMs, long ToMs)> QueuePauses { get; } = [];

@@ -113,16 +113,16 @@ internal sealed class ImportFile
         var (timeout, heartbeat) = (SimulatedWorkers.TimeoutUnits * unit, SimulatedWorkers.HeartbeatUnits * unit);
         var limits = Invariant($"\"timeout\":{timeout},\"heartbeat\":{heartbeat}");
         var state = !isAccepted ? Invariant($"\"due_time\":\"{now}\"") : Invariant($$"""
-            "run_sequence":1,"open_runs":[{"run_sequence":1,"scheduled_time":"{{now}}","attempt":1,"job":{
-            "secrets":"{{new string('a', 2 * ReportToken.SecretBytes)}}","accept_time":"{{now}}",{{limits}},
-            "queue":"{{JobQueue}}"} }]
+            "due_time":"{{now + SetTask.SeldomSeconds}}","run_sequence":1,"open_runs":[{
+            "run_sequence":1,"scheduled_time":"{{now}}","attempt":1,"job":{ {{limits}},"queue":"{{JobQueue}}",
+            "secrets":"{{new string('a', 2 * ReportToken.SecretBytes)}}","accept_time":"{{now}}"} }]
             """);
 
-        // A task of a set stays when it has finished, so a second import does not bring it back.
+        // A finished task can be removed, and a second import would bring it back. A periodic one stays.
         return JsonNode.Parse(Invariant($$"""
-            {"task_id":"{{NewId()}}",{{state}},"task":{"type":2,"format":"{{now}}","name":"{{Prefix}}job-{{number}}",
-            "set":"{{JobQueue}}","queue":"{{JobQueue}}","async":{ {{limits}} },"retry":{"max_attempts":2},"alert":false,
-            "callback":{"url":"http://{{SimulatedWorkers.Host}}.test/{{SetTask.Story}}",
+            {"task_id":"{{NewId()}}",{{state}},"task":{"type":1,"format":"{{SetTask.Seldom}}",
+            "name":"{{Prefix}}job-{{number}}","queue":"{{JobQueue}}","async":{ {{limits}} },"retry":{"max_attempts":2},
+            "alert":false,"callback":{"url":"http://{{SimulatedWorkers.Host}}.test/{{SetTask.Story}}",
             "body":["{{new string('x', 6000)}}"]} } }
             """))!;
     }

@@ -137,7 +137,7 @@ internal sealed class ImportWorkload(
     {
         var operation = Ask("import", text, next);
         if (operation is not null)
-            world.History.Imports.Add((operation, file.Tasks));
+            world.History.Imports.Add((operation, file.Tasks, IsWhole: text == file.Whole()));
         return operation;
     }
 

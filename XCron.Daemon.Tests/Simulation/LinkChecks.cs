@@ -37,8 +37,8 @@ internal sealed class LinkChecks(History history, Action<string> wrong)
                 Array.ForEach(created, task => CheckImported(census, task));
         }
 
-        foreach (var (import, tasks) in history.Imports)
-            CheckResponse(import, tasks);
+        foreach (var (import, tasks, isWhole) in history.Imports)
+            CheckResponse(import, tasks, isWhole);
         foreach (var list in history.Operations.Where(static asked => asked.Call == ImportWorkload.ListOrphans))
             CheckList(list);
     }
@@ -98,16 +98,18 @@ internal sealed class LinkChecks(History history, Action<string> wrong)
     /// <summary>A follower that was there may have been deleted since.</summary>
     private void CheckImported(Census census, SeenTask task)
     {
-        var (import, file) = history.Imports.Find(one => Array.Exists(one.Tasks, line => line.Id == task.Id));
+        var (import, file, _) = history.Imports.Find(one => Array.Exists(one.Tasks, line => line.Id == task.Id));
         if (import is null || history.CensusesDuring(import).First().Version < ClusterVersion.V04)
             return;
         if (Array.Find(file, line => line.After == task.Name && !_seen.Contains(line.Id)) is { } follower)
             wrong($"{task} was imported without its follower {follower.Name}: {census}");
     }
 
-    private void CheckResponse(ClientOperation import, ImportedTask[] tasks)
+    private void CheckResponse(ClientOperation import, ImportedTask[] tasks, bool isWhole)
     {
         Count(import.IsAcknowledged ? "imported" : import.IsInDoubt ? "imports in doubt" : "imports refused");
+        if (isWhole && import.Code is > ApiCode.Ok and < ApiCode.NoLeader)
+            wrong($"a file without a mistake was refused: {import}");
         var there = history.CensusesDuring(import).SelectMany(static census => census.Tasks, static (_, t) => t.Id);
         if (import.IsAcknowledged && tasks.ExceptBy(there, static task => task.Id).FirstOrDefault() is { } lost)
             wrong($"acknowledged, and {lost} is not there: {import}");

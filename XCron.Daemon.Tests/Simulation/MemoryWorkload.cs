@@ -45,7 +45,7 @@ internal sealed class MemoryWorkload(
         SetTask[] tasks =
         [
             .. Enumerable.Range(0, Random.Next(2) == 0 ? FewTasks : ManyTasks).Select(_ => new SetTask(
-                string.Create(CultureInfo.InvariantCulture, $"{prefix}{++_number}"), "@every 2000h", 0)
+                string.Create(CultureInfo.InvariantCulture, $"{prefix}{++_number}"), SetTask.Seldom, 0)
             {
                 KeepRuns = RunHistory.MaxKept,
             }),

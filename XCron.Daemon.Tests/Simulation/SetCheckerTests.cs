@@ -170,6 +170,15 @@ internal sealed class SetCheckerTests
         Assert.That(Judge(), Has.Exactly(1).Contains("is not there"));
     }
 
+    [TestCase(ApiCode.Conflict, 1)]
+    [TestCase(ApiCode.NoLeader, 0)]
+    public void A_whole_file_may_be_refused_only_for_a_fault_of_the_cluster(int code, int wrongs)
+    {
+        Import(code);
+
+        Assert.That(Judge(), Has.Count.EqualTo(wrongs).And.All.Contains("without a mistake"));
+    }
+
     [TestCase(false, """[{"name":"a/next"}]""", 0)]
     [TestCase(false, "[]", 1)]
     [TestCase(true, "[]", 0)]
@@ -203,7 +212,7 @@ internal sealed class SetCheckerTests
         });
 
     private void Import(int? code) => _history.Imports.Add(
-        (Asked("import", code), [new(First.Id, First.Name, null), new(Next.Id, Next.Name, First.Name)]));
+        (Asked("import", code), [new(First.Id, First.Name, null), new(Next.Id, Next.Name, First.Name)], true));
 
     private ClientOperation Asked(string call, int? code, string body = "")
     {

@@ -1,7 +1,6 @@
 using System.Text.Json;
 using XCron.Daemon.Api;
 using XCron.Daemon.Tasks;
-using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Tests.Simulation;
 
@@ -73,7 +72,7 @@ internal sealed class SetChecks(History history, Action<string> wrong)
             var isDone = Array.Exists(censuses, census => census.Find(task.Name) is not { } now || now.Id != task.Id
                 || change.Kind switch
                 {
-                    LogKind.Pause => now.IsPaused || now.Definition.Type == TaskType.OneShot,
+                    LogKind.Pause => now.IsPaused,
                     LogKind.Resume => !now.IsPaused,
                     _ => false,
                 });

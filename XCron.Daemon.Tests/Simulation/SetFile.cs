@@ -31,6 +31,11 @@ internal sealed record SetTask(string Name, string Format, int Edition)
     /// <summary>The story of all tasks of sets and of their copies, and of the requests about them.</summary>
     public const int Story = -1;
 
+    /// <summary>A schedule whose period is longer than any simulation.</summary>
+    public const string Seldom = "@every 2000h";
+
+    public const long SeldomSeconds = 2000 * 3600;
+
     private static readonly string[] Hosts = ["ok0", "flaky0", "ok1", "failing0", "ok1"];
 
     /// <summary>The last makes a task that the store keeps as objects.</summary>
