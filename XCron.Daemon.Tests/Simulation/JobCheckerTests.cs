@@ -141,6 +141,20 @@ internal sealed class JobCheckerTests
         Assert.That(Judge(endMs: 4000), Has.Exactly(wrongs).Contains("has 0 runs for 60000; must have 1"));
     }
 
+    [TestCase(ClusterVersion.V03, true, 1)]
+    [TestCase(ClusterVersion.V03, false, 0)]
+    [TestCase(ClusterVersion.V04, false, 1)]
+    public void A_delete_of_a_job_that_a_worker_may_have_is_found(ClusterVersion version, bool isAccepted, int wrongs)
+    {
+        var job = Accept(Create(1), out _);
+        if (!isAccepted)
+            _history.Log.RemoveAt(_history.Log.Count - 1);
+        var before = _history.Log[^1].After;
+        _history.Log.Add(new LogEvent(1020, LogKind.Delete, job.Id, before, null) { Version = version });
+
+        Assert.That(Judge(endMs: 2000), Has.Exactly(wrongs).Contains("deleted while a worker"));
+    }
+
     [Test]
     public void An_accepted_job_that_is_imported_into_a_full_queue_is_found()
     {

@@ -36,6 +36,7 @@ internal sealed class JobChecks(History history, FreeTimes quiet, SimulatedTimeo
             for (var i = 0; i < changes.Count; i++)
             {
                 CheckGrants(task, changes[i]);
+                CheckDelete(changes[i]);
                 CheckAcceptances(task, changes, i);
                 CheckExpiries(task, changes[i]);
                 CheckProgress(changes[i], i + 1 < changes.Count ? changes[i + 1].AtMs : history.EndMs);
@@ -62,6 +63,15 @@ internal sealed class JobChecks(History history, FreeTimes quiet, SimulatedTimeo
                 && happened.After!.Runs!.CountUnderWay() > 1)
                 wrong($"started beside another run, against overlap: {happened}");
         }
+    }
+
+    /// <summary>From 0.4 on, a claimed run counts too, because its request may have arrived.</summary>
+    private void CheckDelete(LogEvent happened)
+    {
+        if (happened.Kind == LogKind.Delete && (happened.Version >= ClusterVersion.V04
+            ? SlotsOf(happened.Before) > 0
+            : Array.Exists(RunsOf(happened.Before), IsAccepted)))
+            wrong($"deleted while a worker may have its job: {happened}");
     }
 
     /// <summary>

@@ -86,7 +86,9 @@ internal sealed class SimulatedWorkers(SimulationWorld world)
     /// <summary>Reports to the first node from this one on that runs, and returns its number.</summary>
     private int Report(Worker worker, int node, string status, int times)
     {
-        var body = $$"""{"token":"{{worker.Call.Token}}","status":{{status}}}""";
+        // A long message makes its task grow after it was accepted.
+        var message = worker.Call.Story == SetTask.Story ? $",\"message\":\"{new string('m', 1000)}\"" : "";
+        var body = $$"""{"token":"{{worker.Call.Token}}","status":{{status}}{{message}}}""";
         var machines = world.Machines;
         for (var last = node + machines.Count; node < last; node++)
         {
