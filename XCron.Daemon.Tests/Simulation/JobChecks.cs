@@ -21,7 +21,8 @@ internal sealed class JobChecks(History history, FreeTimes quiet, SimulatedTimeo
         var jobs = tasks.Where(static task => task.FirstDefinition.AsyncTimeoutMs != 0).ToArray();
         foreach (var import in history.Censuses.Where(static census => census.Cause == Cause.Import))
             _withoutImports.Take(import.AtMs - 1, import.AtMs);
-        foreach (var queued in jobs.GroupBy(static task => task.FirstDefinition.Queue).Where(static q => q.Key != ""))
+        foreach (var queued in jobs.Where(static task => task.FirstDefinition.Queue.Length > 0)
+            .GroupBy(static task => task.FirstDefinition.Queue))
         {
             _withFreeSlot[queued.Key] = CheckSlots([.. queued]);
             CheckWorkersAtOnce([.. queued], JobWorkload.Slots, "max_concurrent");
@@ -68,9 +69,9 @@ internal sealed class JobChecks(History history, FreeTimes quiet, SimulatedTimeo
     /// <summary>From 0.4 on, a claimed run counts too, because its request may have arrived.</summary>
     private void CheckDelete(LogEvent happened)
     {
-        if (happened.Kind == LogKind.Delete && (happened.Version >= ClusterVersion.V04
-            ? SlotsOf(happened.Before) > 0
-            : Array.Exists(RunsOf(happened.Before), IsAccepted)))
+        if (happened.Kind == LogKind.Delete && Array.Exists(RunsOf(happened.Before), run => IsAccepted(run)
+            || (happened.Version >= ClusterVersion.V04
+                && run is { IsWithWorker: true } or { State: RunState.Claimed, IsUnsent: false })))
             wrong($"deleted while a worker may have its job: {happened}");
     }
 

@@ -110,7 +110,8 @@ internal sealed class LinkChecks(History history, Action<string> wrong)
         Count(import.IsAcknowledged ? "imported" : import.IsInDoubt ? "imports in doubt" : "imports refused");
         if (isWhole && import.Code is > ApiCode.Ok and < ApiCode.NoLeader)
             wrong($"a file without a mistake was refused: {import}");
-        var there = history.CensusesDuring(import).SelectMany(static census => census.Tasks, static (_, t) => t.Id);
+        var there = history.CensusesDuring(import).SelectMany(static census => census.Tasks)
+            .Select(static task => task.Id);
         if (import.IsAcknowledged && tasks.ExceptBy(there, static task => task.Id).FirstOrDefault() is { } lost)
             wrong($"acknowledged, and {lost} is not there: {import}");
     }
