@@ -9,7 +9,8 @@ internal sealed class StateCheckerTests
 {
     private const long LimitBytes = 1_000_000;
 
-    private static readonly MemoryFigures Right = new(CountedBytes: 900_000, HeldBytes: 400_000);
+    private static readonly MemoryFigures Right =
+        new(CountedBytes: 900_000, ReservedBytes: 500_000, HeldBytes: 400_000);
 
     private readonly History _history = new(new VirtualTime());
     private readonly FreeTimes _quiet = new();
@@ -30,15 +31,15 @@ internal sealed class StateCheckerTests
     [Test]
     public void More_pages_than_after_a_recount_are_right_if_they_are_counted()
     {
-        _history.Samples.Add(new StateSample(1, new MemoryFigures(1_200_000, 700_000), Right));
+        _history.Samples.Add(new StateSample(1, new MemoryFigures(1_200_000, 500_000, 700_000), Right));
 
         Assert.That(Judge(), Is.Empty);
     }
 
     [Test]
-    public void Memory_that_is_not_counted_is_found()
+    public void Memory_that_only_the_reserve_for_later_runs_covers_is_found()
     {
-        var figures = new MemoryFigures(CountedBytes: 300_000, HeldBytes: 400_000);
+        var figures = Right with { HeldBytes = 500_000 };
         _history.Samples.Add(new StateSample(1, figures, figures));
 
         Assert.That(Judge(), Has.Exactly(1).Contains("more memory than is counted"));

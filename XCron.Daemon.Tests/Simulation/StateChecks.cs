@@ -8,18 +8,21 @@ namespace XCron.Daemon.Tests.Simulation;
 internal sealed class StateChecks(History history, FreeTimes quiet, Action<string> wrong)
 {
     /// <summary>The product counts a shard's pages and indexes, but not the objects around them.</summary>
-    public const long UncountedBytes = 256 * ShardId.Count;
+    private const long MaxUncountedBytes = 256 * ShardId.Count;
 
     /// <summary>Several requests can pass the check together, and nodes differ in their half-empty pages.</summary>
     private const double FarOver = 1.5;
+
+    /// <summary>Less can be a new page for a pause or a delete, which are never refused.</summary>
+    private const long MinGrowthBytes = 64 * 1024;
 
     public void Check(long limitBytes)
     {
         foreach (var sample in history.Samples)
         {
-            if (sample.Live.ReservedBytes < -UncountedBytes || sample.Recounted.ReservedBytes < -UncountedBytes)
+            if (Math.Max(sample.Live.UncountedBytes, sample.Recounted.UncountedBytes) > MaxUncountedBytes)
                 wrong($"tasks hold more memory than is counted: {sample}");
-            if (Math.Abs(sample.Live.ReservedBytes - sample.Recounted.ReservedBytes) > UncountedBytes)
+            if (Math.Abs(sample.Live.UncountedBytes - sample.Recounted.UncountedBytes) > MaxUncountedBytes)
                 wrong($"the counted memory differs from a recount: {sample}");
             if (sample.UnknownFields.Count > 0)
                 wrong($"an older release cannot read the snapshot at {sample.AtMs}: {sample.UnknownFields[0]}");
@@ -29,7 +32,7 @@ internal sealed class StateChecks(History history, FreeTimes quiet, Action<strin
         {
             // In a storm, a node can judge a request by an old state. Even then, the request alone must fit.
             var bytes = census.BytesAfter - (quiet.IsFree(census.AtMs, census.AtMs) ? 0 : census.BytesBefore);
-            if (bytes > limitBytes * FarOver && census.BytesAfter - census.BytesBefore > UncountedBytes)
+            if (bytes > limitBytes * FarOver && census.BytesAfter - census.BytesBefore > MinGrowthBytes)
             {
                 wrong($"{census} took the memory from {census.BytesBefore} to {census.BytesAfter} bytes; the limit is "
                     + $"{limitBytes}");

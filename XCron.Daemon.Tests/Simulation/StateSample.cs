@@ -35,16 +35,18 @@ internal sealed record StateSample(long AtMs, MemoryFigures Live, MemoryFigures 
 }
 
 /// <summary>The memory of the tasks of a state, beyond that of an empty state.</summary>
-/// <param name="CountedBytes">What the product counts, including what it reserves.</param>
+/// <param name="CountedBytes">What the product counts.</param>
+/// <param name="ReservedBytes">The part of it for later runs, which covers nothing that is there.</param>
 /// <param name="HeldBytes">The size of the pages, indexes and objects in the store.</param>
-internal sealed record MemoryFigures(long CountedBytes, long HeldBytes)
+internal sealed record MemoryFigures(long CountedBytes, long ReservedBytes, long HeldBytes)
 {
     private static readonly long EmptyBytes = StoreBytesOf(new SchedulerState());
 
-    /// <summary>This does not depend on how the tasks are spread over pages.</summary>
-    public long ReservedBytes => CountedBytes - HeldBytes;
+    /// <summary>This hardly depends on how the tasks are spread over pages.</summary>
+    public long UncountedBytes => HeldBytes + ReservedBytes - CountedBytes;
 
-    public static MemoryFigures Of(SchedulerState state) => new(state.TaskBytes, StoreBytesOf(state) - EmptyBytes);
+    public static MemoryFigures Of(SchedulerState state) =>
+        new(state.TaskBytes, Census.RecordsOf(state).Sum(TaskGrowth.Of), StoreBytesOf(state) - EmptyBytes);
 
     /// <summary>A freeze refers to the store. Other freezes keep old pages only while a snapshot is written.</summary>
     private static long StoreBytesOf(SchedulerState state)
