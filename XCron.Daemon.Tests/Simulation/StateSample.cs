@@ -19,7 +19,7 @@ internal sealed record StateSample(long AtMs, MemoryFigures Live, MemoryFigures 
             ? taken.Result
             : throw new InvalidOperationException("A snapshot in memory has nothing to wait for.");
 
-    private static async ValueTask<StateSample> TakeAsync(SchedulerState state, long atMs)
+    private static async Task<StateSample> TakeAsync(SchedulerState state, long atMs)
     {
         var snapshot = await StateFixture.SnapshotOf(state);
         var loaded = new SchedulerState();
