@@ -14,12 +14,15 @@ internal sealed record StateSample(long AtMs, MemoryFigures Live, MemoryFigures 
     /// <summary>What the snapshot has that the release of the cluster version would stop at.</summary>
     public IReadOnlyList<string> UnknownFields { get; init; } = [];
 
-    public static StateSample Of(SchedulerState state, long atMs) =>
-        TakeAsync(state, atMs) is { IsCompleted: true } taken
-            ? taken.Result
-            : throw new InvalidOperationException("A snapshot in memory has nothing to wait for.");
+    public static StateSample Of(SchedulerState state, long atMs)
+    {
+        var taken = TakeAsync(state, atMs);
+        if (taken.IsCompleted)
+            return taken.Result;
+        throw new InvalidOperationException("A snapshot in memory has nothing to wait for.");
+    }
 
-    private static async Task<StateSample> TakeAsync(SchedulerState state, long atMs)
+    private static async ValueTask<StateSample> TakeAsync(SchedulerState state, long atMs)
     {
         var snapshot = await StateFixture.SnapshotOf(state);
         var loaded = new SchedulerState();
