@@ -46,7 +46,7 @@ internal static class TaskWarnings
 
     private static string? AmbiguousFormat(ReadOnlySpan<byte> definition) =>
         EncodedDefinition.TypeOf(definition) == TaskType.Periodic
-            ? ScheduleParser.FindAmbiguity(EncodedDefinition.TermsOf(definition).Format)?.Warning
+            ? ScheduleParser.FindAmbiguity(EncodedDefinition.FormatOf(definition))?.Warning
             : null;
 }
 

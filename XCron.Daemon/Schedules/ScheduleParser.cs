@@ -42,7 +42,7 @@ internal static class ScheduleParser
             return ParseMacro(rest, zone, startUnixMs);
         return WrapperOf(rest) is { } wrapper
             ? ParseWrapped(wrapper, rest, zone, startUnixMs)
-            : ParseBare(WordsOf(rest), prefix, zone, startUnixMs);
+            : ParseBare(BareExpression.Of(rest, prefix), zone, startUnixMs);
     }
 
     /// <summary>Returns the meanings of an expression that other schedulers read differently; otherwise null.</summary>
@@ -50,7 +50,9 @@ internal static class ScheduleParser
     {
         var rest = expression.AsSpan().Trim(Spaces);
         var prefix = TakeZonePrefix(ref rest);
-        return expression.Length > LongestExpression ? null : Ambiguity.Of(WordsOf(rest), prefix);
+        return expression.Length > LongestExpression || rest is ['@', ..]
+            ? null
+            : BareExpression.Of(rest, prefix).Ambiguity;
     }
 
     /// <summary>Returns whether the expression begins with a time zone.</summary>
@@ -98,6 +100,9 @@ internal static class ScheduleParser
             timezone, $"timezone {Quote(timezone)} is not known on this machine; must be an IANA time zone{hint}.");
     }
 
+    public static string[] WordsOf(ReadOnlySpan<char> text) =>
+        text.ToString().Split(Spaces, StringSplitOptions.RemoveEmptyEntries);
+
     private static bool TryTakeMacro(string expression, string macro, out ReadOnlySpan<char> rest)
     {
         rest = expression.AsSpan().Trim(Spaces);
@@ -128,7 +133,7 @@ internal static class ScheduleParser
         if (FieldsOfMacro(lower) is not { } fields)
             return Refuse($"has the unknown macro {Quote(macro)}; must be one of {Macros}");
         return rest.IsEmpty
-            ? ParseBare(WordsOf(fields), "", zone, startUnixMs)
+            ? ParseBare(BareExpression.Of(fields, ""), zone, startUnixMs)
             : Refuse($"has {Quote(rest)} after {macro}; must be only the macro");
     }
 
@@ -177,14 +182,14 @@ internal static class ScheduleParser
             : refusal!;
     }
 
-    private static ScheduleParse ParseBare(string[] words, ReadOnlySpan<char> prefix, Zone zone, long startUnixMs)
+    private static ScheduleParse ParseBare(BareExpression expression, Zone zone, long startUnixMs)
     {
-        var line = CrontabLine.Read(words, Dialect.Cron, out var refusal);
-        if (line?.HasNewSyntax != false && Ambiguity.Of(words, prefix) is { Verdict: Verdict.Refused } ambiguity)
+        var (line, refusal) = (expression.Line, expression.Refusal);
+        if (line?.HasNewSyntax != false && expression.Ambiguity is { Verdict: Verdict.Refused } ambiguity)
             return refusal is NeverFires ? new NeverFires(ambiguity.Message) : ambiguity.Refusal;
         if (line is not null)
             return ScheduleOf(line, zone, startUnixMs);
-        return HasCommand(words)
+        return HasCommand(expression.Words)
             ? Refuse("has a command after its five fields; leave it out, and let callback.url start the work")
             : refusal!;
     }
@@ -222,7 +227,4 @@ internal static class ScheduleParser
         rest = rest[word.Length..].TrimStart(Spaces);
         return word;
     }
-
-    private static string[] WordsOf(ReadOnlySpan<char> text) =>
-        text.ToString().Split(Spaces, StringSplitOptions.RemoveEmptyEntries);
 }

@@ -65,6 +65,9 @@ internal static class EncodedDefinition
     /// <inheritdoc cref="NameOf"/>
     public static ReadOnlySpan<byte> Utf8NameOf(ReadOnlySpan<byte> definition) => Bytes(definition, DefinitionTag.Name);
 
+    public static string FormatOf(ReadOnlySpan<byte> definition) =>
+        Encoding.UTF8.GetString(Bytes(definition, DefinitionTag.Format));
+
     /// <summary>Returns the title; empty if the task has none.</summary>
     public static string TitleOf(ReadOnlySpan<byte> definition) =>
         Encoding.UTF8.GetString(Bytes(definition, DefinitionTag.Title));
@@ -98,6 +101,26 @@ internal static class EncodedDefinition
     /// <summary>How many runs the task remembers.</summary>
     public static int KeptRunsOf(ReadOnlySpan<byte> definition) =>
         Number(definition, DefinitionTag.KeepRuns) is > 0 and var kept ? kept : RunHistory.Kept;
+
+    /// <summary>In one pass, because every create and every change of a periodic task asks.</summary>
+    public static (int KeptRuns, bool IsAsync, bool HasSet) SizeTermsOf(ReadOnlySpan<byte> definition)
+    {
+        var terms = (KeptRuns: RunHistory.Kept, IsAsync: false, HasSet: false);
+        for (var reader = new WireReader(definition); !reader.AtEnd;)
+        {
+            var tag = reader.ReadTag();
+            if (tag == DefinitionTag.KeepRuns)
+                terms.KeptRuns = (int)reader.ReadVarint() is > 0 and var kept ? kept : RunHistory.Kept;
+            else if (tag == DefinitionTag.AsyncTimeoutMs)
+                terms.IsAsync = reader.ReadVarint() != 0;
+            else if (tag == DefinitionTag.Set)
+                terms.HasSet = !reader.ReadBytes().IsEmpty;
+            else
+                reader.Skip(tag);
+        }
+
+        return terms;
+    }
 
     /// <summary>Null unless the format is @after.</summary>
     public static AfterSchedule? AfterOf(ReadOnlySpan<byte> definition) =>

@@ -174,9 +174,10 @@ internal sealed class TaskValidator(ApiServices services, CalendarTable? calenda
         var parse = ScheduleParser.Parse(task.Text(TaskFields.Format), timezone, startMs);
         if (parse is not ScheduleParse.Parsed parsed)
             return Refusal(parse);
-        if (task.Has(TaskFields.Timezone) && parsed.Timezone != timezone)
+        if (!task.Has(TaskFields.Timezone))
+            task.Set(TaskFields.Timezone, Encoding.UTF8.GetBytes(parsed.Timezone));
+        else if (parsed.Timezone != timezone)
             return TwoZones(timezone, parsed.Timezone);
-        task.Set(TaskFields.Timezone, Encoding.UTF8.GetBytes(parsed.Timezone));
         if (TaskCalendar.Check(in task, parsed.Schedule, out var terms) is { } wrong)
             return wrong;
         if (parsed.Schedule is AfterSchedule)

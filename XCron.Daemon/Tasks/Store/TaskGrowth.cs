@@ -79,12 +79,13 @@ internal static class TaskGrowth
             return 0;
 
         // Twice the size, because a task that changes often has old frames that are not removed yet.
-        var run = EarlierRun + (EncodedDefinition.IsAsync(definition) ? Token : 0) + (isFollower ? AfterRun : 0);
-        var room = EncodedDefinition.KeptRunsOf(definition) - 1;
+        var (keptRuns, isAsync, hasSet) = EncodedDefinition.SizeTermsOf(definition);
+        var run = EarlierRun + (isAsync ? Token : 0) + (isFollower ? AfterRun : 0);
+        var room = keptRuns - 1;
         var usedBytes = Math.Min(earlierBytes, Math.Min(earlierRuns, room) * run);
 
         // A follower cannot refuse the runs of its predecessor. While they wait, they leave the history as it is.
         return Math.Max(2 * ((room * run) - usedBytes), isFollower ? FollowerRules.MaxWaiting * WaitingRun : 0)
-            + (EncodedDefinition.SetOf(definition).IsEmpty ? 0 : TableEntry);
+            + (hasSet ? TableEntry : 0);
     }
 }
