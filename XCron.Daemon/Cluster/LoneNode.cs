@@ -22,6 +22,13 @@ internal sealed class LoneNode(
 {
     private readonly TaskCompletionSource _leaving = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
+    /// <summary>The other configured hosts. A list of peer_hosts without this node is about other nodes.</summary>
+    private readonly string[] _others =
+    [
+        .. (identity.PeerHosts.Contains(identity.Address) ? identity.PeerHosts : options.Join)
+            .Where(host => host != identity.Address),
+    ];
+
     // Written by the loop, read by requests and by other nodes.
     private volatile bool _hasReplayed;
     private volatile bool _hasStayed = mark.IsSet;
@@ -37,7 +44,7 @@ internal sealed class LoneNode(
         : Standing.AloneWithData;
 
     /// <summary>Whether this node does not know yet that its cluster is the one to remain.</summary>
-    public bool IsUndecided => Standing != Standing.NotAlone && Others.Any();
+    public bool IsUndecided => _others.Length > 0 && Standing != Standing.NotAlone;
 
     /// <summary>Why this node is undecided, or null if it is not.</summary>
     public string? WhyUndecided => !IsUndecided ? null : _decision switch
@@ -47,11 +54,6 @@ internal sealed class LoneNode(
             + "form one cluster. To keep it alone, remove [peer] peer_hosts and join",
         _ => "this node first started alone, and is forming one cluster with the other nodes",
     };
-
-    /// <summary>The other configured hosts. A list of peer_hosts without this node is about other nodes.</summary>
-    private IEnumerable<string> Others =>
-        (identity.PeerHosts.Contains(identity.Address) ? identity.PeerHosts : options.Join)
-        .Where(host => host != identity.Address);
 
     /// <summary>Ends when this node is not alone any more, or leaves.</summary>
     public async Task RunAsync(CancellationToken stopping)
@@ -81,7 +83,7 @@ internal sealed class LoneNode(
         if (!_hasReplayed || !IsUndecided)
             return;
 
-        var others = await Task.WhenAll(Others.Select(async host =>
+        var others = await Task.WhenAll(_others.Select(async host =>
             (host, await dialer.TryProbeAsync(host, raft.Self, options, time, stopping))));
         var before = WhyUndecided;
         _decision = LoneDecision.Decide(identity.Reply(), others, mayForm: options.Join.Count == 0);

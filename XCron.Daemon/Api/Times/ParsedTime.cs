@@ -24,6 +24,8 @@ internal readonly record struct ParsedTime
     /// <summary>The error if a time zone is unknown, or null.</summary>
     public ApiError? ZoneError { get; private init; }
 
+    public static ParsedTime Of(TimeForm form, long unixMs) => new() { Form = form, UnixMs = unixMs };
+
     public static ParsedTime Of(TimeForm form, decimal unixMs) =>
         new() { Form = form, UnixMs = (long)decimal.Floor(unixMs), IsRounded = !decimal.IsInteger(unixMs) };
 

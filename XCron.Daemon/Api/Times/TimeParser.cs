@@ -24,10 +24,14 @@ internal static class TimeParser
         text = text[Ascii.Trim(text)];
         if (text.Length is 0 or > MaxBytes)
             return default;
-        if (char.IsAsciiDigit((char)text[0]) && char.IsAsciiDigit((char)text[^1])
-            && Utf8Parser.TryParse(text, out decimal seconds, out var consumed) && consumed == text.Length)
+        if (char.IsAsciiDigit((char)text[0]) && char.IsAsciiDigit((char)text[^1]))
         {
-            return OfUnix(seconds);
+            // Most creates have whole seconds, and decimal numbers are slow.
+            if (Utf8Parser.TryParse(text, out long whole, out var consumed) && consumed == text.Length
+                && whole <= UnixTime.LastDueMs / MsPerSecond)
+                return ParsedTime.Of(TimeForm.Unix, whole * MsPerSecond);
+            if (Utf8Parser.TryParse(text, out decimal seconds, out consumed) && consumed == text.Length)
+                return OfUnix(seconds);
         }
 
         if (DurationParser.TryParse(text, out var delayMs))
