@@ -88,8 +88,7 @@ internal sealed class CreateTaskEndpoint(ApiServices services, TaskValidator val
     private static Task AnswerAsync(HttpContext context, Guid requestId, CreateOutcome created) => created switch
     {
         { Error: { } error } => Answer.ErrorAsync(context, requestId, error),
-        { Warnings: null or [], IsExisting: false, IsReplaced: false } =>
-            Answer.CreatedAsync(context, requestId, created.Task),
+        { IsPlain: true } => Answer.CreatedAsync(context, requestId, created.Task),
         _ => Answer.DataAsync(context, requestId, new CreateResponse
         {
             TaskId = created.Task.ToString(),
@@ -137,20 +136,18 @@ internal sealed class CreateTasksEndpoint(ApiServices services, TaskValidator va
 
     public async ValueTask HandleAsync(HttpContext context, Guid requestId)
     {
-        var settled = new List<CreateOutcome?>();
-        var late = new List<(int Place, LateCreate Create)>();
-        var replacing = new List<ReplacingCreate>();
+        var batch = new Batch();
         byte[]? command;
         ApiError? error;
         using var memory = new MemoryReservation(services);
         using (var body = await RequestBody.ReadAsync(context.Request, services.MaxRequestBytes))
         {
             error = body.Error ?? QueryParameters.ReadNone(context.Request.QueryString);
-            command = error is null ? Encode(body.Json, memory, settled, late, replacing, out error) : null;
+            command = error is null ? Encode(body.Json, memory, batch, out error) : null;
         }
 
-        if (error is null && late.Count > 0)
-            await SettleAsync(settled, late, context.RequestAborted);
+        if (error is null && batch.Late.Count > 0)
+            await SettleAsync(batch, context.RequestAborted);
 
         CreateOutcome[] created = [];
         if (command is not null)
@@ -172,17 +169,17 @@ internal sealed class CreateTasksEndpoint(ApiServices services, TaskValidator va
             return;
         }
 
-        var outcomes = Merge(settled, created);
-        await _replacement.ReplaceAsync(replacing, outcomes, AuditNotes.Of(context));
-        await Answer.DataAsync(context, requestId, ResponseOf(outcomes));
+        var outcomes = batch.Merge(created);
+        await _replacement.ReplaceAsync(batch.Replacing, outcomes, AuditNotes.Of(context));
+        await Answer.DataAsync(context, requestId, (object?)PlainResponseOf(outcomes) ?? ResponseOf(outcomes));
     }
 
-    private async Task SettleAsync(
-        List<CreateOutcome?> settled, List<(int Place, LateCreate Create)> late, CancellationToken cancellationToken)
+    private async Task SettleAsync(Batch batch, CancellationToken cancellationToken)
     {
+        var late = batch.Late;
         var found = await _repeated.FindAsync([.. late.Select(static one => one.Create)], cancellationToken);
         for (var position = 0; position < late.Count; position++)
-            settled[late[position].Place] = found[position];
+            batch.Settled[late[position].Place] = found[position];
     }
 
     /// <summary>
@@ -190,17 +187,9 @@ internal sealed class CreateTasksEndpoint(ApiServices services, TaskValidator va
     /// </summary>
     /// <param name="body">The request.</param>
     /// <param name="memory">Receives the memory of the tasks in the command.</param>
-    /// <param name="settled">Receives the outcome of each task, or null for tasks in the command.</param>
-    /// <param name="late">Receives the tasks that are too late and may already exist.</param>
-    /// <param name="replacing">Receives the tasks with if_exists = replace.</param>
+    /// <param name="batch">Receives what else is known about the tasks.</param>
     /// <param name="error">The error of the whole request, or null.</param>
-    private byte[]? Encode(
-        ReadOnlyMemory<byte> body,
-        MemoryReservation memory,
-        List<CreateOutcome?> settled,
-        List<(int Place, LateCreate Create)> late,
-        List<ReplacingCreate> replacing,
-        out ApiError? error)
+    private byte[]? Encode(ReadOnlyMemory<byte> body, MemoryReservation memory, Batch batch, out ApiError? error)
     {
         var tasks = _buffers.Get();
         try
@@ -209,7 +198,7 @@ internal sealed class CreateTasksEndpoint(ApiServices services, TaskValidator va
             json.OpenDocument();
             var seen = 0u;
             while (json.NextField(Fields, ref seen) == Tasks && json.Array(Fields, Tasks))
-                EncodeEach(ref json, tasks, memory, settled, late, replacing);
+                EncodeEach(ref json, tasks, memory, batch);
             error = json.Finish(Fields, seen);
             return error is null && tasks.WrittenCount > 0
                 ? CreateCommandEncoder.EncodeBatch(tasks.WrittenSpan)
@@ -222,18 +211,13 @@ internal sealed class CreateTasksEndpoint(ApiServices services, TaskValidator va
         }
     }
 
-    private void EncodeEach(
-        ref StrictJson json,
-        ArrayBufferWriter<byte> tasks,
-        MemoryReservation memory,
-        List<CreateOutcome?> settled,
-        List<(int Place, LateCreate Create)> late,
-        List<ReplacingCreate> replacing)
+    private void EncodeEach(ref StrictJson json, ArrayBufferWriter<byte> tasks, MemoryReservation memory, Batch batch)
     {
         var nowMs = services.Time.GetUtcNow().ToUnixTimeMilliseconds();
         while (json.NextElement())
         {
-            if (settled.Count == MaxTasks)
+            var place = batch.Count++;
+            if (place == MaxTasks)
             {
                 json.Fail(ApiError.BadRequest($"tasks has too many elements; must be {Fields.Expected(Tasks)}"));
                 return;
@@ -245,12 +229,13 @@ internal sealed class CreateTasksEndpoint(ApiServices services, TaskValidator va
             var isRead = json.Object(Elements, 0) && TaskJson.Read(ref json, ref task);
             var error = isRead ? validator.CompleteNew(ref task, nowMs) ?? memory.Refusal() : json.Error;
             if (isRead && TaskReplacement.IsAsked(in task))
-                replacing.Add(new(settled.Count, task.Text(TaskFields.Name), atStart.SkipValue().ToArray()));
+                batch.Replacing.Add(new(place, task.Text(TaskFields.Name), atStart.SkipValue().ToArray()));
             else if (error is { MayBeRepeatedCreate: true })
-                late.Add((settled.Count, new LateCreate(atStart.SkipValue().ToArray(), error)));
-            settled.Add(error is null ? null : CreateOutcome.Of(error));
+                batch.Late.Add((place, new LateCreate(atStart.SkipValue().ToArray(), error)));
             if (error is null)
                 memory.Hold(TaskGrowth.WithTask(CreateCommandEncoder.Append(tasks, in task, nowMs)));
+            else
+                batch.Settled.Add(place, CreateOutcome.Of(error));
             if (isRead)
                 continue;
             json = atStart;
@@ -258,14 +243,27 @@ internal sealed class CreateTasksEndpoint(ApiServices services, TaskValidator va
         }
     }
 
-    /// <summary>Adds the outcomes of the tasks in the command to those that were already known.</summary>
-    private static CreateOutcome[] Merge(List<CreateOutcome?> settled, CreateOutcome[] created)
+    /// <summary>
+    /// A <see cref="CreateManyResponse"/> with only ids, or null if there is more to say. Written without the
+    /// serializer, which takes a seventh of the time of a create.
+    /// </summary>
+    private static RawJson? PlainResponseOf(CreateOutcome[] outcomes)
     {
-        var outcomes = new CreateOutcome[settled.Count];
-        var next = 0;
-        for (var task = 0; task < outcomes.Length; task++)
-            outcomes[task] = settled[task] ?? created[next++];
-        return outcomes;
+        const int MaxResultBytes = 48;
+        if (outcomes.Length == 0 || !Array.TrueForAll(outcomes, static outcome => outcome.IsPlain))
+            return null;
+        var json = new ArrayBufferWriter<byte>(MaxResultBytes * (outcomes.Length + 1));
+        foreach (var outcome in outcomes)
+        {
+            json.Write(json.WrittenCount == 0 ? "{\"results\":["u8 : ","u8);
+            json.Write("{\"code\":0,\"task_id\":\""u8);
+            outcome.Task.Value.TryFormat(json.GetSpan(), out var digits);
+            json.Advance(digits);
+            json.Write("\"}"u8);
+        }
+
+        json.Write("]}"u8);
+        return new RawJson(json.WrittenMemory);
     }
 
     private static CreateManyResponse ResponseOf(CreateOutcome[] outcomes)
@@ -291,5 +289,32 @@ internal sealed class CreateTasksEndpoint(ApiServices services, TaskValidator va
             }),
             Warnings = warnings.ToArray(),
         };
+    }
+
+    /// <summary>The tasks of one request, each by its place in it.</summary>
+    private sealed class Batch
+    {
+        public int Count { get; set; }
+
+        /// <summary>The outcomes of the tasks that are not in the command.</summary>
+        public Dictionary<int, CreateOutcome> Settled { get; } = [];
+
+        /// <summary>The tasks that are too late and may already exist.</summary>
+        public List<(int Place, LateCreate Create)> Late { get; } = [];
+
+        /// <summary>The tasks with if_exists = replace.</summary>
+        public List<ReplacingCreate> Replacing { get; } = [];
+
+        /// <summary>Returns all outcomes, given those of the tasks in the command.</summary>
+        public CreateOutcome[] Merge(CreateOutcome[] created)
+        {
+            if (Settled.Count == 0)
+                return created;
+            var outcomes = new CreateOutcome[Count];
+            var next = 0;
+            for (var place = 0; place < outcomes.Length; place++)
+                outcomes[place] = Settled.TryGetValue(place, out var settled) ? settled : created[next++];
+            return outcomes;
+        }
     }
 }

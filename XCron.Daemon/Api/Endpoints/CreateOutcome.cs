@@ -12,6 +12,9 @@ internal readonly record struct CreateOutcome(TaskId Task, bool IsExisting, ApiE
         "The task with this name has already finished, so nothing will run. For another run, call runTask, use another "
         + "name, or send a new time with \"if_exists\": \"replace\".";
 
+    /// <summary>Whether the task was created, and its id is all that there is to say.</summary>
+    public bool IsPlain => this is { Error: null, Warnings: null or [], IsExisting: false, IsReplaced: false };
+
     /// <summary>Those of the task, or null if there is no task.</summary>
     public string[]? Warnings { get; init; }
 
