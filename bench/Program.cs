@@ -14,6 +14,8 @@ switch (args)
         break;
     case ["burst", .. var options]:
         return await BurstProfile.RunAsync(options);
+    case ["creates", .. var options]:
+        return await CreatesProfile.RunAsync(options);
     case ["scale", .. var options]:
         return await ScaleProfile.RunAsync(options);
     case ["queues", .. var options]:

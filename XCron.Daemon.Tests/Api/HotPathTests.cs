@@ -1,6 +1,8 @@
 using System.Text;
+using System.Text.Json;
 using XCron.Daemon.Api.Definitions;
 using XCron.Daemon.Api.Endpoints;
+using XCron.Daemon.Api.Responses;
 
 namespace XCron.Daemon.Tests.Api;
 
@@ -8,6 +10,9 @@ internal sealed class HotPathTests
 {
     /// <summary>What an array of bytes has beside its bytes, rounded up.</summary>
     private const int ArrayOverheadBytes = 32;
+
+    private const int BatchTasks = 1000;
+    private const int Batches = 5;
 
     [TestCase("""{"type":2,"format":"1800000100","callback":{"url":"http://127.0.0.1:9000/cb","body":{"a":[1,2]}}}""")]
     [TestCase("""{"type":1,"format":"1800000100","callback":{"url":"http://127.0.0.1:9000/cb"}}""")]
@@ -28,5 +33,49 @@ internal sealed class HotPathTests
         var perRound = (GC.GetAllocatedBytesForCurrentThread() - before) / Rounds;
 
         Assert.That(perRound, Is.AtMost(commandBytes + ArrayOverheadBytes), $"for a command of {commandBytes} bytes");
+    }
+
+    /// <summary>The whole call, from its JSON through the state to the response.</summary>
+    [TestCase("""  "type":2,"format":"1900000000"  """, 800)]
+    [TestCase("""  "type":1,"format":"0 0 9 * * 1-5","timezone":"Asia/Shanghai"  """, 1300)]
+    public async Task A_create_in_a_batch_keeps_its_budget_of_allocations(string schedule, int budgetBytes)
+    {
+        var host = new ApiHost(state: ApiHost.NewState());
+        var perTask = long.MaxValue;
+
+        // The first call fills caches and pools, and some calls pay for a new page of the store.
+        for (var round = 0; round < Batches; round++)
+        {
+            var context = ApiHost.Request("POST", "/xcron/createTasks", BatchOf(schedule));
+            var before = GC.GetAllocatedBytesForCurrentThread();
+            var call = host.Endpoints.HandleAsync(context);
+            perTask = Math.Min(perTask, (GC.GetAllocatedBytesForCurrentThread() - before) / BatchTasks);
+            Assert.That(call.IsCompletedSuccessfully, "other threads are not counted");
+            Assert.That((await ApiHost.ReadAsync(context)).Text, Does.Not.Contain("message"));
+        }
+
+        Assert.That(perTask, Is.AtMost(budgetBytes));
+    }
+
+    [Test]
+    public async Task A_batch_with_only_ids_is_answered_as_the_serializer_would_answer_it([Values(1, 3)] int tasks)
+    {
+        var host = new ApiHost(state: ApiHost.NewState());
+
+        var answer = await host.PostAsync("/xcron/createTasks", BatchOf("""  "type":2,"format":"+1h"  """, tasks));
+
+        var expected = new CreateManyResponse
+        {
+            Results = Enumerable.Range(1001, tasks).Select(id => new CreateResult { Code = 0, TaskId = $"{id}" }),
+        };
+        Assert.That(
+            answer.Data.GetRawText(),
+            Is.EqualTo(JsonSerializer.Serialize(expected, ResponseJson.ContractOf(typeof(CreateManyResponse)))));
+    }
+
+    private static string BatchOf(string schedule, int tasks = BatchTasks)
+    {
+        var task = $$"""{{{schedule}},"callback":{"url":"http://a.test/cancel","body":{"order":1234567} } }""";
+        return $$"""{"tasks":[{{string.Join(',', Enumerable.Repeat(task, tasks))}}]}""";
     }
 }

@@ -1,0 +1,51 @@
+using System.Globalization;
+
+namespace XCron.Daemon.Tests.EndToEnd;
+
+/// <summary>A real process counts its allocations, with those of the log and of the HTTP client.</summary>
+[Category("EndToEnd")]
+[Category("Slow")]
+internal sealed class RunAllocationTests : DaemonFixture
+{
+    private const int BatchTasks = 1000;
+    private const int Runs = 5 * BatchTasks;
+
+    /// <summary>A third more than a debug build needs, because the sizes of the batches depend on the load.</summary>
+    private const int BudgetBytes = 14_000;
+
+    [TestCase("""  "type":2,"format":"+1s"  """)]
+    [TestCase("""  "type":1,"format":"* * * * * *","timezone":"Asia/Shanghai","max_runs":1  """)]
+    public async Task A_run_keeps_its_budget_of_allocations(string schedule)
+    {
+        var node = await Daemons.StartOneAsync();
+        await node.PostAsync("/xcron/setQueue", """{"name":"q","paused":true}""");
+        var task = $$"""{{{schedule}},"queue":"q","callback":{"url":"{{Receiver.Url}}"} }""";
+        var batch = $$"""{"tasks":[{{string.Join(',', Enumerable.Repeat(task, BatchTasks))}}]}""";
+        for (var created = 0; created < Runs; created += BatchTasks)
+            await node.PostAsync("/xcron/createTasks", batch);
+        var before = await AllocatedAsync(node, after: await AllocatedAsync(node, after: 0));
+
+        await node.PostAsync("/xcron/setQueue", """{"name":"q","paused":false}""");
+        await Receiver.WaitForAsync(Runs);
+
+        var after = await AllocatedAsync(node, after: await AllocatedAsync(node, after: 0));
+        Assert.That((after - before) / Runs, Is.AtMost(BudgetBytes));
+    }
+
+    /// <summary>The node caches its metrics. A figure that is higher than an earlier one is from after that.</summary>
+    private static async Task<double> AllocatedAsync(DaemonProcess node, double after)
+    {
+        using var client = new HttpClient();
+        var bytes = 0.0;
+        await Eventually.HoldsAsync(
+            async () =>
+            {
+                var metrics = await client.GetStringAsync(new Uri($"http://127.0.0.1:{node.Ports.Monitor}/metrics"));
+                var line = metrics.Split('\n')
+                    .Single(static line => line.StartsWith("dotnet_gc_heap_total_allocated", StringComparison.Ordinal));
+                return (bytes = double.Parse(line.Split(' ')[1], CultureInfo.InvariantCulture)) > after;
+            },
+            () => node.Output);
+        return bytes;
+    }
+}
