@@ -108,7 +108,8 @@ internal sealed class EndToEndTests
         Assert.That(
             () => Client.ScheduleAfterAsync("order/2", TimeSpan.FromHours(1), "/jobs/pay", new Order("2", 99)),
             Throws.TypeOf<XCronException>()
-                .With.Property("Code").EqualTo(1040).And.Message.Contains($"name belongs to task {first}"));
+                .With.Property("Code").EqualTo(1040).And.Property("Reason").EqualTo("name_taken")
+                .And.Message.Contains($"name belongs to task {first}"));
     }
 
     [Test]
@@ -343,6 +344,34 @@ internal sealed class EndToEndTests
             return unknown.Any(body.Contains) ? """{"code":1000,"message":"unknown field"}"""
                 : request.RequestUri!.AbsolutePath == "/xcron/createTask" ? """{"code":1040,"message":"taken"}"""
                 : """{"code":0,"data":{"task_id":"7"}}""";
+        }
+    }
+
+    [TestCase("upgrade_pending", 1)]
+    [TestCase(null, 2)]
+    public async Task A_schedule_that_needs_the_upgrade_fails_with_that_error(string? reason, int expectedCalls)
+    {
+        var calls = 0;
+        var services = new ServiceCollection();
+        services.AddSingleton<IConfiguration>(new ConfigurationBuilder().Build());
+        services.AddXCron(static options => options.Servers = ["http://mixed.test"])
+            .ConfigurePrimaryHttpMessageHandler(() => new PlayedServer((request, _) => RespondAsync(request)));
+        await using var provider = services.BuildServiceProvider();
+        var client = provider.GetRequiredService<XCronClient>();
+
+        var error = Assert.CatchAsync<XCronException>(
+            () => client.ScheduleCronAsync("new", "@delay 10s", "http://shop.test/"));
+
+        Assert.That((error!.Code, error.Reason, calls), Is.EqualTo(((int?)1040, reason, expectedCalls)));
+        Assert.That(error.Message, Does.StartWith("needs xcron"));
+
+        Task<string> RespondAsync(HttpRequestMessage request)
+        {
+            calls++;
+            var field = reason is null ? "" : $"\"reason\":\"{reason}\",";
+            return Task.FromResult(request.RequestUri!.AbsolutePath == "/xcron/createTask"
+                ? $$"""{"code":1040,{{field}}"message":"needs xcron 0.4 on every node"}"""
+                : """{"code":1030,"message":"there is no task"}""");
         }
     }
 

@@ -12,6 +12,7 @@ internal sealed class Servers(IHttpClientFactory clients, XCronOptions options, 
     public const int BadRequest = 1000;
     public const int NotFound = 1030;
     public const int Conflict = 1040;
+    public const string NameTaken = "name_taken";
 
     private const int Overloaded = 1051;
 
@@ -146,7 +147,12 @@ internal sealed class Servers(IHttpClientFactory clients, XCronOptions options, 
             if (code == 0)
                 return json.RootElement.GetProperty("data").Clone();
             var message = json.RootElement.GetProperty("message").GetString();
-            throw new XCronException($"{message} (code {code} from {url})") { Code = code, IsPassing = isPassing };
+            throw new XCronException($"{message} (code {code} from {url})")
+            {
+                Code = code,
+                Reason = json.RootElement.TryGetProperty("reason", out var reason) ? reason.GetString() : null,
+                IsPassing = isPassing,
+            };
         }
         catch (Exception foreign) when (foreign is JsonException or KeyNotFoundException or InvalidOperationException)
         {

@@ -98,9 +98,19 @@ public sealed class XCronClient
         {
             return await CreateAsync((JsonObject)task.DeepClone(), isRepeatable: true, cancellationToken);
         }
-        catch (XCronException taken) when (taken.Code == Servers.Conflict && options?.Replace != true)
+        catch (XCronException refusal) when (
+            refusal is { Code: Servers.Conflict, Reason: Servers.NameTaken or null } && options?.Replace != true)
         {
-            return await UpdateAsync(task, cancellationToken);
+            try
+            {
+                return await UpdateAsync(task, cancellationToken);
+            }
+            catch (XCronException missing) when (missing.Code == Servers.NotFound && refusal.Reason is null)
+            {
+                // A server older than 0.4 gives no reason. The name is free, so the create had another conflict.
+            }
+
+            throw;
         }
     }
 
@@ -287,6 +297,12 @@ public sealed class XCronException : Exception
     /// The error code of the server, such as 1040 if a different task has the name. Null if no server responded.
     /// </summary>
     public int? Code { get; internal init; }
+
+    /// <summary>
+    /// The error as a stable word, such as <c>name_taken</c> or <c>upgrade_pending</c>; docs/errors.md lists them. Null
+    /// if no server responded, or if the server is older than 0.4.
+    /// </summary>
+    public string? Reason { get; internal init; }
 
     /// <summary>Another server, or the same one a little later, may give a different result.</summary>
     internal bool IsPassing { get; init; }

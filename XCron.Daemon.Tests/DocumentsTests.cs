@@ -66,6 +66,18 @@ internal sealed partial class DocumentsTests
         Assert.That(missing, Is.Empty);
     }
 
+    [TestCase("docs/errors.md")]
+    [TestCase("docs/zh/api.md")]
+    public void The_table_of_reasons_has_exactly_those_of_the_code(string document)
+    {
+        var listed = Regex.Matches(Read(document), @"^\| `([a-z_]+)` \| (1\d{3}|\*) \|", RegexOptions.Multiline)
+            .Select(static row => $"{row.Groups[2]} {row.Groups[1]}");
+
+        var known = ApiReason.ByCode.SelectMany(static code => code.Value.Select(reason => $"{code.Key} {reason}"));
+
+        Assert.That(listed, Is.EqualTo(known.Append($"* {ApiReason.LinesRejected}")));
+    }
+
     [TestCase("README.md")]
     [TestCase("README_CN.md")]
     public void Every_call_of_the_API_is_in_the_table_of_calls(string document)

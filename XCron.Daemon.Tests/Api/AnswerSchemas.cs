@@ -32,6 +32,8 @@ internal static class AnswerSchemas
         Assert.That(Differences(answer.Envelope, schema, "answer"), Is.Empty, $"{path}: {answer.Text}");
         if (answer.Status == 200)
             Assert.That(ReadAndWritten(path, answer.Text), Is.EqualTo(answer.Text));
+        else if (path != ApiCalls.Import.Path || answer.Reason != ApiReason.LinesRejected)
+            Assert.That(ApiReason.ByCode[answer.Code], Does.Contain(answer.Reason), $"{path}: {answer.Text}");
     }
 
     /// <summary>Reads the answer into the record of its call, as a client does, and writes that record.</summary>

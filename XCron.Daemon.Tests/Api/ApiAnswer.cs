@@ -9,6 +9,8 @@ internal sealed record ApiAnswer(int Status, IReadOnlyDictionary<string, string>
 
     public int Code => Envelope.GetProperty("code").GetInt32();
 
+    public string Reason => Envelope.GetProperty("reason").GetString()!;
+
     public string Message => Envelope.GetProperty("message").GetString()!;
 
     public JsonElement Data => Envelope.GetProperty("data");

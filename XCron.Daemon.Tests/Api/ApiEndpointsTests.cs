@@ -175,17 +175,17 @@ internal sealed class ApiEndpointsTests
 
     private static IEnumerable<object[]> Endings() =>
     [
-        [Rejected(RejectReason.NoLeader), 1050, 503, "nothing was written"],
-        [Rejected(RejectReason.Stopping), 1050, 503, "nothing was written"],
-        [Rejected(RejectReason.Overloaded), 1051, 429, "nothing was written"],
-        [Rejected(RejectReason.DiskFull), 1052, 503, "disk is full"],
-        [Rejected(RejectReason.TooLarge), 1041, 413, "nothing was written"],
-        [new ProposeOutcome.Unknown(), 1050, 503, "outcome is unknown"],
+        [Rejected(RejectReason.NoLeader), 1050, 503, "not_written", "nothing was written"],
+        [Rejected(RejectReason.Stopping), 1050, 503, "not_written", "nothing was written"],
+        [Rejected(RejectReason.Overloaded), 1051, 429, "overloaded", "nothing was written"],
+        [Rejected(RejectReason.DiskFull), 1052, 503, "disk_full", "disk is full"],
+        [Rejected(RejectReason.TooLarge), 1041, 413, "too_large", "nothing was written"],
+        [new ProposeOutcome.Unknown(), 1050, 503, "outcome_unknown", "outcome is unknown"],
     ];
 
     [TestCaseSource(nameof(Endings))]
     public async Task A_write_that_was_not_applied_has_its_code(
-        ProposeOutcome ending, int code, int status, string inMessage)
+        ProposeOutcome ending, int code, int status, string reason, string inMessage)
     {
         _host.Replica.Ending = ending;
 
@@ -200,6 +200,7 @@ internal sealed class ApiEndpointsTests
         {
             Assert.That(answers.Select(answer => answer.Code), Is.All.EqualTo(code));
             Assert.That(answers.Select(answer => answer.Status), Is.All.EqualTo(status));
+            Assert.That(answers.Select(answer => answer.Reason), Is.All.EqualTo(reason));
             Assert.That(answers.Select(answer => answer.Message), Is.All.Contains(inMessage));
         }
     }

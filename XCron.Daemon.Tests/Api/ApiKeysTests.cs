@@ -128,7 +128,7 @@ internal sealed class ApiKeysTests
 
         await new ApiHost(audit: told).PostAsync("/xcron/createTask", """{"callback":{"headers":"Bearer s3cret"}}""");
 
-        Assert.That(told.Single(), Does.EndWith("\"code\":1000}").And.Not.Contain("s3cret"));
+        Assert.That(told.Single(), Does.EndWith(""":1000,"reason":"invalid_request"}""").And.Not.Contain("s3cret"));
     }
 
     [Test]
@@ -140,7 +140,7 @@ internal sealed class ApiKeysTests
 
         await host.PostAsync("/xcron/deleteTask", """{"name":"settle"}""");
 
-        Assert.That(told.Single(), Does.EndWith("\"code\":1050} for task settle"));
+        Assert.That(told.Single(), Does.EndWith("\"code\":1050,\"reason\":\"outcome_unknown\"} for task settle"));
     }
 
     [Test]

@@ -46,16 +46,18 @@ internal sealed class MemberEndpointTests
     {
         MemberAnswer[] answers =
             [new MemberAnswer.Refused("it is not a member"), new MemberAnswer.NoLeader(), new MemberAnswer.Unknown()];
-        var said = new List<(int, int)>();
+        var said = new List<(int, int, string)>();
         foreach (var given in answers)
         {
             var answer = await SendAsync(
                 EndpointsThat((_, _) => given),
                 ApiHost.Request("POST", "/xcron/removePeer", """{"host":"10.0.0.1:8899"}"""));
-            said.Add((answer.Status, answer.Code));
+            said.Add((answer.Status, answer.Code, answer.Reason));
         }
 
-        Assert.That(said, Is.EqualTo([(409, 1040), (503, 1050), (503, 1050)]));
+        Assert.That(
+            said,
+            Is.EqualTo([(409, 1040, "conflict"), (503, 1050, "outcome_unknown"), (503, 1050, "outcome_unknown")]));
     }
 
     private static async Task<ApiAnswer> SendAsync(ApiEndpoints endpoints, DefaultHttpContext context)

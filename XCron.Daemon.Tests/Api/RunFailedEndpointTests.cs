@@ -86,16 +86,17 @@ internal sealed class RunFailedEndpointTests
         Assert.That(answer.Text, Does.Contain("must be an array with at least one run_id"));
     }
 
-    [Test]
-    public async Task A_call_that_fails_halfway_says_how_many_runs_it_has_started()
+    [TestCase(RejectReason.DiskFull, 1052, "disk_full")]
+    [TestCase(RejectReason.NoLeader, 1050, "partly_written")]
+    public async Task A_call_that_fails_halfway_says_how_many_runs_it_has_started(
+        RejectReason ending, int code, string reason)
     {
         await FailAsync("a", "http://a.test/x", "pay", times: 3);
-        _host.Replica.EndingAfter =
-            (_host.Replica.Proposed.Count + 2, new ProposeOutcome.Rejected(RejectReason.DiskFull));
+        _host.Replica.EndingAfter = (_host.Replica.Proposed.Count + 2, new ProposeOutcome.Rejected(ending));
 
         var answer = await _host.PostAsync(Call, """{"queue":"pay"}""");
 
-        Assert.That(answer.Code, Is.EqualTo(1052));
+        Assert.That((answer.Code, answer.Reason), Is.EqualTo((code, reason)));
         Assert.That(answer.Text, Does.Contain("2 runs were started"));
     }
 

@@ -48,6 +48,8 @@ internal sealed class ApiClientTests
 
     [TestCase("down", false)]
     [TestCase("leaderless", false)]
+    [TestCase("reworded", false)]
+    [TestCase("old-leaderless", false)]
     [TestCase("unconfirmed", true)]
     [TestCase("dying", true)]
     [TestCase("proxy", true)]
@@ -64,6 +66,7 @@ internal sealed class ApiClientTests
     }
 
     [TestCase("unconfirmed")]
+    [TestCase("old-unconfirmed")]
     [TestCase("dying")]
     [TestCase("proxy")]
     public async Task A_change_that_may_have_been_made_is_not_sent_again(string node)
@@ -79,6 +82,18 @@ internal sealed class ApiClientTests
         Assert.That(error!.Exit, Is.EqualTo(ExitCode.Unavailable));
         Assert.That(error.Message, Does.Contain("the outcome is unknown"));
         Assert.That(_asked, Is.EqualTo(new[] { node, node }));
+    }
+
+    [Test]
+    public void A_change_that_was_partly_written_is_not_sent_again_whatever_the_message_says()
+    {
+        using var api = Connect("halfway", "well");
+
+        var error = Assert.CatchAsync<ApiException>(
+            () => api.SendAsync<RawJson>(ApiRequest.Post("runFailed", new JsonObject(), isRepeatable: false)));
+
+        Assert.That(error!.Envelope.Reason, Is.EqualTo("partly_written"));
+        Assert.That(_asked.Single(), Is.EqualTo("halfway"));
     }
 
     [Test]
@@ -234,6 +249,16 @@ internal sealed class ApiClientTests
                 break;
             case "unconfirmed":
                 await Answer.ErrorAsync(context, id, WriteOutcome.Of(new ProposeOutcome.Unknown())!);
+                break;
+            case "reworded":
+                await Answer.ErrorAsync(context, id, WriteOutcome.OfBarrier with { Message = "other words" });
+                break;
+            case "halfway":
+                await Answer.ErrorAsync(context, id, WriteOutcome.OfBarrier.AfterEarlierWrites());
+                break;
+            case "old-leaderless" or "old-unconfirmed":
+                var message = path[1] == "old-leaderless" ? "nothing was written" : "the outcome is unknown";
+                await context.Response.WriteAsJsonAsync(new { uuid = id, code = 1050, message });
                 break;
             case "proxy":
                 context.Response.StatusCode = StatusCodes.Status502BadGateway;

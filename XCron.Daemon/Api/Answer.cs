@@ -18,7 +18,7 @@ internal static class Answer
     {
         if (error.Code == ApiCode.NoKey)
             context.Response.Headers.WWWAuthenticate = "Bearer";
-        return WriteAsync(context, httpStatus, new() { Uuid = requestId, Code = error.Code, Message = error.Message });
+        return WriteAsync(context, httpStatus, EnvelopeOf(requestId, error, data: null));
     }
 
     /// <summary>Success.</summary>
@@ -32,9 +32,8 @@ internal static class Answer
     /// <exception cref="InsufficientMemoryException">It is a GET, and clients use all their memory.</exception>
     public static Task DataAsync(HttpContext context, Guid requestId, object data, ApiError? error = null)
     {
-        var code = error?.Code ?? ApiCode.Ok;
-        var envelope = new Envelope { Uuid = requestId, Code = code, Message = error?.Message, Data = data };
-        return WriteAsync(context, ApiCode.HttpStatus(code), envelope);
+        var envelope = EnvelopeOf(requestId, error, data);
+        return WriteAsync(context, ApiCode.HttpStatus(envelope.Code), envelope);
     }
 
     /// <summary>
@@ -86,6 +85,15 @@ internal static class Answer
         context.Response.BodyWriter.Write(": open\n\n"u8);
         await context.Response.BodyWriter.FlushAsync(context.RequestAborted);
     }
+
+    private static Envelope EnvelopeOf(Guid requestId, ApiError? error, object? data) => new()
+    {
+        Uuid = requestId,
+        Code = error?.Code ?? ApiCode.Ok,
+        Reason = error?.Reason,
+        Message = error?.Message,
+        Data = data,
+    };
 
     private static int Put(Span<byte> json, int position, ReadOnlySpan<byte> text)
     {

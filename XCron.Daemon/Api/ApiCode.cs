@@ -72,8 +72,11 @@ internal static class ApiCode
 /// <summary>Why a request, or one task of a batch, was refused.</summary>
 /// <param name="Code">One of <see cref="ApiCode"/>.</param>
 /// <param name="Message">Names the wrong field and what is allowed.</param>
-internal sealed record ApiError(int Code, string Message)
+/// <param name="StatedReason">One of <see cref="ApiReason"/>, or null for the default of the code.</param>
+internal sealed record ApiError(int Code, string Message, string? StatedReason = null)
 {
+    public string Reason => StatedReason ?? ApiReason.ByCode[Code][0];
+
     /// <summary>Rejected for a reason that an accepted create did not have, and it may repeat one.</summary>
     public bool MayBeRepeatedCreate { get; init; }
 
@@ -86,4 +89,8 @@ internal sealed record ApiError(int Code, string Message)
         OutsidePrefixException outside => outside.Error,
         _ => null,
     };
+
+    /// <summary>This error of one write, as the error of a call whose earlier writes have changed something.</summary>
+    public ApiError AfterEarlierWrites() =>
+        Reason == ApiReason.NotWritten ? this with { StatedReason = ApiReason.PartlyWritten } : this;
 }

@@ -23,7 +23,8 @@ internal sealed class ApiEndpoints
     private static readonly ApiError NoTime = new(
         ApiCode.NoLeader,
         "this node has not caught up with a majority that confirms its clock since it started (its /readyz says "
-        + "why); nothing was written, try again");
+        + "why); nothing was written, try again",
+        ApiReason.NotWritten);
 
     private readonly ApiServices _services;
     private readonly Dictionary<string, Route> _routes;
@@ -191,7 +192,9 @@ internal sealed class ApiEndpoints
     {
         context.Response.Headers.Allow = allowed;
         var error = new ApiError(
-            ApiCode.NoSuchPath, $"the method is {context.Request.Method}; for this path it must be {allowed}");
+            ApiCode.NoSuchPath,
+            $"the method is {context.Request.Method}; for this path it must be {allowed}",
+            ApiReason.MethodNotAllowed);
         return Answer.ErrorAsync(context, requestId, error, StatusCodes.Status405MethodNotAllowed);
     }
 

@@ -73,7 +73,7 @@ internal sealed partial class AuditTrail(ApiKeys keys, ILogger logger)
         return Message().Replace(response, "");
     }
 
-    /// <summary>An error message quotes the wrong value, which can be a secret. The log gets only the code.</summary>
+    /// <summary>An error message quotes the wrong value, which can be a secret. So the log does not get it.</summary>
     [GeneratedRegex(""","message":"(?:[^"\\]|\\.)*["]""")]
     private static partial Regex Message();
 }

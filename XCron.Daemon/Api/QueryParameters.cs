@@ -133,7 +133,8 @@ internal static class ReadConsistency
     private static readonly ApiError NoBarrier = new(
         ApiCode.NoLeader,
         "no leader or no majority responded within request_timeout; with consistency=stale the node answers from its "
-        + "own memory");
+        + "own memory",
+        ApiReason.NotWritten);
 
     /// <summary>Waits until this node can answer. Returns the error if it cannot, or null.</summary>
     public static async ValueTask<ApiError?> AwaitAsync(

@@ -28,5 +28,7 @@ internal static class UpgradeCheck
         };
 
     public static ApiError ErrorOf(string what, string obstacle) => new(
-        ApiCode.Conflict, $"{what} needs xcron {ClusterVersions.Newest.Name()} on every node, but {obstacle}");
+        ApiCode.Conflict,
+        $"{what} needs xcron {ClusterVersions.Newest.Name()} on every node, but {obstacle}",
+        ApiReason.UpgradePending);
 }

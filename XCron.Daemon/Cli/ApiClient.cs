@@ -160,9 +160,10 @@ internal sealed class ApiClient(
         };
     }
 
-    /// <summary>Code 1050 has two meanings. docs/errors.md promises that the message tells them apart.</summary>
-    private static bool SaysThatNothingWasWritten(ApiException error) =>
-        error.Message.Contains("nothing was written", StringComparison.OrdinalIgnoreCase);
+    /// <summary>A node older than 0.4 gives no reason, and says it only in its message.</summary>
+    private static bool SaysThatNothingWasWritten(ApiException error) => error.Envelope.Reason is { } reason
+        ? reason == ApiReason.NotWritten
+        : error.Message.Contains("nothing was written", StringComparison.OrdinalIgnoreCase);
 
     private static HttpRequestException NotOfXCron(HttpResponseMessage response) =>
         new($"the response is not from xcron (HTTP {(int)response.StatusCode})");

@@ -225,7 +225,7 @@ internal sealed class Scheduler : IAsyncDisposable
 
     /// <summary>Not 1040, which tells the client of a create that the task exists.</summary>
     private ApiError? RefuseGrowth(long moreBytes) => _lone.WhyUndecided is { } why
-        ? new ApiError(ApiCode.NoLeader, $"{why}. Nothing was written")
+        ? new ApiError(ApiCode.NoLeader, $"{why}. Nothing was written", ApiReason.NotWritten)
         : _memory.Refusal(moreBytes);
 
     /// <summary>How many other voters are running and are not stopping.</summary>

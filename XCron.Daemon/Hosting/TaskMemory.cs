@@ -57,7 +57,8 @@ internal sealed class TaskMemory(
             ApiCode.Overloaded,
             $"tasks {(used < limit.Bytes ? $"would use {used + moreBytes}" : $"use {used}")} bytes of memory; must be "
             + $"below {limit.Bytes}, the max_task_memory_bytes of {limit.Member}. Nothing was written; delete tasks, "
-            + "or give that node more memory")
+            + "or give that node more memory",
+            ApiReason.MemoryFull)
         {
             MayBeRepeatedCreate = true,
         };

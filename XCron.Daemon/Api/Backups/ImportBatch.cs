@@ -105,24 +105,29 @@ internal sealed class ImportBatch(ApiServices services, IImportTarget target, Im
     {
         ResultCode.IdTaken => new(
             ApiCode.Conflict,
-            $"task_id {item.Task.TaskId} belongs to a task with different content; an import does not overwrite tasks"),
+            $"task_id {item.Task.TaskId} belongs to a task with different content; an import does not overwrite tasks",
+            ApiReason.IdTaken),
         ResultCode.NameTaken when item.Task is { } task => new(
             ApiCode.Conflict,
-            $"name \"{EncodedDefinition.NameOf(task.Definition.Span)}\" belongs to another task; must be free"),
+            $"name \"{EncodedDefinition.NameOf(task.Definition.Span)}\" belongs to another task; must be free",
+            ApiReason.NameTaken),
         ResultCode.NameTaken when item.Calendar is { } calendar => new(
             ApiCode.Conflict,
-            $"the calendar \"{calendar.Name}\" exists with other dates; an import does not overwrite calendars"),
+            $"the calendar \"{calendar.Name}\" exists with other dates; an import does not overwrite calendars",
+            ApiReason.NameTaken),
         ResultCode.NoSuchCalendar => CalendarAnswer.Missing(item.Task.Definition.Span),
         ResultCode.TooManyCalendars => CalendarAnswer.TooMany,
         ResultCode.NameTaken => new(
             ApiCode.Conflict,
-            $"the queue \"{item.Queue.Name}\" exists with other settings; an import does not overwrite queues"),
+            $"the queue \"{item.Queue.Name}\" exists with other settings; an import does not overwrite queues",
+            ApiReason.NameTaken),
         ResultCode.NoSuchQueue => ApiError.BadRequest(
             $"task.queue is \"{Encoding.UTF8.GetString(EncodedDefinition.QueueOf(item.Task.Definition.Span))}\", which "
             + "does not exist; create it with setQueue first"),
         ResultCode.TooManyQueues => new(
             ApiCode.Conflict,
-            $"the queue \"{item.Queue.Name}\" does not fit: there are already {QueueTable.Most}, which is the limit"),
+            $"the queue \"{item.Queue.Name}\" does not fit: there are already {QueueTable.Most}, which is the limit",
+            ApiReason.LimitReached),
         ResultCode.NoPredecessor or ResultCode.Cycle or ResultCode.TooManyFollowers =>
             ChainRefusal.OfDefinition(code, item.Task.Definition.Span)!,
         ResultCode.FollowerMissing => new(

@@ -25,7 +25,7 @@ internal sealed class ImportReport(bool isDryRun)
     /// <summary>The error of the whole import, or null.</summary>
     public ApiError? Error => (_stop, _cutAfter) switch
     {
-        ({ } stop, _) => stop.Error with
+        ({ } stop, _) => (HasWritten ? stop.Error.AfterEarlierWrites() : stop.Error) with
         {
             Message = $"the import {(isDryRun ? "would stop" : "stopped")} at line {stop.Line}: "
                 + $"{OfTheRest(stop.Error.Message)}; {Written}; you can repeat the import",
@@ -34,6 +34,7 @@ internal sealed class ImportReport(bool isDryRun)
             $"the backup is cut off after line {line}: its last line is missing; {Written}; import the whole file"),
         _ when _failed > 0 => _errors.Values[0] with
         {
+            StatedReason = ApiReason.LinesRejected,
             Message = $"{_failed} of {_lines} lines were rejected; the first is line {_errors.Keys[0].Line}: "
                 + $"{_errors.Values[0].Message}; see data for the others",
         },
@@ -41,6 +42,8 @@ internal sealed class ImportReport(bool isDryRun)
     };
 
     private (long Created, long Unchanged) Tasks => _counts.GetValueOrDefault(TaskLineKind.Instance);
+
+    private bool HasWritten => !isDryRun && _counts.Values.Any(static count => count.Created > 0);
 
     private string Written => isDryRun
         ? $"before that, {Tasks.Created} tasks would be created, {Tasks.Unchanged} unchanged and {_failed} refused"
@@ -86,8 +89,13 @@ internal sealed class ImportReport(bool isDryRun)
         Unchanged = Tasks.Unchanged,
         Finished = _finished,
         Failed = _failed,
-        Errors = _errors.Select(static error =>
-            new RejectedLine { Line = error.Key.Line, Code = error.Value.Code, Message = error.Value.Message }),
+        Errors = _errors.Select(static error => new RejectedLine
+        {
+            Line = error.Key.Line,
+            Code = error.Value.Code,
+            Reason = error.Value.Reason,
+            Message = error.Value.Message,
+        }),
         Others = BackupFormat.Kinds.Where(IsOther).Select(CountsOf).ToArray() is [_, ..] others ? others : null,
         Warnings = _lines == 0 && !HasStopped ? [Empty] : [.. _fileWarnings, .. _taskWarnings.ToArray()],
     };

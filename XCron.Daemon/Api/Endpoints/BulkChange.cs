@@ -17,12 +17,15 @@ internal sealed class BulkChange(ApiServices services, TaskFilter filter, BulkAc
     /// <summary>What a task of the list needs, here and in the response.</summary>
     private const int ListedBytes = 64;
 
-    private const string Edited = "the task was edited, paused or resumed after it was shown, so it was left alone";
-
     private static readonly long MaxListed = Math.Min(1_000_000, ClientMemory.Most / ListedBytes);
 
     private static readonly ApiError TooMany = new(
         ApiCode.TooLarge, $"this node lists at most {MaxListed} tasks, and more match; use narrower filters");
+
+    private static readonly ApiError Edited = new(
+        ApiCode.Conflict,
+        "the task was edited, paused or resumed after it was shown, so it was left alone",
+        ApiReason.ConcurrentChange);
 
     private readonly List<BulkStep> _steps = [];
     private readonly List<ListedTask> _listed = [];
@@ -52,7 +55,7 @@ internal sealed class BulkChange(ApiServices services, TaskFilter filter, BulkAc
         var error = await ChangeAsync(Matches()) ?? await ChangeAsync(Predecessors());
         if (action == BulkAction.Delete && !isDryRun && (error is null || _changed > 0))
             await services.AwaitRecalls(CancellationToken.None);
-        return error is null || isDryRun || _changed == 0 ? error : error with
+        return error is null || isDryRun || _changed == 0 ? error : error.AfterEarlierWrites() with
         {
             Message = $"{_changed} tasks were changed; repeat the call for the others. It stopped at: {error.Message}",
         };
@@ -192,9 +195,9 @@ internal sealed class BulkChange(ApiServices services, TaskFilter filter, BulkAc
         {
             if (++_refused > MaxShown)
                 return;
-            var why = ChainRefusal.OfTask(code, new TaskKey(id, null), services.Tasks)?.Message
-                ?? (services.Tasks.Find(id) is { } task && IsEdited(task) ? Edited : ChangeRefusal.Restless.Message);
-            _refusedTasks.Add(Shown() with { Message = why });
+            var why = ChainRefusal.OfTask(code, new TaskKey(id, null), services.Tasks)
+                ?? (services.Tasks.Find(id) is { } task && IsEdited(task) ? Edited : ChangeRefusal.Restless);
+            _refusedTasks.Add(Shown() with { Reason = why.Reason, Message = why.Message });
         }
         else
         {

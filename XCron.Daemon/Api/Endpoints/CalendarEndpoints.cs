@@ -62,11 +62,13 @@ internal sealed class DeleteCalendarEndpoint(ApiServices services) : IApiEndpoin
     private ApiError? Refusal(long code, string name) => code switch
     {
         ResultCode.Ok => null,
-        ResultCode.NoSuchCalendar => new ApiError(ApiCode.NoSuchTask, $"there is no calendar named {Shown.Text(name)}"),
+        ResultCode.NoSuchCalendar => new ApiError(
+            ApiCode.NoSuchTask, $"there is no calendar named {Shown.Text(name)}", ApiReason.CalendarNotFound),
         ResultCode.CalendarInUse => new ApiError(
             ApiCode.Conflict,
             $"the calendar \"{name}\" still has {services.Tasks.Calendars.CountTasks(name)} tasks, including finished "
-            + $"ones; change or delete them first, see listTasks?calendar={name}"),
+            + $"ones; change or delete them first, see listTasks?calendar={name}",
+            ApiReason.InUse),
         _ => throw new InvalidDataException($"The state machine answered the delete of a calendar with code {code}."),
     };
 }
@@ -101,7 +103,8 @@ internal static class CalendarAnswer
 
     public static ApiError TooMany { get; } = new(
         ApiCode.Conflict,
-        $"there are already {CalendarTable.MaxCalendars} calendars, which is the limit; delete one first");
+        $"there are already {CalendarTable.MaxCalendars} calendars, which is the limit; delete one first",
+        ApiReason.LimitReached);
 
     public static CalendarResponse Of(CalendarMessage calendar, ApiServices services)
     {

@@ -20,10 +20,14 @@ internal sealed class CancelRunEndpoint(ApiServices services) : IApiEndpoint
         ]);
 
     private static readonly ApiError UnknownRun = new(
-        ApiCode.NoSuchTask, "the task has no run with this id, or has forgotten it; nothing was changed");
+        ApiCode.NoSuchTask,
+        "the task has no run with this id, or has forgotten it; nothing was changed",
+        ApiReason.RunNotFound);
 
     private static readonly ApiError RunIsOver = new(
-        ApiCode.Conflict, "this run has already ended, so it cannot be cancelled; listRuns shows its result");
+        ApiCode.Conflict,
+        "this run has already ended, so it cannot be cancelled; listRuns shows its result",
+        ApiReason.RunEnded);
 
     public string Method => HttpMethods.Post;
 

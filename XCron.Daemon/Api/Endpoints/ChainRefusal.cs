@@ -24,7 +24,8 @@ internal static class ChainRefusal
                 + "cycle"),
             ResultCode.TooManyFollowers => new ApiError(
                 ApiCode.Conflict,
-                $"{Shown.Text(after.Name)} already has {ChainLinks.MaxFollowers} followers, which is the limit"),
+                $"{Shown.Text(after.Name)} already has {ChainLinks.MaxFollowers} followers, which is the limit",
+                ApiReason.LimitReached),
             _ => null,
         };
 
@@ -34,11 +35,13 @@ internal static class ChainRefusal
         ResultCode.HasFollowers => new ApiError(
             ApiCode.Conflict,
             $"other tasks run after this one, so it cannot be deleted or renamed: {FollowersOf(key, tasks)}; delete "
-            + "them or change their format first"),
+            + "them or change their format first",
+            ApiReason.HasFollowers),
         ResultCode.JobAtWork => new ApiError(
             ApiCode.Conflict,
             $"a worker has {RunOf(key, tasks)} or may have it, so the task cannot be deleted; wait for its report or "
-            + "call cancelRun. A second cancelRun ends the run without waiting for the worker"),
+            + "call cancelRun. A second cancelRun ends the run without waiting for the worker",
+            ApiReason.RunInProgress),
         _ => null,
     };
 

@@ -88,13 +88,17 @@ internal sealed class MemberEndpoint(ApiServices services, MemberAction action) 
     public static readonly FieldTable Fields =
         new("", [new("host", FieldType.Text, ExpectedHost) { IsRequired = true, Doc = "The node's address." }]);
 
+    // A leader may have made the change before its connection broke, and a removal may have drained its node.
     private static readonly ApiError NoLeader = new(
-        ApiCode.NoLeader, "no leader responded within request_timeout; nothing was changed, try again");
+        ApiCode.NoLeader,
+        "no leader responded within request_timeout; nothing was changed, try again",
+        ApiReason.OutcomeUnknown);
 
     private static readonly ApiError Unknown = new(
         ApiCode.NoLeader,
         "the leader has not confirmed the change; the outcome is unknown. GET /xcron/cluster shows the "
-        + "result, and you can safely repeat the call");
+        + "result, and you can safely repeat the call",
+        ApiReason.OutcomeUnknown);
 
     public string Method => HttpMethods.Post;
 

@@ -280,6 +280,7 @@ internal sealed class CreateTasksEndpoint(ApiServices services, TaskValidator va
             Results = outcomes.Select(static outcome => new CreateResult
             {
                 Code = outcome.Error?.Code ?? ApiCode.Ok,
+                Reason = outcome.Error?.Reason,
                 Message = outcome.Error?.Message,
                 TaskId = outcome.Error is null ? outcome.Task.ToString() : null,
                 Existing = outcome.IsExisting,

@@ -25,7 +25,7 @@ internal readonly record struct CreateOutcome(TaskId Task, bool IsExisting, ApiE
     public bool IsReplaced { get; init; }
 
     /// <summary>Whether a task with a different definition has this name.</summary>
-    public bool IsNameTaken => Error is { Code: ApiCode.Conflict };
+    public bool IsNameTaken => Error is { Reason: ApiReason.NameTaken };
 
     /// <summary>The code of a refusal whose error needs the definition of the task, or 0.</summary>
     public int Unexplained { get; private init; }
@@ -66,5 +66,6 @@ internal readonly record struct CreateOutcome(TaskId Task, bool IsExisting, ApiE
     private static ApiError NameTaken(TaskId holder) => new(
         ApiCode.Conflict,
         $"name belongs to task {holder}, which has different content; choose another name, or send the same content. "
-        + "To change that task, add \"if_exists\": \"replace\"");
+        + "To change that task, add \"if_exists\": \"replace\"",
+        ApiReason.NameTaken);
 }

@@ -29,7 +29,7 @@ internal static class QueueAnswer
         : services.Tasks.Queues.Find(name);
 
     public static ApiError NotFound(string name) =>
-        new(ApiCode.NoSuchTask, $"there is no queue named {Shown.Text(name)}");
+        new(ApiCode.NoSuchTask, $"there is no queue named {Shown.Text(name)}", ApiReason.QueueNotFound);
 
     /// <summary>The error for a task whose queue does not exist.</summary>
     public static ApiError Missing(ReadOnlySpan<byte> definition) => ApiError.BadRequest(

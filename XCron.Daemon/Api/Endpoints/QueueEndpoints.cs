@@ -44,7 +44,9 @@ internal sealed class SetQueueEndpoint(ApiServices services) : IApiEndpoint
         + "another name");
 
     public static readonly ApiError TooMany = new(
-        ApiCode.Conflict, $"there are already {QueueTable.Most} queues, which is the limit; delete one first");
+        ApiCode.Conflict,
+        $"there are already {QueueTable.Most} queues, which is the limit; delete one first",
+        ApiReason.LimitReached);
 
     public string Method => HttpMethods.Post;
 
@@ -145,7 +147,8 @@ internal sealed class DeleteQueueEndpoint(ApiServices services) : IApiEndpoint
             QueueAnswer.Find(services, name) is { Tasks: > 0 and var tasks }
                 ? $"the queue \"{name}\" still has {tasks} tasks, including finished ones; move them to another queue "
                     + "or delete them first"
-                : $"the queue \"{name}\" is still used by {ChainRefusal.UnseenTasks}"),
+                : $"the queue \"{name}\" is still used by {ChainRefusal.UnseenTasks}",
+            ApiReason.InUse),
         _ => throw new InvalidDataException($"The state machine answered the delete of a queue with code {code}."),
     };
 }

@@ -17,10 +17,11 @@ internal sealed class ReportRunEndpoint(ApiServices services, ReportThrottle thr
     // Does not repeat the token, which may be almost right.
     private static readonly ApiError UnknownToken = new(
         ApiCode.NoSuchTask,
-        "no run has this token: it is wrong, or its task was deleted or has forgotten the run; stop reporting");
+        "no run has this token: it is wrong, or its task was deleted or has forgotten the run; stop reporting",
+        ApiReason.RunNotFound);
 
     private static readonly ApiError AlreadyOk = new(
-        ApiCode.Conflict, "this run has already succeeded, so it cannot fail; nothing was changed");
+        ApiCode.Conflict, "this run has already succeeded, so it cannot fail; nothing was changed", ApiReason.RunEnded);
 
     public string Method => HttpMethods.Post;
 
@@ -73,9 +74,10 @@ internal sealed class ReportRunEndpoint(ApiServices services, ReportThrottle thr
             return (code, null);
         if (report.Status == ReportStatus.Running && !throttle.TryPass(report))
         {
+            // The throttle has kept the report, and writes it later.
             return isCurrent || await services.Replica.ReadBarrierAsync(cancellationToken)
                 ? (Judge(report).Code, null)
-                : (0, WriteOutcome.OfBarrier);
+                : (0, WriteOutcome.OfBarrier with { StatedReason = ApiReason.OutcomeUnknown });
         }
 
         var outcome = await services.Replica.ProposeAsync(TaskCommands.EncodeReport(report));

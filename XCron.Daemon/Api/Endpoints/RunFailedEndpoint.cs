@@ -64,6 +64,11 @@ internal sealed class RunFailedEndpoint(ApiServices services) : IApiEndpoint
     private static readonly ApiError NoFilter =
         ApiError.BadRequest($"the request has no field; must have at least one of {string.Join(", ", Fields.Names)}");
 
+    private static readonly ApiError InDoubt = new(
+        ApiCode.Conflict,
+        "this run may have been sent and done; to repeat it anyway, select it by error or id",
+        ApiReason.RunInDoubt);
+
     public string Method => HttpMethods.Post;
 
     public async ValueTask HandleAsync(HttpContext context, Guid requestId)
@@ -102,7 +107,7 @@ internal sealed class RunFailedEndpoint(ApiServices services) : IApiEndpoint
 
         foreach (var run in tally.Waiting)
             tally.Refuse(run, ResultCode.TooManyRuns);
-        return error is null || tally.Started == 0 ? error : error with
+        return error is null || tally.Started == 0 ? error : error.AfterEarlierWrites() with
         {
             Message = $"{tally.Started} runs were started; send the same request again for the others. The call ended "
                 + $"at a run with this error: {error.Message}",
@@ -209,7 +214,7 @@ internal sealed class RunFailedEndpoint(ApiServices services) : IApiEndpoint
         // These tasks would rather have no callback than two.
         var inDoubt = wanted.ToLookup(run => which is { Error: null, Runs: null } && JobRules.IsInDoubt(run.Ended!));
         foreach (var run in inDoubt[true])
-            tally.Refuse(run, "this run may have been sent and done; to repeat it anyway, select it by error or id");
+            tally.Refuse(run, InDoubt);
         return [.. inDoubt[false]];
     }
 
@@ -345,14 +350,15 @@ internal sealed class RunFailedEndpoint(ApiServices services) : IApiEndpoint
                 Refuse(run, ResultCode.TooManyRuns);
         }
 
-        public void Refuse(TaskRun run, long code) =>
-            Refuse(run, ChangeRefusal.Of(code, new TaskKey(run.Task, null)).Message);
+        public void Refuse(TaskRun run, long code) => Refuse(run, ChangeRefusal.Of(code, new TaskKey(run.Task, null)));
 
-        public void Refuse(TaskRun run, string why)
+        public void Refuse(TaskRun run, ApiError why)
         {
             Refused++;
-            if (Errors.Count < MostErrors)
-                Errors.Add(new RefusedRun { RunId = RunId.Format(run.Task, run.Ended!.Sequence), Message = why });
+            if (Errors.Count == MostErrors)
+                return;
+            var id = RunId.Format(run.Task, run.Ended!.Sequence);
+            Errors.Add(new RefusedRun { RunId = id, Reason = why.Reason, Message = why.Message });
         }
     }
 }

@@ -116,7 +116,8 @@ internal sealed class TaskReplacement(ApiServices services, TaskValidator valida
             return new ApiError(
                 ApiCode.Conflict,
                 $"a run of task {record.Id}, which has this name, is in progress, so the task cannot be replaced; "
-                + "nothing was changed. Wait until the run has ended, or call cancelRun");
+                + "nothing was changed. Wait until the run has ended, or call cancelRun",
+                ApiReason.RunInProgress);
         }
 
         return staysTask

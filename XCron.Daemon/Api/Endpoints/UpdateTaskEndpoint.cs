@@ -121,7 +121,7 @@ internal sealed class UpdateTaskEndpoint(ApiServices services, TaskValidator val
     }
 
     private static ApiError NameTaken(TaskId holder) =>
-        new(ApiCode.Conflict, $"name belongs to task {holder}; choose another name");
+        new(ApiCode.Conflict, $"name belongs to task {holder}; choose another name", ApiReason.NameTaken);
 }
 
 /// <summary>

@@ -65,6 +65,9 @@ internal sealed record ApplyError
     [Description("The error code.")]
     public required int Code { get; init; }
 
+    [Description(ResponseTexts.Reason)]
+    public string? Reason { get; init; }
+
     [Description("What is wrong.")]
     public required string Message { get; init; }
 }
@@ -101,6 +104,9 @@ internal sealed record MatchedTask
 
     [Description("The task's name.")]
     public string? Name { get; init; }
+
+    [Description(ResponseTexts.Reason)]
+    public string? Reason { get; init; }
 
     [Description("Why it was refused.")]
     public string? Message { get; init; }

@@ -3,7 +3,7 @@ using System.Text.Json;
 
 namespace XCron.Daemon.Api.Responses;
 
-/// <summary>What every response has. If the code is 0, there is data. Otherwise there is a message.</summary>
+/// <summary>What every response has. If the code is 0, there is data. Otherwise a reason and a message.</summary>
 internal sealed record Envelope
 {
     [Description("The request's id, also in X-Request-Id.")]
@@ -11,6 +11,9 @@ internal sealed record Envelope
 
     [Description("0 for success, otherwise an error code.")]
     public required int Code { get; init; }
+
+    [Description(ResponseTexts.Reason)]
+    public string? Reason { get; init; }
 
     [Description("The error in words.")]
     public string? Message { get; init; }
@@ -39,6 +42,7 @@ internal static class ResponseTexts
     public const string NextCursor = "The parameter cursor of the next page; null at the end.";
     public const string ExistingState = "With existing: the state of that task, as in queryTask.";
     public const string Replaced = "True if if_exists has changed or replaced a task with this name.";
+    public const string Reason = "The error as a stable word for programs.";
     public const string Leader = "The leader's address; null while there is none.";
     public const string Term = "The newest term of Raft that this node knows.";
 }

@@ -50,6 +50,9 @@ internal sealed record RejectedLine
     [Description("Why it was refused.")]
     public required int Code { get; init; }
 
+    [Description(ResponseTexts.Reason)]
+    public string? Reason { get; init; }
+
     [Description("What is wrong with it.")]
     public required string Message { get; init; }
 }

@@ -10,6 +10,7 @@ internal static class ResponseFields
 {
     private const string Data = "data";
     private const string Message = "message";
+    private const string Reason = "reason";
 
     /// <summary>The envelope of the errors of a call.</summary>
     public static FieldTable RefusalOf(ApiCall call) => call.Data == typeof(PreviewResponse)
@@ -24,15 +25,17 @@ internal static class ResponseFields
     public static FieldTable Success(Type data) => new(
         "",
         [
-            .. Of(typeof(Envelope)).Fields.Where(static field => field.Name != Message).Select(field =>
+            .. Of(typeof(Envelope)).Fields.Where(static field => field.Name is not (Reason or Message)).Select(field =>
                 field.Name == Data ? field with { IsRequired = true, Fields = () => Of(data) } : field),
         ]);
 
+    /// <summary>The reason is neither required nor an enum, so generated clients can read other versions.</summary>
     private static FieldTable Refusal(string schema, Type data, string doc) => new(
         "",
         [
             .. Of(typeof(Envelope)).Fields.Select(each => each.Name switch
             {
+                Reason => each with { Doc = $"{each.Doc} {ApiReason.Describe()}" },
                 Message => each with { IsRequired = true },
                 Data => each with { Doc = doc, Fields = () => Of(data) },
                 _ => each,

@@ -134,6 +134,9 @@ internal sealed record RefusedRun
     [Description("The failed run.")]
     public required string RunId { get; init; }
 
+    [Description(ResponseTexts.Reason)]
+    public string? Reason { get; init; }
+
     [Description("Why it was refused.")]
     public required string Message { get; init; }
 }

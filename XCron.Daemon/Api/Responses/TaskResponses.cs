@@ -31,6 +31,9 @@ internal sealed record CreateResult : ResponseWithWarnings
     [Description("0 if the task was created, otherwise an error code.")]
     public required int Code { get; init; }
 
+    [Description(ResponseTexts.Reason)]
+    public string? Reason { get; init; }
+
     [Description("What is wrong with the task.")]
     public string? Message { get; init; }
 

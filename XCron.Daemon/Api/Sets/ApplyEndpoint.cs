@@ -24,12 +24,15 @@ internal sealed class ApplyEndpoint(ApiServices services) : IApiEndpoint
         + "split the tasks into several sets");
 
     private static readonly ApiError Restless = new(
-        ApiCode.Conflict, "the tasks kept changing during this call; nothing was changed, try again");
+        ApiCode.Conflict,
+        "the tasks kept changing during this call; nothing was changed, try again",
+        ApiReason.ConcurrentChange);
 
     private static readonly ApiError Outdated = new(
         ApiCode.Conflict,
         "the cluster has changed since this plan was made, or the request has; nothing was changed, so look at a new "
-        + "plan");
+        + "plan",
+        ApiReason.ConcurrentChange);
 
     public string Method => HttpMethods.Post;
 

@@ -22,12 +22,13 @@ internal sealed partial class ApplyReport
     private readonly WarningList _warnings = new();
     private int _unchanged;
 
-    /// <summary>Sums up the errors, with the code of the first. Null if there are none.</summary>
+    /// <summary>Sums up the errors, with the code and reason of the first. Null if there are none.</summary>
     public ApiError? Error => SortedErrors.ToArray() is [var (item, error), .. var others]
-        ? new ApiError(
-            error.Code,
-            $"{item}: {error.Message}. Nothing was changed"
-            + (others.Length == 0 ? "" : $"; data.errors has this error and {others.Length} more"))
+        ? error with
+        {
+            Message = $"{item}: {error.Message}. Nothing was changed"
+                + (others.Length == 0 ? "" : $"; data.errors has this error and {others.Length} more"),
+        }
         : null;
 
     private IEnumerable<(ApplyItem Item, ApiError Error)> SortedErrors =>
@@ -56,6 +57,7 @@ internal sealed partial class ApplyReport
             Name = one.Item.Name,
             Field = FieldOf(one.Error),
             Code = one.Error.Code,
+            Reason = one.Error.Reason,
             Message = one.Error.Message,
         })],
         Warnings = _warnings.ToArray(),

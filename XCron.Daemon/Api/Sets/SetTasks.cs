@@ -127,7 +127,7 @@ internal sealed class SetTasks
             : set.IsEmpty ? _request.Adopts ? null : "a task of no set; to take it over, apply with adopt"
             : set.SequenceEqual(_set) ? null
             : $"a task of the set {Shown.Text(set)}; choose another name, or change its set with updateTask";
-        return why is null ? null : new ApiError(ApiCode.Conflict, $"name belongs to {why}");
+        return why is null ? null : new ApiError(ApiCode.Conflict, $"name belongs to {why}", ApiReason.NameTaken);
     }
 
     private void PlanPrune()
@@ -180,7 +180,8 @@ internal sealed class SetTasks
             ResultCode.HasFollowers => new ApiError(
                 ApiCode.Conflict,
                 $"prune would delete this task, but other tasks run after it: {FollowersOf(item.Name!, task.Before!)}; "
-                + "list it, or change their format"),
+                + "list it, or change their format",
+                ApiReason.HasFollowers),
             ResultCode.JobAtWork => ChainRefusal.OfTask(code, new TaskKey(task.Before!.Id, null), _state),
             _ => TaskPlanner.ErrorOf(code, definition),
         };

@@ -134,9 +134,11 @@ internal static class RestoreCommand
         }
     }
 
-    /// <summary>Whether the node has read the whole file. Only its message tells that from a cut or a stop.</summary>
+    /// <summary>Whether the node has read the whole file. One older than 0.4 says it only in its message.</summary>
     private static bool RefusesOnlyLines(ApiException error, ImportResponse refused) =>
-        error.Message.StartsWith($"{refused.Failed} of ", StringComparison.Ordinal);
+        error.Envelope.Reason is { } reason
+            ? reason == ApiReason.LinesRejected
+            : error.Message.StartsWith($"{refused.Failed} of ", StringComparison.Ordinal);
 
     /// <summary>A node lists only the first errors. Those that it leaves out could be of any kind.</summary>
     private static bool HasOnlyConflicts(ApiException error, ImportResponse refused) => RefusesOnlyLines(error, refused)
