@@ -175,8 +175,9 @@ internal sealed class ApiHost
         var uuid = answer.Envelope.GetProperty("uuid").GetString();
         using (Assert.EnterMultipleScope())
         {
-            Assert.That(names.Take(3), Is.EqualTo(new[] { "uuid", "code", answer.Code == 0 ? "data" : "message" }));
-            Assert.That(string.Concat(names.Skip(3)), Is.Empty.Or.EqualTo("data"), "of an import with refused lines");
+            string[] first = answer.Code == 0 ? ["uuid", "code", "data"] : ["uuid", "code", "reason", "message"];
+            Assert.That(names.Take(first.Length), Is.EqualTo(first));
+            Assert.That(string.Concat(names.Skip(first.Length)), Is.Empty.Or.EqualTo("data"), "of refused lines");
             Assert.That(answer.Status == 200, Is.EqualTo(answer.Code == 0), "status 200 where code is 0");
             Assert.That(Guid.TryParseExact(uuid, "D", out _), "uuid");
             Assert.That(answer.Headers["X-Request-Id"], Is.EqualTo(uuid));

@@ -145,11 +145,12 @@ internal sealed class PrefixGuardTests
 
     [TestCase("createTask", "{\"name\":\"pay/new\"," + Hourly + "," + Callback + "}", "} for task pay/new")]
     [TestCase("deleteTask", """{"task_id":"1001"}""", "} for task pay/settle")]
-    [TestCase("pauseTask", """{"task_id":"1003"}""", "1030} for task 1003")]
-    [TestCase("resumeTask", """{"name":"pay/settle"}""", "1040} for task pay/settle")]
+    [TestCase("pauseTask", """{"task_id":"1003"}""", "1030,\"reason\":\"task_not_found\"} for task 1003")]
+    [TestCase("resumeTask", """{"name":"pay/settle"}""", "1040,\"reason\":\"not_paused\"} for task pay/settle")]
     [TestCase("runTask", """{"task_id":"1001"}""", "} for task pay/settle")]
-    [TestCase("cancelRun", """{"run_id":"1001-1"}""", "1030} for task pay/settle")]
-    [TestCase("updateTask", """{"task_id":"1001","name":"shop/x"}""", "1061} for task pay/settle")]
+    [TestCase("cancelRun", """{"run_id":"1001-1"}""", "1030,\"reason\":\"run_not_found\"} for task pay/settle")]
+    [TestCase("updateTask", """{"task_id":"1001","name":"shop/x"}""",
+        "1061,\"reason\":\"not_allowed\"} for task pay/settle")]
     [TestCase("updateTask", """{"task_id":"1001","name":"pay/x"}""", "} for task pay/settle (changed name to pay/x)")]
     [TestCase("updateTask", """{"name":"pay/settle","format":"0 * * * *"}""", "} for task pay/settle")]
     [TestCase(
