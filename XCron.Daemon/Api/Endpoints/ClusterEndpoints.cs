@@ -91,7 +91,7 @@ internal sealed class MemberEndpoint(ApiServices services, MemberAction action) 
     // A leader may have made the change before its connection broke, and a removal may have drained its node.
     private static readonly ApiError NoLeader = new(
         ApiCode.NoLeader,
-        "no leader responded within request_timeout; nothing was changed, try again",
+        "no leader responded within request_timeout; the outcome is unknown, and you can safely repeat the call",
         ApiReason.OutcomeUnknown);
 
     private static readonly ApiError Unknown = new(

@@ -77,7 +77,7 @@ internal sealed class ReportRunEndpoint(ApiServices services, ReportThrottle thr
             // The throttle has kept the report, and writes it later.
             return isCurrent || await services.Replica.ReadBarrierAsync(cancellationToken)
                 ? (Judge(report).Code, null)
-                : (0, WriteOutcome.OfBarrier with { StatedReason = ApiReason.OutcomeUnknown });
+                : (0, WriteOutcome.Of(new ProposeOutcome.Unknown()));
         }
 
         var outcome = await services.Replica.ProposeAsync(TaskCommands.EncodeReport(report));
