@@ -6,8 +6,8 @@ using BenchmarkDotNet.Running;
 
 switch (args)
 {
-    case ["bare-endpoint", var port]:
-        await BareEndpoint.RunAsync(int.Parse(port, CultureInfo.InvariantCulture));
+    case ["bare-endpoint", var port, .. var logFile and ([] or [_])]:
+        await BareEndpoint.RunAsync(int.Parse(port, CultureInfo.InvariantCulture), logFile.FirstOrDefault());
         break;
     case ["fire", var api, var count]:
         await FireProfile.RunAsync(api, int.Parse(count, CultureInfo.InvariantCulture));
