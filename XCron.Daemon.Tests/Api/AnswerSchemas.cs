@@ -12,11 +12,8 @@ namespace XCron.Daemon.Tests.Api;
 /// </summary>
 internal static class AnswerSchemas
 {
-    private static readonly Lazy<(ApiCall Call, string Method)[]> Calls =
-        new(static () => [.. new ApiHost().Endpoints.Calls]);
-
     private static readonly Lazy<JsonElement> Document =
-        new(static () => JsonElement.Parse(OpenApiDocument.Write(Calls.Value, "1.0.0")));
+        new(static () => JsonElement.Parse(OpenApiDocument.Write("1.0.0")));
 
     /// <param name="path">The call's; one that is no call's is refused like any.</param>
     /// <param name="answer">Its status and envelope.</param>
@@ -28,7 +25,7 @@ internal static class AnswerSchemas
                 .GetProperty("schema")
             : Document.Value.GetProperty("components").GetProperty("schemas")
                 .GetProperty(ResponseFields.RefusalOf(
-                    Array.Find(Calls.Value, route => route.Call.Path == path).Call ?? ApiCalls.CreateTask).Schema!);
+                    ApiCalls.All.FirstOrDefault(call => call.Path == path) ?? ApiCalls.CreateTask).Schema!);
         Assert.That(Differences(answer.Envelope, schema, "answer"), Is.Empty, $"{path}: {answer.Text}");
         if (answer.Status == 200)
             Assert.That(ReadAndWritten(path, answer.Text), Is.EqualTo(answer.Text));
@@ -39,7 +36,7 @@ internal static class AnswerSchemas
     /// <summary>Reads the answer into the record of its call, as a client does, and writes that record.</summary>
     private static string ReadAndWritten(string path, string text)
     {
-        var record = Calls.Value.Single(route => route.Call.Path == path).Call.Data!;
+        var record = ApiCalls.All.Single(call => call.Path == path).Data!;
         var envelope = JsonSerializer.Deserialize(text, ResponseJson.TypeOf<Envelope>())!;
         var data = ((JsonElement)envelope.Data!).Deserialize(ResponseJson.ContractOf(record));
         var written = new ArrayBufferWriter<byte>();

@@ -179,11 +179,11 @@ internal sealed class ApiKeysTests
 
         using (Assert.EnterMultipleScope())
         {
-            foreach (var (call, method) in host.Endpoints.Calls)
+            foreach (var call in ApiCalls.All)
             {
 
                 // An export holds the headers of callbacks, and these secrets.
-                var isWrite = method == "POST" || call.Path is "/xcron/export" or "/xcron/backup";
+                var isWrite = call.Method == "POST" || call.Path is "/xcron/export" or "/xcron/backup";
                 var hasOwnCredential = call.Path == "/xcron/reportRun";
                 var expected = call.Path.StartsWith("/xcron/", StringComparison.Ordinal) && !hasOwnCredential
                     ? isWrite ? ApiRole.Write : ApiRole.Read

@@ -36,7 +36,7 @@ internal sealed class ApiReasonTests
     public async Task The_OpenAPI_document_lists_every_reason()
     {
         var host = new ApiHost();
-        var document = JsonElement.Parse(OpenApiDocument.Write(host.Endpoints.Calls, "1.0.0"));
+        var document = JsonElement.Parse(OpenApiDocument.Write("1.0.0"));
         var listed = document.GetProperty("components").GetProperty("schemas").GetProperty("Refusal")
             .GetProperty("properties").GetProperty("reason").GetProperty("description").GetString()!;
 

@@ -19,7 +19,7 @@ internal sealed class EveryCallTests
 
     private ApiHost _host = null!;
 
-    private static IEnumerable<ApiCall> Calls => new ApiHost().Endpoints.Calls.Select(static call => call.Call);
+    private static IEnumerable<ApiCall> Calls => ApiCalls.All;
 
     private static IEnumerable<ApiCall> BodyCalls => Calls.Where(static call => call is { Body: not null });
 
@@ -58,7 +58,7 @@ internal sealed class EveryCallTests
     [TestCaseSource(nameof(Calls))]
     public async Task Each_call_has_one_method_and_says_so_to_every_other(ApiCall call)
     {
-        var allowed = _host.Endpoints.Calls.Single(known => known.Call == call).Method;
+        var allowed = call.Method;
 
         foreach (var method in (string[])["GET", "POST", "PUT", "PATCH", "DELETE", "HEAD", "OPTIONS", "TRACE", "get"])
         {
@@ -76,7 +76,7 @@ internal sealed class EveryCallTests
     {
         if (call == ApiCalls.OpenApi)
             return;
-        var method = _host.Endpoints.Calls.Single(known => known.Call == call).Method;
+        var method = call.Method;
 
         var answer = await _host.SendAsync(ApiHost.Request(method, call.Path + "?surely_none=1", "{}"));
 
@@ -171,7 +171,7 @@ internal sealed class EveryCallTests
     {
         var roles = (ApiRole[])[ApiRole.Read, ApiRole.Write, ApiRole.Admin];
         var host = new ApiHost(keys: new ApiKeys([.. roles.Select(role => Hash(role))]));
-        var method = host.Endpoints.Calls.Single(known => known.Call == call).Method;
+        var method = call.Method;
         var keyless = await SendAsync(host, method, call, null);
         var wrong = await SendAsync(host, method, call, "no key of ours");
 

@@ -4,12 +4,13 @@ using XCron.Daemon.Api.Definitions;
 using XCron.Daemon.Api.Endpoints;
 using XCron.Daemon.Api.Responses;
 using XCron.Daemon.Api.Sets;
+using XCron.Daemon.Tasks;
 
 namespace XCron.Daemon.Api;
 
 /// <summary>
-/// All calls of the API with their path, role, fields and codes. This table is used for routing and for the OpenAPI
-/// document.
+/// Declares each call of the API once: its path, role, request, operation and codes. Routing and the OpenAPI document
+/// follow from these declarations.
 /// </summary>
 internal static class ApiCalls
 {
@@ -32,332 +33,356 @@ internal static class ApiCalls
 
     private static readonly int[] MemberCodes = [ApiCode.Conflict, ApiCode.TooLarge, ApiCode.NoLeader];
 
-    public static readonly ApiCall CreateTask = new("/xcron/createTask", ApiRole.Write, "Creates a task.")
-    {
-        ServesPrefix = true,
-        NeedsTime = true,
-        Data = typeof(CreateResponse),
-        Body = TaskFields.Task.Create,
-        Codes = [.. TaskCodes, .. WriteCodes],
-    };
+    // Static fields are initialized in the order of the file, so this must precede the calls.
+    private static readonly List<ApiCall> Declared = [];
 
-    public static readonly ApiCall CreateTasks =
+    public static readonly ApiCall CreateTask = Declare(
+        new("/xcron/createTask", ApiRole.Write, "Creates a task.")
+        {
+            Binding = new CallBinding(
+                HttpMethods.Post, static scope => new CreateTaskEndpoint(scope.Services, scope.Validator))
+            {
+                Body = TaskFields.Task.Create,
+                Data = typeof(CreateResponse),
+            },
+            ServesPrefix = true,
+            NeedsTime = true,
+            Codes = [.. TaskCodes, .. WriteCodes],
+        });
+
+    public static readonly ApiCall CreateTasks = Declare(
         new("/xcron/createTasks", ApiRole.Write, "Creates many tasks. Each has its own result in data.results.")
         {
+            Binding = Pipeline.Post(
+                CreateTasksOperation.Fields,
+                static scope => new CreateTasksOperation(scope.Services, scope.Validator)),
             ServesPrefix = true,
             NeedsTime = true,
-            Data = typeof(CreateManyResponse),
-            Body = CreateTasksEndpoint.Fields,
             Codes = [.. TaskCodes, .. WriteCodes],
-        };
+        });
 
-    public static readonly ApiCall DeleteTask =
-        new("/xcron/deleteTask", ApiRole.Write, "Deletes a task. No callback of the task starts after the response.")
-        {
-            ServesPrefix = true,
-            Data = typeof(ChangeResponse),
-            Body = TaskKeyBody.Fields,
-            Codes = ChangeCodes,
-        };
-
-    public static readonly ApiCall UpdateTask =
+    public static readonly ApiCall UpdateTask = Declare(
         new("/xcron/updateTask", ApiRole.Write, "Changes the given fields of a task and keeps the others.")
         {
+            Binding = Pipeline.Post(
+                TaskFields.Task.Update, static scope => new UpdateTaskOperation(scope.Services, scope.Validator)),
             ServesPrefix = true,
             NeedsTime = true,
-            Data = typeof(ChangeResponse),
-            Body = TaskFields.Task.Update,
             Codes = [ApiCode.NoSuchTask, .. TaskCodes, .. WriteCodes],
-        };
+        });
 
-    public static readonly ApiCall PauseTask =
+    public static readonly ApiCall DeleteTask = Declare(
+        new("/xcron/deleteTask", ApiRole.Write, "Deletes a task. No callback of the task starts after the response.")
+        {
+            Binding = Pipeline.Post(TaskKeyBody.Fields, static scope => new DeleteTaskOperation(scope.Services)),
+            ServesPrefix = true,
+            Codes = ChangeCodes,
+        });
+
+    public static readonly ApiCall PauseTask = Declare(
         new("/xcron/pauseTask", ApiRole.Write, "Pauses a task: no new runs start until it is resumed.")
         {
+            Binding = Pipeline.Post(TaskKeyBody.Fields, static scope => new PauseTaskOperation(scope.Services)),
             ServesPrefix = true,
-            Data = typeof(ChangeResponse),
-            Body = TaskKeyBody.Fields,
             Codes = ChangeCodes,
-        };
+        });
 
-    public static readonly ApiCall ResumeTask =
+    public static readonly ApiCall ResumeTask = Declare(
         new("/xcron/resumeTask", ApiRole.Write, "Ends a pause. Missed runs follow the misfire setting.")
         {
+            Binding = Pipeline.Post(TaskKeyBody.Fields, static scope => new ResumeTaskOperation(scope.Services)),
             ServesPrefix = true,
             NeedsTime = true,
-            Data = typeof(ChangeResponse),
-            Body = TaskKeyBody.Fields,
             Codes = ChangeCodes,
-        };
+        });
 
-    public static readonly ApiCall ChangeTasks =
+    public static readonly ApiCall ChangeTasks = Declare(
         new("/xcron/changeTasks", ApiRole.Write, "Pauses, resumes or deletes all tasks that match the filters.")
         {
+            Binding = Pipeline.Post(
+                ChangeTasksOperation.Fields, static scope => new ChangeTasksOperation(scope.Services)),
             ServesPrefix = true,
             NeedsTime = true,
-            Data = typeof(ChangeTasksResponse),
-            Body = ChangeTasksEndpoint.Fields,
             Codes = [ApiCode.BadType, ApiCode.Conflict, .. WriteCodes],
-        };
+        });
 
-    public static readonly ApiCall Apply =
+    public static readonly ApiCall Apply = Declare(
         new("/xcron/apply", ApiRole.Write, "Makes a set of tasks what the request says. All or nothing.")
         {
+            Binding = Pipeline.Post(ApplyRequest.Fields, static scope => new ApplyOperation(scope.Services)),
             ServesPrefix = true,
             NeedsTime = true,
-            Data = typeof(ApplyResponse),
-            Body = ApplyRequest.Fields,
             Codes = [.. TaskCodes, .. WriteCodes],
-        };
+        });
 
-    public static readonly ApiCall RunTask =
+    public static readonly ApiCall RunTask = Declare(
         new("/xcron/runTask", ApiRole.Write, "Starts one extra run of a task. Its schedule does not change.")
         {
+            Binding = Pipeline.Post(TaskKeyBody.RunFields, static scope => new RunTaskOperation(scope.Services)),
             ServesPrefix = true,
             NeedsTime = true,
-            Data = typeof(ChangeResponse),
-            Body = TaskKeyBody.RunFields,
             Codes = ChangeCodes,
-        };
+        });
 
-    public static readonly ApiCall RunFailed =
+    public static readonly ApiCall RunFailed = Declare(
         new("/xcron/runFailed", ApiRole.Write, "Repeats failed runs, each with its own scheduled time.")
         {
+            Binding = Pipeline.Post(RunFailedOperation.Fields, static scope => new RunFailedOperation(scope.Services)),
             ServesPrefix = true,
             NeedsTime = true,
-            Data = typeof(RunFailedResponse),
-            Body = RunFailedEndpoint.Fields,
             Codes = WriteCodes,
-        };
+        });
 
-    public static readonly ApiCall ReportRun =
+    public static readonly ApiCall ReportRun = Declare(
         new("/xcron/reportRun", ApiRole.None, "Reports on a long job. Its token is the only credential.")
         {
+            Binding = Pipeline.Post(
+                ReportReader.Fields, static scope => new ReportRunOperation(scope.Services, scope.Reports)),
             NeedsTime = true,
-            Data = typeof(ReportResponse),
-            Body = ReportReader.Fields,
             Codes = ChangeCodes,
-        };
+        });
 
-    public static readonly ApiCall CancelRun =
+    public static readonly ApiCall CancelRun = Declare(
         new("/xcron/cancelRun", ApiRole.Write, "Ends a run, with no further attempt and no alert.")
         {
+            Binding = Pipeline.Post(CancelRunOperation.Fields, static scope => new CancelRunOperation(scope.Services)),
             ServesPrefix = true,
             NeedsTime = true,
-            Data = typeof(ChangeResponse),
-            Body = CancelRunEndpoint.Fields,
             Codes = ChangeCodes,
-        };
+        });
 
-    public static readonly ApiCall SetQueue =
+    public static readonly ApiCall SetQueue = Declare(
         new("/xcron/setQueue", ApiRole.Write, "Creates a queue, changes its limits, or pauses it.")
         {
+            Binding = Pipeline.Post(SetQueueOperation.Fields, static scope => new SetQueueOperation(scope.Services)),
             ServesPrefix = true,
-            Data = typeof(QueueResponse),
-            Body = SetQueueEndpoint.Fields,
             Codes = [ApiCode.Conflict, .. WriteCodes],
-        };
+        });
 
-    public static readonly ApiCall DeleteQueue =
+    public static readonly ApiCall DeleteQueue = Declare(
         new("/xcron/deleteQueue", ApiRole.Write, "Deletes a queue that has no tasks.")
         {
+            Binding = Pipeline.Post(NameBody.Fields, static scope => new DeleteQueueOperation(scope.Services)),
             ServesPrefix = true,
-            Data = typeof(DeleteQueueResponse),
-            Body = NameBody.Fields,
             Codes = ChangeCodes,
-        };
+        });
 
-    public static readonly ApiCall ListQueues =
+    public static readonly ApiCall ListQueues = Declare(
         new("/xcron/listQueues", ApiRole.Read, "Lists the queues with their limits and their runs.")
         {
+            Binding = Pipeline.Get(
+                ListQueuesOperation.Parameters, static scope => new ListQueuesOperation(scope.Services)),
             ServesPrefix = true,
-            Data = typeof(QueueListResponse),
-            Query = ListQueuesEndpoint.Parameters,
             Codes = [ApiCode.NoLeader],
-        };
+        });
 
-    public static readonly ApiCall SetCalendar =
+    public static readonly ApiCall SetCalendar = Declare(
         new("/xcron/setCalendar", ApiRole.Write, "Creates or replaces a calendar of working days.")
         {
-            Data = typeof(CalendarResponse),
-            Body = CalendarJson.Request,
+            Binding = Pipeline.Post(CalendarJson.Request, static scope => new SetCalendarOperation(scope.Services)),
             Codes = [ApiCode.Conflict, .. WriteCodes],
-        };
+        });
 
-    public static readonly ApiCall DeleteCalendar =
+    public static readonly ApiCall DeleteCalendar = Declare(
         new("/xcron/deleteCalendar", ApiRole.Write, "Deletes a calendar that has no tasks.")
         {
-            Data = typeof(DeleteCalendarResponse),
-            Body = NameBody.Fields,
+            Binding = Pipeline.Post(NameBody.Fields, static scope => new DeleteCalendarOperation(scope.Services)),
             Codes = ChangeCodes,
-        };
+        });
 
-    public static readonly ApiCall ListCalendars =
+    public static readonly ApiCall ListCalendars = Declare(
         new("/xcron/listCalendars", ApiRole.Read, "Lists the calendars with their dates and their tasks.")
         {
+            Binding = Pipeline.Get(
+                ListCalendarsOperation.Parameters, static scope => new ListCalendarsOperation(scope.Services)),
             ServesPrefix = true,
-            Data = typeof(CalendarListResponse),
-            Query = ListCalendarsEndpoint.Parameters,
             Codes = [ApiCode.NoLeader],
-        };
+        });
 
-    public static readonly ApiCall QueryTask =
+    public static readonly ApiCall QueryTask = Declare(
         new("/xcron/queryTask", ApiRole.Read, "Shows a task with every option, its state and its last run.")
         {
+            Binding = Pipeline.Get(
+                QueryTaskOperation.Parameters, static scope => new QueryTaskOperation(scope.Services)),
             ServesPrefix = true,
-            Data = typeof(TaskResponse),
-            Query = TaskQuery.Parameters,
             Codes = [ApiCode.NoSuchTask, ApiCode.NoLeader],
-        };
+        });
 
-    public static readonly ApiCall ListTasks =
+    public static readonly ApiCall ListTasks = Declare(
         new("/xcron/listTasks", ApiRole.Read, "Searches and lists tasks, page by page.")
         {
+            Binding = Pipeline.Get(
+                ListTasksOperation.Parameters, static scope => new ListTasksOperation(scope.Services)),
             ServesPrefix = true,
-            Data = typeof(TaskListResponse),
-            Query = ListTasksEndpoint.Parameters,
             Codes = [ApiCode.BadType, ApiCode.NoLeader],
-        };
+        });
 
-    public static readonly ApiCall ListRuns =
+    public static readonly ApiCall ListRuns = Declare(
         new("/xcron/listRuns", ApiRole.Read, "Lists the runs of one task, or the latest runs of all tasks.")
         {
+            Binding = Pipeline.Get(ListRunsOperation.Parameters, static scope => new ListRunsOperation(scope.Services)),
             ServesPrefix = true,
-            Data = typeof(RunListResponse),
-            Query = ListRunsEndpoint.Parameters,
             Codes = [ApiCode.NoSuchTask, ApiCode.NoLeader],
-        };
+        });
 
-    public static readonly ApiCall PreviewSchedule =
+    public static readonly ApiCall PreviewSchedule = Declare(
         new("/xcron/previewSchedule", ApiRole.Read, "Shows when a cron expression runs next, and what it means.")
         {
+            Binding = Pipeline.Get(
+                PreviewScheduleOperation.Parameters, static scope => new PreviewScheduleOperation(scope.Services)),
             ServesPrefix = true,
-            Data = typeof(PreviewResponse),
-            Query = PreviewScheduleEndpoint.Parameters,
             Codes = [ApiCode.BadExpression, ApiCode.UnknownTimezone, ApiCode.NoLeader],
-        };
+        });
 
-    public static readonly ApiCall Export =
+    public static readonly ApiCall Export = Declare(
         new("/xcron/export", ApiRole.Write, "Exports all tasks as of one moment, one JSON object per line.")
         {
+            Binding = Pipeline.Stream(
+                HttpMethods.Get,
+                ExportEndpoint.Parameters,
+                static scope => new ExportEndpoint(scope.Services, isBackup: false)),
             ServesPrefix = true,
-            Query = ExportEndpoint.Parameters,
             Lines = TaskLineKind.Instance.Fields,
             Codes = [ApiCode.NoLeader, ApiCode.Overloaded],
-        };
+        });
 
-    public static readonly ApiCall Backup =
+    public static readonly ApiCall Backup = Declare(
         new("/xcron/backup", ApiRole.Write, "Writes everything that users stored, as of one moment, as JSON Lines.")
         {
-            Query = ExportEndpoint.Parameters,
+            Binding = Pipeline.Stream(
+                HttpMethods.Get,
+                ExportEndpoint.Parameters,
+                static scope => new ExportEndpoint(scope.Services, isBackup: true)),
             Lines = BackupFormat.Fields,
             Codes = [ApiCode.NoLeader, ApiCode.Overloaded],
-        };
+        });
 
-    public static readonly ApiCall Import =
+    public static readonly ApiCall Import = Declare(
         new("/xcron/import", ApiRole.Admin, "Restores a backup or an export. It can safely be repeated.")
         {
+            Binding = Pipeline.Stream(
+                HttpMethods.Post,
+                ImportEndpoint.Parameters,
+                static scope => new ImportEndpoint(scope.Services, scope.Validator)) with
+            {
+                Body = BackupFormat.Fields,
+                Data = typeof(ImportResponse),
+            },
             NeedsTime = true,
-            Data = typeof(ImportResponse),
-            Query = ImportEndpoint.Parameters,
-            Body = BackupFormat.Fields,
             TakesLines = true,
             Codes = [.. TaskCodes, .. WriteCodes],
-        };
+        });
 
-    public static readonly ApiCall OpenApi =
-        new("/openapi/v1.json", ApiRole.None, "This document.") { AnswersBare = true };
-
-    public static readonly ApiCall Cluster =
+    public static readonly ApiCall Cluster = Declare(
         new("/xcron/cluster", ApiRole.Read, "Shows the cluster as this node sees it.")
         {
-            Data = typeof(ClusterResponse),
-        };
+            Binding = Pipeline.Get(FieldTable.Empty, static scope => new ClusterOperation(scope.Services)),
+        });
 
-    public static readonly ApiCall AddPeer =
+    public static readonly ApiCall AddPeer = Declare(
         new("/xcron/addPeer", ApiRole.Admin, "Adds a node. It becomes a voting member when it has caught up.")
         {
-            Data = typeof(MemberChangeResponse),
-            Body = MemberEndpoint.Fields,
+            Binding = Pipeline.Post(
+                MemberOperation.Fields, static scope => new MemberOperation(scope.Services, MemberAction.Add)),
             Codes = MemberCodes,
-        };
+        });
 
-    public static readonly ApiCall RemovePeer =
+    public static readonly ApiCall RemovePeer = Declare(
         new("/xcron/removePeer", ApiRole.Admin, "Removes a member. The others take over its tasks.")
         {
-            Data = typeof(MemberChangeResponse),
-            Body = MemberEndpoint.Fields,
+            Binding = Pipeline.Post(
+                MemberOperation.Fields, static scope => new MemberOperation(scope.Services, MemberAction.Remove)),
             Codes = MemberCodes,
-        };
+        });
 
-    public static readonly ApiCall TransferLeader =
+    public static readonly ApiCall TransferLeader = Declare(
         new("/xcron/transferLeader", ApiRole.Admin, "Makes a member the leader.")
         {
-            Data = typeof(MemberChangeResponse),
-            Body = MemberEndpoint.Fields,
+            Binding = Pipeline.Post(
+                MemberOperation.Fields,
+                static scope => new MemberOperation(scope.Services, MemberAction.TransferLeader)),
             Codes = MemberCodes,
-        };
+        });
 
-    public static readonly ApiCall Stats =
+    public static readonly ApiCall Stats = Declare(
         new("/xcron/stats", ApiRole.Read, "Shows how many tasks and runs there are, and their rates.")
         {
-            Data = typeof(StatsResponse),
-            Query = StatsEndpoint.Parameters,
+            Binding = Pipeline.Get(StatsOperation.Parameters, static scope => scope.Stats),
             Codes = [ApiCode.NoLeader],
-        };
+        });
 
-    public static readonly ApiCall Timeline =
-        new("/xcron/timeline", ApiRole.Read, "Counts past runs by outcome, and future runs, in steps of time.")
-        {
-            Data = typeof(TimelineResponse),
-            Query = TimelineEndpoint.Parameters,
-        };
-
-    public static readonly ApiCall Targets =
-        new("/xcron/targets", ApiRole.Read, "Shows how the recently called services respond, slowest first.")
-        {
-            Data = typeof(TargetListResponse),
-        };
-
-    public static readonly ApiCall Events =
+    public static readonly ApiCall Events = Declare(
         new("/xcron/events", ApiRole.Read, "Streams changes as server-sent events.")
         {
+            Binding = Pipeline.Stream(
+                HttpMethods.Get,
+                EventsEndpoint.Parameters,
+                static scope => new EventsEndpoint(scope.Events, scope.Services.Guard?.Prefix)),
             ServesPrefix = true,
-            Query = EventsEndpoint.Parameters,
             AnswersEvents = true,
             Codes = [ApiCode.BadType, ApiCode.Overloaded],
-        };
+        });
 
-    public static readonly ApiCall TestCallback =
+    public static readonly ApiCall Timeline = Declare(
+        new("/xcron/timeline", ApiRole.Read, "Counts past runs by outcome, and future runs, in steps of time.")
+        {
+            Binding = Pipeline.Get(TimelineOperation.Parameters, static scope => new TimelineOperation(scope.Services)),
+        });
+
+    public static readonly ApiCall Targets = Declare(
+        new("/xcron/targets", ApiRole.Read, "Shows how the recently called services respond, slowest first.")
+        {
+            Binding = Pipeline.Get(FieldTable.Empty, static scope => new TargetsOperation(scope.Services)),
+        });
+
+    public static readonly ApiCall TestCallback = Declare(
         new("/xcron/testCallback", ApiRole.Write, "Sends a callback once, immediately, and returns the response.")
         {
+            Binding = Pipeline.Post(
+                TestCallbackOperation.Fields,
+                static scope => new TestCallbackOperation(scope.Services, scope.Validator)),
             ServesPrefix = true,
-            Data = typeof(CallbackTestResponse),
-            Body = TestCallbackEndpoint.Fields,
             Codes = [ApiCode.BadUrl, ApiCode.TargetNotAllowed, ApiCode.TooLarge, ApiCode.Overloaded],
-        };
+        });
 
-    public static readonly ApiCall ListAlerts =
+    public static readonly ApiCall ListAlerts = Declare(
         new("/xcron/listAlerts", ApiRole.Read, "Shows the alert addresses, current incidents and last messages.")
         {
-            Data = typeof(AlertListResponse),
-            Query = ListAlertsEndpoint.Parameters,
+            Binding = Pipeline.Get(
+                ListAlertsOperation.Parameters, static scope => new ListAlertsOperation(scope.Services)),
             Codes = [ApiCode.NoLeader],
-        };
+        });
 
-    public static readonly ApiCall TestAlert =
+    public static readonly ApiCall TestAlert = Declare(
         new("/xcron/testAlert", ApiRole.Write, "Sends a test message to the addresses in [alerts] to.")
         {
-            Data = typeof(AlertTestResponse),
-            Body = TestAlertEndpoint.Fields,
+            Binding = Pipeline.Post(TestAlertOperation.Fields, static scope => new TestAlertOperation(scope.Services)),
             Codes = [ApiCode.Conflict, ApiCode.TooLarge, ApiCode.Overloaded],
-        };
+        });
 
-    public static readonly ApiCall WhoAmI =
+    public static readonly ApiCall WhoAmI = Declare(
         new("/xcron/whoami", ApiRole.Read, "Shows the role and the prefix of your API key.")
         {
+            Binding = Pipeline.Get(FieldTable.Empty, static scope => new WhoAmIOperation(scope.Services)),
             ServesPrefix = true,
-            Data = typeof(WhoAmIResponse),
-        };
+        });
+
+    public static readonly ApiCall OpenApi = Declare(
+        new("/openapi/v1.json", ApiRole.None, "This document.")
+        {
+            Binding = Pipeline.Stream(
+                HttpMethods.Get, FieldTable.Empty, static scope => new OpenApiEndpoint(scope.Services.Version)),
+            AnswersBare = true,
+        });
+
+    /// <summary>In the order of their declarations, which is also their order in the OpenAPI document.</summary>
+    public static IReadOnlyList<ApiCall> All => Declared;
+
+    private static ApiCall Declare(ApiCall call)
+    {
+        Declared.Add(call);
+        return call;
+    }
 }
 
 /// <summary>A call of the API. Used for routing, the check of keys, and the OpenAPI document.</summary>
@@ -372,13 +397,16 @@ internal sealed record ApiCall(string Path, ApiRole Role, string Summary)
     /// </summary>
     public bool ServesPrefix { get; init; }
 
-    public FieldTable Query { get; init; } = FieldTable.Empty;
+    /// <summary>Made by <see cref="Pipeline"/> from the fields of the request and the operation.</summary>
+    public required CallBinding Binding { get; init; }
 
-    /// <summary>The fields of the JSON body, or null.</summary>
-    public FieldTable? Body { get; init; }
+    public string Method => Binding.Method;
 
-    /// <summary>The record of the data in a successful response. Null if the response has another format.</summary>
-    public Type? Data { get; init; }
+    public FieldTable Query => Binding.Query;
+
+    public FieldTable? Body => Binding.Body;
+
+    public Type? Data => Binding.Data;
 
     /// <summary>Whether the body has one such object per line, without a limit for the whole body.</summary>
     public bool TakesLines { get; init; }
@@ -410,13 +438,4 @@ internal enum ApiRole
     Write = 2,
 
     Admin = 3,
-}
-
-/// <summary>One call of the API.</summary>
-internal interface IApiEndpoint
-{
-    /// <summary>The HTTP method of the call.</summary>
-    string Method { get; }
-
-    ValueTask HandleAsync(HttpContext context, Guid requestId);
 }

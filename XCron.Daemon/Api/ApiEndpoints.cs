@@ -1,8 +1,5 @@
 using Microsoft.AspNetCore.Connections;
-using XCron.Daemon.Api.Backups;
-using XCron.Daemon.Api.Definitions;
 using XCron.Daemon.Api.Endpoints;
-using XCron.Daemon.Api.Sets;
 using XCron.Daemon.Api.Teams;
 using XCron.Daemon.Tasks;
 
@@ -29,16 +26,16 @@ internal sealed class ApiEndpoints
     private readonly ApiServices _services;
     private readonly Dictionary<string, Route> _routes;
     private readonly Dictionary<NamePrefix, Dictionary<string, Route>> _limitedRoutes;
-    private readonly StatsEndpoint _stats;
+    private readonly StatsOperation _stats;
     private readonly ApiError _unknownPath;
 
     public ApiEndpoints(ApiServices services)
     {
         ArgumentNullException.ThrowIfNull(services);
         _services = services;
-        _stats = new StatsEndpoint(services);
+        _stats = new StatsOperation(services);
         Reports = new ReportThrottle(services.Replica, services.Time);
-        Events = new EventFeed(services, _stats.Read);
+        Events = new EventFeed(services, _stats.Current);
         _routes = RoutesOn(services);
         _limitedRoutes = services.Keys.Prefixes.ToDictionary(
             static prefix => prefix, prefix => RoutesOn(PrefixGuard.Limit(services, prefix)));
@@ -52,10 +49,6 @@ internal sealed class ApiEndpoints
 
     /// <summary>Run its loop while the API serves.</summary>
     public ReportThrottle Reports { get; }
-
-    /// <summary>All calls and their HTTP methods.</summary>
-    public IEnumerable<(ApiCall Call, string Method)> Calls =>
-        _routes.Values.Select(static route => (route.Call, route.Endpoint.Method));
 
     public bool Serves(string path) => _routes.ContainsKey(path);
 
@@ -78,8 +71,8 @@ internal sealed class ApiEndpoints
         {
             if (route is null)
                 await Answer.ErrorAsync(context, requestId, _unknownPath);
-            else if (request.Method != route.Endpoint.Method)
-                await RefuseMethodAsync(context, requestId, route.Endpoint.Method);
+            else if (request.Method != route.Call.Method)
+                await RefuseMethodAsync(context, requestId, route.Call.Method);
             else if (Refuse(request, ref route) is { } refusal)
                 await Answer.ErrorAsync(context, requestId, refusal);
             else if (route.Call.NeedsTime && !_services.TimeSettled.IsCompleted && !await TimeSettlesAsync())
@@ -87,8 +80,8 @@ internal sealed class ApiEndpoints
             else if (_services.Audit is { } audit && route.Call.Role >= ApiRole.Write
                 && HttpMethods.IsPost(request.Method))
                 await audit.HandleAsync(context, requestId, route.Call, route.Endpoint);
-            else
-                await route.Endpoint.HandleAsync(context, requestId);
+            else if (await route.Endpoint.HandleAsync(context, requestId) is { } error)
+                await Answer.ErrorAsync(context, requestId, error);
         }
         catch (Exception exception) when (IsClientGone(context, exception))
         {
@@ -125,50 +118,12 @@ internal sealed class ApiEndpoints
 
     private Dictionary<string, Route> RoutesOn(ApiServices services)
     {
-        var routes = new Dictionary<string, Route>(StringComparer.Ordinal);
-        var validator = new TaskValidator(services);
-        Add(ApiCalls.CreateTask, new CreateTaskEndpoint(services, validator));
-        Add(ApiCalls.CreateTasks, new CreateTasksEndpoint(services, validator));
-        Add(ApiCalls.UpdateTask, new UpdateTaskEndpoint(services, validator));
-        Add(ApiCalls.DeleteTask, new DeleteTaskEndpoint(services));
-        Add(ApiCalls.PauseTask, new PauseTaskEndpoint(services));
-        Add(ApiCalls.ResumeTask, new ResumeTaskEndpoint(services));
-        Add(ApiCalls.ChangeTasks, new ChangeTasksEndpoint(services));
-        Add(ApiCalls.Apply, new ApplyEndpoint(services));
-        Add(ApiCalls.RunTask, new RunTaskEndpoint(services));
-        Add(ApiCalls.RunFailed, new RunFailedEndpoint(services));
-        Add(ApiCalls.ReportRun, new ReportRunEndpoint(services, Reports));
-        Add(ApiCalls.CancelRun, new CancelRunEndpoint(services));
-        Add(ApiCalls.SetQueue, new SetQueueEndpoint(services));
-        Add(ApiCalls.DeleteQueue, new DeleteQueueEndpoint(services));
-        Add(ApiCalls.ListQueues, new ListQueuesEndpoint(services));
-        Add(ApiCalls.SetCalendar, new SetCalendarEndpoint(services));
-        Add(ApiCalls.DeleteCalendar, new DeleteCalendarEndpoint(services));
-        Add(ApiCalls.ListCalendars, new ListCalendarsEndpoint(services));
-        Add(ApiCalls.QueryTask, new QueryTaskEndpoint(services));
-        Add(ApiCalls.ListTasks, new ListTasksEndpoint(services));
-        Add(ApiCalls.ListRuns, new ListRunsEndpoint(services));
-        Add(ApiCalls.PreviewSchedule, new PreviewScheduleEndpoint(services));
-        Add(ApiCalls.Export, new ExportEndpoint(services, isBackup: false));
-        Add(ApiCalls.Backup, new ExportEndpoint(services, isBackup: true));
-        Add(ApiCalls.Import, new ImportEndpoint(services, validator));
-        Add(ApiCalls.Cluster, new ClusterEndpoint(services));
-        Add(ApiCalls.AddPeer, new MemberEndpoint(services, MemberAction.Add));
-        Add(ApiCalls.RemovePeer, new MemberEndpoint(services, MemberAction.Remove));
-        Add(ApiCalls.TransferLeader, new MemberEndpoint(services, MemberAction.TransferLeader));
-        Add(ApiCalls.Stats, _stats);
-        Add(ApiCalls.Events, new EventsEndpoint(Events, services.Guard?.Prefix));
-        Add(ApiCalls.Timeline, new TimelineEndpoint(services));
-        Add(ApiCalls.Targets, new TargetsEndpoint(services));
-        Add(ApiCalls.TestCallback, new TestCallbackEndpoint(services, validator));
-        Add(ApiCalls.ListAlerts, new ListAlertsEndpoint(services));
-        Add(ApiCalls.TestAlert, new TestAlertEndpoint(services));
-        Add(ApiCalls.WhoAmI, new WhoAmIEndpoint(services));
-        Add(ApiCalls.OpenApi, new OpenApiEndpoint(() => OpenApiDocument.Write(Calls, services.Version)));
-        return routes;
-
-        void Add(ApiCall call, IApiEndpoint endpoint) =>
-            routes.Add(call.Path, new Route(call, endpoint, call.ServesPrefix ? null : services.Guard?.WholeCluster));
+        var scope = new CallScope(services, _stats, Reports, Events);
+        return ApiCalls.All.ToDictionary(
+            static call => call.Path,
+            call => new Route(
+                call, call.Binding.CreateEndpoint(scope), call.ServesPrefix ? null : services.Guard?.WholeCluster),
+            StringComparer.Ordinal);
     }
 
     private async Task<bool> TimeSettlesAsync()

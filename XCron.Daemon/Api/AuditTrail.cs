@@ -48,7 +48,8 @@ internal sealed partial class AuditTrail(ApiKeys keys, ILogger logger)
     {
         try
         {
-            await endpoint.HandleAsync(context, requestId);
+            if (await endpoint.HandleAsync(context, requestId) is { } error)
+                await Answer.ErrorAsync(context, requestId, error);
         }
         catch (Exception exception) when (ApiError.Of(exception) is { } error)
         {

@@ -37,7 +37,7 @@ internal static class OpenApiDocument
             new("traceparent", FieldType.Text, "") { Doc = "The trace context (W3C).", IsRequired = true },
         ]);
 
-    public static byte[] Write(IEnumerable<(ApiCall Call, string Method)> calls, string version)
+    public static byte[] Write(string version)
     {
         var answers = new List<FieldTable>();
         using var stream = new MemoryStream();
@@ -61,9 +61,9 @@ internal static class OpenApiDocument
             json.WriteEndArray();
             WriteSecurity(json);
             json.WriteStartObject("paths"u8);
-            foreach (var (call, method) in calls)
+            foreach (var call in ApiCalls.All)
             {
-                WriteCall(json, call, method);
+                WriteCall(json, call);
                 if (call.Data is { } data)
                     answers.Add(ResponseFields.Success(data));
                 answers.Add(ResponseFields.RefusalOf(call));
@@ -95,10 +95,10 @@ internal static class OpenApiDocument
         json.WriteEndArray();
     }
 
-    private static void WriteCall(Utf8JsonWriter json, ApiCall call, string method)
+    private static void WriteCall(Utf8JsonWriter json, ApiCall call)
     {
         json.WriteStartObject(call.Path);
-        json.WriteStartObject(method.ToLowerInvariant());
+        json.WriteStartObject(call.Method.ToLowerInvariant());
         json.WriteString("operationId"u8, call.Path[(call.Path.LastIndexOf('/') + 1)..]);
         json.WriteString("summary"u8, call.Summary);
         json.WriteString("x-xcron-role"u8, ApiKeys.Name(call.Role));
@@ -271,21 +271,17 @@ internal static class OpenApiDocument
 }
 
 /// <summary>GET /openapi/v1.json. Returns the document without an envelope, as tools expect.</summary>
-internal sealed class OpenApiEndpoint(Func<byte[]> write) : IApiEndpoint
+internal sealed class OpenApiEndpoint(string version) : IStreamEndpoint
 {
-    private readonly Lazy<byte[]> _document = new(write);
-
-    public string Method => HttpMethods.Get;
+    private readonly Lazy<byte[]> _document = new(() => OpenApiDocument.Write(version));
 
     private static ReadOnlySpan<byte> ServerUrl => "\"url\": \""u8;
 
-    public async ValueTask HandleAsync(HttpContext context, Guid requestId)
+    public async ValueTask<ApiError?> HandleAsync(HttpContext context, Guid requestId, QueryValues query)
     {
-        var error = QueryParameters.Read(context.Request.QueryString, FieldTable.Empty, out _);
         using var buffer = new AnswerBuffer(mayRefuse: true);
-        await (error is not null
-            ? Answer.ErrorAsync(context, requestId, error)
-            : Answer.DocumentAsync(context, requestId, Under(context.Request.PathBase, buffer)));
+        await Answer.DocumentAsync(context, requestId, Under(context.Request.PathBase, buffer));
+        return null;
     }
 
     /// <summary>The document with the prefix of a reverse proxy as the URL of its server.</summary>

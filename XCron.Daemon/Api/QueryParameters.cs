@@ -119,7 +119,7 @@ internal static class PageLimit
 }
 
 /// <summary>The parameter consistency of reads: whether the node must first make sure that it is up to date.</summary>
-internal static class ReadConsistency
+internal readonly record struct ReadConsistency(bool IsStale)
 {
     private const string Linearizable = "linearizable";
     private const string Stale = "stale";
@@ -136,13 +136,16 @@ internal static class ReadConsistency
         + "own memory",
         ApiReason.NotWritten);
 
-    /// <summary>Waits until this node can answer. Returns the error if it cannot, or null.</summary>
-    public static async ValueTask<ApiError?> AwaitAsync(
-        ApiServices services, string? consistency, CancellationToken cancellationToken) => consistency switch
+    /// <summary>Returns the error, or null.</summary>
+    public static ApiError? Read(string? text, out ReadConsistency consistency)
     {
-        Stale => null,
-        null or Linearizable =>
-            await services.Replica.ReadBarrierAsync(cancellationToken) ? null : NoBarrier,
-        _ => ApiError.BadRequest($"{Parameter.Name} is {Shown.Text(consistency)}; must be {Parameter.Expected}"),
-    };
+        consistency = new ReadConsistency(text == Stale);
+        return text is null or Linearizable or Stale
+            ? null
+            : ApiError.BadRequest($"{Parameter.Name} is {Shown.Text(text)}; must be {Parameter.Expected}");
+    }
+
+    /// <summary>Waits until this node can answer. Returns the error if it cannot, or null.</summary>
+    public async ValueTask<ApiError?> AwaitAsync(ApiServices services, CancellationToken cancellationToken) =>
+        IsStale || await services.Replica.ReadBarrierAsync(cancellationToken) ? null : NoBarrier;
 }

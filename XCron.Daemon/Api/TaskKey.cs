@@ -75,36 +75,28 @@ internal static class TaskKeyBody
             },
         ]);
 
-    /// <summary>The task, or the error of the request.</summary>
-    public static async ValueTask<(TaskKey Key, ApiError? Error)> ReadAsync(HttpRequest request, int maxBytes)
-    {
-        using var body = await RequestBody.ReadAsync(request, maxBytes);
-        var error = Read(body, request.QueryString, Fields, nowMs: 0, out var key, out _);
-        return (key, error);
-    }
+    /// <summary>Returns the error of the request, or null.</summary>
+    public static ApiError? Read(ReadOnlyMemory<byte> body, out TaskKey key) =>
+        Read(body, Fields, nowMs: 0, out key, out _);
 
     /// <summary>Returns the error of the request, or null.</summary>
     /// <param name="body">The body.</param>
-    /// <param name="query">Must be empty.</param>
     /// <param name="nowMs">The time from which a delay counts.</param>
     /// <param name="key">The task.</param>
     /// <param name="which">The fields scheduled_time and again. 0 and empty if they are missing.</param>
     public static ApiError? ReadRun(
-        RequestBody body, QueryString query, long nowMs, out TaskKey key, out (long ScheduledMs, string Again) which) =>
-        Read(body, query, RunFields, nowMs, out key, out which);
+        ReadOnlyMemory<byte> body, long nowMs, out TaskKey key, out (long ScheduledMs, string Again) which) =>
+        Read(body, RunFields, nowMs, out key, out which);
 
     private static ApiError? Read(
-        RequestBody body,
-        QueryString query,
+        ReadOnlyMemory<byte> body,
         FieldTable table,
         long nowMs,
         out TaskKey key,
         out (long ScheduledMs, string Again) which)
     {
         (key, which) = (default, (0, ""));
-        if ((body.Error ?? QueryParameters.ReadNone(query)) is { } error)
-            return error;
-        var json = new StrictJson(body.Json);
+        var json = new StrictJson(body);
         json.OpenDocument();
         string? id = null, name = null;
         var seen = 0u;
@@ -137,29 +129,5 @@ internal static class TaskKeyBody
         return which.Again.Length > 0 && !RunId.IsOne(which.Again)
             ? ApiError.BadRequest($"again is {Shown.Text(which.Again)}; must be {RunFields.Expected(AgainField)}")
             : TaskKey.Read(id, name, out key);
-    }
-}
-
-/// <summary>Reads a query that identifies a task, and finds the task.</summary>
-internal static class TaskQuery
-{
-    private const int TaskId = 0;
-    private const int Name = 1;
-    private const int Consistency = 2;
-
-    public static readonly FieldTable Parameters = new("", [.. TaskKey.Fields, ReadConsistency.Parameter]);
-
-    /// <summary>The task, or the error.</summary>
-    public static async ValueTask<(TaskRecord? Record, ApiError? Error)> FindAsync(
-        ApiServices services, HttpRequest request, CancellationToken cancellationToken)
-    {
-        TaskKey key = default;
-        var error = QueryParameters.Read(request.QueryString, Parameters, out var values)
-            ?? TaskKey.Read(values[TaskId], values[Name], out key)
-            ?? await ReadConsistency.AwaitAsync(services, values[Consistency], cancellationToken);
-        if (error is not null)
-            return (null, error);
-        var record = key.FindIn(services.Tasks);
-        return (record, record is null ? key.NotFound() : null);
     }
 }

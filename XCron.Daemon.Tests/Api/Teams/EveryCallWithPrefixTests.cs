@@ -135,7 +135,7 @@ internal sealed class EveryCallWithPrefixTests
         using (Assert.EnterMultipleScope())
         {
             Assert.That(
-                new ApiHost().Endpoints.Calls.Select(static call => call.Call.Path),
+                ApiCalls.All.Select(static call => call.Path),
                 Is.EquivalentTo(listed.Select(static call => call.Path)));
             Assert.That(withoutKey.Select(static call => call.Role), Has.All.EqualTo(ApiRole.None));
         }

@@ -75,7 +75,7 @@ internal sealed partial class TeamHost
     /// <param name="key">One of the three.</param>
     public async Task<string> AskAsync(ApiCall call, string input, string key)
     {
-        var method = Endpoints.Calls.Single(known => known.Call == call).Method;
+        var method = call.Method;
         var context = ApiHost.Request(method, method == "GET" ? $"{call.Path}?{input}" : call.Path, input);
         await HandleAsync(context, key);
         await context.Response.CompleteAsync();

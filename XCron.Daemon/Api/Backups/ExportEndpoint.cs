@@ -5,7 +5,7 @@ using XCron.Daemon.Tasks;
 namespace XCron.Daemon.Api.Backups;
 
 /// <summary>GET /xcron/export and GET /xcron/backup: write the state of one moment as lines.</summary>
-internal sealed class ExportEndpoint(ApiServices services, bool isBackup) : IApiEndpoint
+internal sealed class ExportEndpoint(ApiServices services, bool isBackup) : IStreamEndpoint
 {
     /// <summary>Each call keeps a frozen state, which needs memory.</summary>
     private const int MaxAtOnce = 2;
@@ -20,28 +20,23 @@ internal sealed class ExportEndpoint(ApiServices services, bool isBackup) : IApi
     // Changed by requests on different threads.
     private int _underWay;
 
-    public string Method => HttpMethods.Get;
-
     private ApiError TooMany => new(
         ApiCode.Overloaded,
         $"this node is already writing {MaxAtOnce} {(isBackup ? "backups" : "exports")}, which is the limit");
 
-    public async ValueTask HandleAsync(HttpContext context, Guid requestId)
+    public async ValueTask<ApiError?> HandleAsync(HttpContext context, Guid requestId, QueryValues query)
     {
-        var error = QueryParameters.Read(context.Request.QueryString, Parameters, out var values)
-            ?? await ReadConsistency.AwaitAsync(services, values[Consistency], context.RequestAborted);
+        var error = ReadConsistency.Read(query[Consistency], out var consistency)
+            ?? await consistency.AwaitAsync(services, context.RequestAborted);
         if (error is not null)
-        {
-            await Answer.ErrorAsync(context, requestId, error);
-            return;
-        }
+            return error;
 
         try
         {
             if (Interlocked.Increment(ref _underWay) > MaxAtOnce)
-                await Answer.ErrorAsync(context, requestId, TooMany);
-            else
-                await WriteAsync(context, requestId);
+                return TooMany;
+            await WriteAsync(context, requestId);
+            return null;
         }
         finally
         {

@@ -4,7 +4,7 @@ using XCron.Daemon.Api.Endpoints;
 namespace XCron.Daemon.Api.Backups;
 
 /// <summary>POST /xcron/import: reads an export or a backup.</summary>
-internal sealed class ImportEndpoint(ApiServices services, TaskValidator validator) : IApiEndpoint
+internal sealed class ImportEndpoint(ApiServices services, TaskValidator validator) : IStreamEndpoint
 {
     private const int DryRun = 0;
 
@@ -23,33 +23,28 @@ internal sealed class ImportEndpoint(ApiServices services, TaskValidator validat
     // Changed by requests on different threads.
     private int _dryRuns;
 
-    public string Method => HttpMethods.Post;
-
-    public async ValueTask HandleAsync(HttpContext context, Guid requestId)
+    public async ValueTask<ApiError?> HandleAsync(HttpContext context, Guid requestId, QueryValues query)
     {
-        var error = QueryParameters.Read(context.Request.QueryString, Parameters, out var values);
-        if (error is null && values[DryRun] is not (null or "true" or "false"))
-            error = QueryParameters.Refuse(Parameters, DryRun, values[DryRun]!);
+        if (query[DryRun] is not (null or "true" or "false"))
+            return QueryParameters.Refuse(Parameters, DryRun, query[DryRun]!);
 
         // The order in which tasks are written depends on the queues and tasks that exist.
-        if (error is null && !await services.Replica.ReadBarrierAsync(context.RequestAborted))
-            error = WriteOutcome.OfBarrier;
-        if (error is not null)
-            await Answer.ErrorAsync(context, requestId, error);
-        else if (values[DryRun] == "true")
-            await CheckAsync(context, requestId);
-        else
-            await ImportAsync(context, requestId, new ClusterTarget(services));
+        if (!await services.Replica.ReadBarrierAsync(context.RequestAborted))
+            return WriteOutcome.OfBarrier;
+        if (query[DryRun] == "true")
+            return await CheckAsync(context, requestId);
+        await ImportAsync(context, requestId, new ClusterTarget(services));
+        return null;
     }
 
-    private async Task CheckAsync(HttpContext context, Guid requestId)
+    private async Task<ApiError?> CheckAsync(HttpContext context, Guid requestId)
     {
         try
         {
             if (Interlocked.Increment(ref _dryRuns) > 1)
-                await Answer.ErrorAsync(context, requestId, OneDryRun);
-            else
-                await ImportAsync(context, requestId, new DryRunTarget(services));
+                return OneDryRun;
+            await ImportAsync(context, requestId, new DryRunTarget(services));
+            return null;
         }
         finally
         {

@@ -6,24 +6,21 @@ using XCron.Proto.Tasks;
 namespace XCron.Daemon.Api.Endpoints;
 
 /// <summary>GET /xcron/listAlerts: the alert addresses, the current incidents, and the last messages.</summary>
-internal sealed class ListAlertsEndpoint(ApiServices services) : IApiEndpoint
+internal sealed class ListAlertsOperation(ApiServices services) : IQueryOperation<ReadConsistency, AlertListResponse>
 {
-    private const int Consistency = 0;
-
     /// <summary>The highest number of incidents in a response. Others are only counted.</summary>
     private const int MostIncidents = 100;
 
     public static readonly FieldTable Parameters = new("", [ReadConsistency.Parameter]);
 
-    public string Method => HttpMethods.Get;
+    public ApiError? Read(QueryValues query, out ReadConsistency request) =>
+        ReadConsistency.Read(query[0], out request);
 
-    public async ValueTask HandleAsync(HttpContext context, Guid requestId)
+    public async ValueTask<ApiResult<AlertListResponse>> RunAsync(ReadConsistency request, ICaller caller)
     {
-        var error = QueryParameters.Read(context.Request.QueryString, Parameters, out var values)
-            ?? await ReadConsistency.AwaitAsync(services, values[Consistency], context.RequestAborted);
-        await (error is not null
-            ? Answer.ErrorAsync(context, requestId, error)
-            : Answer.DataAsync(context, requestId, ResponseOf(services.Tasks.Alerts)));
+        if (await request.AwaitAsync(services, caller.Aborted) is { } error)
+            return error;
+        return ResponseOf(services.Tasks.Alerts);
     }
 
     private AlertListResponse ResponseOf(AlertState state)
@@ -67,7 +64,7 @@ internal sealed class ListAlertsEndpoint(ApiServices services) : IApiEndpoint
 }
 
 /// <summary>POST /xcron/testAlert: sends a test message, now and from this node.</summary>
-internal sealed class TestAlertEndpoint(ApiServices services) : IApiEndpoint
+internal sealed class TestAlertOperation(ApiServices services) : IBodyOperation<TestAlertRequest, AlertTestResponse>
 {
     private const int Address = 0;
 
@@ -86,44 +83,15 @@ internal sealed class TestAlertEndpoint(ApiServices services) : IApiEndpoint
     private static readonly ApiError TooMany = new(
         ApiCode.Overloaded, "this address can take 10 test messages per minute; try again later");
 
-    public string Method => HttpMethods.Post;
-
-    public async ValueTask HandleAsync(HttpContext context, Guid requestId)
+    public ApiError? Read(ReadOnlyMemory<byte> body, out TestAlertRequest request)
     {
-        int place;
-        ApiError? error;
-        using (var body = await RequestBody.ReadAsync(context.Request, services.MaxRequestBytes))
-        {
-            place = 0;
-            error = body.Error ?? QueryParameters.ReadNone(context.Request.QueryString)
-                ?? Read(body.Json, services.AlertTargets.Count, out place);
-        }
-
-        if (error is not null)
-        {
-            await Answer.ErrorAsync(context, requestId, error);
-            return;
-        }
-
-        var places = place == 0 ? Enumerable.Range(0, services.AlertTargets.Count) : [place - 1];
-        var tests = await Task.WhenAll(places.Select(async at =>
-            (services.AlertTargets[at].Name, Test: await services.TestAlert(at, context.RequestAborted))));
-        await (tests.Any(static test => test.Test is null)
-            ? Answer.ErrorAsync(context, requestId, TooMany)
-            : Answer.DataAsync(context, requestId, new AlertTestResponse
-            {
-                Results = tests.Select(static each => new AddressTest(each.Test!.ToResponse(), each.Name)),
-            }));
-    }
-
-    private static ApiError? Read(ReadOnlyMemory<byte> body, int targets, out int place)
-    {
-        place = 0;
+        var (place, targets) = (0, services.AlertTargets.Count);
         var json = new StrictJson(body);
         json.OpenDocument();
         var seen = 0u;
         while (json.NextField(Fields, ref seen) != StrictJson.End)
             json.Integer(Fields, Address, 1, int.MaxValue, out place);
+        request = new TestAlertRequest(place);
         if (!json.CloseDocument())
             return json.Error;
         if (targets == 0)
@@ -132,7 +100,21 @@ internal sealed class TestAlertEndpoint(ApiServices services) : IApiEndpoint
             ? null
             : ApiError.BadRequest($"address is {place}; must be 1 to {targets}, a position in [alerts] to");
     }
+
+    public async ValueTask<ApiResult<AlertTestResponse>> RunAsync(TestAlertRequest request, ICaller caller)
+    {
+        var places = request.Address == 0 ? Enumerable.Range(0, services.AlertTargets.Count) : [request.Address - 1];
+        var tests = await Task.WhenAll(places.Select(async at =>
+            (services.AlertTargets[at].Name, Test: await services.TestAlert(at, caller.Aborted))));
+        return tests.Any(static test => test.Test is null) ? TooMany : new AlertTestResponse
+        {
+            Results = tests.Select(static each => new AddressTest(each.Test!.ToResponse(), each.Name)),
+        };
+    }
 }
+
+/// <param name="Address">The position in [alerts] to, starting at 1. 0 for all addresses.</param>
+internal readonly record struct TestAlertRequest(int Address);
 
 /// <summary>Where alerts go.</summary>
 /// <param name="Name">The address without secrets.</param>

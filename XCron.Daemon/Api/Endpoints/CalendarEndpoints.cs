@@ -7,56 +7,48 @@ using XCron.Raft;
 namespace XCron.Daemon.Api.Endpoints;
 
 /// <summary>POST /xcron/setCalendar: creates a calendar, or replaces all of it.</summary>
-internal sealed class SetCalendarEndpoint(ApiServices services) : IApiEndpoint
+internal sealed class SetCalendarOperation(ApiServices services) : IBodyOperation<CalendarJson, CalendarResponse>
 {
-    public string Method => HttpMethods.Post;
-
-    public async ValueTask HandleAsync(HttpContext context, Guid requestId)
+    public ApiError? Read(ReadOnlyMemory<byte> body, out CalendarJson request)
     {
-        var read = new CalendarJson();
-        ApiError? error;
-        using (var body = await RequestBody.ReadAsync(context.Request, services.MaxRequestBytes))
-            error = body.Error ?? QueryParameters.ReadNone(context.Request.QueryString) ?? read.Read(body.Json);
+        request = new CalendarJson();
+        return request.Read(body);
+    }
 
+    public async ValueTask<ApiResult<CalendarResponse>> RunAsync(CalendarJson request, ICaller caller)
+    {
         // A calendar that exists can be corrected even if memory is short.
-        var before = services.Tasks.Calendars.Find(read.Calendar.Name);
-        error ??= before is null ? services.RefuseGrowth(0) : null;
-        if (error is null && !read.IsDryRun)
+        var before = services.Tasks.Calendars.Find(request.Calendar.Name);
+        if (before is null && services.RefuseGrowth(0) is { } noMemory)
+            return noMemory;
+        if (!request.IsDryRun)
         {
-            var outcome = await services.Replica.ProposeAsync(TaskCommands.EncodeCalendar(read.Calendar));
-            error = outcome is ProposeOutcome.Applied { Result.Code: ResultCode.TooManyCalendars }
-                ? CalendarAnswer.TooMany
-                : WriteOutcome.Of(outcome);
+            var outcome = await services.Replica.ProposeAsync(TaskCommands.EncodeCalendar(request.Calendar));
+            if (outcome is ProposeOutcome.Applied { Result.Code: ResultCode.TooManyCalendars })
+                return CalendarAnswer.TooMany;
+            if (WriteOutcome.Of(outcome) is { } error)
+                return error;
         }
 
-        await (error is not null
-            ? Answer.ErrorAsync(context, requestId, error)
-            : Answer.DataAsync(context, requestId, CalendarAnswer.Of(read.Calendar, services) with
-            {
-                Warnings = [.. read.Warnings, .. CalendarAnswer.WarningsOf(new(read.Calendar), before, services)],
-            }));
+        return CalendarAnswer.Of(request.Calendar, services) with
+        {
+            Warnings = [.. request.Warnings, .. CalendarAnswer.WarningsOf(new(request.Calendar), before, services)],
+        };
     }
 }
 
 /// <summary>POST /xcron/deleteCalendar.</summary>
-internal sealed class DeleteCalendarEndpoint(ApiServices services) : IApiEndpoint
+internal sealed class DeleteCalendarOperation(ApiServices services) : IBodyOperation<string, DeleteCalendarResponse>
 {
-    public string Method => HttpMethods.Post;
+    public ApiError? Read(ReadOnlyMemory<byte> body, out string request) => NameBody.Read(body, out request);
 
-    public async ValueTask HandleAsync(HttpContext context, Guid requestId)
+    public async ValueTask<ApiResult<DeleteCalendarResponse>> RunAsync(string request, ICaller caller)
     {
-        var (name, error) = await NameBody.ReadAsync(context.Request, services.MaxRequestBytes);
-        if (error is null)
-        {
-            var outcome = await services.Replica.ProposeAsync(TaskCommands.EncodeDeleteCalendar(name));
-            error = outcome is ProposeOutcome.Applied applied
-                ? Refusal(applied.Result.Code, name)
-                : WriteOutcome.Of(outcome);
-        }
-
-        await (error is not null
-            ? Answer.ErrorAsync(context, requestId, error)
-            : Answer.DataAsync(context, requestId, new DeleteCalendarResponse { Name = name }));
+        var outcome = await services.Replica.ProposeAsync(TaskCommands.EncodeDeleteCalendar(request));
+        var error = outcome is ProposeOutcome.Applied applied
+            ? Refusal(applied.Result.Code, request)
+            : WriteOutcome.Of(outcome);
+        return error is null ? new DeleteCalendarResponse { Name = request } : error;
     }
 
     private ApiError? Refusal(long code, string name) => code switch
@@ -74,22 +66,22 @@ internal sealed class DeleteCalendarEndpoint(ApiServices services) : IApiEndpoin
 }
 
 /// <summary>GET /xcron/listCalendars: returns all calendars with their dates and their tasks.</summary>
-internal sealed class ListCalendarsEndpoint(ApiServices services) : IApiEndpoint
+internal sealed class ListCalendarsOperation(ApiServices services)
+    : IQueryOperation<ReadConsistency, CalendarListResponse>
 {
     public static readonly FieldTable Parameters = new("", [ReadConsistency.Parameter]);
 
-    public string Method => HttpMethods.Get;
+    public ApiError? Read(QueryValues query, out ReadConsistency request) =>
+        ReadConsistency.Read(query[0], out request);
 
-    public async ValueTask HandleAsync(HttpContext context, Guid requestId)
+    public async ValueTask<ApiResult<CalendarListResponse>> RunAsync(ReadConsistency request, ICaller caller)
     {
-        var error = QueryParameters.Read(context.Request.QueryString, Parameters, out var values)
-            ?? await ReadConsistency.AwaitAsync(services, values[0], context.RequestAborted);
-        await (error is not null
-            ? Answer.ErrorAsync(context, requestId, error)
-            : Answer.DataAsync(context, requestId, new CalendarListResponse
-            {
-                Calendars = services.Tasks.Calendars.All.Select(one => CalendarAnswer.Of(one.Message, services)),
-            }));
+        if (await request.AwaitAsync(services, caller.Aborted) is { } error)
+            return error;
+        return new CalendarListResponse
+        {
+            Calendars = services.Tasks.Calendars.All.Select(one => CalendarAnswer.Of(one.Message, services)),
+        };
     }
 }
 

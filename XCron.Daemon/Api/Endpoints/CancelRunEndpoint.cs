@@ -1,4 +1,5 @@
 using System.Text;
+using XCron.Daemon.Api.Responses;
 using XCron.Daemon.Tasks;
 using XCron.Daemon.Tasks.Runs;
 using XCron.Proto.Tasks;
@@ -7,7 +8,7 @@ using XCron.Raft;
 namespace XCron.Daemon.Api.Endpoints;
 
 /// <summary>POST /xcron/cancelRun: ends a run, with no further attempt and no alert.</summary>
-internal sealed class CancelRunEndpoint(ApiServices services) : IApiEndpoint
+internal sealed class CancelRunOperation(ApiServices services) : IBodyOperation<CancelRun, ChangeResponse>
 {
     public static readonly FieldTable Fields = new(
         "",
@@ -29,37 +30,9 @@ internal sealed class CancelRunEndpoint(ApiServices services) : IApiEndpoint
         "this run has already ended, so it cannot be cancelled; listRuns shows its result",
         ApiReason.RunEnded);
 
-    public string Method => HttpMethods.Post;
-
-    public async ValueTask HandleAsync(HttpContext context, Guid requestId)
+    public ApiError? Read(ReadOnlyMemory<byte> body, out CancelRun request)
     {
-        var cancel = new CancelRun();
-        ApiError? error;
-        using (var body = await RequestBody.ReadAsync(context.Request, services.MaxRequestBytes))
-            error = body.Error ?? QueryParameters.ReadNone(context.Request.QueryString) ?? Read(body.Json, cancel);
-        if (error is not null)
-        {
-            await Answer.ErrorAsync(context, requestId, error);
-            return;
-        }
-
-        var key = new TaskKey(new TaskId(cancel.TaskId), null);
-        AuditNotes.Of(context)?.AddTask(key, services.Tasks);
-        cancel.NowMs = services.Time.GetUtcNow().ToUnixTimeMilliseconds();
-        cancel.ExpireAtMs = cancel.NowMs + (long)services.CompletedRetention.TotalMilliseconds;
-        var outcome = await services.Replica.ProposeAsync(TaskCommands.EncodeCancel(cancel));
-        if (outcome is ProposeOutcome.Applied { Result.Code: ResultCode.Ok })
-            await services.AwaitRecalls(context.RequestAborted);
-        await ((outcome as ProposeOutcome.Applied)?.Result.Code switch
-        {
-            ResultCode.UnknownRun => Answer.ErrorAsync(context, requestId, UnknownRun),
-            ResultCode.RunIsOver => Answer.ErrorAsync(context, requestId, RunIsOver),
-            _ => ChangeAnswerWriter.AnswerAsync(context, requestId, key, outcome),
-        });
-    }
-
-    private static ApiError? Read(ReadOnlyMemory<byte> body, CancelRun cancel)
-    {
+        request = new CancelRun();
         var json = new StrictJson(body);
         json.OpenDocument();
         var seen = 0u;
@@ -67,11 +40,28 @@ internal sealed class CancelRunEndpoint(ApiServices services) : IApiEndpoint
         while ((field = json.NextField(Fields, ref seen)) != StrictJson.End)
         {
             if (json.Text(Fields, field, out var text) && RunId.Parse(Encoding.UTF8.GetString(text)) is { } run)
-                (cancel.TaskId, cancel.RunSequence) = (run.Task.Value, run.Sequence);
+                (request.TaskId, request.RunSequence) = (run.Task.Value, run.Sequence);
             else
                 json.Refuse(Fields, field);
         }
 
         return json.Finish(Fields, seen);
+    }
+
+    public async ValueTask<ApiResult<ChangeResponse>> RunAsync(CancelRun request, ICaller caller)
+    {
+        var key = new TaskKey(new TaskId(request.TaskId), null);
+        caller.Audit?.AddTask(key, services.Tasks);
+        request.NowMs = services.Time.GetUtcNow().ToUnixTimeMilliseconds();
+        request.ExpireAtMs = request.NowMs + (long)services.CompletedRetention.TotalMilliseconds;
+        var outcome = await services.Replica.ProposeAsync(TaskCommands.EncodeCancel(request));
+        if (outcome is ProposeOutcome.Applied { Result.Code: ResultCode.Ok })
+            await services.AwaitRecalls(caller.Aborted);
+        return (outcome as ProposeOutcome.Applied)?.Result.Code switch
+        {
+            ResultCode.UnknownRun => UnknownRun,
+            ResultCode.RunIsOver => RunIsOver,
+            _ => ChangeResult.Of(key, outcome),
+        };
     }
 }

@@ -6,28 +6,26 @@ using XCron.Raft;
 namespace XCron.Daemon.Api.Endpoints;
 
 /// <summary>
-/// Writes the response of all calls that change a task: the task, its last run, and whether a run is open. So the
+/// The result of all calls that change a task: the task, its last run, and whether a run is open. So the
 /// client knows whether the call came too late to affect a run.
 /// </summary>
-internal static class ChangeAnswerWriter
+internal static class ChangeResult
 {
-    public static Task AnswerAsync(
-        HttpContext context, Guid requestId, TaskKey key, ProposeOutcome outcome, string[]? warnings = null)
+    public static ApiResult<ChangeResponse> Of(TaskKey key, ProposeOutcome outcome, string[]? warnings = null)
     {
         if (outcome is not ProposeOutcome.Applied applied)
-            return Answer.ErrorAsync(context, requestId, WriteOutcome.Of(outcome)!);
+            return WriteOutcome.Of(outcome)!;
         return applied.Result.Code == ResultCode.Ok
-            ? AnswerAsync(context, requestId, ChangeAnswer.Decode(applied.Result.Data.Span), warnings)
-            : Answer.ErrorAsync(context, requestId, ChangeRefusal.Of(applied.Result.Code, key));
+            ? Of(ChangeAnswer.Decode(applied.Result.Data.Span), warnings)
+            : ChangeRefusal.Of(applied.Result.Code, key);
     }
 
-    public static Task AnswerAsync(HttpContext context, Guid requestId, ChangeAnswer changed, string[]? warnings) =>
-        Answer.DataAsync(context, requestId, new ChangeResponse
-        {
-            TaskId = changed.Id.ToString(),
-            Running = changed.Running,
-            RunId = changed.RunSequence == 0 ? null : RunId.Format(changed.Id, changed.RunSequence),
-            Existing = changed.Existing,
-            Warnings = warnings,
-        });
+    public static ApiResult<ChangeResponse> Of(ChangeAnswer changed, string[]? warnings) => new ChangeResponse
+    {
+        TaskId = changed.Id.ToString(),
+        Running = changed.Running,
+        RunId = changed.RunSequence == 0 ? null : RunId.Format(changed.Id, changed.RunSequence),
+        Existing = changed.Existing,
+        Warnings = warnings,
+    };
 }

@@ -1,10 +1,11 @@
 using System.Text;
+using XCron.Daemon.Api.Responses;
 using XCron.Daemon.Tasks;
 
 namespace XCron.Daemon.Api.Endpoints;
 
 /// <summary>POST /xcron/changeTasks: pauses, resumes or deletes all tasks that match a filter.</summary>
-internal sealed class ChangeTasksEndpoint(ApiServices services) : IApiEndpoint
+internal sealed class ChangeTasksOperation(ApiServices services) : IBodyOperation<BulkChange, ChangeTasksResponse>
 {
     public const int MaxTaskIds = 1000;
 
@@ -47,44 +48,11 @@ internal sealed class ChangeTasksEndpoint(ApiServices services) : IApiEndpoint
 
     private static readonly ApiError NoDryRun = ApiError.BadRequest("list_ids is true, so dry_run must be true too");
 
-    public string Method => HttpMethods.Post;
+    public BodyRules Rules => new() { MaxBytes = Math.Max(services.MaxRequestBytes, MaxTaskIdsBytes) };
 
-    public async ValueTask HandleAsync(HttpContext context, Guid requestId)
+    public ApiError? Read(ReadOnlyMemory<byte> body, out BulkChange? request)
     {
-        BulkChange? change = null;
-        ApiError? error;
-        using (var body = await RequestBody.ReadAsync(
-            context.Request, Math.Max(services.MaxRequestBytes, MaxTaskIdsBytes)))
-        {
-            error = body.Error ?? QueryParameters.ReadNone(context.Request.QueryString) ?? Read(body.Json, out change);
-        }
-
-        error ??= await services.RefuseUntilUpgradedAsync(ClusterVersion.V03, "changeTasks", context.RequestAborted);
-        if (error is null && !await services.Replica.ReadBarrierAsync(context.RequestAborted))
-            error = WriteOutcome.OfBarrier;
-        if (error is not null)
-        {
-            await Answer.ErrorAsync(context, requestId, error);
-            return;
-        }
-
-        // It goes on if the client leaves, so that a timeout of the client does not leave half of the tasks changed.
-        error = await change!.RunAsync(AuditNotes.Of(context));
-        await Answer.DataAsync(context, requestId, change.ToResponse(), error);
-    }
-
-    /// <summary>An empty text is refused, because it would match every task.</summary>
-    private static void ReadFilter(ref StrictJson json, int field, QueryValues values)
-    {
-        if (json.Scalar(out var text) && !text.IsEmpty && values.All(field).Count < MaxTags)
-            values.Add(field, Encoding.UTF8.GetString(text.Span));
-        else
-            json.Refuse(Fields, field);
-    }
-
-    private ApiError? Read(ReadOnlyMemory<byte> body, out BulkChange? change)
-    {
-        change = null;
+        request = null;
         var (values, action, isDryRun, seen) = (new QueryValues(Fields), default(BulkAction), false, 0u);
         var (only, listsIds) = (default(Dictionary<TaskId, ListedTask>), false);
         var json = new StrictJson(body);
@@ -112,8 +80,29 @@ internal sealed class ChangeTasksEndpoint(ApiServices services) : IApiEndpoint
             ?? (only is null && Enumerable.Range(0, Action).All(each => values[each] is null) ? NoFilter : null)
             ?? (listsIds && !isDryRun ? NoDryRun : null);
         if (error is null)
-            change = new BulkChange(services, filter!, action, isDryRun) { Only = only, ListsIds = listsIds };
+            request = new BulkChange(services, filter!, action, isDryRun) { Only = only, ListsIds = listsIds };
         return error;
+    }
+
+    public async ValueTask<ApiResult<ChangeTasksResponse>> RunAsync(BulkChange request, ICaller caller)
+    {
+        if (await services.RefuseUntilUpgradedAsync(ClusterVersion.V03, "changeTasks", caller.Aborted) is { } tooOld)
+            return tooOld;
+        if (!await services.Replica.ReadBarrierAsync(caller.Aborted))
+            return WriteOutcome.OfBarrier;
+
+        // It goes on if the client leaves, so that a timeout of the client does not leave half of the tasks changed.
+        var error = await request.RunAsync(caller.Audit);
+        return new(request.ToResponse(), error);
+    }
+
+    /// <summary>An empty text is refused, because it would match every task.</summary>
+    private static void ReadFilter(ref StrictJson json, int field, QueryValues values)
+    {
+        if (json.Scalar(out var text) && !text.IsEmpty && values.All(field).Count < MaxTags)
+            values.Add(field, Encoding.UTF8.GetString(text.Span));
+        else
+            json.Refuse(Fields, field);
     }
 
     private static Dictionary<TaskId, ListedTask> ReadTaskIds(ref StrictJson json)

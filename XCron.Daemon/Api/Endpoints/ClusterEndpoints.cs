@@ -7,18 +7,12 @@ using XCron.Raft;
 namespace XCron.Daemon.Api.Endpoints;
 
 /// <summary>GET /xcron/cluster: the cluster as this node sees it.</summary>
-internal sealed class ClusterEndpoint(ApiServices services) : IApiEndpoint
+internal sealed class ClusterOperation(ApiServices services) : IQueryOperation<NoParameters, ClusterResponse>
 {
-    public string Method => HttpMethods.Get;
+    public ApiError? Read(QueryValues query, out NoParameters request) => NoParameters.Read(out request);
 
-    public async ValueTask HandleAsync(HttpContext context, Guid requestId)
-    {
-        var aborted = context.RequestAborted;
-        var error = QueryParameters.Read(context.Request.QueryString, FieldTable.Empty, out _);
-        await (error is not null
-            ? Answer.ErrorAsync(context, requestId, error)
-            : Answer.DataAsync(context, requestId, ResponseOf(await services.Cluster.AskAsync(aborted))));
-    }
+    public async ValueTask<ApiResult<ClusterResponse>> RunAsync(NoParameters request, ICaller caller) =>
+        ResponseOf(await services.Cluster.AskAsync(caller.Aborted));
 
     /// <summary>
     /// Returns the leader's address, its id if the address is unknown, or null if there is no leader.
@@ -81,7 +75,8 @@ internal sealed class ClusterEndpoint(ApiServices services) : IApiEndpoint
 }
 
 /// <summary>POST /xcron/addPeer, /xcron/removePeer and /xcron/transferLeader: one action each.</summary>
-internal sealed class MemberEndpoint(ApiServices services, MemberAction action) : IApiEndpoint
+internal sealed class MemberOperation(ApiServices services, MemberAction action)
+    : IBodyOperation<string, MemberChangeResponse>
 {
     private const string ExpectedHost = "host:port at which the other nodes reach the node, such as \"10.0.0.1:8899\"";
 
@@ -100,38 +95,26 @@ internal sealed class MemberEndpoint(ApiServices services, MemberAction action) 
         + "result, and you can safely repeat the call",
         ApiReason.OutcomeUnknown);
 
-    public string Method => HttpMethods.Post;
-
-    public async ValueTask HandleAsync(HttpContext context, Guid requestId)
+    public ApiError? Read(ReadOnlyMemory<byte> body, out string request)
     {
-        var host = "";
-        ApiError? error;
-        using (var body = await RequestBody.ReadAsync(context.Request, services.MaxRequestBytes))
-        {
-            error = body.Error ?? QueryParameters.ReadNone(context.Request.QueryString) ??
-                Read(body.Json, out host);
-        }
-
-        error ??= ErrorOf(await services.ChangeMembers(action, host, context.RequestAborted));
-        await (error is not null
-            ? Answer.ErrorAsync(context, requestId, error)
-            : Answer.DataAsync(context, requestId, new MemberChangeResponse { Host = host }));
-    }
-
-    private static ApiError? Read(ReadOnlyMemory<byte> body, out string host)
-    {
-        host = "";
+        request = "";
         var json = new StrictJson(body);
         json.OpenDocument();
         var seen = 0u;
         while (json.NextField(Fields, ref seen) != StrictJson.End && json.String(Fields, 0, out var text))
         {
-            host = text.ToLowerInvariant();
-            if (!IsHost(host))
-                return ApiError.BadRequest($"host is {Shown.Text(host)}; must be {ExpectedHost}");
+            request = text.ToLowerInvariant();
+            if (!IsHost(request))
+                return ApiError.BadRequest($"host is {Shown.Text(request)}; must be {ExpectedHost}");
         }
 
         return json.Finish(Fields, seen);
+    }
+
+    public async ValueTask<ApiResult<MemberChangeResponse>> RunAsync(string request, ICaller caller)
+    {
+        var error = ErrorOf(await services.ChangeMembers(action, request, caller.Aborted));
+        return error is null ? new MemberChangeResponse { Host = request } : error;
     }
 
     private static bool IsHost(string text)

@@ -1,5 +1,4 @@
 using System.Buffers;
-using System.Runtime.CompilerServices;
 using Microsoft.Extensions.ObjectPool;
 using XCron.Daemon.Api.Definitions;
 using XCron.Daemon.Api.Responses;
@@ -9,107 +8,9 @@ using XCron.Raft;
 
 namespace XCron.Daemon.Api.Endpoints;
 
-/// <summary>POST /xcron/createTask.</summary>
-internal sealed class CreateTaskEndpoint(ApiServices services, TaskValidator validator) : IApiEndpoint
-{
-    private readonly RepeatedCreate _repeated = new(services, validator);
-    private readonly TaskReplacement _replacement = new(services, validator);
-
-    public string Method => HttpMethods.Post;
-
-    /// <remarks>
-    /// Does not check whether the client has left. The wait is limited by request_timeout anyway, and RequestAborted
-    /// would make Kestrel allocate a token source for each request.
-    /// </remarks>
-    [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder))]
-    public async ValueTask HandleAsync(HttpContext context, Guid requestId)
-    {
-        byte[]? command;
-        byte[]? replacing = null;
-        ApiError? error;
-        var created = default(CreateOutcome);
-        using var memory = new MemoryReservation(services);
-        using (var body = await RequestBody.ReadAsync(context.Request, services.MaxRequestBytes))
-        {
-            error = body.Error ?? QueryParameters.ReadNone(context.Request.QueryString);
-            command = error is null ? Encode(body.Json, out error, out replacing) : null;
-            error ??= memory.Add(BytesOf(command!));
-            if (error is not null)
-            {
-                command = null;
-                created = error.MayBeRepeatedCreate && replacing is null
-                    ? (await _repeated.FindAsync([new LateCreate(body.Json, error)], CancellationToken.None))[0]
-                    : CreateOutcome.Of(error);
-            }
-        }
-
-        if (command is null)
-        {
-            await AnswerAsync(context, requestId, created, replacing);
-            return;
-        }
-
-        if (services.Audit is not null)
-            AuditNotes.Of(context)?.AddCreates(command);
-        var outcome = await services.Replica.ProposeAsync(command);
-        memory.ReleaseAll();
-        if (outcome is not ProposeOutcome.Applied applied)
-        {
-            await Answer.ErrorAsync(context, requestId, WriteOutcome.Of(outcome)!);
-            return;
-        }
-
-        created = CreateOutcome.Of(CreateAnswers.DecodeSingle(applied.Result.Data.Span));
-        _repeated.Complete(command, new Span<CreateOutcome>(ref created));
-        await AnswerAsync(context, requestId, created, replacing);
-    }
-
-    /// <summary>Returns the command, or null and the error.</summary>
-    /// <param name="body">The request.</param>
-    /// <param name="error">The error, or null.</param>
-    /// <param name="replacing">A copy of the request if it has if_exists = replace; otherwise null.</param>
-    internal byte[]? Encode(ReadOnlyMemory<byte> body, out ApiError? error, out byte[]? replacing)
-    {
-        var task = new TaskDraft();
-        var nowMs = services.Time.GetUtcNow().ToUnixTimeMilliseconds();
-        error = TaskJson.Read(body, ref task) ?? validator.CompleteNew(ref task, nowMs);
-        replacing = TaskReplacement.IsAsked(in task) ? body.ToArray() : null;
-        return error is null ? CreateCommandEncoder.EncodeOne(in task, nowMs) : null;
-    }
-
-    private static long BytesOf(byte[] command)
-    {
-        var bytes = 0L;
-        foreach (var entry in new CreateCommand(command))
-            bytes += TaskGrowth.WithTask(entry.Definition);
-        return bytes;
-    }
-
-    private static Task AnswerAsync(HttpContext context, Guid requestId, CreateOutcome created) => created switch
-    {
-        { Error: { } error } => Answer.ErrorAsync(context, requestId, error),
-        { IsPlain: true } => Answer.CreatedAsync(context, requestId, created.Task),
-        _ => Answer.DataAsync(context, requestId, new CreateResponse
-        {
-            TaskId = created.Task.ToString(),
-            Existing = created.IsExisting,
-            State = created.State,
-            Replaced = created.IsReplaced,
-            Warnings = created.Warnings,
-        }),
-    };
-
-    private Task AnswerAsync(HttpContext context, Guid requestId, CreateOutcome created, byte[]? replacing) =>
-        replacing is not null && TaskReplacement.IsNeeded(created)
-            ? ReplaceAsync(context, requestId, replacing)
-            : AnswerAsync(context, requestId, created);
-
-    private async Task ReplaceAsync(HttpContext context, Guid requestId, byte[] json) =>
-        await AnswerAsync(context, requestId, await _replacement.ReplaceAsync(json, AuditNotes.Of(context)));
-}
-
 /// <summary>POST /xcron/createTasks: creates many tasks with one log entry. Each task has its own result.</summary>
-internal sealed class CreateTasksEndpoint(ApiServices services, TaskValidator validator) : IApiEndpoint
+internal sealed class CreateTasksOperation(ApiServices services, TaskValidator validator)
+    : IBodyOperation<CreateTasksOperation.Batch, CreateManyResponse>
 {
     private const int MaxTasks = 1000;
     private const int Tasks = 0;
@@ -132,46 +33,35 @@ internal sealed class CreateTasksEndpoint(ApiServices services, TaskValidator va
     private readonly RepeatedCreate _repeated = new(services, validator);
     private readonly TaskReplacement _replacement = new(services, validator);
 
-    public string Method => HttpMethods.Post;
-
-    public async ValueTask HandleAsync(HttpContext context, Guid requestId)
+    public ApiError? Read(ReadOnlyMemory<byte> body, out Batch request)
     {
-        var batch = new Batch();
-        byte[]? command;
-        ApiError? error;
-        using var memory = new MemoryReservation(services);
-        using (var body = await RequestBody.ReadAsync(context.Request, services.MaxRequestBytes))
-        {
-            error = body.Error ?? QueryParameters.ReadNone(context.Request.QueryString);
-            command = error is null ? Encode(body.Json, memory, batch, out error) : null;
-        }
+        request = new Batch(services);
+        request.Command = Encode(body, request, out var error);
+        return error;
+    }
 
-        if (error is null && batch.Late.Count > 0)
-            await SettleAsync(batch, context.RequestAborted);
+    public async ValueTask<ApiResult<CreateManyResponse>> RunAsync(Batch request, ICaller caller)
+    {
+        if (request.Late.Count > 0)
+            await SettleAsync(request, caller.Aborted);
 
         CreateOutcome[] created = [];
-        if (command is not null)
+        if (request.Command is { } command)
         {
-            AuditNotes.Of(context)?.AddCreates(command);
+            caller.Audit?.AddCreates(command);
             var outcome = await services.Replica.ProposeAsync(command);
-            memory.ReleaseAll();
-            error = WriteOutcome.Of(outcome);
-            if (outcome is ProposeOutcome.Applied applied)
-            {
-                created = Array.ConvertAll(CreateAnswers.Decode(applied.Result.Data.Span), CreateOutcome.Of);
-                _repeated.Complete(command, created);
-            }
+            request.Memory.ReleaseAll();
+            if (outcome is not ProposeOutcome.Applied applied)
+                return WriteOutcome.Of(outcome)!;
+            created = Array.ConvertAll(CreateAnswers.Decode(applied.Result.Data.Span), CreateOutcome.Of);
+            _repeated.Complete(command, created);
         }
 
-        if (error is not null)
-        {
-            await Answer.ErrorAsync(context, requestId, error);
-            return;
-        }
-
-        var outcomes = batch.Merge(created);
-        await _replacement.ReplaceAsync(batch.Replacing, outcomes, AuditNotes.Of(context));
-        await Answer.DataAsync(context, requestId, (object?)PlainResponseOf(outcomes) ?? ResponseOf(outcomes));
+        var outcomes = request.Merge(created);
+        await _replacement.ReplaceAsync(request.Replacing, outcomes, caller.Audit);
+        if (PlainResponseOf(outcomes) is { } json)
+            return new() { Serialized = json };
+        return ResponseOf(outcomes);
     }
 
     private async Task SettleAsync(Batch batch, CancellationToken cancellationToken)
@@ -186,10 +76,9 @@ internal sealed class CreateTasksEndpoint(ApiServices services, TaskValidator va
     /// Returns the command for the valid tasks. Null if there are none, or if the whole request is invalid.
     /// </summary>
     /// <param name="body">The request.</param>
-    /// <param name="memory">Receives the memory of the tasks in the command.</param>
     /// <param name="batch">Receives what else is known about the tasks.</param>
     /// <param name="error">The error of the whole request, or null.</param>
-    private byte[]? Encode(ReadOnlyMemory<byte> body, MemoryReservation memory, Batch batch, out ApiError? error)
+    private byte[]? Encode(ReadOnlyMemory<byte> body, Batch batch, out ApiError? error)
     {
         var tasks = _buffers.Get();
         try
@@ -198,7 +87,7 @@ internal sealed class CreateTasksEndpoint(ApiServices services, TaskValidator va
             json.OpenDocument();
             var seen = 0u;
             while (json.NextField(Fields, ref seen) == Tasks && json.Array(Fields, Tasks))
-                EncodeEach(ref json, tasks, memory, batch);
+                EncodeEach(ref json, tasks, batch);
             error = json.Finish(Fields, seen);
             return error is null && tasks.WrittenCount > 0
                 ? CreateCommandEncoder.EncodeBatch(tasks.WrittenSpan)
@@ -211,7 +100,7 @@ internal sealed class CreateTasksEndpoint(ApiServices services, TaskValidator va
         }
     }
 
-    private void EncodeEach(ref StrictJson json, ArrayBufferWriter<byte> tasks, MemoryReservation memory, Batch batch)
+    private void EncodeEach(ref StrictJson json, ArrayBufferWriter<byte> tasks, Batch batch)
     {
         var nowMs = services.Time.GetUtcNow().ToUnixTimeMilliseconds();
         while (json.NextElement())
@@ -227,13 +116,13 @@ internal sealed class CreateTasksEndpoint(ApiServices services, TaskValidator va
             var atStart = json;
             var task = new TaskDraft();
             var isRead = json.Object(Elements, 0) && TaskJson.Read(ref json, ref task);
-            var error = isRead ? validator.CompleteNew(ref task, nowMs) ?? memory.Refusal() : json.Error;
+            var error = isRead ? validator.CompleteNew(ref task, nowMs) ?? batch.Memory.Refusal() : json.Error;
             if (isRead && TaskReplacement.IsAsked(in task))
                 batch.Replacing.Add(new(place, task.Text(TaskFields.Name), atStart.SkipValue().ToArray()));
             else if (error is { MayBeRepeatedCreate: true })
                 batch.Late.Add((place, new LateCreate(atStart.SkipValue().ToArray(), error)));
             if (error is null)
-                memory.Hold(TaskGrowth.WithTask(CreateCommandEncoder.Append(tasks, in task, nowMs)));
+                batch.Memory.Hold(TaskGrowth.WithTask(CreateCommandEncoder.Append(tasks, in task, nowMs)));
             else
                 batch.Settled.Add(place, CreateOutcome.Of(error));
             if (isRead)
@@ -293,8 +182,14 @@ internal sealed class CreateTasksEndpoint(ApiServices services, TaskValidator va
     }
 
     /// <summary>The tasks of one request, each by its place in it.</summary>
-    private sealed class Batch
+    internal sealed class Batch(ApiServices services) : IDisposable
     {
+        /// <summary>Creates the valid tasks. Null if there are none.</summary>
+        public byte[]? Command { get; set; }
+
+        /// <summary>The memory of the tasks in the command.</summary>
+        public MemoryReservation Memory { get; } = new(services);
+
         public int Count { get; set; }
 
         /// <summary>The outcomes of the tasks that are not in the command.</summary>
@@ -317,5 +212,7 @@ internal sealed class CreateTasksEndpoint(ApiServices services, TaskValidator va
                 outcomes[place] = Settled.TryGetValue(place, out var settled) ? settled : created[next++];
             return outcomes;
         }
+
+        public void Dispose() => Memory.Dispose();
     }
 }

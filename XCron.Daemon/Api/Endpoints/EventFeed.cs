@@ -169,7 +169,7 @@ internal sealed class EventFeed(ApiServices services, Func<StatsResponse> readSt
                 if (members != (members = SignOf(cluster)) || changes.HasNewReader)
                 {
                     cluster = await services.Cluster.AskAsync(CancellationToken.None);
-                    Write(common, "cluster", ClusterEndpoint.ResponseOf(cluster));
+                    Write(common, "cluster", ClusterOperation.ResponseOf(cluster));
                 }
 
                 // This also shows that the stream is alive.
@@ -337,7 +337,7 @@ internal sealed class EventFeed(ApiServices services, Func<StatsResponse> readSt
 /// <summary>
 /// GET /xcron/events: sends changes as server-sent events until the client leaves or this node stops.
 /// </summary>
-internal sealed class EventsEndpoint(EventFeed feed, NamePrefix? prefix) : IApiEndpoint
+internal sealed class EventsEndpoint(EventFeed feed, NamePrefix? prefix) : IStreamEndpoint
 {
     private static readonly ApiError NoMore = new(
         ApiCode.Overloaded,
@@ -346,21 +346,13 @@ internal sealed class EventsEndpoint(EventFeed feed, NamePrefix? prefix) : IApiE
 
     public static readonly FieldTable Parameters = new("", [.. TaskFilter.Fields]);
 
-    public string Method => HttpMethods.Get;
-
-    public async ValueTask HandleAsync(HttpContext context, Guid requestId)
+    public async ValueTask<ApiError?> HandleAsync(HttpContext context, Guid requestId, QueryValues query)
     {
-        TaskFilter? filter = null;
-        var query = context.Request.QueryString;
-        var error = QueryParameters.Read(query, Parameters, out var values)
-            ?? TaskFilter.Read(Parameters, values, feed.Time, out filter);
+        if (TaskFilter.Read(Parameters, query, feed.Time, out var filter) is { } error)
+            return error;
         var key = feed.Keys.IdOf(context.Request);
-        var events = error is null ? feed.TryOpen(query.HasValue ? filter : null, prefix, key) : null;
-        if (events is null)
-        {
-            await Answer.ErrorAsync(context, requestId, error ?? NoMore);
-            return;
-        }
+        if (feed.TryOpen(context.Request.QueryString.HasValue ? filter : null, prefix, key) is not { } events)
+            return NoMore;
 
         // If all connections are in use, a stream gives way to other calls. Its reader can connect again.
         var connection = context.Features.Get<IClientConnection>();
@@ -381,5 +373,7 @@ internal sealed class EventsEndpoint(EventFeed feed, NamePrefix? prefix) : IApiE
             connection?.EndWait();
             feed.Close(events);
         }
+
+        return null;
     }
 }

@@ -11,7 +11,8 @@ namespace XCron.Daemon.Api.Endpoints;
 /// GET /xcron/listRuns: the runs of one task, or the latest runs of all tasks. Runs in progress come first, followed by
 /// the others from new to old.
 /// </summary>
-internal sealed class ListRunsEndpoint(ApiServices services) : IApiEndpoint
+internal sealed class ListRunsOperation(ApiServices services)
+    : IQueryOperation<ListRunsOperation.Request, RunListResponse>
 {
     private const string Due = "due";
     private const int TaskIdIs = 0;
@@ -45,58 +46,51 @@ internal sealed class ListRunsEndpoint(ApiServices services) : IApiEndpoint
 
     private readonly RunAnswer _answer = new(services);
 
-    public string Method => HttpMethods.Get;
-
-    public async ValueTask HandleAsync(HttpContext context, Guid requestId)
+    public ApiError? Read(QueryValues query, out Request? request)
     {
-        Ask? ask = null;
-        var error = QueryParameters.Read(context.Request.QueryString, Parameters, out var values)
-            ?? ReadAsk(values, out ask)
-            ?? await ReadConsistency.AwaitAsync(services, values[Consistency], context.RequestAborted);
-        if (error is null && ask!.Task is { } key)
-        {
-            ask.Record = key.Name is null ? services.Tasks.Find(key.Id) : services.Tasks.FindByName(key.Name);
-            error = ask.Record is null ? key.NotFound() : null;
-        }
-
-        await (error is not null
-            ? Answer.ErrorAsync(context, requestId, error)
-            : Answer.DataAsync(context, requestId, Find(ask!)));
-    }
-
-    private ApiError? ReadAsk(QueryValues values, out Ask? ask)
-    {
-        ask = null;
+        request = null;
         TaskKey key = default;
-        var isOfOneTask = values[TaskIdIs] is not null || values[Name] is not null;
-        if (isOfOneTask && TaskKey.Read(values[TaskIdIs], values[Name], out key) is { } badKey)
+        var isOfOneTask = query[TaskIdIs] is not null || query[Name] is not null;
+        if (isOfOneTask && TaskKey.Read(query[TaskIdIs], query[Name], out key) is { } badKey)
             return badKey;
-        if (values[Status] is { } status
+        if (query[Status] is { } status
             and not ("ok" or "failed" or "skipped" or "cancelled" or RunAnswer.Running or RunAnswer.Waiting or Due))
             return QueryParameters.Refuse(Parameters, Status, status);
         var (sinceMs, untilMs) = (0L, long.MaxValue);
         var nowMs = services.Time.GetUtcNow().ToUnixTimeMilliseconds();
-        var badTime = QueryParameters.ReadTime(Parameters, Since, values, nowMs, ref sinceMs)
-            ?? QueryParameters.ReadTime(Parameters, Until, values, nowMs, ref untilMs);
+        var badTime = QueryParameters.ReadTime(Parameters, Since, query, nowMs, ref sinceMs)
+            ?? QueryParameters.ReadTime(Parameters, Until, query, nowMs, ref untilMs);
         if (badTime is not null)
             return badTime;
         RunPlace? after = null;
-        if (values[Cursor] is { } cursor && (after = ReadCursor(cursor)) is null)
+        if (query[Cursor] is { } cursor && (after = ReadCursor(cursor)) is null)
             return QueryParameters.Refuse(Parameters, Cursor, cursor);
-        if (PageLimit.Read(Parameters, Limit, values, out var limit) is { } badLimit)
+        if (PageLimit.Read(Parameters, Limit, query, out var limit) is { } badLimit)
             return badLimit;
-        ask = new Ask
+        if (ReadConsistency.Read(query[Consistency], out var consistency) is { } badConsistency)
+            return badConsistency;
+        request = new Request
         {
             Task = isOfOneTask ? key : null,
-            Status = values[Status],
-            UrlPrefix = values[UrlPrefix] ?? "",
-            Queue = values[Queue],
+            Status = query[Status],
+            UrlPrefix = query[UrlPrefix] ?? "",
+            Queue = query[Queue],
             SinceMs = sinceMs,
             UntilMs = untilMs,
             After = after,
             Limit = limit,
+            Consistency = consistency,
         };
         return null;
+    }
+
+    public async ValueTask<ApiResult<RunListResponse>> RunAsync(Request request, ICaller caller)
+    {
+        if (await request.Consistency.AwaitAsync(services, caller.Aborted) is { } error)
+            return error;
+        if (request.Task is { } key && (request.Record = key.FindIn(services.Tasks)) is null)
+            return key.NotFound();
+        return Find(request);
     }
 
     private static string WriteCursor(RunPlace last)
@@ -126,45 +120,45 @@ internal sealed class ListRunsEndpoint(ApiServices services) : IApiEndpoint
             BinaryPrimitives.ReadInt64BigEndian(cursor[24..]));
     }
 
-    private List<TaskRun> Known(Ask ask, int most)
+    private List<TaskRun> Known(Request request, int most)
     {
         var found = new FirstFew<TaskRun, RunPlace>(most);
-        foreach (var run in ask.Record is null ? services.Runs.Read() : TaskRun.AllOf(ask.Record))
+        foreach (var run in request.Record is null ? services.Runs.Read() : TaskRun.AllOf(request.Record))
         {
-            if (ask.Matches(run))
+            if (request.Matches(run))
                 found.Add(run, run.Place);
         }
 
         return found.Take();
     }
 
-    private RunListResponse Find(Ask ask)
+    private RunListResponse Find(Request request)
     {
         // Read one more than the page needs, to know whether there is another page.
-        var runs = ask.Status == Due ? [] : Known(ask, ask.Limit + 1);
+        var runs = request.Status == Due ? [] : Known(request, request.Limit + 1);
 
         // Runs that have not started are the last ones in the order.
-        if (ask.Status is Due or RunAnswer.Waiting)
-            runs.AddRange(services.Coming.Find(ask.ToDueQuery(services.Time.GetUtcNow().ToUnixTimeMilliseconds())));
-        var attempts = ask.Record is null ? null : services.Runs.ReadAttempts(ask.Record.Id);
+        if (request.Status is Due or RunAnswer.Waiting)
+            runs.AddRange(services.Coming.Find(request.ToDueQuery(services.Time.GetUtcNow().ToUnixTimeMilliseconds())));
+        var attempts = request.Record is null ? null : services.Runs.ReadAttempts(request.Record.Id);
         return new RunListResponse
         {
-            Runs = runs.Take(ask.Limit).Select(run => _answer.Of(run, attempts?[run.Place.Sequence])),
-            Complete = IsComplete(ask),
-            NextCursor = runs.Count > ask.Limit ? WriteCursor(runs[ask.Limit - 1].Place) : null,
+            Runs = runs.Take(request.Limit).Select(run => _answer.Of(run, attempts?[run.Place.Sequence])),
+            Complete = IsComplete(request),
+            NextCursor = runs.Count > request.Limit ? WriteCursor(runs[request.Limit - 1].Place) : null,
         };
     }
 
-    private bool IsComplete(Ask ask)
+    private bool IsComplete(Request request)
     {
-        if (ask.Status is Due or RunAnswer.Waiting or RunAnswer.Running)
-            return ask.Record is not null || ask.Status == Due || services.Runs.HasAllOpen;
-        var forgottenUntilMs = ask.Record?.ForgottenUntilMs()
-            ?? services.Runs.ForgottenUntilMs(onlyFailed: ask.Status == "failed");
-        return forgottenUntilMs == 0 || forgottenUntilMs < ask.SinceMs;
+        if (request.Status is Due or RunAnswer.Waiting or RunAnswer.Running)
+            return request.Record is not null || request.Status == Due || services.Runs.HasAllOpen;
+        var forgottenUntilMs = request.Record?.ForgottenUntilMs()
+            ?? services.Runs.ForgottenUntilMs(onlyFailed: request.Status == "failed");
+        return forgottenUntilMs == 0 || forgottenUntilMs < request.SinceMs;
     }
 
-    private sealed class Ask
+    internal sealed class Request
     {
         public required TaskKey? Task { get; init; }
 
@@ -183,6 +177,8 @@ internal sealed class ListRunsEndpoint(ApiServices services) : IApiEndpoint
         public required RunPlace? After { get; init; }
 
         public required int Limit { get; init; }
+
+        public required ReadConsistency Consistency { get; init; }
 
         public bool Matches(TaskRun run) =>
             run.ScheduledMs >= SinceMs && run.ScheduledMs < UntilMs &&

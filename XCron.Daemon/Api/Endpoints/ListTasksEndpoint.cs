@@ -9,7 +9,7 @@ using XCron.Daemon.Tasks.Store;
 namespace XCron.Daemon.Api.Endpoints;
 
 /// <summary>GET /xcron/listTasks: returns matching tasks, page by page.</summary>
-internal sealed class ListTasksEndpoint(ApiServices services) : IApiEndpoint
+internal sealed class ListTasksOperation(ApiServices services) : IQueryOperation<ListTasksRequest, TaskListResponse>
 {
     private static readonly int Order = TaskFilter.Fields.Count;
     private static readonly int Limit = Order + 1;
@@ -42,38 +42,37 @@ internal sealed class ListTasksEndpoint(ApiServices services) : IApiEndpoint
 
     private readonly TaskAnswer _answer = new(services);
 
-    public string Method => HttpMethods.Get;
-
-    public async ValueTask HandleAsync(HttpContext context, Guid requestId)
+    public ApiError? Read(QueryValues query, out ListTasksRequest? request)
     {
-        TaskFilter? filter = null;
-        TaskPlace? after = null;
-        var order = TaskOrder.Id;
-        var limit = 0;
-        var error = QueryParameters.Read(context.Request.QueryString, Parameters, out var values)
-            ?? TaskFilter.Read(Parameters, values, services.Time, out filter)
-            ?? ReadPlace(values, out order, out after)
-            ?? PageLimit.Read(Parameters, Limit, values, out limit)
-            ?? RequireOnly("true", Partial, values)
-            ?? RequireOnly("missing", Predecessor, values)
-            ?? await ReadConsistency.AwaitAsync(services, values[Consistency], context.RequestAborted);
-        if (error is not null)
+        var (after, order, limit, consistency) = (default(TaskPlace?), TaskOrder.Id, 0, default(ReadConsistency));
+        var error = TaskFilter.Read(Parameters, query, services.Time, out var filter)
+            ?? ReadPlace(query, out order, out after)
+            ?? PageLimit.Read(Parameters, Limit, query, out limit)
+            ?? RequireOnly("true", Partial, query)
+            ?? RequireOnly("missing", Predecessor, query)
+            ?? ReadConsistency.Read(query[Consistency], out consistency);
+        request = error is not null ? null : new ListTasksRequest(filter!, order, after, limit, consistency)
         {
-            await Answer.ErrorAsync(context, requestId, error);
-            return;
-        }
+            IsPartial = query[Partial] is not null,
+            IsPredecessorMissing = query[Predecessor] is not null,
+        };
+        return error;
+    }
 
-        var search = new TaskSearch(services.Tasks, filter!, order, after, limit);
-        var page = values[Predecessor] is null
-            ? Find(search, isPartial: values[Partial] is not null)
-            : FindUnlinked(search);
-        var audience = Audience.Of(context.Request, services.Keys);
-        await Answer.DataAsync(context, requestId, new TaskListResponse
+    public async ValueTask<ApiResult<TaskListResponse>> RunAsync(ListTasksRequest request, ICaller caller)
+    {
+        if (await request.Consistency.AwaitAsync(services, caller.Aborted) is { } error)
+            return error;
+
+        var search = new TaskSearch(services.Tasks, request.Filter, request.Order, request.After, request.Limit);
+        var page = request.IsPredecessorMissing ? FindUnlinked(search) : Find(search, request.IsPartial);
+        var audience = caller.Audience;
+        return new TaskListResponse
         {
             Tasks = page.Tasks.Select(task => _answer.Of(task, audience)),
             NextCursor = page.Next?.ToCursor(),
             Complete = page.IsComplete ? null : false,
-        });
+        };
     }
 
     private TaskPage Find(TaskSearch search, bool isPartial)
@@ -121,6 +120,14 @@ internal sealed class ListTasksEndpoint(ApiServices services) : IApiEndpoint
         after = place;
         return null;
     }
+}
+
+internal sealed record ListTasksRequest(
+    TaskFilter Filter, TaskOrder Order, TaskPlace? After, int Limit, ReadConsistency Consistency)
+{
+    public bool IsPartial { get; init; }
+
+    public bool IsPredecessorMissing { get; init; }
 }
 
 /// <summary>The order of the tasks.</summary>

@@ -8,27 +8,25 @@ using XCron.Daemon.Tasks.Runs;
 namespace XCron.Daemon.Api.Endpoints;
 
 /// <summary>GET /xcron/stats: returns counts and rates.</summary>
-internal sealed class StatsEndpoint(ApiServices services) : IApiEndpoint
+internal sealed class StatsOperation(ApiServices services) : IQueryOperation<ReadConsistency, StatsResponse>
 {
-    private const int Consistency = 0;
     private const int RateDecimals = 3;
 
     public static readonly FieldTable Parameters = new("", [ReadConsistency.Parameter]);
 
     private readonly long _startedAt = services.Time.GetTimestamp();
 
-    public string Method => HttpMethods.Get;
+    public ApiError? Read(QueryValues query, out ReadConsistency request) =>
+        ReadConsistency.Read(query[0], out request);
 
-    public async ValueTask HandleAsync(HttpContext context, Guid requestId)
+    public async ValueTask<ApiResult<StatsResponse>> RunAsync(ReadConsistency request, ICaller caller)
     {
-        var error = QueryParameters.Read(context.Request.QueryString, Parameters, out var values)
-            ?? await ReadConsistency.AwaitAsync(services, values[Consistency], context.RequestAborted);
-        await (error is not null
-            ? Answer.ErrorAsync(context, requestId, error)
-            : Answer.DataAsync(context, requestId, Read()));
+        if (await request.AwaitAsync(services, caller.Aborted) is { } error)
+            return error;
+        return Current();
     }
 
-    public StatsResponse Read()
+    public StatsResponse Current()
     {
         var cluster = services.Cluster.Read();
         var counters = services.Tasks.Counters;
@@ -41,7 +39,7 @@ internal sealed class StatsEndpoint(ApiServices services) : IApiEndpoint
             PredecessorMissing = services.Tasks.Unlinked.Count,
             Rates = services.Rates() is { } rates ? RatesOf(rates) : null,
             Node = services.Cluster.HostOf(cluster.Self) ?? cluster.Self.ToString(),
-            Leader = ClusterEndpoint.LeaderName(cluster),
+            Leader = ClusterOperation.LeaderName(cluster),
             Term = cluster.Term,
             Members = cluster.Members.Count,
             Uptime = (long)services.Time.GetElapsedTime(_startedAt).TotalSeconds,
@@ -85,19 +83,14 @@ internal sealed class StatsEndpoint(ApiServices services) : IApiEndpoint
 }
 
 /// <summary>GET /xcron/targets: shows how the recently called services respond, by host and port.</summary>
-internal sealed class TargetsEndpoint(ApiServices services) : IApiEndpoint
+internal sealed class TargetsOperation(ApiServices services) : IQueryOperation<NoParameters, TargetListResponse>
 {
     private const int Most = 50;
 
-    public string Method => HttpMethods.Get;
+    public ApiError? Read(QueryValues query, out NoParameters request) => NoParameters.Read(out request);
 
-    public async ValueTask HandleAsync(HttpContext context, Guid requestId)
-    {
-        var error = QueryParameters.Read(context.Request.QueryString, FieldTable.Empty, out _);
-        await (error is not null
-            ? Answer.ErrorAsync(context, requestId, error)
-            : Answer.DataAsync(context, requestId, new TargetListResponse { Targets = Figures().Select(ResponseOf) }));
-    }
+    public ValueTask<ApiResult<TargetListResponse>> RunAsync(NoParameters request, ICaller caller) =>
+        new(new TargetListResponse { Targets = Figures().Select(ResponseOf) });
 
     private static TargetResponse ResponseOf(Target target) => new()
     {
@@ -184,7 +177,7 @@ internal sealed class TargetsEndpoint(ApiServices services) : IApiEndpoint
 }
 
 /// <summary>GET /xcron/timeline: counts past runs by outcome, and future runs, for each step of time.</summary>
-internal sealed class TimelineEndpoint(ApiServices services) : IApiEndpoint
+internal sealed class TimelineOperation(ApiServices services) : IQueryOperation<TimelineRequest, TimelineResponse>
 {
     private const int MostSteps = 1000;
     private const long MsPerSecond = 1000;
@@ -212,18 +205,32 @@ internal sealed class TimelineEndpoint(ApiServices services) : IApiEndpoint
             },
         ]);
 
-    public string Method => HttpMethods.Get;
-
-    public async ValueTask HandleAsync(HttpContext context, Guid requestId)
+    public ApiError? Read(QueryValues query, out TimelineRequest request)
     {
-        var error = Read(context.Request.QueryString, out var timeline);
-        if (error is not null)
+        request = default;
+        var (fromMs, toMs, nowMs) = (0L, 0L, services.Time.GetUtcNow().ToUnixTimeMilliseconds());
+        var badTime = QueryParameters.ReadTime(Parameters, From, query, nowMs, ref fromMs)
+            ?? QueryParameters.ReadTime(Parameters, To, query, nowMs, ref toMs);
+        if (badTime is not null)
+            return badTime;
+        if (!int.TryParse(query[Step], NumberStyles.None, CultureInfo.InvariantCulture, out var seconds)
+            || seconds is < 10 or > 604_800 || seconds % 10 != 0)
         {
-            await Answer.ErrorAsync(context, requestId, error);
-            return;
+            return QueryParameters.Refuse(Parameters, Step, query[Step]!);
         }
 
-        services.Runs.AddOutcomes(timeline!.FromMs, timeline.StepMs, timeline.Ended);
+        fromMs -= fromMs % OutcomeCounts.StepMs;
+        var stepMs = seconds * MsPerSecond;
+        if (toMs <= fromMs || toMs - fromMs > MostSteps * stepMs)
+            return QueryParameters.Refuse(Parameters, To, query[To]!);
+        request = new TimelineRequest(fromMs, stepMs, (int)((toMs - fromMs + stepMs - 1) / stepMs));
+        return null;
+    }
+
+    public async ValueTask<ApiResult<TimelineResponse>> RunAsync(TimelineRequest request, ICaller caller)
+    {
+        var timeline = new Timeline(request.FromMs, request.StepMs, request.Steps);
+        services.Runs.AddOutcomes(timeline.FromMs, timeline.StepMs, timeline.Ended);
         foreach (var run in services.Runs.ReadOpen())
         {
             var place = (run.ScheduledMs - timeline.FromMs) / timeline.StepMs;
@@ -232,32 +239,8 @@ internal sealed class TimelineEndpoint(ApiServices services) : IApiEndpoint
         }
 
         timeline.IsComplete = await services.Coming.AddToAsync(
-            timeline.FromMs, timeline.StepMs, timeline.Due, timeline.Overdue, context.RequestAborted);
-        await Answer.DataAsync(context, requestId, ResponseOf(timeline));
-    }
-
-    private ApiError? Read(QueryString query, out Timeline? timeline)
-    {
-        timeline = null;
-        if (QueryParameters.Read(query, Parameters, out var values) is { } error)
-            return error;
-        var (fromMs, toMs, nowMs) = (0L, 0L, services.Time.GetUtcNow().ToUnixTimeMilliseconds());
-        var badTime = QueryParameters.ReadTime(Parameters, From, values, nowMs, ref fromMs)
-            ?? QueryParameters.ReadTime(Parameters, To, values, nowMs, ref toMs);
-        if (badTime is not null)
-            return badTime;
-        if (!int.TryParse(values[Step], NumberStyles.None, CultureInfo.InvariantCulture, out var seconds)
-            || seconds is < 10 or > 604_800 || seconds % 10 != 0)
-        {
-            return QueryParameters.Refuse(Parameters, Step, values[Step]!);
-        }
-
-        fromMs -= fromMs % OutcomeCounts.StepMs;
-        var stepMs = seconds * MsPerSecond;
-        if (toMs <= fromMs || toMs - fromMs > MostSteps * stepMs)
-            return QueryParameters.Refuse(Parameters, To, values[To]!);
-        timeline = new Timeline(fromMs, stepMs, (int)((toMs - fromMs + stepMs - 1) / stepMs));
-        return null;
+            timeline.FromMs, timeline.StepMs, timeline.Due, timeline.Overdue, caller.Aborted);
+        return ResponseOf(timeline);
     }
 
     private TimelineResponse ResponseOf(Timeline timeline) => new()
@@ -296,3 +279,5 @@ internal sealed class TimelineEndpoint(ApiServices services) : IApiEndpoint
         public bool IsComplete { get; set; }
     }
 }
+
+internal readonly record struct TimelineRequest(long FromMs, long StepMs, int Steps);

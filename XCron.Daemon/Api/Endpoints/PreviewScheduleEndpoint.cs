@@ -8,7 +8,7 @@ using XCron.Daemon.Tasks;
 namespace XCron.Daemon.Api.Endpoints;
 
 /// <summary>GET /xcron/previewSchedule: shows when an expression runs next, and describes it in words.</summary>
-internal sealed class PreviewScheduleEndpoint(ApiServices services) : IApiEndpoint
+internal sealed class PreviewScheduleOperation(ApiServices services) : IQueryOperation<QueryValues, PreviewResponse>
 {
     private const int DefaultCount = 10;
     private const int MaxCount = 100;
@@ -39,20 +39,19 @@ internal sealed class PreviewScheduleEndpoint(ApiServices services) : IApiEndpoi
             },
         ]);
 
-    public string Method => HttpMethods.Get;
-
-    public async ValueTask HandleAsync(HttpContext context, Guid requestId)
+    /// <remarks>The values are checked together with the calendar, which needs a current state.</remarks>
+    public ApiError? Read(QueryValues query, out QueryValues request)
     {
-        var error = QueryParameters.Read(context.Request.QueryString, Parameters, out var values);
-        if (error is null && values[Calendar] is not null
-            && !await services.Replica.ReadBarrierAsync(context.RequestAborted))
-            error = WriteOutcome.OfBarrier;
+        request = query;
+        return null;
+    }
 
-        PreviewResponse? response = null;
-        error ??= Preview(values, Audience.LanguageOf(context.Request), out response);
-        await (response is null
-            ? Answer.ErrorAsync(context, requestId, error!)
-            : Answer.DataAsync(context, requestId, response, error));
+    public async ValueTask<ApiResult<PreviewResponse>> RunAsync(QueryValues request, ICaller caller)
+    {
+        if (request[Calendar] is not null && !await services.Replica.ReadBarrierAsync(caller.Aborted))
+            return WriteOutcome.OfBarrier;
+        var error = Preview(request, caller.Audience.Language, out var response);
+        return new(response, error);
     }
 
     /// <summary>An expression that is refused as ambiguous has an error, and a response with its readings.</summary>

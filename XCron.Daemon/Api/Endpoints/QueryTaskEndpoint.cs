@@ -1,17 +1,35 @@
+using XCron.Daemon.Api.Responses;
+
 namespace XCron.Daemon.Api.Endpoints;
 
 /// <summary>GET /xcron/queryTask.</summary>
-internal sealed class QueryTaskEndpoint(ApiServices services) : IApiEndpoint
+internal sealed class QueryTaskOperation(ApiServices services) : IQueryOperation<QueryTaskRequest, TaskResponse>
 {
+    private const int TaskId = 0;
+    private const int Name = 1;
+    private const int Consistency = 2;
+
+    public static readonly FieldTable Parameters = new("", [.. TaskKey.Fields, ReadConsistency.Parameter]);
+
     private readonly TaskAnswer _answer = new(services);
 
-    public string Method => HttpMethods.Get;
-
-    public async ValueTask HandleAsync(HttpContext context, Guid requestId)
+    public ApiError? Read(QueryValues query, out QueryTaskRequest request)
     {
-        var (record, error) = await TaskQuery.FindAsync(services, context.Request, context.RequestAborted);
-        await (error is not null
-            ? Answer.ErrorAsync(context, requestId, error)
-            : Answer.DataAsync(context, requestId, _answer.Of(record!, Audience.Of(context.Request, services.Keys))));
+        var consistency = default(ReadConsistency);
+        var error = TaskKey.Read(query[TaskId], query[Name], out var key)
+            ?? ReadConsistency.Read(query[Consistency], out consistency);
+        request = new QueryTaskRequest(key, consistency);
+        return error;
+    }
+
+    public async ValueTask<ApiResult<TaskResponse>> RunAsync(QueryTaskRequest request, ICaller caller)
+    {
+        if (await request.Consistency.AwaitAsync(services, caller.Aborted) is { } error)
+            return error;
+        return request.Key.FindIn(services.Tasks) is { } record
+            ? _answer.Of(record, caller.Audience)
+            : request.Key.NotFound();
     }
 }
+
+internal readonly record struct QueryTaskRequest(TaskKey Key, ReadConsistency Consistency);

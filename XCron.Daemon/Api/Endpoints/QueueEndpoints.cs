@@ -8,7 +8,7 @@ using XCron.Raft;
 namespace XCron.Daemon.Api.Endpoints;
 
 /// <summary>POST /xcron/setQueue: creates a queue, or changes the given fields.</summary>
-internal sealed class SetQueueEndpoint(ApiServices services) : IApiEndpoint
+internal sealed class SetQueueOperation(ApiServices services) : IBodyOperation<SetQueue, QueueResponse>
 {
     private const int Name = 0;
     private const int MaxConcurrent = 1;
@@ -48,32 +48,24 @@ internal sealed class SetQueueEndpoint(ApiServices services) : IApiEndpoint
         $"there are already {QueueTable.Most} queues, which is the limit; delete one first",
         ApiReason.LimitReached);
 
-    public string Method => HttpMethods.Post;
+    public ApiError? Read(ReadOnlyMemory<byte> body, out SetQueue request) => ReadInto(body, request = new SetQueue());
 
-    public async ValueTask HandleAsync(HttpContext context, Guid requestId)
+    public async ValueTask<ApiResult<QueueResponse>> RunAsync(SetQueue request, ICaller caller)
     {
-        var queue = new SetQueue();
-        ApiError? error;
-        using (var body = await RequestBody.ReadAsync(context.Request, services.MaxRequestBytes))
-            error = body.Error ?? QueryParameters.ReadNone(context.Request.QueryString) ?? Read(body.Json, queue);
-        if (error is null)
-        {
-            var outcome = await services.Replica.ProposeAsync(TaskCommands.EncodeQueue(queue));
-            error = outcome is ProposeOutcome.Applied { Result.Code: ResultCode.TooManyQueues }
-                ? TooMany
-                : WriteOutcome.Of(outcome);
-            if (error is null && queue.Paused)
-                await services.AwaitRecalls(context.RequestAborted);
-        }
+        var outcome = await services.Replica.ProposeAsync(TaskCommands.EncodeQueue(request));
+        if (outcome is ProposeOutcome.Applied { Result.Code: ResultCode.TooManyQueues })
+            return TooMany;
+        if (WriteOutcome.Of(outcome) is { } error)
+            return error;
+        if (request.Paused)
+            await services.AwaitRecalls(caller.Aborted);
 
         // This node has applied the command, so the queue exists unless another command has deleted it since.
-        await (error is not null
-            ? Answer.ErrorAsync(context, requestId, error)
-            : Answer.DataAsync(context, requestId, ResponseOf(queue.Name)));
+        return ResponseOf(request.Name);
     }
 
     /// <summary>Sets the fields that the body has. Returns the error, or null.</summary>
-    public static ApiError? Read(ReadOnlyMemory<byte> body, SetQueue queue)
+    public static ApiError? ReadInto(ReadOnlyMemory<byte> body, SetQueue queue)
     {
         var json = new StrictJson(body);
         json.OpenDocument();
@@ -118,24 +110,17 @@ internal sealed class SetQueueEndpoint(ApiServices services) : IApiEndpoint
 }
 
 /// <summary>POST /xcron/deleteQueue.</summary>
-internal sealed class DeleteQueueEndpoint(ApiServices services) : IApiEndpoint
+internal sealed class DeleteQueueOperation(ApiServices services) : IBodyOperation<string, DeleteQueueResponse>
 {
-    public string Method => HttpMethods.Post;
+    public ApiError? Read(ReadOnlyMemory<byte> body, out string request) => NameBody.Read(body, out request);
 
-    public async ValueTask HandleAsync(HttpContext context, Guid requestId)
+    public async ValueTask<ApiResult<DeleteQueueResponse>> RunAsync(string request, ICaller caller)
     {
-        var (name, error) = await NameBody.ReadAsync(context.Request, services.MaxRequestBytes);
-        if (error is null)
-        {
-            var outcome = await services.Replica.ProposeAsync(TaskCommands.EncodeDeleteQueue(name));
-            error = outcome is ProposeOutcome.Applied applied
-                ? Refusal(applied.Result.Code, name)
-                : WriteOutcome.Of(outcome);
-        }
-
-        await (error is not null
-            ? Answer.ErrorAsync(context, requestId, error)
-            : Answer.DataAsync(context, requestId, new DeleteQueueResponse { Name = name }));
+        var outcome = await services.Replica.ProposeAsync(TaskCommands.EncodeDeleteQueue(request));
+        var error = outcome is ProposeOutcome.Applied applied
+            ? Refusal(applied.Result.Code, request)
+            : WriteOutcome.Of(outcome);
+        return error is null ? new DeleteQueueResponse { Name = request } : error;
     }
 
     private ApiError? Refusal(long code, string name) => code switch
@@ -154,22 +139,21 @@ internal sealed class DeleteQueueEndpoint(ApiServices services) : IApiEndpoint
 }
 
 /// <summary>GET /xcron/listQueues: returns all queues with their limits and counts.</summary>
-internal sealed class ListQueuesEndpoint(ApiServices services) : IApiEndpoint
+internal sealed class ListQueuesOperation(ApiServices services) : IQueryOperation<ReadConsistency, QueueListResponse>
 {
     public static readonly FieldTable Parameters = new("", [ReadConsistency.Parameter]);
 
-    public string Method => HttpMethods.Get;
+    public ApiError? Read(QueryValues query, out ReadConsistency request) =>
+        ReadConsistency.Read(query[0], out request);
 
-    public async ValueTask HandleAsync(HttpContext context, Guid requestId)
+    public async ValueTask<ApiResult<QueueListResponse>> RunAsync(ReadConsistency request, ICaller caller)
     {
-        var error = QueryParameters.Read(context.Request.QueryString, Parameters, out var values)
-            ?? await ReadConsistency.AwaitAsync(services, values[0], context.RequestAborted);
-        await (error is not null
-            ? Answer.ErrorAsync(context, requestId, error)
-            : Answer.DataAsync(context, requestId, Read()));
+        if (await request.AwaitAsync(services, caller.Aborted) is { } error)
+            return error;
+        return List();
     }
 
-    private QueueListResponse Read()
+    private QueueListResponse List()
     {
         if (services.Guard is { } guard)
             return new QueueListResponse { Queues = guard.CountQueues().Select(QueueAnswer.Of) };

@@ -10,7 +10,8 @@ namespace XCron.Daemon.Api.Endpoints;
 /// POST /xcron/reportRun: the worker of a long job says how it is going. The token is its only credential, so a report
 /// is written to the log only if its token is valid and it changes something.
 /// </summary>
-internal sealed class ReportRunEndpoint(ApiServices services, ReportThrottle throttle) : IApiEndpoint
+internal sealed class ReportRunOperation(ApiServices services, ReportThrottle throttle)
+    : IBodyOperation<ReportRequest, ReportResponse>
 {
     private const string IgnoredQuery = "ignored: the query parameters; put the fields into the JSON body";
 
@@ -23,35 +24,30 @@ internal sealed class ReportRunEndpoint(ApiServices services, ReportThrottle thr
     private static readonly ApiError AlreadyOk = new(
         ApiCode.Conflict, "this run has already succeeded, so it cannot fail; nothing was changed", ApiReason.RunEnded);
 
-    public string Method => HttpMethods.Post;
+    public BodyRules Rules => new() { ToleratesQuery = true };
 
-    public async ValueTask HandleAsync(HttpContext context, Guid requestId)
+    public ApiError? Read(ReadOnlyMemory<byte> body, out ReportRequest request)
     {
-        ReportRun report;
-        string[] warnings;
-        ApiError? error;
-        using (var body = await RequestBody.ReadAsync(context.Request, services.MaxRequestBytes))
-        {
-            var wrong = ReportReader.Read(body.Json, services.MaxMessageBytes(), out report, out warnings);
-            error = body.Error ?? wrong;
-        }
+        var error = ReportReader.Read(body, services.MaxMessageBytes(), out var report, out var warnings);
+        request = new ReportRequest(report, warnings);
+        return error;
+    }
 
-        if (QueryParameters.ReadNone(context.Request.QueryString) is { } query)
-            (error, warnings) = (error is null ? null : query, [.. warnings, IgnoredQuery]);
-
-        var code = ResultCode.Ok;
-        if (error is null)
-            (code, error) = await ReportAsync(report, context.RequestAborted);
-        error ??= code switch
+    public async ValueTask<ApiResult<ReportResponse>> RunAsync(ReportRequest request, ICaller caller)
+    {
+        var (code, error) = await ReportAsync(request.Report, caller.Aborted);
+        if (error is not null)
+            return error;
+        return code switch
         {
             ResultCode.UnknownRun => UnknownToken,
             ResultCode.AlreadyOk => AlreadyOk,
-            _ => null,
+            _ => new ReportResponse
+            {
+                Stop = code == ResultCode.Stop,
+                Warnings = caller.HasSentQuery ? [.. request.Warnings, IgnoredQuery] : request.Warnings,
+            },
         };
-        await (error is not null
-            ? Answer.ErrorAsync(context, requestId, error)
-            : Answer.DataAsync(
-                context, requestId, new ReportResponse { Stop = code == ResultCode.Stop, Warnings = warnings }));
     }
 
     private async ValueTask<(int Code, ApiError? Error)> ReportAsync(
@@ -91,3 +87,7 @@ internal sealed class ReportRunEndpoint(ApiServices services, ReportThrottle thr
     private (int Code, TaskRecord? After) Judge(ReportRun report) =>
         ReportRules.Judge(services.Tasks.Find(new TaskId(report.TaskId)), report, services.Tasks.Version);
 }
+
+/// <param name="Report">The command, without its times.</param>
+/// <param name="Warnings">What was cut or dropped from the body.</param>
+internal readonly record struct ReportRequest(ReportRun Report, string[] Warnings);

@@ -14,7 +14,8 @@ namespace XCron.Daemon.Api.Endpoints;
 /// POST /xcron/runFailed: repeats failed runs, each with its own scheduled time. Skips runs that were already repeated,
 /// so the request can safely be sent again.
 /// </summary>
-internal sealed class RunFailedEndpoint(ApiServices services) : IApiEndpoint
+internal sealed class RunFailedOperation(ApiServices services)
+    : IBodyOperation<RunFailedOperation.RunFilter, RunFailedResponse>
 {
     private const int Since = 0;
     private const int Until = 1;
@@ -69,32 +70,58 @@ internal sealed class RunFailedEndpoint(ApiServices services) : IApiEndpoint
         "this run may have been sent and done; to repeat it anyway, select it by error or id",
         ApiReason.RunInDoubt);
 
-    public string Method => HttpMethods.Post;
-
-    public async ValueTask HandleAsync(HttpContext context, Guid requestId)
+    public ApiError? Read(ReadOnlyMemory<byte> body, out RunFilter request)
     {
-        var which = new Which();
-        ApiError? error;
-        using (var body = await RequestBody.ReadAsync(context.Request, services.MaxRequestBytes))
-            error = body.Error ?? QueryParameters.ReadNone(context.Request.QueryString) ?? Read(body.Json, which);
-        if (error is null && !await services.Replica.ReadBarrierAsync(context.RequestAborted))
-            error = WriteOutcome.OfBarrier;
+        request = new RunFilter();
+        var nowMs = services.Time.GetUtcNow().ToUnixTimeMilliseconds();
+        var json = new StrictJson(body);
+        json.OpenDocument();
+        var seen = 0u;
+        int field;
+        while ((field = json.NextField(Fields, ref seen)) != StrictJson.End)
+        {
+            if (field == RunIds)
+            {
+                request.Runs = ReadRunIds(ref json);
+                continue;
+            }
+
+            if (!json.Text(Fields, field, out var utf8))
+                break;
+            var text = Encoding.UTF8.GetString(utf8);
+            var isRight = field switch
+            {
+                Since => json.Time(Fields, field, nowMs, out request.SinceMs),
+                Until => json.Time(Fields, field, nowMs, out request.UntilMs),
+                UrlPrefix => (request.UrlPrefix = text).Length > 0,
+                Queue => TaskKey.IsName(utf8) && (request.Queue = text).Length > 0,
+                Set => TaskKey.IsName(utf8) && (request.Set = utf8.ToArray()).Length > 0,
+                Error => (request.Error = text).Length > 0,
+                _ => throw new UnreachableException($"field {field}"),
+            };
+            if (!isRight)
+                json.Refuse(Fields, field);
+        }
+
+        return json.Finish(Fields, seen) ?? (seen == 0 ? NoFilter : null);
+    }
+
+    public async ValueTask<ApiResult<RunFailedResponse>> RunAsync(RunFilter request, ICaller caller)
+    {
+        if (!await services.Replica.ReadBarrierAsync(caller.Aborted))
+            return WriteOutcome.OfBarrier;
         var tally = new Tally();
-        if (error is null)
-            error = await RunAsync(which, tally, context.RequestAborted);
-        await (error is not null
-            ? Answer.ErrorAsync(context, requestId, error)
-            : Answer.DataAsync(context, requestId, ResponseOf(tally)));
+        return await RepeatAsync(request, tally, caller.Aborted) is { } error ? error : ResponseOf(tally);
     }
 
     /// <summary>
     /// Returns the error that stopped the call, or null. A repeated call skips the runs that were already started.
     /// </summary>
-    private async Task<ApiError?> RunAsync(Which which, Tally tally, CancellationToken cancellationToken)
+    private async Task<ApiError?> RepeatAsync(RunFilter filter, Tally tally, CancellationToken cancellationToken)
     {
         // After a restart, the recent runs are read from the state in the background.
         await services.Runs.Seeded.WaitAsync(cancellationToken);
-        var all = RunsByTask(which, tally).SelectMany(runs => ToRepeat(runs, which, tally));
+        var all = RunsByTask(filter, tally).SelectMany(runs => ToRepeat(runs, filter, tally));
         var error = await StartAsync(all, tally, cancellationToken);
         for (var idleLooks = 0; error is null && tally.Waiting.Count > 0 && idleLooks < MostIdleLooks;)
         {
@@ -173,28 +200,28 @@ internal sealed class RunFailedEndpoint(ApiServices services) : IApiEndpoint
     /// The known runs of each task that has failed, however many tasks these are. The recent runs of the cluster add
     /// those that a task has forgotten, and the URL that a run had before an update.
     /// </summary>
-    private IEnumerable<TaskRun[]> RunsByTask(Which which, Tally tally)
+    private IEnumerable<TaskRun[]> RunsByTask(RunFilter filter, Tally tally)
     {
-        var mayHaveForgotten = services.Tasks.Failures.ForgottenUntilMs > which.SinceMs;
+        var mayHaveForgotten = services.Tasks.Failures.ForgottenUntilMs > filter.SinceMs;
         var recent = services.Runs.Read().GroupBy(static run => run.Task).ToDictionary(static runs => runs.Key);
         using var scan = new TaskScan(services.Tasks);
         while (scan.MoveNext())
         {
-            if (new TaskFrame(scan.Frame).FailCount == 0 || !which.MatchesSet(new TaskFrame(scan.Frame).Definition))
+            if (new TaskFrame(scan.Frame).FailCount == 0 || !filter.MatchesSet(new TaskFrame(scan.Frame).Definition))
                 continue;
             var task = new TaskFrame(scan.Frame).ToRecord(queue: null);
             TaskRun[] known = recent.Remove(task.Id, out var runs)
                 ? [.. runs.UnionBy(TaskRun.AllOf(task), static run => run.Place.Sequence)]
                 : [.. TaskRun.AllOf(task)];
             if (mayHaveForgotten && task.FailCount > known.Count(static run => run.Ended?.Status == RunStatus.Failed)
-                && known.Any(which.MatchesTarget) && known.Min(static run => run.Place.EndMs) > which.SinceMs)
+                && known.Any(filter.MatchesTarget) && known.Min(static run => run.Place.EndMs) > filter.SinceMs)
                 tally.IsComplete = false;
             yield return known;
         }
 
         foreach (var (task, runs) in recent)
         {
-            if (which.Set is null || (services.Tasks.Find(task) is { } record && which.MatchesSet(record.Definition)))
+            if (filter.Set is null || (services.Tasks.Find(task) is { } record && filter.MatchesSet(record.Definition)))
                 yield return [.. runs];
         }
     }
@@ -203,54 +230,19 @@ internal sealed class RunFailedEndpoint(ApiServices services) : IApiEndpoint
     /// The wanted runs of one task that are the last ones for their scheduled time, oldest first. All runs of a
     /// one-time task do the same work, so a later one has repeated the others, whatever its time.
     /// </summary>
-    private static TaskRun[] ToRepeat(TaskRun[] runs, Which which, Tally tally)
+    private static TaskRun[] ToRepeat(TaskRun[] runs, RunFilter filter, Tally tally)
     {
         var last = runs.Where(static run => run.Ended?.Status != RunStatus.Skipped)
             .GroupBy(static run => run.Type == TaskType.OneShot ? 0 : run.ScheduledMs)
             .Select(static same => same.MaxBy(static run => run.Place.Sequence)!);
-        TaskRun[] wanted = [.. last.Where(which.Matches).OrderBy(static run => run.ScheduledMs)];
-        tally.CountExisting(runs.Count(which.Matches) - wanted.Length);
+        TaskRun[] wanted = [.. last.Where(filter.Matches).OrderBy(static run => run.ScheduledMs)];
+        tally.CountExisting(runs.Count(filter.Matches) - wanted.Length);
 
         // These tasks would rather have no callback than two.
-        var inDoubt = wanted.ToLookup(run => which is { Error: null, Runs: null } && JobRules.IsInDoubt(run.Ended!));
+        var inDoubt = wanted.ToLookup(run => filter is { Error: null, Runs: null } && JobRules.IsInDoubt(run.Ended!));
         foreach (var run in inDoubt[true])
             tally.Refuse(run, InDoubt);
         return [.. inDoubt[false]];
-    }
-
-    private ApiError? Read(ReadOnlyMemory<byte> body, Which which)
-    {
-        var nowMs = services.Time.GetUtcNow().ToUnixTimeMilliseconds();
-        var json = new StrictJson(body);
-        json.OpenDocument();
-        var seen = 0u;
-        int field;
-        while ((field = json.NextField(Fields, ref seen)) != StrictJson.End)
-        {
-            if (field == RunIds)
-            {
-                which.Runs = ReadRunIds(ref json);
-                continue;
-            }
-
-            if (!json.Text(Fields, field, out var utf8))
-                break;
-            var text = Encoding.UTF8.GetString(utf8);
-            var isRight = field switch
-            {
-                Since => json.Time(Fields, field, nowMs, out which.SinceMs),
-                Until => json.Time(Fields, field, nowMs, out which.UntilMs),
-                UrlPrefix => (which.UrlPrefix = text).Length > 0,
-                Queue => TaskKey.IsName(utf8) && (which.Queue = text).Length > 0,
-                Set => TaskKey.IsName(utf8) && (which.Set = utf8.ToArray()).Length > 0,
-                Error => (which.Error = text).Length > 0,
-                _ => throw new UnreachableException($"field {field}"),
-            };
-            if (!isRight)
-                json.Refuse(Fields, field);
-        }
-
-        return json.Finish(Fields, seen) ?? (seen == 0 ? NoFilter : null);
     }
 
     private static HashSet<(TaskId Task, long Sequence)> ReadRunIds(ref StrictJson json)
@@ -280,7 +272,7 @@ internal sealed class RunFailedEndpoint(ApiServices services) : IApiEndpoint
         Errors = tally.Errors,
     };
 
-    private sealed class Which
+    internal sealed class RunFilter
     {
         public long SinceMs;
         public long UntilMs = long.MaxValue;

@@ -1,3 +1,4 @@
+using XCron.Daemon.Api.Responses;
 using XCron.Daemon.Schedules;
 using XCron.Daemon.Tasks;
 using XCron.Proto.Tasks;
@@ -6,90 +7,73 @@ using XCron.Raft;
 namespace XCron.Daemon.Api.Endpoints;
 
 /// <summary>POST /xcron/deleteTask.</summary>
-internal sealed class DeleteTaskEndpoint(ApiServices services) : IApiEndpoint
+internal sealed class DeleteTaskOperation(ApiServices services) : IBodyOperation<TaskKey, ChangeResponse>
 {
-    public string Method => HttpMethods.Post;
+    public ApiError? Read(ReadOnlyMemory<byte> body, out TaskKey request) => TaskKeyBody.Read(body, out request);
 
-    public async ValueTask HandleAsync(HttpContext context, Guid requestId)
+    public async ValueTask<ApiResult<ChangeResponse>> RunAsync(TaskKey request, ICaller caller)
     {
-        var (key, error) = await TaskKeyBody.ReadAsync(context.Request, services.MaxRequestBytes);
-        if (error is not null)
-        {
-            await Answer.ErrorAsync(context, requestId, error);
-            return;
-        }
-
-        AuditNotes.Of(context)?.AddTask(key, services.Tasks);
-        var command = key.Name is null ? TaskCommands.EncodeDelete(key.Id) : TaskCommands.EncodeDelete(key.Name);
-        var outcome = await services.Replica.ProposeAsync(command);
+        caller.Audit?.AddTask(request, services.Tasks);
+        var outcome = await services.Replica.ProposeAsync(
+            request.Name is null ? TaskCommands.EncodeDelete(request.Id) : TaskCommands.EncodeDelete(request.Name));
+        if (outcome is not ProposeOutcome.Applied applied)
+            return WriteOutcome.Of(outcome)!;
 
         // Wait even if the task does not exist: an earlier request may have just deleted it, and its response was lost.
-        if (outcome is ProposeOutcome.Applied)
-            await services.AwaitRecalls(context.RequestAborted);
-        await (outcome is ProposeOutcome.Applied { Result.Code: var code }
-            && ChainRefusal.OfTask(code, key, services.Tasks) is { } refusal
-                ? Answer.ErrorAsync(context, requestId, refusal)
-                : ChangeAnswerWriter.AnswerAsync(context, requestId, key, outcome));
+        await services.AwaitRecalls(caller.Aborted);
+        return ChainRefusal.OfTask(applied.Result.Code, request, services.Tasks) is { } refusal
+            ? refusal
+            : ChangeResult.Of(request, outcome);
     }
 }
 
 /// <summary>POST /xcron/pauseTask.</summary>
-internal sealed class PauseTaskEndpoint(ApiServices services) : IApiEndpoint
+internal sealed class PauseTaskOperation(ApiServices services) : IBodyOperation<TaskKey, ChangeResponse>
 {
-    public string Method => HttpMethods.Post;
+    public ApiError? Read(ReadOnlyMemory<byte> body, out TaskKey request) => TaskKeyBody.Read(body, out request);
 
-    public async ValueTask HandleAsync(HttpContext context, Guid requestId)
+    public async ValueTask<ApiResult<ChangeResponse>> RunAsync(TaskKey request, ICaller caller)
     {
-        var (key, error) = await TaskKeyBody.ReadAsync(context.Request, services.MaxRequestBytes);
-        if (error is not null)
-        {
-            await Answer.ErrorAsync(context, requestId, error);
-            return;
-        }
-
-        AuditNotes.Of(context)?.AddTask(key, services.Tasks);
-        var command = TaskCommands.EncodePause(key.Id, key.Name);
-        var outcome = await services.Replica.ProposeAsync(command);
-        await ChangeAnswerWriter.AnswerAsync(context, requestId, key, outcome);
+        caller.Audit?.AddTask(request, services.Tasks);
+        var outcome = await services.Replica.ProposeAsync(TaskCommands.EncodePause(request.Id, request.Name));
+        return ChangeResult.Of(request, outcome);
     }
 }
 
 /// <summary>POST /xcron/resumeTask.</summary>
-internal sealed class ResumeTaskEndpoint(ApiServices services) : IApiEndpoint
+internal sealed class ResumeTaskOperation(ApiServices services) : IBodyOperation<TaskKey, ChangeResponse>
 {
     /// <summary>How often the command is computed again because the task has changed in the meantime.</summary>
     private const int MaxLooks = 8;
 
-    public string Method => HttpMethods.Post;
+    public ApiError? Read(ReadOnlyMemory<byte> body, out TaskKey request) => TaskKeyBody.Read(body, out request);
 
-    public async ValueTask HandleAsync(HttpContext context, Guid requestId)
+    public async ValueTask<ApiResult<ChangeResponse>> RunAsync(TaskKey request, ICaller caller)
     {
-        var (key, error) = await TaskKeyBody.ReadAsync(context.Request, services.MaxRequestBytes);
-        if (error is null)
-            AuditNotes.Of(context)?.AddTask(key, services.Tasks);
-        for (var looks = 0; error is null && looks < MaxLooks; looks++)
+        caller.Audit?.AddTask(request, services.Tasks);
+        for (var looks = 0; looks < MaxLooks; looks++)
         {
-            if (!await services.Replica.ReadBarrierAsync(context.RequestAborted))
-            {
-                error = WriteOutcome.OfBarrier;
-                break;
-            }
-
-            var record = key.FindIn(services.Tasks);
-            error = record is null ? key.NotFound()
-                : record.Phase != TaskPhase.Paused ? ChangeRefusal.Of(ResultCode.NotPaused, key) : null;
-            if (error is not null)
-                break;
-
-            var command = TaskCommands.EncodeResume(TaskResume.Make(record!, services));
-            var outcome = await services.Replica.ProposeAsync(command);
-            if (outcome is ProposeOutcome.Applied { Result.Code: ResultCode.Changed })
-                continue;
-            await ChangeAnswerWriter.AnswerAsync(context, requestId, key, outcome);
-            return;
+            if (!await services.Replica.ReadBarrierAsync(caller.Aborted))
+                return WriteOutcome.OfBarrier;
+            if (await TryAsync(request) is { } result)
+                return result;
         }
 
-        await Answer.ErrorAsync(context, requestId, error ?? ChangeRefusal.Restless);
+        return ChangeRefusal.Restless;
+    }
+
+    /// <summary>Returns null if the task has changed before the command was applied.</summary>
+    private async Task<ApiResult<ChangeResponse>?> TryAsync(TaskKey key)
+    {
+        if (key.FindIn(services.Tasks) is not { } record)
+            return key.NotFound();
+        if (record.Phase != TaskPhase.Paused)
+            return ChangeRefusal.Of(ResultCode.NotPaused, key);
+
+        var outcome = await services.Replica.ProposeAsync(TaskCommands.EncodeResume(TaskResume.Make(record, services)));
+        if (outcome is ProposeOutcome.Applied { Result.Code: ResultCode.Changed })
+            return null;
+        return ChangeResult.Of(key, outcome);
     }
 }
 
@@ -154,45 +138,34 @@ internal static class TaskResume
 }
 
 /// <summary>POST /xcron/runTask: starts one extra run.</summary>
-internal sealed class RunTaskEndpoint(ApiServices services) : IApiEndpoint
+internal sealed class RunTaskOperation(ApiServices services) : IBodyOperation<RunTaskRequest, ChangeResponse>
 {
-    public string Method => HttpMethods.Post;
-
-    public async ValueTask HandleAsync(HttpContext context, Guid requestId)
+    public ApiError? Read(ReadOnlyMemory<byte> body, out RunTaskRequest request)
     {
-        TaskKey key;
-        (long ScheduledMs, string Again) which;
-        ApiError? error;
-        long nowMs;
-        using (var body = await RequestBody.ReadAsync(context.Request, services.MaxRequestBytes))
-        {
-            nowMs = services.Time.GetUtcNow().ToUnixTimeMilliseconds();
-            error = TaskKeyBody.ReadRun(body, context.Request.QueryString, nowMs, out key, out which);
-        }
+        var nowMs = services.Time.GetUtcNow().ToUnixTimeMilliseconds();
+        var error = TaskKeyBody.ReadRun(body, nowMs, out var key, out var which);
+        request = new RunTaskRequest(key, which.ScheduledMs, which.Again, nowMs);
+        if (error is not null || which.ScheduledMs <= nowMs)
+            return error;
+        return ApiError.BadRequest(
+            $"scheduled_time is {UnixTime.Format(which.ScheduledMs)}; must not be later than now, " +
+            UnixTime.Format(nowMs));
+    }
 
-        if (error is null && which.ScheduledMs > nowMs)
-        {
-            error = ApiError.BadRequest(
-                $"scheduled_time is {UnixTime.Format(which.ScheduledMs)}; must not be later than now, " +
-                UnixTime.Format(nowMs));
-        }
+    public async ValueTask<ApiResult<ChangeResponse>> RunAsync(RunTaskRequest request, ICaller caller)
+    {
+        var (key, scheduledMs, again, nowMs) = request;
 
         // The memory that is counted for a task includes only its first open run.
-        var task = error is null ? key.FindIn(services.Tasks) : null;
-        if (task?.Runs is not null
-            && !task.KnownRuns().Exists(run => run.IsOpen && run.ScheduledMs == which.ScheduledMs))
-            error = services.RefuseGrowth(0);
-        if (error is not null)
-        {
-            await Answer.ErrorAsync(context, requestId, error);
-            return;
-        }
+        var task = key.FindIn(services.Tasks);
+        if (task?.Runs is not null && !task.KnownRuns().Exists(run => run.IsOpen && run.ScheduledMs == scheduledMs)
+            && services.RefuseGrowth(0) is { } noMemory)
+            return noMemory;
 
-        AuditNotes.Of(context)?.AddTask(key, services.Tasks);
-        var isOffSchedule = task is not null && IsOffSchedule(task, which.ScheduledMs);
-        var command = TaskCommands.EncodeRun(key.Id, key.Name, nowMs, which.ScheduledMs, which.Again, isOffSchedule);
-        var outcome = await services.Replica.ProposeAsync(command);
-        await ChangeAnswerWriter.AnswerAsync(context, requestId, key, outcome);
+        caller.Audit?.AddTask(key, services.Tasks);
+        var isOffSchedule = task is not null && IsOffSchedule(task, scheduledMs);
+        var command = TaskCommands.EncodeRun(key.Id, key.Name, nowMs, scheduledMs, again, isOffSchedule);
+        return ChangeResult.Of(key, await services.Replica.ProposeAsync(command));
     }
 
     /// <summary>
@@ -211,3 +184,9 @@ internal sealed class RunTaskEndpoint(ApiServices services) : IApiEndpoint
                 && parsed.Schedule.NextAfter(scheduledMs - 1) != scheduledMs);
     }
 }
+
+/// <param name="Key">The task.</param>
+/// <param name="ScheduledMs">The field scheduled_time, or 0.</param>
+/// <param name="Again">The id of the run to repeat, or empty.</param>
+/// <param name="NowMs">When the request was read.</param>
+internal readonly record struct RunTaskRequest(TaskKey Key, long ScheduledMs, string Again, long NowMs);

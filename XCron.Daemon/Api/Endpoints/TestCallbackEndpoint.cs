@@ -7,7 +7,8 @@ using XCron.Proto.Tasks;
 namespace XCron.Daemon.Api.Endpoints;
 
 /// <summary>POST /xcron/testCallback: sends a callback once from this node. Nothing is stored.</summary>
-internal sealed class TestCallbackEndpoint(ApiServices services, TaskValidator validator) : IApiEndpoint
+internal sealed class TestCallbackOperation(ApiServices services, TaskValidator validator)
+    : IBodyOperation<TaskDefinition, CallbackTestResponse>
 {
     private const int MostAtOnce = 8;
     private const long LongestMs = 30_000;
@@ -21,41 +22,7 @@ internal sealed class TestCallbackEndpoint(ApiServices services, TaskValidator v
     // The number of tests in progress for each API key.
     private readonly ConcurrentDictionary<string, int> _underWay = new();
 
-    public string Method => HttpMethods.Post;
-
-    public async ValueTask HandleAsync(HttpContext context, Guid requestId)
-    {
-        TaskDefinition? definition;
-        ApiError? error;
-        using (var body = await RequestBody.ReadAsync(context.Request, services.MaxRequestBytes))
-        {
-            error = body.Error ?? QueryParameters.ReadNone(context.Request.QueryString);
-            definition = error is null ? Read(body.Json, out error) : null;
-        }
-
-        if (definition is null)
-        {
-            await Answer.ErrorAsync(context, requestId, error!);
-            return;
-        }
-
-        var key = services.Keys.IdOf(context.Request) ?? "";
-        try
-        {
-            await (_underWay.AddOrUpdate(key, 1, static (_, count) => count + 1) > MostAtOnce
-                ? Answer.ErrorAsync(context, requestId, TooMany)
-                : Answer.DataAsync(
-                    context,
-                    requestId,
-                    (await services.TestCallback(definition, context.RequestAborted)).ToResponse()));
-        }
-        finally
-        {
-            _underWay.AddOrUpdate(key, 0, static (_, count) => count - 1);
-        }
-    }
-
-    private TaskDefinition? Read(ReadOnlyMemory<byte> body, out ApiError? error)
+    public ApiError? Read(ReadOnlyMemory<byte> body, out TaskDefinition? request)
     {
         var json = new StrictJson(body);
         json.OpenDocument();
@@ -63,9 +30,25 @@ internal sealed class TestCallbackEndpoint(ApiServices services, TaskValidator v
         var seen = 0u;
         while (json.NextField(Fields, ref seen) != StrictJson.End)
             TaskFields.Callback.Read(ref json, ref task);
-        error = json.Finish(Fields, seen) ?? validator.CompleteRest(ref task);
+        var error = json.Finish(Fields, seen) ?? validator.CompleteRest(ref task);
         task.Set(TaskFields.Timeout, Math.Min(task.Number(TaskFields.Timeout), LongestMs));
-        return error is null ? EncodedDefinition.Decode(task.Encode()) : null;
+        request = error is null ? EncodedDefinition.Decode(task.Encode()) : null;
+        return error;
+    }
+
+    public async ValueTask<ApiResult<CallbackTestResponse>> RunAsync(TaskDefinition request, ICaller caller)
+    {
+        var key = caller.KeyId ?? "";
+        try
+        {
+            return _underWay.AddOrUpdate(key, 1, static (_, count) => count + 1) > MostAtOnce
+                ? TooMany
+                : (await services.TestCallback(request, caller.Aborted)).ToResponse();
+        }
+        finally
+        {
+            _underWay.AddOrUpdate(key, 0, static (_, count) => count - 1);
+        }
     }
 }
 

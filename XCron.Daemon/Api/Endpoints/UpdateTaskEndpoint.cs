@@ -1,5 +1,6 @@
 using Google.Protobuf;
 using XCron.Daemon.Api.Definitions;
+using XCron.Daemon.Api.Responses;
 using XCron.Daemon.Schedules;
 using XCron.Daemon.Tasks;
 using XCron.Daemon.Tasks.Runs;
@@ -10,99 +11,76 @@ using XCron.Raft;
 namespace XCron.Daemon.Api.Endpoints;
 
 /// <summary>POST /xcron/updateTask: changes the given fields and keeps the others.</summary>
-internal sealed class UpdateTaskEndpoint(ApiServices services, TaskValidator validator) : IApiEndpoint
+internal sealed class UpdateTaskOperation(ApiServices services, TaskValidator validator)
+    : IBodyOperation<UpdateTaskRequest, ChangeResponse>
 {
     /// <summary>How often the command is computed again because the task has changed in the meantime.</summary>
     private const int MaxLooks = 8;
 
     private readonly TaskUpdate _update = new(validator);
 
-    public string Method => HttpMethods.Post;
+    public BodyRules Rules => new() { IsKept = true };
 
-    public async ValueTask HandleAsync(HttpContext context, Guid requestId)
+    public ApiError? Read(ReadOnlyMemory<byte> body, out UpdateTaskRequest request)
     {
-        using var body = await RequestBody.ReadAsync(context.Request, services.MaxRequestBytes);
-        TaskKey key = default;
-        var error = body.Error ?? QueryParameters.ReadNone(context.Request.QueryString) ??
-            TaskUpdate.ReadKey(body.Json, out key);
-        if (error is null)
-            AuditNotes.Of(context)?.AddTask(key, services.Tasks);
-        for (var looks = 0; error is null && looks < MaxLooks; looks++)
+        var error = TaskUpdate.ReadKey(body, out var key);
+        request = new UpdateTaskRequest(key, body);
+        return error;
+    }
+
+    public async ValueTask<ApiResult<ChangeResponse>> RunAsync(UpdateTaskRequest request, ICaller caller)
+    {
+        caller.Audit?.AddTask(request.Key, services.Tasks);
+        for (var looks = 0; looks < MaxLooks; looks++)
         {
-            if (!await services.Replica.ReadBarrierAsync(context.RequestAborted))
-            {
-                error = WriteOutcome.OfBarrier;
-                break;
-            }
-
-            var record = key.FindIn(services.Tasks);
-            if (record is null)
-            {
-                error = key.NotFound();
-                break;
-            }
-
-            var nowMs = services.Time.GetUtcNow().ToUnixTimeMilliseconds();
-            var update = _update.Make(body.Json, record, nowMs, out error);
-            if (error is not null)
-                break;
-            if (update is null)
-            {
-                await ChangeAnswerWriter.AnswerAsync(
-                    context, requestId, record.ToChangeAnswer(), TaskWarnings.Of(record.Definition));
-                return;
-            }
-
-            using var memory = new MemoryReservation(services);
-            if (memory.Add(TaskGrowth.OfChange(record, update.Definition.Span)) is { } refusal)
-            {
-                error = refusal;
-                break;
-            }
-
-            var outcome = await ProposeAsync(update);
-            if (outcome is ProposeOutcome.Applied { Result.Code: ResultCode.Changed })
-                continue;
-            if (outcome is ProposeOutcome.Applied { Result: { Code: ResultCode.NameTaken } taken })
-            {
-                error = NameTaken(ChangeAnswer.Decode(taken.Data.Span).Id);
-                break;
-            }
-
-            if (outcome is ProposeOutcome.Applied { Result.Code: ResultCode.NoSuchQueue })
-            {
-                error = QueueAnswer.Missing(update.Definition.Span);
-                break;
-            }
-
-            if (outcome is ProposeOutcome.Applied { Result.Code: ResultCode.NoSuchCalendar })
-            {
-                error = CalendarAnswer.Missing(update.Definition.Span);
-                break;
-            }
-
-            if (outcome is ProposeOutcome.Applied { Result: { Code: ResultCode.TimeIsOver } over })
-            {
-                error = ChangeRefusal.TimeIsOver(ChangeAnswer.Decode(over.Data.Span));
-                break;
-            }
-
-            if (outcome is ProposeOutcome.Applied { Result.Code: var code }
-                && (error = ChainRefusal.OfDefinition(code, update.Definition.Span)
-                    ?? ChainRefusal.OfTask(code, key, services.Tasks)) is not null)
-                break;
-
-            if (outcome is ProposeOutcome.Applied { Result.Code: ResultCode.Ok } or ProposeOutcome.Unknown)
-                AuditNotes.Of(context)?.AddUpdate(record, update.Definition.Memory);
-            var warnings = outcome is ProposeOutcome.Applied { Result.Code: ResultCode.Ok }
-                ? TaskWarnings.Report(services, record.Id, update.Definition.Span, record.Definition)
-                : null;
-            await ChangeAnswerWriter.AnswerAsync(context, requestId, key, outcome, warnings);
-            return;
+            if (!await services.Replica.ReadBarrierAsync(caller.Aborted))
+                return WriteOutcome.OfBarrier;
+            if (await TryAsync(request, caller.Audit) is { } result)
+                return result;
         }
 
-        await Answer.ErrorAsync(context, requestId, error ?? ChangeRefusal.Restless);
+        return ChangeRefusal.Restless;
     }
+
+    /// <summary>Returns null if the task has changed before the command was applied.</summary>
+    private async Task<ApiResult<ChangeResponse>?> TryAsync(UpdateTaskRequest request, AuditNotes? audit)
+    {
+        if (request.Key.FindIn(services.Tasks) is not { } record)
+            return request.Key.NotFound();
+        var nowMs = services.Time.GetUtcNow().ToUnixTimeMilliseconds();
+        var update = _update.Make(request.Json, record, nowMs, out var error);
+        if (error is not null)
+            return error;
+        if (update is null)
+            return ChangeResult.Of(record.ToChangeAnswer(), TaskWarnings.Of(record.Definition));
+
+        using var memory = new MemoryReservation(services);
+        if (memory.Add(TaskGrowth.OfChange(record, update.Definition.Span)) is { } noMemory)
+            return noMemory;
+
+        var outcome = await ProposeAsync(update);
+        if (outcome is ProposeOutcome.Applied { Result.Code: ResultCode.Changed })
+            return null;
+        if (outcome is ProposeOutcome.Applied applied
+            && RefusalOf(applied.Result, request.Key, update.Definition.Span) is { } refusal)
+            return refusal;
+
+        if (outcome is ProposeOutcome.Applied { Result.Code: ResultCode.Ok } or ProposeOutcome.Unknown)
+            audit?.AddUpdate(record, update.Definition.Memory);
+        var warnings = outcome is ProposeOutcome.Applied { Result.Code: ResultCode.Ok }
+            ? TaskWarnings.Report(services, record.Id, update.Definition.Span, record.Definition)
+            : null;
+        return ChangeResult.Of(request.Key, outcome, warnings);
+    }
+
+    private ApiError? RefusalOf(ApplyResult result, TaskKey key, ReadOnlySpan<byte> definition) => result.Code switch
+    {
+        ResultCode.NameTaken => NameTaken(ChangeAnswer.Decode(result.Data.Span).Id),
+        ResultCode.NoSuchQueue => QueueAnswer.Missing(definition),
+        ResultCode.NoSuchCalendar => CalendarAnswer.Missing(definition),
+        ResultCode.TimeIsOver => ChangeRefusal.TimeIsOver(ChangeAnswer.Decode(result.Data.Span)),
+        var code => ChainRefusal.OfDefinition(code, definition) ?? ChainRefusal.OfTask(code, key, services.Tasks),
+    };
 
     /// <summary>Even a small request holds several copies of the whole definition until it is applied.</summary>
     private async Task<ProposeOutcome> ProposeAsync(UpdateTask update)
@@ -123,6 +101,10 @@ internal sealed class UpdateTaskEndpoint(ApiServices services, TaskValidator val
     private static ApiError NameTaken(TaskId holder) =>
         new(ApiCode.Conflict, $"name belongs to task {holder}; choose another name", ApiReason.NameTaken);
 }
+
+/// <param name="Key">The task.</param>
+/// <param name="Json">The body. Each attempt reads its fields over those that the task has then.</param>
+internal readonly record struct UpdateTaskRequest(TaskKey Key, ReadOnlyMemory<byte> Json);
 
 /// <summary>
 /// Makes the command of an update. The given fields replace those of the task, and the result is validated like a new

@@ -3,20 +3,15 @@ using XCron.Daemon.Api.Responses;
 namespace XCron.Daemon.Api.Endpoints;
 
 /// <summary>GET /xcron/whoami: the role and the prefix of the API key, and whether the API requires one.</summary>
-internal sealed class WhoAmIEndpoint(ApiServices services) : IApiEndpoint
+internal sealed class WhoAmIOperation(ApiServices services) : IQueryOperation<NoParameters, WhoAmIResponse>
 {
-    public string Method => HttpMethods.Get;
+    public ApiError? Read(QueryValues query, out NoParameters request) => NoParameters.Read(out request);
 
-    public async ValueTask HandleAsync(HttpContext context, Guid requestId)
-    {
-        var error = QueryParameters.Read(context.Request.QueryString, FieldTable.Empty, out _);
-        await (error is not null
-            ? Answer.ErrorAsync(context, requestId, error)
-            : Answer.DataAsync(context, requestId, new WhoAmIResponse
-            {
-                Role = ApiKeys.Name(services.Keys.RoleOf(context.Request)),
-                Keys = services.Keys.AreOn,
-                Prefix = services.Guard?.Prefix.Text,
-            }));
-    }
+    public ValueTask<ApiResult<WhoAmIResponse>> RunAsync(NoParameters request, ICaller caller) =>
+        new(new WhoAmIResponse
+        {
+            Role = ApiKeys.Name(caller.Role),
+            Keys = services.Keys.AreOn,
+            Prefix = services.Guard?.Prefix.Text,
+        });
 }

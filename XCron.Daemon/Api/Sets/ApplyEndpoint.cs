@@ -6,7 +6,7 @@ using XCron.Raft;
 namespace XCron.Daemon.Api.Sets;
 
 /// <summary>POST /xcron/apply: makes a set of tasks what the request says, with one log entry.</summary>
-internal sealed class ApplyEndpoint(ApiServices services) : IApiEndpoint
+internal sealed class ApplyOperation(ApiServices services) : IBodyOperation<ApplyRequest, ApplyResponse>
 {
     /// <summary>
     /// How often the plan is made again because somebody has changed one of its items in the meantime.
@@ -34,25 +34,25 @@ internal sealed class ApplyEndpoint(ApiServices services) : IApiEndpoint
         + "plan",
         ApiReason.ConcurrentChange);
 
-    public string Method => HttpMethods.Post;
+    public BodyRules Rules => new() { MaxBytes = MaxBytes, TooLarge = TooLarge, IsKept = true };
 
-    public async ValueTask HandleAsync(HttpContext context, Guid requestId)
+    public ApiError? Read(ReadOnlyMemory<byte> body, out ApplyRequest request)
     {
-        using var body = await RequestBody.ReadAsync(context.Request, MaxBytes);
-        var request = new ApplyRequest();
-        var error = body.Error is { Code: ApiCode.TooLarge } ? TooLarge
-            : body.Error ?? QueryParameters.ReadNone(context.Request.QueryString) ?? request.Read(body.Json);
-        if (error is null)
-            AuditNotes.Of(context)?.Purpose = $"set {request.Set}";
-        error ??= services.Guard?.RefuseName("set", request.Set);
-        error ??= await services.RefuseUntilUpgradedAsync(ClusterVersion.V03, "apply", context.RequestAborted);
+        request = new ApplyRequest();
+        return request.Read(body);
+    }
+
+    public async ValueTask<ApiResult<ApplyResponse>> RunAsync(ApplyRequest request, ICaller caller)
+    {
+        caller.Audit?.Purpose = $"set {request.Set}";
+        var error = services.Guard?.RefuseName("set", request.Set)
+            ?? await services.RefuseUntilUpgradedAsync(ClusterVersion.V03, "apply", caller.Aborted);
         ApplyResponse? response = null;
         var leadMs = 0L;
         for (var looks = 0; error is null && response is null; looks++)
         {
             var start = services.Time.GetTimestamp();
-            (response, error) =
-                looks < MaxLooks ? await TryAsync(request, leadMs, context.RequestAborted) : (null, Restless);
+            (response, error) = looks < MaxLooks ? await TryAsync(request, leadMs, caller.Aborted) : (null, Restless);
 
             // The old schedule may have passed the first run of a new one on the way to the log. So the next plan
             // begins new schedules at about the time when it will be applied.
@@ -61,10 +61,8 @@ internal sealed class ApplyEndpoint(ApiServices services) : IApiEndpoint
 
         // Also without a change: an earlier call may have just made it, and its response was lost.
         if (error is null && !request.IsDryRun && (request.Prunes || request.Queues.Count > 0))
-            await services.AwaitRecalls(context.RequestAborted);
-        await (response is null
-            ? Answer.ErrorAsync(context, requestId, error!)
-            : Answer.DataAsync(context, requestId, response, error));
+            await services.AwaitRecalls(caller.Aborted);
+        return new(response, error);
     }
 
     /// <summary>

@@ -110,7 +110,8 @@ internal sealed class ApplyPlan : IDisposable
         {
             // A limit that is left out is removed, but a pause stays.
             var queue = new SetQueue { MaxConcurrent = 0, MaxPerSecond = 0 };
-            if ((SetQueueEndpoint.Read(json, queue) ?? Services.Guard?.RefuseName("name", queue.Name)) is { } error)
+            if ((SetQueueOperation.ReadInto(json, queue) ?? Services.Guard?.RefuseName("name", queue.Name))
+                is { } error)
             {
                 Report.Refuse(item, error);
                 continue;
@@ -128,7 +129,7 @@ internal sealed class ApplyPlan : IDisposable
             }
 
             if (Add(new TaskCommand { SetQueue = queue }) == ResultCode.TooManyQueues)
-                Report.Refuse(item, SetQueueEndpoint.TooMany);
+                Report.Refuse(item, SetQueueOperation.TooMany);
             Report.Add(before is null
                 ? FieldValues.Creation(item, Values.Of(after))
                 : FieldValues.Update(item, Values.Of(before), Values.Of(after)));

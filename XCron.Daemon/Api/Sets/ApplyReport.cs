@@ -13,7 +13,7 @@ internal sealed partial class ApplyReport
 
     private static readonly HashSet<string> KnownFields =
     [
-        .. TaskFields.All.Select(static field => field.Path), .. SetQueueEndpoint.Fields.Names,
+        .. TaskFields.All.Select(static field => field.Path), .. SetQueueOperation.Fields.Names,
         .. CalendarJson.Request.Names,
     ];
 

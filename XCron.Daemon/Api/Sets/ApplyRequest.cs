@@ -42,7 +42,7 @@ internal sealed class ApplyRequest
             },
             new("queues", FieldType.Array, $"an array of at most {QueueTable.Most} queues")
             {
-                Fields = static () => SetQueueEndpoint.Fields,
+                Fields = static () => SetQueueOperation.Fields,
             },
             new("calendars", FieldType.Array, $"an array of at most {CalendarTable.MaxCalendars} calendars")
             {

@@ -49,7 +49,7 @@ internal sealed class BulkCalls(Invocation cli, string action)
     public async Task<Dictionary<string, string>> ListAsync(IEnumerable<TaskResponse> tasks)
     {
         Dictionary<string, string> elements = [];
-        foreach (var ids in tasks.Select(task => task.TaskId).Chunk(ChangeTasksEndpoint.MaxTaskIds))
+        foreach (var ids in tasks.Select(task => task.TaskId).Chunk(ChangeTasksOperation.MaxTaskIds))
         {
             foreach (var element in (await ListAsync(Only(ids)))?.TaskIds ?? [])
                 elements[IdOf(element)] = element;
@@ -66,7 +66,7 @@ internal sealed class BulkCalls(Invocation cli, string action)
         var total = plan with { DryRun = false, Changed = 0, Tasks = [], TaskIds = null };
         try
         {
-            foreach (var elements in plan.TaskIds!.Chunk(ChangeTasksEndpoint.MaxTaskIds))
+            foreach (var elements in plan.TaskIds!.Chunk(ChangeTasksOperation.MaxTaskIds))
             {
                 var part = await ChangeAsync(elements);
                 total = total with
@@ -77,7 +77,7 @@ internal sealed class BulkCalls(Invocation cli, string action)
                     Tasks = [.. total.Tasks.Concat(part.Tasks).Take(MaxNamed)],
                     Errors = [.. total.Errors.Concat(part.Errors).Take(MaxNamed)],
                 };
-                if (plan.Changed > ChangeTasksEndpoint.MaxTaskIds)
+                if (plan.Changed > ChangeTasksOperation.MaxTaskIds)
                     cli.Terminal.ShowProgress((double)total.Changed / plan.Changed, $"{action}d");
             }
         }
