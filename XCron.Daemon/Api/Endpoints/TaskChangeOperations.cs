@@ -44,22 +44,16 @@ internal sealed class PauseTaskOperation(ApiServices services) : IBodyOperation<
 internal sealed class ResumeTaskOperation(ApiServices services) : IBodyOperation<TaskKey, ChangeResponse>
 {
     /// <summary>How often the command is computed again because the task has changed in the meantime.</summary>
-    private const int MaxLooks = 8;
+    private const int MaxAttempts = 8;
+
+    private readonly OptimisticChange _change = new(services.Replica, MaxAttempts, ChangeRefusal.Restless);
 
     public ApiError? Read(ReadOnlyMemory<byte> body, out TaskKey request) => TaskKeyBody.Read(body, out request);
 
     public async ValueTask<ApiResult<ChangeResponse>> RunAsync(TaskKey request, ICaller caller)
     {
         caller.Audit?.AddTask(request, services.Tasks);
-        for (var looks = 0; looks < MaxLooks; looks++)
-        {
-            if (!await services.Replica.ReadBarrierAsync(caller.Aborted))
-                return WriteOutcome.OfBarrier;
-            if (await TryAsync(request) is { } result)
-                return result;
-        }
-
-        return ChangeRefusal.Restless;
+        return await _change.RunAsync(() => TryAsync(request), caller.Aborted);
     }
 
     /// <summary>Returns null if the task has changed before the command was applied.</summary>

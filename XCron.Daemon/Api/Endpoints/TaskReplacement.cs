@@ -13,11 +13,12 @@ namespace XCron.Daemon.Api.Endpoints;
 internal sealed class TaskReplacement(ApiServices services, TaskValidator validator)
 {
     /// <summary>How often the command is computed again because the task has changed in the meantime.</summary>
-    private const int MaxLooks = 16;
+    private const int MaxAttempts = 16;
 
     /// <summary>How many tasks of one createTasks are replaced at the same time.</summary>
     private const int MaxAtOnce = 100;
 
+    private readonly OptimisticChange _change = new(services.Replica, MaxAttempts, ChangeRefusal.Restless);
     private readonly TaskPlanner _planner = new(services, validator);
 
     public static bool IsAsked(in TaskDraft task) => task.IsSet(TaskFields.IfExists) && task.IsSet(TaskFields.Name);
@@ -44,43 +45,42 @@ internal sealed class TaskReplacement(ApiServices services, TaskValidator valida
     /// <param name="audit">Gets the fields that change, or null.</param>
     public async Task<CreateOutcome> ReplaceAsync(byte[] json, AuditNotes? audit)
     {
-        for (var looks = 0; looks < MaxLooks; looks++)
+        var (outcome, error) = await _change.RunAsync(() => TryAsync(json, audit), CancellationToken.None);
+        return error is null ? outcome : CreateOutcome.Of(error);
+    }
+
+    /// <summary>Returns null if the task has changed before the command was applied.</summary>
+    private async Task<ApiResult<CreateOutcome>?> TryAsync(byte[] json, AuditNotes? audit)
+    {
+        if (Plan(json, out var name, out var planned) is { } error)
+            return error;
+        var (before, definition, steps) = planned!;
+        if (steps.Count == 0)
+            return CreateOutcome.OfExisting(before!.Id).WithWarnings(services, definition.Span);
+
+        using var memory = new MemoryReservation(services);
+        if (memory.AddAll(planned.GrowthBytes) is { } noMemory)
+            return noMemory;
+
+        // Other tasks of a createTasks are written by now, so this must be the error of one task.
+        if (await services.RefuseUntilUpgradedAsync(ClusterVersion.V03, "if_exists", CancellationToken.None) is { } old)
+            return old;
+        var outcome = await services.Replica.ProposeAsync(TaskCommands.EncodeBatch(
+            new Batch { Atomic = true, Steps = { steps }, Expected = { Expectations.OfTask(name, before) } }));
+        if (before is not null
+            && outcome is ProposeOutcome.Applied { Result.Code: ResultCode.Ok } or ProposeOutcome.Unknown)
+            audit?.AddUpdate(before, definition.Memory);
+        if (outcome is not ProposeOutcome.Applied { Result: var result })
+            return WriteOutcome.Of(outcome)!;
+        if (result.Code != ResultCode.Ok)
+            return null;
+
+        var id = steps[0].Create is null ? before!.Id : CreateAnswers.DecodeSingle(result.Data.Span).Id;
+        return new CreateOutcome(id, false, null)
         {
-            if (!await services.Replica.ReadBarrierAsync(CancellationToken.None))
-                return CreateOutcome.Of(WriteOutcome.OfBarrier);
-            if (Plan(json, out var name, out var planned) is { } error)
-                return CreateOutcome.Of(error);
-            var (before, definition, steps) = planned!;
-            if (steps.Count == 0)
-                return CreateOutcome.OfExisting(before!.Id).WithWarnings(services, definition.Span);
-
-            using var memory = new MemoryReservation(services);
-            if (memory.AddAll(planned.GrowthBytes) is { } noMemory)
-                return CreateOutcome.Of(noMemory);
-
-            // Other tasks of a createTasks are written by now, so this must be the error of one task.
-            if (await services.RefuseUntilUpgradedAsync(ClusterVersion.V03, "if_exists", CancellationToken.None)
-                is { } old)
-                return CreateOutcome.Of(old);
-            var outcome = await services.Replica.ProposeAsync(TaskCommands.EncodeBatch(
-                new Batch { Atomic = true, Steps = { steps }, Expected = { Expectations.OfTask(name, before) } }));
-            if (before is not null
-                && outcome is ProposeOutcome.Applied { Result.Code: ResultCode.Ok } or ProposeOutcome.Unknown)
-                audit?.AddUpdate(before, definition.Memory);
-            if (outcome is not ProposeOutcome.Applied { Result: var result })
-                return CreateOutcome.Of(WriteOutcome.Of(outcome)!);
-            if (result.Code != ResultCode.Ok)
-                continue;
-
-            var id = steps[0].Create is null ? before!.Id : CreateAnswers.DecodeSingle(result.Data.Span).Id;
-            return new CreateOutcome(id, false, null)
-            {
-                IsReplaced = before is not null,
-                Warnings = TaskWarnings.Report(services, id, definition.Span, before?.Definition),
-            };
-        }
-
-        return CreateOutcome.Of(ChangeRefusal.Restless);
+            IsReplaced = before is not null,
+            Warnings = TaskWarnings.Report(services, id, definition.Span, before?.Definition),
+        };
     }
 
     private ApiError? Plan(byte[] json, out string name, out PlannedTask? planned)

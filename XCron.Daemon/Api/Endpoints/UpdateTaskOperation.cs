@@ -15,8 +15,9 @@ internal sealed class UpdateTaskOperation(ApiServices services, TaskValidator va
     : IBodyOperation<UpdateTaskRequest, ChangeResponse>
 {
     /// <summary>How often the command is computed again because the task has changed in the meantime.</summary>
-    private const int MaxLooks = 8;
+    private const int MaxAttempts = 8;
 
+    private readonly OptimisticChange _change = new(services.Replica, MaxAttempts, ChangeRefusal.Restless);
     private readonly TaskUpdate _update = new(validator);
 
     public BodyRules Rules => new() { IsKept = true };
@@ -31,15 +32,7 @@ internal sealed class UpdateTaskOperation(ApiServices services, TaskValidator va
     public async ValueTask<ApiResult<ChangeResponse>> RunAsync(UpdateTaskRequest request, ICaller caller)
     {
         caller.Audit?.AddTask(request.Key, services.Tasks);
-        for (var looks = 0; looks < MaxLooks; looks++)
-        {
-            if (!await services.Replica.ReadBarrierAsync(caller.Aborted))
-                return WriteOutcome.OfBarrier;
-            if (await TryAsync(request, caller.Audit) is { } result)
-                return result;
-        }
-
-        return ChangeRefusal.Restless;
+        return await _change.RunAsync(() => TryAsync(request, caller.Audit), caller.Aborted);
     }
 
     /// <summary>Returns null if the task has changed before the command was applied.</summary>

@@ -11,7 +11,7 @@ internal sealed class ApplyOperation(ApiServices services) : IBodyOperation<Appl
     /// <summary>
     /// How often the plan is made again because somebody has changed one of its items in the meantime.
     /// </summary>
-    private const int MaxLooks = 16;
+    private const int MaxAttempts = 16;
 
     /// <summary>
     /// For the request and for its log entry. max_request_bytes would allow only a few hundred tasks.
@@ -34,6 +34,8 @@ internal sealed class ApplyOperation(ApiServices services) : IBodyOperation<Appl
         + "plan",
         ApiReason.ConcurrentChange);
 
+    private readonly OptimisticChange _change = new(services.Replica, MaxAttempts, Restless);
+
     public BodyRules Rules => new() { MaxBytes = MaxBytes, TooLarge = TooLarge, IsKept = true };
 
     public ApiError? Read(ReadOnlyMemory<byte> body, out ApplyRequest request)
@@ -47,33 +49,32 @@ internal sealed class ApplyOperation(ApiServices services) : IBodyOperation<Appl
         caller.Audit?.Purpose = $"set {request.Set}";
         var error = services.Guard?.RefuseName("set", request.Set)
             ?? await services.RefuseUntilUpgradedAsync(ClusterVersion.V03, "apply", caller.Aborted);
-        ApplyResponse? response = null;
-        var leadMs = 0L;
-        for (var looks = 0; error is null && response is null; looks++)
+        if (error is not null)
+            return error;
+
+        var (start, leadMs) = (services.Time.GetTimestamp(), 0L);
+        var result = await _change.RunAsync(TimedTryAsync, caller.Aborted);
+
+        // Also without a change: an earlier call may have just made it, and its response was lost.
+        if (result.Error is null && !request.IsDryRun && (request.Prunes || request.Queues.Count > 0))
+            await services.AwaitRecalls(caller.Aborted);
+        return result;
+
+        async Task<ApiResult<ApplyResponse>?> TimedTryAsync()
         {
-            var start = services.Time.GetTimestamp();
-            (response, error) = looks < MaxLooks ? await TryAsync(request, leadMs, caller.Aborted) : (null, Restless);
+            var attempt = await TryAsync(request, leadMs);
 
             // The old schedule may have passed the first run of a new one on the way to the log. So the next plan
             // begins new schedules at about the time when it will be applied.
             leadMs = (long)services.Time.GetElapsedTime(start).TotalMilliseconds;
+            start = services.Time.GetTimestamp();
+            return attempt;
         }
-
-        // Also without a change: an earlier call may have just made it, and its response was lost.
-        if (error is null && !request.IsDryRun && (request.Prunes || request.Queues.Count > 0))
-            await services.AwaitRecalls(caller.Aborted);
-        return new(response, error);
     }
 
-    /// <summary>
-    /// Returns neither a response nor an error if the state has changed before the batch was applied.
-    /// </summary>
-    private async Task<(ApplyResponse?, ApiError?)> TryAsync(
-        ApplyRequest request, long leadMs, CancellationToken cancellationToken)
+    /// <summary>Returns null if the state has changed before the batch was applied.</summary>
+    private async Task<ApiResult<ApplyResponse>?> TryAsync(ApplyRequest request, long leadMs)
     {
-        if (!await services.Replica.ReadBarrierAsync(cancellationToken))
-            return (null, WriteOutcome.OfBarrier);
-
         using var plan = new ApplyPlan(services);
         plan.AddCalendars(request);
         plan.AddQueues(request);
@@ -82,26 +83,28 @@ internal sealed class ApplyOperation(ApiServices services) : IBodyOperation<Appl
         var noMemory = memory.AddAll(tasks.AddSteps());
         var response = plan.Report.ToResponse(request.IsDryRun);
         if (plan.Report.Error is { } wrong)
-            return (response, wrong);
+            return new ApiResult<ApplyResponse>(response, wrong);
 
         // Also with an old plan, so that a call whose response was lost can be repeated.
         if (plan.Batch.Steps.Count == 0)
-            return (response, null);
+            return response;
 
         // The batch expects what the fingerprint stands for, so no edit gets between this check and the log.
         var fingerprint = request.IsDryRun || request.Plan is not null ? plan.FingerprintOf(request) : null;
         if (request.Plan is not null && request.Plan != fingerprint)
-            return (null, Outdated);
+            return Outdated;
         var command = TaskCommands.EncodeBatch(plan.Batch);
         if ((command.Length > MaxBytes ? TooLarge : noMemory) is { } refusal)
-            return (null, refusal);
+            return refusal;
         if (request.IsDryRun)
-            return (response with { Plan = fingerprint }, null);
+            return response with { Plan = fingerprint };
 
         var outcome = await services.Replica.ProposeAsync(command);
-        if (outcome is not ProposeOutcome.Applied { Result.Code: ResultCode.Ok })
-            return (null, WriteOutcome.Of(outcome));
+        if (outcome is not ProposeOutcome.Applied applied)
+            return WriteOutcome.Of(outcome)!;
+        if (applied.Result.Code != ResultCode.Ok)
+            return null;
         tasks.LogWarnings();
-        return (response, null);
+        return response;
     }
 }
