@@ -24,17 +24,17 @@ internal static partial class QueryParameters
             var place = Array.IndexOf(table.Names, name);
             if (place < 0)
                 return Unknown(name, table.Names);
-            var count = values.All(place).Count;
+            var count = values.All(name).Count;
             if (count > 0 && !table.Fields[place].IsRepeated)
                 return ApiError.BadRequest($"query parameter \"{name}\" is given twice");
             if (count == MaxRepeats)
                 return ApiError.BadRequest($"query parameter \"{name}\" is given more than {MaxRepeats} times");
-            values.Add(place, pair.DecodeValue().ToString());
+            values.Add(name, pair.DecodeValue().ToString());
         }
 
         for (var place = 0; place < table.Fields.Count; place++)
         {
-            if (table.Fields[place].IsRequired && values[place] is null)
+            if (table.Fields[place].IsRequired && values[table.Names[place]] is null)
                 return Missing(table, place);
         }
 
@@ -48,17 +48,13 @@ internal static partial class QueryParameters
 
     /// <summary>Reads a time, if the parameter is given. Returns the error, or null.</summary>
     public static ApiError? ReadTime(
-        FieldTable table, int parameter, QueryValues values, long nowMs, ref long unixMs, string? timezone = null)
+        QueryValues values, string parameter, long nowMs, ref long unixMs, string? timezone = null)
     {
         if (values[parameter] is not { } value)
             return null;
         var text = Encoding.UTF8.GetBytes(LostPlus().Replace(value, "+"));
-        return TimeParser.Read(table.Names[parameter], text, nowMs, timezone, out unixMs);
+        return TimeParser.Read(parameter, text, nowMs, timezone, out unixMs);
     }
-
-    /// <summary>The error for an invalid value.</summary>
-    public static ApiError Refuse(FieldTable table, int parameter, string value) => ApiError.BadRequest(
-        $"{table.Names[parameter]} is {Shown.Text(value)}; must be {table.Expected(parameter)}");
 
     /// <summary>The sign of an offset arrives as a space if the client did not escape it.</summary>
     [GeneratedRegex(@"(?<=^[0-9-]{10}[T ][0-9:.]{5,18} ?) (?=[0-9]{2}:?[0-9]{2})")]
@@ -80,18 +76,24 @@ internal static partial class QueryParameters
     }
 }
 
-/// <summary>The values of query parameters, by the numbers in their <see cref="FieldTable"/>.</summary>
+/// <summary>The values of query parameters, by their names in the <see cref="FieldTable"/>.</summary>
 internal readonly struct QueryValues(FieldTable table)
 {
     private readonly List<string>?[] _values = new List<string>?[table.Fields.Count];
 
     /// <summary>The value, or null if it is missing.</summary>
-    public string? this[int parameter] => _values[parameter]?[0];
+    public string? this[string parameter] => _values[IndexOf(parameter)]?[0];
 
     /// <summary>All values of a parameter that can be repeated.</summary>
-    public IReadOnlyList<string> All(int parameter) => _values[parameter] ?? [];
+    public IReadOnlyList<string> All(string parameter) => _values[IndexOf(parameter)] ?? [];
 
-    public void Add(int parameter, string value) => (_values[parameter] ??= []).Add(value);
+    public void Add(string parameter, string value) => (_values[IndexOf(parameter)] ??= []).Add(value);
+
+    /// <summary>The error for an invalid value.</summary>
+    public ApiError Refuse(string parameter, string value) =>
+        ApiError.BadRequest($"{parameter} is {Shown.Text(value)}; must be {table.Expected(IndexOf(parameter))}");
+
+    private int IndexOf(string parameter) => Array.IndexOf(table.Names, parameter);
 }
 
 /// <summary>The parameter limit of lists.</summary>
@@ -106,15 +108,13 @@ internal static class PageLimit
     };
 
     /// <summary>What is wrong with it, or null.</summary>
-    public static ApiError? Read(FieldTable table, int parameter, QueryValues values, out int limit)
+    public static ApiError? Read(QueryValues values, out int limit)
     {
         limit = Default;
-        if (values[parameter] is not { } text)
+        if (values[Field.Name] is not { } text)
             return null;
         var isNumber = int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out limit);
-        return isNumber && limit is >= 1 and <= Most
-            ? null
-            : QueryParameters.Refuse(table, parameter, text);
+        return isNumber && limit is >= 1 and <= Most ? null : values.Refuse(Field.Name, text);
     }
 }
 
@@ -137,12 +137,11 @@ internal readonly record struct ReadConsistency(bool IsStale)
         ApiReason.NotWritten);
 
     /// <summary>Returns the error, or null.</summary>
-    public static ApiError? Read(string? text, out ReadConsistency consistency)
+    public static ApiError? Read(QueryValues values, out ReadConsistency consistency)
     {
+        var text = values[Parameter.Name];
         consistency = new ReadConsistency(text == Stale);
-        return text is null or Linearizable or Stale
-            ? null
-            : ApiError.BadRequest($"{Parameter.Name} is {Shown.Text(text)}; must be {Parameter.Expected}");
+        return text is null or Linearizable or Stale ? null : values.Refuse(Parameter.Name, text);
     }
 
     /// <summary>Waits until this node can answer. Returns the error if it cannot, or null.</summary>

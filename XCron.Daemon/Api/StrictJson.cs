@@ -58,9 +58,6 @@ internal ref struct StrictJson
     /// <summary>Checks that nothing follows the document.</summary>
     public bool CloseDocument() => Advance();
 
-    /// <summary>Closes the document, and checks that it had the required fields. Returns the error, or null.</summary>
-    public ApiError? Finish(FieldTable table, uint seen) => CloseDocument() ? table.FirstMissing(seen) : Error;
-
     /// <summary>
     /// Moves to the value of the next field, and returns the number of the field in the table. Skips fields with null,
     /// unless null has a meaning for them.

@@ -15,11 +15,11 @@ internal readonly record struct TaskKey(TaskId Id, string? Name)
     /// <summary>The names of tasks and queues.</summary>
     public const string ExpectedName = "1 to 128 characters of A-Za-z0-9._:/-";
 
-    public static IReadOnlyList<Field> Fields { get; } =
-    [
-        new("task_id", FieldType.Text, ExpectedId) { Doc = "Use this or name.", TakesNumber = true },
-        new("name", FieldType.Text, ExpectedName) { Doc = "Use this or task_id.", TakesNumber = true },
-    ];
+    public static Field IdField { get; } =
+        new("task_id", FieldType.Text, ExpectedId) { Doc = "Use this or name.", TakesNumber = true };
+
+    public static Field NameField { get; } =
+        new("name", FieldType.Text, ExpectedName) { Doc = "Use this or task_id.", TakesNumber = true };
 
     public static bool IsName(ReadOnlySpan<byte> name) => NamePrefix.IsName(name);
 
@@ -52,32 +52,46 @@ internal readonly record struct TaskKey(TaskId Id, string? Name)
 }
 
 /// <summary>Reads a body that identifies a task, and for runTask also a run.</summary>
-internal static class TaskKeyBody
+internal sealed class TaskKeyBody
 {
-    private const int TaskIdField = 0;
-    private const int NameField = 1;
-    private const int TimeField = 2;
-    private const int AgainField = 3;
+    private const string ExpectedRun = "the run_id of one of the task's runs, such as \"289057701458138645-1\"";
 
-    public static readonly FieldTable Fields = new("", [.. TaskKey.Fields]);
+    private static readonly ObjectReader<TaskKeyBody> Reader = NewKeyReader();
 
-    public static readonly FieldTable RunFields = new(
-        "",
-        [
-            .. TaskKey.Fields,
+    private static readonly ObjectReader<TaskKeyBody> RunReader = NewKeyReader()
+        .Add(
             Field.OfTime(
                 "scheduled_time",
                 "The past time for which to start the run. By default now. Each time gets only one run: if you repeat "
                     + "the request, you get the run_id of the first one."),
-            new("again", FieldType.Text, "the run_id of one of the task's runs, such as \"289057701458138645-1\"")
+            static (ref json, table, field, body) => json.Time(table, field, body._nowMs, out body._scheduledMs)
+                && (body._scheduledMs != 0 || json.Refuse(table, field)))
+        .Text(
+            new("again", FieldType.Text, ExpectedRun)
             {
                 Doc = "Instead of scheduled_time: repeats this run, which must have ended.",
             },
-        ]);
+            static (body, runId) => body._again = runId);
+
+    private readonly long _nowMs;
+    private string? _id;
+    private string? _name;
+    private long _scheduledMs;
+    private string _again = "";
+
+    private TaskKeyBody(long nowMs) => _nowMs = nowMs;
+
+    public static FieldTable Fields => Reader.Fields;
+
+    public static FieldTable RunFields => RunReader.Fields;
 
     /// <summary>Returns the error of the request, or null.</summary>
-    public static ApiError? Read(ReadOnlyMemory<byte> body, out TaskKey key) =>
-        Read(body, Fields, nowMs: 0, out key, out _);
+    public static ApiError? Read(ReadOnlyMemory<byte> body, out TaskKey key)
+    {
+        key = default;
+        var read = new TaskKeyBody(nowMs: 0);
+        return Reader.ReadDocument(body, read) ?? TaskKey.Read(read._id, read._name, out key);
+    }
 
     /// <summary>Returns the error of the request, or null.</summary>
     /// <param name="body">The body.</param>
@@ -85,49 +99,21 @@ internal static class TaskKeyBody
     /// <param name="key">The task.</param>
     /// <param name="which">The fields scheduled_time and again. 0 and empty if they are missing.</param>
     public static ApiError? ReadRun(
-        ReadOnlyMemory<byte> body, long nowMs, out TaskKey key, out (long ScheduledMs, string Again) which) =>
-        Read(body, RunFields, nowMs, out key, out which);
-
-    private static ApiError? Read(
-        ReadOnlyMemory<byte> body,
-        FieldTable table,
-        long nowMs,
-        out TaskKey key,
-        out (long ScheduledMs, string Again) which)
+        ReadOnlyMemory<byte> body, long nowMs, out TaskKey key, out (long ScheduledMs, string Again) which)
     {
-        (key, which) = (default, (0, ""));
-        var json = new StrictJson(body);
-        json.OpenDocument();
-        string? id = null, name = null;
-        var seen = 0u;
-        int field;
-        while ((field = json.NextField(table, ref seen)) != StrictJson.End && json.String(table, field, out var text))
-        {
-            switch (field)
-            {
-                case TaskIdField:
-                    id = text;
-                    break;
-                case NameField:
-                    name = text;
-                    break;
-                case TimeField when json.Time(table, field, nowMs, out which.ScheduledMs) && which.ScheduledMs == 0:
-                    json.Refuse(table, field);
-                    break;
-                case AgainField:
-                    which.Again = text;
-                    break;
-                default:
-                    break;
-            }
-        }
-
-        if (!json.CloseDocument())
-            return json.Error;
+        var read = new TaskKeyBody(nowMs);
+        var error = RunReader.ReadDocument(body, read);
+        (key, which) = (default, (read._scheduledMs, read._again));
+        if (error is not null)
+            return error;
         if (which is { ScheduledMs: not 0, Again.Length: > 0 })
             return ApiError.BadRequest("scheduled_time and again are both given; use only one of them");
         return which.Again.Length > 0 && !RunId.IsOne(which.Again)
-            ? ApiError.BadRequest($"again is {Shown.Text(which.Again)}; must be {RunFields.Expected(AgainField)}")
-            : TaskKey.Read(id, name, out key);
+            ? ApiError.BadRequest($"again is {Shown.Text(which.Again)}; must be {ExpectedRun}")
+            : TaskKey.Read(read._id, read._name, out key);
     }
+
+    private static ObjectReader<TaskKeyBody> NewKeyReader() => new ObjectReader<TaskKeyBody>()
+        .Text(TaskKey.IdField, static (body, id) => body._id = id)
+        .Text(TaskKey.NameField, static (body, name) => body._name = name);
 }

@@ -45,7 +45,7 @@ internal sealed class CalendarLineKind : ILineKind
     {
         var read = new CalendarJson();
         item.Calendar = read.Calendar;
-        return json.Object(table, field) && read.Read(ref json, CalendarJson.Stored);
+        return json.Object(table, field) && read.ReadStored(ref json);
     }
 
     private static void Write(Utf8JsonWriter json, CalendarMessage calendar)

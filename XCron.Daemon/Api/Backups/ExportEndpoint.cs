@@ -10,8 +10,6 @@ internal sealed class ExportEndpoint(ApiServices services, bool isBackup) : IStr
     /// <summary>Each call keeps a frozen state, which needs memory.</summary>
     private const int MaxAtOnce = 2;
 
-    private const int Consistency = 0;
-
     public static readonly FieldTable Parameters = new("", [ReadConsistency.Parameter]);
 
     /// <summary>Slower clients are disconnected, because changed tasks are kept twice during the call.</summary>
@@ -26,7 +24,7 @@ internal sealed class ExportEndpoint(ApiServices services, bool isBackup) : IStr
 
     public async ValueTask<ApiError?> HandleAsync(HttpContext context, Guid requestId, QueryValues query)
     {
-        var error = ReadConsistency.Read(query[Consistency], out var consistency)
+        var error = ReadConsistency.Read(query, out var consistency)
             ?? await consistency.AwaitAsync(services, context.RequestAborted);
         if (error is not null)
             return error;

@@ -6,12 +6,12 @@ namespace XCron.Daemon.Api.Backups;
 /// <summary>POST /xcron/import: reads an export or a backup.</summary>
 internal sealed class ImportEndpoint(ApiServices services, TaskValidator validator) : IStreamEndpoint
 {
-    private const int DryRun = 0;
+    private const string DryRun = "dry_run";
 
     public static readonly FieldTable Parameters = new(
         "",
         [
-            new("dry_run", FieldType.Boolean, "\"true\" or \"false\" (the default)")
+            new(DryRun, FieldType.Boolean, "\"true\" or \"false\" (the default)")
             {
                 Doc = "Finds what the import would refuse, and writes nothing.",
             },
@@ -26,7 +26,7 @@ internal sealed class ImportEndpoint(ApiServices services, TaskValidator validat
     public async ValueTask<ApiError?> HandleAsync(HttpContext context, Guid requestId, QueryValues query)
     {
         if (query[DryRun] is not (null or "true" or "false"))
-            return QueryParameters.Refuse(Parameters, DryRun, query[DryRun]!);
+            return query.Refuse(DryRun, query[DryRun]!);
 
         // The order in which tasks are written depends on the queues and tasks that exist.
         if (!await services.Replica.ReadBarrierAsync(context.RequestAborted))

@@ -13,11 +13,11 @@ internal sealed class LineTable<T>(string prefix)
 {
     private readonly List<Entry> _entries = [];
 
-    /// <summary>Reads the current value into the target. If this returns false, the reader has the error.</summary>
-    public delegate bool Reader(ref StrictJson json, FieldTable table, int field, T target);
-
     /// <summary>Use this only after the last field was added.</summary>
-    public FieldTable Fields => field ??= new(prefix, [.. _entries.Select(static entry => entry.Field)]);
+    public FieldTable Fields => Reader.Fields;
+
+    private ObjectReader<T> Reader => field ??=
+        _entries.Aggregate(new ObjectReader<T>(prefix), static (reader, entry) => reader.Add(entry.Field, entry.Read));
 
     public LineTable<T> Count(string name, Func<T, long> get, Action<T, long> set) => Add(
         new(name, FieldType.Integer, "an integer, from 0 to 2^53"),
@@ -124,7 +124,7 @@ internal sealed class LineTable<T>(string prefix)
         (ref json, table, field, target) => inner.ReadList(ref json, table, field, most, items(target)));
 
     /// <summary>Adds a field of any other form.</summary>
-    public LineTable<T> Add(Field field, Func<T, bool> has, Action<LineWriter, T> write, Reader read)
+    public LineTable<T> Add(Field field, Func<T, bool> has, Action<LineWriter, T> write, FieldReader<T> read)
     {
         _entries.Add(new Entry(field, has, write, read));
         return this;
@@ -160,7 +160,7 @@ internal sealed class LineTable<T>(string prefix)
     {
         var json = new StrictJson(line);
         target = new T();
-        return json.OpenDocument() && ReadInto(ref json, target) && json.CloseDocument() ? null : json.Error;
+        return json.OpenDocument() && Reader.ReadObject(ref json, target) && json.CloseDocument() ? null : json.Error;
     }
 
     private static bool Set<TValue>(Action<T, TValue> set, T target, TValue value)
@@ -175,20 +175,7 @@ internal sealed class LineTable<T>(string prefix)
         return this;
     }
 
-    private bool Read(ref StrictJson json, out T target) => ReadInto(ref json, target = new T());
-
-    private bool ReadInto(ref StrictJson json, T target)
-    {
-        var (table, seen) = (Fields, 0u);
-        int field;
-        while ((field = json.NextField(table, ref seen)) != StrictJson.End)
-        {
-            if (!_entries[field].Read(ref json, table, field, target))
-                return false;
-        }
-
-        return json.Error is null && (table.FirstMissing(seen) is not { } missing || json.Fail(missing));
-    }
+    private bool Read(ref StrictJson json, out T target) => Reader.ReadObject(ref json, target = new T());
 
     private bool ReadList(ref StrictJson json, FieldTable outer, int field, int most, IList<T> items)
     {
@@ -206,7 +193,7 @@ internal sealed class LineTable<T>(string prefix)
         return json.Error is null;
     }
 
-    private sealed record Entry(Field Field, Func<T, bool> Has, Action<LineWriter, T> Write, Reader Read)
+    private sealed record Entry(Field Field, Func<T, bool> Has, Action<LineWriter, T> Write, FieldReader<T> Read)
     {
         public bool IsOnlyInBackups { get; init; }
     }

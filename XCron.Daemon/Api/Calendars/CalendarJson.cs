@@ -1,5 +1,4 @@
 using System.Globalization;
-using System.Text;
 using XCron.Daemon.Schedules;
 using XCron.Daemon.Tasks;
 using XCron.Proto.Tasks;
@@ -15,37 +14,22 @@ internal sealed class CalendarJson
     private static readonly string ExpectedDates =
         $"an array of dates such as \"2026-10-01\", from {StoredCalendar.FirstYear} to {StoredCalendar.LastYear}";
 
+    private static readonly ObjectReader<CalendarJson> StoredReader = NewReader("calendar.");
+
+    private static readonly ObjectReader<CalendarJson> RequestReader = NewReader("")
+        .Add(HolidayFiles.Field, static (ref json, table, field, read) => read._files.Read(ref json, table, field))
+        .Flag("dry_run", "Returns the calendar without storing it.", static (read, value) => read.IsDryRun = value);
+
     private readonly SortedSet<DateOnly> _off = [];
     private readonly SortedSet<DateOnly> _on = [];
     private readonly HolidayFiles _files = new();
     private DateOnly? _through;
 
     /// <summary>The fields of a stored calendar.</summary>
-    public static FieldTable Stored { get; } = new(
-        "calendar.",
-        [
-            new("name", FieldType.Text, TaskKey.ExpectedName) { IsRequired = true, TakesNumber = true },
-            new("weekdays", FieldType.Array, $"an array of \"{string.Join("\", \"", WeekdayNames)}\"")
-            {
-                Doc = "The usual working days. By default Monday to Friday.",
-                ValueType = FieldType.Text,
-            },
-            new("off", FieldType.Array, ExpectedDates) { Doc = "Days off.", ValueType = FieldType.Text },
-            new("on", FieldType.Array, ExpectedDates) { Doc = "Extra working days.", ValueType = FieldType.Text },
-            new("through", FieldType.Text, "a date such as \"2026-12-31\"")
-            {
-                Doc = "The last date that off and on cover. After it, only weekdays count.",
-            },
-        ]);
+    public static FieldTable Stored => StoredReader.Fields;
 
     /// <summary>The fields of setCalendar.</summary>
-    public static FieldTable Request { get; } = new(
-        "",
-        [
-            .. Stored.Fields,
-            HolidayFiles.Field,
-            new("dry_run", FieldType.Boolean, "true or false") { Doc = "Returns the calendar without storing it." },
-        ]);
+    public static FieldTable Request => RequestReader.Fields;
 
     public CalendarMessage Calendar { get; } = new() { Weekdays = WorkCalendar.MondayToFriday };
 
@@ -78,18 +62,35 @@ internal sealed class CalendarJson
     public ApiError? Read(ReadOnlyMemory<byte> body)
     {
         var json = new StrictJson(body);
-        return json.OpenDocument() && Read(ref json, Request) && json.CloseDocument() ? null : json.Error;
+        return json.OpenDocument() && Read(ref json, RequestReader) && json.CloseDocument() ? null : json.Error;
     }
 
-    /// <summary>Reads the current object. If this returns false, the reader has the error.</summary>
-    public bool Read(ref StrictJson json, FieldTable table)
-    {
-        var seen = 0u;
-        int field;
-        while ((field = json.NextField(table, ref seen)) != StrictJson.End)
-            ReadField(ref json, table, field);
-        return (json.Error ?? table.FirstMissing(seen) ?? Complete()) is not { } error || json.Fail(error);
-    }
+    /// <summary>Reads the current object of a backup. If this returns false, the reader has the error.</summary>
+    public bool ReadStored(ref StrictJson json) => Read(ref json, StoredReader);
+
+    private static ObjectReader<CalendarJson> NewReader(string prefix) => new ObjectReader<CalendarJson>(prefix)
+        .Name(
+            new("name", FieldType.Text, TaskKey.ExpectedName) { IsRequired = true, TakesNumber = true },
+            static (read, name) => read.Calendar.Name = name)
+        .Add(
+            new("weekdays", FieldType.Array, $"an array of \"{string.Join("\", \"", WeekdayNames)}\"")
+            {
+                Doc = "The usual working days. By default Monday to Friday.",
+                ValueType = FieldType.Text,
+            },
+            static (ref json, table, field, read) => read.ReadWeekdays(ref json, table, field))
+        .Add(
+            new("off", FieldType.Array, ExpectedDates) { Doc = "Days off.", ValueType = FieldType.Text },
+            static (ref json, table, field, read) => ReadDates(ref json, table, field, read._off))
+        .Add(
+            new("on", FieldType.Array, ExpectedDates) { Doc = "Extra working days.", ValueType = FieldType.Text },
+            static (ref json, table, field, read) => ReadDates(ref json, table, field, read._on))
+        .Add(
+            new("through", FieldType.Text, "a date such as \"2026-12-31\"")
+            {
+                Doc = "The last date that off and on cover. After it, only weekdays count.",
+            },
+            static (ref json, table, field, read) => read.ReadThrough(ref json, table, field));
 
     private static bool ReadDates(ref StrictJson json, FieldTable table, int field, SortedSet<DateOnly> dates)
     {
@@ -100,31 +101,14 @@ internal sealed class CalendarJson
         return json.Error is null;
     }
 
-    private bool ReadField(ref StrictJson json, FieldTable table, int field)
+    private bool Read(ref StrictJson json, ObjectReader<CalendarJson> reader) =>
+        reader.ReadObject(ref json, this) && (Complete() is not { } error || json.Fail(error));
+
+    private bool ReadThrough(ref StrictJson json, FieldTable table, int field)
     {
-        switch (table.Names[field])
-        {
-            case "name":
-                var isText = json.Text(table, field, out var name);
-                Calendar.Name = Encoding.UTF8.GetString(name);
-                return (isText && TaskKey.IsName(name)) || json.Refuse(table, field);
-            case "weekdays":
-                return ReadWeekdays(ref json, table, field);
-            case "off":
-                return ReadDates(ref json, table, field, _off);
-            case "on":
-                return ReadDates(ref json, table, field, _on);
-            case "through":
-                var isDate = ReadDate(ref json, table, field, DateOnly.MaxValue.Year, out var through);
-                _through = through;
-                return isDate;
-            case "dry_run":
-                var isBoolean = json.Boolean(table, field, out var isDryRun);
-                IsDryRun = isDryRun;
-                return isBoolean;
-            default:
-                return _files.Read(ref json, table, field);
-        }
+        var isDate = ReadDate(ref json, table, field, DateOnly.MaxValue.Year, out var through);
+        _through = through;
+        return isDate;
     }
 
     private bool ReadWeekdays(ref StrictJson json, FieldTable table, int field)

@@ -8,11 +8,6 @@ namespace XCron.Daemon.Api.Calendars;
 /// </summary>
 internal sealed class HolidayFiles
 {
-    private const int Year = 0;
-    private const int DaysOfYear = 1;
-    private const int Date = 0;
-    private const int IsOffDay = 1;
-
     public static readonly Field Field = new(
         "holiday_cn", FieldType.Array, "an array of yearly files of holiday-cn, each an object with year and days")
     {
@@ -20,22 +15,22 @@ internal sealed class HolidayFiles
         ValueType = FieldType.Object,
     };
 
-    private static readonly FieldTable File = new(
-        "holiday_cn.",
-        [
-            new("year", FieldType.Integer, $"an integer, {StoredCalendar.FirstYear} to {StoredCalendar.LastYear}")
-            {
-                IsRequired = true,
-            },
-            new("days", FieldType.Array, "an array of objects with date and isOffDay") { IsRequired = true },
-        ]);
+    private static readonly ObjectReader<YearFile> FileReader =
+        new ObjectReader<YearFile>("holiday_cn.") { IsLenient = true }
+            .Integer(
+                new("year", FieldType.Integer, $"an integer, {StoredCalendar.FirstYear} to {StoredCalendar.LastYear}")
+                {
+                    IsRequired = true,
+                },
+                StoredCalendar.FirstYear, StoredCalendar.LastYear, static (file, year) => file.Year = year)
+            .Add(
+                new("days", FieldType.Array, "an array of objects with date and isOffDay") { IsRequired = true },
+                ReadDays);
 
-    private static readonly FieldTable Day = new(
-        "holiday_cn.days.",
-        [
-            new("date", FieldType.Text, "a date such as \"2026-10-01\"") { IsRequired = true },
-            new("isOffDay", FieldType.Boolean, "true or false") { IsRequired = true },
-        ]);
+    private static readonly ObjectReader<Day> DayReader =
+        new ObjectReader<Day>("holiday_cn.days.") { IsLenient = true }
+            .Add(new("date", FieldType.Text, "a date such as \"2026-10-01\"") { IsRequired = true }, ReadDate)
+            .Add(new("isOffDay", FieldType.Boolean, "true or false") { IsRequired = true }, ReadIsOff);
 
     private readonly SortedDictionary<int, Dictionary<DateOnly, bool>> _years = [];
 
@@ -67,63 +62,65 @@ internal sealed class HolidayFiles
         return json.Error is null;
     }
 
-    /// <summary>Like <see cref="StrictJson.NextField"/>, but skips unknown fields and checks required ones.</summary>
-    private static int NextField(ref StrictJson json, FieldTable table, ref uint seen)
+    private static bool ReadDays(ref StrictJson json, FieldTable table, int field, YearFile file)
     {
-        while (json.NextEntry(out var name))
+        if (!json.Array(table, field))
+            return false;
+        while (json.NextElement() && json.Object(table, field))
         {
-            if (table.Find(name) is >= 0 and var field)
-            {
-                // The second value would replace the first one in silence.
-                if (table == Day && (seen & (1u << field)) != 0)
-                    json.Fail(ApiError.BadRequest($"{table.Path(field)} is given twice in one day; remove one"));
-                seen |= 1u << field;
-                return field;
-            }
-
-            json.SkipValue();
+            var day = new Day();
+            if (DayReader.ReadObject(ref json, day) && day is { Date: { } date, IsOff: { } isOff }
+                && !file.Days.TryAdd(date, isOff) && file.Days[date] != isOff)
+                json.Fail(ApiError.BadRequest($"holiday_cn has {date:O} twice in one file; must be either off or not"));
         }
 
-        if (table.FirstMissing(seen) is { } missing)
-            json.Fail(missing);
-        return StrictJson.End;
+        return json.Error is null;
     }
 
-    private static void ReadDay(ref StrictJson json, Dictionary<DateOnly, bool> days)
+    private static bool ReadDate(ref StrictJson json, FieldTable table, int field, Day day)
     {
-        var (date, isOff, seen) = (default(DateOnly), false, 0u);
-        while (NextField(ref json, Day, ref seen) is not StrictJson.End and var field)
-        {
-            if (field == Date)
-                CalendarJson.ReadDate(ref json, Day, Date, StoredCalendar.LastYear, out date);
-            else
-                json.Boolean(Day, IsOffDay, out isOff);
-        }
-
-        if (!days.TryAdd(date, isOff) && days[date] != isOff)
-            json.Fail(ApiError.BadRequest($"holiday_cn has {date:O} twice in one file; must be either off or not"));
+        if (day.Date is not null)
+            return json.Fail(GivenTwice(table, field));
+        var isDate = CalendarJson.ReadDate(ref json, table, field, StoredCalendar.LastYear, out var date);
+        day.Date = date;
+        return isDate;
     }
+
+    private static bool ReadIsOff(ref StrictJson json, FieldTable table, int field, Day day)
+    {
+        if (day.IsOff is not null)
+            return json.Fail(GivenTwice(table, field));
+        var isBoolean = json.Boolean(table, field, out var isOff);
+        day.IsOff = isOff;
+        return isBoolean;
+    }
+
+    /// <summary>The second value would replace the first one in silence.</summary>
+    private static ApiError GivenTwice(FieldTable table, int field) =>
+        ApiError.BadRequest($"{table.Path(field)} is given twice in one day; remove one");
 
     private void ReadFile(ref StrictJson json)
     {
-        var (year, seen) = (0, 0u);
-        Dictionary<DateOnly, bool> days = [];
-        while (NextField(ref json, File, ref seen) is not StrictJson.End and var field)
-        {
-            if (field == Year)
-            {
-                json.Integer(File, Year, StoredCalendar.FirstYear, StoredCalendar.LastYear, out year);
-            }
-            else if (json.Array(File, DaysOfYear))
-            {
-                while (json.NextElement() && json.Object(File, DaysOfYear))
-                    ReadDay(ref json, days);
-            }
-        }
-
+        var file = new YearFile();
+        FileReader.ReadObject(ref json, file);
+        var (year, days) = (file.Year, file.Days);
         if (days.Keys.Where(date => Math.Abs(date.Year - year) > 1).ToList() is [var stray, ..])
             json.Fail(ApiError.BadRequest($"holiday_cn has {stray:O} in the file of {year}; must be near that year"));
         if (!_years.TryAdd(year, days))
             json.Fail(ApiError.BadRequest($"holiday_cn has two files of {year}; must have one for each year"));
+    }
+
+    private sealed class YearFile
+    {
+        public int Year { get; set; }
+
+        public Dictionary<DateOnly, bool> Days { get; } = [];
+    }
+
+    private sealed class Day
+    {
+        public DateOnly? Date { get; set; }
+
+        public bool? IsOff { get; set; }
     }
 }

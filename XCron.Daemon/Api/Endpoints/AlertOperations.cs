@@ -13,8 +13,7 @@ internal sealed class ListAlertsOperation(ApiServices services) : IQueryOperatio
 
     public static readonly FieldTable Parameters = new("", [ReadConsistency.Parameter]);
 
-    public ApiError? Read(QueryValues query, out ReadConsistency request) =>
-        ReadConsistency.Read(query[0], out request);
+    public ApiError? Read(QueryValues query, out ReadConsistency request) => ReadConsistency.Read(query, out request);
 
     public async ValueTask<ApiResult<AlertListResponse>> RunAsync(ReadConsistency request, ICaller caller)
     {
@@ -66,16 +65,12 @@ internal sealed class ListAlertsOperation(ApiServices services) : IQueryOperatio
 /// <summary>POST /xcron/testAlert: sends a test message, now and from this node.</summary>
 internal sealed class TestAlertOperation(ApiServices services) : IBodyOperation<TestAlertRequest, AlertTestResponse>
 {
-    private const int Address = 0;
-
-    public static readonly FieldTable Fields = new(
-        "",
-        [
-            new("address", FieldType.Integer, "an integer, the position of an address in [alerts] to, starting at 1")
-            {
-                Doc = "By default, xcron tests all addresses.",
-            },
-        ]);
+    private static readonly ObjectReader<TestAlertRequest> Reader = new ObjectReader<TestAlertRequest>().Integer(
+        new("address", FieldType.Integer, "an integer, the position of an address in [alerts] to, starting at 1")
+        {
+            Doc = "By default, xcron tests all addresses.",
+        },
+        1, int.MaxValue, static (request, address) => request.Address = address);
 
     private static readonly ApiError NoTarget = new(
         ApiCode.Conflict, "no alert address is configured; add one to [alerts] to");
@@ -83,22 +78,18 @@ internal sealed class TestAlertOperation(ApiServices services) : IBodyOperation<
     private static readonly ApiError TooMany = new(
         ApiCode.Overloaded, "this address can take 10 test messages per minute; try again later");
 
+    public static FieldTable Fields => Reader.Fields;
+
     public ApiError? Read(ReadOnlyMemory<byte> body, out TestAlertRequest request)
     {
-        var (place, targets) = (0, services.AlertTargets.Count);
-        var json = new StrictJson(body);
-        json.OpenDocument();
-        var seen = 0u;
-        while (json.NextField(Fields, ref seen) != StrictJson.End)
-            json.Integer(Fields, Address, 1, int.MaxValue, out place);
-        request = new TestAlertRequest(place);
-        if (!json.CloseDocument())
-            return json.Error;
+        if (Reader.ReadDocument(body, request = new TestAlertRequest()) is { } error)
+            return error;
+        var targets = services.AlertTargets.Count;
         if (targets == 0)
             return NoTarget;
-        return place <= targets
+        return request.Address <= targets
             ? null
-            : ApiError.BadRequest($"address is {place}; must be 1 to {targets}, a position in [alerts] to");
+            : ApiError.BadRequest($"address is {request.Address}; must be 1 to {targets}, a position in [alerts] to");
     }
 
     public async ValueTask<ApiResult<AlertTestResponse>> RunAsync(TestAlertRequest request, ICaller caller)
@@ -113,8 +104,11 @@ internal sealed class TestAlertOperation(ApiServices services) : IBodyOperation<
     }
 }
 
-/// <param name="Address">The position in [alerts] to, starting at 1. 0 for all addresses.</param>
-internal readonly record struct TestAlertRequest(int Address);
+internal sealed class TestAlertRequest
+{
+    /// <summary>The position in [alerts] to, starting at 1. 0 for all addresses.</summary>
+    public int Address { get; set; }
+}
 
 /// <summary>Where alerts go.</summary>
 /// <param name="Name">The address without secrets.</param>

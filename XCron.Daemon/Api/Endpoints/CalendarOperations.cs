@@ -71,8 +71,7 @@ internal sealed class ListCalendarsOperation(ApiServices services)
 {
     public static readonly FieldTable Parameters = new("", [ReadConsistency.Parameter]);
 
-    public ApiError? Read(QueryValues query, out ReadConsistency request) =>
-        ReadConsistency.Read(query[0], out request);
+    public ApiError? Read(QueryValues query, out ReadConsistency request) => ReadConsistency.Read(query, out request);
 
     public async ValueTask<ApiResult<CalendarListResponse>> RunAsync(ReadConsistency request, ICaller caller)
     {

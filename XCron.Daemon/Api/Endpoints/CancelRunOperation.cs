@@ -1,4 +1,3 @@
-using System.Text;
 using XCron.Daemon.Api.Responses;
 using XCron.Daemon.Tasks;
 using XCron.Daemon.Tasks.Runs;
@@ -10,15 +9,13 @@ namespace XCron.Daemon.Api.Endpoints;
 /// <summary>POST /xcron/cancelRun: ends a run, with no further attempt and no alert.</summary>
 internal sealed class CancelRunOperation(ApiServices services) : IBodyOperation<CancelRun, ChangeResponse>
 {
-    public static readonly FieldTable Fields = new(
-        "",
-        [
-            new("run_id", FieldType.Text, "the id of a run, as listRuns shows it")
-            {
-                Doc = "A long job keeps its slot until its worker has stopped. A second call frees the slot at once.",
-                IsRequired = true,
-            },
-        ]);
+    private static readonly ObjectReader<CancelRun> Reader = new ObjectReader<CancelRun>().CheckedText(
+        new("run_id", FieldType.Text, "the id of a run, as listRuns shows it")
+        {
+            Doc = "A long job keeps its slot until its worker has stopped. A second call frees the slot at once.",
+            IsRequired = true,
+        },
+        TrySetRun);
 
     private static readonly ApiError UnknownRun = new(
         ApiCode.NoSuchTask,
@@ -30,23 +27,10 @@ internal sealed class CancelRunOperation(ApiServices services) : IBodyOperation<
         "this run has already ended, so it cannot be cancelled; listRuns shows its result",
         ApiReason.RunEnded);
 
-    public ApiError? Read(ReadOnlyMemory<byte> body, out CancelRun request)
-    {
-        request = new CancelRun();
-        var json = new StrictJson(body);
-        json.OpenDocument();
-        var seen = 0u;
-        int field;
-        while ((field = json.NextField(Fields, ref seen)) != StrictJson.End)
-        {
-            if (json.Text(Fields, field, out var text) && RunId.Parse(Encoding.UTF8.GetString(text)) is { } run)
-                (request.TaskId, request.RunSequence) = (run.Task.Value, run.Sequence);
-            else
-                json.Refuse(Fields, field);
-        }
+    public static FieldTable Fields => Reader.Fields;
 
-        return json.Finish(Fields, seen);
-    }
+    public ApiError? Read(ReadOnlyMemory<byte> body, out CancelRun request) =>
+        Reader.ReadDocument(body, request = new CancelRun());
 
     public async ValueTask<ApiResult<ChangeResponse>> RunAsync(CancelRun request, ICaller caller)
     {
@@ -63,5 +47,13 @@ internal sealed class CancelRunOperation(ApiServices services) : IBodyOperation<
             ResultCode.RunIsOver => RunIsOver,
             _ => ChangeResult.Of(key, outcome),
         };
+    }
+
+    private static bool TrySetRun(CancelRun cancel, string runId)
+    {
+        if (RunId.Parse(runId) is not { } run)
+            return false;
+        (cancel.TaskId, cancel.RunSequence) = (run.Task.Value, run.Sequence);
+        return true;
     }
 }

@@ -14,33 +14,23 @@ internal sealed class ChangeTasksOperation(ApiServices services) : IBodyOperatio
     /// <summary>A full task_ids fits, however small max_request_bytes is.</summary>
     private const int MaxTaskIdsBytes = MaxTaskIds * 48;
 
-    private static readonly int Action = TaskFilter.Fields.Count;
-    private static readonly int DryRun = Action + 1;
-    private static readonly int TaskIds = Action + 2;
-    private static readonly int ListIds = Action + 3;
-
-    public static readonly FieldTable Fields = new(
-        "",
-        [
-            .. TaskFilter.Fields.Select(static field => !field.IsRepeated ? field : field with
-            {
-                Type = FieldType.Array,
-                ValueType = FieldType.Text,
-                Expected = $"an array of at most {MaxTags} texts, each {field.Expected}",
-                Doc = "Only tasks that have all of these tags.",
-            }),
-            new("action", FieldType.Text, "\"pause\", \"resume\" or \"delete\"") { IsRequired = true },
-            new("dry_run", FieldType.Boolean, "true or false") { Doc = "Counts the tasks without changing them." },
+    private static readonly ObjectReader<Body> Reader = TaskFilter.Fields
+        .Aggregate(new ObjectReader<Body>(), static (reader, field) => field.IsRepeated
+            ? reader.Add(AsArray(field), ReadTags)
+            : reader.Add(field, ReadFilter))
+        .CheckedText(
+            new("action", FieldType.Text, "\"pause\", \"resume\" or \"delete\"") { IsRequired = true }, TrySetAction)
+        .Flag("dry_run", "Counts the tasks without changing them.", static (body, value) => body.IsDryRun = value)
+        .Add(
             new("task_ids", FieldType.Array, $"an array of at most {MaxTaskIds} ids, or of elements from list_ids")
             {
                 ValueType = FieldType.Text,
                 Doc = "Only these tasks. An element from list_ids is refused if its task has been edited since.",
             },
-            new("list_ids", FieldType.Boolean, "true or false")
-            {
-                Doc = "With dry_run: returns task_ids, which names every task that would change, as it is now.",
-            },
-        ]);
+            ReadTaskIds)
+        .Flag(
+            "list_ids", "With dry_run: returns task_ids, which names every task that would change, as it is now.",
+            static (body, value) => body.ListsIds = value);
 
     private static readonly ApiError NoFilter = ApiError.BadRequest(
         "the request has no filter; must have at least one of "
@@ -48,39 +38,22 @@ internal sealed class ChangeTasksOperation(ApiServices services) : IBodyOperatio
 
     private static readonly ApiError NoDryRun = ApiError.BadRequest("list_ids is true, so dry_run must be true too");
 
+    public static FieldTable Fields => Reader.Fields;
+
     public BodyRules Rules => new() { MaxBytes = Math.Max(services.MaxRequestBytes, MaxTaskIdsBytes) };
 
     public ApiError? Read(ReadOnlyMemory<byte> body, out BulkChange? request)
     {
-        request = null;
-        var (values, action, isDryRun, seen) = (new QueryValues(Fields), default(BulkAction), false, 0u);
-        var (only, listsIds) = (default(Dictionary<TaskId, ListedTask>), false);
-        var json = new StrictJson(body);
-        json.OpenDocument();
-        int field;
-        while ((field = json.NextField(Fields, ref seen)) != StrictJson.End)
-        {
-            if (field == DryRun)
-                json.Boolean(Fields, field, out isDryRun);
-            else if (field == ListIds)
-                json.Boolean(Fields, field, out listsIds);
-            else if (field == TaskIds)
-                only = ReadTaskIds(ref json);
-            else if (field == Action)
-                action = ReadAction(ref json);
-            else if (Fields.Fields[field].IsRepeated && !json.Scalar(out _) && json.Array(Fields, field))
-                while (json.NextElement())
-                    ReadFilter(ref json, field, values);
-            else
-                ReadFilter(ref json, field, values);
-        }
-
+        var read = new Body();
         TaskFilter? filter = null;
-        var error = json.Finish(Fields, seen) ?? TaskFilter.Read(Fields, values, services.Time, out filter)
-            ?? (only is null && Enumerable.Range(0, Action).All(each => values[each] is null) ? NoFilter : null)
-            ?? (listsIds && !isDryRun ? NoDryRun : null);
-        if (error is null)
-            request = new BulkChange(services, filter!, action, isDryRun) { Only = only, ListsIds = listsIds };
+        var error = Reader.ReadDocument(body, read) ?? TaskFilter.Read(read.Filters, services.Time, out filter)
+            ?? (read.Only is null && TaskFilter.Fields.All(each => read.Filters[each.Name] is null) ? NoFilter : null)
+            ?? (read is { ListsIds: true, IsDryRun: false } ? NoDryRun : null);
+        request = error is not null ? null : new BulkChange(services, filter!, read.Action, read.IsDryRun)
+        {
+            Only = read.Only,
+            ListsIds = read.ListsIds,
+        };
         return error;
     }
 
@@ -96,39 +69,68 @@ internal sealed class ChangeTasksOperation(ApiServices services) : IBodyOperatio
         return new(request.ToResponse(), error);
     }
 
-    /// <summary>An empty text is refused, because it would match every task.</summary>
-    private static void ReadFilter(ref StrictJson json, int field, QueryValues values)
+    private static Field AsArray(Field tag) => tag with
     {
-        if (json.Scalar(out var text) && !text.IsEmpty && values.All(field).Count < MaxTags)
-            values.Add(field, Encoding.UTF8.GetString(text.Span));
-        else
-            json.Refuse(Fields, field);
+        Type = FieldType.Array,
+        ValueType = FieldType.Text,
+        Expected = $"an array of at most {MaxTags} texts, each {tag.Expected}",
+        Doc = "Only tasks that have all of these tags.",
+    };
+
+    /// <summary>An empty text is refused, because it would match every task.</summary>
+    private static bool ReadFilter(ref StrictJson json, FieldTable table, int field, Body body)
+    {
+        if (!json.Scalar(out var text) || text.IsEmpty || body.Filters.All(table.Names[field]).Count == MaxTags)
+            return json.Refuse(table, field);
+        body.Filters.Add(table.Names[field], Encoding.UTF8.GetString(text.Span));
+        return true;
     }
 
-    private static Dictionary<TaskId, ListedTask> ReadTaskIds(ref StrictJson json)
+    /// <summary>One tag needs no array.</summary>
+    private static bool ReadTags(ref StrictJson json, FieldTable table, int field, Body body)
     {
-        Dictionary<TaskId, ListedTask> tasks = [];
-        json.Array(Fields, TaskIds);
+        if (json.Scalar(out _) || !json.Array(table, field))
+            return ReadFilter(ref json, table, field, body);
+        while (json.NextElement())
+            ReadFilter(ref json, table, field, body);
+        return json.Error is null;
+    }
+
+    private static bool ReadTaskIds(ref StrictJson json, FieldTable table, int field, Body body)
+    {
+        body.Only = [];
+        json.Array(table, field);
         for (var count = 1; json.NextElement(); count++)
         {
             if (count > MaxTaskIds)
-                json.Fail(ApiError.BadRequest($"task_ids has too many elements; must be {Fields.Expected(TaskIds)}"));
+                json.Fail(ApiError.BadRequest($"task_ids has too many elements; must be {table.Expected(field)}"));
             else if (!json.Scalar(out var text) || ListedTask.Parse(Encoding.UTF8.GetString(text.Span)) is not { } task)
-                json.Refuse(Fields, TaskIds);
-            else if (task.Fingerprint is not null || !tasks.ContainsKey(task.Id))
-                tasks[task.Id] = task;
+                json.Refuse(table, field);
+            else if (task.Fingerprint is not null || !body.Only.ContainsKey(task.Id))
+                body.Only[task.Id] = task;
         }
 
-        return tasks;
+        return json.Error is null;
     }
 
-    private static BulkAction ReadAction(ref StrictJson json)
+    private static bool TrySetAction(Body body, string word)
     {
-        json.String(Fields, Action, out var word);
         var index = Array.FindIndex(
             Enum.GetNames<BulkAction>(), name => name.Equals(word, StringComparison.OrdinalIgnoreCase));
-        if (index < 0)
-            json.Refuse(Fields, Action);
-        return (BulkAction)index;
+        body.Action = (BulkAction)index;
+        return index >= 0;
+    }
+
+    private sealed class Body
+    {
+        public QueryValues Filters { get; } = new(Fields);
+
+        public BulkAction Action { get; set; }
+
+        public bool IsDryRun { get; set; }
+
+        public Dictionary<TaskId, ListedTask>? Only { get; set; }
+
+        public bool ListsIds { get; set; }
     }
 }

@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Globalization;
+using System.Runtime.CompilerServices;
 using XCron.Daemon.Api.Responses;
 using XCron.Daemon.Tasks;
 using XCron.Raft;
@@ -80,8 +81,8 @@ internal sealed class MemberOperation(ApiServices services, MemberAction action)
 {
     private const string ExpectedHost = "host:port at which the other nodes reach the node, such as \"10.0.0.1:8899\"";
 
-    public static readonly FieldTable Fields =
-        new("", [new("host", FieldType.Text, ExpectedHost) { IsRequired = true, Doc = "The node's address." }]);
+    private static readonly ObjectReader<StrongBox<string>> Reader = new ObjectReader<StrongBox<string>>().Add(
+        new("host", FieldType.Text, ExpectedHost) { IsRequired = true, Doc = "The node's address." }, ReadHost);
 
     // A leader may have made the change before its connection broke, and a removal may have drained its node.
     private static readonly ApiError NoLeader = new(
@@ -95,20 +96,14 @@ internal sealed class MemberOperation(ApiServices services, MemberAction action)
         + "result, and you can safely repeat the call",
         ApiReason.OutcomeUnknown);
 
-    public ApiError? Read(ReadOnlyMemory<byte> body, out string request)
-    {
-        request = "";
-        var json = new StrictJson(body);
-        json.OpenDocument();
-        var seen = 0u;
-        while (json.NextField(Fields, ref seen) != StrictJson.End && json.String(Fields, 0, out var text))
-        {
-            request = text.ToLowerInvariant();
-            if (!IsHost(request))
-                return ApiError.BadRequest($"host is {Shown.Text(request)}; must be {ExpectedHost}");
-        }
+    public static FieldTable Fields => Reader.Fields;
 
-        return json.Finish(Fields, seen);
+    public ApiError? Read(ReadOnlyMemory<byte> body, out string? request)
+    {
+        var host = new StrongBox<string>();
+        var error = Reader.ReadDocument(body, host);
+        request = host.Value;
+        return error;
     }
 
     public async ValueTask<ApiResult<MemberChangeResponse>> RunAsync(string request, ICaller caller)
@@ -116,6 +111,10 @@ internal sealed class MemberOperation(ApiServices services, MemberAction action)
         var error = ErrorOf(await services.ChangeMembers(action, request, caller.Aborted));
         return error is null ? new MemberChangeResponse { Host = request } : error;
     }
+
+    private static bool ReadHost(ref StrictJson json, FieldTable table, int field, StrongBox<string> host) =>
+        json.String(table, field, out var text) && (IsHost(host.Value = text.ToLowerInvariant())
+            || json.Fail(ApiError.BadRequest($"host is {Shown.Text(host.Value)}; must be {ExpectedHost}")));
 
     private static bool IsHost(string text)
     {

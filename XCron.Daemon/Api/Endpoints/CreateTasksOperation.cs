@@ -13,17 +13,16 @@ internal sealed class CreateTasksOperation(ApiServices services, TaskValidator v
     : IBodyOperation<CreateTasksOperation.Batch, CreateManyResponse>
 {
     private const int MaxTasks = 1000;
-    private const int Tasks = 0;
+    private const string ExpectedTasks = "an array of at most 1000 tasks";
 
-    public static readonly FieldTable Fields = new(
-        "",
-        [
-            new("tasks", FieldType.Array, "an array of at most 1000 tasks")
-            {
-                IsRequired = true,
-                Fields = static () => TaskFields.Task.Create,
-            },
-        ]);
+    private static readonly ObjectReader<BatchTarget> Reader = new ObjectReader<BatchTarget>().Add(
+        new("tasks", FieldType.Array, ExpectedTasks)
+        {
+            IsRequired = true,
+            Fields = static () => TaskFields.Task.Create,
+        },
+        static (ref json, table, field, target) =>
+            json.Array(table, field) && target.Operation.EncodeEach(ref json, target.Tasks, target.Batch));
 
     private static readonly FieldTable Elements =
         new("tasks.", [new("element", FieldType.Object, "an object with the fields of createTask")]);
@@ -32,6 +31,8 @@ internal sealed class CreateTasksOperation(ApiServices services, TaskValidator v
     private readonly ObjectPool<ArrayBufferWriter<byte>> _buffers = ObjectPool.Create<ArrayBufferWriter<byte>>();
     private readonly RepeatedCreate _repeated = new(services, validator);
     private readonly TaskReplacement _replacement = new(services, validator);
+
+    public static FieldTable Fields => Reader.Fields;
 
     public ApiError? Read(ReadOnlyMemory<byte> body, out Batch request)
     {
@@ -83,12 +84,7 @@ internal sealed class CreateTasksOperation(ApiServices services, TaskValidator v
         var tasks = _buffers.Get();
         try
         {
-            var json = new StrictJson(body);
-            json.OpenDocument();
-            var seen = 0u;
-            while (json.NextField(Fields, ref seen) == Tasks && json.Array(Fields, Tasks))
-                EncodeEach(ref json, tasks, batch);
-            error = json.Finish(Fields, seen);
+            error = Reader.ReadDocument(body, new BatchTarget(this, tasks, batch));
             return error is null && tasks.WrittenCount > 0
                 ? CreateCommandEncoder.EncodeBatch(tasks.WrittenSpan)
                 : null;
@@ -100,17 +96,14 @@ internal sealed class CreateTasksOperation(ApiServices services, TaskValidator v
         }
     }
 
-    private void EncodeEach(ref StrictJson json, ArrayBufferWriter<byte> tasks, Batch batch)
+    private bool EncodeEach(ref StrictJson json, ArrayBufferWriter<byte> tasks, Batch batch)
     {
         var nowMs = services.Time.GetUtcNow().ToUnixTimeMilliseconds();
         while (json.NextElement())
         {
             var place = batch.Count++;
             if (place == MaxTasks)
-            {
-                json.Fail(ApiError.BadRequest($"tasks has too many elements; must be {Fields.Expected(Tasks)}"));
-                return;
-            }
+                return json.Fail(ApiError.BadRequest($"tasks has too many elements; must be {ExpectedTasks}"));
 
             // If a task is invalid, skip it completely and continue with the next one.
             var atStart = json;
@@ -130,6 +123,8 @@ internal sealed class CreateTasksOperation(ApiServices services, TaskValidator v
             json = atStart;
             json.SkipValue();
         }
+
+        return json.Error is null;
     }
 
     /// <summary>
@@ -180,6 +175,9 @@ internal sealed class CreateTasksOperation(ApiServices services, TaskValidator v
             Warnings = warnings.ToArray(),
         };
     }
+
+    /// <summary>Tasks are encoded while they are read, so the reader needs more than the batch.</summary>
+    private sealed record BatchTarget(CreateTasksOperation Operation, ArrayBufferWriter<byte> Tasks, Batch Batch);
 
     /// <summary>The tasks of one request, each by its place in it.</summary>
     internal sealed class Batch(ApiServices services) : IDisposable

@@ -348,7 +348,7 @@ internal sealed class EventsEndpoint(EventFeed feed, NamePrefix? prefix) : IStre
 
     public async ValueTask<ApiError?> HandleAsync(HttpContext context, Guid requestId, QueryValues query)
     {
-        if (TaskFilter.Read(Parameters, query, feed.Time, out var filter) is { } error)
+        if (TaskFilter.Read(query, feed.Time, out var filter) is { } error)
             return error;
         var key = feed.Keys.IdOf(context.Request);
         if (feed.TryOpen(context.Request.QueryString.HasValue ? filter : null, prefix, key) is not { } events)

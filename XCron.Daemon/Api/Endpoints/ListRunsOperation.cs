@@ -15,32 +15,28 @@ internal sealed class ListRunsOperation(ApiServices services)
     : IQueryOperation<ListRunsOperation.Request, RunListResponse>
 {
     private const string Due = "due";
-    private const int TaskIdIs = 0;
-    private const int Name = 1;
-    private const int Status = 2;
-    private const int UrlPrefix = 3;
-    private const int Since = 4;
-    private const int Until = 5;
-    private const int Queue = 6;
-    private const int Limit = 7;
-    private const int Cursor = 8;
-    private const int Consistency = 9;
+    private const string Status = "status";
+    private const string UrlPrefix = "url_prefix";
+    private const string Since = "since";
+    private const string Until = "until";
+    private const string Queue = "queue";
+    private const string Cursor = "cursor";
 
     public static readonly FieldTable Parameters = new(
         "",
         [
-            TaskKey.Fields[0] with { Doc = "Only runs of this task. Use either this or name." },
-            TaskKey.Fields[1] with { Doc = "Only runs of the task with this name. Use either this or task_id." },
-            new("status", FieldType.Text, "one of ok, failed, skipped, cancelled, running, waiting, due")
+            TaskKey.IdField with { Doc = "Only runs of this task. Use either this or name." },
+            TaskKey.NameField with { Doc = "Only runs of the task with this name. Use either this or task_id." },
+            new(Status, FieldType.Text, "one of ok, failed, skipped, cancelled, running, waiting, due")
             {
                 Doc = "due: future runs, the next one first. waiting: due runs that wait for their queue.",
             },
-            new("url_prefix", FieldType.Text, "the beginning of callback.url, as it was given"),
-            Field.OfTime("since", "Only runs with this scheduled_time or a later one."),
-            Field.OfTime("until", "Only runs with an earlier scheduled_time."),
-            new("queue", FieldType.Text, TaskKey.ExpectedName) { Doc = "Only runs of tasks in this queue." },
+            new(UrlPrefix, FieldType.Text, "the beginning of callback.url, as it was given"),
+            Field.OfTime(Since, "Only runs with this scheduled_time or a later one."),
+            Field.OfTime(Until, "Only runs with an earlier scheduled_time."),
+            new(Queue, FieldType.Text, TaskKey.ExpectedName) { Doc = "Only runs of tasks in this queue." },
             PageLimit.Field,
-            new("cursor", FieldType.Text, "the data.next_cursor of the previous page"),
+            new(Cursor, FieldType.Text, "the data.next_cursor of the previous page"),
             ReadConsistency.Parameter,
         ]);
 
@@ -50,24 +46,25 @@ internal sealed class ListRunsOperation(ApiServices services)
     {
         request = null;
         TaskKey key = default;
-        var isOfOneTask = query[TaskIdIs] is not null || query[Name] is not null;
-        if (isOfOneTask && TaskKey.Read(query[TaskIdIs], query[Name], out key) is { } badKey)
+        var (id, name) = (query[TaskKey.IdField.Name], query[TaskKey.NameField.Name]);
+        var isOfOneTask = id is not null || name is not null;
+        if (isOfOneTask && TaskKey.Read(id, name, out key) is { } badKey)
             return badKey;
         if (query[Status] is { } status
             and not ("ok" or "failed" or "skipped" or "cancelled" or RunAnswer.Running or RunAnswer.Waiting or Due))
-            return QueryParameters.Refuse(Parameters, Status, status);
+            return query.Refuse(Status, status);
         var (sinceMs, untilMs) = (0L, long.MaxValue);
         var nowMs = services.Time.GetUtcNow().ToUnixTimeMilliseconds();
-        var badTime = QueryParameters.ReadTime(Parameters, Since, query, nowMs, ref sinceMs)
-            ?? QueryParameters.ReadTime(Parameters, Until, query, nowMs, ref untilMs);
+        var badTime = QueryParameters.ReadTime(query, Since, nowMs, ref sinceMs)
+            ?? QueryParameters.ReadTime(query, Until, nowMs, ref untilMs);
         if (badTime is not null)
             return badTime;
         RunPlace? after = null;
         if (query[Cursor] is { } cursor && (after = ReadCursor(cursor)) is null)
-            return QueryParameters.Refuse(Parameters, Cursor, cursor);
-        if (PageLimit.Read(Parameters, Limit, query, out var limit) is { } badLimit)
+            return query.Refuse(Cursor, cursor);
+        if (PageLimit.Read(query, out var limit) is { } badLimit)
             return badLimit;
-        if (ReadConsistency.Read(query[Consistency], out var consistency) is { } badConsistency)
+        if (ReadConsistency.Read(query, out var consistency) is { } badConsistency)
             return badConsistency;
         request = new Request
         {

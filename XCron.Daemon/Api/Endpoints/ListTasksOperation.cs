@@ -11,12 +11,10 @@ namespace XCron.Daemon.Api.Endpoints;
 /// <summary>GET /xcron/listTasks: returns matching tasks, page by page.</summary>
 internal sealed class ListTasksOperation(ApiServices services) : IQueryOperation<ListTasksRequest, TaskListResponse>
 {
-    private static readonly int Order = TaskFilter.Fields.Count;
-    private static readonly int Limit = Order + 1;
-    private static readonly int Cursor = Order + 2;
-    private static readonly int Partial = Order + 3;
-    private static readonly int Consistency = Order + 4;
-    private static readonly int Predecessor = Order + 5;
+    private const string Order = "order";
+    private const string Cursor = "cursor";
+    private const string Partial = "partial";
+    private const string Predecessor = "predecessor";
 
     /// <summary>After this time, a search returns what it has found so far.</summary>
     private static readonly TimeSpan LongestSearch = TimeSpan.FromMilliseconds(50);
@@ -25,16 +23,16 @@ internal sealed class ListTasksOperation(ApiServices services) : IQueryOperation
         "",
         [
             .. TaskFilter.Fields,
-            new("order", FieldType.Text, "one of id (the default), next_run, name, last_failure"),
+            new(Order, FieldType.Text, "one of id (the default), next_run, name, last_failure"),
             PageLimit.Field,
-            new("cursor", FieldType.Text, "the data.next_cursor of the previous page, with the same order"),
-            new("partial", FieldType.Text, "\"true\"")
+            new(Cursor, FieldType.Text, "the data.next_cursor of the previous page, with the same order"),
+            new(Partial, FieldType.Text, "\"true\"")
             {
                 Doc = "Returns within 0.1 s with the tasks found so far. In the order id, continue with the cursor. In "
                     + "other orders, data.complete is then false; the same call without partial finds all tasks.",
             },
             ReadConsistency.Parameter,
-            new("predecessor", FieldType.Text, "\"missing\"")
+            new(Predecessor, FieldType.Text, "\"missing\"")
             {
                 Doc = "Only followers whose predecessor is missing, because an import has not written it.",
             },
@@ -45,12 +43,12 @@ internal sealed class ListTasksOperation(ApiServices services) : IQueryOperation
     public ApiError? Read(QueryValues query, out ListTasksRequest? request)
     {
         var (after, order, limit, consistency) = (default(TaskPlace?), TaskOrder.Id, 0, default(ReadConsistency));
-        var error = TaskFilter.Read(Parameters, query, services.Time, out var filter)
+        var error = TaskFilter.Read(query, services.Time, out var filter)
             ?? ReadPlace(query, out order, out after)
-            ?? PageLimit.Read(Parameters, Limit, query, out limit)
+            ?? PageLimit.Read(query, out limit)
             ?? RequireOnly("true", Partial, query)
             ?? RequireOnly("missing", Predecessor, query)
-            ?? ReadConsistency.Read(query[Consistency], out consistency);
+            ?? ReadConsistency.Read(query, out consistency);
         request = error is not null ? null : new ListTasksRequest(filter!, order, after, limit, consistency)
         {
             IsPartial = query[Partial] is not null,
@@ -95,10 +93,10 @@ internal sealed class ListTasksOperation(ApiServices services) : IQueryOperation
         return search.Read(scan, hasTime: null);
     }
 
-    private static ApiError? RequireOnly(string allowed, int parameter, QueryValues values) =>
+    private static ApiError? RequireOnly(string allowed, string parameter, QueryValues values) =>
         (values[parameter] ?? allowed) == allowed
             ? null
-            : QueryParameters.Refuse(Parameters, parameter, values[parameter]!);
+            : values.Refuse(parameter, values[parameter]!);
 
     private static ApiError? ReadPlace(QueryValues values, out TaskOrder order, out TaskPlace? after)
     {
@@ -112,11 +110,11 @@ internal sealed class ListTasksOperation(ApiServices services) : IQueryOperation
             _ => default,
         };
         if (order == default)
-            return QueryParameters.Refuse(Parameters, Order, values[Order]!);
+            return values.Refuse(Order, values[Order]!);
         if (values[Cursor] is not { } cursor)
             return null;
         if (!TaskPlace.TryRead(cursor, order, out var place))
-            return QueryParameters.Refuse(Parameters, Cursor, cursor);
+            return values.Refuse(Cursor, cursor);
         after = place;
         return null;
     }

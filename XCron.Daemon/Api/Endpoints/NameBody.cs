@@ -1,19 +1,21 @@
+using System.Runtime.CompilerServices;
+
 namespace XCron.Daemon.Api.Endpoints;
 
 /// <summary>A request that has only the name of a queue or a calendar.</summary>
 internal static class NameBody
 {
-    public static readonly FieldTable Fields = new(
-        "", [new("name", FieldType.Text, TaskKey.ExpectedName) { IsRequired = true, TakesNumber = true }]);
+    private static readonly ObjectReader<StrongBox<string>> Reader = new ObjectReader<StrongBox<string>>().Text(
+        new("name", FieldType.Text, TaskKey.ExpectedName) { IsRequired = true, TakesNumber = true },
+        static (box, name) => box.Value = name);
+
+    public static FieldTable Fields => Reader.Fields;
 
     public static ApiError? Read(ReadOnlyMemory<byte> body, out string name)
     {
-        name = "";
-        var seen = 0u;
-        var json = new StrictJson(body);
-        json.OpenDocument();
-        while (json.NextField(Fields, ref seen) != StrictJson.End)
-            json.String(Fields, 0, out name);
-        return json.Finish(Fields, seen);
+        var box = new StrongBox<string>();
+        var error = Reader.ReadDocument(body, box);
+        name = box.Value ?? "";
+        return error;
     }
 }

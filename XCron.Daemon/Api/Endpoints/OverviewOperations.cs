@@ -16,8 +16,7 @@ internal sealed class StatsOperation(ApiServices services) : IQueryOperation<Rea
 
     private readonly long _startedAt = services.Time.GetTimestamp();
 
-    public ApiError? Read(QueryValues query, out ReadConsistency request) =>
-        ReadConsistency.Read(query[0], out request);
+    public ApiError? Read(QueryValues query, out ReadConsistency request) => ReadConsistency.Read(query, out request);
 
     public async ValueTask<ApiResult<StatsResponse>> RunAsync(ReadConsistency request, ICaller caller)
     {
@@ -182,23 +181,23 @@ internal sealed class TimelineOperation(ApiServices services) : IQueryOperation<
     private const int MostSteps = 1000;
     private const long MsPerSecond = 1000;
 
-    private const int From = 0;
-    private const int To = 1;
-    private const int Step = 2;
+    private const string From = "from";
+    private const string To = "to";
+    private const string Step = "step";
 
     public static readonly FieldTable Parameters = new(
         "",
         [
-            Field.OfTime("from", "Rounded down to 10 seconds. The past is available for one day.") with
+            Field.OfTime(From, "Rounded down to 10 seconds. The past is available for one day.") with
             {
                 IsRequired = true,
             },
-            new("to", FieldType.Text, $"a time later than from, by at most {MostSteps} steps")
+            new(To, FieldType.Text, $"a time later than from, by at most {MostSteps} steps")
             {
                 IsRequired = true,
                 Doc = "Future runs are available for 8 days.",
             },
-            new("step", FieldType.Integer, "an integer, a multiple of 10, 10 to 604800")
+            new(Step, FieldType.Integer, "an integer, a multiple of 10, 10 to 604800")
             {
                 IsRequired = true,
                 Doc = "The length of a step in seconds.",
@@ -209,20 +208,20 @@ internal sealed class TimelineOperation(ApiServices services) : IQueryOperation<
     {
         request = default;
         var (fromMs, toMs, nowMs) = (0L, 0L, services.Time.GetUtcNow().ToUnixTimeMilliseconds());
-        var badTime = QueryParameters.ReadTime(Parameters, From, query, nowMs, ref fromMs)
-            ?? QueryParameters.ReadTime(Parameters, To, query, nowMs, ref toMs);
+        var badTime = QueryParameters.ReadTime(query, From, nowMs, ref fromMs)
+            ?? QueryParameters.ReadTime(query, To, nowMs, ref toMs);
         if (badTime is not null)
             return badTime;
         if (!int.TryParse(query[Step], NumberStyles.None, CultureInfo.InvariantCulture, out var seconds)
             || seconds is < 10 or > 604_800 || seconds % 10 != 0)
         {
-            return QueryParameters.Refuse(Parameters, Step, query[Step]!);
+            return query.Refuse(Step, query[Step]!);
         }
 
         fromMs -= fromMs % OutcomeCounts.StepMs;
         var stepMs = seconds * MsPerSecond;
         if (toMs <= fromMs || toMs - fromMs > MostSteps * stepMs)
-            return QueryParameters.Refuse(Parameters, To, query[To]!);
+            return query.Refuse(To, query[To]!);
         request = new TimelineRequest(fromMs, stepMs, (int)((toMs - fromMs + stepMs - 1) / stepMs));
         return null;
     }

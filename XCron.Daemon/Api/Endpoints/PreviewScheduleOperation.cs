@@ -13,24 +13,21 @@ internal sealed class PreviewScheduleOperation(ApiServices services) : IQueryOpe
     private const int DefaultCount = 10;
     private const int MaxCount = 100;
 
-    private const int Format = 0;
-    private const int Timezone = 1;
-    private const int Count = 2;
-    private const int After = 3;
-    private const int Calendar = 4;
-    private const int OnDayOff = 5;
-    private const int WorkingDays = 6;
+    private const string Format = "format";
+    private const string Timezone = "timezone";
+    private const string Count = "count";
+    private const string After = "after";
 
     public static readonly FieldTable Parameters = new(
         "",
         [
-            new("format", FieldType.Text, "a crontab expression") { IsRequired = true },
-            new("timezone", FieldType.Text, TaskFields.Timezone.Expected)
+            new(Format, FieldType.Text, "a crontab expression") { IsRequired = true },
+            new(Timezone, FieldType.Text, TaskFields.Timezone.Expected)
             {
                 Doc = "By default the node's default_timezone.",
             },
-            new("count", FieldType.Integer, $"an integer, 1 to {MaxCount} (default {DefaultCount})"),
-            Field.OfTime("after", "Shows the runs after this time. By default now."),
+            new(Count, FieldType.Integer, $"an integer, 1 to {MaxCount} (default {DefaultCount})"),
+            Field.OfTime(After, "Shows the runs after this time. By default now."),
             new(TaskFields.Calendar.Name, FieldType.Text, TaskFields.Calendar.Expected),
             new(TaskFields.DayOff.Name, FieldType.Text, TaskFields.DayOff.Expected) { Doc = TaskFields.DayOff.Doc },
             new(TaskFields.WorkingDays.Name, FieldType.Text, $"a list such as 1,-1, with {WorkingDaysField.Positions}")
@@ -48,7 +45,7 @@ internal sealed class PreviewScheduleOperation(ApiServices services) : IQueryOpe
 
     public async ValueTask<ApiResult<PreviewResponse>> RunAsync(QueryValues request, ICaller caller)
     {
-        if (request[Calendar] is not null && !await services.Replica.ReadBarrierAsync(caller.Aborted))
+        if (request[TaskFields.Calendar.Name] is not null && !await services.Replica.ReadBarrierAsync(caller.Aborted))
             return WriteOutcome.OfBarrier;
         var error = Preview(request, caller.Audience.Language, out var response);
         return new(response, error);
@@ -59,9 +56,9 @@ internal sealed class PreviewScheduleOperation(ApiServices services) : IQueryOpe
     {
         response = null;
         if (!TryReadCount(values[Count], out var count))
-            return QueryParameters.Refuse(Parameters, Count, values[Count]!);
+            return values.Refuse(Count, values[Count]!);
         var afterMs = services.Time.GetUtcNow().ToUnixTimeMilliseconds();
-        if (QueryParameters.ReadTime(Parameters, After, values, afterMs, ref afterMs, values[Timezone]) is { } badTime)
+        if (QueryParameters.ReadTime(values, After, afterMs, ref afterMs, values[Timezone]) is { } badTime)
             return badTime;
 
         var (format, timezone) = (values[Format]!, values[Timezone] ?? services.DefaultTimezone);
@@ -108,19 +105,19 @@ internal sealed class PreviewScheduleOperation(ApiServices services) : IQueryOpe
     private ApiError? FindCalendar(QueryValues values, ScheduleParse.Parsed parsed, out CalendarPreview? calendar)
     {
         calendar = null;
-        if (values[Calendar] is not { } name)
+        if (values[TaskFields.Calendar.Name] is not { } name)
         {
-            return values[WorkingDays] is not null ? TaskCalendar.NeedsCalendar(TaskFields.WorkingDays)
-                : values[OnDayOff] is not null ? TaskCalendar.NeedsCalendar(TaskFields.DayOff)
+            return values[TaskFields.WorkingDays.Name] is not null ? TaskCalendar.NeedsCalendar(TaskFields.WorkingDays)
+                : values[TaskFields.DayOff.Name] is not null ? TaskCalendar.NeedsCalendar(TaskFields.DayOff)
                 : null;
         }
 
-        var dayOff = values[OnDayOff] is { } word ? TaskFields.DayOff.PositionOf(word) : 0;
+        var dayOff = values[TaskFields.DayOff.Name] is { } word ? TaskFields.DayOff.PositionOf(word) : 0;
         if (dayOff < 0)
-            return QueryParameters.Refuse(Parameters, OnDayOff, values[OnDayOff]!);
+            return values.Refuse(TaskFields.DayOff.Name, values[TaskFields.DayOff.Name]!);
         var workingDays = 0L;
-        if (values[WorkingDays] is { } list && !WorkingDaysField.TryParse(list, out workingDays))
-            return QueryParameters.Refuse(Parameters, WorkingDays, list);
+        if (values[TaskFields.WorkingDays.Name] is { } list && !WorkingDaysField.TryParse(list, out workingDays))
+            return values.Refuse(TaskFields.WorkingDays.Name, list);
         if (services.Tasks.Calendars.Find(name) is not { } stored)
             return CalendarAnswer.Missing(name);
 

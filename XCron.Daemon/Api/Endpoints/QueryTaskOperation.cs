@@ -5,19 +5,16 @@ namespace XCron.Daemon.Api.Endpoints;
 /// <summary>GET /xcron/queryTask.</summary>
 internal sealed class QueryTaskOperation(ApiServices services) : IQueryOperation<QueryTaskRequest, TaskResponse>
 {
-    private const int TaskId = 0;
-    private const int Name = 1;
-    private const int Consistency = 2;
-
-    public static readonly FieldTable Parameters = new("", [.. TaskKey.Fields, ReadConsistency.Parameter]);
+    public static readonly FieldTable Parameters =
+        new("", [TaskKey.IdField, TaskKey.NameField, ReadConsistency.Parameter]);
 
     private readonly TaskAnswer _answer = new(services);
 
     public ApiError? Read(QueryValues query, out QueryTaskRequest request)
     {
         var consistency = default(ReadConsistency);
-        var error = TaskKey.Read(query[TaskId], query[Name], out var key)
-            ?? ReadConsistency.Read(query[Consistency], out consistency);
+        var error = TaskKey.Read(query[TaskKey.IdField.Name], query[TaskKey.NameField.Name], out var key)
+            ?? ReadConsistency.Read(query, out consistency);
         request = new QueryTaskRequest(key, consistency);
         return error;
     }

@@ -1,5 +1,4 @@
 using System.Globalization;
-using System.Text;
 using XCron.Daemon.Api.Responses;
 using XCron.Daemon.Tasks;
 using XCron.Proto.Tasks;
@@ -10,19 +9,18 @@ namespace XCron.Daemon.Api.Endpoints;
 /// <summary>POST /xcron/setQueue: creates a queue, or changes the given fields.</summary>
 internal sealed class SetQueueOperation(ApiServices services) : IBodyOperation<SetQueue, QueueResponse>
 {
-    private const int Name = 0;
-    private const int MaxConcurrent = 1;
-    private const int MaxPerSecond = 2;
-
-    public static readonly FieldTable Fields = new(
-        "",
-        [
+    private static readonly ObjectReader<SetQueue> Reader = new ObjectReader<SetQueue>()
+        .Name(
             new("name", FieldType.Text, TaskKey.ExpectedName) { IsRequired = true, TakesNumber = true },
+            static (queue, name) => queue.Name = name)
+        .Integer(
             new("max_concurrent", FieldType.Integer, $"an integer, 1 to {QueueLimits.MostConcurrent}")
             {
                 Doc = "Limit of callbacks at the same time, for the whole cluster.",
                 IsNullable = true,
             },
+            1, QueueLimits.MostConcurrent, static (queue, value) => queue.MaxConcurrent = value)
+        .Number(
             new(
                 "max_per_second",
                 FieldType.Number,
@@ -33,11 +31,10 @@ internal sealed class SetQueueOperation(ApiServices services) : IBodyOperation<S
                 Doc = "Limit of callbacks that start per second, for the whole cluster.",
                 IsNullable = true,
             },
-            new("paused", FieldType.Boolean, "true or false")
-            {
-                Doc = "While a queue is paused, no callbacks start, and due runs wait.",
-            },
-        ]);
+            QueueLimits.LeastPerSecond, QueueLimits.MostPerSecond, static (queue, value) => queue.MaxPerSecond = value)
+        .Flag(
+            "paused", "While a queue is paused, no callbacks start, and due runs wait.",
+            static (queue, value) => queue.Paused = value);
 
     private static readonly ApiError NotDefault = ApiError.BadRequest(
         $"name is \"{TaskQueue.Default}\", the queue of all tasks without a queue, which you cannot change; must be "
@@ -47,6 +44,8 @@ internal sealed class SetQueueOperation(ApiServices services) : IBodyOperation<S
         ApiCode.Conflict,
         $"there are already {QueueTable.Most} queues, which is the limit; delete one first",
         ApiReason.LimitReached);
+
+    public static FieldTable Fields => Reader.Fields;
 
     public ApiError? Read(ReadOnlyMemory<byte> body, out SetQueue request) => ReadInto(body, request = new SetQueue());
 
@@ -65,45 +64,8 @@ internal sealed class SetQueueOperation(ApiServices services) : IBodyOperation<S
     }
 
     /// <summary>Sets the fields that the body has. Returns the error, or null.</summary>
-    public static ApiError? ReadInto(ReadOnlyMemory<byte> body, SetQueue queue)
-    {
-        var json = new StrictJson(body);
-        json.OpenDocument();
-        var seen = 0u;
-        int field;
-        while ((field = json.NextField(Fields, ref seen)) != StrictJson.End)
-            ReadField(ref json, field, queue);
-        return json.Finish(Fields, seen) ?? (queue.Name == TaskQueue.Default ? NotDefault : null);
-    }
-
-    /// <summary>Reads a field. null removes a limit.</summary>
-    private static bool ReadField(ref StrictJson json, int field, SetQueue queue)
-    {
-        switch (field)
-        {
-            case Name:
-                if (!json.Text(Fields, field, out var name) || !TaskKey.IsName(name))
-                    return json.Refuse(Fields, field);
-                queue.Name = Encoding.UTF8.GetString(name);
-                return true;
-            case MaxConcurrent:
-                var concurrent = 0;
-                var isConcurrent = json.IsNull
-                    || json.Integer(Fields, field, 1, QueueLimits.MostConcurrent, out concurrent);
-                queue.MaxConcurrent = concurrent;
-                return isConcurrent;
-            case MaxPerSecond:
-                var perSecond = 0.0;
-                var isRate = json.IsNull || json.Number(
-                    Fields, field, QueueLimits.LeastPerSecond, QueueLimits.MostPerSecond, out perSecond);
-                queue.MaxPerSecond = perSecond;
-                return isRate;
-            default:
-                var isBoolean = json.Boolean(Fields, field, out var isPaused);
-                queue.Paused = isPaused;
-                return isBoolean;
-        }
-    }
+    public static ApiError? ReadInto(ReadOnlyMemory<byte> body, SetQueue queue) =>
+        Reader.ReadDocument(body, queue) ?? (queue.Name == TaskQueue.Default ? NotDefault : null);
 
     private QueueResponse ResponseOf(string name) =>
         QueueAnswer.Of(QueueAnswer.Find(services, name) ?? new TaskQueue(name, number: 0));
@@ -143,8 +105,7 @@ internal sealed class ListQueuesOperation(ApiServices services) : IQueryOperatio
 {
     public static readonly FieldTable Parameters = new("", [ReadConsistency.Parameter]);
 
-    public ApiError? Read(QueryValues query, out ReadConsistency request) =>
-        ReadConsistency.Read(query[0], out request);
+    public ApiError? Read(QueryValues query, out ReadConsistency request) => ReadConsistency.Read(query, out request);
 
     public async ValueTask<ApiResult<QueueListResponse>> RunAsync(ReadConsistency request, ICaller caller)
     {

@@ -13,35 +13,38 @@ namespace XCron.Daemon.Api.Endpoints;
 /// </summary>
 internal static class ReportReader
 {
-    private const int Token = 0;
-    private const int Status = 1;
-    private const int Progress = 2;
-    private const int Message = 3;
+    private const string Token = "token";
+    private const string Status = "status";
+    private const string Message = "message";
+
+    private const string ExpectedToken = "the header X-Xcron-Report-Token of the callback";
 
     private const int MaxWarnings = 10;
 
     /// <summary>How many different values of one field are read.</summary>
     private const int MaxRepeats = 16;
 
-    public static readonly FieldTable Fields = new(
-        "",
-        [
-            new("token", FieldType.Text, "the header X-Xcron-Report-Token of the callback") { IsRequired = true },
-            new("status", FieldType.Text, "one of running, ok, failed") { IsRequired = true },
+    private static readonly ObjectReader<ReportRun> Reader = new ObjectReader<ReportRun>()
+        .Add(new(Token, FieldType.Text, ExpectedToken) { IsRequired = true }, ReadToken)
+        .CheckedText(new(Status, FieldType.Text, "one of running, ok, failed") { IsRequired = true }, TrySetStatus)
+        .Number(
             new("progress", FieldType.Number, "a number, 0 to 1") { Doc = "How much of the work is done." },
-            new("message", FieldType.Text, $"a string of at most {ReportRules.MaxMessageBytes} bytes")
+            0, 1, static (report, progress) => report.Progress = progress)
+        .Text(
+            new(Message, FieldType.Text, $"a string of at most {ReportRules.MaxMessageBytes} bytes")
             {
                 Doc = "What the worker is doing, or why it failed. Lists and alerts show it. A longer one is cut.",
             },
-            new("retry", FieldType.Boolean, "true or false")
-            {
-                Doc = "For failed: false fails the run for good. By default it is retried like any failed run.",
-            },
-        ]);
+            static (report, message) => report.Message = message)
+        .Flag(
+            "retry", "For failed: false fails the run for good. By default it is retried like any failed run.",
+            static (report, mayRetry) => report.NoRetry = !mayRetry);
 
     // Does not repeat the token, which may be almost right.
     private static readonly ApiError NoToken =
-        ApiError.BadRequest($"token is not one that xcron made; must be {Fields.Expected(Token)}, unchanged");
+        ApiError.BadRequest($"token is not one that xcron made; must be {ExpectedToken}, unchanged");
+
+    public static FieldTable Fields => Reader.Fields;
 
     /// <summary>Returns the error, or null if the report counts. Its message is cut to the given size.</summary>
     public static ApiError? Read(
@@ -49,7 +52,7 @@ internal static class ReportReader
     {
         (report, warnings) = (new ReportRun(), []);
         List<string> faults = [];
-        var error = ReadStrictly(body, report, out var seen);
+        var error = Reader.ReadGivenFields(body, report, out var seen);
         if (error is null && Fields.FirstMissing(seen) is { } missing)
             return missing;
         if (error is not null && !TrySalvage(body.Span, report = new ReportRun(), faults))
@@ -61,46 +64,23 @@ internal static class ReportReader
         return null;
     }
 
-    private static ApiError? ReadStrictly(ReadOnlyMemory<byte> body, ReportRun report, out uint seen)
+    private static bool ReadToken(ref StrictJson json, FieldTable table, int field, ReportRun report)
     {
-        var json = new StrictJson(body);
-        json.OpenDocument();
-        seen = 0;
-        int field;
-        while ((field = json.NextField(Fields, ref seen)) != StrictJson.End)
-            ReadField(ref json, field, report);
-        json.CloseDocument();
-        return json.Error;
+        if (!json.String(table, field, out var token))
+            return false;
+        if (!ReportToken.TryParse(token.Trim(), out var task, out var secret))
+            return json.Fail(NoToken);
+        (report.TaskId, report.Secret) = (task.Value, ByteString.CopyFrom(secret));
+        return true;
     }
 
-    private static void ReadField(ref StrictJson json, int field, ReportRun report)
+    private static bool TrySetStatus(ReportRun report, string status)
     {
-        switch (field)
-        {
-            case Token when json.Text(Fields, field, out var token):
-                if (ReportToken.TryParse(Encoding.UTF8.GetString(token).Trim(), out var task, out var secret))
-                    (report.TaskId, report.Secret) = (task.Value, ByteString.CopyFrom(secret));
-                else
-                    json.Fail(NoToken);
-                break;
-            case Status when json.Text(Fields, field, out var status):
-                report.Status = Ascii.EqualsIgnoreCase(status, "running"u8) ? ReportStatus.Running
-                    : Ascii.EqualsIgnoreCase(status, "ok"u8) ? ReportStatus.Ok
-                    : Ascii.EqualsIgnoreCase(status, "failed"u8) ? ReportStatus.Failed
-                    : ReportStatus.Unspecified;
-                if (report.Status == ReportStatus.Unspecified)
-                    json.Refuse(Fields, field);
-                break;
-            case Progress when json.Number(Fields, field, 0, 1, out var progress):
-                report.Progress = progress;
-                break;
-            case Message when json.Text(Fields, field, out var message):
-                report.Message = Encoding.UTF8.GetString(message);
-                break;
-            case > Message when json.Boolean(Fields, field, out var mayRetry):
-                report.NoRetry = !mayRetry;
-                break;
-        }
+        report.Status = Ascii.EqualsIgnoreCase(status, "running") ? ReportStatus.Running
+            : Ascii.EqualsIgnoreCase(status, "ok") ? ReportStatus.Ok
+            : Ascii.EqualsIgnoreCase(status, "failed") ? ReportStatus.Failed
+            : ReportStatus.Unspecified;
+        return report.Status != ReportStatus.Unspecified;
     }
 
     /// <summary>Reads each field by itself. False unless the body has one valid token and one valid status.</summary>
@@ -122,7 +102,7 @@ internal static class ReportReader
                 .OfType<ReportRun>().ToList();
 
             // Nobody knows which of two tokens or statuses is meant.
-            if (field is Token or Status && parts.Distinct().Count() != 1)
+            if (Fields.Names[field] is Token or Status && parts.Distinct().Count() != 1)
                 return false;
             report.MergeFrom(parts.LastOrDefault());
         }
@@ -135,10 +115,11 @@ internal static class ReportReader
     /// <summary>Returns a report with only this field, or null if its value is wrong.</summary>
     private static ReportRun? ReadAlone(int field, string value, List<string> faults)
     {
-        if (field == Message && value.StartsWith('"'))
+        if (Fields.Names[field] == Message && value.StartsWith('"'))
             return new ReportRun { Message = LooseJson.Unescape(value) };
         var part = new ReportRun();
-        if (ReadStrictly(Encoding.UTF8.GetBytes($"{{\"{Fields.Names[field]}\":{value}}}"), part, out _) is null)
+        var alone = Encoding.UTF8.GetBytes($"{{\"{Fields.Names[field]}\":{value}}}");
+        if (Reader.ReadGivenFields(alone, part, out _) is null)
             return part;
         faults.Add($"ignored: {Fields.Names[field]} is not {Fields.Expected(field)}");
         return null;

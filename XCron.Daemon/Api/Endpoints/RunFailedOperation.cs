@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Text;
 using XCron.Daemon.Api.Responses;
 using XCron.Daemon.Overview;
@@ -17,14 +16,6 @@ namespace XCron.Daemon.Api.Endpoints;
 internal sealed class RunFailedOperation(ApiServices services)
     : IBodyOperation<RunFailedOperation.RunFilter, RunFailedResponse>
 {
-    private const int Since = 0;
-    private const int Until = 1;
-    private const int UrlPrefix = 2;
-    private const int Queue = 3;
-    private const int Error = 4;
-    private const int RunIds = 5;
-    private const int Set = 6;
-
     /// <summary>The number of concurrent commands, which share a few log entries.</summary>
     private const int AtOnce = 256;
 
@@ -35,32 +26,43 @@ internal sealed class RunFailedOperation(ApiServices services)
     private const int MostIdleLooks = 100;
     private static readonly TimeSpan LookAgain = TimeSpan.FromMilliseconds(100);
 
-    public static readonly FieldTable Fields = new(
-        "",
-        [
+    private static readonly ObjectReader<RunFilter> Reader = new ObjectReader<RunFilter>()
+        .Add(
             Field.OfTime("since", "Only runs with this scheduled_time or a later one."),
+            static (ref json, table, field, filter) => json.Time(table, field, filter.NowMs, out filter.SinceMs))
+        .Add(
             Field.OfTime("until", "Only runs with an earlier scheduled_time."),
+            static (ref json, table, field, filter) => json.Time(table, field, filter.NowMs, out filter.UntilMs))
+        .CheckedText(
             new("url_prefix", FieldType.Text, "the beginning of callback.url, as it was given")
             {
                 Doc = "Only runs that called a URL with this beginning.",
             },
+            static (filter, text) => (filter.UrlPrefix = text).Length > 0)
+        .Name(
             new("queue", FieldType.Text, TaskKey.ExpectedName)
             {
                 Doc = "Only runs of tasks in this queue.",
                 TakesNumber = true,
             },
+            static (filter, name) => filter.Queue = name)
+        .CheckedText(
             new("error", FieldType.Text, "the error of a run, as listRuns shows it"),
+            static (filter, text) => (filter.Error = text).Length > 0)
+        .Add(
             new("run_ids", FieldType.Array, "an array with at least one run_id, as listRuns shows them")
             {
                 Doc = "Only these runs.",
                 ValueType = FieldType.Text,
             },
+            ReadRunIds)
+        .Name(
             new("set", FieldType.Text, TaskKey.ExpectedName)
             {
                 Doc = "Only runs of the tasks that are now in this set of apply.",
                 TakesNumber = true,
             },
-        ]);
+            static (filter, name) => filter.Set = Encoding.UTF8.GetBytes(name));
 
     private static readonly ApiError NoFilter =
         ApiError.BadRequest($"the request has no field; must have at least one of {string.Join(", ", Fields.Names)}");
@@ -70,40 +72,12 @@ internal sealed class RunFailedOperation(ApiServices services)
         "this run may have been sent and done; to repeat it anyway, select it by error or id",
         ApiReason.RunInDoubt);
 
+    public static FieldTable Fields => Reader.Fields;
+
     public ApiError? Read(ReadOnlyMemory<byte> body, out RunFilter request)
     {
-        request = new RunFilter();
-        var nowMs = services.Time.GetUtcNow().ToUnixTimeMilliseconds();
-        var json = new StrictJson(body);
-        json.OpenDocument();
-        var seen = 0u;
-        int field;
-        while ((field = json.NextField(Fields, ref seen)) != StrictJson.End)
-        {
-            if (field == RunIds)
-            {
-                request.Runs = ReadRunIds(ref json);
-                continue;
-            }
-
-            if (!json.Text(Fields, field, out var utf8))
-                break;
-            var text = Encoding.UTF8.GetString(utf8);
-            var isRight = field switch
-            {
-                Since => json.Time(Fields, field, nowMs, out request.SinceMs),
-                Until => json.Time(Fields, field, nowMs, out request.UntilMs),
-                UrlPrefix => (request.UrlPrefix = text).Length > 0,
-                Queue => TaskKey.IsName(utf8) && (request.Queue = text).Length > 0,
-                Set => TaskKey.IsName(utf8) && (request.Set = utf8.ToArray()).Length > 0,
-                Error => (request.Error = text).Length > 0,
-                _ => throw new UnreachableException($"field {field}"),
-            };
-            if (!isRight)
-                json.Refuse(Fields, field);
-        }
-
-        return json.Finish(Fields, seen) ?? (seen == 0 ? NoFilter : null);
+        request = new RunFilter { NowMs = services.Time.GetUtcNow().ToUnixTimeMilliseconds() };
+        return Reader.ReadGivenFields(body, request, out var seen) ?? (seen == 0 ? NoFilter : null);
     }
 
     public async ValueTask<ApiResult<RunFailedResponse>> RunAsync(RunFilter request, ICaller caller)
@@ -245,22 +219,21 @@ internal sealed class RunFailedOperation(ApiServices services)
         return [.. inDoubt[false]];
     }
 
-    private static HashSet<(TaskId Task, long Sequence)> ReadRunIds(ref StrictJson json)
+    private static bool ReadRunIds(ref StrictJson json, FieldTable table, int field, RunFilter filter)
     {
-        HashSet<(TaskId Task, long Sequence)> runs = [];
-        if (!json.Array(Fields, RunIds))
-            return runs;
-        while (json.NextElement() && json.String(Fields, RunIds, out var text))
+        filter.Runs = [];
+        if (!json.Array(table, field))
+            return false;
+        while (json.NextElement() && json.String(table, field, out var text))
         {
-            if (RunId.Parse(text) is { } run)
-                runs.Add(run);
-            else
-                json.Refuse(Fields, RunIds);
+            if (RunId.Parse(text) is not { } run)
+                return json.Refuse(table, field);
+            filter.Runs.Add(run);
         }
 
-        if (runs.Count == 0)
-            json.Fail(ApiError.BadRequest($"run_ids is empty; must be {Fields.Expected(RunIds)}"));
-        return runs;
+        return filter.Runs.Count == 0
+            ? json.Fail(ApiError.BadRequest($"run_ids is empty; must be {table.Expected(field)}"))
+            : json.Error is null;
     }
 
     private static RunFailedResponse ResponseOf(Tally tally) => new()
@@ -274,6 +247,8 @@ internal sealed class RunFailedOperation(ApiServices services)
 
     internal sealed class RunFilter
     {
+        /// <summary>The time from which a delay in the request counts.</summary>
+        public long NowMs;
         public long SinceMs;
         public long UntilMs = long.MaxValue;
         public string UrlPrefix = "";

@@ -13,16 +13,16 @@ internal sealed class TaskFilter
 {
     private const int MaxPartChars = 256;
 
-    private const int StateIs = 0;
-    private const int TypeIs = 1;
-    private const int TagIs = 2;
-    private const int NameBegins = 3;
-    private const int UrlBegins = 4;
-    private const int Contains = 5;
-    private const int LastRun = 6;
-    private const int QueueIs = 7;
-    private const int CalendarIs = 8;
-    private const int SetIs = 9;
+    private const string StateIs = "state";
+    private const string TypeIs = "type";
+    private const string TagIs = "tag";
+    private const string NameBegins = "name_prefix";
+    private const string UrlBegins = "url_prefix";
+    private const string Contains = "q";
+    private const string LastRun = "last_run";
+    private const string QueueIs = "queue";
+    private const string CalendarIs = "calendar";
+    private const string SetIs = "set";
 
     private const uint TypeTag = (TaskDefinition.TypeFieldNumber << 3) | WireTag.Varint;
     private const uint NameTag = (TaskDefinition.NameFieldNumber << 3) | WireTag.Bytes;
@@ -37,26 +37,26 @@ internal sealed class TaskFilter
     // The part has no colon, so it cannot match across the name and the value of a tag.
     private readonly bool _isPlainPart;
 
-    /// <summary>The query parameters of a filter, which are first in the table of a call.</summary>
+    /// <summary>The query parameters of a filter.</summary>
     public static readonly IReadOnlyList<Field> Fields =
     [
-        new("state", FieldType.Text, $"one of {string.Join(", ", TaskAnswer.States)}"),
-        new("type", FieldType.Integer, TaskFields.Type.Expected),
-        new("tag", FieldType.Text, "a tag's name and value such as team:payments")
+        new(StateIs, FieldType.Text, $"one of {string.Join(", ", TaskAnswer.States)}"),
+        new(TypeIs, FieldType.Integer, TaskFields.Type.Expected),
+        new(TagIs, FieldType.Text, "a tag's name and value such as team:payments")
         {
             IsRepeated = true,
             Doc = "If given several times: only tasks that have all of these tags.",
         },
-        new("name_prefix", FieldType.Text, TaskKey.ExpectedName),
-        new("url_prefix", FieldType.Text, "the beginning of callback.url, as it was given"),
-        new("q", FieldType.Text, $"1 to {MaxPartChars} characters")
+        new(NameBegins, FieldType.Text, TaskKey.ExpectedName),
+        new(UrlBegins, FieldType.Text, "the beginning of callback.url, as it was given"),
+        new(Contains, FieldType.Text, $"1 to {MaxPartChars} characters")
         {
             Doc = "A part of the name, the title, callback.url or a tag. The case of A to Z does not matter.",
         },
-        new("last_run", FieldType.Text, "\"failed\"") { Doc = "Only tasks whose last run failed." },
-        new("queue", FieldType.Text, TaskKey.ExpectedName) { Doc = "Only tasks in this queue." },
-        new("calendar", FieldType.Text, TaskKey.ExpectedName) { Doc = "Only tasks with this calendar." },
-        new("set", FieldType.Text, TaskKey.ExpectedName) { Doc = "Only tasks of this set of apply." },
+        new(LastRun, FieldType.Text, "\"failed\"") { Doc = "Only tasks whose last run failed." },
+        new(QueueIs, FieldType.Text, TaskKey.ExpectedName) { Doc = "Only tasks in this queue." },
+        new(CalendarIs, FieldType.Text, TaskKey.ExpectedName) { Doc = "Only tasks with this calendar." },
+        new(SetIs, FieldType.Text, TaskKey.ExpectedName) { Doc = "Only tasks of this set of apply." },
     ];
 
     /// <summary>Null means any. The same applies to the other properties.</summary>
@@ -99,21 +99,21 @@ internal sealed class TaskFilter
         UrlPrefix is not null || Part is not null || Tags.Count > 0 || Calendar is not null || Set is not null;
 
     /// <summary>Reads the parameters. Returns the error, or null.</summary>
-    public static ApiError? Read(FieldTable table, QueryValues values, TimeProvider time, out TaskFilter? filter)
+    public static ApiError? Read(QueryValues values, TimeProvider time, out TaskFilter? filter)
     {
         filter = null;
         if (values[StateIs] is { } state && !TaskAnswer.States.Contains(state))
-            return QueryParameters.Refuse(table, StateIs, state);
+            return values.Refuse(StateIs, state);
         if (values[TypeIs] is { } type and not ("1" or "2"))
-            return QueryParameters.Refuse(table, TypeIs, type) with { Code = ApiCode.BadType };
+            return values.Refuse(TypeIs, type) with { Code = ApiCode.BadType };
         if (values[Contains] is { Length: 0 or > MaxPartChars } part)
-            return QueryParameters.Refuse(table, Contains, part);
+            return values.Refuse(Contains, part);
         if (values[LastRun] is { } lastRun and not "failed")
-            return QueryParameters.Refuse(table, LastRun, lastRun);
-        foreach (var field in (ReadOnlySpan<int>)[NameBegins, QueueIs, CalendarIs, SetIs])
+            return values.Refuse(LastRun, lastRun);
+        foreach (var field in (ReadOnlySpan<string>)[NameBegins, QueueIs, CalendarIs, SetIs])
         {
             if (values[field] is { } given && !TaskKey.IsName(Encoding.UTF8.GetBytes(given)))
-                return QueryParameters.Refuse(table, field, given);
+                return values.Refuse(field, given);
         }
 
         var tags = new List<TextPair>();
@@ -122,7 +122,7 @@ internal sealed class TaskFilter
             // The name of a tag has no colon, but its value can have one.
             var colon = tag.IndexOf(':', StringComparison.Ordinal);
             if (colon < 1)
-                return QueryParameters.Refuse(table, TagIs, tag);
+                return values.Refuse(TagIs, tag);
             tags.Add(new TextPair(Encoding.UTF8.GetBytes(tag[..colon]), Encoding.UTF8.GetBytes(tag[(colon + 1)..])));
         }
 

@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using System.Runtime.CompilerServices;
 using XCron.Daemon.Api.Definitions;
 using XCron.Daemon.Api.Responses;
 using XCron.Daemon.Tasks;
@@ -13,7 +14,8 @@ internal sealed class TestCallbackOperation(ApiServices services, TaskValidator 
     private const int MostAtOnce = 8;
     private const long LongestMs = 30_000;
 
-    public static readonly FieldTable Fields = new("", [TaskFields.Callback.Describe(FieldUse.Create)]);
+    private static readonly ObjectReader<StrongBox<TaskDraft>> Reader =
+        new ObjectReader<StrongBox<TaskDraft>>().Add(TaskFields.Callback.Describe(FieldUse.Create), ReadCallback);
 
     private static readonly ApiError TooMany = new(
         ApiCode.Overloaded,
@@ -22,15 +24,13 @@ internal sealed class TestCallbackOperation(ApiServices services, TaskValidator 
     // The number of tests in progress for each API key.
     private readonly ConcurrentDictionary<string, int> _underWay = new();
 
+    public static FieldTable Fields => Reader.Fields;
+
     public ApiError? Read(ReadOnlyMemory<byte> body, out TaskDefinition? request)
     {
-        var json = new StrictJson(body);
-        json.OpenDocument();
-        var task = new TaskDraft();
-        var seen = 0u;
-        while (json.NextField(Fields, ref seen) != StrictJson.End)
-            TaskFields.Callback.Read(ref json, ref task);
-        var error = json.Finish(Fields, seen) ?? validator.CompleteRest(ref task);
+        var box = new StrongBox<TaskDraft>(new TaskDraft());
+        ref var task = ref box.Value;
+        var error = Reader.ReadDocument(body, box) ?? validator.CompleteRest(ref task);
         task.Set(TaskFields.Timeout, Math.Min(task.Number(TaskFields.Timeout), LongestMs));
         request = error is null ? EncodedDefinition.Decode(task.Encode()) : null;
         return error;
@@ -49,6 +49,12 @@ internal sealed class TestCallbackOperation(ApiServices services, TaskValidator 
         {
             _underWay.AddOrUpdate(key, 0, static (_, count) => count - 1);
         }
+    }
+
+    private static bool ReadCallback(ref StrictJson json, FieldTable table, int field, StrongBox<TaskDraft> task)
+    {
+        TaskFields.Callback.Read(ref json, ref task.Value);
+        return json.Error is null;
     }
 }
 

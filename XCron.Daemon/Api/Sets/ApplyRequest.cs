@@ -1,4 +1,3 @@
-using System.Text;
 using XCron.Daemon.Api.Calendars;
 using XCron.Daemon.Api.Definitions;
 using XCron.Daemon.Api.Endpoints;
@@ -10,8 +9,6 @@ namespace XCron.Daemon.Api.Sets;
 internal sealed class ApplyRequest
 {
     public const int MaxTasks = 2000;
-
-    private const string TrueOrFalse = "true or false";
 
     /// <summary>An item is the body of a create, except that it needs a name and no type.</summary>
     private static readonly FieldTable TaskItemFields = new(
@@ -27,35 +24,44 @@ internal sealed class ApplyRequest
     private static readonly FieldTable CalendarItemFields =
         new("", [.. CalendarJson.Stored.Fields, HolidayFiles.Field]);
 
-    public static FieldTable Fields { get; } = new(
-        "",
-        [
+    private static readonly ObjectReader<ApplyRequest> Reader = new ObjectReader<ApplyRequest>()
+        .Name(
             new("set", FieldType.Text, TaskKey.ExpectedName)
             {
                 Doc = "The name of the set that the tasks belong to.",
                 IsRequired = true,
                 TakesNumber = true,
             },
+            static (request, name) => request.Set = name)
+        .Add(
             new("tasks", FieldType.Array, $"an array of at most {MaxTasks} periodic tasks with names")
             {
                 Fields = static () => TaskItemFields,
             },
+            ItemsReader(MaxTasks, static request => request.Tasks))
+        .Add(
             new("queues", FieldType.Array, $"an array of at most {QueueTable.Most} queues")
             {
                 Fields = static () => SetQueueOperation.Fields,
             },
+            ItemsReader(QueueTable.Most, static request => request.Queues))
+        .Add(
             new("calendars", FieldType.Array, $"an array of at most {CalendarTable.MaxCalendars} calendars")
             {
                 Fields = static () => CalendarItemFields,
             },
-            new("prune", FieldType.Boolean, TrueOrFalse) { Doc = "Deletes the tasks of the set that are not listed." },
-            new("adopt", FieldType.Boolean, TrueOrFalse) { Doc = "Takes over listed tasks that belong to no set." },
-            new("dry_run", FieldType.Boolean, TrueOrFalse) { Doc = "Returns the changes without making them." },
+            ItemsReader(CalendarTable.MaxCalendars, static request => request.Calendars))
+        .Flag("prune", "Deletes the tasks of the set that are not listed.", static (request, on) => request.Prunes = on)
+        .Flag("adopt", "Takes over listed tasks that belong to no set.", static (request, on) => request.Adopts = on)
+        .Flag("dry_run", "Returns the changes without making them.", static (request, on) => request.IsDryRun = on)
+        .Text(
             new("plan", FieldType.Text, "the plan that a dry run of this request has returned")
             {
                 Doc = "Changes nothing if somebody has created, edited or deleted an item since that dry run.",
             },
-        ]);
+            static (request, plan) => request.Plan = plan);
+
+    public static FieldTable Fields => Reader.Fields;
 
     public string Set { get; private set; } = "";
 
@@ -75,64 +81,23 @@ internal sealed class ApplyRequest
     public string? Plan { get; private set; }
 
     /// <summary>Returns the error of the request as a whole, or null.</summary>
-    public ApiError? Read(ReadOnlyMemory<byte> body)
-    {
-        var json = new StrictJson(body);
-        json.OpenDocument();
-        var seen = 0u;
-        int field;
-        while ((field = json.NextField(Fields, ref seen)) != StrictJson.End)
-            ReadField(ref json, field);
-        return json.Finish(Fields, seen);
-    }
+    public ApiError? Read(ReadOnlyMemory<byte> body) => Reader.ReadDocument(body, this);
 
-    private static bool ReadFlag(ref StrictJson json, int field) => json.Boolean(Fields, field, out var value) && value;
-
-    private static void ReadItems(ref StrictJson json, int field, List<ReadOnlyMemory<byte>> items, int most)
+    private static FieldReader<ApplyRequest> ItemsReader(
+        int most, Func<ApplyRequest, List<ReadOnlyMemory<byte>>> itemsOf) => (ref json, table, field, request) =>
     {
-        json.Array(Fields, field);
+        var items = itemsOf(request);
+        json.Array(table, field);
         while (json.NextElement())
         {
             items.Add(json.SkipValue());
             if (items.Count > most)
             {
                 json.Fail(ApiError.BadRequest(
-                    $"{Fields.Path(field)} has too many elements; must be {Fields.Expected(field)}"));
+                    $"{table.Path(field)} has too many elements; must be {table.Expected(field)}"));
             }
         }
-    }
 
-    private void ReadField(ref StrictJson json, int field)
-    {
-        switch (Fields.Names[field])
-        {
-            case "set":
-                if (json.Text(Fields, field, out var set) && !TaskKey.IsName(set))
-                    json.Refuse(Fields, field);
-                Set = Encoding.UTF8.GetString(set);
-                break;
-            case "tasks":
-                ReadItems(ref json, field, Tasks, MaxTasks);
-                break;
-            case "queues":
-                ReadItems(ref json, field, Queues, QueueTable.Most);
-                break;
-            case "calendars":
-                ReadItems(ref json, field, Calendars, CalendarTable.MaxCalendars);
-                break;
-            case "prune":
-                Prunes = ReadFlag(ref json, field);
-                break;
-            case "adopt":
-                Adopts = ReadFlag(ref json, field);
-                break;
-            case "plan":
-                json.String(Fields, field, out var plan);
-                Plan = plan;
-                break;
-            default:
-                IsDryRun = ReadFlag(ref json, field);
-                break;
-        }
-    }
+        return json.Error is null;
+    };
 }
