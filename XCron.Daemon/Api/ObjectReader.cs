@@ -3,7 +3,7 @@ using System.Text;
 namespace XCron.Daemon.Api;
 
 /// <summary>Reads the current value into the target. If this returns false, the JSON reader has the error.</summary>
-internal delegate bool FieldReader<in T>(ref StrictJson json, FieldTable table, int field, T target);
+internal delegate bool JsonFieldReader<in T>(ref StrictJson json, FieldTable table, int field, T target);
 
 /// <summary>
 /// Reads a JSON object by a table. Each field is declared once, together with the code that stores its value. The
@@ -14,7 +14,7 @@ internal sealed class ObjectReader<T>(string prefix = "")
     where T : class
 {
     private readonly List<Field> _fields = [];
-    private readonly List<FieldReader<T>> _readers = [];
+    private readonly List<JsonFieldReader<T>> _readers = [];
 
     /// <summary>Use this only after the last field was added.</summary>
     public FieldTable Fields => field ??= new(prefix, [.. _fields]);
@@ -54,7 +54,7 @@ internal sealed class ObjectReader<T>(string prefix = "")
         (ref json, table, field, target) => json.Boolean(table, field, out var value) && Set(set, target, value));
 
     /// <summary>Adds a field of any other form.</summary>
-    public ObjectReader<T> Add(Field declared, FieldReader<T> read)
+    public ObjectReader<T> Add(Field declared, JsonFieldReader<T> read)
     {
         _fields.Add(declared);
         _readers.Add(read);

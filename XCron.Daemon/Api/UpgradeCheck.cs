@@ -11,7 +11,7 @@ internal static class UpgradeCheck
     /// Returns the error, or null if the cluster has the version. <see cref="VersionGuard"/> refuses new
     /// commands and fields anyway. Use this for what it cannot see, and before the first of several writes.
     /// </summary>
-    /// <param name="services">Those of the endpoint.</param>
+    /// <param name="services">Those of the operation.</param>
     /// <param name="needed">The oldest version that will do.</param>
     /// <param name="what">What the request asks for, as the subject of "needs".</param>
     /// <param name="cancellationToken">Abandons the wait for the other nodes.</param>

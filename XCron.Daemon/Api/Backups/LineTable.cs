@@ -124,7 +124,7 @@ internal sealed class LineTable<T>(string prefix)
         (ref json, table, field, target) => inner.ReadList(ref json, table, field, most, items(target)));
 
     /// <summary>Adds a field of any other form.</summary>
-    public LineTable<T> Add(Field field, Func<T, bool> has, Action<LineWriter, T> write, FieldReader<T> read)
+    public LineTable<T> Add(Field field, Func<T, bool> has, Action<LineWriter, T> write, JsonFieldReader<T> read)
     {
         _entries.Add(new Entry(field, has, write, read));
         return this;
@@ -193,7 +193,7 @@ internal sealed class LineTable<T>(string prefix)
         return json.Error is null;
     }
 
-    private sealed record Entry(Field Field, Func<T, bool> Has, Action<LineWriter, T> Write, FieldReader<T> Read)
+    private sealed record Entry(Field Field, Func<T, bool> Has, Action<LineWriter, T> Write, JsonFieldReader<T> Read)
     {
         public bool IsOnlyInBackups { get; init; }
     }

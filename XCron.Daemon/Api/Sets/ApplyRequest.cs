@@ -83,7 +83,7 @@ internal sealed class ApplyRequest
     /// <summary>Returns the error of the request as a whole, or null.</summary>
     public ApiError? Read(ReadOnlyMemory<byte> body) => Reader.ReadDocument(body, this);
 
-    private static FieldReader<ApplyRequest> ItemsReader(
+    private static JsonFieldReader<ApplyRequest> ItemsReader(
         int most, Func<ApplyRequest, List<ReadOnlyMemory<byte>>> itemsOf) => (ref json, table, field, request) =>
     {
         var items = itemsOf(request);
