@@ -24,8 +24,10 @@ internal static class Warmup
         limit.CancelAfter(Limit);
         try
         {
+            // No client has made these calls, so the audit log must not show them.
+            var refusing = services with { Replica = new RefusingReplica(), Audit = null };
             if (RuntimeFeature.IsDynamicCodeCompiled)
-                await CreateAsync(new ApiEndpoints(services with { Replica = new RefusingReplica() }), limit.Token);
+                await CreateAsync(new ApiEndpoints(refusing), limit.Token);
             await CallAsync(health, limit.Token);
         }
         catch (Exception failure) when (failure is OperationCanceledException or HttpRequestException)
