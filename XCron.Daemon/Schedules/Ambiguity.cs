@@ -17,15 +17,19 @@ internal sealed record Ambiguity(Verdict Verdict, string Cause, IReadOnlyList<Re
 
     public string Warning => $"format: {Message}";
 
-    /// <param name="words">The words of the expression.</param>
-    /// <param name="zonePrefix">The word before them that names a time zone; empty for none.</param>
-    public static Ambiguity? Of(string[] words, ReadOnlySpan<char> zonePrefix)
+    /// <param name="expression">The expression.</param>
+    /// <param name="zonePrefix">The word before it that names a time zone; empty for none.</param>
+    public static Ambiguity? Of(BareExpression expression, ReadOnlySpan<char> zonePrefix)
     {
-        if (words.Length is not (6 or 7) || Judge(words) is not { } found)
+        if (expression.Words.Length is not (6 or 7) || Judge(expression) is not { } found)
             return null;
         var prefix = zonePrefix.IsEmpty ? "" : $"{zonePrefix} ";
         return found with { Readings = [.. found.Readings.Select(one => one with { Format = prefix + one.Format })] };
     }
+
+    /// <summary>Only such words can be <see cref="Verdict.RefusedIfNew"/>.</summary>
+    public static bool LookLikeAws(string[] words) =>
+        words.Length == 6 && (words[CrontabLine.Hour] == "?" || words[CrontabLine.Month] == "?");
 
     private string AdviceFor(Reading reading, int index)
     {
@@ -35,20 +39,21 @@ internal sealed record Ambiguity(Verdict Verdict, string Cause, IReadOnlyList<Re
             : $"For '{words}', as in {reading.Dialect.Name}, write {reading.Format}.";
     }
 
-    private static Ambiguity? Judge(string[] words)
+    private static Ambiguity? Judge(BareExpression expression)
     {
-        if (CrontabLine.Read(words, Dialect.Cron, out var refusal) is not { } own)
+        var words = expression.Words;
+        if (expression.Line is not { } own)
         {
             return OtherReadings(words, own: null) switch
             {
                 [] => null,
                 [var only] when only.Dialect == Dialect.Aws =>
                     new(Verdict.Refused, $"expression is in the format of AWS, which {AwsOrder}.", [only]),
-                var readings => new(Verdict.Refused, refusal!.Message, readings),
+                var readings => new(Verdict.Refused, expression.Refusal!.Message, readings),
             };
         }
 
-        if (words.Length == 6 && (words[CrontabLine.Hour] == "?" || words[CrontabLine.Month] == "?"))
+        if (LookLikeAws(words))
         {
             return Found(
                 own.HasNewSyntax ? Verdict.Refused : Verdict.RefusedIfNew,
@@ -82,7 +87,9 @@ internal sealed record Ambiguity(Verdict Verdict, string Cause, IReadOnlyList<Re
         List<Reading> readings = [];
         foreach (var dialect in Dialect.Wrapped)
         {
-            if (CrontabLine.Read(words, dialect, out _)?.Fields is { } fields
+            // Without a "?", these would read all fields only to refuse them.
+            if ((!dialect.IsLikeQuartz || words.Contains("?"))
+                && CrontabLine.Read(words, dialect, out _)?.Fields is { } fields
                 && own?.Fields.HasTimesOf(fields) != true
                 && !readings.Exists(earlier => earlier.Fields.HasTimesOf(fields))
                 && fields.EverMatch)

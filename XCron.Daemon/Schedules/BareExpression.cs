@@ -21,7 +21,7 @@ internal sealed class BareExpression
         (_fields, _zonePrefix, Words) = (fields, zonePrefix, ScheduleParser.WordsOf(fields));
         Line = CrontabLine.Read(Words, Dialect.Cron, out var refusal);
         Refusal = refusal;
-        _ambiguity = new(() => Ambiguity.Of(Words, _zonePrefix), LazyThreadSafetyMode.PublicationOnly);
+        _ambiguity = new(() => Ambiguity.Of(this, _zonePrefix), LazyThreadSafetyMode.PublicationOnly);
     }
 
     public string[] Words { get; }

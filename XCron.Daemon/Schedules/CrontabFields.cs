@@ -68,12 +68,15 @@ internal sealed class CrontabFields
     /// <summary>Returns whether both have the same local times, however they are written.</summary>
     public bool HasTimesOf(CrontabFields other) =>
         (Seconds, Minutes, Hours, Months) == (other.Seconds, other.Minutes, other.Hours, other.Months)
-        && (Years ?? []).SetEquals(other.Years ?? [])
-        && Enum.GetValues<DayOfWeek>().All(first =>
-            Enumerable.Range(28, 4).All(length => DaysOf(first, length) == other.DaysOf(first, length)));
+        && (Years == other.Years || (Years ?? []).SetEquals(other.Years ?? []))
+        && ((DaysOfMonth, DaysOfWeek, Signs, DayMatchesBoth)
+            == (other.DaysOfMonth, other.DaysOfWeek, other.Signs, other.DayMatchesBoth) || HasDaysOf(other));
 
     public string Describe(Language language, WorkRule? rule = null) =>
         language == Language.Chinese ? ChineseWords.Describe(this, rule) : EnglishWords.Describe(this, rule);
+
+    private bool HasDaysOf(CrontabFields other) => Enum.GetValues<DayOfWeek>().All(first =>
+        Enumerable.Range(28, 4).All(length => DaysOf(first, length) == other.DaysOf(first, length)));
 }
 
 /// <summary>The days that L, W and # name. Which days these are depends on the month.</summary>

@@ -46,14 +46,14 @@ internal static class ScheduleParser
     }
 
     /// <summary>Returns the meanings of an expression that other schedulers read differently; otherwise null.</summary>
-    public static Ambiguity? FindAmbiguity(string expression)
-    {
-        var rest = expression.AsSpan().Trim(Spaces);
-        var prefix = TakeZonePrefix(ref rest);
-        return expression.Length > LongestExpression || rest is ['@', ..]
-            ? null
-            : BareExpression.Of(rest, prefix).Ambiguity;
-    }
+    public static Ambiguity? FindAmbiguity(string expression) => ReadBare(expression)?.Ambiguity;
+
+    /// <summary>Returns the refusal of an expression that only tasks which already have it may keep, or null.</summary>
+    public static BadExpression? RefuseIfNew(string expression) =>
+        ReadBare(expression) is { } bare && Ambiguity.LookLikeAws(bare.Words)
+        && bare.Ambiguity is { Verdict: Verdict.RefusedIfNew } ambiguity
+            ? ambiguity.Refusal
+            : null;
 
     /// <summary>Returns whether the expression begins with a time zone.</summary>
     public static bool NamesTimezone(string expression)
@@ -102,6 +102,13 @@ internal static class ScheduleParser
 
     public static string[] WordsOf(ReadOnlySpan<char> text) =>
         text.ToString().Split(Spaces, StringSplitOptions.RemoveEmptyEntries);
+
+    private static BareExpression? ReadBare(string expression)
+    {
+        var rest = expression.AsSpan().Trim(Spaces);
+        var prefix = TakeZonePrefix(ref rest);
+        return expression.Length > LongestExpression || rest is ['@', ..] ? null : BareExpression.Of(rest, prefix);
+    }
 
     private static bool TryTakeMacro(string expression, string macro, out ReadOnlySpan<char> rest)
     {

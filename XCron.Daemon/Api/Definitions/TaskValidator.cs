@@ -41,9 +41,8 @@ internal sealed class TaskValidator(ApiServices services, CalendarTable? calenda
 
     /// <summary>Refuses the expressions that only tasks which already have them may keep.</summary>
     public static ApiError? CheckNewFormat(in TaskDraft task) =>
-        !task.IsOneShot
-        && ScheduleParser.FindAmbiguity(task.Text(TaskFields.Format)) is { Verdict: Verdict.RefusedIfNew } ambiguity
-            ? Refusal(ambiguity.Refusal) with { MayBeRepeatedCreate = true }
+        !task.IsOneShot && ScheduleParser.RefuseIfNew(task.Text(TaskFields.Format)) is { } refusal
+            ? Refusal(refusal) with { MayBeRepeatedCreate = true }
             : null;
 
     /// <summary>Completes the fields of a task that may have existed before. Returns the error, or null.</summary>
