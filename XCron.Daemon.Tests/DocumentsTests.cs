@@ -1,8 +1,9 @@
 using System.Reflection;
 using System.Text.RegularExpressions;
-using XCron.Daemon.Api;
 using XCron.Daemon.Configuration;
-using XCron.Daemon.Tasks;
+using XCron.Daemon.Contract;
+using XCron.Daemon.Http;
+using XCron.Daemon.Tasks.Tables;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Tests;

@@ -1,5 +1,5 @@
 using System.Diagnostics;
-using XCron.Daemon.Cli;
+using XCron.Daemon.Cli.Commands;
 using XCron.Daemon.Configuration;
 using XCron.Daemon.Hosting;
 

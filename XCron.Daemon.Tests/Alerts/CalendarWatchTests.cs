@@ -1,6 +1,6 @@
 using XCron.Daemon.Alerts;
 using XCron.Daemon.Schedules;
-using XCron.Daemon.Tasks;
+using XCron.Daemon.Tasks.Commands;
 using XCron.Daemon.Tests.Jobs;
 using XCron.Proto.Tasks;
 

@@ -2,6 +2,8 @@ using Microsoft.Extensions.Logging.Abstractions;
 using XCron.Daemon.Alerts;
 using XCron.Daemon.Callbacks;
 using XCron.Daemon.Tasks;
+using XCron.Daemon.Tasks.Commands;
+using XCron.Daemon.Tasks.Tables;
 using XCron.Daemon.Tests.Firing;
 using XCron.Proto.Tasks;
 using XCron.Raft;

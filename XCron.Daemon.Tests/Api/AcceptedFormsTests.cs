@@ -2,9 +2,9 @@ using System.IO.Compression;
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
-using XCron.Daemon.Api;
-using XCron.Daemon.Api.Definitions;
-using XCron.Daemon.Tests.Api.Times;
+using XCron.Daemon.Definitions;
+using XCron.Daemon.Operations;
+using XCron.Daemon.Tests.Times;
 
 namespace XCron.Daemon.Tests.Api;
 

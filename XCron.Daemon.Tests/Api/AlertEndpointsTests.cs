@@ -1,6 +1,6 @@
-using XCron.Daemon.Api;
-using XCron.Daemon.Api.Endpoints;
-using XCron.Daemon.Tasks;
+using XCron.Daemon.Contract;
+using XCron.Daemon.Operations;
+using XCron.Daemon.Tasks.Encodings;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Tests.Api;

@@ -1,8 +1,8 @@
 using System.Buffers;
 using System.Text;
 using System.Text.Json;
-using XCron.Daemon.Api;
-using XCron.Daemon.Api.Responses;
+using XCron.Daemon.Contract;
+using XCron.Daemon.Http;
 
 namespace XCron.Daemon.Tests.Api;
 

@@ -2,11 +2,15 @@ using System.IO.Pipelines;
 using System.Text;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
-using XCron.Daemon.Api;
-using XCron.Daemon.Api.Endpoints;
+using XCron.Daemon.Contract;
 using XCron.Daemon.Diagnostics;
+using XCron.Daemon.Http;
+using XCron.Daemon.Operations;
+using XCron.Daemon.Operations.Runs;
 using XCron.Daemon.Overview;
 using XCron.Daemon.Tasks;
+using XCron.Daemon.Tasks.Machine;
+using XCron.Daemon.Tasks.Tables;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Tests.Api;

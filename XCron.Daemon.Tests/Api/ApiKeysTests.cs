@@ -2,7 +2,8 @@ using System.Net;
 using System.Security.Cryptography;
 using System.Text;
 using Microsoft.AspNetCore.Http;
-using XCron.Daemon.Api;
+using XCron.Daemon.Contract;
+using XCron.Daemon.Http;
 
 namespace XCron.Daemon.Tests.Api;
 

@@ -1,6 +1,7 @@
 using System.Text.Json;
-using XCron.Daemon.Api;
-using XCron.Daemon.Api.Endpoints;
+using XCron.Daemon.Contract;
+using XCron.Daemon.Http;
+using XCron.Daemon.Operations;
 using XCron.Daemon.Tasks;
 using XCron.Raft;
 

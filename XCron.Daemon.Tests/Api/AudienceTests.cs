@@ -1,5 +1,6 @@
-using XCron.Daemon.Api;
-using XCron.Daemon.Api.Endpoints;
+using XCron.Daemon.Contract;
+using XCron.Daemon.Http;
+using XCron.Daemon.Operations.Runs;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Tests.Api;

@@ -1,5 +1,5 @@
 using XCron.Daemon.Diagnostics;
-using XCron.Daemon.Tasks;
+using XCron.Daemon.Tasks.Tables;
 using XCron.Raft;
 
 namespace XCron.Daemon.Tests.Api;

@@ -1,7 +1,7 @@
 using XCron.Daemon.Alerts;
-using XCron.Daemon.Api;
 using XCron.Daemon.Configuration;
 using XCron.Daemon.Hosting;
+using XCron.Daemon.Http;
 
 namespace XCron.Daemon.Tests.Api;
 

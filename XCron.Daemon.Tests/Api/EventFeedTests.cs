@@ -1,7 +1,7 @@
 using System.Text;
 using System.Threading.Channels;
-using XCron.Daemon.Api;
-using XCron.Daemon.Api.Endpoints;
+using XCron.Daemon.Http;
+using XCron.Daemon.Operations.Tasks;
 using XCron.Daemon.Tests.Cluster;
 using XCron.Raft;
 

@@ -1,6 +1,8 @@
 using Microsoft.AspNetCore.Http;
-using XCron.Daemon.Api;
-using XCron.Daemon.Api.Definitions;
+using XCron.Daemon.Contract;
+using XCron.Daemon.Definitions;
+using XCron.Daemon.Http;
+using XCron.Daemon.Json;
 
 namespace XCron.Daemon.Tests.Api;
 

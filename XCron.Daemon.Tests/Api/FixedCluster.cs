@@ -1,4 +1,4 @@
-using XCron.Daemon.Api.Endpoints;
+using XCron.Daemon.Operations;
 using XCron.Daemon.Tasks;
 using XCron.Raft;
 

@@ -1,8 +1,8 @@
 using System.Text;
 using System.Text.Json;
-using XCron.Daemon.Api.Definitions;
-using XCron.Daemon.Api.Endpoints;
-using XCron.Daemon.Api.Responses;
+using XCron.Daemon.Contract;
+using XCron.Daemon.Http;
+using XCron.Daemon.Operations;
 
 namespace XCron.Daemon.Tests.Api;
 

@@ -1,7 +1,8 @@
 using Google.Protobuf;
 using XCron.Daemon.Tasks;
-using XCron.Daemon.Tasks.Runs;
+using XCron.Daemon.Tasks.Encodings;
 using XCron.Daemon.Tasks.Store;
+using XCron.Daemon.Tasks.Tables;
 using XCron.Daemon.Tests.Tasks;
 using XCron.Proto.Tasks;
 using XCron.Raft;

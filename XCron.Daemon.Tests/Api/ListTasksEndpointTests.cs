@@ -1,5 +1,7 @@
 using System.Text.Json;
 using XCron.Daemon.Tasks;
+using XCron.Daemon.Tasks.Commands;
+using XCron.Daemon.Tasks.Machine;
 
 namespace XCron.Daemon.Tests.Api;
 

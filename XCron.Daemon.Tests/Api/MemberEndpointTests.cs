@@ -1,5 +1,5 @@
 using Microsoft.AspNetCore.Http;
-using XCron.Daemon.Api;
+using XCron.Daemon.Http;
 using XCron.Daemon.Tasks;
 
 namespace XCron.Daemon.Tests.Api;

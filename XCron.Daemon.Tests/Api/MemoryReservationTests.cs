@@ -1,5 +1,5 @@
 using System.Text;
-using XCron.Daemon.Tasks;
+using XCron.Daemon.Tasks.Machine;
 
 namespace XCron.Daemon.Tests.Api;
 

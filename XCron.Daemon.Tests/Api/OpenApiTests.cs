@@ -3,6 +3,7 @@ using System.Text.Json;
 using Google.Protobuf;
 using XCron.Daemon.Callbacks;
 using XCron.Daemon.Tasks;
+using XCron.Daemon.Tasks.Store;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Tests.Api;
@@ -240,7 +241,7 @@ internal sealed class OpenApiTests
 
         Assert.That(CommonCodes.Concat(Contract.SelectMany(call => call.Codes)).Distinct(), Is.EquivalentTo(table));
         Assert.That(
-            typeof(Daemon.Api.ApiCode).GetFields().Select(field => (int)field.GetRawConstantValue()!),
+            typeof(Daemon.Contract.ApiCode).GetFields().Select(field => (int)field.GetRawConstantValue()!),
             Is.EquivalentTo(table));
     }
 

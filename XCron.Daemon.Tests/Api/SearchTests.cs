@@ -1,5 +1,5 @@
 using System.Text.Json;
-using XCron.Daemon.Api.Endpoints;
+using XCron.Daemon.Operations.Tasks;
 using XCron.Daemon.Tasks;
 
 namespace XCron.Daemon.Tests.Api;

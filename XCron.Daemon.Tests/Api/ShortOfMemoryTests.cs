@@ -1,4 +1,5 @@
-using XCron.Daemon.Api;
+using XCron.Daemon.Contract;
+using XCron.Daemon.Input;
 
 namespace XCron.Daemon.Tests.Api;
 

@@ -1,5 +1,8 @@
-using XCron.Daemon.Api;
+using XCron.Daemon.Contract;
 using XCron.Daemon.Tasks;
+using XCron.Daemon.Tasks.Commands;
+using XCron.Daemon.Tasks.Machine;
+using XCron.Daemon.Tasks.Store;
 using XCron.Daemon.Tests.Tasks;
 using XCron.Proto.Tasks;
 using XCron.Raft;

@@ -1,5 +1,6 @@
 using System.Text.Json;
 using XCron.Daemon.Tasks;
+using XCron.Daemon.Tasks.Machine;
 using XCron.Daemon.Tests.Api;
 
 namespace XCron.Daemon.Tests.Calendars;

@@ -4,6 +4,7 @@ using Google.Protobuf;
 using Microsoft.Extensions.Logging.Abstractions;
 using XCron.Daemon.Callbacks;
 using XCron.Daemon.Tasks;
+using XCron.Daemon.Tasks.Store;
 using XCron.Daemon.Tests.Firing;
 using XCron.Proto.Tasks;
 
@@ -38,7 +39,7 @@ internal sealed class CallbackSenderTests
     [Test]
     public void A_token_that_the_target_quotes_is_masked()
     {
-        var definition = Definitions.OneShot(_target.Url);
+        var definition = Sample.OneShot(_target.Url);
         definition.Headers.Add(new Header { Name = "Authorization", Value = "Bearer sk_live_123" });
         definition.Headers.Add(new Header { Name = "Content-Type", Value = "text/plain" });
 
@@ -53,7 +54,7 @@ internal sealed class CallbackSenderTests
     [TestCase("it is not ab/cdefg+h", "it is not ***")]
     public void A_token_is_also_masked_if_it_is_escaped_or_cut(string response, string shown)
     {
-        var definition = Definitions.OneShot(_target.Url);
+        var definition = Sample.OneShot(_target.Url);
         definition.Headers.Add(new Header { Name = "Authorization", Value = "Bearer ab/cdefg+hij" });
 
         Assert.That(FailureText.WithoutSecrets(response, definition), Is.EqualTo(shown));
@@ -70,7 +71,7 @@ internal sealed class CallbackSenderTests
         var asked = 0;
         using var sender = Sender(new SenderOptions());
         var answer = await sender.SendAsync(
-            Record(), Definitions.OneShot(_target.Url), TraceParent, () => ++asked < 1, token);
+            Record(), Sample.OneShot(_target.Url), TraceParent, () => ++asked < 1, token);
         sender.Dispose();
         await accepted;
 
@@ -81,7 +82,7 @@ internal sealed class CallbackSenderTests
     public async Task The_request_is_what_the_contract_says_byte_for_byte(CancellationToken token)
     {
         const string Body = "{ \"b\": 1.50, \"a\":\"\\u00e9\" }";
-        var definition = Definitions.OneShot(_target.Url);
+        var definition = Sample.OneShot(_target.Url);
         definition.Name = "settle/night";
         definition.Body = ByteString.CopyFromUtf8(Body);
         definition.Headers.Add(new Header { Name = "Authorization", Value = "Bearer x" });
@@ -135,7 +136,7 @@ internal sealed class CallbackSenderTests
         var answer = $"HTTP/1.1 503 Busy\r\nContent-Length: {body.Length}\r\n\r\n{Encoding.Latin1.GetString(body)}";
 
         var serving = _target.ServeAsync(2, answer, token);
-        var failed = await SendAsync(Definitions.OneShot(_target.Url), token);
+        var failed = await SendAsync(Sample.OneShot(_target.Url), token);
         await serving;
 
         Assert.That(failed.Text, Is.EqualTo(kept));
@@ -171,7 +172,7 @@ internal sealed class CallbackSenderTests
     [Test]
     public async Task A_location_shows_no_secret_of_the_request_and_is_cut(CancellationToken token)
     {
-        var definition = Definitions.OneShot($"{_target.Url}&token=in-the-query");
+        var definition = Sample.OneShot($"{_target.Url}&token=in-the-query");
         definition.Headers.Add(new Header { Name = "Authorization", Value = "Bearer in-a-header" });
         var location = $"https://a.test/\e?token=in-the-query&b=in-a-header&{new string('c', 300)}";
 
@@ -188,10 +189,10 @@ internal sealed class CallbackSenderTests
         const string Said = "HTTP/1.1 200 OK\r\nContent-Length: 5\r\nConnection: close\r\n\r\ndone!";
 
         var serving = _target.ServeAsync(2, Said, token);
-        var attempt = await SendAsync(Definitions.OneShot(_target.Url), token);
+        var attempt = await SendAsync(Sample.OneShot(_target.Url), token);
         await serving;
         serving = _target.ServeAsync(2, Said, token);
-        var test = await _sender.SendTestAsync(Record(), Definitions.OneShot(_target.Url), TraceParent, token);
+        var test = await _sender.SendTestAsync(Record(), Sample.OneShot(_target.Url), TraceParent, token);
         await serving;
 
         Assert.That((attempt.Text, test.Text), Is.EqualTo(("", "done!")));
@@ -201,7 +202,7 @@ internal sealed class CallbackSenderTests
     public async Task Without_a_body_an_empty_object_is_sent_and_without_a_name_no_name(CancellationToken token)
     {
         var serving = _target.ServeAsync(2, Ok, token);
-        await SendAsync(Definitions.OneShot(_target.Url), token);
+        await SendAsync(Sample.OneShot(_target.Url), token);
 
         var request = await serving;
         using (Assert.EnterMultipleScope())
@@ -214,7 +215,7 @@ internal sealed class CallbackSenderTests
     [Test]
     public async Task The_users_headers_take_the_place_of_ours(CancellationToken token)
     {
-        var definition = Definitions.OneShot(_target.Url);
+        var definition = Sample.OneShot(_target.Url);
         definition.Headers.Add(new Header { Name = "content-type", Value = "application/cloudevents+json" });
         definition.Headers.Add(new Header { Name = "user-agent", Value = "mine" });
 
@@ -239,7 +240,7 @@ internal sealed class CallbackSenderTests
         using var sender = Sender(new SenderOptions { SigningSecrets = secrets });
 
         var serving = _target.ServeAsync(2, Ok, token);
-        await sender.SendAsync(Record(), Definitions.OneShot(_target.Url), TraceParent, static () => true, token);
+        await sender.SendAsync(Record(), Sample.OneShot(_target.Url), TraceParent, static () => true, token);
 
         var signed = Encoding.UTF8.GetBytes("289057701458138645-3.1581823755.{}");
         var expected = texts.Select(text => Convert.ToBase64String(
@@ -252,7 +253,7 @@ internal sealed class CallbackSenderTests
     public void The_dot_that_ends_a_name_is_for_the_resolver_alone()
     {
         using var request = CallbackRequest.Build(
-            Record(), Definitions.OneShot("http://api.example.com.:81/"), 0, new SenderOptions(), TraceParent);
+            Record(), Sample.OneShot("http://api.example.com.:81/"), 0, new SenderOptions(), TraceParent);
 
         Assert.That(request.RequestUri!.IdnHost, Is.EqualTo("api.example.com."));
         Assert.That(request.Headers.Host, Is.EqualTo("api.example.com:81"));
@@ -281,7 +282,7 @@ internal sealed class CallbackSenderTests
             },
             token);
         using var stopping = CancellationTokenSource.CreateLinkedTokenSource(token);
-        var definition = Definitions.OneShot(_target.Url);
+        var definition = Sample.OneShot(_target.Url);
 
         var first = await sender.SendTestAsync(Record(), definition, TraceParent, token);
         var second = sender.SendTestAsync(Record(), definition, TraceParent, stopping.Token);
@@ -304,7 +305,7 @@ internal sealed class CallbackSenderTests
         var url = $"http://127.0.0.1:{_target.Port}{written}";
 
         var callback = _target.ServeAsync(2, "HTTP/1.0 200 OK\r\n\r\n", token);
-        await SendAsync(Definitions.OneShot(url), token);
+        await SendAsync(Sample.OneShot(url), token);
         var alert = _target.ServeAsync(2, Ok, token);
         await _sender.SendAsync(new Notice(new Uri(url), "{}"u8.ToArray(), "id"), token);
 
@@ -318,7 +319,7 @@ internal sealed class CallbackSenderTests
     [Test]
     public async Task A_get_has_no_body(CancellationToken token)
     {
-        var definition = Definitions.OneShot(_target.Url);
+        var definition = Sample.OneShot(_target.Url);
         definition.Method = "GET";
 
         var serving = _target.ServeAsync(0, Ok, token);
@@ -389,7 +390,7 @@ internal sealed class CallbackSenderTests
     [Test]
     public async Task A_silent_target_times_out(CancellationToken token)
     {
-        var definition = Definitions.OneShot(_target.Url);
+        var definition = Sample.OneShot(_target.Url);
         definition.TimeoutMs = 1500;
         var release = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         var serving = _target.ServeAsync(
@@ -431,7 +432,7 @@ internal sealed class CallbackSenderTests
         var url = _target.Url;
         _target.Dispose();
 
-        var answer = await SendAsync(Definitions.OneShot(url), token);
+        var answer = await SendAsync(Sample.OneShot(url), token);
 
         Assert.That(answer.Error, Is.EqualTo("connection refused"));
     }
@@ -440,7 +441,7 @@ internal sealed class CallbackSenderTests
     [TestCase("http://[::ffff:a9fe:a9fe]/", "address ::ffff:169.254.169.254 is not allowed")]
     public async Task A_forbidden_address_is_not_connected_to(string url, string error, CancellationToken token)
     {
-        var answer = await SendAsync(Definitions.OneShot(url), token);
+        var answer = await SendAsync(Sample.OneShot(url), token);
 
         Assert.That(answer.Error, Is.EqualTo(error));
     }
@@ -454,7 +455,7 @@ internal sealed class CallbackSenderTests
         });
 
         var answer = await sender.SendAsync(
-            Record(), Definitions.OneShot($"http://localhost:{_target.Port}/"), TraceParent, static () => true, token);
+            Record(), Sample.OneShot($"http://localhost:{_target.Port}/"), TraceParent, static () => true, token);
 
         Assert.That(answer.Error, Does.Match("^address (127.0.0.1|::1) is not allowed$"));
     }
@@ -462,7 +463,7 @@ internal sealed class CallbackSenderTests
     [Test]
     public async Task A_url_that_is_none_is_a_failure_and_no_defect(CancellationToken token)
     {
-        var answer = await SendAsync(Definitions.OneShot("ftp://target.test/"), token);
+        var answer = await SendAsync(Sample.OneShot("ftp://target.test/"), token);
 
         Assert.That(answer.Error, Is.Not.Empty);
     }
@@ -481,7 +482,7 @@ internal sealed class CallbackSenderTests
             },
             token);
 
-        var answer = await SendAsync(Definitions.OneShot(_target.Url), stop.Token);
+        var answer = await SendAsync(Sample.OneShot(_target.Url), stop.Token);
 
         release.SetResult();
         await serving;
@@ -491,7 +492,7 @@ internal sealed class CallbackSenderTests
     private async Task<CallbackAnswer> AnswerAsync(string response, CancellationToken token)
     {
         var serving = _target.ServeAsync(2, response, token);
-        var answer = await SendAsync(Definitions.OneShot(_target.Url), token);
+        var answer = await SendAsync(Sample.OneShot(_target.Url), token);
         await serving;
         return answer;
     }

@@ -6,6 +6,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 using XCron.Daemon.Callbacks;
 using XCron.Daemon.Tasks;
 using XCron.Daemon.Tasks.Runs;
+using XCron.Daemon.Tasks.Store;
 using XCron.Daemon.Tests.Firing;
 using XCron.Proto.Tasks;
 
@@ -180,7 +181,7 @@ internal sealed class ExpectedResponseTests
         using var sender = new CallbackSender(
             CallbackSender.CreateHandler(options, _clock, NullLogger.Instance), options, _clock, NullLogger.Instance);
         using var target = new RawTarget();
-        var definition = Definitions.OneShot(target.Url);
+        var definition = Sample.OneShot(target.Url);
         definition.Expect = ByteString.CopyFromUtf8(expect);
         definition.Headers.Add(new Header { Name = "X-Key", Value = "token-of-a-header" });
         var record = new TaskRecord

@@ -5,6 +5,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 using XCron.Daemon.Callbacks;
 using XCron.Daemon.Tasks;
 using XCron.Daemon.Tasks.Runs;
+using XCron.Daemon.Tasks.Store;
 using XCron.Daemon.Tests.Firing;
 using XCron.Daemon.Tests.Jobs;
 
@@ -169,7 +170,7 @@ internal sealed class OpenResponseTests
     private static Task<CallbackAnswer> SendAsync(
         CallbackSender sender, string expect, LongJob? job, CancellationToken stopping)
     {
-        var definition = Definitions.OneShot("http://shop.test/");
+        var definition = Sample.OneShot("http://shop.test/");
         (definition.TimeoutMs, definition.Expect) = (TimeoutMs, ByteString.CopyFromUtf8(expect));
         var record = new TaskRecord
         {

@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.CommandLine.Parsing;
 using XCron.Daemon.Cli;
+using XCron.Daemon.Cli.Commands;
 using XCron.Daemon.Configuration;
 using XCron.Daemon.Tests.Configuration;
 

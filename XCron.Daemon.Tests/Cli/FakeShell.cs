@@ -1,6 +1,7 @@
 using System.Text;
 using System.Text.Json;
 using XCron.Daemon.Cli;
+using XCron.Daemon.Cli.Commands;
 using XCron.Daemon.Cli.Output;
 using XCron.Daemon.Tests.EndToEnd;
 

@@ -1,6 +1,6 @@
-using XCron.Daemon.Api.Responses;
 using XCron.Daemon.Cli.Commands;
 using XCron.Daemon.Cli.Output;
+using XCron.Daemon.Contract;
 
 namespace XCron.Daemon.Tests.Cli;
 

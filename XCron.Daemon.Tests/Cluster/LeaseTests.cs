@@ -1,5 +1,6 @@
 using XCron.Daemon.Cluster;
 using XCron.Daemon.Tasks;
+using XCron.Daemon.Tasks.Commands;
 using XCron.Daemon.Tests.Firing;
 using XCron.Proto.Tasks;
 
@@ -333,7 +334,7 @@ internal sealed class LeaseTests
     {
         for (var number = 1; ; number++)
         {
-            var definition = Definitions.OneShot();
+            var definition = Sample.OneShot();
             definition.Queue = $"queue-{number}";
             world.Log.Apply(TaskCommands.EncodeQueue(new SetQueue { Name = definition.Queue }));
             var id = world.Log.Create(number, 1000, definition);

@@ -1,6 +1,8 @@
 using Google.Protobuf;
 using XCron.Daemon.Cluster;
 using XCron.Daemon.Tasks;
+using XCron.Daemon.Tasks.Commands;
+using XCron.Daemon.Tasks.Machine;
 using XCron.Daemon.Tests.Firing;
 using XCron.Daemon.Tests.Tasks;
 using XCron.Proto.Cluster;

@@ -1,5 +1,7 @@
 using XCron.Daemon.Cluster;
 using XCron.Daemon.Tasks;
+using XCron.Daemon.Tasks.Commands;
+using XCron.Daemon.Tasks.Machine;
 using XCron.Daemon.Tests.Api;
 using XCron.Proto.Cluster;
 using XCron.Raft;

@@ -1,5 +1,6 @@
-using XCron.Daemon.Api;
 using XCron.Daemon.Configuration;
+using XCron.Daemon.Contract;
+using XCron.Daemon.Http;
 
 namespace XCron.Daemon.Tests.Configuration;
 

@@ -1,5 +1,5 @@
 using XCron.Daemon.Diagnostics;
-using XCron.Daemon.Tasks;
+using XCron.Daemon.Tasks.Tables;
 using XCron.Daemon.Tests.Firing;
 
 namespace XCron.Daemon.Tests.Diagnostics;

@@ -2,6 +2,8 @@ using System.Globalization;
 using System.Net;
 using Google.Protobuf;
 using XCron.Daemon.Tasks;
+using XCron.Daemon.Tasks.Commands;
+using XCron.Daemon.Tasks.Encodings;
 using XCron.Daemon.Tasks.Runs;
 using XCron.Proto.Tasks;
 using XCron.Raft;
@@ -43,11 +45,11 @@ internal sealed class FiringCircle
         _sides = [new Side(this, 1), new Side(this, 2)];
         _log.Share(_sides.Select(static side => side.Node.Self));
         for (var i = 1; i <= OneShots; i++)
-            _oneShots.Add(_log.Create(i * 7919, StartMs + _random.Next(120_000), Definitions.OneShot(), StartMs));
+            _oneShots.Add(_log.Create(i * 7919, StartMs + _random.Next(120_000), Sample.OneShot(), StartMs));
         for (var i = 1; i <= Periodics; i++)
         {
             var misfire = i % 2 == 0 ? Misfire.FireAll : Misfire.FireOnce;
-            var definition = Definitions.Periodic("@every 5s", misfire);
+            var definition = Sample.Periodic("@every 5s", misfire);
             definition.Overlap = (Overlap)(i % 3);
             definition.JitterMs = i % 4 == 0 ? 3000 : 0;
             _periodics.Add(_log.Create(1_000_003 * i, StartMs + GridMs, definition, StartMs));

@@ -2,7 +2,9 @@ using System.Net;
 using Google.Protobuf;
 using XCron.Daemon.Firing;
 using XCron.Daemon.Tasks;
+using XCron.Daemon.Tasks.Commands;
 using XCron.Daemon.Tasks.Runs;
+using XCron.Daemon.Tasks.Store;
 using XCron.Proto.Tasks;
 using XCron.Raft;
 
@@ -46,7 +48,7 @@ internal sealed class FiringSemanticsTests : IDisposable
     [Test]
     public async Task What_was_claimed_in_time_and_waited_too_long_for_a_place_is_skipped()
     {
-        var definition = Definitions.OneShot();
+        var definition = Sample.OneShot();
         definition.DeadlineMs = 5 * Second;
         var id = _log.Create(7, Start, definition);
         await _node.FollowAndClaimAsync();
@@ -64,7 +66,7 @@ internal sealed class FiringSemanticsTests : IDisposable
     [TestCase(2)]
     public async Task A_run_of_max_runs_that_waited_too_long_for_a_place_is_made_up_for(int maxRuns)
     {
-        var definition = Definitions.Periodic("@every 1m");
+        var definition = Sample.Periodic("@every 1m");
         definition.DeadlineMs = 5 * Second;
         definition.MaxRuns = maxRuns;
         var id = _log.Create(7, Start, definition);
@@ -93,7 +95,7 @@ internal sealed class FiringSemanticsTests : IDisposable
     [Test]
     public async Task A_run_that_began_in_time_is_retried_past_its_deadline()
     {
-        var definition = Definitions.OneShot();
+        var definition = Sample.OneShot();
         definition.DeadlineMs = Second / 10;
         _log.Create(7, Start, definition);
         _answer = HttpStatusCode.InternalServerError;
@@ -108,7 +110,7 @@ internal sealed class FiringSemanticsTests : IDisposable
     [Test]
     public async Task A_clock_set_back_while_the_log_is_told_of_a_run_sent_at_most_once_holds_it_back()
     {
-        var definition = Definitions.OneShot();
+        var definition = Sample.OneShot();
         definition.MaxAttempts = 1;
         _log.Create(7, Start, definition);
         await _node.FollowAndClaimAsync();
@@ -131,7 +133,7 @@ internal sealed class FiringSemanticsTests : IDisposable
     [Test]
     public async Task A_run_by_hand_is_sent_only_by_a_session_that_has_the_right_to()
     {
-        var id = _log.Create(7, Start + 60 * Second, Definitions.OneShot());
+        var id = _log.Create(7, Start + 60 * Second, Sample.OneShot());
         _maySend = false;
 
         _log.Apply(TaskCommands.EncodeRun(id, null, Start, Start - 5 * Second));
@@ -153,7 +155,7 @@ internal sealed class FiringSemanticsTests : IDisposable
     public async Task What_a_clock_an_hour_ahead_has_claimed_is_not_sent_by_a_right_one_before_it_is_due()
     {
         const long DueMs = Start + 3600 * Second;
-        _log.Create(7, DueMs, Definitions.OneShot());
+        _log.Create(7, DueMs, Sample.OneShot());
         _log.AssignAll(Gone);
         _log.Apply(TaskCommands.EncodeClaims(Gone, DueMs + 1, [new ClaimRun
         {
@@ -179,7 +181,7 @@ internal sealed class FiringSemanticsTests : IDisposable
     [Test]
     public async Task A_clock_that_is_set_back_after_the_claim_holds_up_the_run()
     {
-        _log.Create(7, Start, Definitions.OneShot());
+        _log.Create(7, Start, Sample.OneShot());
         await _node.FollowAndClaimAsync();
         Assert.That(_log.Tasks.Find(new TaskId(7))!.Run, Is.Not.Null);
 
@@ -195,7 +197,7 @@ internal sealed class FiringSemanticsTests : IDisposable
     [Test]
     public async Task A_retry_waits_for_its_run_to_be_due_where_the_clock_was_set_back_while_it_was_sent()
     {
-        _log.Create(7, Start, Definitions.OneShot());
+        _log.Create(7, Start, Sample.OneShot());
         _answer = HttpStatusCode.InternalServerError;
         _whileSending = () => _clock.Set(Start - 30 * Second);
         await StepAsync();
@@ -375,11 +377,11 @@ internal sealed class FiringSemanticsTests : IDisposable
     [Test]
     public async Task An_update_while_a_run_is_going_on_holds_for_its_next_attempt()
     {
-        var id = _log.Create(7, Start, Definitions.OneShot());
+        var id = _log.Create(7, Start, Sample.OneShot());
         _answer = HttpStatusCode.InternalServerError;
         await StepAsync();
         var record = _log.Tasks.Find(id)!;
-        var other = Definitions.OneShot("http://other.test/");
+        var other = Sample.OneShot("http://other.test/");
         _log.Apply(TaskCommands.EncodeUpdate(new UpdateTask
         {
             TaskId = 7,
@@ -397,7 +399,7 @@ internal sealed class FiringSemanticsTests : IDisposable
 
     private static TaskDefinition Periodic(Overlap overlap)
     {
-        var definition = Definitions.Periodic("@every 5s");
+        var definition = Sample.Periodic("@every 5s");
         definition.Overlap = overlap;
         return definition;
     }

@@ -2,7 +2,10 @@ using System.Collections.Concurrent;
 using System.Net;
 using Microsoft.Extensions.Logging.Abstractions;
 using XCron.Daemon.Firing;
+using XCron.Daemon.Firing.Station;
 using XCron.Daemon.Tasks;
+using XCron.Daemon.Tasks.Store;
+using XCron.Daemon.Tasks.Tables;
 using XCron.Raft;
 
 namespace XCron.Daemon.Tests.Firing;
@@ -31,7 +34,7 @@ internal sealed class FiringStationTests
         log.Observe(watch);
         log.AssignAll(Self);
         for (var id = 1; id <= count; id++)
-            log.Create(id, NowMs, Definitions.OneShot($"http://host{id % 10}.test/"));
+            log.Create(id, NowMs, Sample.OneShot($"http://host{id % 10}.test/"));
 
         station.StartLoops();
         station.StartTiming();
@@ -65,9 +68,9 @@ internal sealed class FiringStationTests
         log.Observe(watch);
         log.AssignAll(Self);
         for (var id = 1; id <= 2000; id++)
-            log.Create(id, NowMs, Definitions.OneShot($"http://stuck{id % 8}.test/"));
+            log.Create(id, NowMs, Sample.OneShot($"http://stuck{id % 8}.test/"));
         for (var id = 3001; id <= 3000 + Alive; id++)
-            log.Create(id, NowMs, Definitions.OneShot("http://alive.test/"));
+            log.Create(id, NowMs, Sample.OneShot("http://alive.test/"));
 
         station.StartLoops();
         station.StartTiming();
@@ -99,9 +102,9 @@ internal sealed class FiringStationTests
         log.Observe(watch);
         log.AssignAll(Self);
         for (var id = 1; id <= Slow; id++)
-            log.Create(id, NowMs, Definitions.OneShot("http://slow.test/"));
+            log.Create(id, NowMs, Sample.OneShot("http://slow.test/"));
         for (var id = Slow + 1; id <= Slow + Alive; id++)
-            log.Create(id, NowMs, Definitions.OneShot("http://alive.test/"));
+            log.Create(id, NowMs, Sample.OneShot("http://alive.test/"));
 
         station.StartLoops();
         station.StartTiming();
@@ -127,7 +130,7 @@ internal sealed class FiringStationTests
         });
         await using var station = Station(log, new CountingMetrics(), target);
         log.AssignAll(Self);
-        var id = log.Create(7, NowMs, Definitions.OneShot());
+        var id = log.Create(7, NowMs, Sample.OneShot());
 
         station.StartLoops();
         station.StartTiming();

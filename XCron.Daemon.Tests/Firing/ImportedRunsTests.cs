@@ -1,7 +1,10 @@
 using System.Net;
 using System.Text;
 using XCron.Daemon.Tasks;
+using XCron.Daemon.Tasks.Commands;
+using XCron.Daemon.Tasks.Machine;
 using XCron.Daemon.Tasks.Runs;
+using XCron.Daemon.Tasks.Store;
 using XCron.Daemon.Tests.Api;
 using XCron.Daemon.Tests.Tasks;
 using XCron.Proto.Tasks;

@@ -1,4 +1,5 @@
-using XCron.Daemon.Tasks;
+using XCron.Daemon.Tasks.Machine;
+using XCron.Daemon.Tasks.Tables;
 using XCron.Raft;
 
 namespace XCron.Daemon.Tests.Firing;

@@ -7,6 +7,7 @@ using System.Text;
 using Microsoft.Extensions.Logging.Abstractions;
 using XCron.Daemon.Callbacks;
 using XCron.Daemon.Tasks;
+using XCron.Daemon.Tasks.Store;
 
 namespace XCron.Daemon.Tests.Firing;
 
@@ -354,7 +355,7 @@ internal sealed class MisbehavingTargetTests
     private Task<CallbackAnswer> SendAsync(
         string url, long timeoutMs, CancellationToken token, string method = "POST")
     {
-        var definition = Definitions.OneShot(url);
+        var definition = Sample.OneShot(url);
         definition.Method = method;
         definition.TimeoutMs = timeoutMs;
         var record = new TaskRecord

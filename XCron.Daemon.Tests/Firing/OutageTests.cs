@@ -1,6 +1,8 @@
 using System.Net;
 using XCron.Daemon.Tasks;
+using XCron.Daemon.Tasks.Commands;
 using XCron.Daemon.Tasks.Runs;
+using XCron.Daemon.Tasks.Store;
 using XCron.Proto.Tasks;
 using XCron.Raft;
 
@@ -45,7 +47,7 @@ internal sealed class OutageTests : IDisposable
     [Test]
     public async Task Fire_all_sends_the_last_thousand_seconds_of_a_day_in_order_and_the_next_ones_in_time()
     {
-        _log.Create(7, Start, Definitions.Periodic("* * * * * *", Misfire.FireAll));
+        _log.Create(7, Start, Sample.Periodic("* * * * * *", Misfire.FireAll));
         _clock.Advance(Day);
 
         while (Record.NextDueMs <= _clock.NowMs)
@@ -64,7 +66,7 @@ internal sealed class OutageTests : IDisposable
     [TestCase(Misfire.FireAll, 1000)]
     public async Task After_a_day_of_minutes_the_misfire_rule_gives_one_none_or_a_thousand(object misfire, int runs)
     {
-        _log.Create(7, Start + (40 * Second), Definitions.Periodic("* * * * *", (Misfire)misfire));
+        _log.Create(7, Start + (40 * Second), Sample.Periodic("* * * * *", (Misfire)misfire));
         _clock.Advance(Day + (50 * Second));
 
         while (Record.NextDueMs <= _clock.NowMs)
@@ -83,7 +85,7 @@ internal sealed class OutageTests : IDisposable
     public async Task A_run_and_one_that_waits_for_it_survive_a_day_without_an_owner(object misfire)
     {
         _log.AssignAll(Gone);
-        _log.Create(7, Start, Definitions.Periodic("@every 60s", (Misfire)misfire));
+        _log.Create(7, Start, Sample.Periodic("@every 60s", (Misfire)misfire));
         ClaimAsGone(ClaimAction.Start, Start);
         _clock.Advance(Minute);
         ClaimAsGone(ClaimAction.Queue, Start + Minute);
@@ -106,7 +108,7 @@ internal sealed class OutageTests : IDisposable
     public async Task What_waited_for_a_run_and_then_for_the_end_of_a_pause_goes_by_the_misfire_rule(
         object misfire, bool isLatestSent)
     {
-        _log.Create(7, Start, Definitions.Periodic("@every 60s", (Misfire)misfire));
+        _log.Create(7, Start, Sample.Periodic("@every 60s", (Misfire)misfire));
         await _node.FollowAndClaimAsync();
         _clock.Advance(Minute);
         await _node.FollowAndClaimAsync();
@@ -127,7 +129,7 @@ internal sealed class OutageTests : IDisposable
     [Test]
     public async Task What_waited_for_a_long_run_is_sent_when_that_ends_however_late_and_under_misfire_skip_too()
     {
-        _log.Create(7, Start, Definitions.Periodic("@every 60s", Misfire.Skip));
+        _log.Create(7, Start, Sample.Periodic("@every 60s", Misfire.Skip));
         await _node.FollowAndClaimAsync();
         _clock.Advance(Minute);
         await _node.FollowAndClaimAsync();
@@ -143,7 +145,7 @@ internal sealed class OutageTests : IDisposable
     [TestCase(Overlap.Allow)]
     public async Task The_retries_of_a_periodic_run_end_when_the_next_one_is_due(object overlap)
     {
-        var definition = Definitions.Periodic("@every 10s");
+        var definition = Sample.Periodic("@every 10s");
         definition.Overlap = (Overlap)overlap;
         definition.MaxAttempts = 100;
         _log.Create(7, Start, definition);
@@ -173,7 +175,7 @@ internal sealed class OutageTests : IDisposable
     [TestCase("Wed, 15 Nov 2023 22:13:20 GMT", 300)]
     public async Task Retry_after_is_waited_for_and_no_longer_than_max_backoff(string retryAfter, int seconds)
     {
-        _log.Create(7, Start, Definitions.OneShot());
+        _log.Create(7, Start, Sample.OneShot());
         _answer = () =>
         {
             var answer = new HttpResponseMessage(HttpStatusCode.ServiceUnavailable);
@@ -194,7 +196,7 @@ internal sealed class OutageTests : IDisposable
     [Test]
     public async Task A_retry_after_beyond_the_next_due_time_ends_the_run()
     {
-        _log.Create(7, Start, Definitions.Periodic("@every 60s"));
+        _log.Create(7, Start, Sample.Periodic("@every 60s"));
         _answer = static () =>
         {
             var answer = new HttpResponseMessage(HttpStatusCode.TooManyRequests);
@@ -212,7 +214,7 @@ internal sealed class OutageTests : IDisposable
     [TestCase(500, true)]
     public async Task A_target_that_wants_no_retry_has_none_and_a_one_shot_has_failed(int status, bool isSaid)
     {
-        _log.Create(7, Start, Definitions.OneShot());
+        _log.Create(7, Start, Sample.OneShot());
         _answer = () =>
         {
             var answer = new HttpResponseMessage((HttpStatusCode)status);
@@ -232,7 +234,7 @@ internal sealed class OutageTests : IDisposable
     [Test]
     public async Task A_task_deleted_between_its_claim_and_its_call_is_not_sent()
     {
-        _log.Create(7, Start, Definitions.OneShot());
+        _log.Create(7, Start, Sample.OneShot());
         await _node.FollowAndClaimAsync();
         _log.Delete(new TaskId(7));
 
@@ -244,7 +246,7 @@ internal sealed class OutageTests : IDisposable
     [Test]
     public async Task Jitter_moves_the_call_and_not_the_time_it_is_for_and_the_end_is_kept()
     {
-        var definition = Definitions.Periodic("@every 60s");
+        var definition = Sample.Periodic("@every 60s");
         (definition.JitterMs, definition.StartAtMs) = (30 * Second, Start);
         definition.EndAtMs = Start + (3 * Minute) + (10 * Second);
         _log.Create(7, Start, definition);

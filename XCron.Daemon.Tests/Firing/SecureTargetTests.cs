@@ -1,6 +1,7 @@
 using Microsoft.Extensions.Logging.Abstractions;
 using XCron.Daemon.Callbacks;
 using XCron.Daemon.Tasks;
+using XCron.Daemon.Tasks.Store;
 using XCron.Daemon.Tests.Tls;
 using XCron.Daemon.Tls;
 
@@ -151,7 +152,7 @@ internal sealed class SecureTargetTests
             Run = TestRuns.Claimed(1, 1_581_823_751_042, 1),
         };
         return sender.SendAsync(
-            record, Definitions.OneShot(url), "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01",
+            record, Sample.OneShot(url), "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01",
             static () => true, token);
     }
 }

@@ -1,6 +1,6 @@
 using Google.Protobuf;
 using Microsoft.Extensions.Logging.Abstractions;
-using XCron.Daemon.Firing;
+using XCron.Daemon.Firing.Station;
 using XCron.Daemon.Schedules;
 using XCron.Daemon.Tests.Api;
 using XCron.Daemon.Tests.Schedules;

@@ -1,5 +1,5 @@
 using System.Text;
-using XCron.Daemon.Api;
+using XCron.Daemon.Http;
 
 namespace XCron.Daemon.Tests.Fuzzing;
 

@@ -1,12 +1,13 @@
 using System.Globalization;
 using System.Text;
 using System.Text.Json;
-using XCron.Daemon.Api;
-using XCron.Daemon.Api.Definitions;
-using XCron.Daemon.Api.Times;
 using XCron.Daemon.Configuration;
-using XCron.Daemon.Tests.Api.Times;
+using XCron.Daemon.Contract;
+using XCron.Daemon.Definitions;
+using XCron.Daemon.Http;
 using XCron.Daemon.Tests.Configuration;
+using XCron.Daemon.Tests.Times;
+using XCron.Daemon.Times;
 
 namespace XCron.Daemon.Tests.Fuzzing;
 

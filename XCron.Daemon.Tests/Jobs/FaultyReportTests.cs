@@ -1,7 +1,7 @@
 using System.Text;
 using System.Text.Json;
-using XCron.Daemon.Api.Endpoints;
-using XCron.Daemon.Tasks.Runs;
+using XCron.Daemon.Operations.Runs;
+using XCron.Daemon.Tasks.Rules;
 
 namespace XCron.Daemon.Tests.Jobs;
 

@@ -1,9 +1,11 @@
 using System.Net;
 using System.Text.Json;
-using XCron.Daemon.Api;
 using XCron.Daemon.Callbacks;
+using XCron.Daemon.Http;
+using XCron.Daemon.Operations.Runs;
 using XCron.Daemon.Overview;
-using XCron.Daemon.Tasks;
+using XCron.Daemon.Tasks.Machine;
+using XCron.Daemon.Tasks.Tables;
 using XCron.Daemon.Tests.Api;
 using XCron.Daemon.Tests.Firing;
 

@@ -1,5 +1,5 @@
 using System.Net;
-using XCron.Daemon.Api;
+using XCron.Daemon.Contract;
 using XCron.Daemon.Tests.Firing;
 using XCron.Proto.Tasks;
 

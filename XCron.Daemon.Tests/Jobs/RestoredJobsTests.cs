@@ -1,5 +1,6 @@
 using System.Net;
-using XCron.Daemon.Tasks;
+using XCron.Daemon.Tasks.Machine;
+using XCron.Daemon.Tasks.Tables;
 
 namespace XCron.Daemon.Tests.Jobs;
 

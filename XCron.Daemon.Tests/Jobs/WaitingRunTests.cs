@@ -1,5 +1,5 @@
 using System.Net;
-using XCron.Daemon.Tasks;
+using XCron.Daemon.Tasks.Rules;
 using XCron.Daemon.Tasks.Store;
 using XCron.Daemon.Tests.Tasks;
 

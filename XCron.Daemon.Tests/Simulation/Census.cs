@@ -1,5 +1,7 @@
 using System.Collections.Immutable;
 using XCron.Daemon.Tasks;
+using XCron.Daemon.Tasks.Machine;
+using XCron.Daemon.Tasks.Store;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Tests.Simulation;

@@ -1,5 +1,5 @@
-using XCron.Daemon.Tasks;
 using XCron.Daemon.Tasks.Runs;
+using XCron.Daemon.Tasks.Store;
 
 namespace XCron.Daemon.Tests.Simulation;
 

@@ -2,7 +2,9 @@ using System.Globalization;
 using System.Net;
 using XCron.Daemon.Firing;
 using XCron.Daemon.Tasks;
+using XCron.Daemon.Tasks.Machine;
 using XCron.Daemon.Tasks.Runs;
+using XCron.Daemon.Tasks.Store;
 using XCron.Daemon.Tests.Firing;
 
 namespace XCron.Daemon.Tests.Simulation;
@@ -45,7 +47,7 @@ internal sealed class DownTargetTests : IDisposable
         {
             var first = (_firing.NowMs / 60_000 * 60_000) + 60_000;
             var url = $"http://other{other % 4}.test/";
-            _firing.Log.Create(100_000 + other, first, Definitions.Periodic("* * * * *", url: url));
+            _firing.Log.Create(100_000 + other, first, Sample.Periodic("* * * * *", url: url));
         }
     }
 
@@ -78,7 +80,7 @@ internal sealed class DownTargetTests : IDisposable
     {
         for (var id = 1; id <= Due; id++)
         {
-            var definition = Definitions.OneShot("http://down.test/");
+            var definition = Sample.OneShot("http://down.test/");
             definition.MinBackoffMs = MinBackoffMs;
             definition.MaxBackoffMs = MaxBackoffMs;
             definition.MaxAttempts = id <= Patient ? 100 : id <= Patient + Brief ? 2 : 100;

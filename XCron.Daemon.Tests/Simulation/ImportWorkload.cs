@@ -1,5 +1,5 @@
 using System.Globalization;
-using XCron.Daemon.Api;
+using XCron.Daemon.Contract;
 using XCron.Daemon.Tasks;
 
 namespace XCron.Daemon.Tests.Simulation;

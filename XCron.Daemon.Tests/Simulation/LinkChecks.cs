@@ -1,4 +1,4 @@
-using XCron.Daemon.Api;
+using XCron.Daemon.Contract;
 using XCron.Daemon.Tasks;
 
 namespace XCron.Daemon.Tests.Simulation;

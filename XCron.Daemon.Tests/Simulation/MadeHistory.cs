@@ -1,6 +1,8 @@
 using System.Globalization;
 using Google.Protobuf;
 using XCron.Daemon.Tasks;
+using XCron.Daemon.Tasks.Commands;
+using XCron.Daemon.Tasks.Machine;
 using XCron.Daemon.Tests.Tasks;
 using XCron.Proto.Tasks;
 using XCron.Raft;

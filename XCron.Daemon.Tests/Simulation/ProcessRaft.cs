@@ -1,6 +1,6 @@
 using XCron.Daemon.Cluster;
 using XCron.Daemon.Hosting;
-using XCron.Daemon.Tasks;
+using XCron.Daemon.Tasks.Encodings;
 using XCron.Raft;
 using XCron.Raft.Core;
 using XCron.Raft.Runtime;

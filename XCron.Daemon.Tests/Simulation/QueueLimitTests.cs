@@ -3,6 +3,7 @@ using Google.Protobuf;
 using XCron.Daemon.Callbacks;
 using XCron.Daemon.Firing;
 using XCron.Daemon.Tasks;
+using XCron.Daemon.Tasks.Commands;
 using XCron.Daemon.Tasks.Runs;
 using XCron.Daemon.Tests.Firing;
 using XCron.Proto.Tasks;
@@ -109,7 +110,7 @@ internal sealed class QueueLimitTests : IDisposable
         CreateMany(1000, 50, Other, "");
         foreach (var misfire in (Misfire[])[Misfire.FireOnce, Misfire.Skip, Misfire.FireAll])
         {
-            var each = Definitions.Periodic("* * * * *", misfire, $"http://{misfire}.test/");
+            var each = Sample.Periodic("* * * * *", misfire, $"http://{misfire}.test/");
             each.Queue = "pay";
             _firing.Log.Create(2001 + (long)misfire, ((_firing.NowMs / 60_000) + 1) * 60_000, each);
         }
@@ -188,7 +189,7 @@ internal sealed class QueueLimitTests : IDisposable
     {
         _answerMs = static () => 15_000;
         Set(new SetQueue { Name = "pay", MaxConcurrent = 1 });
-        var task = Definitions.Periodic("@every 10s", Misfire.FireOnce, Queued);
+        var task = Sample.Periodic("@every 10s", Misfire.FireOnce, Queued);
         (task.Queue, task.Overlap, task.TimeoutMs) = ("pay", Overlap.Skip, 30_000);
         _firing.Log.Create(1, _dueMs, task);
 
@@ -307,7 +308,7 @@ internal sealed class QueueLimitTests : IDisposable
         {
             TaskId = 2,
             Revision = _firing.Log.Tasks.Find(new TaskId(2))!.Revision,
-            Definition = Definitions.OneShot(Queued).ToByteString(),
+            Definition = Sample.OneShot(Queued).ToByteString(),
         }));
         _firing.GoOn(TimeSpan.FromSeconds(5));
 
@@ -342,7 +343,7 @@ internal sealed class QueueLimitTests : IDisposable
     private void Create(
         long id, long dueMs, string url, string queue, bool failsFirst = false, int deadlineMs = 0)
     {
-        var definition = Definitions.OneShot(url);
+        var definition = Sample.OneShot(url);
         definition.DeadlineMs = deadlineMs;
         definition.Queue = queue;
         definition.Name = failsFirst ? $"fails-first-{id}" : "";

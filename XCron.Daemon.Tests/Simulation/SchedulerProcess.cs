@@ -1,13 +1,14 @@
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
-using XCron.Daemon.Api;
 using XCron.Daemon.Callbacks;
 using XCron.Daemon.Cluster;
 using XCron.Daemon.Configuration;
 using XCron.Daemon.Diagnostics;
 using XCron.Daemon.Firing.Claiming;
 using XCron.Daemon.Hosting;
+using XCron.Daemon.Http;
 using XCron.Daemon.Tasks;
+using XCron.Daemon.Tasks.Machine;
 using XCron.Daemon.Tests.Firing;
 using XCron.Daemon.Tls;
 using XCron.Raft;

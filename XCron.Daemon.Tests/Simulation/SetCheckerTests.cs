@@ -1,7 +1,8 @@
 using System.Text.Json;
 using Google.Protobuf;
-using XCron.Daemon.Api;
+using XCron.Daemon.Contract;
 using XCron.Daemon.Tasks;
+using XCron.Daemon.Tasks.Store;
 using XCron.Proto.Tasks;
 using XCron.Raft.Tests.Simulation;
 

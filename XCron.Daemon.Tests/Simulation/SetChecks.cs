@@ -1,6 +1,6 @@
 using System.Text.Json;
-using XCron.Daemon.Api;
-using XCron.Daemon.Tasks;
+using XCron.Daemon.Contract;
+using XCron.Daemon.Tasks.Encodings;
 
 namespace XCron.Daemon.Tests.Simulation;
 

@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Text;
 using System.Text.Json;
-using XCron.Daemon.Api;
+using XCron.Daemon.Contract;
 using XCron.Daemon.Tasks;
 using XCron.Daemon.Tests.Api;
 

@@ -1,4 +1,4 @@
-using XCron.Daemon.Api;
+using XCron.Daemon.Contract;
 
 namespace XCron.Daemon.Tests.Simulation;
 

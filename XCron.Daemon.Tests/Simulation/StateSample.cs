@@ -1,4 +1,6 @@
 using XCron.Daemon.Tasks;
+using XCron.Daemon.Tasks.Machine;
+using XCron.Daemon.Tasks.Rules;
 using XCron.Daemon.Tasks.Store;
 using XCron.Daemon.Tests.Tasks;
 using XCron.Daemon.Tests.Upgrades;

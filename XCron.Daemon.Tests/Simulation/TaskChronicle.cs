@@ -1,5 +1,7 @@
 using XCron.Daemon.Tasks;
+using XCron.Daemon.Tasks.Encodings;
 using XCron.Daemon.Tasks.Runs;
+using XCron.Daemon.Tasks.Store;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Tests.Simulation;

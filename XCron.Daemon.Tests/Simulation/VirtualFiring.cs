@@ -1,5 +1,6 @@
 using Microsoft.Extensions.Logging.Abstractions;
 using XCron.Daemon.Firing;
+using XCron.Daemon.Firing.Station;
 using XCron.Daemon.Tasks;
 using XCron.Daemon.Tests.Firing;
 using XCron.Raft;

@@ -1,5 +1,8 @@
 using Google.Protobuf;
 using XCron.Daemon.Tasks;
+using XCron.Daemon.Tasks.Commands;
+using XCron.Daemon.Tasks.Encodings;
+using XCron.Daemon.Tasks.Machine;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Tests.Tasks;

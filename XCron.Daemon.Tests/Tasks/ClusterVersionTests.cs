@@ -1,6 +1,9 @@
 using Google.Protobuf;
 using Google.Protobuf.Reflection;
 using XCron.Daemon.Tasks;
+using XCron.Daemon.Tasks.Commands;
+using XCron.Daemon.Tasks.Encodings;
+using XCron.Daemon.Tasks.Machine;
 using XCron.Daemon.Tests.Api;
 using XCron.Daemon.Tests.Upgrades;
 using XCron.Proto.Tasks;

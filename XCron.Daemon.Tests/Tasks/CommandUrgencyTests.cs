@@ -1,5 +1,5 @@
 using Google.Protobuf;
-using XCron.Daemon.Tasks;
+using XCron.Daemon.Tasks.Encodings;
 using XCron.Proto.Tasks;
 using XCron.Raft;
 

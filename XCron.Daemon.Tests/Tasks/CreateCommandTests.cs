@@ -1,5 +1,6 @@
 using Google.Protobuf;
 using XCron.Daemon.Tasks;
+using XCron.Daemon.Tasks.Commands;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Tests.Tasks;

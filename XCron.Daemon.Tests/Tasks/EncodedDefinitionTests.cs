@@ -1,6 +1,6 @@
 using System.Text;
 using Google.Protobuf;
-using XCron.Daemon.Tasks;
+using XCron.Daemon.Tasks.Encodings;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Tests.Tasks;

@@ -1,4 +1,6 @@
 using XCron.Daemon.Tasks;
+using XCron.Daemon.Tasks.Commands;
+using XCron.Daemon.Tasks.Machine;
 using XCron.Proto.Tasks;
 using XCron.Raft;
 using static XCron.Daemon.Tests.Tasks.StateFixture;

@@ -3,6 +3,8 @@ using Microsoft.Extensions.Logging.Abstractions;
 using XCron.Daemon.Firing.Claiming;
 using XCron.Daemon.Firing.Sending;
 using XCron.Daemon.Tasks;
+using XCron.Daemon.Tasks.Commands;
+using XCron.Daemon.Tasks.Machine;
 using XCron.Daemon.Tasks.Runs;
 using XCron.Daemon.Tests.Firing;
 using XCron.Proto.Tasks;
@@ -52,7 +54,7 @@ internal sealed class TaskGrowthTests
 
     private static void Create(SchedulerState log, TaskId id, bool isPeriodic)
     {
-        var definition = isPeriodic ? Definitions.Periodic("* * * * *") : Definitions.OneShot();
+        var definition = isPeriodic ? Sample.Periodic("* * * * *") : Sample.OneShot();
         definition.Name = $"payment-{id}";
         Apply(log, StateFixture.PutCommand(id.Value, definition.ToByteArray(), StartMs + 60_000, StartMs));
     }

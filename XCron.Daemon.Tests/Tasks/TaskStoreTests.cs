@@ -1,6 +1,7 @@
 using System.Text;
 using Google.Protobuf;
 using XCron.Daemon.Tasks;
+using XCron.Daemon.Tasks.Encodings;
 using XCron.Daemon.Tasks.Store;
 using XCron.Proto.Tasks;
 

@@ -1,4 +1,4 @@
-using XCron.Daemon.Tasks;
+using XCron.Daemon.Tasks.Encodings;
 
 namespace XCron.Daemon.Tests.Tasks;
 

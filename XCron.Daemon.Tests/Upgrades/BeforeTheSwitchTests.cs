@@ -1,6 +1,7 @@
 using System.Text.Json.Nodes;
 using Google.Protobuf;
 using XCron.Daemon.Tasks;
+using XCron.Daemon.Tasks.Commands;
 using XCron.Daemon.Tests.Api;
 using XCron.Daemon.Tests.Api.Backups;
 using XCron.Proto.Tasks;

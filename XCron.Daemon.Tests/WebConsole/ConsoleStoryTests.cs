@@ -1,6 +1,6 @@
 using System.Net;
 using Microsoft.Playwright;
-using XCron.Daemon.Api;
+using XCron.Daemon.Http;
 using XCron.Daemon.Tests.EndToEnd;
 using static Microsoft.Playwright.Assertions;
 

@@ -2,6 +2,8 @@ using System.Diagnostics;
 using System.Globalization;
 using XCron.Daemon.Schedules;
 using XCron.Daemon.Tasks;
+using XCron.Daemon.Tasks.Encodings;
+using XCron.Daemon.Tasks.Tables;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Alerts;

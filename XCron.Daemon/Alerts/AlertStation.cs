@@ -1,5 +1,6 @@
 using XCron.Daemon.Callbacks;
 using XCron.Daemon.Tasks;
+using XCron.Daemon.Tasks.Tables;
 
 namespace XCron.Daemon.Alerts;
 

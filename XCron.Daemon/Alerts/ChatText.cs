@@ -1,6 +1,6 @@
 using System.Text;
 using System.Text.RegularExpressions;
-using XCron.Daemon.Diagnostics;
+using XCron.Daemon.Text;
 
 namespace XCron.Daemon.Alerts;
 

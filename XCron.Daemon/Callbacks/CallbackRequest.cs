@@ -1,7 +1,8 @@
 using System.Globalization;
 using System.Net;
-using XCron.Daemon.Tasks;
+using XCron.Daemon.Tasks.Encodings;
 using XCron.Daemon.Tasks.Runs;
+using XCron.Daemon.Tasks.Store;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Callbacks;

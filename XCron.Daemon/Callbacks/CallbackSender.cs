@@ -1,6 +1,6 @@
 using System.Net;
 using XCron.Daemon.Diagnostics;
-using XCron.Daemon.Tasks;
+using XCron.Daemon.Tasks.Store;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Callbacks;

@@ -1,7 +1,7 @@
 using System.Text;
 using System.Text.Json;
-using XCron.Daemon.Diagnostics;
-using XCron.Daemon.Tasks.Runs;
+using XCron.Daemon.Tasks.Rules;
+using XCron.Daemon.Text;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Callbacks;

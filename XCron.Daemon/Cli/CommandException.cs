@@ -1,5 +1,4 @@
-using XCron.Daemon.Api;
-using XCron.Daemon.Api.Responses;
+using XCron.Daemon.Contract;
 
 namespace XCron.Daemon.Cli;
 

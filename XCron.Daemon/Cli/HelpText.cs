@@ -1,4 +1,5 @@
 using System.CommandLine;
+using XCron.Daemon.Cli.Commands;
 using XCron.Daemon.Cli.Output;
 
 namespace XCron.Daemon.Cli;

@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.CommandLine.Parsing;
-using XCron.Daemon.Api;
+using XCron.Daemon.Cli.Commands;
+using XCron.Daemon.Text;
 
 namespace XCron.Daemon.Cli;
 

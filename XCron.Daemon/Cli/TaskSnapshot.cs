@@ -1,7 +1,7 @@
 using System.Buffers.Binary;
 using System.Security.Cryptography;
 using System.Text;
-using XCron.Daemon.Api.Responses;
+using XCron.Daemon.Contract;
 
 namespace XCron.Daemon.Cli;
 

@@ -1,4 +1,4 @@
-using XCron.Daemon.Tasks;
+using XCron.Daemon.Tasks.Tables;
 using XCron.Daemon.Timing;
 using XCron.Raft;
 

@@ -1,5 +1,5 @@
 using System.Diagnostics;
-using XCron.Daemon.Tasks;
+using XCron.Daemon.Tasks.Tables;
 using XCron.Daemon.Timing;
 using XCron.Proto.Cluster;
 

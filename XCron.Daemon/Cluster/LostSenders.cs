@@ -1,5 +1,6 @@
 using System.Net.Sockets;
 using XCron.Daemon.Tasks;
+using XCron.Daemon.Tasks.Tables;
 using XCron.Raft;
 
 namespace XCron.Daemon.Cluster;

@@ -1,4 +1,6 @@
 using XCron.Daemon.Tasks;
+using XCron.Daemon.Tasks.Commands;
+using XCron.Daemon.Tasks.Tables;
 using XCron.Proto.Cluster;
 using XCron.Raft;
 

@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using XCron.Daemon.Tasks;
+using XCron.Daemon.Tasks.Tables;
 using XCron.Proto.Cluster;
 using XCron.Raft;
 

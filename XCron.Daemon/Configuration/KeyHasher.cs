@@ -1,4 +1,4 @@
-using XCron.Daemon.Api;
+using XCron.Daemon.Http;
 
 namespace XCron.Daemon.Configuration;
 

@@ -2,8 +2,8 @@ using System.Globalization;
 using System.Net;
 using System.Numerics;
 using XCron.Daemon.Alerts;
-using XCron.Daemon.Api;
 using XCron.Daemon.Callbacks;
+using XCron.Daemon.Http;
 using XCron.Daemon.Schedules;
 using XCron.Daemon.WebConsole;
 

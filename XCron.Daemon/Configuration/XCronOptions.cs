@@ -1,7 +1,7 @@
 using System.Net;
 using XCron.Daemon.Alerts;
-using XCron.Daemon.Api;
 using XCron.Daemon.Callbacks;
+using XCron.Daemon.Http;
 using XCron.Daemon.Schedules;
 using XCron.Daemon.Tls;
 

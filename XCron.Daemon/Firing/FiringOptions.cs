@@ -1,5 +1,4 @@
 using XCron.Daemon.Callbacks;
-using XCron.Daemon.Firing.Claiming;
 
 namespace XCron.Daemon.Firing;
 
@@ -9,7 +8,7 @@ internal sealed class FiringOptions
     /// <summary>How late a run can start before it counts as missed. Must be much longer than an election.</summary>
     public TimeSpan MisfireThreshold { get; init; } = TimeSpan.FromSeconds(60);
 
-    /// <summary>For how long after its start a process doubts a long outage: <see cref="OutageDoubt"/>.</summary>
+    /// <summary>For how long after its start a process doubts a long outage: <c>OutageDoubt</c>.</summary>
     public TimeSpan ClockPatience { get; init; }
 
     /// <summary>How long a finished task can be queried.</summary>

@@ -5,7 +5,9 @@ using System.Runtime.CompilerServices;
 using XCron.Daemon.Callbacks;
 using XCron.Daemon.Diagnostics;
 using XCron.Daemon.Tasks;
+using XCron.Daemon.Tasks.Encodings;
 using XCron.Daemon.Tasks.Runs;
+using XCron.Daemon.Tasks.Store;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Firing;

@@ -1,5 +1,7 @@
 using XCron.Daemon.Schedules;
-using XCron.Daemon.Tasks;
+using XCron.Daemon.Tasks.Encodings;
+using XCron.Daemon.Tasks.Rules;
+using XCron.Daemon.Tasks.Store;
 
 namespace XCron.Daemon.Firing;
 

@@ -2,6 +2,8 @@ using System.Collections.Concurrent;
 using System.Text;
 using XCron.Daemon.Schedules;
 using XCron.Daemon.Tasks;
+using XCron.Daemon.Tasks.Encodings;
+using XCron.Daemon.Tasks.Tables;
 
 namespace XCron.Daemon.Firing;
 

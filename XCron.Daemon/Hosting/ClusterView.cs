@@ -1,9 +1,9 @@
 using XCron.Daemon.Alerts;
-using XCron.Daemon.Api.Endpoints;
 using XCron.Daemon.Cluster;
 using XCron.Daemon.Diagnostics;
-using XCron.Daemon.Firing;
-using XCron.Daemon.Tasks;
+using XCron.Daemon.Firing.Station;
+using XCron.Daemon.Operations;
+using XCron.Daemon.Tasks.Tables;
 using XCron.Proto.Cluster;
 using XCron.Raft;
 using MachineFigures = XCron.Daemon.Diagnostics.MachineFigures;

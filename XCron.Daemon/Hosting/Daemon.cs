@@ -2,10 +2,10 @@ using System.Diagnostics;
 using System.Net;
 using System.Runtime.InteropServices;
 using XCron.Daemon.Cluster;
+using XCron.Daemon.Compatibility.Version01;
 using XCron.Daemon.Configuration;
 using XCron.Daemon.Diagnostics;
 using XCron.Daemon.Tls;
-using XCron.Daemon.Version01;
 using XCron.Raft;
 
 namespace XCron.Daemon.Hosting;

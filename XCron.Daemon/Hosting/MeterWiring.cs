@@ -3,7 +3,8 @@ using XCron.Daemon.Cluster;
 using XCron.Daemon.Configuration;
 using XCron.Daemon.Diagnostics;
 using XCron.Daemon.Firing;
-using XCron.Daemon.Tasks;
+using XCron.Daemon.Firing.Station;
+using XCron.Daemon.Tasks.Tables;
 using XCron.Raft;
 
 namespace XCron.Daemon.Hosting;

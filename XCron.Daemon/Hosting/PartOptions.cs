@@ -1,8 +1,8 @@
-using XCron.Daemon.Api;
 using XCron.Daemon.Callbacks;
 using XCron.Daemon.Cluster;
 using XCron.Daemon.Configuration;
 using XCron.Daemon.Firing;
+using XCron.Daemon.Http;
 using XCron.Daemon.Timing;
 using XCron.Raft;
 

@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
 using XCron.Daemon.Cluster;
-using XCron.Daemon.Tasks;
+using XCron.Daemon.Tasks.Encodings;
 using XCron.Raft;
 
 namespace XCron.Daemon.Hosting;

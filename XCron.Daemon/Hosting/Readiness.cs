@@ -1,8 +1,9 @@
 using XCron.Daemon.Callbacks;
 using XCron.Daemon.Cluster;
 using XCron.Daemon.Diagnostics;
-using XCron.Daemon.Firing;
+using XCron.Daemon.Firing.Station;
 using XCron.Daemon.Tasks;
+using XCron.Daemon.Tasks.Tables;
 using XCron.Raft;
 
 namespace XCron.Daemon.Hosting;

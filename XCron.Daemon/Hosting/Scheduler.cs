@@ -1,14 +1,17 @@
 using XCron.Daemon.Alerts;
-using XCron.Daemon.Api;
-using XCron.Daemon.Api.Endpoints;
 using XCron.Daemon.Callbacks;
 using XCron.Daemon.Cluster;
 using XCron.Daemon.Configuration;
+using XCron.Daemon.Contract;
 using XCron.Daemon.Diagnostics;
 using XCron.Daemon.Firing;
 using XCron.Daemon.Firing.Claiming;
+using XCron.Daemon.Firing.Station;
+using XCron.Daemon.Http;
+using XCron.Daemon.Operations;
 using XCron.Daemon.Overview;
 using XCron.Daemon.Tasks;
+using XCron.Daemon.Tasks.Machine;
 using XCron.Daemon.Timing;
 using XCron.Raft;
 

@@ -1,7 +1,7 @@
 using XCron.Daemon.Cluster;
 using XCron.Daemon.Configuration;
 using XCron.Daemon.Diagnostics;
-using XCron.Daemon.Firing;
+using XCron.Daemon.Firing.Station;
 using XCron.Daemon.Tls;
 using XCron.Raft;
 using XCron.Raft.Grpc;

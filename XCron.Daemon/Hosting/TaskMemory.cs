@@ -1,8 +1,8 @@
-using XCron.Daemon.Api;
+using XCron.Daemon.Contract;
 using XCron.Daemon.Diagnostics;
 using XCron.Daemon.Firing.Claiming;
-using XCron.Daemon.Tasks;
-using XCron.Daemon.Tasks.Runs;
+using XCron.Daemon.Tasks.Rules;
+using XCron.Daemon.Tasks.Tables;
 
 namespace XCron.Daemon.Hosting;
 

@@ -1,7 +1,7 @@
 using XCron.Daemon.Alerts;
-using XCron.Daemon.Api.Endpoints;
 using XCron.Daemon.Callbacks;
-using XCron.Daemon.Firing;
+using XCron.Daemon.Firing.Station;
+using XCron.Daemon.Operations.Runs;
 using XCron.Daemon.Tasks;
 using XCron.Proto.Tasks;
 

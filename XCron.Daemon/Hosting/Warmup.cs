@@ -1,7 +1,8 @@
 using System.Net;
 using System.Runtime.CompilerServices;
 using System.Text;
-using XCron.Daemon.Api;
+using XCron.Daemon.Http;
+using XCron.Daemon.Operations;
 using XCron.Daemon.Tasks;
 using XCron.Raft;
 

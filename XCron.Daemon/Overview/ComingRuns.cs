@@ -1,6 +1,8 @@
 using XCron.Daemon.Schedules;
 using XCron.Daemon.Tasks;
+using XCron.Daemon.Tasks.Encodings;
 using XCron.Daemon.Tasks.Store;
+using XCron.Daemon.Tasks.Tables;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Overview;

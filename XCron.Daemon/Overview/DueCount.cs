@@ -1,5 +1,6 @@
-using XCron.Daemon.Tasks;
+using XCron.Daemon.Tasks.Encodings;
 using XCron.Daemon.Tasks.Store;
+using XCron.Daemon.Tasks.Tables;
 
 namespace XCron.Daemon.Overview;
 

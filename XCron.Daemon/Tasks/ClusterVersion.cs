@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using XCron.Daemon.Compatibility;
 
 namespace XCron.Daemon.Tasks;
 

@@ -1,6 +1,8 @@
 using System.Buffers;
 using System.Diagnostics.CodeAnalysis;
 using System.Text;
+using XCron.Daemon.Tasks.Encodings;
+using XCron.Daemon.Tasks.Store;
 
 namespace XCron.Daemon.Tasks;
 

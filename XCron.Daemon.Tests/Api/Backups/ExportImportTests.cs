@@ -1,7 +1,11 @@
 using System.Text;
-using XCron.Daemon.Api.Backups;
+using XCron.Daemon.Operations.Backup;
 using XCron.Daemon.Tasks;
+using XCron.Daemon.Tasks.Commands;
+using XCron.Daemon.Tasks.Machine;
+using XCron.Daemon.Tasks.Rules;
 using XCron.Daemon.Tasks.Runs;
+using XCron.Daemon.Tasks.Store;
 using XCron.Daemon.Tests.Tasks;
 using XCron.Proto.Tasks;
 using XCron.Raft;

@@ -1,6 +1,7 @@
 using System.Text;
-using XCron.Daemon.Api.Definitions;
+using XCron.Daemon.Definitions;
 using XCron.Daemon.Tasks;
+using XCron.Daemon.Tasks.Machine;
 
 namespace XCron.Daemon.Tests.Api.Backups;
 

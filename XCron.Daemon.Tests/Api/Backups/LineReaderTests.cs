@@ -1,7 +1,6 @@
 using System.IO.Pipelines;
 using System.Text;
-using XCron.Daemon.Api;
-using XCron.Daemon.Api.Backups;
+using XCron.Daemon.Input;
 
 namespace XCron.Daemon.Tests.Api.Backups;
 

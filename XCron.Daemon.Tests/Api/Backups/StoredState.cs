@@ -2,7 +2,7 @@ using System.Collections;
 using System.Globalization;
 using Google.Protobuf;
 using Google.Protobuf.Reflection;
-using XCron.Daemon.Tasks;
+using XCron.Daemon.Tasks.Machine;
 using XCron.Daemon.Tests.Tasks;
 using XCron.Proto.Tasks;
 

@@ -1,7 +1,8 @@
 using System.Text;
-using XCron.Daemon.Api.Definitions;
 using XCron.Daemon.Callbacks;
+using XCron.Daemon.Definitions;
 using XCron.Daemon.Tasks;
+using XCron.Daemon.Tasks.Encodings;
 using XCron.Daemon.Tasks.Runs;
 
 namespace XCron.Daemon.Tests.Api.Definitions;

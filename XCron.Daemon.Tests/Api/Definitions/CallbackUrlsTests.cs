@@ -1,5 +1,5 @@
 using System.Text;
-using XCron.Daemon.Api.Definitions;
+using XCron.Daemon.Definitions;
 
 namespace XCron.Daemon.Tests.Api.Definitions;
 

@@ -1,7 +1,7 @@
 using System.Text.Json;
 using Google.Protobuf;
 using Google.Protobuf.Reflection;
-using XCron.Daemon.Api.Definitions;
+using XCron.Daemon.Definitions;
 using XCron.Daemon.Tasks;
 using XCron.Proto.Tasks;
 

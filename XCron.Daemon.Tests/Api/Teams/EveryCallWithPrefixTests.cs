@@ -1,7 +1,8 @@
 using System.IO.Pipelines;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
-using XCron.Daemon.Api;
+using XCron.Daemon.Contract;
+using XCron.Daemon.Http;
 using static XCron.Daemon.Tests.Api.Teams.TeamHost;
 
 namespace XCron.Daemon.Tests.Api.Teams;

@@ -1,6 +1,6 @@
 using Microsoft.AspNetCore.Http;
-using XCron.Daemon.Api;
-using XCron.Daemon.Api.Endpoints;
+using XCron.Daemon.Http;
+using XCron.Daemon.Operations.Runs;
 
 namespace XCron.Daemon.Tests.Api.Teams;
 

@@ -1,7 +1,9 @@
-using XCron.Daemon.Api;
-using XCron.Daemon.Api.Teams;
+using XCron.Daemon.Http;
+using XCron.Daemon.Operations;
 using XCron.Daemon.Tasks;
+using XCron.Daemon.Tasks.Commands;
 using XCron.Daemon.Tasks.Store;
+using XCron.Daemon.Tasks.Tables;
 using XCron.Proto.Tasks;
 using XCron.Raft;
 using static XCron.Daemon.Tests.Api.Teams.TeamHost;

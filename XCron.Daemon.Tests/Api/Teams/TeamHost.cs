@@ -1,8 +1,9 @@
 using System.Text;
 using System.Text.RegularExpressions;
 using Microsoft.AspNetCore.Http;
-using XCron.Daemon.Api;
-using XCron.Daemon.Tasks;
+using XCron.Daemon.Http;
+using XCron.Daemon.Tasks.Encodings;
+using XCron.Daemon.Tasks.Tables;
 
 namespace XCron.Daemon.Tests.Api.Teams;
 

@@ -65,7 +65,7 @@ internal sealed class ClaimBatcherTests : IDisposable
 
     private Task<bool> Claim(int id)
     {
-        _log.Create(id, Now, Definitions.OneShot());
+        _log.Create(id, Now, Sample.OneShot());
         _due.Add([id]);
         return _claims.RunOnceAsync();
     }

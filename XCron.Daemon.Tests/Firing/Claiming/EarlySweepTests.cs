@@ -1,6 +1,8 @@
 using XCron.Daemon.Firing;
 using XCron.Daemon.Firing.Claiming;
 using XCron.Daemon.Tasks;
+using XCron.Daemon.Tasks.Commands;
+using XCron.Daemon.Tasks.Rules;
 using XCron.Daemon.Tasks.Store;
 using XCron.Proto.Tasks;
 using XCron.Raft;
@@ -22,9 +24,9 @@ internal sealed class EarlySweepTests
     {
         _log = new MemoryLog();
         _log.AssignAll(Self);
-        _log.Create(9999, 5000, Definitions.OneShot());
+        _log.Create(9999, 5000, Sample.OneShot());
         for (var id = 1; id <= Finished; id++)
-            Expire(id, Definitions.OneShot(), 1_000_000 - id);
+            Expire(id, Sample.OneShot(), 1_000_000 - id);
 
         _each = TaskFrame.ToBytes(_log.Tasks.Find(new TaskId(Finished))!).Length + TaskGrowth.Timer;
     }
@@ -63,7 +65,7 @@ internal sealed class EarlySweepTests
     [TestCase(61_000, 0)]
     public async Task A_task_with_a_name_stays_for_a_minute(long afterMs, int left)
     {
-        var named = Definitions.OneShot();
+        var named = Sample.OneShot();
         named.Name = "pay";
         Expire(5000, named, new FiringOptions().ExpireAtMs(1000));
 

@@ -3,6 +3,9 @@ using Microsoft.Extensions.Logging.Abstractions;
 using XCron.Daemon.Firing.Claiming;
 using XCron.Daemon.Firing.Sending;
 using XCron.Daemon.Tasks;
+using XCron.Daemon.Tasks.Commands;
+using XCron.Daemon.Tasks.Store;
+using XCron.Daemon.Tasks.Tables;
 using XCron.Raft;
 
 namespace XCron.Daemon.Tests.Firing.Claiming;
@@ -41,7 +44,7 @@ internal sealed class TimingLoopTests
     public void A_task_is_handed_out_at_its_millisecond_and_not_before()
     {
         _log.AssignAll(Self);
-        _log.Create(7, StartMs + 5000, Definitions.OneShot());
+        _log.Create(7, StartMs + 5000, Sample.OneShot());
         Turn();
 
         _clock.Advance(4999);
@@ -65,7 +68,7 @@ internal sealed class TimingLoopTests
         };
         _log.AssignAll(Self);
         for (var id = 1; id <= 5; id++)
-            _log.Create(id, StartMs, Definitions.OneShot());
+            _log.Create(id, StartMs, Sample.OneShot());
 
         var first = Due();
         _clock.Advance(1000);
@@ -87,7 +90,7 @@ internal sealed class TimingLoopTests
     public void After_a_start_the_due_tasks_do_not_wait_until_all_others_are_read()
     {
         for (var id = 1; id <= 20_000; id++)
-            _log.Create(id, id % 1000 == 0 ? StartMs : StartMs + 3_600_000, Definitions.OneShot());
+            _log.Create(id, id % 1000 == 0 ? StartMs : StartMs + 3_600_000, Sample.OneShot());
         _log.AssignAll(Self);
 
         _loop.RunOnce();
@@ -100,7 +103,7 @@ internal sealed class TimingLoopTests
     public void A_sleep_ends_at_the_next_due_time_and_after_a_second_at_the_latest()
     {
         _log.AssignAll(Self);
-        _log.Create(7, StartMs + 90_040, Definitions.OneShot());
+        _log.Create(7, StartMs + 90_040, Sample.OneShot());
 
         var first = Turn();
         _clock.Advance(90_000);
@@ -117,7 +120,7 @@ internal sealed class TimingLoopTests
     public void What_is_handed_out_is_not_handed_out_again_before_it_is_released()
     {
         _log.AssignAll(Self);
-        _log.Create(7, StartMs, Definitions.OneShot());
+        _log.Create(7, StartMs, Sample.OneShot());
         Assert.That(Due(), Is.EqualTo(Seven));
 
         _clock.Advance(60_000);
@@ -140,7 +143,7 @@ internal sealed class TimingLoopTests
     public void A_task_that_changed_while_it_was_handed_out_is_looked_at_at_once()
     {
         _log.AssignAll(Self);
-        _log.Create(7, StartMs, Definitions.OneShot());
+        _log.Create(7, StartMs, Sample.OneShot());
         Assert.That(Due(), Is.EqualTo(Seven));
 
         Release(7, revision: -1, notBeforeMs: StartMs + 10_000);
@@ -152,7 +155,7 @@ internal sealed class TimingLoopTests
     public void A_deleted_task_is_not_handed_out()
     {
         _log.AssignAll(Self);
-        var id = _log.Create(7, StartMs + 5000, Definitions.OneShot());
+        var id = _log.Create(7, StartMs + 5000, Sample.OneShot());
         Turn();
         _log.Delete(id);
 
@@ -165,11 +168,11 @@ internal sealed class TimingLoopTests
     public void A_clock_set_back_fires_nothing_early_and_freezes_nothing()
     {
         _log.AssignAll(Self);
-        _log.Create(7, StartMs + 5000, Definitions.OneShot());
+        _log.Create(7, StartMs + 5000, Sample.OneShot());
         Turn();
 
         _clock.Set(StartMs - 3_600_000);
-        _log.Create(8, StartMs - 3_600_000 + 2000, Definitions.OneShot());
+        _log.Create(8, StartMs - 3_600_000 + 2000, Sample.OneShot());
         Turn();
         _clock.Advance(1999);
         var before = Due();
@@ -197,8 +200,8 @@ internal sealed class TimingLoopTests
     public void A_clock_set_forward_and_back_again_leaves_the_rest_on_time()
     {
         _log.AssignAll(Self);
-        _log.Create(7, StartMs + 5000, Definitions.OneShot());
-        _log.Create(8, StartMs + 7_200_000, Definitions.OneShot());
+        _log.Create(7, StartMs + 5000, Sample.OneShot());
+        _log.Create(8, StartMs + 7_200_000, Sample.OneShot());
         Turn();
 
         _clock.Set(StartMs + 3_600_000);
@@ -222,7 +225,7 @@ internal sealed class TimingLoopTests
     public void Only_tasks_of_owned_shards_are_armed()
     {
         _log.AssignAll(Other);
-        _log.Create(7, StartMs, Definitions.OneShot());
+        _log.Create(7, StartMs, Sample.OneShot());
 
         Assert.That(Due(), Is.Empty);
 
@@ -235,7 +238,7 @@ internal sealed class TimingLoopTests
     public void Tasks_of_a_lost_shard_are_disarmed_and_come_back_with_it()
     {
         _log.AssignAll(Self);
-        var id = _log.Create(7, StartMs + 1000, Definitions.OneShot());
+        var id = _log.Create(7, StartMs + 1000, Sample.OneShot());
         Turn();
         _log.GiveAllTo(Other);
         _clock.Advance(2000);
@@ -255,7 +258,7 @@ internal sealed class TimingLoopTests
     public void A_task_released_after_its_shard_was_lost_is_dropped()
     {
         _log.AssignAll(Self);
-        var id = _log.Create(7, StartMs, Definitions.OneShot());
+        var id = _log.Create(7, StartMs, Sample.OneShot());
         Assert.That(Due(), Has.Count.EqualTo(1));
         _log.GiveAllTo(Other);
 
@@ -273,8 +276,8 @@ internal sealed class TimingLoopTests
     public void Everything_is_read_anew_when_the_state_was_replaced()
     {
         _log.AssignAll(Self);
-        _log.Create(7, StartMs + 5000, Definitions.OneShot());
-        _log.Create(8, StartMs + 6000, Definitions.OneShot());
+        _log.Create(7, StartMs + 5000, Sample.OneShot());
+        _log.Create(8, StartMs + 6000, Sample.OneShot());
         Turn();
 
         _inbox.Reload();
@@ -287,7 +290,7 @@ internal sealed class TimingLoopTests
     public void A_grant_that_came_with_a_snapshot_is_made_though_its_shard_is_anothers()
     {
         _log.AssignAll(Self);
-        var id = _log.Create(7, StartMs, Definitions.OneShot());
+        var id = _log.Create(7, StartMs, Sample.OneShot());
         var claim = new XCron.Proto.Tasks.ClaimRun
         {
             TaskId = 7,
@@ -342,7 +345,7 @@ internal sealed class TimingLoopTests
         _log.AssignAll(Self);
         Turn();
         for (var id = 1; id <= 70_000; id++)
-            _log.Create(id, StartMs + 1000, Definitions.OneShot());
+            _log.Create(id, StartMs + 1000, Sample.OneShot());
 
         Turn();
         _clock.Advance(1000);
@@ -361,7 +364,7 @@ internal sealed class TimingLoopTests
         {
             if (ShardId.Of(new TaskId(id)).Value != 7)
                 continue;
-            _log.Create(id, StartMs + 60_000, Definitions.OneShot());
+            _log.Create(id, StartMs + 60_000, Sample.OneShot());
             created++;
         }
 
@@ -388,7 +391,7 @@ internal sealed class TimingLoopTests
             if (random.Next(3) > 0)
             {
                 var dueMs = _clock.NowMs + random.Next(1, 20_000);
-                _log.Create(step + 1, dueMs, Definitions.OneShot());
+                _log.Create(step + 1, dueMs, Sample.OneShot());
                 model.Add(step + 1, dueMs);
             }
             else if (model.Count > 0 && random.Next(2) == 0)
@@ -413,7 +416,7 @@ internal sealed class TimingLoopTests
     {
         _log.AssignAll(Self);
         for (var id = tasks; id > 0; id--)
-            _log.Create(id, StartMs + 1000, Definitions.OneShot());
+            _log.Create(id, StartMs + 1000, Sample.OneShot());
         Turn();
         _clock.Advance(1000);
     }

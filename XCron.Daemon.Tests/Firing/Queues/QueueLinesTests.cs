@@ -1,6 +1,7 @@
-using XCron.Daemon.Firing.Queues;
+using XCron.Daemon.Firing.Claiming;
 using XCron.Daemon.Firing.Sending;
 using XCron.Daemon.Tasks;
+using XCron.Daemon.Tasks.Commands;
 using XCron.Proto.Tasks;
 using XCron.Raft;
 

@@ -1,4 +1,4 @@
-using XCron.Daemon.Firing.Queues;
+using XCron.Daemon.Firing.Sending;
 
 namespace XCron.Daemon.Tests.Firing.Queues;
 

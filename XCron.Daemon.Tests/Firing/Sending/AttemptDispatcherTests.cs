@@ -2,8 +2,11 @@ using System.Net;
 using Google.Protobuf;
 using XCron.Daemon.Callbacks;
 using XCron.Daemon.Firing;
+using XCron.Daemon.Firing.Station;
 using XCron.Daemon.Tasks;
+using XCron.Daemon.Tasks.Commands;
 using XCron.Daemon.Tasks.Runs;
+using XCron.Daemon.Tasks.Store;
 using XCron.Daemon.Tests.Tasks;
 using XCron.Proto.Tasks;
 using XCron.Raft;
@@ -52,7 +55,7 @@ internal sealed class AttemptDispatcherTests : IDisposable
         _log.AssignAll(Gone);
         for (var id = 1; id <= 3; id++)
         {
-            _log.Create(id, Start + HourMs, Definitions.OneShot());
+            _log.Create(id, Start + HourMs, Sample.OneShot());
             _log.Apply(TaskCommands.EncodeClaims(Gone, Start + HourMs, [new ClaimRun
             {
                 TaskId = id,
@@ -91,7 +94,7 @@ internal sealed class AttemptDispatcherTests : IDisposable
     public async Task What_this_node_lacks_something_for_is_made_again_each_second_and_counts_as_no_attempt()
     {
         _log.AssignAll(Self);
-        _log.Create(1, Start, Definitions.OneShot());
+        _log.Create(1, Start, Sample.OneShot());
         _shortages = 1000;
         await TurnAsync();
         Assert.That((_firing.Dispatcher.Waiting, _sent), Is.EqualTo((1, 0)));
@@ -117,7 +120,7 @@ internal sealed class AttemptDispatcherTests : IDisposable
     {
         _log.AssignAll(Self);
         for (var id = 1; id <= 100; id++)
-            _log.Create(id, Start, Definitions.OneShot());
+            _log.Create(id, Start, Sample.OneShot());
 
         // All are claimed, and 64 of them hold the places of their target, since no call comes to its end.
         await ClaimAsync();
@@ -132,7 +135,7 @@ internal sealed class AttemptDispatcherTests : IDisposable
     {
         // A header that ends too early: the state reads only the fields around it.
         const byte HeaderTag = (TaskDefinition.HeadersFieldNumber << 3) | 2;
-        byte[] damaged = [.. Definitions.OneShot().ToByteArray(), HeaderTag, 1, 0x0a];
+        byte[] damaged = [.. Sample.OneShot().ToByteArray(), HeaderTag, 1, 0x0a];
         _log.AssignAll(Self);
         _log.Apply(StateFixture.PutCommand(1, damaged, Start));
 

@@ -1,5 +1,6 @@
 using XCron.Daemon.Firing.Sending;
 using XCron.Daemon.Tasks;
+using XCron.Daemon.Tasks.Store;
 using XCron.Raft;
 
 namespace XCron.Daemon.Tests.Firing.Sending;

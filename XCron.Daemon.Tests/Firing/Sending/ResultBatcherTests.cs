@@ -2,6 +2,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 using XCron.Daemon.Firing;
 using XCron.Daemon.Firing.Sending;
 using XCron.Daemon.Tasks;
+using XCron.Daemon.Tasks.Commands;
 using XCron.Proto.Tasks;
 using XCron.Raft;
 
@@ -61,7 +62,7 @@ internal sealed class ResultBatcherTests
 
     private void Claim(long id)
     {
-        var task = _log.Create(id, StartMs, Definitions.OneShot());
+        var task = _log.Create(id, StartMs, Sample.OneShot());
         var claim = new ClaimRun { TaskId = id, Revision = 1, Action = ClaimAction.Start, ScheduledMs = StartMs };
         _log.Apply(TaskCommands.EncodeClaims(Self, StartMs, [claim]));
         var record = _log.Tasks.Find(task)!;

@@ -1,6 +1,7 @@
 using XCron.Daemon.Callbacks;
 using XCron.Daemon.Firing.Sending;
 using XCron.Daemon.Tasks;
+using XCron.Daemon.Tasks.Store;
 
 namespace XCron.Daemon.Tests.Firing.Sending;
 
@@ -18,7 +19,7 @@ internal sealed class RetryPolicyTests
     {
         for (var i = 0; i < 200; i++)
         {
-            var waitMs = _policy.RetryAtMs(Definitions.OneShot(), Record(failures), Failed, End) - End;
+            var waitMs = _policy.RetryAtMs(Sample.OneShot(), Record(failures), Failed, End) - End;
 
             Assert.That(waitMs, Is.InRange((expectedMs * 0.8) - 1, expectedMs * 1.2));
         }
@@ -29,7 +30,7 @@ internal sealed class RetryPolicyTests
     [TestCase(0, 1_000, 800)]
     public void The_wait_varies_and_is_never_longer_than_max_backoff(int failures, long maxMs, long leastMs)
     {
-        var definition = Definitions.OneShot();
+        var definition = Sample.OneShot();
         (definition.MaxAttempts, definition.MaxBackoffMs) = (100, maxMs);
 
         var waitsMs = Enumerable.Range(0, 200)
@@ -41,7 +42,7 @@ internal sealed class RetryPolicyTests
     [Test]
     public void The_last_attempt_is_not_followed_by_another()
     {
-        Assert.That(_policy.RetryAtMs(Definitions.OneShot(), Record(failures: 4), Failed, End), Is.Zero);
+        Assert.That(_policy.RetryAtMs(Sample.OneShot(), Record(failures: 4), Failed, End), Is.Zero);
     }
 
     [Test]
@@ -49,7 +50,7 @@ internal sealed class RetryPolicyTests
     {
         var answer = Failed with { IsFinal = true };
 
-        Assert.That(_policy.RetryAtMs(Definitions.OneShot(), Record(0), answer, End), Is.Zero);
+        Assert.That(_policy.RetryAtMs(Sample.OneShot(), Record(0), answer, End), Is.Zero);
     }
 
     [Test]
@@ -57,7 +58,7 @@ internal sealed class RetryPolicyTests
     {
         var answer = Failed with { RetryAfterMs = 90_000 };
 
-        var waitMs = _policy.RetryAtMs(Definitions.OneShot(), Record(0), answer, End) - End;
+        var waitMs = _policy.RetryAtMs(Sample.OneShot(), Record(0), answer, End) - End;
 
         Assert.That(waitMs, Is.EqualTo(90_000));
     }
@@ -67,7 +68,7 @@ internal sealed class RetryPolicyTests
     {
         var answer = Failed with { RetryAfterMs = 86_400_000 };
 
-        var waitMs = _policy.RetryAtMs(Definitions.OneShot(), Record(0), answer, End) - End;
+        var waitMs = _policy.RetryAtMs(Sample.OneShot(), Record(0), answer, End) - End;
 
         Assert.That(waitMs, Is.EqualTo(300_000));
     }
@@ -78,7 +79,7 @@ internal sealed class RetryPolicyTests
     {
         var record = Record(0) with { NextDueMs = End + nextDueInMs };
 
-        var retryAtMs = _policy.RetryAtMs(Definitions.Periodic("* * * * *"), record, Failed, End);
+        var retryAtMs = _policy.RetryAtMs(Sample.Periodic("* * * * *"), record, Failed, End);
 
         Assert.That(retryAtMs != 0, Is.EqualTo(isRetried));
     }
@@ -88,14 +89,14 @@ internal sealed class RetryPolicyTests
     {
         var record = Record(0) with { QueuedDueMs = End - 1, NextDueMs = End + 86_400_000 };
 
-        Assert.That(_policy.RetryAtMs(Definitions.Periodic("* * * * *"), record, Failed, End), Is.Zero);
+        Assert.That(_policy.RetryAtMs(Sample.Periodic("* * * * *"), record, Failed, End), Is.Zero);
     }
 
     [Test]
     public void The_next_due_time_of_a_paused_task_or_one_that_jitter_moves_ends_no_retry()
     {
         var record = Record(0) with { NextDueMs = End + 100 };
-        var definition = Definitions.Periodic("* * * * *");
+        var definition = Sample.Periodic("* * * * *");
 
         using (Assert.EnterMultipleScope())
         {

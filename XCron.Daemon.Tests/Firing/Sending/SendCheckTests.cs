@@ -1,5 +1,6 @@
 using XCron.Daemon.Firing.Sending;
 using XCron.Daemon.Tasks;
+using XCron.Daemon.Tasks.Commands;
 using XCron.Proto.Tasks;
 using XCron.Raft;
 
@@ -28,7 +29,7 @@ internal sealed class SendCheckTests
         _proposer = new MemoryProposer(_log);
         _check = new SendCheck(_log.Tasks, _proposer, MaySend, Self, _clock);
         _log.AssignAll(Self);
-        var id = _log.Create(7, StartMs, Definitions.OneShot());
+        var id = _log.Create(7, StartMs, Sample.OneShot());
         Claim(Self, ClaimAction.Start);
         var record = _log.Tasks.Find(id)!;
         _ticket = new AttemptTicket(id, 1, 1, record.Revision);

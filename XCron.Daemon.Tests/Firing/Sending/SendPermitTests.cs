@@ -1,7 +1,7 @@
 using XCron.Daemon.Callbacks;
-using XCron.Daemon.Firing.Queues;
 using XCron.Daemon.Firing.Sending;
 using XCron.Daemon.Tasks;
+using XCron.Daemon.Tasks.Commands;
 using XCron.Proto.Tasks;
 using XCron.Raft;
 
@@ -29,7 +29,7 @@ internal sealed class SendPermitTests
 
     public SendPermitTests()
     {
-        var definition = Definitions.OneShot();
+        var definition = Sample.OneShot();
         (definition.Queue, definition.DeadlineMs) = (Queue, DeadlineMs);
         _log.AssignAll(Self);
         _log.Apply(TaskCommands.EncodeQueue(new SetQueue { Name = Queue, MaxPerSecond = PerSecond }));

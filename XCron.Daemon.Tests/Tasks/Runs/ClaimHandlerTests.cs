@@ -1,5 +1,8 @@
 using XCron.Daemon.Tasks;
+using XCron.Daemon.Tasks.Commands;
 using XCron.Daemon.Tasks.Runs;
+using XCron.Daemon.Tasks.Store;
+using XCron.Daemon.Tasks.Tables;
 using XCron.Proto.Tasks;
 using static XCron.Daemon.Tests.Tasks.StateFixture;
 

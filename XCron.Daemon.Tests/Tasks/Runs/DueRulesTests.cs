@@ -1,5 +1,6 @@
 using XCron.Daemon.Tasks;
 using XCron.Daemon.Tasks.Runs;
+using XCron.Daemon.Tasks.Store;
 using XCron.Proto.Tasks;
 using static XCron.Daemon.Tests.Tasks.StateFixture;
 

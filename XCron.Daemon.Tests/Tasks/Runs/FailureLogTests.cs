@@ -1,6 +1,9 @@
 using XCron.Daemon.Overview;
 using XCron.Daemon.Tasks;
+using XCron.Daemon.Tasks.Machine;
 using XCron.Daemon.Tasks.Runs;
+using XCron.Daemon.Tasks.Store;
+using XCron.Daemon.Tasks.Tables;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Tests.Tasks.Runs;

@@ -1,5 +1,7 @@
 using XCron.Daemon.Tasks;
+using XCron.Daemon.Tasks.Commands;
 using XCron.Daemon.Tasks.Runs;
+using XCron.Daemon.Tasks.Store;
 using XCron.Proto.Tasks;
 using static XCron.Daemon.Tests.Tasks.StateFixture;
 

@@ -1,7 +1,6 @@
 using System.Text.Json.Nodes;
-using XCron.Daemon.Api;
-using XCron.Daemon.Api.Endpoints;
-using XCron.Daemon.Api.Responses;
+using XCron.Daemon.Contract;
+using XCron.Daemon.Operations.Tasks;
 
 namespace XCron.Daemon.Cli.Commands;
 

@@ -1,6 +1,5 @@
 using System.Globalization;
-using XCron.Daemon.Api;
-using XCron.Daemon.Api.Responses;
+using XCron.Daemon.Contract;
 
 namespace XCron.Daemon.Cli.Commands;
 

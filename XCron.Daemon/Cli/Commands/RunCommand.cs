@@ -1,7 +1,6 @@
 using System.CommandLine;
 using System.Text.Json.Nodes;
-using XCron.Daemon.Api;
-using XCron.Daemon.Api.Responses;
+using XCron.Daemon.Contract;
 
 namespace XCron.Daemon.Cli.Commands;
 

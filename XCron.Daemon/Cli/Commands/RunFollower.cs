@@ -1,5 +1,5 @@
-using XCron.Daemon.Api.Responses;
 using XCron.Daemon.Cli.Output;
+using XCron.Daemon.Contract;
 
 namespace XCron.Daemon.Cli.Commands;
 

@@ -2,8 +2,8 @@ using System.CommandLine;
 using System.Globalization;
 using System.Text;
 using System.Text.RegularExpressions;
-using XCron.Daemon.Api;
-using XCron.Daemon.Api.Responses;
+using XCron.Daemon.Contract;
+using XCron.Daemon.Operations;
 
 namespace XCron.Daemon.Cli.Commands;
 

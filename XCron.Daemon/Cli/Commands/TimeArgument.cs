@@ -1,9 +1,8 @@
 using System.CommandLine;
 using System.Globalization;
 using System.Text;
-using XCron.Daemon.Api;
-using XCron.Daemon.Api.Responses;
-using XCron.Daemon.Api.Times;
+using XCron.Daemon.Contract;
+using XCron.Daemon.Times;
 
 namespace XCron.Daemon.Cli.Commands;
 

@@ -1,10 +1,9 @@
 using System.CommandLine;
 using System.Text.Json;
 using System.Text.Json.Nodes;
-using XCron.Daemon.Api;
-using XCron.Daemon.Api.Responses;
-using XCron.Daemon.Api.Sets;
 using XCron.Daemon.Cli.Output;
+using XCron.Daemon.Contract;
+using XCron.Daemon.Definitions;
 
 namespace XCron.Daemon.Cli.Files;
 

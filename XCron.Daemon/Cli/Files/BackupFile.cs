@@ -1,7 +1,8 @@
 using System.IO.Compression;
 using System.IO.Pipelines;
 using System.Text.Json;
-using XCron.Daemon.Api.Backups;
+using XCron.Daemon.Input;
+using XCron.Daemon.Operations.Backup;
 
 namespace XCron.Daemon.Cli.Files;
 

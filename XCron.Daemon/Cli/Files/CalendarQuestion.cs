@@ -1,5 +1,5 @@
 using System.Text.Json.Nodes;
-using XCron.Daemon.Api.Responses;
+using XCron.Daemon.Contract;
 
 namespace XCron.Daemon.Cli.Files;
 

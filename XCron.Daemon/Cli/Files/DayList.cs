@@ -1,5 +1,5 @@
 using System.Text.RegularExpressions;
-using XCron.Daemon.Api;
+using XCron.Daemon.Text;
 
 namespace XCron.Daemon.Cli.Files;
 

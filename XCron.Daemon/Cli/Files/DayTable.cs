@@ -1,4 +1,4 @@
-using XCron.Daemon.Api;
+using XCron.Daemon.Text;
 
 namespace XCron.Daemon.Cli.Files;
 

@@ -1,6 +1,6 @@
 using System.Text;
-using XCron.Daemon.Api.Calendars;
-using XCron.Daemon.Tasks;
+using XCron.Daemon.Definitions;
+using XCron.Daemon.Tasks.Encodings;
 
 namespace XCron.Daemon.Cli.Files;
 

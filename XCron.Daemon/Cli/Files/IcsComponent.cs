@@ -1,6 +1,6 @@
 using System.Text;
 using System.Text.RegularExpressions;
-using XCron.Daemon.Api;
+using XCron.Daemon.Text;
 
 namespace XCron.Daemon.Cli.Files;
 

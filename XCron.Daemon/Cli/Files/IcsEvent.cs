@@ -2,7 +2,7 @@ using System.Globalization;
 using System.Text.RegularExpressions;
 using NodaTime;
 using NodaTime.TimeZones;
-using XCron.Daemon.Tasks;
+using XCron.Daemon.Tasks.Encodings;
 
 namespace XCron.Daemon.Cli.Files;
 

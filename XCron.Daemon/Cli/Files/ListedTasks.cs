@@ -1,9 +1,9 @@
 using System.Globalization;
 using System.Text;
 using System.Text.Json;
-using XCron.Daemon.Api;
-using XCron.Daemon.Api.Definitions;
-using XCron.Daemon.Api.Responses;
+using XCron.Daemon.Contract;
+using XCron.Daemon.Definitions;
+using XCron.Daemon.Operations;
 
 namespace XCron.Daemon.Cli.Files;
 

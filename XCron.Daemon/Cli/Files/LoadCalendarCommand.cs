@@ -2,9 +2,9 @@ using System.CommandLine;
 using System.Globalization;
 using System.Text;
 using System.Text.Json.Nodes;
-using XCron.Daemon.Api.Calendars;
-using XCron.Daemon.Api.Responses;
 using XCron.Daemon.Cli.Output;
+using XCron.Daemon.Contract;
+using XCron.Daemon.Definitions;
 
 namespace XCron.Daemon.Cli.Files;
 

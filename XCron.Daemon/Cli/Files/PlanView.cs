@@ -1,6 +1,6 @@
 using System.Text.Json;
-using XCron.Daemon.Api.Responses;
 using XCron.Daemon.Cli.Output;
+using XCron.Daemon.Contract;
 
 namespace XCron.Daemon.Cli.Files;
 

@@ -1,8 +1,7 @@
 using System.CommandLine;
 using System.Text.Json;
-using XCron.Daemon.Api;
-using XCron.Daemon.Api.Responses;
 using XCron.Daemon.Cli.Output;
+using XCron.Daemon.Contract;
 
 namespace XCron.Daemon.Cli.Files;
 

@@ -2,10 +2,9 @@ using System.Buffers;
 using System.Globalization;
 using System.Text;
 using System.Text.Json;
-using XCron.Daemon.Api;
-using XCron.Daemon.Api.Definitions;
-using XCron.Daemon.Api.Responses;
-using XCron.Daemon.Api.Sets;
+using XCron.Daemon.Contract;
+using XCron.Daemon.Definitions;
+using XCron.Daemon.Operations;
 
 namespace XCron.Daemon.Cli.Files;
 

@@ -1,6 +1,6 @@
 using System.Text;
 using System.Text.Unicode;
-using XCron.Daemon.Api;
+using XCron.Daemon.Input;
 
 namespace XCron.Daemon.Cli.Files;
 

@@ -1,10 +1,10 @@
 using System.Runtime.InteropServices;
 using System.Text;
 using System.Text.Json;
-using XCron.Daemon.Api.Backups;
-using XCron.Daemon.Api.Responses;
 using XCron.Daemon.Cli.Output;
-using XCron.Daemon.Diagnostics;
+using XCron.Daemon.Contract;
+using XCron.Daemon.Operations.Backup;
+using XCron.Daemon.Text;
 
 namespace XCron.Daemon.Cli.Files;
 

@@ -1,5 +1,5 @@
 using System.Globalization;
-using XCron.Daemon.Api.Responses;
+using XCron.Daemon.Contract;
 using XCron.Daemon.Schedules;
 
 namespace XCron.Daemon.Cli.Output;

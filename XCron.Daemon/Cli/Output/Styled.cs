@@ -1,4 +1,4 @@
-using XCron.Daemon.Diagnostics;
+using XCron.Daemon.Text;
 
 namespace XCron.Daemon.Cli.Output;
 

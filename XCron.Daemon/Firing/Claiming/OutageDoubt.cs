@@ -1,4 +1,3 @@
-using XCron.Daemon.Tasks;
 using XCron.Daemon.Tasks.Store;
 
 namespace XCron.Daemon.Firing.Claiming;

@@ -1,4 +1,4 @@
-using XCron.Daemon.Tasks;
+using XCron.Daemon.Tasks.Store;
 
 namespace XCron.Daemon.Firing.Claiming;
 

@@ -1,5 +1,6 @@
 using System.Runtime.InteropServices;
 using XCron.Daemon.Tasks;
+using XCron.Daemon.Tasks.Store;
 
 namespace XCron.Daemon.Firing.Claiming;
 

@@ -1,9 +1,9 @@
 using System.Runtime.InteropServices;
-using XCron.Daemon.Firing.Queues;
 using XCron.Daemon.Firing.Sending;
 using XCron.Daemon.Tasks;
 using XCron.Daemon.Tasks.Runs;
 using XCron.Daemon.Tasks.Store;
+using XCron.Daemon.Tasks.Tables;
 using XCron.Daemon.Timing;
 
 namespace XCron.Daemon.Firing.Claiming;

@@ -1,7 +1,6 @@
 using System.Runtime.InteropServices;
-using XCron.Daemon.Firing.Queues;
-using XCron.Daemon.Tasks;
 using XCron.Daemon.Tasks.Runs;
+using XCron.Daemon.Tasks.Store;
 using XCron.Daemon.Timing;
 
 namespace XCron.Daemon.Firing.Sending;

@@ -1,6 +1,6 @@
 using System.Diagnostics;
 using XCron.Daemon.Callbacks;
-using XCron.Daemon.Tasks;
+using XCron.Daemon.Tasks.Store;
 
 namespace XCron.Daemon.Firing.Sending;
 

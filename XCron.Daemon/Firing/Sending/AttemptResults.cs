@@ -1,8 +1,11 @@
 using System.Net;
 using XCron.Daemon.Callbacks;
-using XCron.Daemon.Firing.Claiming;
 using XCron.Daemon.Tasks;
+using XCron.Daemon.Tasks.Encodings;
+using XCron.Daemon.Tasks.Rules;
 using XCron.Daemon.Tasks.Runs;
+using XCron.Daemon.Tasks.Store;
+using XCron.Daemon.Tasks.Tables;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Firing.Sending;

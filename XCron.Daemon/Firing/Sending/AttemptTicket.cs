@@ -1,5 +1,4 @@
 using System.Runtime.InteropServices;
-using XCron.Daemon.Firing.Queues;
 using XCron.Daemon.Tasks;
 
 namespace XCron.Daemon.Firing.Sending;

@@ -1,4 +1,6 @@
 using XCron.Daemon.Tasks;
+using XCron.Daemon.Tasks.Commands;
+using XCron.Daemon.Tasks.Tables;
 using XCron.Daemon.Timing;
 using XCron.Proto.Tasks;
 using XCron.Raft;

@@ -1,7 +1,10 @@
 using XCron.Daemon.Callbacks;
 using XCron.Daemon.Schedules;
 using XCron.Daemon.Tasks;
+using XCron.Daemon.Tasks.Encodings;
+using XCron.Daemon.Tasks.Rules;
 using XCron.Daemon.Tasks.Runs;
+using XCron.Daemon.Tasks.Store;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Firing.Sending;

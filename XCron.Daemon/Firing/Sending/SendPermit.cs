@@ -1,8 +1,8 @@
 using System.Diagnostics;
 using System.Diagnostics.CodeAnalysis;
 using XCron.Daemon.Callbacks;
-using XCron.Daemon.Firing.Queues;
-using XCron.Daemon.Tasks;
+using XCron.Daemon.Tasks.Encodings;
+using XCron.Daemon.Tasks.Store;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Firing.Sending;

@@ -1,3 +1,4 @@
+using XCron.Daemon.Tasks.Encodings;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Tasks.Runs;

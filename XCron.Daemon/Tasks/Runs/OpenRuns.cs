@@ -1,3 +1,5 @@
+using XCron.Daemon.Tasks.Rules;
+
 namespace XCron.Daemon.Tasks.Runs;
 
 /// <summary>

@@ -1,4 +1,5 @@
 using System.Text;
+using XCron.Daemon.Tasks.Encodings;
 
 namespace XCron.Daemon.Tasks.Store;
 
@@ -66,7 +67,7 @@ internal sealed class TaskStore
     /// <summary>Whether the task exists and has this name.</summary>
     public bool HasName(TaskId id, ReadOnlySpan<byte> name) => ShardOf(id).HasName(id, name);
 
-    /// <inheritdoc cref="ITaskReader.CopyFrames"/>
+    /// <summary>See <c>ITaskReader.CopyFrames</c>.</summary>
     public int CopyFrames(ShardId shard, TaskId after, Span<byte> frames, long dueByMs) =>
         _shards[shard.Value].CopyFrames(after, frames, dueByMs);
 

@@ -1,0 +1,66 @@
+using XCron.Daemon.Cli.Output;
+
+namespace XCron.Daemon.Cli.Commands;
+
+/// <summary>Runs a command such as "xcron status", and turns every way in which it ends into an exit code.</summary>
+internal static class CliProgram
+{
+    /// <summary>
+    /// Whether the arguments are a command, even a misspelt one. All others are for the server or for recover. This
+    /// runs at every start of a server, so it does not load the parser.
+    /// </summary>
+    public static bool Handles(IReadOnlyList<string> arguments) =>
+        arguments is [var first, ..] && first != "recover"
+        && (!first.StartsWith('-')
+            || first.Split('=')[0] is "--url" or "--ca-file" or "--proxy"
+                or "--json" or "--yes" or "-y" or "--dry-run");
+
+    public static Task<int> RunInThisProcessAsync(IReadOnlyList<string> arguments)
+    {
+        var shell = new Shell(ProcessTerminal.Open(), Environment.GetEnvironmentVariable, TimeProvider.System);
+        return Signals.RunAsync(interrupt => RunAsync(arguments, shell, interrupt), shell.Time);
+    }
+
+    public static async Task<int> RunAsync(IReadOnlyList<string> arguments, Shell shell, CancellationToken interrupt)
+    {
+        var terminal = shell.Terminal;
+        try
+        {
+            var parsed = CommandTree.Parse(arguments);
+            var command = (CliCommand)parsed.CommandResult.Command;
+            var wantsHelp = parsed.GetResult(GlobalOptions.Help) is { Implicit: false };
+            if (!wantsHelp || command.Subcommands.Count > 0)
+                Mistakes.ThrowIfAny(parsed, wantsHelp);
+            if (wantsHelp || command.Run is null)
+            {
+                HelpText.Show(command, terminal);
+                return wantsHelp ? ExitCode.Ok : ExitCode.Usage;
+            }
+
+            using var invocation = new Invocation(parsed, shell, interrupt);
+            return await command.Run(invocation);
+        }
+        catch (OperationCanceledException) when (interrupt.IsCancellationRequested)
+        {
+            return ExitCode.Interrupted;
+        }
+        catch (OutputClosedException)
+        {
+            return ExitCode.OutputClosed;
+        }
+        catch (CommandException error)
+        {
+            terminal.Error(error.Message, error.Details);
+            return error.Exit;
+        }
+        catch (Exception error) when (error is IOException or UnauthorizedAccessException)
+        {
+            terminal.Error(error.Message, []);
+            return ExitCode.Failed;
+        }
+        finally
+        {
+            terminal.HideProgress();
+        }
+    }
+}

@@ -1,0 +1,62 @@
+using Google.Protobuf;
+using XCron.Daemon.Tasks;
+using XCron.Daemon.Tasks.Encodings;
+using XCron.Daemon.Tasks.Runs;
+using XCron.Daemon.Tasks.Snapshots;
+using XCron.Daemon.Tasks.Store;
+using XCron.Daemon.Tasks.Tables;
+using XCron.Proto.Tasks;
+using XCron.Raft;
+
+namespace XCron.Daemon.Compatibility.Version01;
+
+/// <summary>
+/// Sets tasks to given states. Other nodes get the same states from a snapshot, so this must change nothing else: no
+/// incident, no list of failures, and no last id.
+/// </summary>
+internal static class ReplaceTasksHandler
+{
+    public static ApplyResult Apply(StateTables tables, ReplaceTasks command)
+    {
+        foreach (var id in command.Removed)
+            Remove(tables, id);
+
+        foreach (var task in command.Tasks)
+        {
+            var before = Remove(tables, task.Record.TaskId);
+            var after = RecordOf(task, before);
+            tables.Create(after, EncodedDefinition.Utf8NameOf(after.Definition));
+            foreach (var run in task.Ended)
+                tables.Observers.RunEnded(before ?? after, SnapshotFormat.FinishedOf(run)!);
+        }
+
+        tables.Counters.Load(SnapshotLoader.CountersOf(command.Counters));
+        return new ApplyResult(ResultCode.Ok);
+    }
+
+    private static TaskRecord? Remove(StateTables tables, long id)
+    {
+        var record = tables.Tasks.Find(new TaskId(id));
+        if (record is not null)
+            tables.Delete(record);
+        return record;
+    }
+
+    private static TaskRecord RecordOf(ReplaceTask task, TaskRecord? before)
+    {
+        var history = before?.History;
+        foreach (var run in task.Ended)
+            history = RunHistory.Add(history, SnapshotFormat.FinishedOf(run)!);
+
+        var message = task.Record;
+        if (message.Definition.IsEmpty)
+            message.Definition = ByteString.CopyFrom(before!.Definition);
+        if (history?.Last is { } last)
+        {
+            message.LastRun = SnapshotFormat.MessageOf(last);
+            message.EarlierRuns = ByteString.CopyFrom(history.Earlier.Span);
+        }
+
+        return SnapshotFormat.RecordOf(message, queue: null);
+    }
+}

@@ -1,0 +1,14 @@
+namespace XCron.Daemon.Contract;
+
+/// <summary>The role of an API key. Each role includes the rights of the previous one.</summary>
+internal enum ApiRole
+{
+    /// <summary>Needs no key.</summary>
+    None = 0,
+
+    Read = 1,
+
+    Write = 2,
+
+    Admin = 3,
+}

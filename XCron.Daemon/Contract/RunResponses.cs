@@ -1,0 +1,170 @@
+using System.ComponentModel;
+using System.Diagnostics.CodeAnalysis;
+using System.Text.Json.Serialization;
+
+namespace XCron.Daemon.Contract;
+
+/// <summary>A run by itself. A run that is only due has no attempt.</summary>
+internal record RunResponse
+{
+    [Description("The same for every attempt of a run; null if a due time was skipped.")]
+    public required string? RunId { get; init; }
+
+    [Description("The time for which the run was scheduled.")]
+    public required Moment ScheduledTime { get; init; }
+
+    [Description("When its last attempt started.")]
+    [WrittenWith("attempt")]
+    public Moment? StartTime { get; init; }
+
+    [Description("When it ended; null while it is in progress.")]
+    [WrittenWith("attempt")]
+    public Moment? EndTime { get; init; }
+
+    [Description("The number of its last attempt.")]
+    public int? Attempt { get; init; }
+
+    [Description("One of ok, failed, skipped, cancelled, running, waiting and due.")]
+    public required string Status { get; init; }
+
+    [Description("The last HTTP status of the service.")]
+    [WrittenWith("attempt")]
+    public int? HttpStatus { get; init; }
+
+    [Description("Why the last attempt failed.")]
+    [WrittenWith("attempt")]
+    public string? Error { get; init; }
+
+    [Description("The beginning of the response to a failed run, if it is text.")]
+    public string? Answer { get; init; }
+
+    [Description("Says that xcron hung up, because the response was still open at the timeout.")]
+    public string? Warning { get; init; }
+
+    [Description("The address of the node that sent it.")]
+    [WrittenWith("attempt")]
+    public string? Node { get; init; }
+
+    [Description("When the service accepted the long job; only while a worker has it.")]
+    public Moment? AcceptTime { get; init; }
+
+    [Description("When the worker of the long job last reported.")]
+    public Moment? HeartbeatTime { get; init; }
+
+    [Description("The progress that the worker last reported, from 0 to 1.")]
+    public double? Progress { get; init; }
+
+    [Description("The last message of the worker. Of the runs that have ended, a task keeps it only for the newest.")]
+    public string? Message { get; init; }
+
+    [Description("The id of the run that this one follows.")]
+    public string? AfterRunId { get; init; }
+}
+
+/// <summary>A run with the fields of its task: an element of listRuns, and the event run.</summary>
+[Schema("Run")]
+internal sealed record TaskRunResponse : RunResponse
+{
+    public TaskRunResponse()
+    {
+    }
+
+    /// <summary>Copies the fields of the run.</summary>
+    [SetsRequiredMembers]
+    public TaskRunResponse(RunResponse run, string taskId, int type, string url)
+        : base(run) => (TaskId, Type, Url) = (taskId, type, url);
+
+    [Description("The task's id.")]
+    public required string TaskId { get; init; }
+
+    [Description("The task's name.")]
+    public string? Name { get; init; }
+
+    [Description("The task's title.")]
+    public string? Title { get; init; }
+
+    [Description("The task's type, 1 or 2.")]
+    public required int Type { get; init; }
+
+    [Description("What is called.")]
+    public required string Url { get; init; }
+
+    [Description("The task's queue, unless that is the default one.")]
+    public string? Queue { get; init; }
+
+    [Description("In the runs of one task: recent failed attempts, newest first.")]
+    [JsonPropertyOrder(1)]
+    public IEnumerable<RunResponse>? EarlierAttempts { get; init; }
+}
+
+/// <summary>The data of listRuns.</summary>
+internal sealed record RunListResponse
+{
+    [Description("A page of runs, newest first.")]
+    public required IEnumerable<TaskRunResponse> Runs { get; init; }
+
+    [Description("False if xcron may have forgotten runs that match. A missing run may then have taken place.")]
+    public required bool Complete { get; init; }
+
+    [Description(ResponseTexts.NextCursor)]
+    public required string? NextCursor { get; init; }
+}
+
+/// <summary>The data of runFailed.</summary>
+internal sealed record RunFailedResponse
+{
+    [Description("The number of runs that are repeated now.")]
+    public required int Started { get; init; }
+
+    [Description("The number of runs that had already been repeated.")]
+    public required int Existing { get; init; }
+
+    [Description("The number of runs that cannot be repeated.")]
+    public required int Refused { get; init; }
+
+    [Description("False if xcron has forgotten failed runs that may match too.")]
+    public required bool Complete { get; init; }
+
+    [Description("The first ten runs that cannot be repeated.")]
+    public required IEnumerable<RefusedRun> Errors { get; init; }
+}
+
+internal sealed record RefusedRun
+{
+    [Description("The failed run.")]
+    public required string RunId { get; init; }
+
+    [Description(ResponseTexts.Reason)]
+    public string? Reason { get; init; }
+
+    [Description("Why it was refused.")]
+    public required string Message { get; init; }
+}
+
+/// <summary>The data of testCallback.</summary>
+internal record CallbackTestResponse
+{
+    [Description("Either ok or failed.")]
+    public required string Status { get; init; }
+
+    [Description("The HTTP status of the response.")]
+    public required int? HttpStatus { get; init; }
+
+    [Description("Why it failed.")]
+    public required string? Error { get; init; }
+
+    [Description("The duration in seconds.")]
+    public required double Duration { get; init; }
+
+    [Description("The beginning of the response body, if it is text.")]
+    public required string? Answer { get; init; }
+
+    [Description("Only if xcron hung up, because the response was still open at the timeout.")]
+    public string? Warning { get; init; }
+}
+
+internal sealed record ReportResponse : ResponseWithWarnings
+{
+    [Description("True if the worker should stop: its run was cancelled or has ended, or its attempt has failed.")]
+    public required bool Stop { get; init; }
+}

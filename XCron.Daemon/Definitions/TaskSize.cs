@@ -1,0 +1,42 @@
+using XCron.Daemon.Contract;
+using XCron.Daemon.Tasks.Runs;
+
+namespace XCron.Daemon.Definitions;
+
+/// <summary>
+/// Limits the size of a task and of its line in an export. A single request cannot create a larger task. But without
+/// this limit, several updates or a manually written line could, and the line could then not be imported.
+/// </summary>
+internal static class TaskSize
+{
+    /// <summary>
+    /// How much larger a definition can be than its request: a time zone and other defaults, and a few bytes for each
+    /// of 64 headers and 16 tags.
+    /// </summary>
+    private const int BeyondRequestBytes = 1024;
+
+    /// <summary>A single byte, DEL in the text of a body, becomes \u007F in a line.</summary>
+    private const int MostEscaped = 6;
+
+    /// <summary>The size of all field names, numbers and times of the task and its open runs.</summary>
+    private const int BeyondDefinitionBytes = 16 * 1024;
+
+    public static int MostDefinitionBytes(int maxRequestBytes) => maxRequestBytes + BeyondRequestBytes;
+
+    /// <summary>Each open run can have its own body.</summary>
+    public static int MostLineBytes(int maxRequestBytes) =>
+        ((MostDefinitionBytes(maxRequestBytes) + (OpenRuns.Most * maxRequestBytes)) * MostEscaped)
+        + BeyondDefinitionBytes;
+
+    /// <summary>Returns an error if the definition is too large, or null.</summary>
+    public static ApiError? Check(int definitionBytes, int maxRequestBytes)
+    {
+        var most = MostDefinitionBytes(maxRequestBytes);
+        return definitionBytes <= most
+            ? null
+            : new ApiError(
+                ApiCode.TooLarge,
+                $"the task with its callback and options has {definitionBytes} bytes; must have at most {most}, which "
+                + $"is max_request_bytes ({maxRequestBytes}) plus {BeyondRequestBytes}");
+    }
+}

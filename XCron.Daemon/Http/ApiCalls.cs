@@ -1,0 +1,435 @@
+using XCron.Daemon.Contract;
+using XCron.Daemon.Definitions;
+using XCron.Daemon.Json;
+using XCron.Daemon.Operations;
+using XCron.Daemon.Operations.Apply;
+using XCron.Daemon.Operations.Backup;
+using XCron.Daemon.Operations.Calendars;
+using XCron.Daemon.Operations.Cluster;
+using XCron.Daemon.Operations.Overview;
+using XCron.Daemon.Operations.Queues;
+using XCron.Daemon.Operations.Runs;
+using XCron.Daemon.Operations.Tasks;
+using XCron.Daemon.Operations.Teams;
+using XCron.Daemon.Tasks;
+
+namespace XCron.Daemon.Http;
+
+/// <summary>
+/// Declares each call of the API once: its path, role, request, operation and codes. Routing and the OpenAPI document
+/// follow from these declarations.
+/// </summary>
+internal static class ApiCalls
+{
+    /// <summary>The codes that every call can return.</summary>
+    public static readonly int[] CommonCodes =
+    [
+        ApiCode.Ok, ApiCode.BadRequest, ApiCode.NoSuchPath, ApiCode.NoKey, ApiCode.NotAllowed, ApiCode.Defect,
+    ];
+
+    private static readonly int[] WriteCodes =
+        [ApiCode.TooLarge, ApiCode.NoLeader, ApiCode.Overloaded, ApiCode.DiskFull];
+
+    private static readonly int[] TaskCodes =
+    [
+        ApiCode.BadTimestamp, ApiCode.PastTimestamp, ApiCode.BadUrl, ApiCode.TargetNotAllowed, ApiCode.BadExpression,
+        ApiCode.UnknownTimezone, ApiCode.BadType, ApiCode.Conflict,
+    ];
+
+    private static readonly int[] ChangeCodes = [ApiCode.NoSuchTask, ApiCode.Conflict, .. WriteCodes];
+
+    private static readonly int[] MemberCodes = [ApiCode.Conflict, ApiCode.TooLarge, ApiCode.NoLeader];
+
+    // Static fields are initialized in the order of the file, so this must precede the calls.
+    private static readonly List<ApiCall> Declared = [];
+
+    public static readonly ApiCall CreateTask = Declare(
+        new("/xcron/createTask", ApiRole.Write, "Creates a task.")
+        {
+            Binding = new CallBinding(
+                HttpMethods.Post, static scope => new CreateTaskEndpoint(scope.Services, scope.Validator))
+            {
+                Body = TaskFields.Task.Create,
+                Data = typeof(CreateResponse),
+            },
+            ServesPrefix = true,
+            NeedsTime = true,
+            Codes = [.. TaskCodes, .. WriteCodes],
+        });
+
+    public static readonly ApiCall CreateTasks = Declare(
+        new("/xcron/createTasks", ApiRole.Write, "Creates many tasks. Each has its own result in data.results.")
+        {
+            Binding = Pipeline.Post(
+                CreateTasksOperation.Fields,
+                static scope => new CreateTasksOperation(scope.Services, scope.Validator)),
+            ServesPrefix = true,
+            NeedsTime = true,
+            Codes = [.. TaskCodes, .. WriteCodes],
+        });
+
+    public static readonly ApiCall UpdateTask = Declare(
+        new("/xcron/updateTask", ApiRole.Write, "Changes the given fields of a task and keeps the others.")
+        {
+            Binding = Pipeline.Post(
+                TaskFields.Task.Update, static scope => new UpdateTaskOperation(scope.Services, scope.Validator)),
+            ServesPrefix = true,
+            NeedsTime = true,
+            Codes = [ApiCode.NoSuchTask, .. TaskCodes, .. WriteCodes],
+        });
+
+    public static readonly ApiCall DeleteTask = Declare(
+        new("/xcron/deleteTask", ApiRole.Write, "Deletes a task. No callback of the task starts after the response.")
+        {
+            Binding = Pipeline.Post(TaskKeyBody.Fields, static scope => new DeleteTaskOperation(scope.Services)),
+            ServesPrefix = true,
+            Codes = ChangeCodes,
+        });
+
+    public static readonly ApiCall PauseTask = Declare(
+        new("/xcron/pauseTask", ApiRole.Write, "Pauses a task: no new runs start until it is resumed.")
+        {
+            Binding = Pipeline.Post(TaskKeyBody.Fields, static scope => new PauseTaskOperation(scope.Services)),
+            ServesPrefix = true,
+            Codes = ChangeCodes,
+        });
+
+    public static readonly ApiCall ResumeTask = Declare(
+        new("/xcron/resumeTask", ApiRole.Write, "Ends a pause. Missed runs follow the misfire setting.")
+        {
+            Binding = Pipeline.Post(TaskKeyBody.Fields, static scope => new ResumeTaskOperation(scope.Services)),
+            ServesPrefix = true,
+            NeedsTime = true,
+            Codes = ChangeCodes,
+        });
+
+    public static readonly ApiCall ChangeTasks = Declare(
+        new("/xcron/changeTasks", ApiRole.Write, "Pauses, resumes or deletes all tasks that match the filters.")
+        {
+            Binding = Pipeline.Post(
+                ChangeTasksOperation.Fields, static scope => new ChangeTasksOperation(scope.Services)),
+            ServesPrefix = true,
+            NeedsTime = true,
+            Codes = [ApiCode.BadType, ApiCode.Conflict, .. WriteCodes],
+        });
+
+    public static readonly ApiCall Apply = Declare(
+        new("/xcron/apply", ApiRole.Write, "Makes a set of tasks what the request says. All or nothing.")
+        {
+            Binding = Pipeline.Post(ApplyRequest.Fields, static scope => new ApplyOperation(scope.Services)),
+            ServesPrefix = true,
+            NeedsTime = true,
+            Codes = [.. TaskCodes, .. WriteCodes],
+        });
+
+    public static readonly ApiCall RunTask = Declare(
+        new("/xcron/runTask", ApiRole.Write, "Starts one extra run of a task. Its schedule does not change.")
+        {
+            Binding = Pipeline.Post(TaskKeyBody.RunFields, static scope => new RunTaskOperation(scope.Services)),
+            ServesPrefix = true,
+            NeedsTime = true,
+            Codes = ChangeCodes,
+        });
+
+    public static readonly ApiCall RunFailed = Declare(
+        new("/xcron/runFailed", ApiRole.Write, "Repeats failed runs, each with its own scheduled time.")
+        {
+            Binding = Pipeline.Post(RunFailedOperation.Fields, static scope => new RunFailedOperation(scope.Services)),
+            ServesPrefix = true,
+            NeedsTime = true,
+            Codes = WriteCodes,
+        });
+
+    public static readonly ApiCall ReportRun = Declare(
+        new("/xcron/reportRun", ApiRole.None, "Reports on a long job. Its token is the only credential.")
+        {
+            Binding = Pipeline.Post(
+                ReportReader.Fields, static scope => new ReportRunOperation(scope.Services, scope.Reports)),
+            NeedsTime = true,
+            Codes = ChangeCodes,
+        });
+
+    public static readonly ApiCall CancelRun = Declare(
+        new("/xcron/cancelRun", ApiRole.Write, "Ends a run, with no further attempt and no alert.")
+        {
+            Binding = Pipeline.Post(CancelRunOperation.Fields, static scope => new CancelRunOperation(scope.Services)),
+            ServesPrefix = true,
+            NeedsTime = true,
+            Codes = ChangeCodes,
+        });
+
+    public static readonly ApiCall SetQueue = Declare(
+        new("/xcron/setQueue", ApiRole.Write, "Creates a queue, changes its limits, or pauses it.")
+        {
+            Binding = Pipeline.Post(SetQueueOperation.Fields, static scope => new SetQueueOperation(scope.Services)),
+            ServesPrefix = true,
+            Codes = [ApiCode.Conflict, .. WriteCodes],
+        });
+
+    public static readonly ApiCall DeleteQueue = Declare(
+        new("/xcron/deleteQueue", ApiRole.Write, "Deletes a queue that has no tasks.")
+        {
+            Binding = Pipeline.Post(NameBody.Fields, static scope => new DeleteQueueOperation(scope.Services)),
+            ServesPrefix = true,
+            Codes = ChangeCodes,
+        });
+
+    public static readonly ApiCall ListQueues = Declare(
+        new("/xcron/listQueues", ApiRole.Read, "Lists the queues with their limits and their runs.")
+        {
+            Binding = Pipeline.Get(
+                ListQueuesOperation.Parameters, static scope => new ListQueuesOperation(scope.Services)),
+            ServesPrefix = true,
+            Codes = [ApiCode.NoLeader],
+        });
+
+    public static readonly ApiCall SetCalendar = Declare(
+        new("/xcron/setCalendar", ApiRole.Write, "Creates or replaces a calendar of working days.")
+        {
+            Binding = Pipeline.Post(CalendarJson.Request, static scope => new SetCalendarOperation(scope.Services)),
+            Codes = [ApiCode.Conflict, .. WriteCodes],
+        });
+
+    public static readonly ApiCall DeleteCalendar = Declare(
+        new("/xcron/deleteCalendar", ApiRole.Write, "Deletes a calendar that has no tasks.")
+        {
+            Binding = Pipeline.Post(NameBody.Fields, static scope => new DeleteCalendarOperation(scope.Services)),
+            Codes = ChangeCodes,
+        });
+
+    public static readonly ApiCall ListCalendars = Declare(
+        new("/xcron/listCalendars", ApiRole.Read, "Lists the calendars with their dates and their tasks.")
+        {
+            Binding = Pipeline.Get(
+                ListCalendarsOperation.Parameters, static scope => new ListCalendarsOperation(scope.Services)),
+            ServesPrefix = true,
+            Codes = [ApiCode.NoLeader],
+        });
+
+    public static readonly ApiCall QueryTask = Declare(
+        new("/xcron/queryTask", ApiRole.Read, "Shows a task with every option, its state and its last run.")
+        {
+            Binding = Pipeline.Get(
+                QueryTaskOperation.Parameters, static scope => new QueryTaskOperation(scope.Services)),
+            ServesPrefix = true,
+            Codes = [ApiCode.NoSuchTask, ApiCode.NoLeader],
+        });
+
+    public static readonly ApiCall ListTasks = Declare(
+        new("/xcron/listTasks", ApiRole.Read, "Searches and lists tasks, page by page.")
+        {
+            Binding = Pipeline.Get(
+                ListTasksOperation.Parameters, static scope => new ListTasksOperation(scope.Services)),
+            ServesPrefix = true,
+            Codes = [ApiCode.BadType, ApiCode.NoLeader],
+        });
+
+    public static readonly ApiCall ListRuns = Declare(
+        new("/xcron/listRuns", ApiRole.Read, "Lists the runs of one task, or the latest runs of all tasks.")
+        {
+            Binding = Pipeline.Get(ListRunsOperation.Parameters, static scope => new ListRunsOperation(scope.Services)),
+            ServesPrefix = true,
+            Codes = [ApiCode.NoSuchTask, ApiCode.NoLeader],
+        });
+
+    public static readonly ApiCall PreviewSchedule = Declare(
+        new("/xcron/previewSchedule", ApiRole.Read, "Shows when a cron expression runs next, and what it means.")
+        {
+            Binding = Pipeline.Get(
+                PreviewScheduleOperation.Parameters, static scope => new PreviewScheduleOperation(scope.Services)),
+            ServesPrefix = true,
+            Codes = [ApiCode.BadExpression, ApiCode.UnknownTimezone, ApiCode.NoLeader],
+        });
+
+    public static readonly ApiCall Export = Declare(
+        new("/xcron/export", ApiRole.Write, "Exports all tasks as of one moment, one JSON object per line.")
+        {
+            Binding = Pipeline.Stream(
+                HttpMethods.Get,
+                ExportEndpoint.Parameters,
+                static scope => new ExportEndpoint(scope.Services, isBackup: false)),
+            ServesPrefix = true,
+            Lines = TaskLineKind.Instance.Fields,
+            Codes = [ApiCode.NoLeader, ApiCode.Overloaded],
+        });
+
+    public static readonly ApiCall Backup = Declare(
+        new("/xcron/backup", ApiRole.Write, "Writes everything that users stored, as of one moment, as JSON Lines.")
+        {
+            Binding = Pipeline.Stream(
+                HttpMethods.Get,
+                ExportEndpoint.Parameters,
+                static scope => new ExportEndpoint(scope.Services, isBackup: true)),
+            Lines = BackupFormat.Fields,
+            Codes = [ApiCode.NoLeader, ApiCode.Overloaded],
+        });
+
+    public static readonly ApiCall Import = Declare(
+        new("/xcron/import", ApiRole.Admin, "Restores a backup or an export. It can safely be repeated.")
+        {
+            Binding = Pipeline.Stream(
+                HttpMethods.Post,
+                ImportEndpoint.Parameters,
+                static scope => new ImportEndpoint(scope.Services, scope.Validator)) with
+            {
+                Body = BackupFormat.Fields,
+                Data = typeof(ImportResponse),
+            },
+            NeedsTime = true,
+            TakesLines = true,
+            Codes = [.. TaskCodes, .. WriteCodes],
+        });
+
+    public static readonly ApiCall Cluster = Declare(
+        new("/xcron/cluster", ApiRole.Read, "Shows the cluster as this node sees it.")
+        {
+            Binding = Pipeline.Get(FieldTable.Empty, static scope => new ClusterOperation(scope.Services)),
+        });
+
+    public static readonly ApiCall AddPeer = Declare(
+        new("/xcron/addPeer", ApiRole.Admin, "Adds a node. It becomes a voting member when it has caught up.")
+        {
+            Binding = Pipeline.Post(
+                MemberOperation.Fields, static scope => new MemberOperation(scope.Services, MemberAction.Add)),
+            Codes = MemberCodes,
+        });
+
+    public static readonly ApiCall RemovePeer = Declare(
+        new("/xcron/removePeer", ApiRole.Admin, "Removes a member. The others take over its tasks.")
+        {
+            Binding = Pipeline.Post(
+                MemberOperation.Fields, static scope => new MemberOperation(scope.Services, MemberAction.Remove)),
+            Codes = MemberCodes,
+        });
+
+    public static readonly ApiCall TransferLeader = Declare(
+        new("/xcron/transferLeader", ApiRole.Admin, "Makes a member the leader.")
+        {
+            Binding = Pipeline.Post(
+                MemberOperation.Fields,
+                static scope => new MemberOperation(scope.Services, MemberAction.TransferLeader)),
+            Codes = MemberCodes,
+        });
+
+    public static readonly ApiCall Stats = Declare(
+        new("/xcron/stats", ApiRole.Read, "Shows how many tasks and runs there are, and their rates.")
+        {
+            Binding = Pipeline.Get(StatsOperation.Parameters, static scope => scope.Stats),
+            Codes = [ApiCode.NoLeader],
+        });
+
+    public static readonly ApiCall Events = Declare(
+        new("/xcron/events", ApiRole.Read, "Streams changes as server-sent events.")
+        {
+            Binding = Pipeline.Stream(
+                HttpMethods.Get,
+                EventsEndpoint.Parameters,
+                static scope => new EventsEndpoint(scope.Events, scope.Services.Guard?.Prefix)),
+            ServesPrefix = true,
+            AnswersEvents = true,
+            Codes = [ApiCode.BadType, ApiCode.Overloaded],
+        });
+
+    public static readonly ApiCall Timeline = Declare(
+        new("/xcron/timeline", ApiRole.Read, "Counts past runs by outcome, and future runs, in steps of time.")
+        {
+            Binding = Pipeline.Get(TimelineOperation.Parameters, static scope => new TimelineOperation(scope.Services)),
+        });
+
+    public static readonly ApiCall Targets = Declare(
+        new("/xcron/targets", ApiRole.Read, "Shows how the recently called services respond, slowest first.")
+        {
+            Binding = Pipeline.Get(FieldTable.Empty, static scope => new TargetsOperation(scope.Services)),
+        });
+
+    public static readonly ApiCall TestCallback = Declare(
+        new("/xcron/testCallback", ApiRole.Write, "Sends a callback once, immediately, and returns the response.")
+        {
+            Binding = Pipeline.Post(
+                TestCallbackOperation.Fields,
+                static scope => new TestCallbackOperation(scope.Services, scope.Validator)),
+            ServesPrefix = true,
+            Codes = [ApiCode.BadUrl, ApiCode.TargetNotAllowed, ApiCode.TooLarge, ApiCode.Overloaded],
+        });
+
+    public static readonly ApiCall ListAlerts = Declare(
+        new("/xcron/listAlerts", ApiRole.Read, "Shows the alert addresses, current incidents and last messages.")
+        {
+            Binding = Pipeline.Get(
+                ListAlertsOperation.Parameters, static scope => new ListAlertsOperation(scope.Services)),
+            Codes = [ApiCode.NoLeader],
+        });
+
+    public static readonly ApiCall TestAlert = Declare(
+        new("/xcron/testAlert", ApiRole.Write, "Sends a test message to the addresses in [alerts] to.")
+        {
+            Binding = Pipeline.Post(TestAlertOperation.Fields, static scope => new TestAlertOperation(scope.Services)),
+            Codes = [ApiCode.Conflict, ApiCode.TooLarge, ApiCode.Overloaded],
+        });
+
+    public static readonly ApiCall WhoAmI = Declare(
+        new("/xcron/whoami", ApiRole.Read, "Shows the role and the prefix of your API key.")
+        {
+            Binding = Pipeline.Get(FieldTable.Empty, static scope => new WhoAmIOperation(scope.Services)),
+            ServesPrefix = true,
+        });
+
+    public static readonly ApiCall OpenApi = Declare(
+        new("/openapi/v1.json", ApiRole.None, "This document.")
+        {
+            Binding = Pipeline.Stream(
+                HttpMethods.Get, FieldTable.Empty, static scope => new OpenApiEndpoint(scope.Services.Version)),
+            AnswersBare = true,
+        });
+
+    /// <summary>In the order of their declarations, which is also their order in the OpenAPI document.</summary>
+    public static IReadOnlyList<ApiCall> All => Declared;
+
+    private static ApiCall Declare(ApiCall call)
+    {
+        Declared.Add(call);
+        return call;
+    }
+}
+
+/// <summary>A call of the API. Used for routing, the check of keys, and the OpenAPI document.</summary>
+/// <param name="Path">The whole path.</param>
+/// <param name="Role">The role that an API key needs, if keys are configured.</param>
+/// <param name="Summary">What the call does, in one sentence.</param>
+internal sealed record ApiCall(string Path, ApiRole Role, string Summary)
+{
+    /// <summary>
+    /// Whether a key with a prefix can make the call, on the services of <see cref="PrefixGuard"/>. If not, the
+    /// call counts as one about the whole cluster, and such a key gets 1061.
+    /// </summary>
+    public bool ServesPrefix { get; init; }
+
+    /// <summary>Made by <see cref="Pipeline"/> from the fields of the request and the operation.</summary>
+    public required CallBinding Binding { get; init; }
+
+    public string Method => Binding.Method;
+
+    public FieldTable Query => Binding.Query;
+
+    public FieldTable? Body => Binding.Body;
+
+    public Type? Data => Binding.Data;
+
+    /// <summary>Whether the body has one such object per line, without a limit for the whole body.</summary>
+    public bool TakesLines { get; init; }
+
+    /// <summary>The fields of a line, if the response has one object per line.</summary>
+    public FieldTable? Lines { get; init; }
+
+    /// <summary>Whether the response is a stream of server-sent events.</summary>
+    public bool AnswersEvents { get; init; }
+
+    /// <summary>Whether the response is another JSON object.</summary>
+    public bool AnswersBare { get; init; }
+
+    /// <summary>Whether the call computes times of runs from the current time.</summary>
+    public bool NeedsTime { get; init; }
+
+    /// <summary>The codes that the call can return in addition to the common ones.</summary>
+    public IReadOnlyList<int> Codes { get; init; } = [];
+}

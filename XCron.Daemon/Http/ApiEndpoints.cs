@@ -1,0 +1,192 @@
+using Microsoft.AspNetCore.Connections;
+using XCron.Daemon.Contract;
+using XCron.Daemon.Operations;
+using XCron.Daemon.Operations.Overview;
+using XCron.Daemon.Operations.Runs;
+using XCron.Daemon.Tasks;
+
+namespace XCron.Daemon.Http;
+
+/// <summary>Routes requests to their endpoint, and makes sure that every request gets a JSON response.</summary>
+internal sealed class ApiEndpoints
+{
+    private const string Prefix = "/xcron/";
+
+    private static readonly ApiError TooManyConnections = new(
+        ApiCode.Overloaded,
+        "this node has no free file descriptor or memory for another connection; nothing was written, try again");
+
+    private static readonly ApiError NoMemory = new(
+        ApiCode.Overloaded, "this node has not enough memory for the response; try again, or request less at once");
+
+    private static readonly ApiError NoTime = new(
+        ApiCode.NoLeader,
+        "this node has not caught up with a majority that confirms its clock since it started (its /readyz says "
+        + "why); nothing was written, try again",
+        ApiReason.NotWritten);
+
+    private readonly ApiServices _services;
+    private readonly Dictionary<string, Route> _routes;
+    private readonly Dictionary<NamePrefix, Dictionary<string, Route>> _limitedRoutes;
+    private readonly StatsOperation _stats;
+    private readonly ApiError _unknownPath;
+
+    public ApiEndpoints(ApiServices services)
+    {
+        ArgumentNullException.ThrowIfNull(services);
+        _services = services;
+        _stats = new StatsOperation(services);
+        Reports = new ReportThrottle(services.Replica, services.Time);
+        Events = new EventFeed(services, _stats.Current);
+        _routes = RoutesOn(services);
+        _limitedRoutes = services.Keys.Prefixes.ToDictionary(
+            static prefix => prefix, prefix => RoutesOn(PrefixGuard.Limit(services, prefix)));
+        _unknownPath = new ApiError(
+            ApiCode.NoSuchPath,
+            $"this path does not exist; paths under {Prefix} are {string.Join(", ", NamesUnderPrefix())}");
+    }
+
+    /// <summary>Register this as an observer of the state, and stop it before the web server.</summary>
+    public EventFeed Events { get; }
+
+    /// <summary>Run its loop while the API serves.</summary>
+    public ReportThrottle Reports { get; }
+
+    public bool Serves(string path) => _routes.ContainsKey(path);
+
+    /// <summary>
+    /// Handles all paths under /xcron/ and the OpenAPI document. Other requests continue to the next middleware.
+    /// </summary>
+    public void Map(IApplicationBuilder app) => app.Use(next => context => IsOwn(context.Request.Path.Value)
+        ? HandleAsync(context)
+        : next(context));
+
+    /// <summary>Responds to all requests that no other middleware has handled. Map this last.</summary>
+    public void MapRest(IApplicationBuilder app) => app.Run(HandleAsync);
+
+    public async Task HandleAsync(HttpContext context)
+    {
+        var requestId = NewRequestId();
+        var request = context.Request;
+        var route = _routes.GetValueOrDefault(request.Path.Value ?? "");
+        try
+        {
+            if (route is null)
+                await Answer.ErrorAsync(context, requestId, _unknownPath);
+            else if (request.Method != route.Call.Method)
+                await RefuseMethodAsync(context, requestId, route.Call.Method);
+            else if (Refuse(request, ref route) is { } refusal)
+                await Answer.ErrorAsync(context, requestId, refusal);
+            else if (route.Call.NeedsTime && !_services.TimeSettled.IsCompleted && !await TimeSettlesAsync())
+                await Answer.ErrorAsync(context, requestId, NoTime);
+            else if (_services.Audit is { } audit && route.Call.Role >= ApiRole.Write
+                && HttpMethods.IsPost(request.Method))
+                await audit.HandleAsync(context, requestId, route.Call, route.Endpoint);
+            else if (await route.Endpoint.HandleAsync(context, requestId) is { } error)
+                await Answer.ErrorAsync(context, requestId, error);
+        }
+        catch (Exception exception) when (IsClientGone(context, exception))
+        {
+            // The client has left, so there is no response. Proposed commands continue.
+            context.Abort();
+        }
+        catch (Exception exception) when (ApiError.Of(exception) is { } error && !context.Response.HasStarted)
+        {
+            await Answer.ErrorAsync(context, requestId, error);
+        }
+        catch (OutOfMemoryException) when (HttpMethods.IsGet(request.Method) && !context.Response.HasStarted)
+        {
+            context.Response.Clear();
+            await Answer.ErrorAsync(context, requestId, NoMemory);
+        }
+        catch (Exception exception)
+        {
+            _services.ReportDefect(requestId, request.Path, exception);
+            await AnswerDefectAsync(context, requestId);
+        }
+
+        _services.RequestFinished(route?.Call.Path ?? "other", context.Response.StatusCode);
+    }
+
+    /// <summary>Responds to a request on a connection that exceeds the limit.</summary>
+    public async Task RefuseAsync(HttpContext context)
+    {
+        // With HTTP/2, the web server would log a warning about this header for each request.
+        if (!HttpProtocol.IsHttp2(context.Request.Protocol))
+            context.Response.Headers.Connection = "close";
+        await Answer.ErrorAsync(context, NewRequestId(), TooManyConnections);
+        _services.RequestFinished("other", context.Response.StatusCode);
+    }
+
+    private Dictionary<string, Route> RoutesOn(ApiServices services)
+    {
+        var scope = new CallScope(services, _stats, Reports, Events);
+        return ApiCalls.All.ToDictionary(
+            static call => call.Path,
+            call => new Route(
+                call, call.Binding.CreateEndpoint(scope), call.ServesPrefix ? null : services.Guard?.WholeCluster),
+            StringComparer.Ordinal);
+    }
+
+    private async Task<bool> TimeSettlesAsync()
+    {
+        await _services.TimeSettled.WaitAsync(_services.RequestTimeout, _services.Time)
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
+        return _services.TimeSettled.IsCompleted;
+    }
+
+    /// <summary>Sorts by time.</summary>
+    private Guid NewRequestId() => Guid.CreateVersion7(_services.Time.GetUtcNow());
+
+    private static bool IsClientGone(HttpContext context, Exception exception) => exception switch
+    {
+        ConnectionResetException or ConnectionAbortedException => true,
+        OperationCanceledException or IOException => context.RequestAborted.IsCancellationRequested,
+        _ => false,
+    };
+
+    private static Task RefuseMethodAsync(HttpContext context, Guid requestId, string allowed)
+    {
+        context.Response.Headers.Allow = allowed;
+        var error = new ApiError(
+            ApiCode.NoSuchPath,
+            $"the method is {context.Request.Method}; for this path it must be {allowed}",
+            ApiReason.MethodNotAllowed);
+        return Answer.ErrorAsync(context, requestId, error, StatusCodes.Status405MethodNotAllowed);
+    }
+
+    private static async Task AnswerDefectAsync(HttpContext context, Guid requestId)
+    {
+        if (context.Response.HasStarted)
+        {
+            // Abort the connection, so that the client does not mistake a partial response for a complete one.
+            context.Abort();
+            return;
+        }
+
+        context.Response.Clear();
+        await Answer.ErrorAsync(
+            context, requestId, new ApiError(ApiCode.Defect, "a bug in xcron; find this uuid in the log"));
+    }
+
+    private static bool IsOwn(string? path) =>
+        path is not null && (path.StartsWith(Prefix, StringComparison.Ordinal) || path == ApiCalls.OpenApi.Path);
+
+    /// <summary>Returns the error, or null. For a key with a prefix, changes to the route of that prefix.</summary>
+    private ApiError? Refuse(HttpRequest request, ref Route route)
+    {
+        if (HttpMethods.IsPost(request.Method) && CrossSite.Refuses(request))
+            return CrossSite.Refusal;
+        if (_services.Keys.Refuse(request, route.Call.Role, out var prefix) is { } error)
+            return error;
+        if (prefix is not null)
+            route = _limitedRoutes[prefix][route.Call.Path];
+        return route.Refusal;
+    }
+
+    private IEnumerable<string> NamesUnderPrefix() => _routes.Keys
+        .Where(static path => path.StartsWith(Prefix, StringComparison.Ordinal))
+        .Select(static path => path[Prefix.Length..]);
+
+    private sealed record Route(ApiCall Call, IApiEndpoint Endpoint, ApiError? Refusal);
+}

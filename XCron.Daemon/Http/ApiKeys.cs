@@ -1,0 +1,202 @@
+using System.Diagnostics.CodeAnalysis;
+using System.Net;
+using System.Security.Cryptography;
+using System.Text;
+using System.Text.RegularExpressions;
+using XCron.Daemon.Contract;
+using XCron.Daemon.Tasks;
+
+namespace XCron.Daemon.Http;
+
+/// <summary>
+/// The API keys, stored as SHA-256 hashes. Keys are long and random, so a slow hash would not be safer. Without keys,
+/// only this machine and private networks can use the API, unless it is open to everybody. Thread-safe.
+/// </summary>
+internal sealed class ApiKeys(IReadOnlyList<ApiKeyHash> hashes, bool isOpenToAll = false)
+{
+    public const string KeyHeader = "X-Api-Key";
+    private const string Bearer = "Bearer ";
+
+    private static readonly ApiError NoneFits = new(
+        ApiCode.NoKey,
+        "the API key is missing or wrong; send it in the header " +
+        "\"Authorization: Bearer KEY\" or \"X-Api-Key: KEY\"");
+
+    /// <summary>Loopback, private (RFC 1918, 4193), shared (RFC 6598) and link-local addresses.</summary>
+    private static readonly IPNetwork[] NearNetworks =
+    [
+        IPNetwork.Parse("127.0.0.0/8"), IPNetwork.Parse("10.0.0.0/8"), IPNetwork.Parse("172.16.0.0/12"),
+        IPNetwork.Parse("192.168.0.0/16"), IPNetwork.Parse("100.64.0.0/10"), IPNetwork.Parse("169.254.0.0/16"),
+        IPNetwork.Parse("::1/128"), IPNetwork.Parse("fc00::/7"), IPNetwork.Parse("fe80::/10"),
+    ];
+
+    public static ApiKeys Off { get; } = new([]);
+
+    /// <summary>Whether a host name belongs to this node. Matters only without keys.</summary>
+    public Func<string, bool> IsOwnName { get; init; } = static _ => true;
+
+    /// <summary>The prefixes of the keys, each once.</summary>
+    public IEnumerable<NamePrefix> Prefixes => hashes.Select(static key => key.Prefix).OfType<NamePrefix>().Distinct();
+
+    /// <summary>Returns the error if this request may not make a call with the given role, or null.</summary>
+    /// <param name="request">The request.</param>
+    /// <param name="needed">The role of the call.</param>
+    /// <param name="prefix">The prefix of the key. Null if it has none, or if the call needs no key.</param>
+    public ApiError? Refuse(HttpRequest request, ApiRole needed, out NamePrefix? prefix)
+    {
+        prefix = null;
+        if (needed == ApiRole.None)
+            return null;
+        if (!AreOn)
+        {
+            return (isOpenToAll ? null : RefuseStranger(request.HttpContext.Connection.RemoteIpAddress))
+                ?? DnsRebinding.Refuse(request, IsOwnName);
+        }
+
+        if (Find(request) is not { } key)
+            return NoneFits;
+        prefix = key.Prefix;
+        return key.Role >= needed
+            ? null
+            : new ApiError(
+                ApiCode.NotAllowed, $"the key's role is {Name(key.Role)}; this call needs the role {Name(needed)}");
+    }
+
+    /// <summary>Whether the API requires a key.</summary>
+    public bool AreOn => hashes.Count > 0;
+
+    /// <summary>The role of this request. If no keys are configured, all rights.</summary>
+    public ApiRole RoleOf(HttpRequest request)
+    {
+        if (!AreOn)
+            return ApiRole.Admin;
+
+        return Find(request)?.Role ?? ApiRole.None;
+    }
+
+    /// <summary>The label of the key that was sent, or null if there is no valid key.</summary>
+    public string? LabelOf(HttpRequest request) => Find(request)?.Label;
+
+    /// <summary>Tells keys apart, even if they have the same label. Null if there is no valid key.</summary>
+    public string? IdOf(HttpRequest request) => Find(request)?.Hex;
+
+    public static string Name(ApiRole role) => role switch
+    {
+        ApiRole.Read => "read",
+        ApiRole.Write => "write",
+        ApiRole.Admin => "admin",
+        _ => "none",
+    };
+
+    /// <summary>Check both headers, because a proxy can use one of them for its own purposes.</summary>
+    private ApiKeyHash? Find(HttpRequest request) =>
+        Find(BearerOf(request.Headers)) ?? Find(request.Headers[KeyHeader]);
+
+    /// <param name="client">The address of the client. Null if the request did not come over a network.</param>
+    private static ApiError? RefuseStranger(IPAddress? client)
+    {
+        if (client is null)
+            return null;
+        var address = client.IsIPv4MappedToIPv6 ? client.MapToIPv4() : client;
+        return NearNetworks.Any(network => network.Contains(address))
+            ? null
+            : new ApiError(
+                ApiCode.NotAllowed,
+                $"this request comes from the public address {address}, and without API keys only private networks may "
+                + "use the API; configure [auth] api_keys, or set [auth] open = true to give everybody all rights");
+    }
+
+    private static string? BearerOf(IHeaderDictionary headers)
+    {
+        var authorization = headers.Authorization.ToString();
+        return authorization.StartsWith(Bearer, StringComparison.OrdinalIgnoreCase)
+            ? authorization[Bearer.Length..].Trim()
+            : null;
+    }
+
+    /// <remarks>Compares all bytes of all keys, so that the time does not reveal anything.</remarks>
+    private ApiKeyHash? Find(string? key)
+    {
+        if (string.IsNullOrEmpty(key))
+            return null;
+        Span<byte> hash = stackalloc byte[SHA256.HashSizeInBytes];
+        SHA256.HashData(Encoding.UTF8.GetBytes(key), hash);
+        ApiKeyHash? found = null;
+        foreach (var known in hashes)
+        {
+            if (CryptographicOperations.FixedTimeEquals(hash, known.Bytes) && !(known.Role <= found?.Role))
+                found = known;
+        }
+
+        return found;
+    }
+}
+
+/// <summary>
+/// An API key in the configuration: the role and the SHA-256 of the key as "read:sha256:HEX", or with a label for the
+/// audit log as "read:LABEL:sha256:HEX". Both can end with ":PREFIX".
+/// </summary>
+internal sealed partial record ApiKeyHash
+{
+    /// <summary>The shortest allowed key. Shorter ones could be guessed from the hash.</summary>
+    public const int MinKeyLength = 20;
+
+    private const string Algorithm = "sha256:";
+    private const int RandomBytes = 32;
+
+    private readonly byte[] _bytes;
+    private readonly string _label;
+
+    private ApiKeyHash(ApiRole role, string label, string hex, NamePrefix? prefix)
+    {
+        (Role, _label, Hex, Prefix) = (role, label, hex, prefix);
+        _bytes = Convert.FromHexString(hex);
+    }
+
+    public ApiRole Role { get; }
+
+    /// <summary>The configured label, or the first digits of the hash.</summary>
+    public string Label => _label.Length > 0 ? _label : Hex[..8];
+
+    /// <summary>64 digits in lower case.</summary>
+    public string Hex { get; }
+
+    /// <summary>The names that the key is limited to. Null for all.</summary>
+    public NamePrefix? Prefix { get; }
+
+    public ReadOnlySpan<byte> Bytes => _bytes;
+
+    public bool Equals(ApiKeyHash? other) =>
+        other is not null && Role == other.Role && _label == other._label && Hex == other.Hex && Prefix == other.Prefix;
+
+    public override int GetHashCode() => HashCode.Combine(Role, Hex);
+
+    public static bool TryParse(string text, [NotNullWhen(true)] out ApiKeyHash? hash)
+    {
+        hash = null;
+        NamePrefix? prefix = null;
+        var parts = Entry().Match(text).Groups;
+        if (!parts[0].Success || (parts["prefix"].Success && !NamePrefix.TryParse(parts["prefix"].Value, out prefix)))
+            return false;
+        var role = Enum.Parse<ApiRole>(parts["role"].Value, ignoreCase: true);
+        hash = new ApiKeyHash(role, parts["label"].Value, parts["hex"].Value.ToLowerInvariant(), prefix);
+        return true;
+    }
+
+    /// <summary>"sha256:HEX", to follow a role.</summary>
+    public static string Hash(string key) =>
+        Algorithm + Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(key)));
+
+    /// <summary>A new key of 256 random bits.</summary>
+    public static string NewKey() => $"xcron_{Convert.ToHexStringLower(RandomNumberGenerator.GetBytes(RandomBytes))}";
+
+    /// <summary>Returns the hash as it is written in the configuration.</summary>
+    public override string ToString() =>
+        $"{ApiKeys.Name(Role)}:{(_label.Length > 0 ? $"{_label}:" : "")}{Algorithm}{Hex}"
+        + (Prefix is null ? "" : $":{Prefix}");
+
+    [GeneratedRegex(
+        @"\A(?<role>read|write|admin):((?<label>[A-Za-z0-9._-]{1,64}):)?"
+        + @"sha256:(?<hex>[0-9A-Fa-f]{64})(:(?<prefix>.*))?\z")]
+    private static partial Regex Entry();
+}

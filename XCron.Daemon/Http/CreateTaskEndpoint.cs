@@ -1,0 +1,96 @@
+using System.Runtime.CompilerServices;
+using XCron.Daemon.Contract;
+using XCron.Daemon.Definitions;
+using XCron.Daemon.Operations;
+using XCron.Daemon.Operations.Tasks;
+using XCron.Daemon.Tasks.Commands;
+using XCron.Daemon.Tasks.Rules;
+using XCron.Raft;
+
+namespace XCron.Daemon.Http;
+
+/// <summary>
+/// POST /xcron/createTask. It is an endpoint of its own, so that it allocates no request or response.
+/// </summary>
+internal sealed class CreateTaskEndpoint(ApiServices services, TaskValidator validator) : IApiEndpoint
+{
+    private readonly RepeatedCreate _repeated = new(services, validator);
+    private readonly TaskReplacement _replacement = new(services, validator);
+
+    /// <remarks>
+    /// Does not check whether the client has left. The wait is limited by request_timeout anyway, and RequestAborted
+    /// would make Kestrel allocate a token source for each request.
+    /// </remarks>
+    [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
+    public async ValueTask<ApiError?> HandleAsync(HttpContext context, Guid requestId)
+    {
+        byte[]? command;
+        byte[]? replacing = null;
+        ApiError? error;
+        var created = default(CreateOutcome);
+        using var memory = new MemoryReservation(services);
+        using (var body = await RequestBody.ReadAsync(context.Request, services.MaxRequestBytes))
+        {
+            error = body.Error ?? QueryParameters.ReadNone(context.Request.QueryString);
+            command = error is null ? Encode(body.Json, out error, out replacing) : null;
+            error ??= memory.Add(BytesOf(command!));
+            if (error is not null)
+            {
+                command = null;
+                created = error.MayBeRepeatedCreate && replacing is null
+                    ? (await _repeated.FindAsync([new LateCreate(body.Json, error)], CancellationToken.None))[0]
+                    : CreateOutcome.Of(error);
+            }
+        }
+
+        if (command is not null)
+        {
+            if (services.Audit is not null)
+                AuditNotes.Of(context)?.AddCreates(command);
+            var outcome = await services.Replica.ProposeAsync(command);
+            memory.ReleaseAll();
+            if (outcome is not ProposeOutcome.Applied applied)
+                return WriteOutcome.Of(outcome);
+            created = CreateOutcome.Of(CreateAnswers.DecodeSingle(applied.Result.Data.Span));
+            _repeated.Complete(command, new Span<CreateOutcome>(ref created));
+        }
+
+        if (replacing is not null && TaskReplacement.IsNeeded(created))
+            created = await _replacement.ReplaceAsync(replacing, AuditNotes.Of(context));
+        if (created.Error is null)
+            await RespondAsync(context, requestId, created);
+        return created.Error;
+    }
+
+    /// <summary>Returns the command, or null and the error.</summary>
+    /// <param name="body">The request.</param>
+    /// <param name="error">The error, or null.</param>
+    /// <param name="replacing">A copy of the request if it has if_exists = replace; otherwise null.</param>
+    internal byte[]? Encode(ReadOnlyMemory<byte> body, out ApiError? error, out byte[]? replacing)
+    {
+        var task = new TaskDraft();
+        var nowMs = services.Time.GetUtcNow().ToUnixTimeMilliseconds();
+        error = TaskJson.Read(body, ref task) ?? validator.CompleteNew(ref task, nowMs);
+        replacing = TaskReplacement.IsAsked(in task) ? body.ToArray() : null;
+        return error is null ? CreateCommandEncoder.EncodeOne(in task, nowMs) : null;
+    }
+
+    private static long BytesOf(byte[] command)
+    {
+        var bytes = 0L;
+        foreach (var entry in new CreateCommand(command))
+            bytes += TaskGrowth.WithTask(entry.Definition);
+        return bytes;
+    }
+
+    private static Task RespondAsync(HttpContext context, Guid requestId, CreateOutcome created) => created.IsPlain
+        ? Answer.CreatedAsync(context, requestId, created.Task)
+        : Answer.DataAsync(context, requestId, new CreateResponse
+        {
+            TaskId = created.Task.ToString(),
+            Existing = created.IsExisting,
+            State = created.State,
+            Replaced = created.IsReplaced,
+            Warnings = created.Warnings,
+        });
+}

@@ -1,0 +1,111 @@
+using XCron.Daemon.Contract;
+using XCron.Daemon.Definitions;
+using XCron.Daemon.Tasks;
+using XCron.Daemon.Tasks.Commands;
+using XCron.Raft;
+
+namespace XCron.Daemon.Operations.Apply;
+
+/// <summary>POST /xcron/apply: makes a set of tasks what the request says, with one log entry.</summary>
+internal sealed class ApplyOperation(ApiServices services) : IBodyOperation<ApplyRequest, ApplyResponse>
+{
+    /// <summary>
+    /// How often the plan is made again because somebody has changed one of its items in the meantime.
+    /// </summary>
+    private const int MaxAttempts = 16;
+
+    /// <summary>
+    /// For the request and for its log entry. max_request_bytes would allow only a few hundred tasks.
+    /// </summary>
+    private static readonly int MaxBytes = new RaftOptions().MaxEntryBytes;
+
+    private static readonly ApiError TooLarge = new(
+        ApiCode.TooLarge,
+        $"the request or its changes are larger than {MaxBytes} bytes, the limit of apply; nothing was changed, so "
+        + "split the tasks into several sets");
+
+    private static readonly ApiError Restless = new(
+        ApiCode.Conflict,
+        "the tasks kept changing during this call; nothing was changed, try again",
+        ApiReason.ConcurrentChange);
+
+    private static readonly ApiError Outdated = new(
+        ApiCode.Conflict,
+        "the cluster has changed since this plan was made, or the request has; nothing was changed, so look at a new "
+        + "plan",
+        ApiReason.ConcurrentChange);
+
+    private readonly OptimisticChange _change = new(services.Replica, MaxAttempts, Restless);
+
+    public BodyRules Rules => new() { MaxBytes = MaxBytes, TooLarge = TooLarge, IsKept = true };
+
+    public ApiError? Read(ReadOnlyMemory<byte> body, out ApplyRequest request)
+    {
+        request = new ApplyRequest();
+        return request.Read(body);
+    }
+
+    public async ValueTask<ApiResult<ApplyResponse>> RunAsync(ApplyRequest request, ICaller caller)
+    {
+        caller.Audit?.Purpose = $"set {request.Set}";
+        var error = services.Guard?.RefuseName("set", request.Set)
+            ?? await services.RefuseUntilUpgradedAsync(ClusterVersion.V03, "apply", caller.Aborted);
+        if (error is not null)
+            return error;
+
+        var (start, leadMs) = (services.Time.GetTimestamp(), 0L);
+        var result = await _change.RunAsync(TimedTryAsync, caller.Aborted);
+
+        // Also without a change: an earlier call may have just made it, and its response was lost.
+        if (result.Error is null && !request.IsDryRun && (request.Prunes || request.Queues.Count > 0))
+            await services.AwaitRecalls(caller.Aborted);
+        return result;
+
+        async Task<ApiResult<ApplyResponse>?> TimedTryAsync()
+        {
+            var attempt = await TryAsync(request, leadMs);
+
+            // The old schedule may have passed the first run of a new one on the way to the log. So the next plan
+            // begins new schedules at about the time when it will be applied.
+            leadMs = (long)services.Time.GetElapsedTime(start).TotalMilliseconds;
+            start = services.Time.GetTimestamp();
+            return attempt;
+        }
+    }
+
+    /// <summary>Returns null if the state has changed before the batch was applied.</summary>
+    private async Task<ApiResult<ApplyResponse>?> TryAsync(ApplyRequest request, long leadMs)
+    {
+        using var plan = new ApplyPlan(services);
+        plan.AddCalendars(request);
+        plan.AddQueues(request);
+        var tasks = new SetTasks(plan, request, leadMs);
+        using var memory = new MemoryReservation(services);
+        var noMemory = memory.AddAll(tasks.AddSteps());
+        var response = plan.Report.ToResponse(request.IsDryRun);
+        if (plan.Report.Error is { } wrong)
+            return new ApiResult<ApplyResponse>(response, wrong);
+
+        // Also with an old plan, so that a call whose response was lost can be repeated.
+        if (plan.Batch.Steps.Count == 0)
+            return response;
+
+        // The batch expects what the fingerprint stands for, so no edit gets between this check and the log.
+        var fingerprint = request.IsDryRun || request.Plan is not null ? plan.FingerprintOf(request) : null;
+        if (request.Plan is not null && request.Plan != fingerprint)
+            return Outdated;
+        var command = TaskCommands.EncodeBatch(plan.Batch);
+        if ((command.Length > MaxBytes ? TooLarge : noMemory) is { } refusal)
+            return refusal;
+        if (request.IsDryRun)
+            return response with { Plan = fingerprint };
+
+        var outcome = await services.Replica.ProposeAsync(command);
+        if (outcome is not ProposeOutcome.Applied applied)
+            return WriteOutcome.Of(outcome)!;
+        if (applied.Result.Code != ResultCode.Ok)
+            return null;
+        tasks.LogWarnings();
+        return response;
+    }
+}

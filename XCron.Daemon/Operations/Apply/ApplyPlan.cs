@@ -1,0 +1,172 @@
+using System.Security.Cryptography;
+using System.Text;
+using Google.Protobuf;
+using XCron.Daemon.Contract;
+using XCron.Daemon.Definitions;
+using XCron.Daemon.Operations.Calendars;
+using XCron.Daemon.Operations.Queues;
+using XCron.Daemon.Tasks;
+using XCron.Daemon.Tasks.Commands;
+using XCron.Daemon.Tasks.Encodings;
+using XCron.Daemon.Tasks.Store;
+using XCron.Daemon.Text;
+using XCron.Proto.Tasks;
+
+namespace XCron.Daemon.Operations.Apply;
+
+/// <summary>
+/// Compares a request with the state as it is now, and makes the batch that removes the differences. The batch expects
+/// every item to be as it was read, also those that do not change. So two applies never leave a mixture.
+/// </summary>
+internal sealed class ApplyPlan : IDisposable
+{
+    private const int FingerprintBytes = 16;
+
+    private readonly Dictionary<(string Kind, string Name), int?> _listed = [];
+    private readonly BatchCheck _check;
+
+    public ApplyPlan(ApiServices services)
+    {
+        Services = services;
+        _check = new BatchCheck(services.Tasks);
+        foreach (var calendar in services.Tasks.Calendars.All)
+            Calendars.Put(calendar);
+    }
+
+    public ApiServices Services { get; }
+
+    /// <summary>To be proposed only if the report has no error.</summary>
+    public Batch Batch { get; } = new() { Atomic = true };
+
+    public ApplyReport Report { get; } = new();
+
+    public FieldValues Values { get; } = new();
+
+    /// <summary>The calendars as they are after the batch.</summary>
+    public CalendarTable Calendars { get; } = new();
+
+    /// <summary>Whether the request has such an item, even one with errors.</summary>
+    public bool Lists(string kind, string name) => _listed.ContainsKey((kind, name));
+
+    /// <summary>
+    /// Returns the items, except those that are refused because they are no objects or repeat a name.
+    /// </summary>
+    public List<(ApplyItem Item, ReadOnlyMemory<byte> Json)> ItemsOf(string kind, List<ReadOnlyMemory<byte>> all)
+    {
+        List<(ApplyItem, ReadOnlyMemory<byte>)> items = [];
+        foreach (var (index, json) in all.Index())
+        {
+            var item = ApplyItem.Of(kind, index, json);
+            if (json.Span[0] != '{')
+                Report.Refuse(item, ApiError.BadRequest($"the item is {Shown.Text(json.Span)}; must be an object"));
+            else if (item.Name is { } name && !_listed.TryAdd((kind, name), index))
+                Report.Refuse(item, ApiError.BadRequest($"name is also that of {kind}s[{_listed[(kind, name)]}]"));
+            else
+                items.Add((item, json));
+        }
+
+        return items;
+    }
+
+    /// <summary>Adds the next step, and returns the <see cref="ResultCode"/> that it would have.</summary>
+    public int Add(TaskCommand step)
+    {
+        Batch.Steps.Add(step);
+        return _check.Next(step);
+    }
+
+    public void AddCalendars(ApplyRequest request)
+    {
+        foreach (var (item, json) in ItemsOf(ApplyItem.Calendar, request.Calendars))
+        {
+            var read = new CalendarJson();
+            if ((read.Read(json) ?? RefuseDryRun(read)) is { } error)
+            {
+                Report.Refuse(item, error);
+                continue;
+            }
+
+            var (before, after) = (Calendars.Find(item.Name!), new StoredCalendar(read.Calendar));
+            if (after.Hash != before?.Hash && Services.Guard is { } guard)
+            {
+                Report.Refuse(item, guard.SharedCalendars);
+                continue;
+            }
+
+            Calendars.Put(after);
+            Batch.Expected.Add(Expectations.OfCalendar(after.Name, before));
+            Report.Warn(item, [.. read.Warnings, .. CalendarAnswer.WarningsOf(after, before, Services)]);
+            if (after.Hash == before?.Hash)
+            {
+                Report.CountUnchanged();
+                continue;
+            }
+
+            if (Add(new TaskCommand { SetCalendar = after.Message }) == ResultCode.TooManyCalendars)
+                Report.Refuse(item, CalendarAnswer.TooMany);
+            Report.Add(before is null
+                ? FieldValues.Creation(item, Values.Of(after.Message))
+                : FieldValues.Update(item, Values.Of(before.Message), Values.Of(after.Message)));
+        }
+    }
+
+    public void AddQueues(ApplyRequest request)
+    {
+        foreach (var (item, json) in ItemsOf(ApplyItem.Queue, request.Queues))
+        {
+            // A limit that is left out is removed, but a pause stays.
+            var queue = new SetQueue { MaxConcurrent = 0, MaxPerSecond = 0 };
+            if ((SetQueueOperation.ReadInto(json, queue) ?? Services.Guard?.RefuseName("name", queue.Name))
+                is { } error)
+            {
+                Report.Refuse(item, error);
+                continue;
+            }
+
+            var before = Services.Tasks.Queues.Find(queue.Name)?.Limits;
+            var after = QueueHandlers.LimitsAfter(queue, before);
+            Batch.Expected.Add(Expectations.OfQueue(queue.Name, before));
+            if (after.IsPaused && !queue.HasPaused)
+                Report.Warn(item, ["The queue is paused, and stays so. To resume it, set paused to false."]);
+            if (after == before)
+            {
+                Report.CountUnchanged();
+                continue;
+            }
+
+            if (Add(new TaskCommand { SetQueue = queue }) == ResultCode.TooManyQueues)
+                Report.Refuse(item, SetQueueOperation.TooMany);
+            Report.Add(before is null
+                ? FieldValues.Creation(item, Values.Of(after))
+                : FieldValues.Update(item, Values.Of(before), Values.Of(after)));
+        }
+    }
+
+    /// <summary>
+    /// Stands for the request and for all that the finished plan has read. Runs do not change it. A pause or a resume
+    /// does, because the plan could undo it.
+    /// </summary>
+    public string FingerprintOf(ApplyRequest request)
+    {
+        using var hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
+        hash.AppendData(Encoding.UTF8.GetBytes($"{request.Set} {request.Prunes} {request.Adopts}"));
+        foreach (var item in request.Calendars.Concat(request.Queues).Concat(request.Tasks))
+            hash.AppendData(item.Span);
+
+        // The size of the set also counts tasks that the key does not see. The others each have an expectation.
+        foreach (var expected in Batch.Expected.Where(static expected => expected.Set.Length == 0))
+        {
+            var isPaused = expected.Task is not "" and var name
+                && Services.Tasks.FindByName(name) is { Phase: TaskPhase.Paused };
+            hash.AppendData([.. expected.ToByteArray(), isPaused ? (byte)1 : (byte)0]);
+        }
+
+        return Convert.ToHexStringLower(hash.GetHashAndReset(), 0, FingerprintBytes);
+    }
+
+    public void Dispose() => Values.Dispose();
+
+    private static ApiError? RefuseDryRun(CalendarJson read) => read.IsDryRun
+        ? ApiError.BadRequest("dry_run is given for one calendar; must be given for the whole request")
+        : null;
+}

@@ -1,0 +1,224 @@
+using System.IO.Pipelines;
+using System.Text;
+using XCron.Daemon.Contract;
+using XCron.Daemon.Http;
+using XCron.Daemon.Input;
+using XCron.Daemon.Tasks;
+using XCron.Daemon.Tasks.Commands;
+using XCron.Proto.Tasks;
+
+namespace XCron.Daemon.Operations.Backup;
+
+/// <summary>
+/// One import. It writes the lines in batches as they arrive, so a file can have any size. The same line again changes
+/// nothing, so an import that was interrupted can be repeated.
+/// </summary>
+internal sealed class FileImport(
+    ApiServices services, TaskValidator validator, IImportTarget target, ImportReport report) : IDisposable
+{
+    private const string LacksFollowers = "Other tasks ran after this one, but the file has none of them.";
+
+    private static readonly ApiError MayLackOthers = ApiError.BadRequest(
+        "the task was not imported, because the file is cut off and may lack tasks of its chain or jobs of its queue");
+
+    private static readonly ApiError LacksJob = ApiError.BadRequest(
+        "the task was not imported, because the line of a job that holds a slot of its queue was refused");
+
+    private readonly HeldTasks _held = new(services, target);
+    private readonly int _maxLineBytes = TaskLineKind.MaxLineBytes(services.MaxRequestBytes);
+    private readonly ImportBatch _batch = new(services, target, report);
+
+    // The lines since the first line of a backup. Null outside of a backup. A file can have several.
+    private BackupFormat.LastLine? _backup;
+    private long _lastLine;
+    private bool _isCutOff;
+
+    // Not null once the cluster was asked. The error is null if the cluster has the newest version.
+    private Task<ApiError?>? _upgrade;
+
+    public async Task RunAsync(PipeReader file, CancellationToken cancellationToken)
+    {
+        try
+        {
+            await ReadAsync(file, cancellationToken);
+            await WriteHeldAsync();
+            await _batch.EndAsync();
+
+            // Many clients read no response before they have sent everything.
+            await file.CopyToAsync(Stream.Null, cancellationToken);
+        }
+        catch (IOException exception) when (RequestBody.IsNoHttp(exception))
+        {
+            await _batch.EndAsync();
+            report.Stop(_lastLine + 1, ApiError.BadRequest($"the body could not be read: {exception.Message}"));
+        }
+    }
+
+    public void Dispose()
+    {
+        _held.Dispose();
+        _batch.Dispose();
+    }
+
+    private async Task ReadAsync(PipeReader file, CancellationToken cancellationToken)
+    {
+        try
+        {
+            await using var text = await ImportText.OpenAsync(file, cancellationToken);
+            using var lines = new LineReader(text, _maxLineBytes);
+            while (!report.HasStopped && await lines.NextAsync(cancellationToken) is { } line)
+                await TakeAsync(line, cancellationToken);
+            _isCutOff |= _backup is not null;
+            if (_backup is not null)
+                report.NoteCutOff(_lastLine);
+        }
+        catch (Exception exception) when (exception is InsufficientMemoryException or InvalidDataException)
+        {
+            await _batch.WriteAsync();
+            report.Stop(_lastLine + 1, exception is InsufficientMemoryException
+                ? ClientMemory.Refusal
+                : ApiError.BadRequest($"the file is damaged: {exception.Message}"));
+        }
+    }
+
+    private async ValueTask TakeAsync(LineReader.Line line, CancellationToken cancellationToken)
+    {
+        report.CountLine();
+        _isCutOff |= line.IsCutOff;
+        var key = line.IsTooLong ? TaskLineKind.Instance.Key : BackupFormat.KeyOf(line.Bytes.Span);
+        var error = key switch
+        {
+            _ when line.IsCutOff => ApiError.BadRequest("the file is cut off in this line, which is not JSON"),
+            BackupFormat.FirstKey => await BeginBackupAsync(line, cancellationToken),
+            BackupFormat.LastKey => EndBackup(line),
+            BackupFormat.ResponseKey => RefuseResponse(line),
+            _ => await AddAsync(KindOf(key), line, cancellationToken),
+        };
+        if (error is not null)
+            report.Reject(line.Number, error);
+        if (error is not null && key == TaskLineKind.Instance.Key)
+            _held.NoteRefused(line);
+        _lastLine = line.Number;
+    }
+
+    private static ILineKind KindOf(string key) => Array.Find(BackupFormat.Kinds, kind => kind.Key == key)!;
+
+    private async ValueTask<ApiError?> AddAsync(
+        ILineKind kind, LineReader.Line line, CancellationToken cancellationToken)
+    {
+        _backup?[kind] += 1;
+        if (line.IsTooLong)
+        {
+            return new ApiError(
+                ApiCode.TooLarge,
+                $"the line is too long; must have at most {_maxLineBytes} bytes, which follows from max_request_bytes "
+                + $"({services.MaxRequestBytes})");
+        }
+
+        var content = kind.Read(line.Bytes, new LineContext(services, validator, IsBackup: _backup is not null));
+        if (content.Warning is { } warning)
+            report.Warn(warning);
+        if (content is { Item: null, Error: null })
+            report.CountFinished();
+        if (content.Item is not { } item)
+            return content.Error;
+        if (NeedsUpgrade(item, content.IsInChain)
+            && await (_upgrade ??= AskForUpgradeAsync(cancellationToken)) is { } error
+            && NeedsUpgrade(item, content.IsInChain))
+            return error;
+        if (item.Task is null)
+            return await _batch.AddAsync(kind, item, line.Number);
+
+        // Whether a task has to wait depends on its queue.
+        if (_batch.HasQueues)
+            await _batch.WriteAsync();
+        if (_held.TryHold(content, line.Number, out var noMemory))
+            return null;
+        if (noMemory is null)
+            return await _batch.AddAsync(kind, item, line.Number);
+        await _batch.WriteAsync();
+        report.Stop(line.Number, noMemory);
+        return null;
+    }
+
+    /// <summary>
+    /// If the file is cut off, what these tasks waited for may be missing. Then no task of a chain is written, and none
+    /// that would take a slot at once.
+    /// </summary>
+    private async Task WriteHeldAsync()
+    {
+        var nowMs = services.Time.GetUtcNow().ToUnixTimeMilliseconds();
+        foreach (var held in _held.InOrder().TakeWhile(_ => !report.HasStopped))
+        {
+            if (held.BeginsGroup)
+                await _batch.WriteAsync();
+            var startsAtOnce = RestoredTask.StartsAtOnce(held.Item.Task, nowMs);
+            var error = _isCutOff && (held.IsInChain || startsAtOnce) ? MayLackOthers
+                : startsAtOnce && _batch.HasRefusedJobOf(held.Item.Task) ? LacksJob
+                : held.Error ?? await _batch.AddAsync(TaskLineKind.Instance, held.Item, held.Line);
+            if (error is not null)
+                report.Reject(held.Line, error);
+            else if (held.LacksFollowers)
+                report.Warn(held.Line, [LacksFollowers]);
+        }
+    }
+
+    private bool NeedsUpgrade(RestoreItem item, bool isInChain) => services.Tasks.Version switch
+    {
+        ClusterVersions.Newest => false,
+        ClusterVersion.V02 => isInChain || !LinesOf02.Include(item),
+        var version => !version.Knows(TaskCommands.EncodeRestore(new Restore { Items = { item } })),
+    };
+
+    /// <summary>Afterwards this node knows the version of the cluster, even if it was behind.</summary>
+    private Task<ApiError?> AskForUpgradeAsync(CancellationToken cancellationToken) =>
+        services.RefuseUntilUpgradedAsync(ClusterVersions.Newest, "this line", cancellationToken);
+
+    /// <summary>If the first line is wrong, the import stops, because the other lines could be misread.</summary>
+    private async Task<ApiError?> BeginBackupAsync(LineReader.Line line, CancellationToken cancellationToken)
+    {
+        if (_backup is not null)
+            report.NoteCutOff(_lastLine);
+        var error = BackupFormat.First.ReadLine(line.Bytes, out var first);
+        if (first.Version > BackupFormat.Version)
+        {
+            error = ApiError.BadRequest(
+                $"the backup has version {first.Version}; must be at most {BackupFormat.Version}, so use the release "
+                + "of xcron that wrote it, or a later one");
+        }
+
+        error ??= await services.RefuseUntilUpgradedAsync(ClusterVersion.V03, "a backup", cancellationToken);
+        _backup = error is null ? new() : null;
+        if (error is not null)
+        {
+            await _batch.WriteAsync();
+            report.Stop(line.Number, error);
+        }
+
+        return null;
+    }
+
+    private ApiError? EndBackup(LineReader.Line line)
+    {
+        (var found, _backup) = (_backup, null);
+        if (BackupFormat.Last.ReadLine(line.Bytes, out var written) is { } error)
+            return error;
+        if (found is null)
+            return ApiError.BadRequest("this is the last line of a backup, but its first line is missing");
+        return Array.Find(BackupFormat.Kinds, kind => found[kind] != written[kind]) is { } wrong
+            ? ApiError.BadRequest(
+                $"the backup was written with {written[wrong]} {wrong.Plural}, but has {found[wrong]}; lines were lost "
+                + "or added")
+            : null;
+    }
+
+    /// <summary>Without --fail, curl saves an error as if it were the file.</summary>
+    private static ApiError RefuseResponse(LineReader.Line line)
+    {
+        const int MaxShownBytes = 400;
+        var shown = Encoding.UTF8.GetString(line.Bytes.Span[..Math.Min(line.Bytes.Length, MaxShownBytes)]);
+        return ApiError.BadRequest(
+            "this is not a backup or an export, but the error that xcron returned when the file was saved; save it "
+            + $"again with curl --fail: {shown.ReplaceLineEndings("")}");
+    }
+}

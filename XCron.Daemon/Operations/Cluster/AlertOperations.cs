@@ -1,0 +1,114 @@
+using XCron.Daemon.Contract;
+using XCron.Daemon.Json;
+using XCron.Daemon.Tasks;
+using XCron.Daemon.Tasks.Encodings;
+using XCron.Daemon.Tasks.Runs;
+using XCron.Daemon.Tasks.Tables;
+using XCron.Proto.Tasks;
+
+namespace XCron.Daemon.Operations.Cluster;
+
+/// <summary>GET /xcron/listAlerts: the alert addresses, the current incidents, and the last messages.</summary>
+internal sealed class ListAlertsOperation(ApiServices services) : IQueryOperation<ReadConsistency, AlertListResponse>
+{
+    /// <summary>The highest number of incidents in a response. Others are only counted.</summary>
+    private const int MostIncidents = 100;
+
+    public static readonly FieldTable Parameters = new("", [ReadConsistency.Parameter]);
+
+    public ApiError? Read(QueryValues query, out ReadConsistency request) => ReadConsistency.Read(query, out request);
+
+    public async ValueTask<ApiResult<AlertListResponse>> RunAsync(ReadConsistency request, ICaller caller)
+    {
+        if (await request.AwaitAsync(services, caller.Aborted) is { } error)
+            return error;
+        return ResponseOf(services.Tasks.Alerts);
+    }
+
+    private AlertListResponse ResponseOf(AlertState state)
+    {
+        var open = state.Incidents.Where(static incident => incident.Closed == 0).Reverse().ToArray();
+        return new AlertListResponse
+        {
+            Addresses = services.AlertTargets.Select(static target => target.Name),
+            Incidents = open.Take(MostIncidents).Select(IncidentOf),
+            More = Math.Max(0, open.Length - MostIncidents),
+            Messages = state.Messages.Reverse().Select(MessageOf),
+        };
+    }
+
+    private IncidentResponse IncidentOf(Incident incident)
+    {
+        var (task, isOfTask) = (new TaskId((long)incident.Subject), incident.Kind == IncidentKind.TaskFailing);
+        return new IncidentResponse
+        {
+            Kind = IncidentNames.Of(incident.Kind),
+            Name = ResponseValue.OrNull(incident.Name),
+            Title = isOfTask && services.Tasks.Find(task) is { } record
+                ? ResponseValue.OrNull(EncodedDefinition.TitleOf(record.Definition))
+                : null,
+            Since = new Moment(incident.BeganMs),
+            Detail = ResponseValue.OrNull(incident.Detail),
+            TaskId = isOfTask ? task.ToString() : null,
+            RunId = isOfTask ? RunId.Format(task, incident.RunSequence) : null,
+            FailedRuns = incident.Count,
+        };
+    }
+
+    private SentAlert MessageOf(RecordAlert message) => new()
+    {
+        Time = new Moment(message.SentMs),
+        Address = services.AlertTargets.FirstOrDefault(target => target.Hash == message.Address)?.Name,
+        Title = message.Title,
+        Status = message.Error.Length == 0 ? "ok" : "failed",
+        Error = ResponseValue.OrNull(message.Error),
+    };
+}
+
+/// <summary>POST /xcron/testAlert: sends a test message, now and from this node.</summary>
+internal sealed class TestAlertOperation(ApiServices services) : IBodyOperation<TestAlertRequest, AlertTestResponse>
+{
+    private static readonly ObjectReader<TestAlertRequest> Reader = new ObjectReader<TestAlertRequest>().Integer(
+        new("address", FieldType.Integer, "an integer, the position of an address in [alerts] to, starting at 1")
+        {
+            Doc = "By default, xcron tests all addresses.",
+        },
+        1, int.MaxValue, static (request, address) => request.Address = address);
+
+    private static readonly ApiError NoTarget = new(
+        ApiCode.Conflict, "no alert address is configured; add one to [alerts] to");
+
+    private static readonly ApiError TooMany = new(
+        ApiCode.Overloaded, "this address can take 10 test messages per minute; try again later");
+
+    public static FieldTable Fields => Reader.Fields;
+
+    public ApiError? Read(ReadOnlyMemory<byte> body, out TestAlertRequest request)
+    {
+        if (Reader.ReadDocument(body, request = new TestAlertRequest()) is { } error)
+            return error;
+        var targets = services.AlertTargets.Count;
+        if (targets == 0)
+            return NoTarget;
+        return request.Address <= targets
+            ? null
+            : ApiError.BadRequest($"address is {request.Address}; must be 1 to {targets}, a position in [alerts] to");
+    }
+
+    public async ValueTask<ApiResult<AlertTestResponse>> RunAsync(TestAlertRequest request, ICaller caller)
+    {
+        var places = request.Address == 0 ? Enumerable.Range(0, services.AlertTargets.Count) : [request.Address - 1];
+        var tests = await Task.WhenAll(places.Select(async at =>
+            (services.AlertTargets[at].Name, Test: await services.TestAlert(at, caller.Aborted))));
+        return tests.Any(static test => test.Test is null) ? TooMany : new AlertTestResponse
+        {
+            Results = tests.Select(static each => new AddressTest(each.Test!.ToResponse(), each.Name)),
+        };
+    }
+}
+
+internal sealed class TestAlertRequest
+{
+    /// <summary>The position in [alerts] to, starting at 1. 0 for all addresses.</summary>
+    public int Address { get; set; }
+}

@@ -1,0 +1,101 @@
+using XCron.Daemon.Tasks;
+using XCron.Raft;
+
+namespace XCron.Daemon.Operations;
+
+/// <summary>The cluster as one node sees it. Thread-safe.</summary>
+internal interface IClusterView
+{
+    /// <summary>Returns what is known from the log. Never blocks.</summary>
+    ClusterFigures Read();
+
+    /// <summary>
+    /// Returns the same with each member's own data. Takes half a second if a member does not answer.
+    /// </summary>
+    Task<ClusterFigures> AskAsync(CancellationToken cancellationToken);
+
+    /// <summary>Returns the address of a member as "host:port", or null if the node is not a member.</summary>
+    string? HostOf(NodeId id);
+}
+
+/// <summary>The cluster as one node sees it.</summary>
+internal sealed record ClusterFigures
+{
+    /// <summary>The node that was asked.</summary>
+    public required NodeId Self { get; init; }
+
+    /// <summary><see cref="NodeId.None"/> while there is no leader.</summary>
+    public required NodeId Leader { get; init; }
+
+    public required long Term { get; init; }
+
+    public required ClusterVersion Version { get; init; }
+
+    public required IReadOnlyList<MemberFigures> Members { get; init; }
+}
+
+/// <summary>
+/// One member. Values that only the member itself knows are null if it was not asked or did not answer.
+/// </summary>
+internal sealed record MemberFigures
+{
+    public required NodeId Id { get; init; }
+
+    /// <summary>The address for its peers, "host:port".</summary>
+    public required string Host { get; init; }
+
+    /// <summary>The address for clients, "host:port".</summary>
+    public string? HttpHost { get; init; }
+
+    /// <summary>leader, follower, candidate or learner.</summary>
+    public required string Role { get; init; }
+
+    public required bool IsVoter { get; init; }
+
+    public long? Term { get; init; }
+
+    public long? CommitIndex { get; init; }
+
+    public long? AppliedIndex { get; init; }
+
+    /// <summary>How many entries it is behind the leader.</summary>
+    public long? Lag { get; init; }
+
+    /// <summary>How many of the 256 shards it owns.</summary>
+    public required int Shards { get; init; }
+
+    public required bool IsUp { get; init; }
+
+    /// <summary>Since when it has been up or down, in Unix milliseconds.</summary>
+    public long? SinceMs { get; init; }
+
+    public string? Version { get; init; }
+
+    /// <summary>Its wall clock minus the clock of the node that was asked; null if it was not measured.</summary>
+    public TimeSpan? ClockOffset { get; init; }
+
+    /// <summary>How far <see cref="ClockOffset"/> may be wrong.</summary>
+    public TimeSpan? ClockOffsetError { get; init; }
+
+    public MachineLoad? Machine { get; init; }
+}
+
+/// <summary>The load of a member's machine.</summary>
+internal sealed record MachineLoad
+{
+    /// <summary>The part of all cores that is in use, from 0 to 1.</summary>
+    public required double CpuShare { get; init; }
+
+    public required long MemoryTotalBytes { get; init; }
+
+    public required long MemoryAvailableBytes { get; init; }
+
+    public required long DiskTotalBytes { get; init; }
+
+    public required long DiskFreeBytes { get; init; }
+
+    /// <summary>The load average of the last minute.</summary>
+    public required double Load { get; init; }
+
+    public required long ProcessResidentBytes { get; init; }
+}

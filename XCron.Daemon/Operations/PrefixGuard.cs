@@ -1,0 +1,122 @@
+using System.Text;
+using XCron.Daemon.Contract;
+using XCron.Daemon.Operations.Queues;
+using XCron.Daemon.Operations.Runs;
+using XCron.Daemon.Operations.Tasks;
+using XCron.Daemon.Operations.Teams;
+using XCron.Daemon.Overview;
+using XCron.Daemon.Tasks;
+using XCron.Daemon.Tasks.Encodings;
+using XCron.Daemon.Tasks.Store;
+using XCron.Daemon.Tasks.Tables;
+using XCron.Daemon.Text;
+
+namespace XCron.Daemon.Operations;
+
+/// <summary>
+/// Limits a key to the names that begin with its prefix. Such a key gets endpoints of its own, on services in which
+/// other tasks do not exist: they cannot be read, and no command can reach them. So an endpoint cannot forget the
+/// prefix. The node that gets the request enforces this, before it proposes anything. Thread-safe.
+/// </summary>
+internal sealed class PrefixGuard
+{
+    private readonly GuardedTasks _tasks;
+    private readonly TimeProvider _time;
+
+    private PrefixGuard(NamePrefix prefix, ApiServices services)
+    {
+        Prefix = prefix;
+        WholeCluster = new ApiError(
+            ApiCode.NotAllowed,
+            $"this call is about the whole cluster, and the key is limited to names that begin with \"{prefix}\"");
+        _tasks = new GuardedTasks(services.Tasks, this);
+        _time = services.Time;
+    }
+
+    public NamePrefix Prefix { get; }
+
+    /// <summary>The error for everything that cannot be limited to a prefix.</summary>
+    public ApiError WholeCluster { get; }
+
+    /// <summary>The error for a calendar in an apply that differs from the stored one.</summary>
+    public ApiError SharedCalendars => new(
+        ApiCode.NotAllowed,
+        $"the calendar is new or has changed, but all teams share calendars, and the key is limited to \"{Prefix}\"; "
+        + "leave it out, or use a key without a prefix");
+
+    /// <summary>Returns the services for the keys with this prefix.</summary>
+    public static ApiServices Limit(ApiServices services, NamePrefix prefix)
+    {
+        var guard = new PrefixGuard(prefix, services);
+        return services with
+        {
+            Guard = guard,
+            Tasks = guard._tasks,
+            Replica = new GuardedReplica(services.Replica, guard._tasks, guard),
+            Runs = new GuardedRuns(services.Runs, guard._tasks, guard),
+            Coming = new ComingRuns(guard._tasks, services.Time),
+        };
+    }
+
+    /// <summary>Returns the error if the key cannot give this name to something, or null.</summary>
+    /// <param name="field">The field of the request.</param>
+    /// <param name="name">Its value, or empty if it is missing.</param>
+    public ApiError? RefuseName(string field, string name) => Prefix.Covers(name) ? null : new ApiError(
+        ApiCode.NotAllowed,
+        $"{field} is {(name.Length == 0 ? "missing" : Shown.Text(name))}; must begin with \"{Prefix}\", the prefix of "
+        + "the key");
+
+    /// <summary>
+    /// Returns the error if the key cannot store this definition, or null. A queue or a predecessor outside the prefix
+    /// does not exist. A task can keep the set, the queue and the predecessor that a key with more rights gave it.
+    /// </summary>
+    /// <param name="definition">The encoded definition.</param>
+    /// <param name="before">The one that it replaces, or empty.</param>
+    public ApiError? RefuseTask(ReadOnlySpan<byte> definition, ReadOnlySpan<byte> before = default)
+    {
+        if (RefuseName("name", EncodedDefinition.NameOf(definition)) is { } error)
+            return error;
+        if (IsNewAndOutside(EncodedDefinition.SetOf(definition), EncodedDefinition.SetOf(before)))
+            return RefuseName("set", Encoding.UTF8.GetString(EncodedDefinition.SetOf(definition)));
+        if (IsNewAndOutside(EncodedDefinition.QueueOf(definition), EncodedDefinition.QueueOf(before)))
+            return QueueAnswer.Missing(definition);
+        return EncodedDefinition.AfterOf(definition) is { } after && !Prefix.Covers(after.Name)
+            && after.Name != EncodedDefinition.AfterOf(before)?.Name
+            ? ChainRefusal.OfDefinition(ResultCode.NoPredecessor, definition)
+            : null;
+    }
+
+    /// <summary>
+    /// Returns copies of the queues that the key sees. A key with more rights can put other tasks into them, so their
+    /// tasks are counted again.
+    /// </summary>
+    public IEnumerable<TaskQueue> CountQueues()
+    {
+        TaskQueue[] queues =
+        [
+            .. _tasks.Queues.All.Where(queue => Prefix.Covers(queue.Name))
+                .Select(static queue => new TaskQueue(queue.Name, queue.Number) { Limits = queue.Limits }),
+        ];
+        var named = queues.ToDictionary(static queue => queue.Name, StringComparer.Ordinal);
+        using var scan = new TaskScan(_tasks);
+        while (queues.Length > 0 && scan.MoveNext())
+        {
+            var task = new TaskFrame(scan.Frame);
+            if (!named.TryGetValue(Encoding.UTF8.GetString(EncodedDefinition.QueueOf(task.Definition)), out var queue))
+                continue;
+            queue.Count(null, task.ToRecord(queue));
+            queue.Waiting += TaskAnswer.StateOf(task, _time) == RunAnswer.Waiting ? 1 : 0;
+        }
+
+        return queues;
+    }
+
+    private bool IsNewAndOutside(ReadOnlySpan<byte> name, ReadOnlySpan<byte> before) =>
+        !name.IsEmpty && !Prefix.Covers(name) && !name.SequenceEqual(before);
+}
+
+/// <summary>A key with a prefix has asked for something that it may not do. Nothing was written.</summary>
+internal sealed class OutsidePrefixException(ApiError error) : InvalidOperationException(error.Message)
+{
+    public ApiError Error => error;
+}

@@ -1,0 +1,146 @@
+using System.Globalization;
+using XCron.Daemon.Contract;
+using XCron.Daemon.Json;
+using XCron.Daemon.Tasks;
+using XCron.Daemon.Tasks.Commands;
+using XCron.Daemon.Tasks.Store;
+using XCron.Proto.Tasks;
+using XCron.Raft;
+
+namespace XCron.Daemon.Operations.Queues;
+
+/// <summary>POST /xcron/setQueue: creates a queue, or changes the given fields.</summary>
+internal sealed class SetQueueOperation(ApiServices services) : IBodyOperation<SetQueue, QueueResponse>
+{
+    private static readonly ObjectReader<SetQueue> Reader = new ObjectReader<SetQueue>()
+        .Name(
+            new("name", FieldType.Text, TaskKey.ExpectedName) { IsRequired = true, TakesNumber = true },
+            static (queue, name) => queue.Name = name)
+        .Integer(
+            new("max_concurrent", FieldType.Integer, $"an integer, 1 to {QueueLimits.MostConcurrent}")
+            {
+                Doc = "Limit of callbacks at the same time, for the whole cluster.",
+                IsNullable = true,
+            },
+            1, QueueLimits.MostConcurrent, static (queue, value) => queue.MaxConcurrent = value)
+        .Number(
+            new(
+                "max_per_second",
+                FieldType.Number,
+                string.Create(
+                    CultureInfo.InvariantCulture,
+                    $"a number, {QueueLimits.LeastPerSecond} to {QueueLimits.MostPerSecond}"))
+            {
+                Doc = "Limit of callbacks that start per second, for the whole cluster.",
+                IsNullable = true,
+            },
+            QueueLimits.LeastPerSecond, QueueLimits.MostPerSecond, static (queue, value) => queue.MaxPerSecond = value)
+        .Flag(
+            "paused", "While a queue is paused, no callbacks start, and due runs wait.",
+            static (queue, value) => queue.Paused = value);
+
+    private static readonly ApiError NotDefault = ApiError.BadRequest(
+        $"name is \"{TaskQueue.Default}\", the queue of all tasks without a queue, which you cannot change; must be "
+        + "another name");
+
+    public static readonly ApiError TooMany = new(
+        ApiCode.Conflict,
+        $"there are already {QueueTable.Most} queues, which is the limit; delete one first",
+        ApiReason.LimitReached);
+
+    public static FieldTable Fields => Reader.Fields;
+
+    public ApiError? Read(ReadOnlyMemory<byte> body, out SetQueue request) => ReadInto(body, request = new SetQueue());
+
+    public async ValueTask<ApiResult<QueueResponse>> RunAsync(SetQueue request, ICaller caller)
+    {
+        var outcome = await services.Replica.ProposeAsync(TaskCommands.EncodeQueue(request));
+        if (outcome is ProposeOutcome.Applied { Result.Code: ResultCode.TooManyQueues })
+            return TooMany;
+        if (WriteOutcome.Of(outcome) is { } error)
+            return error;
+        if (request.Paused)
+            await services.AwaitRecalls(caller.Aborted);
+
+        // This node has applied the command, so the queue exists unless another command has deleted it since.
+        return ResponseOf(request.Name);
+    }
+
+    /// <summary>Sets the fields that the body has. Returns the error, or null.</summary>
+    public static ApiError? ReadInto(ReadOnlyMemory<byte> body, SetQueue queue) =>
+        Reader.ReadDocument(body, queue) ?? (queue.Name == TaskQueue.Default ? NotDefault : null);
+
+    private QueueResponse ResponseOf(string name) =>
+        QueueAnswer.Of(QueueAnswer.Find(services, name) ?? new TaskQueue(name, number: 0));
+}
+
+/// <summary>POST /xcron/deleteQueue.</summary>
+internal sealed class DeleteQueueOperation(ApiServices services) : IBodyOperation<string, DeleteQueueResponse>
+{
+    public ApiError? Read(ReadOnlyMemory<byte> body, out string request) => NameBody.Read(body, out request);
+
+    public async ValueTask<ApiResult<DeleteQueueResponse>> RunAsync(string request, ICaller caller)
+    {
+        var outcome = await services.Replica.ProposeAsync(TaskCommands.EncodeDeleteQueue(request));
+        var error = outcome is ProposeOutcome.Applied applied
+            ? Refusal(applied.Result.Code, request)
+            : WriteOutcome.Of(outcome);
+        return error is null ? new DeleteQueueResponse { Name = request } : error;
+    }
+
+    private ApiError? Refusal(long code, string name) => code switch
+    {
+        ResultCode.Ok => null,
+        ResultCode.NoSuchQueue => QueueAnswer.NotFound(name),
+        ResultCode.QueueInUse => new ApiError(
+            ApiCode.Conflict,
+            QueueAnswer.Find(services, name) is { Tasks: > 0 and var tasks }
+                ? $"the queue \"{name}\" still has {tasks} tasks, including finished ones; move them to another queue "
+                    + "or delete them first"
+                : $"the queue \"{name}\" is still used by {ChainRefusal.UnseenTasks}",
+            ApiReason.InUse),
+        _ => throw new InvalidDataException($"The state machine answered the delete of a queue with code {code}."),
+    };
+}
+
+/// <summary>GET /xcron/listQueues: returns all queues with their limits and counts.</summary>
+internal sealed class ListQueuesOperation(ApiServices services) : IQueryOperation<ReadConsistency, QueueListResponse>
+{
+    public static readonly FieldTable Parameters = new("", [ReadConsistency.Parameter]);
+
+    public ApiError? Read(QueryValues query, out ReadConsistency request) => ReadConsistency.Read(query, out request);
+
+    public async ValueTask<ApiResult<QueueListResponse>> RunAsync(ReadConsistency request, ICaller caller)
+    {
+        if (await request.AwaitAsync(services, caller.Aborted) is { } error)
+            return error;
+        return List();
+    }
+
+    private QueueListResponse List()
+    {
+        if (services.Guard is { } guard)
+            return new QueueListResponse { Queues = guard.CountQueues().Select(QueueAnswer.Of) };
+        var queues = services.Tasks.Queues.All.ToList();
+        return new QueueListResponse { Queues = queues.Select(QueueAnswer.Of).Prepend(DefaultBeside(queues)) };
+    }
+
+    /// <summary>The default queue is not in the table. Its counts are those that no other queue has.</summary>
+    private QueueResponse DefaultBeside(List<TaskQueue> others)
+    {
+        var counters = services.Tasks.Counters;
+        var tasks = counters.Scheduled + counters.Running + counters.Paused + counters.Completed + counters.Failed
+            + counters.Expired;
+        return new QueueResponse
+        {
+            Name = TaskQueue.Default,
+            MaxConcurrent = null,
+            MaxPerSecond = null,
+            Paused = false,
+            Tasks = Math.Max(0, tasks - others.Sum(static queue => queue.Tasks)),
+            Waiting = 0,
+            Running = Math.Max(0, counters.Running - others.Sum(static queue => queue.Open)),
+            Failed = Math.Max(0, services.Runs.ReadFailing().Tasks - others.Sum(static queue => queue.Failed)),
+        };
+    }
+}

@@ -1,0 +1,204 @@
+using System.Buffers;
+using System.Buffers.Binary;
+using System.Buffers.Text;
+using XCron.Daemon.Contract;
+using XCron.Daemon.Http;
+using XCron.Daemon.Json;
+using XCron.Daemon.Overview;
+using XCron.Daemon.Tasks;
+using XCron.Daemon.Tasks.Store;
+
+namespace XCron.Daemon.Operations.Runs;
+
+/// <summary>
+/// GET /xcron/listRuns: the runs of one task, or the latest runs of all tasks. Runs in progress come first, followed by
+/// the others from new to old.
+/// </summary>
+internal sealed class ListRunsOperation(ApiServices services)
+    : IQueryOperation<ListRunsOperation.Request, RunListResponse>
+{
+    private const string Due = "due";
+    private const string Status = "status";
+    private const string UrlPrefix = "url_prefix";
+    private const string Since = "since";
+    private const string Until = "until";
+    private const string Queue = "queue";
+    private const string Cursor = "cursor";
+
+    public static readonly FieldTable Parameters = new(
+        "",
+        [
+            TaskKey.IdField with { Doc = "Only runs of this task. Use either this or name." },
+            TaskKey.NameField with { Doc = "Only runs of the task with this name. Use either this or task_id." },
+            new(Status, FieldType.Text, "one of ok, failed, skipped, cancelled, running, waiting, due")
+            {
+                Doc = "due: future runs, the next one first. waiting: due runs that wait for their queue.",
+            },
+            new(UrlPrefix, FieldType.Text, "the beginning of callback.url, as it was given"),
+            Field.OfTime(Since, "Only runs with this scheduled_time or a later one."),
+            Field.OfTime(Until, "Only runs with an earlier scheduled_time."),
+            new(Queue, FieldType.Text, TaskKey.ExpectedName) { Doc = "Only runs of tasks in this queue." },
+            PageLimit.Field,
+            new(Cursor, FieldType.Text, "the data.next_cursor of the previous page"),
+            ReadConsistency.Parameter,
+        ]);
+
+    private readonly RunAnswer _answer = new(services);
+
+    public ApiError? Read(QueryValues query, out Request? request)
+    {
+        request = null;
+        TaskKey key = default;
+        var (id, name) = (query[TaskKey.IdField.Name], query[TaskKey.NameField.Name]);
+        var isOfOneTask = id is not null || name is not null;
+        if (isOfOneTask && TaskKey.Read(id, name, out key) is { } badKey)
+            return badKey;
+        if (query[Status] is { } status
+            and not ("ok" or "failed" or "skipped" or "cancelled" or RunAnswer.Running or RunAnswer.Waiting or Due))
+            return query.Refuse(Status, status);
+        var (sinceMs, untilMs) = (0L, long.MaxValue);
+        var nowMs = services.Time.GetUtcNow().ToUnixTimeMilliseconds();
+        var badTime = QueryParameters.ReadTime(query, Since, nowMs, ref sinceMs)
+            ?? QueryParameters.ReadTime(query, Until, nowMs, ref untilMs);
+        if (badTime is not null)
+            return badTime;
+        RunPlace? after = null;
+        if (query[Cursor] is { } cursor && (after = ReadCursor(cursor)) is null)
+            return query.Refuse(Cursor, cursor);
+        if (PageLimit.Read(query, out var limit) is { } badLimit)
+            return badLimit;
+        if (ReadConsistency.Read(query, out var consistency) is { } badConsistency)
+            return badConsistency;
+        request = new Request
+        {
+            Task = isOfOneTask ? key : null,
+            Status = query[Status],
+            UrlPrefix = query[UrlPrefix] ?? "",
+            Queue = query[Queue],
+            SinceMs = sinceMs,
+            UntilMs = untilMs,
+            After = after,
+            Limit = limit,
+            Consistency = consistency,
+        };
+        return null;
+    }
+
+    public async ValueTask<ApiResult<RunListResponse>> RunAsync(Request request, ICaller caller)
+    {
+        if (await request.Consistency.AwaitAsync(services, caller.Aborted) is { } error)
+            return error;
+        if (request.Task is { } key && (request.Record = key.FindIn(services.Tasks)) is null)
+            return key.NotFound();
+        return Find(request);
+    }
+
+    private static string WriteCursor(RunPlace last)
+    {
+        Span<byte> cursor = stackalloc byte[4 * sizeof(long)];
+        BinaryPrimitives.WriteInt64BigEndian(cursor, last.EndMs);
+        BinaryPrimitives.WriteInt64BigEndian(cursor[8..], last.TimeMs);
+        BinaryPrimitives.WriteInt64BigEndian(cursor[16..], last.Task.Value);
+        BinaryPrimitives.WriteInt64BigEndian(cursor[24..], last.Sequence);
+        return Base64Url.EncodeToString(cursor);
+    }
+
+    private static RunPlace? ReadCursor(string text)
+    {
+        Span<byte> cursor = stackalloc byte[4 * sizeof(long)];
+        if (text.Length != Base64Url.GetEncodedLength(cursor.Length) ||
+            Base64Url.DecodeFromChars(text, cursor, out _, out var written) != OperationStatus.Done ||
+            written != cursor.Length)
+        {
+            return null;
+        }
+
+        return new RunPlace(
+            BinaryPrimitives.ReadInt64BigEndian(cursor),
+            BinaryPrimitives.ReadInt64BigEndian(cursor[8..]),
+            new TaskId(BinaryPrimitives.ReadInt64BigEndian(cursor[16..])),
+            BinaryPrimitives.ReadInt64BigEndian(cursor[24..]));
+    }
+
+    private List<TaskRun> Known(Request request, int most)
+    {
+        var found = new FirstFew<TaskRun, RunPlace>(most);
+        foreach (var run in request.Record is null ? services.Runs.Read() : TaskRun.AllOf(request.Record))
+        {
+            if (request.Matches(run))
+                found.Add(run, run.Place);
+        }
+
+        return found.Take();
+    }
+
+    private RunListResponse Find(Request request)
+    {
+        // Read one more than the page needs, to know whether there is another page.
+        var runs = request.Status == Due ? [] : Known(request, request.Limit + 1);
+
+        // Runs that have not started are the last ones in the order.
+        if (request.Status is Due or RunAnswer.Waiting)
+            runs.AddRange(services.Coming.Find(request.ToDueQuery(services.Time.GetUtcNow().ToUnixTimeMilliseconds())));
+        var attempts = request.Record is null ? null : services.Runs.ReadAttempts(request.Record.Id);
+        return new RunListResponse
+        {
+            Runs = runs.Take(request.Limit).Select(run => _answer.Of(run, attempts?[run.Place.Sequence])),
+            Complete = IsComplete(request),
+            NextCursor = runs.Count > request.Limit ? WriteCursor(runs[request.Limit - 1].Place) : null,
+        };
+    }
+
+    private bool IsComplete(Request request)
+    {
+        if (request.Status is Due or RunAnswer.Waiting or RunAnswer.Running)
+            return request.Record is not null || request.Status == Due || services.Runs.HasAllOpen;
+        var forgottenUntilMs = request.Record?.ForgottenUntilMs()
+            ?? services.Runs.ForgottenUntilMs(onlyFailed: request.Status == "failed");
+        return forgottenUntilMs == 0 || forgottenUntilMs < request.SinceMs;
+    }
+
+    internal sealed class Request
+    {
+        public required TaskKey? Task { get; init; }
+
+        public TaskRecord? Record { get; set; }
+
+        public required string? Status { get; init; }
+
+        public required string UrlPrefix { get; init; }
+
+        public required string? Queue { get; init; }
+
+        public required long SinceMs { get; init; }
+
+        public required long UntilMs { get; init; }
+
+        public required RunPlace? After { get; init; }
+
+        public required int Limit { get; init; }
+
+        public required ReadConsistency Consistency { get; init; }
+
+        public bool Matches(TaskRun run) =>
+            run.ScheduledMs >= SinceMs && run.ScheduledMs < UntilMs &&
+            (Status is null || Status == StatusOf(run)) &&
+            run.Url.StartsWith(UrlPrefix, StringComparison.Ordinal) && (Queue ?? run.Queue) == run.Queue &&
+            (After is not { } after || after.CompareTo(run.Place) < 0);
+
+        public DueQuery ToDueQuery(long nowMs) => new()
+        {
+            Only = Record?.Id,
+            SinceMs = SinceMs,
+            UntilMs = Status == RunAnswer.Waiting ? Math.Min(UntilMs, nowMs) : UntilMs,
+            After = After,
+            UrlPrefix = UrlPrefix,
+            Queue = Queue,
+            OnlyWaiting = Status == RunAnswer.Waiting,
+            Most = Limit + 1,
+        };
+
+        private static string StatusOf(TaskRun run) =>
+            run.Ended is { } ended ? RunAnswer.StatusName(ended.Status) : RunAnswer.StatusName(run.Open!);
+    }
+}

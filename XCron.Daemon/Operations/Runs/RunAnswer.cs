@@ -1,0 +1,106 @@
+using System.Buffers;
+using XCron.Daemon.Contract;
+using XCron.Daemon.Overview;
+using XCron.Daemon.Tasks;
+using XCron.Daemon.Tasks.Runs;
+using XCron.Daemon.Tasks.Store;
+using XCron.Raft;
+
+namespace XCron.Daemon.Operations.Runs;
+
+/// <summary>Shows a run.</summary>
+internal sealed class RunAnswer(ApiServices services)
+{
+    public const string Running = "running";
+    public const string Waiting = "waiting";
+
+    public const string HungUp =
+        "xcron hung up, because the response was still open at the timeout; this may have ended the work";
+
+    /// <summary>A run with the fields of its task, and with those of the attempts that came before its last.</summary>
+    public TaskRunResponse Of(TaskRun run, IEnumerable<FinishedRun>? attempts = null)
+    {
+        var shown = run.Open is { } open ? Of(run.Task, open)
+            : run.Ended is { } ended ? Of(run.Task, ended)
+            : OfDue(run);
+        var earlier = attempts?.Where(attempt => attempt.Attempt < shown.Attempt).ToArray() ?? [];
+        return new TaskRunResponse(shown, run.Task.ToString(), (int)run.Type, run.Url)
+        {
+            Name = ResponseValue.OrNull(run.Name),
+            Title = run.Title,
+            Queue = run.Queue == TaskQueue.Default ? null : run.Queue,
+            EarlierAttempts = earlier.Length == 0 ? null : earlier.Select(attempt => Of(run.Task, attempt)),
+        };
+    }
+
+    public RunResponse Of(TaskId task, FinishedRun run) => new()
+    {
+        // Skipped due times had no run, so they have no id.
+        RunId = run.Sequence == 0 ? null : RunId.Format(task, run.Sequence),
+        ScheduledTime = new Moment(run.ScheduledMs),
+        StartTime = Moment.OrNull(run.StartMs),
+        EndTime = Moment.OrNull(run.EndMs),
+        Attempt = run.Attempt,
+        Status = StatusName(run.Status),
+        HttpStatus = ResponseValue.OrNull(run.HttpStatus),
+        Error = ResponseValue.OrNull(run.Error),
+        Answer = ResponseValue.OrNull(run.Answer),
+        Warning = run.HasHungUp ? HungUp : null,
+        Node = NameOf(new NodeId(run.NodeId)),
+        Message = ResponseValue.OrNull(run.Message),
+        AfterRunId = ResponseValue.OrNull(run.AfterRun),
+    };
+
+    /// <summary>The address of a node, or its id if the address is unknown, or null.</summary>
+    public string? NameOf(NodeId node) =>
+        node == NodeId.None ? null : services.Cluster.HostOf(node) ?? node.ToString();
+
+    /// <summary>The name of a status in the API.</summary>
+    public static string StatusName(RunStatus status) => status switch
+    {
+        RunStatus.Ok => "ok",
+        RunStatus.Failed => "failed",
+        RunStatus.Skipped => "skipped",
+        RunStatus.Cancelled => "cancelled",
+    };
+
+    /// <inheritdoc cref="StatusName(RunStatus)"/>
+    public static string StatusName(OpenRun run) =>
+        run.State == RunState.Stopping ? StatusName(RunStatus.Cancelled) : run.IsWaiting ? Waiting : Running;
+
+    /// <summary>A run in progress, with the result of its last failed attempt if there is one.</summary>
+    public RunResponse Of(TaskId task, OpenRun run)
+    {
+        var last = run.LastAttempt;
+        var isWaiting = !run.IsUnderWay;
+        return new RunResponse
+        {
+            RunId = RunId.Format(task, run.Sequence),
+            ScheduledTime = new Moment(run.ScheduledMs),
+            StartTime = Moment.OrNull(isWaiting && last is not null ? last.StartMs : run.ClaimedMs),
+            Attempt = run.Attempt,
+            Status = StatusName(run),
+            HttpStatus = ResponseValue.OrNull(last?.HttpStatus ?? 0),
+            Error = ResponseValue.OrNull(last?.Error ?? ""),
+            Answer = ResponseValue.OrNull(last?.Answer ?? ""),
+            Node = NameOf(new NodeId(isWaiting ? last?.NodeId ?? 0 : run.Job?.NodeId ?? run.ClaimedBy.Node.Value)),
+            AcceptTime = Moment.OrNull(run.Job?.AcceptedMs ?? 0),
+            HeartbeatTime = Moment.OrNull(run.Job?.HeardMs ?? 0),
+            Progress = run.Job?.Progress,
+            Message = ResponseValue.OrNull(run.Job?.Message ?? ""),
+            AfterRunId = ResponseValue.OrNull(run.AfterRun),
+        };
+    }
+
+    private RunResponse OfDue(TaskRun run)
+    {
+        var nowMs = services.Time.GetUtcNow().ToUnixTimeMilliseconds();
+        var isWaiting = run.Queue != TaskQueue.Default && run.DueMs <= nowMs;
+        return new RunResponse
+        {
+            RunId = null,
+            ScheduledTime = new Moment(run.DueMs),
+            Status = isWaiting ? Waiting : "due",
+        };
+    }
+}

@@ -1,0 +1,336 @@
+using System.Text;
+using XCron.Daemon.Contract;
+using XCron.Daemon.Json;
+using XCron.Daemon.Overview;
+using XCron.Daemon.Tasks;
+using XCron.Daemon.Tasks.Commands;
+using XCron.Daemon.Tasks.Encodings;
+using XCron.Daemon.Tasks.Rules;
+using XCron.Daemon.Tasks.Runs;
+using XCron.Daemon.Tasks.Store;
+using XCron.Daemon.Tasks.Tables;
+using XCron.Proto.Tasks;
+using XCron.Raft;
+
+namespace XCron.Daemon.Operations.Runs;
+
+/// <summary>
+/// POST /xcron/runFailed: repeats failed runs, each with its own scheduled time. Skips runs that were already repeated,
+/// so the request can safely be sent again.
+/// </summary>
+internal sealed class RunFailedOperation(ApiServices services)
+    : IBodyOperation<RunFailedOperation.RunFilter, RunFailedResponse>
+{
+    /// <summary>The number of concurrent commands, which share a few log entries.</summary>
+    private const int AtOnce = 256;
+
+    private const int MostErrors = 10;
+
+    // A task can have only so many open runs. The call waits with the others until none has ended for 10 s.
+    private const int MostWaiting = 100_000;
+    private const int MostIdleLooks = 100;
+    private static readonly TimeSpan LookAgain = TimeSpan.FromMilliseconds(100);
+
+    private static readonly ObjectReader<RunFilter> Reader = new ObjectReader<RunFilter>()
+        .Add(
+            Field.OfTime("since", "Only runs with this scheduled_time or a later one."),
+            static (ref json, table, field, filter) => json.Time(table, field, filter.NowMs, out filter.SinceMs))
+        .Add(
+            Field.OfTime("until", "Only runs with an earlier scheduled_time."),
+            static (ref json, table, field, filter) => json.Time(table, field, filter.NowMs, out filter.UntilMs))
+        .CheckedText(
+            new("url_prefix", FieldType.Text, "the beginning of callback.url, as it was given")
+            {
+                Doc = "Only runs that called a URL with this beginning.",
+            },
+            static (filter, text) => (filter.UrlPrefix = text).Length > 0)
+        .Name(
+            new("queue", FieldType.Text, TaskKey.ExpectedName)
+            {
+                Doc = "Only runs of tasks in this queue.",
+                TakesNumber = true,
+            },
+            static (filter, name) => filter.Queue = name)
+        .CheckedText(
+            new("error", FieldType.Text, "the error of a run, as listRuns shows it"),
+            static (filter, text) => (filter.Error = text).Length > 0)
+        .Add(
+            new("run_ids", FieldType.Array, "an array with at least one run_id, as listRuns shows them")
+            {
+                Doc = "Only these runs.",
+                ValueType = FieldType.Text,
+            },
+            ReadRunIds)
+        .Name(
+            new("set", FieldType.Text, TaskKey.ExpectedName)
+            {
+                Doc = "Only runs of the tasks that are now in this set of apply.",
+                TakesNumber = true,
+            },
+            static (filter, name) => filter.Set = Encoding.UTF8.GetBytes(name));
+
+    private static readonly ApiError NoFilter =
+        ApiError.BadRequest($"the request has no field; must have at least one of {string.Join(", ", Fields.Names)}");
+
+    private static readonly ApiError InDoubt = new(
+        ApiCode.Conflict,
+        "this run may have been sent and done; to repeat it anyway, select it by error or id",
+        ApiReason.RunInDoubt);
+
+    public static FieldTable Fields => Reader.Fields;
+
+    public ApiError? Read(ReadOnlyMemory<byte> body, out RunFilter request)
+    {
+        request = new RunFilter { NowMs = services.Time.GetUtcNow().ToUnixTimeMilliseconds() };
+        return Reader.ReadGivenFields(body, request, out var seen) ?? (seen == 0 ? NoFilter : null);
+    }
+
+    public async ValueTask<ApiResult<RunFailedResponse>> RunAsync(RunFilter request, ICaller caller)
+    {
+        if (!await services.Replica.ReadBarrierAsync(caller.Aborted))
+            return WriteOutcome.OfBarrier;
+        var tally = new Tally();
+        return await RepeatAsync(request, tally, caller.Aborted) is { } error ? error : ResponseOf(tally);
+    }
+
+    /// <summary>
+    /// Returns the error that stopped the call, or null. A repeated call skips the runs that were already started.
+    /// </summary>
+    private async Task<ApiError?> RepeatAsync(RunFilter filter, Tally tally, CancellationToken cancellationToken)
+    {
+        // After a restart, the recent runs are read from the state in the background.
+        await services.Runs.Seeded.WaitAsync(cancellationToken);
+        var all = RunsByTask(filter, tally).SelectMany(runs => ToRepeat(runs, filter, tally));
+        var error = await StartAsync(all, tally, cancellationToken);
+        for (var idleLooks = 0; error is null && tally.Waiting.Count > 0 && idleLooks < MostIdleLooks;)
+        {
+            await Task.Delay(LookAgain, services.Time, cancellationToken);
+            TaskRun[] waiting = [.. tally.Waiting.OrderBy(static run => (run.Task.Value, run.ScheduledMs))];
+            tally.Waiting.Clear();
+            error = await StartAsync(waiting, tally, cancellationToken);
+            idleLooks = tally.Waiting.Count < waiting.Length ? 0 : idleLooks + 1;
+        }
+
+        foreach (var run in tally.Waiting)
+            tally.Refuse(run, ResultCode.TooManyRuns);
+        return error is null || tally.Started == 0 ? error : error.AfterEarlierWrites() with
+        {
+            Message = $"{tally.Started} runs were started; send the same request again for the others. The call ended "
+                + $"at a run with this error: {error.Message}",
+        };
+    }
+
+    private async Task<ApiError?> StartAsync(
+        IEnumerable<TaskRun> runs, Tally tally, CancellationToken cancellationToken)
+    {
+        foreach (var some in CommandsFor(runs, tally).Chunk(AtOnce))
+        {
+            cancellationToken.ThrowIfCancellationRequested();
+            var outcomes = await Task.WhenAll(some.Select(one => services.Replica.ProposeAsync(one.Command).AsTask()));
+            ProposeOutcome? failed = null;
+            for (var place = 0; place < some.Length; place++)
+            {
+                if (outcomes[place] is ProposeOutcome.Applied applied)
+                    tally.Count(some[place].Run, applied.Result);
+                else if (failed is not ProposeOutcome.Unknown)
+                    failed = outcomes[place];
+            }
+
+            if (failed is not null)
+                return WriteOutcome.Of(failed);
+        }
+
+        return null;
+    }
+
+    /// <summary>Returns commands for as many runs of each task as it has room for. The others wait.</summary>
+    private IEnumerable<(TaskRun Run, byte[] Command)> CommandsFor(IEnumerable<TaskRun> runs, Tally tally)
+    {
+        var (task, room, ended) = (default(TaskId), 0, 0L);
+        foreach (var run in runs)
+        {
+            if (run.Task != task)
+            {
+                // Read the task before IsUnrepeated, which is then at least as new.
+                var record = services.Tasks.Find(task = run.Task);
+                room = record is null ? int.MaxValue : OpenRuns.Most - (record.Runs?.Count ?? 0);
+                ended = record is null ? 0 : record.RunCount + record.MissedCount;
+            }
+
+            if (room-- <= 0)
+            {
+                tally.Wait(run);
+                continue;
+            }
+
+            var (nowMs, sequence) = (services.Time.GetUtcNow().ToUnixTimeMilliseconds(), run.Ended!.Sequence);
+            var command = new RunTask
+            {
+                TaskId = task.Value, NowMs = nowMs, Again = RunId.Format(task, sequence), Waits = true,
+            };
+            if (run.ScheduledMs <= nowMs
+                && services.Tasks.Failures.IsUnrepeated(task.Value, run.ScheduledMs, sequence))
+                (command.ScheduledMs, command.UnrepeatedAt) = (run.ScheduledMs, ended);
+            yield return (run, TaskCommands.EncodeRun(command));
+        }
+    }
+
+    /// <summary>
+    /// The known runs of each task that has failed, however many tasks these are. The recent runs of the cluster add
+    /// those that a task has forgotten, and the URL that a run had before an update.
+    /// </summary>
+    private IEnumerable<TaskRun[]> RunsByTask(RunFilter filter, Tally tally)
+    {
+        var mayHaveForgotten = services.Tasks.Failures.ForgottenUntilMs > filter.SinceMs;
+        var recent = services.Runs.Read().GroupBy(static run => run.Task).ToDictionary(static runs => runs.Key);
+        using var scan = new TaskScan(services.Tasks);
+        while (scan.MoveNext())
+        {
+            if (new TaskFrame(scan.Frame).FailCount == 0 || !filter.MatchesSet(new TaskFrame(scan.Frame).Definition))
+                continue;
+            var task = new TaskFrame(scan.Frame).ToRecord(queue: null);
+            TaskRun[] known = recent.Remove(task.Id, out var runs)
+                ? [.. runs.UnionBy(TaskRun.AllOf(task), static run => run.Place.Sequence)]
+                : [.. TaskRun.AllOf(task)];
+            if (mayHaveForgotten && task.FailCount > known.Count(static run => run.Ended?.Status == RunStatus.Failed)
+                && known.Any(filter.MatchesTarget) && known.Min(static run => run.Place.EndMs) > filter.SinceMs)
+                tally.IsComplete = false;
+            yield return known;
+        }
+
+        foreach (var (task, runs) in recent)
+        {
+            if (filter.Set is null || (services.Tasks.Find(task) is { } record && filter.MatchesSet(record.Definition)))
+                yield return [.. runs];
+        }
+    }
+
+    /// <summary>
+    /// The wanted runs of one task that are the last ones for their scheduled time, oldest first. All runs of a
+    /// one-time task do the same work, so a later one has repeated the others, whatever its time.
+    /// </summary>
+    private static TaskRun[] ToRepeat(TaskRun[] runs, RunFilter filter, Tally tally)
+    {
+        var last = runs.Where(static run => run.Ended?.Status != RunStatus.Skipped)
+            .GroupBy(static run => run.Type == TaskType.OneShot ? 0 : run.ScheduledMs)
+            .Select(static same => same.MaxBy(static run => run.Place.Sequence)!);
+        TaskRun[] wanted = [.. last.Where(filter.Matches).OrderBy(static run => run.ScheduledMs)];
+        tally.CountExisting(runs.Count(filter.Matches) - wanted.Length);
+
+        // These tasks would rather have no callback than two.
+        var inDoubt = wanted.ToLookup(run => filter is { Error: null, Runs: null } && JobRules.IsInDoubt(run.Ended!));
+        foreach (var run in inDoubt[true])
+            tally.Refuse(run, InDoubt);
+        return [.. inDoubt[false]];
+    }
+
+    private static bool ReadRunIds(ref StrictJson json, FieldTable table, int field, RunFilter filter)
+    {
+        filter.Runs = [];
+        if (!json.Array(table, field))
+            return false;
+        while (json.NextElement() && json.String(table, field, out var text))
+        {
+            if (RunId.Parse(text) is not { } run)
+                return json.Refuse(table, field);
+            filter.Runs.Add(run);
+        }
+
+        return filter.Runs.Count == 0
+            ? json.Fail(ApiError.BadRequest($"run_ids is empty; must be {table.Expected(field)}"))
+            : json.Error is null;
+    }
+
+    private static RunFailedResponse ResponseOf(Tally tally) => new()
+    {
+        Started = tally.Started,
+        Existing = tally.Existing,
+        Refused = tally.Refused,
+        Complete = tally.IsComplete,
+        Errors = tally.Errors,
+    };
+
+    internal sealed class RunFilter
+    {
+        /// <summary>The time from which a delay in the request counts.</summary>
+        public long NowMs;
+        public long SinceMs;
+        public long UntilMs = long.MaxValue;
+        public string UrlPrefix = "";
+        public string? Queue;
+        public byte[]? Set;
+        public string? Error;
+        public HashSet<(TaskId Task, long Sequence)>? Runs;
+
+        public bool Matches(TaskRun run) =>
+            run.Ended is { Status: RunStatus.Failed } && run.ScheduledMs >= SinceMs && run.ScheduledMs < UntilMs
+            && MatchesTarget(run) && (Error is null || run.Ended.Error == Error)
+            && Runs?.Contains((run.Task, run.Ended.Sequence)) != false;
+
+        public bool MatchesSet(ReadOnlySpan<byte> definition) =>
+            Set is null || EncodedDefinition.SetOf(definition).SequenceEqual(Set);
+
+        public bool MatchesTarget(TaskRun run) => HasPrefix(run.Url) && (Queue is null || run.Queue == Queue);
+
+        /// <summary>"http://shop/" selects "http://shop" too, and neither "http://shop2" nor its other ports.</summary>
+        private bool HasPrefix(string url) =>
+            url.StartsWith(UrlPrefix, StringComparison.Ordinal) || $"{url}/" == UrlPrefix;
+    }
+
+    private sealed class Tally
+    {
+        public int Started { get; private set; }
+
+        /// <summary>The run was already repeated, whatever the result was.</summary>
+        public int Existing { get; private set; }
+
+        public int Refused { get; private set; }
+
+        /// <summary>False if xcron has forgotten failed runs that may match too.</summary>
+        public bool IsComplete { get; set; } = true;
+
+        /// <summary>The first few.</summary>
+        public List<RefusedRun> Errors { get; } = [];
+
+        /// <summary>Runs to try again in this call.</summary>
+        public List<TaskRun> Waiting { get; } = [];
+
+        public void CountExisting(int runs) => Existing += runs;
+
+        public void Count(TaskRun run, ApplyResult result)
+        {
+            if (result.Code == ResultCode.Ok)
+            {
+                var isExisting = ChangeAnswer.Decode(result.Data.Span).Existing;
+                (Started, Existing) = isExisting ? (Started, Existing + 1) : (Started + 1, Existing);
+            }
+            else if (result.Code is ResultCode.TooManyRuns or ResultCode.Changed)
+            {
+                Wait(run);
+            }
+            else
+            {
+                Refuse(run, result.Code);
+            }
+        }
+
+        public void Wait(TaskRun run)
+        {
+            if (Waiting.Count < MostWaiting)
+                Waiting.Add(run);
+            else
+                Refuse(run, ResultCode.TooManyRuns);
+        }
+
+        public void Refuse(TaskRun run, long code) => Refuse(run, ChangeRefusal.Of(code, new TaskKey(run.Task, null)));
+
+        public void Refuse(TaskRun run, ApiError why)
+        {
+            Refused++;
+            if (Errors.Count == MostErrors)
+                return;
+            var id = RunId.Format(run.Task, run.Ended!.Sequence);
+            Errors.Add(new RefusedRun { RunId = id, Reason = why.Reason, Message = why.Message });
+        }
+    }
+}

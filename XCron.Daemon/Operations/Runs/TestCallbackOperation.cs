@@ -1,0 +1,83 @@
+using System.Collections.Concurrent;
+using System.Runtime.CompilerServices;
+using XCron.Daemon.Contract;
+using XCron.Daemon.Definitions;
+using XCron.Daemon.Http;
+using XCron.Daemon.Json;
+using XCron.Daemon.Tasks.Encodings;
+using XCron.Proto.Tasks;
+
+namespace XCron.Daemon.Operations.Runs;
+
+/// <summary>POST /xcron/testCallback: sends a callback once from this node. Nothing is stored.</summary>
+internal sealed class TestCallbackOperation(ApiServices services, TaskValidator validator)
+    : IBodyOperation<TaskDefinition, CallbackTestResponse>
+{
+    private const int MostAtOnce = 8;
+    private const long LongestMs = 30_000;
+
+    private static readonly ObjectReader<StrongBox<TaskDraft>> Reader =
+        new ObjectReader<StrongBox<TaskDraft>>().Add(TaskFields.Callback.Describe(FieldUse.Create), ReadCallback);
+
+    private static readonly ApiError TooMany = new(
+        ApiCode.Overloaded,
+        $"this node is already sending {MostAtOnce} test callbacks for this API key, which is the limit");
+
+    // The number of tests in progress for each API key.
+    private readonly ConcurrentDictionary<string, int> _underWay = new();
+
+    public static FieldTable Fields => Reader.Fields;
+
+    public ApiError? Read(ReadOnlyMemory<byte> body, out TaskDefinition? request)
+    {
+        var box = new StrongBox<TaskDraft>(new TaskDraft());
+        ref var task = ref box.Value;
+        var error = Reader.ReadDocument(body, box) ?? validator.CompleteRest(ref task);
+        task.Set(TaskFields.Timeout, Math.Min(task.Number(TaskFields.Timeout), LongestMs));
+        request = error is null ? EncodedDefinition.Decode(task.Encode()) : null;
+        return error;
+    }
+
+    public async ValueTask<ApiResult<CallbackTestResponse>> RunAsync(TaskDefinition request, ICaller caller)
+    {
+        var key = caller.KeyId ?? "";
+        try
+        {
+            return _underWay.AddOrUpdate(key, 1, static (_, count) => count + 1) > MostAtOnce
+                ? TooMany
+                : (await services.TestCallback(request, caller.Aborted)).ToResponse();
+        }
+        finally
+        {
+            _underWay.AddOrUpdate(key, 0, static (_, count) => count - 1);
+        }
+    }
+
+    private static bool ReadCallback(ref StrictJson json, FieldTable table, int field, StrongBox<TaskDraft> task)
+    {
+        TaskFields.Callback.Read(ref json, ref task.Value);
+        return json.Error is null;
+    }
+}
+
+/// <summary>The result of a test callback.</summary>
+/// <param name="IsOk">Whether it would have been a success.</param>
+/// <param name="HttpStatus">0 where no answer came.</param>
+/// <param name="Error">The reason of the failure, or empty.</param>
+/// <param name="Duration">The time until the end of the response.</param>
+/// <param name="Answer">The beginning of the response body, if it is text.</param>
+internal sealed record CallbackTest(bool IsOk, int HttpStatus, string Error, TimeSpan Duration, string Answer)
+{
+    /// <summary>Whether the response was still open at the timeout.</summary>
+    public bool HasHungUp { get; init; }
+
+    public CallbackTestResponse ToResponse() => new()
+    {
+        Status = IsOk ? "ok" : "failed",
+        HttpStatus = ResponseValue.OrNull(HttpStatus),
+        Error = ResponseValue.OrNull(Error),
+        Duration = ResponseValue.Seconds((long)Duration.TotalMilliseconds),
+        Answer = ResponseValue.OrNull(Answer),
+        Warning = HasHungUp ? RunAnswer.HungUp : null,
+    };
+}

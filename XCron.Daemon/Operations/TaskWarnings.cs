@@ -1,0 +1,76 @@
+using XCron.Daemon.Definitions;
+using XCron.Daemon.Schedules;
+using XCron.Daemon.Tasks;
+using XCron.Daemon.Tasks.Encodings;
+using XCron.Proto.Tasks;
+
+namespace XCron.Daemon.Operations;
+
+/// <summary>Finds what is valid in a task, but may not mean what its author thinks.</summary>
+internal static class TaskWarnings
+{
+    /// <summary>Every create runs each check, so a check must return at once for a task that it is not about.</summary>
+    private static readonly Check[] Checks =
+    [
+        AmbiguousFormat,
+        BodyField.Warning,
+    ];
+
+    /// <summary>A warning about an encoded definition, in whole sentences and without secrets, or null.</summary>
+    private delegate string? Check(ReadOnlySpan<byte> definition);
+
+    public static string[] Of(ReadOnlySpan<byte> definition)
+    {
+        string[] warnings = [];
+        foreach (var check in Checks)
+        {
+            if (check(definition) is { } warning)
+                warnings = [.. warnings, warning];
+        }
+
+        return warnings;
+    }
+
+    /// <summary>Returns the warnings of a definition that was just stored, and logs those that are new.</summary>
+    /// <param name="services">For the log.</param>
+    /// <param name="task">The task.</param>
+    /// <param name="definition">Its encoded definition.</param>
+    /// <param name="before">Its definition before the call, or empty if it is a new task.</param>
+    public static string[] Report(
+        ApiServices services, TaskId task, ReadOnlySpan<byte> definition, ReadOnlySpan<byte> before = default)
+    {
+        var warnings = Of(definition);
+        foreach (var warning in warnings.Length == 0 || before.IsEmpty ? warnings : [.. warnings.Except(Of(before))])
+            services.ReportWarning(task, warning);
+        return warnings;
+    }
+
+    private static string? AmbiguousFormat(ReadOnlySpan<byte> definition) =>
+        EncodedDefinition.TypeOf(definition) == TaskType.Periodic
+            ? ScheduleParser.FindAmbiguity(EncodedDefinition.FormatOf(definition))?.Warning
+            : null;
+}
+
+/// <summary>The warnings of a call with many tasks. It keeps the first ones and counts the others.</summary>
+internal sealed class WarningList
+{
+    private const int MaxWarnings = 100;
+
+    private readonly List<string> _first = [];
+    private long _others;
+
+    /// <param name="source">Names the task in the request, such as "line 3".</param>
+    /// <param name="warnings">Those of the task.</param>
+    public void Add(string source, IEnumerable<string> warnings)
+    {
+        foreach (var warning in warnings)
+        {
+            if (_first.Count < MaxWarnings)
+                _first.Add($"{source}: {warning}");
+            else
+                _others++;
+        }
+    }
+
+    public string[] ToArray() => _others == 0 ? [.. _first] : [.. _first, $"Warnings that are not shown: {_others}."];
+}

@@ -1,0 +1,33 @@
+using XCron.Daemon.Contract;
+using XCron.Daemon.Json;
+
+namespace XCron.Daemon.Operations.Tasks;
+
+/// <summary>GET /xcron/queryTask.</summary>
+internal sealed class QueryTaskOperation(ApiServices services) : IQueryOperation<QueryTaskRequest, TaskResponse>
+{
+    public static readonly FieldTable Parameters =
+        new("", [TaskKey.IdField, TaskKey.NameField, ReadConsistency.Parameter]);
+
+    private readonly TaskAnswer _answer = new(services);
+
+    public ApiError? Read(QueryValues query, out QueryTaskRequest request)
+    {
+        var consistency = default(ReadConsistency);
+        var error = TaskKey.Read(query[TaskKey.IdField.Name], query[TaskKey.NameField.Name], out var key)
+            ?? ReadConsistency.Read(query, out consistency);
+        request = new QueryTaskRequest(key, consistency);
+        return error;
+    }
+
+    public async ValueTask<ApiResult<TaskResponse>> RunAsync(QueryTaskRequest request, ICaller caller)
+    {
+        if (await request.Consistency.AwaitAsync(services, caller.Aborted) is { } error)
+            return error;
+        return request.Key.FindIn(services.Tasks) is { } record
+            ? _answer.Of(record, caller.Audience)
+            : request.Key.NotFound();
+    }
+}
+
+internal readonly record struct QueryTaskRequest(TaskKey Key, ReadConsistency Consistency);

@@ -1,0 +1,264 @@
+using Google.Protobuf;
+using XCron.Daemon.Contract;
+using XCron.Daemon.Definitions;
+using XCron.Daemon.Input;
+using XCron.Daemon.Operations.Calendars;
+using XCron.Daemon.Operations.Queues;
+using XCron.Daemon.Schedules;
+using XCron.Daemon.Tasks;
+using XCron.Daemon.Tasks.Commands;
+using XCron.Daemon.Tasks.Rules;
+using XCron.Daemon.Tasks.Store;
+using XCron.Proto.Tasks;
+using XCron.Raft;
+
+namespace XCron.Daemon.Operations.Tasks;
+
+/// <summary>POST /xcron/updateTask: changes the given fields and keeps the others.</summary>
+internal sealed class UpdateTaskOperation(ApiServices services, TaskValidator validator)
+    : IBodyOperation<UpdateTaskRequest, ChangeResponse>
+{
+    /// <summary>How often the command is computed again because the task has changed in the meantime.</summary>
+    private const int MaxAttempts = 8;
+
+    private readonly OptimisticChange _change = new(services.Replica, MaxAttempts, ChangeRefusal.Restless);
+    private readonly TaskUpdate _update = new(validator);
+
+    public BodyRules Rules => new() { IsKept = true };
+
+    public ApiError? Read(ReadOnlyMemory<byte> body, out UpdateTaskRequest request)
+    {
+        var error = TaskUpdate.ReadKey(body, out var key);
+        request = new UpdateTaskRequest(key, body);
+        return error;
+    }
+
+    public async ValueTask<ApiResult<ChangeResponse>> RunAsync(UpdateTaskRequest request, ICaller caller)
+    {
+        caller.Audit?.AddTask(request.Key, services.Tasks);
+        return await _change.RunAsync(() => TryAsync(request, caller.Audit), caller.Aborted);
+    }
+
+    /// <summary>Returns null if the task has changed before the command was applied.</summary>
+    private async Task<ApiResult<ChangeResponse>?> TryAsync(UpdateTaskRequest request, AuditNotes? audit)
+    {
+        if (request.Key.FindIn(services.Tasks) is not { } record)
+            return request.Key.NotFound();
+        var nowMs = services.Time.GetUtcNow().ToUnixTimeMilliseconds();
+        var update = _update.Make(request.Json, record, nowMs, out var error);
+        if (error is not null)
+            return error;
+        if (update is null)
+            return ChangeResult.Of(record.ToChangeAnswer(), TaskWarnings.Of(record.Definition));
+
+        using var memory = new MemoryReservation(services);
+        if (memory.Add(TaskGrowth.OfChange(record, update.Definition.Span)) is { } noMemory)
+            return noMemory;
+
+        var outcome = await ProposeAsync(update);
+        if (outcome is ProposeOutcome.Applied { Result.Code: ResultCode.Changed })
+            return null;
+        if (outcome is ProposeOutcome.Applied applied
+            && RefusalOf(applied.Result, request.Key, update.Definition.Span) is { } refusal)
+            return refusal;
+
+        if (outcome is ProposeOutcome.Applied { Result.Code: ResultCode.Ok } or ProposeOutcome.Unknown)
+            audit?.AddUpdate(record, update.Definition.Memory);
+        var warnings = outcome is ProposeOutcome.Applied { Result.Code: ResultCode.Ok }
+            ? TaskWarnings.Report(services, record.Id, update.Definition.Span, record.Definition)
+            : null;
+        return ChangeResult.Of(request.Key, outcome, warnings);
+    }
+
+    private ApiError? RefusalOf(ApplyResult result, TaskKey key, ReadOnlySpan<byte> definition) => result.Code switch
+    {
+        ResultCode.NameTaken => NameTaken(ChangeAnswer.Decode(result.Data.Span).Id),
+        ResultCode.NoSuchQueue => QueueAnswer.Missing(definition),
+        ResultCode.NoSuchCalendar => CalendarAnswer.Missing(definition),
+        ResultCode.TimeIsOver => ChangeRefusal.TimeIsOver(ChangeAnswer.Decode(result.Data.Span)),
+        var code => ChainRefusal.OfDefinition(code, definition) ?? ChainRefusal.OfTask(code, key, services.Tasks),
+    };
+
+    /// <summary>Even a small request holds several copies of the whole definition until it is applied.</summary>
+    private async Task<ProposeOutcome> ProposeAsync(UpdateTask update)
+    {
+        var bytes = 3L * update.Definition.Length;
+        if (!ClientMemory.TryHold(bytes))
+            return new ProposeOutcome.Rejected(RejectReason.Overloaded);
+        try
+        {
+            return await services.Replica.ProposeAsync(TaskCommands.EncodeUpdate(update));
+        }
+        finally
+        {
+            ClientMemory.Release(bytes);
+        }
+    }
+
+    private static ApiError NameTaken(TaskId holder) =>
+        new(ApiCode.Conflict, $"name belongs to task {holder}; choose another name", ApiReason.NameTaken);
+}
+
+/// <param name="Key">The task.</param>
+/// <param name="Json">The body. Each attempt reads its fields over those that the task has then.</param>
+internal readonly record struct UpdateTaskRequest(TaskKey Key, ReadOnlyMemory<byte> Json);
+
+/// <summary>
+/// Makes the command of an update. The given fields replace those of the task, and the result is validated like a new
+/// task. If the schedule changes, the next due time is computed from now.
+/// </summary>
+internal sealed class TaskUpdate(TaskValidator validator)
+{
+    /// <summary>Reads which task is meant, and whether each field by itself is right; what is wrong, or null.</summary>
+    public static ApiError? ReadKey(ReadOnlyMemory<byte> body, out TaskKey key)
+    {
+        key = default;
+        var task = new TaskDraft { IsUpdate = true };
+        if (TaskJson.Read(body, ref task) is { } error)
+            return error;
+
+        // With an id, a name is the new one.
+        var id = task.Has(TaskFields.TaskId) ? task.Text(TaskFields.TaskId) : null;
+        var name = id is null && task.Has(TaskFields.Name) ? task.Text(TaskFields.Name) : null;
+        if (TaskKey.Read(id, name, out key) is { } wrong)
+            return wrong;
+        return task.NamedFields > 1
+            ? null
+            : ApiError.BadRequest("the request has no field to change; must have at least one besides task_id or name");
+    }
+
+    /// <summary>The command, or null: nothing is to be written, as the error says or since nothing changes.</summary>
+    /// <param name="body">As <see cref="ReadKey"/> found it right.</param>
+    /// <param name="record">The task as it is.</param>
+    /// <param name="nowMs">The time from which a new schedule counts.</param>
+    /// <param name="error">What is wrong, or null.</param>
+    public UpdateTask? Make(ReadOnlyMemory<byte> body, TaskRecord record, long nowMs, out ApiError? error)
+    {
+        var before = TaskDraft.Decode(record.Definition);
+        var task = before with { IsUpdate = true };
+        error = TaskJson.Read(body, ref task) ?? Merge(ref task, in before)
+            ?? TaskValidator.CompleteTimes(ref task, nowMs);
+        return error is null ? Make(ref task, in before, record, nowMs, out error) : null;
+    }
+
+    /// <summary>Like the other overload, for a task that has all its fields, and its times.</summary>
+    public UpdateTask? Make(ref TaskDraft task, in TaskDraft before, TaskRecord record, long nowMs, out ApiError? error)
+    {
+        error = null;
+        var isSameGrid = IsSameGrid(in task, in before);
+        var isChanged = !isSameGrid || IsMoved(in task, in before, record);
+        if (isSameGrid && task.IsSame(TaskFields.StartAt, in before))
+            task.KeptDueMs = record.NextDueMs;
+        if (isChanged)
+            error = FindDue(ref task, record, isSameGrid, nowMs);
+        if (!task.IsSame(TaskFields.Format, in before))
+            error ??= TaskValidator.CheckNewFormat(in task);
+        error ??= validator.CompleteRest(ref task);
+        if (error is not null)
+            return null;
+
+        var update = new UpdateTask
+        {
+            TaskId = record.Id.Value,
+            Revision = record.Revision,
+            Definition = UnsafeByteOperations.UnsafeWrap(task.Encode()),
+        };
+
+        // A task that was created with a higher max_request_bytes can be updated if it does not grow.
+        if (update.Definition.Length > record.Definition.Length)
+            error = validator.CheckSize(update.Definition.Length);
+        if (error is not null)
+            return null;
+        if (isChanged)
+            SetDue(update, in task, record, isSameGrid);
+        if (isChanged && task.Plan is not null)
+            TaskCalendar.SetPlan(update, in task, record, isSameGrid, validator.Calendars, nowMs);
+        return isChanged || !update.Definition.Span.SequenceEqual(record.Definition) ? update : null;
+    }
+
+    /// <summary>The zone and the URL that the task had count as given, unless they were given anew.</summary>
+    private static ApiError? Merge(ref TaskDraft task, in TaskDraft before)
+    {
+        TaskValidator.CompleteType(ref task);
+        if (task.Type != before.Type)
+        {
+            return ApiError.BadRequest(
+                $"type and format are those of a task of type {(int)task.Type}; must be of type "
+                + $"{(int)before.Type}, because you cannot change the type of a task");
+        }
+
+        if (before.IsSet(TaskFields.Timezone) && !BringsZone(in task, in before))
+            task.MarkGiven(TaskFields.Timezone);
+        if (!task.Has(TaskFields.Timezone))
+            task.Reset(TaskFields.Timezone);
+        task.MarkGiven(TaskFields.Url);
+        return task.IsOneShot ? TaskValidator.CheckOneShot(ref task) : null;
+    }
+
+    /// <summary>Whether a new format has its own zone or offset, which replaces the zone of the task.</summary>
+    private static bool BringsZone(in TaskDraft task, in TaskDraft before) => task.IsOneShot
+        ? !OneShotTime.IsLocal(task.Bytes(TaskFields.Format))
+        : !task.IsSame(TaskFields.Format, in before) && ScheduleParser.NamesTimezone(task.Text(TaskFields.Format));
+
+    /// <summary>Whether the expression is due at the same times as before. A delay counts from now each time.</summary>
+    private static bool IsSameGrid(in TaskDraft task, in TaskDraft before) =>
+        task.IsSame(TaskFields.Format, in before) && task.IsSame(TaskFields.Timezone, in before)
+        && !(task.Has(TaskFields.Format) && task.IsOneShot && OneShotTime.IsDelay(task.Bytes(TaskFields.Format)))
+        && task.Has(TaskFields.Timezone) == before.IsSet(TaskFields.Timezone)
+        && TaskCalendar.IsSameRule(in task, in before);
+
+    /// <summary>Whether the same expression means other runs; of a one-shot, only one that is still to come.</summary>
+    private static bool IsMoved(in TaskDraft task, in TaskDraft before, TaskRecord record)
+    {
+        foreach (var field in TaskFields.All)
+        {
+            if (field.MovesRuns && !task.IsSame(field, in before))
+                return !task.IsOneShot || record.NextDueMs != 0;
+        }
+
+        return false;
+    }
+
+    private ApiError? FindDue(ref TaskDraft task, TaskRecord record, bool isSameGrid, long nowMs)
+    {
+        // This node's clock can be behind the one that claimed the last run. That due time must not come again.
+        if (!task.IsOneShot)
+            nowMs = Math.Max(nowMs, RunEnding.LastDueMs(record));
+        if (!task.IsOneShot || !isSameGrid)
+            return validator.CompleteSchedule(ref task, nowMs) ?? CheckRuns(in task, record, isSameGrid);
+
+        // A one-shot's time was judged when it was given; only jitter moves it now.
+        task.FirstDueMs = record.NextDueMs;
+        task.MostDelayMs = task.Number(TaskFields.Jitter);
+        return null;
+    }
+
+    private static ApiError? CheckRuns(in TaskDraft task, TaskRecord record, bool isSameGrid)
+    {
+        // The due time that waits for the open run is a run to come that is promised already.
+        var runs = record.CountedRuns + (record.QueuedDueMs != 0 && isSameGrid ? 1 : 0);
+        var maxRuns = task.Number(TaskFields.MaxRuns);
+        return maxRuns == 0 || maxRuns > runs
+            ? null
+            : ApiError.BadRequest($"max_runs is {maxRuns}; must be more than the {runs} runs so far");
+    }
+
+    /// <summary>
+    /// A time that is due already and is one of the new schedule's too is not lost; one of the old schedule's is not
+    /// run beside those of the new.
+    /// </summary>
+    private static void SetDue(UpdateTask update, in TaskDraft task, TaskRecord record, bool isSameGrid)
+    {
+        var isKept = isSameGrid && record.NextDueMs != 0 && record.NextDueMs <= task.FirstDueMs
+            && record.NextDueMs >= task.Number(TaskFields.StartAt);
+        update.ReplacesDue = true;
+        update.DropsQueued = !isSameGrid;
+        update.NextDueMs = isKept ? record.NextDueMs : task.FirstDueMs;
+
+        // A time that is kept is not moved past the first one after now either.
+        var mostDelayMs = update.NextDueMs < task.FirstDueMs
+            ? Math.Min(task.MostDelayMs, task.FirstDueMs - update.NextDueMs - 1)
+            : task.MostDelayMs;
+        update.NextDelayMs = Jitter.DelayMs(record.Id.Value, update.NextDueMs, mostDelayMs);
+    }
+}

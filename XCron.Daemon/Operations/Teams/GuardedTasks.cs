@@ -1,0 +1,95 @@
+using XCron.Daemon.Tasks;
+using XCron.Daemon.Tasks.Encodings;
+using XCron.Daemon.Tasks.Store;
+using XCron.Daemon.Tasks.Tables;
+using XCron.Proto.Tasks;
+using XCron.Raft;
+
+namespace XCron.Daemon.Operations.Teams;
+
+/// <summary>The state without the tasks outside a prefix. What describes all tasks together is refused.</summary>
+internal sealed class GuardedTasks(ITaskReader all, PrefixGuard guard) : ITaskReader
+{
+    public LogIndex Applied => all.Applied;
+
+    public ClusterVersion Version => all.Version;
+
+    public Ownership Ownership => all.Ownership;
+
+    /// <summary>For the queue of a task. <see cref="PrefixGuard.CountQueues"/> has the queues to show.</summary>
+    public QueueTable Queues => all.Queues;
+
+    public CalendarTable Calendars => all.Calendars;
+
+    /// <summary>It has only ids, which <see cref="Find"/> hides.</summary>
+    public SetTable Sets => all.Sets;
+
+    /// <inheritdoc cref="Sets"/>
+    public UnlinkedFollowers Unlinked => all.Unlinked;
+
+    /// <summary>For questions about the runs of a task that the key sees.</summary>
+    public FailureLog Failures => all.Failures;
+
+    /// <summary>For the limit of memory, which all keys share.</summary>
+    public long TaskBytes => all.TaskBytes;
+
+    public bool IsEmpty => Refuse<bool>();
+
+    public StateCounters Counters => Refuse<StateCounters>();
+
+    public AlertState Alerts => Refuse<AlertState>();
+
+    public TaskRecord? Find(TaskId id) => Visible(all.Find(id));
+
+    public TaskRecord? FindByName(string name) => Visible(all.FindByName(name));
+
+    public int CopyFrames(ShardId shard, TaskId after, Span<byte> frames, long dueByMs)
+    {
+        int copied;
+        while ((copied = all.CopyFrames(shard, after, frames, dueByMs)) > 0)
+        {
+            var kept = 0;
+            for (var rest = frames[..copied]; !rest.IsEmpty;)
+            {
+                var frame = rest[..TaskFrame.LengthOf(rest)];
+                var task = new TaskFrame(frame);
+                after = task.Id;
+                rest = rest[frame.Length..];
+                if (!guard.Prefix.Covers(EncodedDefinition.Utf8NameOf(task.Definition)))
+                    continue;
+                frame.CopyTo(frames[kept..]);
+                kept += frame.Length;
+            }
+
+            if (kept > 0)
+                return kept;
+        }
+
+        return copied;
+    }
+
+    public FrozenTasks Freeze() => Refuse<FrozenTasks>();
+
+    public StateView View()
+    {
+        var whole = all.View();
+        var header = new SnapshotHeader
+        {
+            Queues = { whole.Header.Queues.Where(queue => guard.Prefix.Covers(queue.Name)) },
+            Calendars = { whole.Header.Calendars },
+            Version = whole.Header.Version,
+        };
+        return whole with { Header = header, Show = WithoutOtherFollowers };
+    }
+
+    private TaskRecord? Visible(TaskRecord? task) => guard.Prefix.Covers(task) ? task : null;
+
+    /// <summary>A follower that is gone since the view was taken may still be in it, so it is kept.</summary>
+    private TaskRecord? WithoutOtherFollowers(TaskRecord task) => Visible(task) is null ? null : task with
+    {
+        Links = ChainLinks.Of(
+            task.Predecessor, task.Followers.Where(id => all.Find(id) is not { } found || guard.Prefix.Covers(found))),
+    };
+
+    private T Refuse<T>() => throw new OutsidePrefixException(guard.WholeCluster);
+}

@@ -1,0 +1,34 @@
+using System.Diagnostics;
+using XCron.Daemon.Contract;
+using XCron.Daemon.Tasks;
+
+namespace XCron.Daemon.Operations;
+
+/// <summary>Refuses what needs a newer cluster version while a member may not know it.</summary>
+internal static class UpgradeCheck
+{
+    /// <summary>
+    /// Returns the error, or null if the cluster has the version. <c>VersionGuard</c> refuses new
+    /// commands and fields anyway. Use this for what it cannot see, and before the first of several writes.
+    /// </summary>
+    /// <param name="services">Those of the operation.</param>
+    /// <param name="needed">The oldest version that will do.</param>
+    /// <param name="what">What the request asks for, as the subject of "needs".</param>
+    /// <param name="cancellationToken">Abandons the wait for the other nodes.</param>
+    public static async Task<ApiError?> RefuseUntilUpgradedAsync(
+        this ApiServices services, ClusterVersion needed, string what, CancellationToken cancellationToken) =>
+        services.Tasks.Version >= needed ? null : await services.RaiseVersion(cancellationToken) switch
+        {
+            // This node may have been behind. The attempt to raise the version brings it up to date.
+            _ when services.Tasks.Version >= needed => null,
+            MemberAnswer.Done => null,
+            MemberAnswer.Refused refused => ErrorOf(what, refused.Why),
+            MemberAnswer.NoLeader or MemberAnswer.Unknown => WriteOutcome.OfBarrier,
+            var answer => throw new UnreachableException($"No answer: {answer}."),
+        };
+
+    public static ApiError ErrorOf(string what, string obstacle) => new(
+        ApiCode.Conflict,
+        $"{what} needs xcron {ClusterVersions.Newest.Name()} on every node, but {obstacle}",
+        ApiReason.UpgradePending);
+}

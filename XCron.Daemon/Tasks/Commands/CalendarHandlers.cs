@@ -1,0 +1,48 @@
+using XCron.Daemon.Tasks.Encodings;
+using XCron.Daemon.Tasks.Store;
+using XCron.Daemon.Tasks.Tables;
+using XCron.Proto.Tasks;
+using XCron.Raft;
+
+namespace XCron.Daemon.Tasks.Commands;
+
+/// <summary>
+/// Creates, replaces and deletes calendars. A change touches no task: due times depend on time zones, which the state
+/// does not know. The owners plan their tasks again, see <c>CalendarPlanner</c>.
+/// </summary>
+internal static class CalendarHandlers
+{
+    public static ApplyResult Apply(StateTables tables, CalendarMessage command)
+    {
+        if (!StoredCalendar.IsValid(command))
+            return new ApplyResult(ResultCode.Invalid);
+        var known = tables.Calendars.Find(command.Name);
+        if (known is null && tables.Calendars.Count == CalendarTable.MaxCalendars)
+            return new ApplyResult(ResultCode.TooManyCalendars);
+
+        if (!command.Equals(known?.Message))
+        {
+            tables.Calendars.Put(new StoredCalendar(command));
+            tables.Observers.CalendarChanged(command.Name);
+        }
+
+        return new ApplyResult(ResultCode.Ok);
+    }
+
+    public static ApplyResult Apply(StateTables tables, DeleteCalendar command)
+    {
+        if (tables.Calendars.Find(command.Name) is null)
+            return new ApplyResult(ResultCode.NoSuchCalendar);
+        if (tables.Calendars.CountTasks(command.Name) > 0)
+            return new ApplyResult(ResultCode.CalendarInUse);
+
+        tables.Calendars.Remove(command.Name);
+        return new ApplyResult(ResultCode.Ok);
+    }
+
+    /// <summary>Adds the calendar of a backup. Returns a <see cref="ResultCode"/>.</summary>
+    public static int Restore(StateTables tables, CalendarMessage calendar) =>
+        tables.Calendars.Find(calendar.Name) is not { } known ? (int)Apply(tables, calendar).Code
+        : known.Message.Equals(calendar) ? ResultCode.Unchanged
+        : ResultCode.NameTaken;
+}

@@ -1,0 +1,80 @@
+using System.Diagnostics;
+using XCron.Daemon.Tasks.Rules;
+using XCron.Daemon.Tasks.Store;
+using XCron.Daemon.Tasks.Tables;
+using XCron.Proto.Tasks;
+using XCron.Raft;
+
+namespace XCron.Daemon.Tasks.Commands;
+
+/// <summary>
+/// Applies a command with claims. Each claim is granted only if the session owns the task at this point in the log and
+/// the record has not changed since the session read it. The code of the result is the number of granted claims.
+/// </summary>
+internal static class ClaimHandler
+{
+    public static ApplyResult Apply(StateTables tables, ClaimRuns command)
+    {
+        var session = SessionMessage.Read(command.Session);
+        var owners = tables.Owners.Current;
+        var granted = 0;
+        foreach (var wait in command.Waits)
+            QueueHandlers.Apply(tables, wait, session);
+        foreach (var claim in command.Claims)
+        {
+            // Check this first. An action of a newer version must stop this node, even if the claim would not be
+            // granted.
+            ClaimRules.RequireKnown(claim);
+
+            var id = new TaskId(claim.TaskId);
+            if (tables.Tasks.Find(id) is not { } record || record.Revision != claim.Revision
+                || !owners.MayClaim(session, record))
+                continue;
+
+            if (Grant(tables, record, claim, session, command.NowMs))
+                granted++;
+            else
+                tables.Observers.TaskChanged(id, record);
+        }
+
+        return new ApplyResult(granted);
+    }
+
+    private static bool Grant(StateTables tables, TaskRecord record, ClaimRun claim, OwnerSession session, long nowMs)
+    {
+        if (claim.Action == ClaimAction.Sweep)
+        {
+            if (!ClaimRules.MaySweep(record, nowMs))
+                return false;
+
+            tables.Sweep(record);
+            return true;
+        }
+
+        if (record.Plan is not null && ClaimRules.UsesDue(claim.Action) && tables.Calendars.IsOutdated(record))
+            return false;
+        if (ClaimRules.OpensAttempt(claim.Action) && record.Queue is { HasPlace: false } queue
+            && (queue.Limits.IsPaused || !ClaimRules.HasPlace(record, claim)))
+            return false;
+        if (ClaimRules.Grant(record, claim, session, tables.Owners.Current, nowMs, tables.Version) is not { } after)
+            return false;
+
+        var earlier = after.Run is null ? null : record.Runs?.Find(after.Run.Sequence);
+        var hasAttempt = ClaimRules.OpensAttempt(claim.Action) && after.Run is { } run
+            && run.Attempt != earlier?.Attempt;
+        if (hasAttempt && !claim.Secret.IsEmpty)
+        {
+            var isInDoubt = tables.Version >= ClusterVersion.V04 && earlier is { MayBeAtWork: true };
+            after = JobRules.WithToken(after, claim.Secret, isInDoubt);
+        }
+
+        if (ClaimRules.UsesDue(claim.Action) || claim.Missed > 0)
+            after = RunEnding.Overtake(after, claim.ScheduledMs, tables.Version);
+        if (claim.Plan is not null && record.Plan is not null)
+            after = after with { Plan = claim.Plan };
+        after = tables.Change(record, after);
+        if (hasAttempt)
+            tables.Observers.AttemptGranted(session, after);
+        return true;
+    }
+}

@@ -1,0 +1,34 @@
+using XCron.Daemon.Tasks.Rules;
+using XCron.Daemon.Tasks.Tables;
+using XCron.Proto.Tasks;
+using XCron.Raft;
+
+namespace XCron.Daemon.Tasks.Commands;
+
+/// <summary>
+/// Records the results of attempts. The session does not have to own the shard any more: its result is valid until
+/// another session claims the attempt. The code of the result is the number of recorded attempts.
+/// </summary>
+internal static class FinishHandler
+{
+    public static ApplyResult Apply(StateTables tables, FinishAttempts command)
+    {
+        var session = SessionMessage.Read(command.Session);
+        var recorded = 0;
+        foreach (var attempt in command.Attempts)
+        {
+            FinishRules.RequireKnown(attempt.Outcome);
+            if (tables.Tasks.Find(new TaskId(attempt.TaskId)) is not { } record)
+                continue;
+            if (FinishRules.Record(record, attempt, session, tables.Version) is not { } after)
+                continue;
+
+            tables.Change(record, after);
+            if (after.Runs?.Find(attempt.RunSequence) is { RetryAtMs: not 0 } run)
+                tables.Observers.AttemptFailed(record.Id, run.LastAttempt!);
+            recorded++;
+        }
+
+        return new ApplyResult(recorded);
+    }
+}

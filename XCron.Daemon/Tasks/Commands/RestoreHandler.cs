@@ -1,0 +1,102 @@
+using Google.Protobuf;
+using XCron.Daemon.Tasks.Encodings;
+using XCron.Daemon.Tasks.Store;
+using XCron.Daemon.Tasks.Tables;
+using XCron.Proto.Tasks;
+using XCron.Raft;
+
+namespace XCron.Daemon.Tasks.Commands;
+
+/// <summary>
+/// Adds the items of a backup or an export. Each has its own result. The same item again changes nothing. A different
+/// one with the same id or name is refused, because an import never overwrites anything.
+/// </summary>
+internal static class RestoreHandler
+{
+    public static ApplyResult Apply(StateTables tables, Restore command)
+    {
+        tables.Observers.Restoring();
+        var result = new ImportTasksResult { Codes = { Restore(tables, command.Items) } };
+        if (command.ShowsHistory)
+            tables.Observers.HistoryRestored();
+        return new ApplyResult(ResultCode.Ok, result.ToByteArray());
+    }
+
+    /// <summary>Returns a <see cref="ResultCode"/> for each item.</summary>
+    public static int[] Restore(StateTables tables, IEnumerable<RestoreItem> items) =>
+    [
+        .. items.Select(item => item.KindCase switch
+        {
+            RestoreItem.KindOneofCase.Task => Restore(tables, item.Task),
+            RestoreItem.KindOneofCase.Queue => Restore(tables, item.Queue),
+            RestoreItem.KindOneofCase.Calendar => CalendarHandlers.Restore(tables, item.Calendar),
+            RestoreItem.KindOneofCase.Failure => tables.Failures.Restore(item.Failure, tables.Version),
+            _ => throw new InvalidDataException("An item is of a kind that this version does not know."),
+        }),
+    ];
+
+    public static int Restore(StateTables tables, TaskRecordMessage task)
+    {
+        var id = new TaskId(task.TaskId);
+        var isReadable = EncodedDefinition.TryRead(task.Definition.Span, out var type, out var name, out _);
+        if (task.TaskId <= 0 || !isReadable || type == TaskType.Unspecified || RestoredTask.Refusal(task) is not null)
+            return ResultCode.Invalid;
+
+        // As with a create, a newer version would accept it.
+        if (type is not (TaskType.Periodic or TaskType.OneShot))
+            throw new InvalidDataException($"Task {id} is of the type {(int)type}, unknown to this version.");
+        if (tables.Tasks.Find(id) is { } known)
+            return task.Definition.Span.SequenceEqual(known.Definition) ? ResultCode.Unchanged : ResultCode.IdTaken;
+        if (name.Length > 0 && tables.Names.Find(name) is not null)
+            return ResultCode.NameTaken;
+        if (!tables.Queues.TryFind(task.Definition.Span, out var queue))
+            return ResultCode.NoSuchQueue;
+        if (!tables.Calendars.TryPlan(task.Definition.Span, task.Plan, out var plan))
+            return ResultCode.NoSuchCalendar;
+
+        // Followers come before their predecessor, so that none of its runs can end without them.
+        var linking = tables.Chains.FindPredecessor(task.Definition.Span, id, out var predecessor);
+        var comesLater = linking == ResultCode.NoPredecessor && task.Predecessor > 0 && task.Predecessor != task.TaskId
+            && tables.Tasks.Find(new TaskId(task.Predecessor)) is null;
+        if (linking != ResultCode.Ok && !comesLater)
+            return linking;
+        if (RefuseChain(tables, task, comesLater) is not ResultCode.Ok and var code)
+            return code;
+
+        var record = RestoredTask.RecordOf(task, queue, tables.Queues);
+        var links = ChainLinks.Of(
+            comesLater ? record.Predecessor : predecessor,
+            record.Followers.Distinct().Where(follower => tables.Tasks.Find(follower)?.Predecessor == id));
+        tables.Create(record with { Links = links, Plan = plan }, name);
+        return ResultCode.Ok;
+    }
+
+    /// <summary>A task that started without one of its followers would never pass those runs on.</summary>
+    private static int RefuseChain(StateTables tables, TaskRecordMessage task, bool waitsForPredecessor)
+    {
+        if (tables.Version < ClusterVersion.V04)
+            return ResultCode.Ok;
+        if (waitsForPredecessor && EncodedDefinition.AfterOf(task.Definition.Span) is { } after
+            && tables.Unlinked.CountOf(after.Name) >= ChainLinks.MaxFollowers)
+            return ResultCode.TooManyFollowers;
+        var name = task.Followers.Count == 0 ? "" : EncodedDefinition.NameOf(task.Definition.Span);
+        return task.Followers.All(follower => tables.Unlinked.Contains(name, new TaskId(follower)))
+            ? ResultCode.Ok
+            : ResultCode.FollowerMissing;
+    }
+
+    private static int Restore(StateTables tables, QueueMessage queue)
+    {
+        var limits = QueueFormat.LimitsOf(queue);
+        if (queue.Name is "" or TaskQueue.Default || !limits.AreValid)
+            return ResultCode.Invalid;
+        if (tables.Queues.Find(queue.Name) is { } known)
+            return known.Limits == limits ? ResultCode.Unchanged : ResultCode.NameTaken;
+        if (tables.Queues.Count == QueueTable.Most)
+            return ResultCode.TooManyQueues;
+
+        tables.Queues.Add(queue.Name, limits);
+        tables.Observers.QueueChanged();
+        return ResultCode.Ok;
+    }
+}

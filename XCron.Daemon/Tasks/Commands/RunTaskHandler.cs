@@ -1,0 +1,112 @@
+using XCron.Daemon.Tasks.Encodings;
+using XCron.Daemon.Tasks.Rules;
+using XCron.Daemon.Tasks.Runs;
+using XCron.Daemon.Tasks.Store;
+using XCron.Daemon.Tasks.Tables;
+using XCron.Proto.Tasks;
+using XCron.Raft;
+
+namespace XCron.Daemon.Tasks.Commands;
+
+/// <summary>
+/// Opens a manual run. It is granted immediately to the owner of the task. In a named queue, and for runs of runFailed,
+/// it waits for its turn. The schedule does not change. A finished task is finished again when the run ends. For each
+/// given past time, there is only one run, even if the command is repeated. To get another one, the command must
+/// contain the id of the run to repeat.
+/// </summary>
+internal static class RunTaskHandler
+{
+    public static ApplyResult Apply(StateTables tables, RunTask command)
+    {
+        if (tables.Find(command.TaskId, command.Name) is not { } record)
+            return new ApplyResult(ResultCode.UnknownTask);
+        if (command.NowMs <= 0 || command.ScheduledMs < 0 || command.ScheduledMs > command.NowMs)
+            return new ApplyResult(ResultCode.Invalid);
+
+        var runs = record.KnownRuns();
+        if (command is { ScheduledMs: 0, Again: "" })
+            return Open(tables, record, FreeTime(record, runs, command.NowMs, tables.Version), "", command);
+
+        var former = runs.Find(run => RunId.Format(record.Id, run.Sequence) == command.Again);
+        if (command.Again.Length > 0 && former == default)
+        {
+            if (command.UnrepeatedAt == 0)
+                return new ApplyResult(ResultCode.UnknownRun);
+
+            // If another call has repeated the run since the proposer looked, the history must still show that.
+            var ended = record.RunCount + record.MissedCount - command.UnrepeatedAt;
+            if (ended < 0 || ended > EncodedDefinition.KeptRunsOf(record.Definition) / 2)
+                return new ApplyResult(ResultCode.Changed);
+        }
+
+        var scheduledMs = former != default ? former.ScheduledMs : command.ScheduledMs;
+        var known = runs.Find(run => run.ScheduledMs == scheduledMs
+            && (run.Sequence > former.Sequence || (run.IsOpen && run == former)));
+        if (known != default)
+            return Ok(new ChangeAnswer(record.Id, known.Sequence) { Running = known.IsOpen, Existing = true });
+        return !command.OffSchedule && IsStillDue(record, scheduledMs)
+            ? new ApplyResult(ResultCode.StillDue)
+            : Open(tables, record, scheduledMs, former.AfterRun ?? "", command);
+    }
+
+    /// <summary>
+    /// Runs that are waiting for a retry also wait until this run has ended, unless runs may overlap.
+    /// </summary>
+    private static ApplyResult Open(
+        StateTables tables, TaskRecord record, long scheduledMs, string afterRun, RunTask command)
+    {
+        // A long job gets its token from a claim.
+        var nowMs = command.NowMs;
+        var waits = command.Waits || record.Queue is not null || EncodedDefinition.IsAsync(record.Definition);
+        var owner = waits ? OwnerSession.None : tables.Owners.Current.Of(record);
+        if (owner.IsNone && !waits)
+            return new ApplyResult(ResultCode.NoOwner);
+        var mayOverlap = EncodedDefinition.OverlapOf(record.Definition) == Overlap.Allow;
+        var isGoingOn = record.Runs?.CountUnderWay() > 0
+            || record.Runs?.FindNotBegun(record.Phase == TaskPhase.Paused) is not null;
+        if (isGoingOn && !mayOverlap && !command.Waits)
+            return new ApplyResult(ResultCode.RunGoingOn);
+        if (record.Runs?.Count >= OpenRuns.Most)
+            return new ApplyResult(ResultCode.TooManyRuns);
+
+        var sequence = command.Again.Length > 0
+            ? RunSequences.OfRepetition(record, scheduledMs, nowMs, tables.Version)
+            : RunSequences.Next(record, scheduledMs, nowMs, tables.Version);
+        var run = OpenRun.New(sequence, scheduledMs, nowMs - scheduledMs, nowMs) with
+        {
+            IsByHand = true,
+            AfterRun = afterRun,
+        };
+        var after = DueRules.Open(record, run, owner, nowMs) with
+        {
+            Revision = record.Revision + 1,
+            Phase = record.IsFinished ? TaskPhase.Scheduled : record.Phase,
+            ExpireAtMs = 0,
+            History = RunHistory.AddByHand(record.History, 1),
+        };
+        tables.Change(record, after);
+        if (!waits)
+            tables.Observers.AttemptGranted(owner, after);
+        return Ok(new ChangeAnswer(record.Id, sequence) { Running = true });
+    }
+
+    private static ApplyResult Ok(ChangeAnswer answer) => new(ResultCode.Ok, answer.Encode());
+
+    /// <summary>
+    /// Whether the schedule has yet to run this due time, according to the misfire setting. For a paused task, this
+    /// happens after the resume.
+    /// </summary>
+    private static bool IsStillDue(TaskRecord record, long scheduledMs) =>
+        record.QueuedDueMs == scheduledMs || (record.NextDueMs != 0 && record.NextDueMs <= scheduledMs);
+
+    /// <summary>The time is the id of the run, so it must not be that of another run or of the next due time.</summary>
+    private static long FreeTime(TaskRecord record, List<KnownRun> runs, long nowMs, ClusterVersion version)
+    {
+        var freeMs = nowMs;
+        while (version >= ClusterVersion.V03 && EncodedDefinition.TypeOf(record.Definition) == TaskType.Periodic
+            && (freeMs == record.NextDueMs || freeMs == record.QueuedDueMs
+                || runs.Exists(run => run.Sequence == freeMs)))
+            freeMs--;
+        return freeMs;
+    }
+}

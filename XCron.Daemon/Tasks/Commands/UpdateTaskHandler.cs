@@ -1,0 +1,126 @@
+using XCron.Daemon.Tasks.Encodings;
+using XCron.Daemon.Tasks.Rules;
+using XCron.Daemon.Tasks.Runs;
+using XCron.Daemon.Tasks.Store;
+using XCron.Daemon.Tasks.Tables;
+using XCron.Proto.Tasks;
+using XCron.Raft;
+
+namespace XCron.Daemon.Tasks.Commands;
+
+/// <summary>
+/// Changes the definition of a task and, if the schedule has changed, its due time. A new name replaces the old one,
+/// which is then free. Runs that have begun continue with their bodies. If the time of a one-time task has come, it
+/// cannot change, because the task would run twice.
+/// </summary>
+internal static class UpdateTaskHandler
+{
+    /// <param name="tables">The state.</param>
+    /// <param name="command">The update.</param>
+    /// <param name="mayBeCycle">False if <see cref="BatchCheck"/> has found that it makes no cycle.</param>
+    public static ApplyResult Apply(StateTables tables, UpdateTask command, bool mayBeCycle = true)
+    {
+        if (tables.Tasks.Find(new TaskId(command.TaskId)) is not { } record)
+            return new ApplyResult(ResultCode.UnknownTask);
+        if (record.Revision != command.Revision)
+            return new ApplyResult(ResultCode.Changed);
+
+        if (Refuse(record, command) is not ResultCode.Ok and var code)
+            return code == ResultCode.TimeIsOver ? new(code, record.ToChangeAnswer().Encode()) : new ApplyResult(code);
+
+        var definition = command.Definition.ToByteArray();
+        var name = EncodedDefinition.Utf8NameOf(definition);
+        if (name.Length > 0 && tables.Names.Find(name) is { } holder && holder != record.Id)
+            return new ApplyResult(ResultCode.NameTaken, new ChangeAnswer(holder, 0).Encode());
+        if (!tables.Queues.TryFind(definition, out var queue))
+            return new ApplyResult(ResultCode.NoSuchQueue);
+        var proposed = command.ReplacesDue ? command.Plan ?? CalendarPlanner.Outdate(record.Plan) : record.Plan;
+        if (!tables.Calendars.TryPlan(definition, proposed, out var plan))
+            return new ApplyResult(ResultCode.NoSuchCalendar);
+        if (!record.Followers.IsEmpty && !name.SequenceEqual(EncodedDefinition.Utf8NameOf(record.Definition)))
+            return new ApplyResult(ResultCode.HasFollowers);
+        var linking = tables.Chains.FindPredecessor(definition, record.Id, out var predecessor, mayBeCycle);
+        if (linking != ResultCode.Ok)
+            return new ApplyResult(linking);
+
+        var after = Update(record, command, definition, queue, tables.Version) with { Plan = plan };
+        after = after with { Links = ChainLinks.OfSorted(predecessor, record.Followers) };
+        tables.Redefine(record, WaitForEnds(after), name);
+        return new ApplyResult(ResultCode.Ok, record.ToChangeAnswer().Encode());
+    }
+
+    /// <summary>
+    /// Checks what does not depend on other tasks, queues or calendars. Returns a <see cref="ResultCode"/>.
+    /// </summary>
+    public static int Refuse(TaskRecord record, UpdateTask command)
+    {
+        var definition = command.Definition.Span;
+        if (!EncodedDefinition.TryRead(definition, out var type, out _, out _)
+            || type != EncodedDefinition.TypeOf(record.Definition)
+            || !DueChange.IsValid(command.NextDueMs, command.NextDelayMs, 0)
+            || (command is { ReplacesDue: true, NextDueMs: 0 } && EncodedDefinition.AfterOf(definition) is null))
+            return ResultCode.Invalid;
+        return command.ReplacesDue && type == TaskType.OneShot && record.NextDueMs == 0
+            ? ResultCode.TimeIsOver
+            : ResultCode.Ok;
+    }
+
+    /// <summary>
+    /// The task after the update, for a proposer that wants to know when it runs. It is not for the store.
+    /// </summary>
+    public static TaskRecord Preview(TaskRecord record, UpdateTask command)
+    {
+        var after = Update(record, command, command.Definition.ToByteArray(), record.Queue, ClusterVersions.Newest);
+        return WaitForEnds(after with
+        {
+            Plan = command.ReplacesDue ? command.Plan : record.Plan,
+
+            // Only whether it follows matters here, and the predecessor may not have an id yet.
+            Links = EncodedDefinition.AfterOf(after.Definition) is null ? null : new ChainLinks(record.Id, []),
+        });
+    }
+
+    private static TaskRecord Update(
+        TaskRecord record, UpdateTask command, byte[] definition, TaskQueue? queue, ClusterVersion version)
+    {
+        var after = record with
+        {
+            Revision = record.Revision + 1,
+            Definition = definition,
+            Queue = queue,
+            Runs = KeepBodies(record, definition, version),
+            HasForgotten = record.HasForgotten || (version >= ClusterVersion.V04
+                && EncodedDefinition.KeptRunsOf(definition) > EncodedDefinition.KeptRunsOf(record.Definition)
+                && record.ForgottenUntilMs() != 0),
+        };
+        return command.ReplacesDue
+            ? after with
+            {
+                NextDueMs = command.NextDueMs,
+                NextDelayMs = (int)command.NextDelayMs,
+                QueuedDueMs = command.DropsQueued ? 0 : record.QueuedDueMs,
+                Phase = record.IsFinished ? TaskPhase.Scheduled : record.Phase,
+                ExpireAtMs = 0,
+            }
+            : after;
+    }
+
+    /// <summary>A follower has no due time, and neither has a task with @delay while a run is open.</summary>
+    private static TaskRecord WaitForEnds(TaskRecord task) =>
+        task.IsFollower || (task.Runs is not null && EncodedDefinition.DelayOf(task.Definition) != 0)
+            ? task with { NextDueMs = 0, NextDelayMs = 0, QueuedDueMs = 0 }
+            : task;
+
+    private static OpenRuns? KeepBodies(TaskRecord record, byte[] definition, ClusterVersion version)
+    {
+        var body = EncodedDefinition.BodyOf(record.Definition);
+        if (record.Runs is not { } runs || body.SequenceEqual(EncodedDefinition.BodyOf(definition)))
+            return record.Runs;
+
+        var kept = body.ToArray();
+        var after = runs.AsSpan().ToArray();
+        foreach (ref var run in after.AsSpan())
+            run = run with { Body = version >= ClusterVersion.V04 && run.IsUntouched ? null : run.Body ?? kept };
+        return OpenRuns.Of(after);
+    }
+}

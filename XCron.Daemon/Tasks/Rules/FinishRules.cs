@@ -1,0 +1,88 @@
+using XCron.Daemon.Tasks.Encodings;
+using XCron.Daemon.Tasks.Runs;
+using XCron.Daemon.Tasks.Store;
+using XCron.Proto.Tasks;
+using XCron.Raft;
+
+namespace XCron.Daemon.Tasks.Rules;
+
+/// <summary>
+/// Computes the record after the result of an attempt, or null if the result is outdated. Pure functions.
+/// </summary>
+internal static class FinishRules
+{
+    public static void RequireKnown(AttemptOutcome outcome)
+    {
+        if (outcome is < AttemptOutcome.Succeeded or > AttemptOutcome.Accepted)
+            throw new InvalidDataException($"This version does not know the outcome {(int)outcome} of an attempt.");
+    }
+
+    public static TaskRecord? Record(
+        TaskRecord record, FinishAttempt attempt, OwnerSession session, ClusterVersion version)
+    {
+        if (record.Runs?.Find(attempt.RunSequence) is not { } run || !run.IsAttempt(attempt.Attempt, session))
+            return null;
+        if (attempt.Outcome == AttemptOutcome.Skipped)
+            return Skip(record, run, attempt, session);
+        if (attempt.Outcome == AttemptOutcome.Sending)
+            return record.WithRun(run.Announce());
+        if (attempt.Outcome == AttemptOutcome.Returned)
+            return record.WithRun(run.GiveBack(EncodedDefinition.IsSentAtMostOnce(record.Definition)));
+        if (attempt.Outcome == AttemptOutcome.Accepted)
+            return run.Job is { IsRevoked: false } ? JobRules.Accept(record, run, attempt.EndMs) : null;
+
+        var report = new FinishedRun
+        {
+            Sequence = run.Sequence,
+            ScheduledMs = run.ScheduledMs,
+            Attempt = run.Attempt,
+            Status = attempt.Outcome == AttemptOutcome.Succeeded ? RunStatus.Ok : RunStatus.Failed,
+            HttpStatus = attempt.HttpStatus,
+            Error = RunEnding.Cut(attempt.Error, RunEnding.MostErrorCharacters),
+            Answer = RunEnding.Cut(attempt.Answer, RunEnding.MostAnswerCharacters),
+            StartMs = attempt.StartMs,
+            EndMs = attempt.EndMs,
+            NodeId = session.Node.Value,
+            HasHungUp = attempt.HungUp,
+        };
+
+        var isRetried = attempt is { Outcome: AttemptOutcome.Failed, Pause: false } && attempt.RetryAtMs != 0
+            && !RunEnding.HasNextCome(record, run, version);
+
+        // A worker may have the job, so it keeps its slot and no other run starts beside it.
+        if (run.Job is { IsRevoked: false } job && (attempt.InDoubt || (job.IsInDoubt && !IsFromService(attempt))))
+        {
+            var presumed = run.Accept(attempt.EndMs, record.Queue?.Name ?? "") with { LastAttempt = report };
+            return record.WithRun(presumed with { RetryAtMs = isRetried ? attempt.RetryAtMs : 0 });
+        }
+
+        return isRetried
+            ? record.WithRun(run.AwaitRetry(report, attempt.RetryAtMs, mayBeAccepted: attempt.HttpStatus == 0))
+            : End(record, report, attempt);
+    }
+
+    /// <summary>Without a status, or with that of a gateway, a failure says nothing about an earlier attempt.</summary>
+    private static bool IsFromService(FinishAttempt attempt) => attempt.HttpStatus is not (0 or 502 or 503 or 504);
+
+    private static TaskRecord End(TaskRecord record, FinishedRun report, FinishAttempt attempt)
+    {
+        var isPaused = report.Status == RunStatus.Failed && attempt.Pause && record.Phase == TaskPhase.Scheduled
+            && record.HasFuture && EncodedDefinition.TypeOf(record.Definition) == TaskType.Periodic;
+        return RunEnding.End(isPaused ? record with { Phase = TaskPhase.Paused } : record, report, attempt.ExpireAtMs);
+    }
+
+    /// <summary>
+    /// A run that never started does not count. If it was the last of max_runs, a later due time replaces it.
+    /// </summary>
+    private static TaskRecord Skip(TaskRecord record, OpenRun run, FinishAttempt attempt, OwnerSession session)
+    {
+        var after = RunEnding.Skip(record, run, SkipReason.Deadline, attempt.EndMs, session.Node.Value);
+        if (!run.IsByHand)
+        {
+            // If runs can overlap, later ones may have started in parallel.
+            after = RunEnding.MakeUp(after, RunEnding.LastDueMs(record), attempt.NextDueMs, attempt.NextDelayMs);
+        }
+
+        return RunEnding.Settle(after, RunEnding.PhaseAfterSkip(record), attempt.ExpireAtMs);
+    }
+}

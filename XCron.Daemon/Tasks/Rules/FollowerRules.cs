@@ -1,0 +1,93 @@
+using XCron.Daemon.Schedules;
+using XCron.Daemon.Tasks.Encodings;
+using XCron.Daemon.Tasks.Runs;
+using XCron.Daemon.Tasks.Store;
+
+namespace XCron.Daemon.Tasks.Rules;
+
+/// <summary>What a task with the format @after does when a run of its predecessor has ended. Pure functions.</summary>
+internal static class FollowerRules
+{
+    /// <summary>How many runs can wait while the follower is paused or busy.</summary>
+    public const int MaxWaiting = 16;
+
+    /// <returns>The follower with a new run or a skip, or null if the run does not concern it.</returns>
+    public static TaskRecord? Follow(TaskRecord follower, AfterSchedule after, FinishedRun run)
+    {
+        var terms = EncodedDefinition.TermsOf(follower.Definition);
+        if (follower.IsFinished || run.ScheduledMs < terms.StartAtMs
+            || EndMs(follower, terms) is not 0 and var endMs && endMs < run.ScheduledMs)
+            return null;
+
+        return run.Status switch
+        {
+            RunStatus.Ok => after.When == AfterWhen.Fails ? null : Open(follower, after, run),
+            RunStatus.Failed => after.When == AfterWhen.Succeeds ? null : Open(follower, after, run),
+            RunStatus.Skipped => Skip(follower, run, $"{after.Name} was skipped"),
+            RunStatus.Cancelled => Skip(follower, run, $"{after.Name} was cancelled"),
+        };
+    }
+
+    /// <summary>
+    /// When the follower is finished: 1 if it has had its max_runs, otherwise its end_at, or 0 for never.
+    /// </summary>
+    public static long EndMs(TaskRecord follower, in ScheduleTerms terms) =>
+        terms.MaxRuns != 0 && follower.CountedRuns >= terms.MaxRuns ? 1 : terms.EndAtMs;
+
+    /// <summary>Finishes a follower whose end has come. Returns null if it has not.</summary>
+    public static TaskRecord? Finish(TaskRecord follower, long nowMs, long expireAtMs) =>
+        follower is { IsFollower: true, Runs: null, Phase: TaskPhase.Scheduled }
+        && EndMs(follower, EncodedDefinition.TermsOf(follower.Definition)) is not 0 and var endMs && endMs <= nowMs
+            ? follower with
+            {
+                Revision = follower.Revision + 1,
+                Phase = RunEnding.PhaseAfterSkip(follower),
+                ExpireAtMs = expireAtMs,
+            }
+            : null;
+
+    private static TaskRecord? Open(TaskRecord follower, AfterSchedule after, FinishedRun ended)
+    {
+        var hasRun = follower.KnownRuns().Exists(run => run.ScheduledMs == ended.ScheduledMs);
+        if (hasRun && after.When == AfterWhen.Succeeds)
+            return null;
+
+        // If a follower of successes has forgotten its run, it sends the same id again, and the receiver knows it.
+        var isRepetition = hasRun || (after.When != AfterWhen.Succeeds
+            && ended.Sequence > RunSequences.FirstRepetition && follower.ForgottenUntilMs() >= ended.ScheduledMs);
+        var (scheduledMs, nowMs) = (ended.ScheduledMs, Math.Max(ended.EndMs, ended.ScheduledMs));
+        var sequence = isRepetition
+            ? RunSequences.OfRepetition(follower, scheduledMs, nowMs, ClusterVersion.V03)
+            : scheduledMs;
+        var run = OpenRun.New(sequence, scheduledMs, nowMs - scheduledMs, nowMs) with
+        {
+            AfterRun = RunId.Format(follower.Predecessor, ended.Sequence),
+        };
+        var hasRoom = follower.Runs is not { } runs
+            || (runs.CountNotBegun() < MaxWaiting && runs.Count < OpenRuns.MostOfFollower);
+        var opened = DueRules.Open(follower, run, OwnerSession.None, nowMs) with { Revision = follower.Revision + 1 };
+        if (hasRoom)
+            return opened;
+
+        var error = $"not started: {MaxWaiting} earlier runs are still waiting, because the task is paused or busy";
+        return RunEnding.Finish(opened, run.EndedAs(RunStatus.Failed, ended.EndMs) with { Error = error });
+    }
+
+    private static TaskRecord Skip(TaskRecord follower, FinishedRun ended, string why)
+    {
+        var skipped = new FinishedRun
+        {
+            Sequence = 0,
+            ScheduledMs = ended.ScheduledMs,
+            Attempt = 0,
+            Status = RunStatus.Skipped,
+            Error = RunEnding.Cut(why, RunEnding.MostErrorCharacters),
+            EndMs = ended.EndMs,
+        };
+        return follower.WithEnded(skipped) with
+        {
+            Revision = follower.Revision + 1,
+            MissedCount = follower.MissedCount + 1,
+        };
+    }
+}

@@ -1,0 +1,104 @@
+using System.Globalization;
+using Google.Protobuf;
+using XCron.Daemon.Schedules;
+using XCron.Daemon.Tasks.Encodings;
+using XCron.Daemon.Tasks.Runs;
+using XCron.Daemon.Tasks.Store;
+
+namespace XCron.Daemon.Tasks.Rules;
+
+/// <summary>
+/// The rules of long jobs that do not depend on a report: tokens, acceptance, failure and expiry. An accepted run
+/// belongs to no session, so nothing that happens to a node sends it again. Pure functions.
+/// </summary>
+internal static class JobRules
+{
+    private const string Silent = "silent since ";
+    private const string TimedOut = "no final report within ";
+
+    /// <summary>Whether the work of a failed run may have been done nevertheless.</summary>
+    public static bool IsInDoubt(FinishedRun run) =>
+        run.Error.StartsWith("may have been sent", StringComparison.Ordinal)
+        || run.Error.StartsWith(Silent, StringComparison.Ordinal)
+        || run.Error.StartsWith(TimedOut, StringComparison.Ordinal);
+
+    /// <summary>Gives the attempt that was just claimed its token, which is new unless a worker may have one.</summary>
+    /// <param name="record">The task after the claim.</param>
+    /// <param name="secret">The secret for a new token.</param>
+    /// <param name="isInDoubt">See <see cref="LongJob.IsInDoubt"/>.</param>
+    public static TaskRecord WithToken(TaskRecord record, ByteString secret, bool isInDoubt)
+    {
+        if (secret.Length != ReportToken.SecretBytes)
+            throw new InvalidDataException($"The secret of a token has {secret.Length} bytes.");
+
+        var run = record.Run!;
+        var (timeoutMs, heartbeatMs) = EncodedDefinition.AsyncOf(record.Definition);
+        var job = new LongJob
+        {
+            Secrets = run.Job switch
+            {
+                null => secret,
+                { IsRevoked: true } earlier => ByteString.CopyFrom([.. earlier.Secrets.Span, .. secret.Span]),
+                var same => same.Secrets,
+            },
+            TimeoutMs = timeoutMs,
+            HeartbeatMs = heartbeatMs,
+            NodeId = run.ClaimedBy.Node.Value,
+            IsInDoubt = isInDoubt,
+        };
+        return record with { Runs = OpenRuns.With(record.Runs, run with { Job = job }) };
+    }
+
+    /// <summary>A worker has the run, or may have it.</summary>
+    public static TaskRecord Accept(TaskRecord record, OpenRun run, long nowMs) =>
+        record.WithRun(run.Accept(nowMs, record.Queue?.Name ?? ""));
+
+    /// <summary>The worker is silent or has used up its time. Returns null if this is not so.</summary>
+    public static TaskRecord? Expire(
+        TaskRecord record, OpenRun? run, long nowMs, long expireAtMs, ClusterVersion version)
+    {
+        if (run is not { CanExpire: true, Job: { } job } || job.ExpiryMs(outageEndMs: 0) > nowMs)
+            return null;
+
+        var isSilent = job.HeartbeatMs != 0 && job.SilentSinceMs + job.HeartbeatMs < job.AcceptedMs + job.TimeoutMs;
+        var since = DateTimeOffset.FromUnixTimeMilliseconds(job.SilentSinceMs).UtcDateTime;
+        var error = isSilent
+            ? string.Create(
+                CultureInfo.InvariantCulture,
+                $"{Silent}{since:s}Z; a report was due within {job.HeartbeatMs / 1000.0} s (async.heartbeat)")
+            : string.Create(CultureInfo.InvariantCulture, $"{TimedOut}{job.TimeoutMs / 1000.0} s (async.timeout)");
+        return Fail(record, run, error, MayRetry(record, run, version), nowMs, expireAtMs);
+    }
+
+    /// <summary>Ends the attempt of a worker. A run that was cancelled ends as that.</summary>
+    public static TaskRecord Fail(
+        TaskRecord record, OpenRun run, string error, bool mayRetry, long nowMs, long expireAtMs)
+    {
+        if (run.State == RunState.Stopping)
+            return RunEnding.End(record, run.EndedAs(RunStatus.Cancelled, nowMs), expireAtMs);
+
+        var failure = run.EndedAs(RunStatus.Failed, nowMs) with
+        {
+            Error = RunEnding.Cut(error, RunEnding.MostErrorCharacters),
+        };
+
+        // The state has no random numbers, so the jitter follows from the run.
+        const int Steps = 1000;
+        var chance = (double)Jitter.DelayMs(record.Id.Value, nowMs, Steps) / Steps;
+        var retryAtMs = mayRetry
+            ? RetryTime.Of(EncodedDefinition.Decode(record.Definition), record, run, nowMs, chance)
+            : 0;
+        return retryAtMs != 0
+            ? record.WithRun(run.AwaitRetry(failure, retryAtMs, mayBeAccepted: false))
+            : RunEnding.End(record, failure, expireAtMs);
+    }
+
+    /// <summary>A run is not retried after a later due time has come.</summary>
+    public static bool MayRetry(TaskRecord record, OpenRun run, ClusterVersion version) =>
+        !RunEnding.HasNextCome(record, run, version)
+        && (version >= ClusterVersion.V04 || !HasLaterOneEnded(record, run));
+
+    /// <summary>The rule of 0.3, which takes a manual run for a due time.</summary>
+    private static bool HasLaterOneEnded(TaskRecord record, OpenRun run) =>
+        run.IsFromSchedule && record.History?.ToList().Exists(ended => ended.ScheduledMs > run.ScheduledMs) == true;
+}

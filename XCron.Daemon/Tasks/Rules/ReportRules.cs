@@ -1,0 +1,84 @@
+using XCron.Daemon.Tasks.Runs;
+using XCron.Daemon.Tasks.Store;
+using XCron.Proto.Tasks;
+using XCron.Raft;
+
+namespace XCron.Daemon.Tasks.Rules;
+
+/// <summary>
+/// Decides what a report changes. Pure functions, so the API also uses them to answer a report that changes nothing
+/// without writing it to the log.
+/// </summary>
+internal static class ReportRules
+{
+    public const int MaxMessageBytes = 1024;
+
+    /// <returns>A <see cref="ResultCode"/>, and the task after the report, or null if it changes nothing.</returns>
+    public static (int Code, TaskRecord? After) Judge(TaskRecord? record, ReportRun report, ClusterVersion version)
+    {
+        foreach (var run in record?.Runs is null ? [] : record.Runs.AsSpan())
+        {
+            if (run.Job is { } job && ReportToken.IsAmong(report.Secret.Span, job.Secrets.Span))
+                return OfOpen(record!, run, job, report, version);
+        }
+
+        var ended = record?.History?.ToList().Append(record.KeptFailure)
+            .FirstOrDefault(run => run is not null && ReportToken.IsAmong(report.Secret.Span, run.Secrets.Span));
+        return ended is null ? (ResultCode.UnknownRun, null) : OfEnded(record!, ended, report);
+    }
+
+    private static (int, TaskRecord?) OfOpen(
+        TaskRecord record, OpenRun run, LongJob job, ReportRun report, ClusterVersion version)
+    {
+        var message = report.HasMessage ? ReportToken.Mask(report.Message, job.Secrets.Span) : null;
+        if (report.Status == ReportStatus.Ok)
+        {
+            var success = run.EndedAs(RunStatus.Ok, report.NowMs) with { Message = message ?? "" };
+            return (ResultCode.Ok, RunEnding.End(record, success, report.ExpireAtMs));
+        }
+
+        if (job.IsRevoked || !ReportToken.IsAmong(report.Secret.Span, job.NewestSecret))
+            return (ResultCode.Stop, null);
+
+        // The report may have overtaken the 202, or the 202 was lost.
+        if (!run.IsWithWorker)
+            run = run.Accept(report.NowMs, record.Queue?.Name ?? "");
+        run = run.Hear(report.NowMs, report.HasProgress ? report.Progress : null, message);
+        if (report.Status == ReportStatus.Running)
+            return (run.State == RunState.Stopping ? ResultCode.Stop : ResultCode.Ok, record.WithRun(run));
+
+        var error = string.IsNullOrEmpty(message) ? "the job failed" : $"the job failed: {message}";
+        var mayRetry = !report.NoRetry && JobRules.MayRetry(record, run, version);
+        return (ResultCode.Ok, JobRules.Fail(record, run, error, mayRetry, report.NowMs, report.ExpireAtMs));
+    }
+
+    private static (int, TaskRecord?) OfEnded(TaskRecord record, FinishedRun ended, ReportRun report) =>
+        (report.Status, ended.Status) switch
+        {
+            (ReportStatus.Ok, RunStatus.Ok) => (ResultCode.Ok, null),
+            (ReportStatus.Ok, _) => (ResultCode.Ok, Succeed(record, ended, report)),
+            (ReportStatus.Failed, RunStatus.Ok) => (ResultCode.AlreadyOk, null),
+            _ => (ResultCode.Stop, null),
+        };
+
+    /// <summary>The work is done after all. The run ends a second time, as the newest one.</summary>
+    private static TaskRecord Succeed(TaskRecord record, FinishedRun ended, ReportRun report)
+    {
+        var success = ended with
+        {
+            Status = RunStatus.Ok,
+            Error = "",
+            Answer = "",
+            Message = ReportToken.Mask(report.Message, ended.Secrets.Span),
+            EndMs = report.NowMs,
+        };
+        var without = record with
+        {
+            Revision = record.Revision + 1,
+            Phase = record.IsFinished ? TaskPhase.Completed : record.Phase,
+            History = record.History!.Without(ended),
+            FailCount = record.FailCount - (ended.Status == RunStatus.Failed ? 1 : 0),
+        };
+        return without.WithEnded(success);
+    }
+}

@@ -1,0 +1,212 @@
+using XCron.Daemon.Schedules;
+using XCron.Daemon.Tasks.Encodings;
+using XCron.Daemon.Tasks.Runs;
+using XCron.Daemon.Tasks.Store;
+using XCron.Proto.Tasks;
+
+namespace XCron.Daemon.Tasks.Rules;
+
+/// <summary>Computes the record after the end of a run, or after a due time was skipped. Pure functions.</summary>
+internal static class RunEnding
+{
+    /// <summary>Longer texts are cut, so that targets cannot make the history grow.</summary>
+    public const int MostErrorCharacters = 256;
+
+    public const int MostAnswerCharacters = 1024;
+
+    /// <summary>A run has ended.</summary>
+    public static TaskRecord Finish(TaskRecord record, FinishedRun run)
+    {
+        if (record.Runs?.Find(run.Sequence) is ({ Job: not null } or { AfterRun: not "" }) and var open)
+            run = run with { Secrets = open.Job?.Secrets ?? run.Secrets, AfterRun = open.AfterRun };
+        return record.WithEnded(run) with
+        {
+            Runs = OpenRuns.Without(record.Runs, run.Sequence),
+            RunCount = record.RunCount + 1,
+            FailCount = record.FailCount + (run.Status == RunStatus.Failed ? 1 : 0),
+        };
+    }
+
+    /// <summary>Ends a run in a new revision, and finishes the task if it has nothing left to do.</summary>
+    public static TaskRecord End(TaskRecord record, FinishedRun run, long expireAtMs) => Settle(
+        Finish(record, run) with { Revision = record.Revision + 1, ExpireAtMs = 0 },
+        run.Status == RunStatus.Ok ? TaskPhase.Completed : TaskPhase.Failed,
+        expireAtMs);
+
+    /// <summary>Ends a run that was never sent, in a new revision. It counts as a skipped due time.</summary>
+    public static TaskRecord Skip(TaskRecord record, OpenRun run, SkipReason reason, long nowMs, ulong node)
+    {
+        var after = record.WithEnded(
+            Skipped(run.ScheduledMs, reason, 1, nowMs, node) with { Sequence = run.Sequence, Attempt = run.Attempt });
+        return after with
+        {
+            Revision = record.Revision + 1,
+            Runs = OpenRuns.Without(record.Runs, run.Sequence),
+            History = run.IsByHand ? RunHistory.AddByHand(after.History, -1) : after.History,
+            MissedCount = record.MissedCount + 1,
+        };
+    }
+
+    /// <summary>This due time is being used, so the open runs of earlier ones get no further retry.</summary>
+    public static TaskRecord Overtake(TaskRecord record, long dueMs, ClusterVersion version)
+    {
+        // Usually the run of this due time is the only one.
+        if (record.Runs is null || version < ClusterVersion.V04
+            || (record.Runs.Count == 1 && record.Runs.First.ScheduledMs >= dueMs))
+            return record;
+        var runs = record.Runs.AsSpan().ToArray();
+        foreach (ref var run in runs.AsSpan())
+            run = run.IsFromSchedule && run.ScheduledMs < dueMs ? run with { IsOvertaken = true } : run;
+        return record with { Runs = OpenRuns.Of(runs) };
+    }
+
+    /// <summary>
+    /// The next run is due, so all runs that are waiting for a retry end. Manual runs that have not started stay open.
+    /// </summary>
+    public static TaskRecord EndWaitingRetries(TaskRecord record, long nowMs, ulong node)
+    {
+        if (record.Runs is not { } runs)
+            return record;
+        foreach (var run in runs.AsSpan())
+        {
+            if (run.State != RunState.AwaitingRetry)
+                continue;
+            record = Finish(record, run.LastAttempt ?? new FinishedRun
+            {
+                Sequence = run.Sequence,
+                ScheduledMs = run.ScheduledMs,
+                Attempt = run.Attempt,
+                Status = RunStatus.Failed,
+                EndMs = nowMs,
+                NodeId = node,
+            });
+        }
+
+        return record;
+    }
+
+    /// <summary>
+    /// Whether a later due time has come during an attempt of the run. It is then waiting, has started in parallel, or
+    /// was skipped. The run is not retried in this case.
+    /// </summary>
+    public static bool HasNextCome(TaskRecord record, OpenRun run, ClusterVersion version)
+    {
+        if (record.QueuedDueMs != 0 || run.IsOvertaken)
+            return true;
+        if (!run.IsFromSchedule)
+            return false;
+        foreach (var other in record.Runs is null ? [] : record.Runs.AsSpan())
+        {
+            if (!other.IsByHand && other.Sequence > run.Sequence)
+                return true;
+        }
+
+        // 0.3 asks the history, which cannot tell a due time from a manual run.
+        return version < ClusterVersion.V04
+            && record.LastRun is { Status: RunStatus.Skipped } last && last.ScheduledMs > run.ScheduledMs;
+    }
+
+    /// <summary>
+    /// A due time that counted for max_runs got no run. If no other one is left, a later due time replaces it.
+    /// </summary>
+    public static TaskRecord MakeUp(TaskRecord record, long afterMs, long nextDueMs, long nextDelayMs) =>
+        record.NextDueMs == 0 && nextDueMs > afterMs && nextDelayMs is >= 0 and <= int.MaxValue
+            ? record with
+            {
+                NextDueMs = nextDueMs, NextDelayMs = (int)nextDelayMs, Plan = CalendarPlanner.Outdate(record.Plan),
+            }
+            : record;
+
+    /// <summary>
+    /// The latest due time that was used: by an open or ended run, by the waiting one, or by a skip.
+    /// </summary>
+    public static long LastDueMs(TaskRecord record)
+    {
+        var lastMs = record.QueuedDueMs;
+        foreach (var run in record.Runs is null ? [] : record.Runs.AsSpan())
+            lastMs = run.IsByHand ? lastMs : Math.Max(lastMs, run.ScheduledMs);
+        foreach (var run in record.History?.ToList() ?? [])
+            lastMs = Math.Max(lastMs, run.ScheduledMs);
+        return lastMs;
+    }
+
+    /// <summary>
+    /// Finishes a task that has nothing left to do. A paused task waits until it is resumed, and a follower for its
+    /// predecessor. A task with the format @delay gets its next due time here.
+    /// </summary>
+    /// <param name="record">The task after its last run or due time was removed.</param>
+    /// <param name="phase">The new phase.</param>
+    /// <param name="expireAtMs">When it is then swept.</param>
+    public static TaskRecord Settle(TaskRecord record, TaskPhase phase, long expireAtMs)
+    {
+        if (record is not { Runs: null, NextDueMs: 0, QueuedDueMs: 0, Phase: TaskPhase.Scheduled, IsFollower: false })
+            return record;
+        return AfterDelay(record) ?? record with { Phase = phase, ExpireAtMs = expireAtMs };
+    }
+
+    /// <summary>The final state of a task whose last due time got no run.</summary>
+    public static TaskPhase PhaseAfterSkip(TaskRecord before)
+    {
+        if (before.RunCount == 0)
+            return TaskPhase.Expired;
+        return before.LastRun?.Status is RunStatus.Failed or RunStatus.Cancelled
+            ? TaskPhase.Failed
+            : TaskPhase.Completed;
+    }
+
+    /// <summary>The entry in the history for skipped due times.</summary>
+    public static FinishedRun Skipped(long scheduledMs, SkipReason reason, long count, long nowMs, ulong node) => new()
+    {
+        // No run was opened, so it has no number.
+        Sequence = 0,
+        ScheduledMs = scheduledMs,
+        Attempt = 0,
+        Status = RunStatus.Skipped,
+        Error = WhySkipped(reason, count),
+        EndMs = nowMs,
+        NodeId = node,
+    };
+
+    public static string WhySkipped(SkipReason reason, long count)
+    {
+        var why = reason switch
+        {
+            SkipReason.Misfire => "no node could run it in time (misfire skip)",
+            SkipReason.Overlap => "the previous run had not ended (overlap)",
+            SkipReason.Deadline => "it could not start before its deadline",
+            SkipReason.End => "it could not start before end_at",
+            SkipReason.Calendar => "the calendar moved it to before a run that has already started",
+            _ => "",
+        };
+        return count > 1 && why.Length > 0
+            ? string.Create(System.Globalization.CultureInfo.InvariantCulture, $"{why}; {count} due times up to now")
+            : why;
+    }
+
+    public static string Cut(string text, int mostCharacters)
+    {
+        if (text.Length <= mostCharacters)
+            return text;
+        var isPair = char.IsHighSurrogate(text[mostCharacters - 1]);
+        return text[..(isPair ? mostCharacters - 1 : mostCharacters)];
+    }
+
+    /// <summary>Returns null unless the format is @delay and another run is allowed.</summary>
+    private static TaskRecord? AfterDelay(TaskRecord record)
+    {
+        if (EncodedDefinition.DelayOf(record.Definition) is not (not 0 and var delayMs))
+            return null;
+
+        var terms = EncodedDefinition.TermsOf(record.Definition);
+        var dueMs = Math.Max(record.LastRun?.EndMs ?? record.CreateTimeMs, terms.StartAtMs) + delayMs;
+        if ((terms.MaxRuns != 0 && record.CountedRuns >= terms.MaxRuns)
+            || (terms.EndAtMs != 0 && dueMs > terms.EndAtMs))
+            return null;
+        var mostJitterMs = terms.EndAtMs == 0 ? terms.JitterMs : Math.Min(terms.JitterMs, terms.EndAtMs - dueMs);
+        return record with
+        {
+            NextDueMs = dueMs,
+            NextDelayMs = (int)Jitter.DelayMs(record.Id.Value, dueMs, mostJitterMs),
+        };
+    }
+}

@@ -1,0 +1,92 @@
+using System.Text;
+using XCron.Daemon.Tasks.Encodings;
+using XCron.Daemon.Tasks.Store;
+using XCron.Proto.Tasks;
+
+namespace XCron.Daemon.Tasks.Rules;
+
+/// <summary>
+/// The additional memory that a task will need later, for its timer and its history. It is reserved from the beginning.
+/// Otherwise, xcron would accept more tasks than fit into memory after they have run.
+/// </summary>
+internal static class TaskGrowth
+{
+    /// <summary>An entry in the timing wheel and its index.</summary>
+    public const int Timer = 36;
+
+    private const int FirstRun = 128;
+    private const int EarlierRun = 37;
+    private const int Token = 18;
+    private const int AfterRun = 36;
+
+    /// <summary>A run that waits in a follower, with its share of the old frames in its page.</summary>
+    private const int WaitingRun = 100;
+
+    /// <summary>An entry among the tasks of a calendar or a set, in a table that doubles when it is full.</summary>
+    private const int TableEntry = 40;
+
+    /// <summary>The fields of a new record beside its definition, and its entries in the indexes.</summary>
+    private const int NewRecord = 64;
+
+    public static long Of(TaskRecord record)
+    {
+        var bytes = Timer + (record.LastRun is null ? FirstRun : 0L) + (record.Plan is null ? 0 : TableEntry);
+
+        // If the worker fails or goes silent, its last message is stored with the failed attempt too.
+        foreach (var run in record.Runs is null ? [] : record.Runs.AsSpan())
+            bytes += run.IsWithWorker ? Encoding.UTF8.GetByteCount(run.Job!.Message) : 0;
+
+        // A run with a long error must not use up what is reserved for the runs after it.
+        var earlierRuns = Math.Max(0, record.RunCount + record.MissedCount - 1);
+        var earlierBytes = record.History?.Earlier.Length ?? 0;
+        var later = OfPeriodic(record.Definition, record.IsFollower, earlierRuns, earlierBytes);
+        return bytes + Math.Max(0, later - (record.IsFollower ? WaitingRun * (record.Runs?.Count ?? 0) : 0));
+    }
+
+    /// <summary>For a task that <see cref="TaskRecord.IsNew"/>.</summary>
+    public static long OfNew(ReadOnlySpan<byte> definition) =>
+        Timer + FirstRun + OfPeriodic(definition, isFollower: false, earlierRuns: 0, earlierBytes: 0);
+
+    /// <summary>About all the memory that a task with this definition will count for; 0 for an empty one.</summary>
+    public static long WithTask(ReadOnlySpan<byte> definition)
+    {
+        if (definition.IsEmpty)
+            return 0;
+        var isFollower = EncodedDefinition.TypeOf(definition) == TaskType.Periodic
+            && EncodedDefinition.AfterOf(definition) is not null;
+        return NewRecord + definition.Length + Timer + FirstRun
+            + OfPeriodic(definition, isFollower, earlierRuns: 0, earlierBytes: 0);
+    }
+
+    /// <summary>About how much more memory a task counts for with a new definition. It can be negative.</summary>
+    /// <param name="before">The task, or null if it is new.</param>
+    /// <param name="definition">Empty if the task is deleted.</param>
+    public static long OfChange(TaskRecord? before, ReadOnlySpan<byte> definition)
+    {
+        var bytes = WithTask(definition) - WithTask(before?.Definition);
+        if (before?.Runs is null || definition.IsEmpty)
+            return bytes;
+
+        // Each run that has begun keeps the old body beside the new one.
+        var body = EncodedDefinition.BodyOf(before.Definition);
+        foreach (var run in body.SequenceEqual(EncodedDefinition.BodyOf(definition)) ? [] : before.Runs.AsSpan())
+            bytes += run is { Body: null, IsUntouched: false } ? body.Length : 0;
+        return bytes;
+    }
+
+    private static long OfPeriodic(ReadOnlySpan<byte> definition, bool isFollower, long earlierRuns, int earlierBytes)
+    {
+        if (EncodedDefinition.TypeOf(definition) != TaskType.Periodic)
+            return 0;
+
+        // Twice the size, because a task that changes often has old frames that are not removed yet.
+        var (keptRuns, isAsync, hasSet) = EncodedDefinition.SizeTermsOf(definition);
+        var run = EarlierRun + (isAsync ? Token : 0) + (isFollower ? AfterRun : 0);
+        var room = keptRuns - 1;
+        var usedBytes = Math.Min(earlierBytes, Math.Min(earlierRuns, room) * run);
+
+        // A follower cannot refuse the runs of its predecessor. While they wait, they leave the history as it is.
+        return Math.Max(2 * ((room * run) - usedBytes), isFollower ? FollowerRules.MaxWaiting * WaitingRun : 0)
+            + (hasSet ? TableEntry : 0);
+    }
+}

@@ -1,0 +1,280 @@
+using System.Collections.Immutable;
+using XCron.Daemon.Tasks.Encodings;
+using XCron.Daemon.Tasks.Rules;
+using XCron.Daemon.Tasks.Runs;
+using XCron.Proto.Tasks;
+
+namespace XCron.Daemon.Tasks.Store;
+
+/// <summary>
+/// A task with its definition and its state. Decoded from the bytes in the store when it is needed. Immutable: each
+/// change creates a new record with the next revision.
+/// </summary>
+internal sealed record TaskRecord
+{
+    public required TaskId Id { get; init; }
+
+    public required long CreateTimeMs { get; init; }
+
+    /// <summary>The encoded TaskDefinition; the array never changes, an update brings another.</summary>
+    public required byte[] Definition { get; init; }
+
+    /// <summary>
+    /// The queue that the definition names, or null for the default queue. Installing a snapshot replaces all queues,
+    /// so read the task again to see the current limits.
+    /// </summary>
+    public TaskQueue? Queue { get; init; }
+
+    /// <summary>Rises with every change, so that a claim that is based on an older record is not granted.</summary>
+    public required long Revision { get; init; }
+
+    public required TaskPhase Phase { get; init; }
+
+    /// <summary>The next unclaimed due time, or 0. It does not change while the task is paused.</summary>
+    public long NextDueMs { get; init; }
+
+    /// <summary>The jitter of the next due time.</summary>
+    public int NextDelayMs { get; init; }
+
+    /// <summary>A due time that is waiting for the open run to end, or 0.</summary>
+    public long QueuedDueMs { get; init; }
+
+    /// <summary>When to remove the finished task. 0 if it is not finished.</summary>
+    public long ExpireAtMs { get; init; }
+
+    /// <summary>The highest sequence of its runs, or 0. See <see cref="RunSequences"/>.</summary>
+    public long RunSequence { get; init; }
+
+    /// <summary>The number of opened runs that count towards max_runs.</summary>
+    public long CountedRuns => RunCount + (Runs?.Count ?? 0) - (History?.ByHand ?? 0);
+
+    /// <summary>The number of finished runs. Retries do not count.</summary>
+    public long RunCount { get; init; }
+
+    public long FailCount { get; init; }
+
+    /// <summary>The number of due times that were skipped because of misfire, overlap, deadline or end_at.</summary>
+    public long MissedCount { get; init; }
+
+    /// <summary>The open runs, or null.</summary>
+    public OpenRuns? Runs { get; init; }
+
+    /// <summary>The history of finished runs, or null.</summary>
+    public RunHistory? History { get; init; }
+
+    /// <summary>Null unless the task is in a chain.</summary>
+    public ChainLinks? Links { get; init; }
+
+    /// <summary>Null unless the task has a calendar. Do not modify it.</summary>
+    public CalendarPlan? Plan { get; init; }
+
+    /// <summary>
+    /// The <see cref="OpenFailure"/> if the history does not show it, because it has forgotten that run or has a newer
+    /// result for an earlier time. Otherwise null.
+    /// </summary>
+    public FinishedRun? KeptFailure { get; init; }
+
+    /// <summary>Whether the history had dropped runs before an update gave it more room.</summary>
+    public bool HasForgotten { get; init; }
+
+    /// <summary>
+    /// The runs that a rule has just ended, oldest first. The history may have no room for all of them. This is empty
+    /// in a stored record: <c>StateTables.Change</c> takes them out and passes them on.
+    /// </summary>
+    public ImmutableArray<FinishedRun> JustEnded { get; init; } = [];
+
+    /// <summary>The task after which this one runs; 0 for none.</summary>
+    public TaskId Predecessor => Links?.Predecessor ?? default;
+
+    public bool IsFollower => Predecessor != default;
+
+    public ImmutableArray<TaskId> Followers => Links?.Followers ?? [];
+
+    /// <summary>The last claimed open run, which is usually the only one.</summary>
+    public OpenRun? Run
+    {
+        get => Runs?.First;
+        init => Runs = value is null ? null : OpenRuns.Of([value]);
+    }
+
+    /// <summary>The last finished run or skipped due time.</summary>
+    public FinishedRun? LastRun
+    {
+        get => History?.Last;
+        init => History = value is null ? null : RunHistory.Of(value);
+    }
+
+    /// <summary>When the next run starts, including jitter, or 0.</summary>
+    public long NextRunMs => NextDueMs == 0 ? 0 : NextDueMs + NextDelayMs;
+
+    /// <summary>Whether the task is new: it has no runs and no skipped due times, and is not finished.</summary>
+    public bool IsNew => this is
+    {
+        Runs: null, History: null, QueuedDueMs: 0, ExpireAtMs: 0, RunSequence: 0, RunCount: 0, FailCount: 0,
+        MissedCount: 0, Links: null, Plan: null, KeptFailure: null, HasForgotten: false,
+    };
+
+    /// <summary>Whether the task is finished and will be removed.</summary>
+    public bool IsFinished => Phase is TaskPhase.Completed or TaskPhase.Failed or TaskPhase.Expired;
+
+    /// <summary>Records with equal content are equal, and so are their bytes.</summary>
+    public bool Equals(TaskRecord? other) =>
+        ReferenceEquals(this, other)
+        || (other is not null && TaskFrame.ToBytes(this).AsSpan().SequenceEqual(TaskFrame.ToBytes(other)));
+
+    public override int GetHashCode() => HashCode.Combine(Id, Revision);
+
+    public bool HasFollower(TaskId task) => Followers.BinarySearch(task) >= 0;
+
+    /// <summary>Returns the record with the given run as <see cref="Run"/>, or null if the run is not open.</summary>
+    public TaskRecord? WithCurrentRun(long runSequence)
+    {
+        if (Runs?.Find(runSequence) is not { } run)
+            return null;
+        return ReferenceEquals(Runs.First, run) ? this : this with { Runs = OpenRuns.With(Runs, run) };
+    }
+
+    /// <summary>Returns the next revision with this run, which is new or replaces its previous version.</summary>
+    public TaskRecord WithRun(OpenRun run) => this with { Revision = Revision + 1, Runs = OpenRuns.With(Runs, run) };
+
+    /// <summary>Returns the record with one more entry in its history. A full history drops its oldest.</summary>
+    public TaskRecord WithEnded(FinishedRun run) => this with
+    {
+        History = RunHistory.Add(
+            History, run, LastRun is null ? RunHistory.Kept : EncodedDefinition.KeptRunsOf(Definition)),
+        JustEnded = JustEnded.Add(run),
+    };
+
+    /// <summary>All runs that the task remembers, except skipped ones. The highest sequence comes first.</summary>
+    public List<KnownRun> KnownRuns()
+    {
+        var runs = new List<KnownRun>();
+        foreach (var run in Runs is null ? [] : Runs.AsSpan())
+            runs.Add(new KnownRun(run.Sequence, run.ScheduledMs, IsOpen: true, run.AfterRun));
+        foreach (var run in History?.ToList() ?? [])
+        {
+            if (run.Status != RunStatus.Skipped)
+                runs.Add(new KnownRun(run.Sequence, run.ScheduledMs, IsOpen: false, run.AfterRun));
+        }
+
+        if (KeptFailure is { } failure && !runs.Exists(run => run.Sequence == failure.Sequence))
+            runs.Add(new KnownRun(failure.Sequence, failure.ScheduledMs, IsOpen: false, failure.AfterRun));
+        runs.Sort(static (one, other) => other.Sequence.CompareTo(one.Sequence));
+        return runs;
+    }
+
+    /// <summary>
+    /// The latest scheduled time that a forgotten run can have, or 0 if none is forgotten. A forgotten run was
+    /// scheduled before it ended, and it ended before the oldest one in the history.
+    /// </summary>
+    /// <param name="runs">The history, if the caller has already decoded it.</param>
+    public long ForgottenUntilMs(List<FinishedRun>? runs = null)
+    {
+        runs ??= History?.ToList() ?? [];
+        var skips = runs.Count(static run => run.Status == RunStatus.Skipped);
+        var hasForgotten = HasForgotten || RunCount > runs.Count - skips
+            || (MissedCount > skips && runs.Count >= EncodedDefinition.KeptRunsOf(Definition));
+        return !hasForgotten ? 0 : runs.Count == 0 ? long.MaxValue : runs[^1].EndMs;
+    }
+
+    /// <summary>Whether more runs can come: it has a due time, or its runs depend on the ends of other runs.</summary>
+    public bool HasFuture => NextDueMs != 0 || QueuedDueMs != 0
+        || (!IsFinished && (IsFollower || EncodedDefinition.DelayOf(Definition) != 0));
+
+    /// <summary>Whether a pause would hold back a run.</summary>
+    public bool CanPause => HasFuture || Runs?.FindNotBegun() is { IsByHand: false };
+
+    /// <summary>Whether it has open runs, and its pause holds all of them back.</summary>
+    public bool HasOnlyHeldRuns => Phase == TaskPhase.Paused && Runs is { AreHeldByPause: true };
+
+    /// <summary>
+    /// Whether it stays after it has finished. Followers need their predecessor, and the next apply would start a task
+    /// of a set again.
+    /// </summary>
+    public bool IsNeverSwept => !Followers.IsEmpty || !EncodedDefinition.SetOf(Definition).IsEmpty;
+
+    /// <summary>The failed run that makes the task a failing one, or null. See <see cref="FailureRules"/>.</summary>
+    public FinishedRun? OpenFailure => FailCount == 0 ? null : KeptFailure ?? History?.FailureAtEnd();
+
+    public bool HasFailed => OpenFailure is not null;
+
+    /// <summary>When the newest failed run ended that the task knows; 0 if there is none.</summary>
+    public long LastFailureMs() => Math.Max(History?.LastFailureMs() ?? 0, KeptFailure?.EndMs ?? 0);
+
+    /// <summary>A run that keeps the task from being deleted, because a worker has it or may have it.</summary>
+    public OpenRun? FindJobAtWork(ClusterVersion version) =>
+        version < ClusterVersion.V04 ? Runs?.FindFirstToExpire(outageEndMs: 0) : Runs?.FindAtWork();
+
+    /// <summary>The answer to a change, with the state of the task before the change.</summary>
+    public ChangeAnswer ToChangeAnswer()
+    {
+        // The last run does not have the highest sequence if it makes up for a past time, or follows a repetition.
+        var last = Runs is not null ? (Runs.Find(RunSequence) ?? Runs.First).Sequence : LastRun?.Sequence ?? 0;
+        return new(Id, last != 0 ? last : RunSequence) { Running = Runs is not null };
+    }
+
+    /// <summary>
+    /// When the owner of the task has to do something for it: claim a due time, a retry or a run of a lost session, or
+    /// remove the task. 0 means never and 1 means now.
+    /// </summary>
+    /// <param name="owner">The current owner. A run of another session has to be claimed again.</param>
+    public long WakeAtMs(OwnerSession owner)
+    {
+        const long AtOnce = 1;
+        var isPaused = Phase == TaskPhase.Paused;
+        if (Runs is null)
+            return isPaused ? 0 : QueuedDueMs != 0 ? AtOnce : NextDueMs != 0 ? NextRunMs : EndOrSweepMs();
+        if (Runs.HasForeign(owner))
+            return AtOnce;
+
+        // During a run, one due time can wait for its end. Later ones are skipped.
+        var nextRunMs = isPaused ? 0 : NextRunMs;
+        var retryAtMs = Runs.FirstRetryMs(isPaused);
+        return (nextRunMs, retryAtMs) switch
+        {
+            (0, _) => retryAtMs,
+            (_, 0) => nextRunMs,
+            _ => Math.Min(nextRunMs, retryAtMs),
+        };
+    }
+
+    /// <summary>About how much memory this object holds. Whoever keeps many records must limit the sum.</summary>
+    public int EstimateBytes()
+    {
+        const int ObjectBytes = 128;
+        var bytes = ObjectBytes + Definition.Length + (History?.Earlier.Length ?? 0) + BytesOf(LastRun)
+            + BytesOf(KeptFailure) + (sizeof(long) * Followers.Length) + (Plan is null ? 0 : ObjectBytes);
+        foreach (var run in Runs is null ? [] : Runs.AsSpan())
+        {
+            bytes += ObjectBytes + (run.Body?.Length ?? 0) + BytesOf(run.LastAttempt)
+                + (run.Job is { } job ? ObjectBytes + job.Secrets.Length + (sizeof(char) * job.Message.Length) : 0);
+        }
+
+        return bytes;
+
+        static int BytesOf(FinishedRun? run) =>
+            run is null
+                ? 0
+                : ObjectBytes + (sizeof(char) * (run.Error.Length + run.Answer.Length + run.Message.Length));
+    }
+
+    private long EndOrSweepMs() =>
+        IsFollower && !IsFinished ? FollowerRules.EndMs(this, EncodedDefinition.TermsOf(Definition))
+        : IsNeverSwept ? 0
+        : ExpireAtMs;
+}
+
+internal enum TaskPhase
+{
+    Scheduled = 0,
+    Paused = 1,
+
+    /// <summary>There is no due time left, and the last run succeeded, or there was none.</summary>
+    Completed = 2,
+
+    /// <summary>There is no due time left, and the last run failed.</summary>
+    Failed = 3,
+
+    /// <summary>There is no due time left and never was a run, because the deadline or end_at passed before.</summary>
+    Expired = 4,
+}

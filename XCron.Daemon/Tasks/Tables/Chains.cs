@@ -1,0 +1,180 @@
+using System.Collections.Immutable;
+using XCron.Daemon.Schedules;
+using XCron.Daemon.Tasks.Encodings;
+using XCron.Daemon.Tasks.Rules;
+using XCron.Daemon.Tasks.Runs;
+using XCron.Daemon.Tasks.Store;
+
+namespace XCron.Daemon.Tasks.Tables;
+
+/// <summary>
+/// Keeps the links between tasks and their followers, and passes the end of each run on to the followers. This happens
+/// in the log entry that ends the run, so no crash can lose or double a follower's run. Only for the applier.
+/// </summary>
+internal sealed class Chains(StateTables tables)
+{
+    // The end of a follower's run can be passed on too. A queue instead of recursion, because chains can be long.
+    private readonly Queue<(TaskId Task, FinishedRun Run, bool HadFailed)> _ended = new();
+    private bool _isPassingOn;
+
+    /// <summary>Finds the predecessor that a definition names. Returns a <see cref="ResultCode"/>.</summary>
+    /// <param name="definition">A new definition.</param>
+    /// <param name="task">The task that gets it; 0 if it has no id yet.</param>
+    /// <param name="predecessor">0 if the definition names none.</param>
+    /// <param name="mayBeCycle">False spares the walk along the chain, which can be thousands of tasks long.</param>
+    public int FindPredecessor(
+        ReadOnlySpan<byte> definition, TaskId task, out TaskId predecessor, bool mayBeCycle = true)
+    {
+        predecessor = default;
+        if (EncodedDefinition.AfterOf(definition) is not { } after)
+            return ResultCode.Ok;
+        if (tables.Tasks.FindByName(after.Name) is not { } found)
+        {
+            // A follower that waits for its predecessor can be edited, and goes on waiting.
+            if (tables.Version < ClusterVersion.V04 || !tables.Unlinked.Contains(after.Name, task))
+                return ResultCode.NoPredecessor;
+            predecessor = tables.Tasks.Find(task)!.Predecessor;
+            return EncodedDefinition.NameOf(definition) == after.Name ? ResultCode.Cycle : ResultCode.Ok;
+        }
+
+        predecessor = found.Id;
+        if (WouldFollowItsFollower(definition, found))
+            return ResultCode.Cycle;
+        if (found.HasFollower(task))
+            return ResultCode.Ok;
+        if (task != default && mayBeCycle && UpFrom(found).Contains(task))
+            return ResultCode.Cycle;
+        return found.Followers.Length < ChainLinks.MaxFollowers ? ResultCode.Ok : ResultCode.TooManyFollowers;
+    }
+
+    /// <summary>
+    /// Brings the links of other tasks up to date. A task that gets a name gets the followers of that name.
+    /// </summary>
+    /// <param name="before">The task as it was, or null if it is new.</param>
+    /// <param name="after">The task as it is stored now, or null if it is gone.</param>
+    public void Relink(TaskRecord? before, TaskRecord? after)
+    {
+        if (before?.Links is not null || after?.Links is not null)
+        {
+            RelinkPredecessors(before, after);
+            foreach (var id in after is null ? before!.Followers : [])
+                tables.Unlinked.Add(tables.Tasks.Find(id)!);
+            foreach (var id in before is null ? after!.Followers : [])
+                tables.Unlinked.Remove(tables.Tasks.Find(id)!);
+        }
+
+        if (after is not null && tables.Unlinked.Count > 0 && tables.Version >= ClusterVersion.V04)
+            Adopt(EncodedDefinition.NameOf(after.Definition));
+    }
+
+    /// <summary>Mends the chains that 0.3 has left broken.</summary>
+    public void AdoptAll()
+    {
+        foreach (var name in tables.Unlinked.Names())
+            Adopt(name);
+    }
+
+    /// <summary>Links followers to the task that has the name which they follow.</summary>
+    public void HandOver(IReadOnlyList<TaskId> followers, TaskId heir)
+    {
+        var predecessor = tables.Tasks.Find(heir)!;
+        SetFollowers(predecessor, [.. predecessor.Followers.Union(followers).Order()]);
+        foreach (var id in followers)
+        {
+            var task = tables.Tasks.Find(id)!;
+            tables.Unlinked.Remove(task);
+            tables.Change(task, task with { Revision = task.Revision + 1, Links = new(heir, task.Followers) });
+        }
+    }
+
+    /// <summary>Notes the end of a run for <see cref="PassOn"/>.</summary>
+    /// <param name="task">A task with followers.</param>
+    /// <param name="run">The run, or skipped due times.</param>
+    /// <param name="hadFailed">Whether the same run had failed before its worker reported success.</param>
+    public void RunEnded(TaskId task, FinishedRun run, bool hadFailed) => _ended.Enqueue((task, run, hadFailed));
+
+    public void PassOn()
+    {
+        if (_ended.Count == 0 || _isPassingOn)
+            return;
+
+        _isPassingOn = true;
+        while (_ended.TryDequeue(out var ended))
+        {
+            foreach (var id in tables.Tasks.Find(ended.Task)!.Followers)
+            {
+                var follower = tables.Tasks.Find(id)!;
+                var after = EncodedDefinition.AfterOf(follower.Definition)!;
+
+                // A follower of every end has already had its run for this one.
+                if (!(ended.HadFailed && after.When == AfterWhen.Ends)
+                    && FollowerRules.Follow(follower, after, ended.Run) is { } changed)
+                    tables.Change(follower, changed);
+            }
+        }
+
+        _isPassingOn = false;
+    }
+
+    private void RelinkPredecessors(TaskRecord? before, TaskRecord? after)
+    {
+        var (task, former, next) = ((after ?? before)!.Id, before?.Predecessor, after?.Predecessor);
+        if (before is not null)
+            tables.Unlinked.Remove(before);
+        if (former != next && tables.Tasks.Find(former ?? default) is { } left)
+        {
+            var index = left.Followers.BinarySearch(task);
+            SetFollowers(left, index < 0 ? left.Followers : left.Followers.RemoveAt(index));
+        }
+
+        if (after is not { IsFollower: true })
+            return;
+        var joined = tables.Tasks.Find(after.Predecessor);
+        if (joined?.Followers.BinarySearch(task) is >= 0)
+            return;
+        if (joined is not null && former != next)
+            SetFollowers(joined, joined.Followers.Insert(~joined.Followers.BinarySearch(task), task));
+        else
+            tables.Unlinked.Add(after);
+    }
+
+    /// <summary>Only 0.3 can have left followers that would make a cycle, or too many. These stay unlinked.</summary>
+    private void Adopt(string name)
+    {
+        if (tables.Unlinked.Of(name) is not [_, ..] waiting || tables.Tasks.FindByName(name) is not { } task)
+            return;
+        TaskId[] followers = [.. waiting.Except(UpFrom(task)).Take(ChainLinks.MaxFollowers - task.Followers.Length)];
+        if (followers.Length > 0)
+            HandOver(followers, task.Id);
+    }
+
+    /// <summary>Whether a task that takes a free name would run after one that waits for this name.</summary>
+    private bool WouldFollowItsFollower(ReadOnlySpan<byte> definition, TaskRecord predecessor)
+    {
+        if (tables.Unlinked.Count == 0 || tables.Version < ClusterVersion.V04)
+            return false;
+        var name = EncodedDefinition.NameOf(definition);
+        return tables.Unlinked.CountOf(name) > 0 && tables.Tasks.FindByName(name) is null
+            && UpFrom(predecessor).Any(earlier => tables.Unlinked.Contains(name, earlier));
+    }
+
+    /// <summary>
+    /// The task and all before it in its chain. An unlinked follower still has the id of its former predecessor, which
+    /// another task can have by now. 0.3 follows that id too, so the way can be a circle.
+    /// </summary>
+    private IEnumerable<TaskId> UpFrom(TaskRecord task)
+    {
+        var seen = new HashSet<TaskId>();
+        for (var id = task.Id; id != default && seen.Add(id);)
+        {
+            yield return id;
+            id = tables.Tasks.Find(id) is { } found
+                && (tables.Version < ClusterVersion.V04 || !tables.Unlinked.Contains(found))
+                    ? found.Predecessor
+                    : default;
+        }
+    }
+
+    private void SetFollowers(TaskRecord task, ImmutableArray<TaskId> sorted) => tables.Change(
+        task, task with { Revision = task.Revision + 1, Links = ChainLinks.OfSorted(task.Predecessor, sorted) });
+}

@@ -1,0 +1,189 @@
+using Google.Protobuf;
+using XCron.Daemon.Tasks.Encodings;
+using XCron.Daemon.Tasks.Rules;
+using XCron.Daemon.Tasks.Runs;
+using XCron.Daemon.Tasks.Store;
+using XCron.Proto.Tasks;
+
+namespace XCron.Daemon.Tasks.Tables;
+
+/// <summary>
+/// The latest failed runs of all tasks. They are in the state so that a node can still list and repeat them after a
+/// restart, even if their tasks have forgotten them. Only the applier changes the log. Any thread can read it.
+/// </summary>
+internal sealed class FailureLog
+{
+    public const int Kept = 10_000;
+
+    public const int MostUrlCharacters = 256;
+
+    /// <summary>In UTF-16. Only a title with many accents or joined emoji is longer.</summary>
+    public const int MostTitleCharacters = 400;
+
+    private readonly Lock _lock = new();
+    private readonly Queue<FailedRun> _runs = new();
+
+    // The numbers of the kept runs after which no run for the same time has ended.
+    private readonly Dictionary<(long Task, long ScheduledMs), long> _unrepeated = [];
+
+    // The latest end of a run for which there was no room. Always 0 before the cluster version 0.4.
+    private long _forgottenUntilMs;
+
+    /// <summary>The latest end that a forgotten run can have, or 0 if none is forgotten.</summary>
+    public long ForgottenUntilMs
+    {
+        get
+        {
+            lock (_lock)
+                return _forgottenUntilMs == 0 && _runs.Count == Kept ? _runs.Peek().Run.EndMs : _forgottenUntilMs;
+        }
+    }
+
+    public static bool IsValid(FailedRun? failed) => failed?.Run?.Status == (int)RunStatus.Failed;
+
+    public FailedRun[] Read()
+    {
+        lock (_lock)
+            return [.. _runs];
+    }
+
+    /// <summary>Whether it is certain that no run for the same time has ended since this failed one.</summary>
+    public bool IsUnrepeated(long task, long scheduledMs, long sequence)
+    {
+        lock (_lock)
+            return _unrepeated.GetValueOrDefault((task, scheduledMs)) == sequence;
+    }
+
+    public void WriteTo(SnapshotHeader header)
+    {
+        foreach (var failed in _runs)
+        {
+            if (IsUnrepeated(failed))
+                header.Unrepeated.Add(header.Failures.Count);
+            header.Failures.Add(failed);
+        }
+
+        header.FailuresForgottenUntilMs = _forgottenUntilMs;
+    }
+
+    /// <exception cref="InvalidDataException">The runs are invalid.</exception>
+    public void Load(SnapshotHeader header)
+    {
+        var runs = header.Failures;
+        if (runs.Count > Kept || !runs.All(IsValid)
+            || header.Unrepeated.Any(index => index < 0 || index >= runs.Count))
+            throw new InvalidDataException("The failed runs of the snapshot are invalid.");
+
+        foreach (var failed in runs)
+            _runs.Enqueue(failed);
+        foreach (var index in header.Unrepeated)
+            _unrepeated[KeyOf(runs[index])] = runs[index].Run.Sequence;
+        _forgottenUntilMs = header.FailuresForgottenUntilMs;
+    }
+
+    /// <summary>For the switch from 0.3, which did not store what it forgot.</summary>
+    /// <param name="failedRuns">How many runs have failed since the cluster was formed.</param>
+    public void AssumeForgotten(long failedRuns)
+    {
+        if (failedRuns > Kept && _runs.TryPeek(out var oldest))
+            NoteForgotten(oldest.Run.EndMs, ClusterVersion.V04);
+    }
+
+    /// <summary>
+    /// Adds a run of a backup, and returns a <see cref="ResultCode"/>. The log takes none that it may have had
+    /// before: it may have forgotten the repetition too, and runFailed would then repeat the run again.
+    /// </summary>
+    public int Restore(RestoreFailure restored, ClusterVersion version)
+    {
+        if (!IsValid(restored.Failed))
+            return ResultCode.Invalid;
+        var failed = restored.Failed;
+        var isNew = !Has(failed);
+        var isTaken = isNew && _runs.Count < Kept && (_forgottenUntilMs == 0 || failed.Run.EndMs > _forgottenUntilMs);
+        NoteForgotten(Math.Max(restored.ForgottenUntilMs, isNew && !isTaken ? failed.Run.EndMs : 0), version);
+        if (!isTaken)
+            return ResultCode.Unchanged;
+        lock (_lock)
+        {
+            _runs.Enqueue(failed);
+            if (restored.Unrepeated)
+                _unrepeated.TryAdd(KeyOf(failed), failed.Run.Sequence);
+        }
+
+        return ResultCode.Ok;
+    }
+
+    public void RunEnded(TaskRecord task, FinishedRun run, ClusterVersion version)
+    {
+        // Most runs repeat nothing. The applier is the only writer, so it can check this without the lock.
+        if (run.Status == RunStatus.Failed)
+        {
+            if (_runs.Count == Kept)
+                NoteForgotten(_runs.Peek().Run.EndMs, version);
+            Add(task, run);
+        }
+        else if (run.Status == RunStatus.Ok && _unrepeated.ContainsKey((task.Id.Value, run.ScheduledMs)))
+        {
+            lock (_lock)
+                _unrepeated.Remove((task.Id.Value, run.ScheduledMs));
+        }
+    }
+
+    /// <summary>A failed run has turned out to be a success.</summary>
+    public void Forget(TaskId task, long sequence)
+    {
+        lock (_lock)
+        {
+            var others = _runs.Where(failed => failed.TaskId != task.Value || failed.Run.Sequence != sequence).ToList();
+            _runs.Clear();
+            foreach (var failed in others)
+                _runs.Enqueue(failed);
+        }
+    }
+
+    private static (long, long) KeyOf(FailedRun failed) => (failed.TaskId, failed.Run.ScheduledMs);
+
+    private void NoteForgotten(long endMs, ClusterVersion version)
+    {
+        lock (_lock)
+            _forgottenUntilMs = version < ClusterVersion.V04 ? 0 : Math.Max(_forgottenUntilMs, endMs);
+    }
+
+    private bool Has(FailedRun failed)
+    {
+        foreach (var known in _runs)
+        {
+            if (known.TaskId == failed.TaskId && known.Run.Equals(failed.Run))
+                return true;
+        }
+
+        return false;
+    }
+
+    private bool IsUnrepeated(FailedRun failed) => _unrepeated.GetValueOrDefault(KeyOf(failed)) == failed.Run.Sequence;
+
+    private void Add(TaskRecord task, FinishedRun run)
+    {
+        var shown = new TaskDefinition
+        {
+            Type = EncodedDefinition.TypeOf(task.Definition),
+            Name = EncodedDefinition.NameOf(task.Definition),
+            Title = RunEnding.Cut(EncodedDefinition.TitleOf(task.Definition), MostTitleCharacters),
+            Url = RunEnding.Cut(EncodedDefinition.UrlOf(task.Definition), MostUrlCharacters),
+            Queue = task.Queue?.Name ?? "",
+        };
+        var failed = new FailedRun
+        {
+            TaskId = task.Id.Value,
+            Definition = shown.ToByteString(),
+            Run = SnapshotFormat.MessageOf(run with { Answer = "", Message = "", Secrets = ByteString.Empty }),
+        };
+        lock (_lock)
+        {
+            if (_runs.Count == Kept && _runs.Dequeue() is var oldest && IsUnrepeated(oldest))
+                _unrepeated.Remove(KeyOf(oldest));
+            _runs.Enqueue(failed);
+            _unrepeated[KeyOf(failed)] = run.Sequence;
+        }
+    }
+}

@@ -1,0 +1,22 @@
+using XCron.Daemon.Tasks.Store;
+
+namespace XCron.Daemon.Tasks.Tables;
+
+/// <summary>Finds what users have stored. Rules that use only this give a proposer the answer of the applier.</summary>
+internal interface ITaskLookup
+{
+    /// <summary>The version in force. While this node replays its log, the cluster may have a newer one.</summary>
+    ClusterVersion Version { get; }
+
+    QueueTable Queues { get; }
+
+    CalendarTable Calendars { get; }
+
+    SetTable Sets { get; }
+
+    UnlinkedFollowers Unlinked { get; }
+
+    TaskRecord? Find(TaskId id);
+
+    TaskRecord? FindByName(string name);
+}

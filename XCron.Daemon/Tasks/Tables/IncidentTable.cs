@@ -1,0 +1,309 @@
+using System.Diagnostics;
+using XCron.Daemon.Tasks.Encodings;
+using XCron.Daemon.Tasks.Runs;
+using XCron.Daemon.Tasks.Store;
+using XCron.Proto.Tasks;
+using XCron.Raft;
+
+namespace XCron.Daemon.Tasks.Tables;
+
+/// <summary>
+/// The incidents for which alerts are sent: tasks whose last run failed for good, and problems of nodes. The beginning
+/// and the end of each incident get a number. So a single number shows which alerts an address has received, and the
+/// sending node can die at any time. Only the applier changes the table. Any thread can read it.
+/// </summary>
+internal sealed class IncidentTable
+{
+    /// <summary>
+    /// The highest number of failing tasks in the table. Others are only counted in one additional incident. A task
+    /// that begins to fail takes the place of one that was already reported.
+    /// </summary>
+    public const int MostTasks = 1000;
+
+    /// <summary>How many of the last messages are kept for users.</summary>
+    public const int MostMessages = 20;
+
+    private static readonly (IncidentKind, ulong) More = (IncidentKind.MoreFailing, 0);
+
+    private readonly Lock _lock = new();
+
+    // Sorted by the number of the beginning. Messages in this table are never modified, but replaced by a changed copy.
+    private readonly SortedDictionary<long, Incident> _incidents = [];
+
+    // Invariant: contains exactly the open incidents (closed is 0), by their key.
+    private readonly Dictionary<(IncidentKind, ulong), long> _open = [];
+
+    // Invariant: contains exactly the ended incidents, by their key. Some address has not received their end yet.
+    private readonly Dictionary<(IncidentKind, ulong), long> _ended = [];
+    private readonly SortedDictionary<ulong, long> _told = [];
+    private readonly Queue<RecordAlert> _messages = [];
+    private long _news;
+    private int _tasks;
+
+    // Whether a search for a free place has failed, so that it is not repeated for each of many failures. Every change
+    // that can make a place free resets this.
+    private (bool ForNew, bool ForFailing) _isFull;
+
+    /// <summary>The whole table at one moment, in the format of a snapshot. Do not modify the content.</summary>
+    public AlertState Read()
+    {
+        lock (_lock)
+        {
+            var state = new AlertState { News = _news };
+            state.Incidents.AddRange(_incidents.Values);
+            foreach (var (hash, told) in _told)
+                state.Addresses.Add(new ToldAddress { Hash = hash, Told = told });
+            state.Messages.AddRange(_messages);
+            return state;
+        }
+    }
+
+    /// <exception cref="InvalidDataException">The content is invalid.</exception>
+    public void Load(AlertState? state)
+    {
+        if (state is null)
+            return;
+        var last = 0L;
+        foreach (var incident in state.Incidents)
+        {
+            RequireKnown(incident.Kind);
+            if (incident.Opened <= last || Math.Max(incident.Opened, incident.Closed) > state.News)
+                throw new InvalidDataException($"Incident {incident.Opened} of the snapshot is out of its order.");
+            Put(incident);
+            last = incident.Opened;
+        }
+
+        foreach (var address in state.Addresses)
+            _told[address.Hash] = address.Told;
+        foreach (var message in state.Messages)
+            _messages.Enqueue(message);
+        _news = state.News;
+    }
+
+    /// <summary>A run of the task was made and is over.</summary>
+    /// <param name="task">The task after it.</param>
+    /// <param name="run">The result. A failed run is not retried.</param>
+    /// <param name="wasFailing">Whether the run before it failed too.</param>
+    public void RunEnded(TaskRecord task, FinishedRun run, bool wasFailing)
+    {
+        // Most tasks never fail. The applier is the only writer, so it can check this without the lock.
+        var key = KeyOf(task.Id);
+        if (run.Status is RunStatus.Skipped or RunStatus.Cancelled
+            || (run.Status == RunStatus.Ok && (!_open.ContainsKey(key) || task.HasFailed)))
+            return;
+        lock (_lock)
+        {
+            if (EncodedDefinition.IsWithoutAlert(task.Definition))
+                End(key, run.EndMs, isNews: false);
+            else if (run.Status == RunStatus.Ok)
+                End(key, run.EndMs, isNews: true);
+            else
+                Fail(key, task, run, wasFailing);
+        }
+    }
+
+    /// <summary>The end of a deleted task is not reported. The failure of its last run still can be.</summary>
+    public void TaskGone(TaskId id)
+    {
+        if (!_open.ContainsKey(KeyOf(id)))
+            return;
+        lock (_lock)
+            End(KeyOf(id), 0, isNews: false);
+    }
+
+    public ApplyResult Apply(ReportIncident report)
+    {
+        RequireKnown(report.Kind);
+        lock (_lock)
+        {
+            var key = (report.Kind, report.NodeId);
+            if (report.Over)
+                End(key, report.NowMs, isNews: true, report.Detail);
+            else if (!_open.ContainsKey(key))
+                Put(Begin(key, report.Host, report.NowMs, report.Detail));
+        }
+
+        return new ApplyResult(ResultCode.Ok);
+    }
+
+    public ApplyResult Apply(RecordAlert alert)
+    {
+        lock (_lock)
+        {
+            if (alert.Error.Length == 0)
+                _told[alert.Address] = Math.Max(alert.Told, _told.GetValueOrDefault(alert.Address));
+            foreach (var forgotten in _told.Keys.Except(alert.Configured).ToArray())
+                _told.Remove(forgotten);
+            if (alert.SentMs != 0)
+            {
+                var message = alert.Clone();
+                message.Configured.Clear();
+                _messages.Enqueue(message);
+                if (_messages.Count > MostMessages)
+                    _messages.Dequeue();
+            }
+
+            _isFull = default;
+            var told = ToldToAll();
+            foreach (var incident in _incidents.Values.Where(incident => IsDone(incident, told)).ToArray())
+                Remove(incident);
+        }
+
+        return new ApplyResult(ResultCode.Ok);
+    }
+
+    private static (IncidentKind, ulong) KeyOf(TaskId id) => (IncidentKind.TaskFailing, (ulong)id.Value);
+
+    private static void RequireKnown(IncidentKind kind)
+    {
+        if (kind is < IncidentKind.TaskFailing or > IncidentKind.CalendarEnding)
+            throw new InvalidDataException($"This version does not know the incident kind {(int)kind}.");
+    }
+
+    private static bool IsDone(Incident incident, long told) =>
+        incident.Closed != 0 && Math.Max(incident.Opened, incident.Closed) <= told;
+
+    /// <summary>Without an address, there are no alerts to send.</summary>
+    private long ToldToAll() => _told.Count == 0 ? long.MaxValue : _told.Values.Min();
+
+    private long ToldToAny() => _told.Count == 0 ? long.MaxValue : _told.Values.Max();
+
+    private void Fail((IncidentKind, ulong) key, TaskRecord task, FinishedRun run, bool wasFailing)
+    {
+        if (!_open.TryGetValue(key, out var opened) && !_ended.ContainsKey(key) && _tasks >= MostTasks
+            && !TryFreePlace(wasFailing))
+        {
+            // A new failure must be reported, even if the message about an earlier flood has been sent.
+            key = More;
+            if (!wasFailing && _open.TryGetValue(More, out var earlier) && earlier <= ToldToAny())
+                Remove(_incidents[earlier]);
+            opened = _open.GetValueOrDefault(key);
+        }
+
+        // An open incident keeps its number, so a task that keeps failing causes only one message.
+        var incident = opened != 0
+            ? _incidents[opened].Clone()
+            : Begin(key, key == More ? "" : EncodedDefinition.NameOf(task.Definition), run.EndMs, "");
+        incident.Count++;
+        incident.Detail = run.Error;
+        incident.ScheduledMs = run.ScheduledMs;
+        incident.RunSequence = run.Sequence;
+        incident.Attempts = run.Attempt;
+        incident.HttpStatus = run.HttpStatus;
+        incident.Final = key != More && task.IsFinished;
+        Put(incident);
+    }
+
+    /// <summary>
+    /// Creates an incident. It replaces the previous one with this key. If no address has received the end of that one,
+    /// it continues in the new one. So a task that keeps changing between failure and success does not fill the table.
+    /// </summary>
+    private Incident Begin((IncidentKind Kind, ulong Subject) key, string name, long nowMs, string detail)
+    {
+        var incident = new Incident
+        {
+            Opened = ++_news, Kind = key.Kind, Subject = key.Subject, Name = name, BeganMs = nowMs, Detail = detail,
+        };
+        if (!_ended.TryGetValue(key, out var opened))
+            return incident;
+        var previous = _incidents[opened];
+        if (previous.Closed > ToldToAny())
+            (incident.BeganMs, incident.Count) = (previous.BeganMs, previous.Count);
+        Remove(previous);
+        return incident;
+    }
+
+    /// <param name="key">The key of the incident. Does nothing if it is not open.</param>
+    /// <param name="nowMs">When it ended.</param>
+    /// <param name="isNews">Whether to send an alert about the end.</param>
+    /// <param name="detail">How the incident ended, or empty for a normal end. Null: keep the existing text.</param>
+    private void End((IncidentKind, ulong) key, long nowMs, bool isNews, string? detail = null)
+    {
+        if (!_open.TryGetValue(key, out var opened))
+            return;
+        var incident = _incidents[opened].Clone();
+        incident.Closed = isNews ? ++_news : opened;
+        incident.EndedMs = nowMs;
+        incident.Detail = detail ?? incident.Detail;
+        if (IsDone(incident, ToldToAll()))
+            Remove(incident);
+        else
+            Put(incident);
+    }
+
+    /// <summary>
+    /// Removes a task that succeeds again, or that has no future run and so will probably never succeed again. If there
+    /// is none, removes the oldest, whose recovery is then not reported. One address must know about the task. If it
+    /// had to be all, a single address that is down would keep new failures from the others.
+    /// </summary>
+    /// <param name="wasFailing">Such a task gets a place only after a flood of finished tasks. Otherwise, tasks that
+    /// keep failing would replace each other and be reported again and again.</param>
+    private bool TryFreePlace(bool wasFailing)
+    {
+        ref var isFull = ref wasFailing ? ref _isFull.ForFailing : ref _isFull.ForNew;
+        if (isFull)
+            return false;
+        var told = ToldToAny();
+        var known = _incidents.Values.Where(incident =>
+            incident.Kind == IncidentKind.TaskFailing && Math.Max(incident.Opened, incident.Closed) <= told);
+        var finished = known.Where(static incident => incident.Final || incident.Closed != 0);
+
+        // If half of the table is not reported yet, this is a flood. It must not push out tasks that keep failing.
+        var old = wasFailing ? FirstOfMany(finished) : finished.FirstOrDefault() ?? FirstOfMany(known);
+        isFull = old is null;
+        if (old is not null)
+            Remove(old);
+        return old is not null;
+
+        static Incident? FirstOfMany(IEnumerable<Incident> some) =>
+            some.Skip(MostTasks / 2).Any() ? some.First() : null;
+    }
+
+    private void Put(Incident incident)
+    {
+        var key = (incident.Kind, incident.Subject);
+        var before = _incidents.GetValueOrDefault(incident.Opened);
+        if (before is null && incident.Kind == IncidentKind.TaskFailing)
+            _tasks++;
+        if ((before?.Final, before?.Closed) != (incident.Final, incident.Closed))
+            _isFull = default;
+        _incidents[incident.Opened] = incident;
+        if (incident.Closed == 0)
+        {
+            _open[key] = incident.Opened;
+        }
+        else
+        {
+            _open.Remove(key);
+            _ended[key] = incident.Opened;
+        }
+    }
+
+    private void Remove(Incident incident)
+    {
+        var key = (incident.Kind, incident.Subject);
+        _incidents.Remove(incident.Opened);
+        if (_open.GetValueOrDefault(key) == incident.Opened)
+            _open.Remove(key);
+        if (_ended.GetValueOrDefault(key) == incident.Opened)
+            _ended.Remove(key);
+        _isFull = default;
+        if (incident.Kind == IncidentKind.TaskFailing && --_tasks <= MostTasks / 2)
+            End(More, 0, isNews: false);
+    }
+}
+
+/// <summary>The names of the kinds in the API and in webhooks.</summary>
+internal static class IncidentNames
+{
+    public static string Of(IncidentKind kind) => kind switch
+    {
+        IncidentKind.TaskFailing => "task_failing",
+        IncidentKind.MoreFailing => "more_failing",
+        IncidentKind.RunsLate => "runs_late",
+        IncidentKind.MemberGone => "member_gone",
+        IncidentKind.DiskNearlyFull => "disk_nearly_full",
+        IncidentKind.CalendarEnding => "calendar_ending",
+        _ => throw new UnreachableException($"No kind of incident: {kind}."),
+    };
+}

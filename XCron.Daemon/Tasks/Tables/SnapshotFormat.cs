@@ -1,0 +1,57 @@
+using System.Buffers;
+using Google.Protobuf;
+using XCron.Daemon.Tasks.Encodings;
+using XCron.Daemon.Tasks.Runs;
+using XCron.Daemon.Tasks.Store;
+using XCron.Proto.Tasks;
+using XCron.Raft;
+
+namespace XCron.Daemon.Tasks.Tables;
+
+/// <summary>
+/// A snapshot contains a SnapshotHeader and then all records, sorted by shard and id. Each message follows its length.
+/// The order of hash tables does not matter, so equal states have equal bytes.
+/// </summary>
+internal static class SnapshotFormat
+{
+    public const uint Version = 1;
+
+    public static void Write(IMessage message, IBufferWriter<byte> destination)
+    {
+        const int MaxLengthBytes = 5;
+        var length = new WireWriter(destination.GetSpan(MaxLengthBytes));
+        length.WriteVarint((ulong)message.CalculateSize());
+        destination.Advance(length.Written);
+        message.WriteTo(destination);
+    }
+
+    public static SnapshotHeader HeaderOf(
+        OwnerTable owners, ReadOnlySpan<long> counters, QueueTable queues, int taskCount)
+    {
+        var header = new SnapshotHeader { Format = Version, TaskCount = taskCount };
+        owners.Current.WriteTo(header);
+
+        // A MapField is written in the order in which its elements were inserted.
+        for (var i = 0; i < counters.Length; i++)
+        {
+            if (i < CounterNames.CountOf02 || counters[i] != 0)
+                header.Counters.Add(CounterNames.All[i], counters[i]);
+        }
+
+        header.Queues.Add(queues.All.Select(QueueFormat.MessageOf));
+        return header;
+    }
+
+    /// <summary>This and the next three go through <see cref="RecordCodec"/>, which alone knows the fields.</summary>
+    public static TaskRecordMessage MessageOf(TaskRecord record) =>
+        TaskRecordMessage.Parser.ParseFrom(TaskFrame.MessageOf(TaskFrame.ToBytes(record)));
+
+    public static TaskRecord RecordOf(TaskRecordMessage message, TaskQueue? queue) =>
+        RecordCodec.Read(message.ToByteArray(), queue);
+
+    public static FinishedRunMessage MessageOf(FinishedRun run) =>
+        RunHistoryMessage.Parser.ParseFrom(RecordCodec.Prepend(run, [])).Runs[0];
+
+    public static FinishedRun? FinishedOf(FinishedRunMessage? message) =>
+        message is null ? null : RecordCodec.ReadFinished(message.ToByteArray());
+}

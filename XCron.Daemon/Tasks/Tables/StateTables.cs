@@ -1,0 +1,208 @@
+using XCron.Daemon.Tasks.Encodings;
+using XCron.Daemon.Tasks.Rules;
+using XCron.Daemon.Tasks.Runs;
+using XCron.Daemon.Tasks.Store;
+using XCron.Proto.Tasks;
+using XCron.Raft;
+
+namespace XCron.Daemon.Tasks.Tables;
+
+/// <summary>
+/// All tables of the state. Every change of a record goes through this class, which updates tasks, names and counters
+/// together and calls the observers. Only the applier changes it. The tables are safe for readers on other threads.
+/// </summary>
+internal sealed class StateTables(StateObservers observers, TaskIdSequence ids) : ITaskLookup
+{
+    private long _bytesToCome;
+
+    // Written by the applier, read by any thread.
+    private volatile ClusterVersion _version;
+
+    /// <summary>The version by whose rules the next command is applied.</summary>
+    public ClusterVersion Version
+    {
+        get => _version;
+        init => _version = value;
+    }
+
+    public TaskStore Tasks { get; } = new();
+
+    public NameIndex Names => Tasks.Names;
+
+    public TaskIdSequence Ids => ids;
+
+    public OwnerTable Owners { get; } = new(observers);
+
+    public CounterTally Counters { get; } = new();
+
+    public IncidentTable Incidents { get; } = new();
+
+    public FailureLog Failures { get; } = new();
+
+    public Chains Chains => field ??= new Chains(this);
+
+    public QueueTable Queues => Tasks.Queues;
+
+    public CalendarTable Calendars { get; } = new();
+
+    public SetTable Sets { get; } = new();
+
+    public UnlinkedFollowers Unlinked { get; } = new();
+
+    public StateObservers Observers => observers;
+
+    /// <summary>
+    /// The memory of all tasks and calendars, including the space that tasks will need when they run. For the applier.
+    /// </summary>
+    public long TaskBytes => Tasks.Bytes + Calendars.Bytes + _bytesToCome;
+
+    public ApplyResult Apply(RaiseVersion command)
+    {
+        var (former, version) = (_version, ClusterVersions.Read(command.Version));
+        if (version > former)
+            _version = version;
+        if (former < ClusterVersion.V04 && version >= ClusterVersion.V04)
+        {
+            Failures.AssumeForgotten(Counters.Read().RunsFailed);
+            Chains.AdoptAll();
+        }
+
+        return new ApplyResult(ResultCode.Ok);
+    }
+
+    /// <summary>An id that no task has or ever had, except those that were imported and are gone.</summary>
+    public TaskId NewId(long createTimeMs)
+    {
+        TaskId id;
+        do
+            id = ids.Next(createTimeMs);
+        while (Tasks.Find(id) is not null); // an imported task keeps the id that it had elsewhere
+        return id;
+    }
+
+    /// <param name="record">Of a task with a new id.</param>
+    /// <param name="name">Free, or empty for none.</param>
+    public void Create(TaskRecord record, ReadOnlySpan<byte> name)
+    {
+        // Add the record before the name, so that a reader who finds the name also finds the record.
+        Tasks.Put(record);
+        if (name.Length > 0)
+            Names.Add(name, record.Id);
+        Queues.CountChanged(null, record);
+        Calendars.TaskRedefined(null, record);
+        Sets.Add(record.Id, record.Definition);
+        ExpectBytes(TaskGrowth.Of(record));
+        Counters.CountCreated(record);
+        observers.TaskChanged(record.Id, record);
+        Chains.Relink(null, record);
+    }
+
+    /// <returns>The record as it is stored.</returns>
+    public TaskRecord Change(TaskRecord before, TaskRecord after)
+    {
+        if (Version >= ClusterVersion.V04)
+            after = FailureRules.Carry(before, after);
+        var ended = after.JustEnded.AsSpan();
+        if (!ended.IsEmpty)
+            after = after with { JustEnded = [] };
+        Tasks.Put(after);
+        Counters.CountChanged(before, after, Version);
+        if (Queues.CountChanged(before, after))
+            observers.QueueChanged();
+        ExpectBytes(TaskGrowth.Of(after) - TaskGrowth.Of(before));
+        if (!ended.IsEmpty)
+            TellEnded(before, after, ended);
+        observers.TaskChanged(after.Id, after);
+        Chains.PassOn();
+        return after;
+    }
+
+    /// <summary>Like <see cref="Change"/>, for a new definition.</summary>
+    /// <param name="before">The record as it is.</param>
+    /// <param name="after">The record with the new definition.</param>
+    /// <param name="name">The new name, which is free or belongs to this task. Empty for no name.</param>
+    public void Redefine(TaskRecord before, TaskRecord after, ReadOnlySpan<byte> name)
+    {
+        // If a reader finds a name while the record has the other one, the reader can see this in the record.
+        var oldName = EncodedDefinition.Utf8NameOf(before.Definition);
+        if (!oldName.SequenceEqual(name))
+        {
+            ReleaseName(before.Id, oldName);
+            if (name.Length > 0)
+                Names.Add(name, after.Id);
+        }
+
+        Calendars.TaskRedefined(before, after);
+        Sets.Remove(before.Id, before.Definition);
+        Sets.Add(after.Id, after.Definition);
+        Change(before, after);
+        if (before.Queue != after.Queue)
+            observers.TaskMoved(after.Id);
+        Chains.Relink(before, after);
+    }
+
+    public TaskRecord? Find(TaskId id) => Tasks.Find(id);
+
+    public TaskRecord? FindByName(string name) => Tasks.FindByName(name);
+
+    /// <summary>Finds a record by its id or, if that is 0, by its name.</summary>
+    public TaskRecord? Find(long id, string name) => id != 0 ? Tasks.Find(new TaskId(id)) : Tasks.FindByName(name);
+
+    public void Delete(TaskRecord record)
+    {
+        Counters.CountDeleted(record);
+        Remove(record);
+    }
+
+    /// <summary>Forgets a finished task.</summary>
+    public void Sweep(TaskRecord record)
+    {
+        Counters.CountSwept(record);
+        Remove(record);
+    }
+
+    /// <summary>Reserves the memory that tasks will need when they run.</summary>
+    public void ExpectBytes(long bytes) => _bytesToCome += bytes;
+
+    /// <summary>
+    /// One change can end several runs, because a new due time ends all runs that are waiting for retries.
+    /// </summary>
+    private void TellEnded(TaskRecord before, TaskRecord after, ReadOnlySpan<FinishedRun> ended)
+    {
+        // 0.3 passes on only the runs that the history has room for.
+        if (Version < ClusterVersion.V04)
+            ended = ended[Math.Max(0, ended.Length - EncodedDefinition.KeptRunsOf(after.Definition))..];
+        var hadFailed = after.FailCount < before.FailCount;
+        if (hadFailed)
+            Failures.Forget(after.Id, ended[0].Sequence);
+        foreach (var run in ended)
+        {
+            Incidents.RunEnded(after, run, before.HasFailed);
+            Failures.RunEnded(before, run, Version);
+            observers.RunEnded(before, run);
+            if (!after.Followers.IsEmpty)
+                Chains.RunEnded(after.Id, run, hadFailed);
+        }
+    }
+
+    private void ReleaseName(TaskId id, ReadOnlySpan<byte> name)
+    {
+        if (name.IsEmpty)
+            return;
+        Names.Remove(name, id);
+        observers.NameReleased(id, name);
+    }
+
+    private void Remove(TaskRecord record)
+    {
+        ReleaseName(record.Id, EncodedDefinition.Utf8NameOf(record.Definition));
+        Tasks.Remove(record.Id);
+        Queues.CountChanged(record, null);
+        Calendars.TaskRedefined(record, null);
+        Sets.Remove(record.Id, record.Definition);
+        Incidents.TaskGone(record.Id);
+        ExpectBytes(-TaskGrowth.Of(record));
+        observers.TaskChanged(record.Id, null);
+        Chains.Relink(record, null);
+    }
+}

@@ -1,0 +1,16 @@
+using System.Text;
+using System.Text.Unicode;
+
+namespace XCron.Daemon.Text;
+
+/// <summary>Fits text that others wrote into a limit that is given in bytes.</summary>
+internal static class Utf8Text
+{
+    /// <summary>As many whole characters as fit. Half of a surrogate pair becomes U+FFFD.</summary>
+    public static string Cut(string text, int maxBytes)
+    {
+        var bytes = new byte[maxBytes];
+        _ = Utf8.FromUtf16(text, bytes, out _, out var length);
+        return Encoding.UTF8.GetString(bytes, 0, length);
+    }
+}
