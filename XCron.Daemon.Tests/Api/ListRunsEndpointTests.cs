@@ -1,5 +1,6 @@
 using System.Text.Json;
 using XCron.Daemon.Overview;
+using XCron.Daemon.Tasks.Encodings;
 using XCron.Daemon.Tasks.Runs;
 using XCron.Daemon.Tests.Tasks;
 
@@ -206,7 +207,7 @@ internal sealed class ListRunsEndpointTests
         var running = new RunningHost();
         var task = await running.CreateAsync("settle");
         running.Run(task, httpStatus: 503);
-        for (var run = 0; run < RunHistory.Kept; run++)
+        for (var run = 0; run < EncodedDefinition.DefaultKeptRuns; run++)
             running.Run(task);
         var before = await running.Host.GetAsync($"{Path}?status=failed");
 

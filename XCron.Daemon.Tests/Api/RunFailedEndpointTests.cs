@@ -1,6 +1,7 @@
 using XCron.Daemon.Overview;
 using XCron.Daemon.Tasks;
 using XCron.Daemon.Tasks.Commands;
+using XCron.Daemon.Tasks.Encodings;
 using XCron.Daemon.Tasks.Machine;
 using XCron.Daemon.Tasks.Runs;
 using XCron.Daemon.Tasks.Tables;
@@ -173,7 +174,7 @@ internal sealed class RunFailedEndpointTests
     [Test]
     public async Task A_run_that_its_task_has_forgotten_is_repeated_once_however_late_another_command_for_it_comes()
     {
-        var times = await FailAsync("a", "http://a.test/x", "default", times: RunHistory.Kept + 1);
+        var times = await FailAsync("a", "http://a.test/x", "default", times: EncodedDefinition.DefaultKeptRuns + 1);
         var oldest = $$"""{"until":"{{times[1] / 1000}}"}""";
         var first = await _host.PostAsync(Call, oldest);
         var command = _host.Replica.Proposed[^1];
@@ -181,7 +182,7 @@ internal sealed class RunFailedEndpointTests
         await ClaimAsync("a", new ClaimRun { Action = ClaimAction.Retry, RunSequence = run.Sequence });
         await EndAsync("a", AttemptOutcome.Succeeded);
 
-        for (var later = 0; later <= RunHistory.Kept; later++)
+        for (var later = 0; later <= EncodedDefinition.DefaultKeptRuns; later++)
         {
             await ApplyAsync(command);
             Assert.That(_state.FindByName("a")!.Runs, Is.Null, $"after {later} other runs");
@@ -195,12 +196,12 @@ internal sealed class RunFailedEndpointTests
     [Test]
     public async Task After_a_restart_forgotten_runs_are_repeated_unless_they_were_before()
     {
-        var times = await FailAsync("a", "http://a.test/x", "default", times: RunHistory.Kept + 2);
+        var times = await FailAsync("a", "http://a.test/x", "default", times: EncodedDefinition.DefaultKeptRuns + 2);
         await _host.PostAsync(Call, $$"""{"until":"{{times[1] / 1000}}"}""");
         var run = _state.FindByName("a")!.Run!;
         await ClaimAsync("a", new ClaimRun { Action = ClaimAction.Retry, RunSequence = run.Sequence });
         await EndAsync("a", AttemptOutcome.Succeeded);
-        await FailAsync("a", "http://a.test/x", "default", times: RunHistory.Kept);
+        await FailAsync("a", "http://a.test/x", "default", times: EncodedDefinition.DefaultKeptRuns);
         var (snapshot, nowMs) = (await StateFixture.SnapshotOf(_state), _host.Time.NowMs);
 
         _host = new ApiHost(state: _state = ApiHost.NewState());

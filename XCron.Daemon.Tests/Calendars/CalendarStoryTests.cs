@@ -4,6 +4,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 using XCron.Daemon.Firing.Claiming;
 using XCron.Daemon.Tasks.Commands;
 using XCron.Daemon.Tasks.Machine;
+using XCron.Daemon.Tasks.Store;
 using XCron.Daemon.Tests.Firing;
 using XCron.Daemon.Tests.Jobs;
 using XCron.Daemon.Tests.Tasks;

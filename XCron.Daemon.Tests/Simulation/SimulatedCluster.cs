@@ -1,4 +1,5 @@
 using XCron.Daemon.Tasks;
+using XCron.Daemon.Tasks.Store;
 
 namespace XCron.Daemon.Tests.Simulation;
 

@@ -195,7 +195,7 @@ internal sealed class StateChecker(string context) : IStateObserver
         var left = _claimedAtUpdate.GetValueOrDefault(record.Id);
         Require(mayOverlap || claimed <= Math.Max(1, left), "never two at once where runs may not overlap");
         _claimedAtUpdate[record.Id] = mayOverlap ? open.Count : Math.Min(left, open.Count);
-        Require((record.History?.ToList().Count ?? 0) <= RunHistory.Kept, "the history is bounded");
+        Require((record.History?.ToList().Count ?? 0) <= EncodedDefinition.DefaultKeptRuns, "the history is bounded");
     }
 
     private static OpenRun[] OpenOf(TaskRecord record) => record.Runs is null ? [] : record.Runs.AsSpan().ToArray();

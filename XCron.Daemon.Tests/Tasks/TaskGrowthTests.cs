@@ -4,6 +4,7 @@ using XCron.Daemon.Firing.Claiming;
 using XCron.Daemon.Firing.Sending;
 using XCron.Daemon.Tasks;
 using XCron.Daemon.Tasks.Commands;
+using XCron.Daemon.Tasks.Encodings;
 using XCron.Daemon.Tasks.Machine;
 using XCron.Daemon.Tasks.Runs;
 using XCron.Daemon.Tests.Firing;
@@ -22,7 +23,7 @@ internal sealed class TaskGrowthTests
 
     [TestCase(false, 1)]
     [TestCase(true, 1)]
-    [TestCase(true, RunHistory.Kept)]
+    [TestCase(true, EncodedDefinition.DefaultKeptRuns)]
     public void Tasks_never_take_more_than_is_counted_for_them_however_often_they_run(bool isPeriodic, int runs)
     {
         var before = GC.GetTotalMemory(forceFullCollection: true);
@@ -47,7 +48,7 @@ internal sealed class TaskGrowthTests
 
         Assert.That(log.TaskBytes, Is.LessThanOrEqualTo(counted));
         Assert.That(taken, Is.LessThanOrEqualTo(counted));
-        if (!isPeriodic || runs == RunHistory.Kept)
+        if (!isPeriodic || runs == EncodedDefinition.DefaultKeptRuns)
             Assert.That(taken, Is.GreaterThan(counted / 3), "not much more is counted than it can take");
         GC.KeepAlive(loop);
     }

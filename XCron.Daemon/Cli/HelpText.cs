@@ -16,7 +16,7 @@ internal static class HelpText
     public static void Show(CliCommand command, Terminal terminal)
     {
         var columns = Math.Min(terminal.Width ?? MaxColumns, MaxColumns);
-        var isRoot = command == CommandTree.Root;
+        var isRoot = !command.Parents.Any();
         foreach (var line in Cells.Wrap($"{command.Description}. {command.Remarks}", columns))
             terminal.Line(line);
 

@@ -39,7 +39,7 @@ internal static class Mistakes
         {
             var names = command.Subcommands.Where(each => !each.Hidden).Select(each => each.Name);
             return Suggest(
-                $"\"{word}\" is not a command", word, command == CommandTree.Root ? names.Append("recover") : names);
+                $"\"{word}\" is not a command", word, command.Parents.Any() ? names : names.Append("recover"));
         }
 
         if (option is not null)

@@ -4,6 +4,7 @@ using Tomlyn;
 using Tomlyn.Parsing;
 using Tomlyn.Syntax;
 using XCron.Daemon.Cli;
+using XCron.Daemon.Text;
 
 namespace XCron.Daemon.Configuration;
 
@@ -87,7 +88,7 @@ internal sealed class RawValue
 }
 
 /// <summary>The settings of a TOML file with their line numbers.</summary>
-internal sealed partial class TomlSettings
+internal sealed class TomlSettings
 {
     private const int MaxErrors = 20;
 
@@ -122,7 +123,7 @@ internal sealed partial class TomlSettings
         {
             // One mistake often causes more errors in the same line, so report only the first per line.
             foreach (var mistake in document.Diagnostics.DistinctBy(mistake => mistake.Span.Start.Line).Take(MaxErrors))
-                read._errors.Add($"{read.At(mistake.Span)}: {Sentence(mistake.Message)}");
+                read._errors.Add($"{read.At(mistake.Span)}: {TomlMistakes.Sentence(mistake.Message)}");
             return read;
         }
 
@@ -132,10 +133,6 @@ internal sealed partial class TomlSettings
             read.Add(table);
         return read;
     }
-
-    /// <summary>A message of the parser, without what it quotes from the file.</summary>
-    public static string Sentence(string message) =>
-        Quoted().Replace(message, "…").TrimEnd('.').Replace("␤", "end of line") + ".";
 
     private void Add(TableSyntaxBase table)
     {
@@ -190,10 +187,6 @@ internal sealed partial class TomlSettings
         StringValueSyntax quoted => quoted.Value ?? "",
         _ => name!.ToString().Trim(),
     };
-
-    /// <summary>Strings and long words that the parser quotes from the file. They can be secrets.</summary>
-    [GeneratedRegex("""(?<=["']).+(?=["'])|(?<=token `)[^`]{12,}""", RegexOptions.Singleline)]
-    private static partial Regex Quoted();
 }
 
 /// <summary>

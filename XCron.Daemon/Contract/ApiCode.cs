@@ -82,14 +82,6 @@ internal sealed record ApiError(int Code, string Message, string? StatedReason =
 
     public static ApiError BadRequest(string message) => new(ApiCode.BadRequest, message);
 
-    /// <summary>The error if a guard of the log or of the state has refused the request. Otherwise null.</summary>
-    public static ApiError? Of(Exception exception) => exception switch
-    {
-        UpgradeNeededException needed => UpgradeCheck.ErrorOf("this request", needed.Obstacle),
-        OutsidePrefixException outside => outside.Error,
-        _ => null,
-    };
-
     /// <summary>This error of one write, as the error of a call whose earlier writes have changed something.</summary>
     public ApiError AfterEarlierWrites() =>
         Reason == ApiReason.NotWritten ? this with { StatedReason = ApiReason.PartlyWritten } : this;

@@ -1,41 +1,12 @@
-using System.Buffers;
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
 using XCron.Daemon.Definitions;
 
 namespace XCron.Daemon.Contract;
 
-/// <summary>
-/// Connects <see cref="TaskResponse.Options"/> with the declaration of a task's fields, so that no response has to list
-/// the options again.
-/// </summary>
+/// <summary>Writes and reads <see cref="TaskResponse.Options"/> as fields of the task itself.</summary>
 internal static class TaskOptions
 {
-    private const int InitialBytes = 512;
-
-    /// <summary>Adds the callback and the options of an encoded definition to a task.</summary>
-    public static TaskResponse WithOptions(this TaskResponse task, byte[] definition, bool showsSecrets)
-    {
-        var buffer = new ArrayBufferWriter<byte>(definition.Length + InitialBytes);
-        using (var json = new Utf8JsonWriter(buffer, ResponseJson.WriterOptions))
-        {
-            json.WriteStartObject();
-            TaskJson.WriteOptions(json, definition, showsSecrets);
-            json.WriteEndObject();
-        }
-
-        var reader = new Utf8JsonReader(buffer.WrittenSpan, new JsonReaderOptions { MaxDepth = ResponseJson.MaxDepth });
-        reader.Read();
-        while (reader.Read() && reader.TokenType == JsonTokenType.PropertyName)
-        {
-            var (name, start) = (reader.GetString()!, (int)reader.BytesConsumed);
-            reader.Skip();
-            task.Options.Add(name, new RawJson(buffer.WrittenMemory[start..(int)reader.BytesConsumed]));
-        }
-
-        return task;
-    }
-
     /// <summary>Replaces the property Options by one property for each declared option.</summary>
     public static void Spread(JsonTypeInfo type)
     {
@@ -43,7 +14,7 @@ internal static class TaskOptions
             return;
         var index = type.Properties.IndexOf(type.Properties.Single(static property => property.Name == "options"));
         type.Properties.RemoveAt(index);
-        foreach (var name in TaskJson.ShownOptions.Names)
+        foreach (var name in TaskWords.Options)
             type.Properties.Insert(index++, PropertyOf(name, type.Options));
     }
 

@@ -10,7 +10,7 @@ namespace XCron.Daemon.Definitions;
 /// <summary>The body of apply. Its items are not read yet, and are valid as long as the body.</summary>
 internal sealed class ApplyRequest
 {
-    public const int MaxTasks = 2000;
+    private const int MaxTasks = ApiLimits.MaxApplyTasks;
 
     /// <summary>An item is the body of a create, except that it needs a name and no type.</summary>
     private static readonly FieldTable TaskItemFields = new(
@@ -28,7 +28,7 @@ internal sealed class ApplyRequest
 
     private static readonly ObjectReader<ApplyRequest> Reader = new ObjectReader<ApplyRequest>()
         .Name(
-            new("set", FieldType.Text, TaskKey.ExpectedName)
+            new("set", FieldType.Text, Names.Expected)
             {
                 Doc = "The name of the set that the tasks belong to.",
                 IsRequired = true,
@@ -44,7 +44,7 @@ internal sealed class ApplyRequest
         .Add(
             new("queues", FieldType.Array, $"an array of at most {QueueTable.Most} queues")
             {
-                Fields = static () => SetQueueOperation.Fields,
+                Fields = static () => QueueJson.Fields,
             },
             ItemsReader(QueueTable.Most, static request => request.Queues))
         .Add(

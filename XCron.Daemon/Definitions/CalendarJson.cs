@@ -16,7 +16,7 @@ internal sealed class CalendarJson
     private static readonly string[] WeekdayNames = ["sun", "mon", "tue", "wed", "thu", "fri", "sat"];
 
     private static readonly string ExpectedDates =
-        $"an array of dates such as \"2026-10-01\", from {StoredCalendar.FirstYear} to {StoredCalendar.LastYear}";
+        $"an array of dates such as \"2026-10-01\", from {WorkCalendar.FirstYear} to {WorkCalendar.LastYear}";
 
     private static readonly ObjectReader<CalendarJson> StoredReader = NewReader("calendar.");
 
@@ -36,6 +36,9 @@ internal sealed class CalendarJson
     public static FieldTable Request => RequestReader.Fields;
 
     public CalendarMessage Calendar { get; } = new() { Weekdays = WorkCalendar.MondayToFriday };
+
+    /// <summary>The last day that the calendar knows, or null.</summary>
+    public DateOnly? Through => StoredCalendar.ThroughOf(Calendar);
 
     public bool IsDryRun { get; private set; }
 
@@ -58,7 +61,7 @@ internal sealed class CalendarJson
         date = default;
         return json.String(table, field, out var text)
             && ((DateOnly.TryParseExact(text, "O", CultureInfo.InvariantCulture, DateTimeStyles.None, out date)
-                    && date.Year >= StoredCalendar.FirstYear && date.Year <= lastYear)
+                    && date.Year >= WorkCalendar.FirstYear && date.Year <= lastYear)
                 || json.Refuse(table, field));
     }
 
@@ -74,7 +77,7 @@ internal sealed class CalendarJson
 
     private static ObjectReader<CalendarJson> NewReader(string prefix) => new ObjectReader<CalendarJson>(prefix)
         .Name(
-            new("name", FieldType.Text, TaskKey.ExpectedName) { IsRequired = true, TakesNumber = true },
+            new("name", FieldType.Text, Names.Expected) { IsRequired = true, TakesNumber = true },
             static (read, name) => read.Calendar.Name = name)
         .Add(
             new("weekdays", FieldType.Array, $"an array of \"{string.Join("\", \"", WeekdayNames)}\"")
@@ -100,7 +103,7 @@ internal sealed class CalendarJson
     {
         if (!json.Array(table, field))
             return false;
-        while (json.NextElement() && ReadDate(ref json, table, field, StoredCalendar.LastYear, out var date))
+        while (json.NextElement() && ReadDate(ref json, table, field, WorkCalendar.LastYear, out var date))
             dates.Add(date);
         return json.Error is null;
     }

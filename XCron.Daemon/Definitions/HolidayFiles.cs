@@ -1,5 +1,6 @@
 using XCron.Daemon.Contract;
 using XCron.Daemon.Json;
+using XCron.Daemon.Schedules;
 using XCron.Daemon.Tasks.Encodings;
 
 namespace XCron.Daemon.Definitions;
@@ -20,11 +21,11 @@ internal sealed class HolidayFiles
     private static readonly ObjectReader<YearFile> FileReader =
         new ObjectReader<YearFile>("holiday_cn.") { IsLenient = true }
             .Integer(
-                new("year", FieldType.Integer, $"an integer, {StoredCalendar.FirstYear} to {StoredCalendar.LastYear}")
+                new("year", FieldType.Integer, $"an integer, {WorkCalendar.FirstYear} to {WorkCalendar.LastYear}")
                 {
                     IsRequired = true,
                 },
-                StoredCalendar.FirstYear, StoredCalendar.LastYear, static (file, year) => file.Year = year)
+                WorkCalendar.FirstYear, WorkCalendar.LastYear, static (file, year) => file.Year = year)
             .Add(
                 new("days", FieldType.Array, "an array of objects with date and isOffDay") { IsRequired = true },
                 ReadDays);
@@ -83,7 +84,7 @@ internal sealed class HolidayFiles
     {
         if (day.Date is not null)
             return json.Fail(GivenTwice(table, field));
-        var isDate = CalendarJson.ReadDate(ref json, table, field, StoredCalendar.LastYear, out var date);
+        var isDate = CalendarJson.ReadDate(ref json, table, field, WorkCalendar.LastYear, out var date);
         day.Date = date;
         return isDate;
     }

@@ -1,4 +1,5 @@
 using System.Text.Json;
+using XCron.Daemon.Contract;
 using XCron.Daemon.Json;
 using XCron.Daemon.Operations;
 using XCron.Daemon.Tasks.Encodings;
@@ -47,7 +48,7 @@ internal abstract class MapField(string name, int number, int most)
         {
             var key = NextEntry(ref entries, out var value);
             if (IsSecret && view == TaskView.QueryWithoutSecrets)
-                json.WriteString(key, Audience.Masked);
+                json.WriteString(key, TaskWords.Masked);
             else
                 json.WriteString(key, value);
         }

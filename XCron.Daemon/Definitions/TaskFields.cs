@@ -1,4 +1,6 @@
+using XCron.Daemon.Contract;
 using XCron.Daemon.Operations;
+using XCron.Daemon.Tasks.Encodings;
 using XCron.Daemon.Tasks.Runs;
 using static XCron.Proto.Tasks.TaskDefinition;
 
@@ -76,10 +78,10 @@ internal static class TaskFields
             IsRequired = true,
         };
 
-    public static readonly TextField Name = new("name", NameFieldNumber, TaskKey.ExpectedName)
+    public static readonly TextField Name = new("name", NameFieldNumber, Names.Expected)
     {
         Doc = "Unique. If you repeat a create with the same name, you get the id of the existing task.",
-        IsValid = TaskKey.IsName,
+        IsValid = Names.IsName,
         TakesNumber = true,
     };
 
@@ -89,11 +91,11 @@ internal static class TaskFields
         IsValid = TaskTitle.IsValid,
     };
 
-    public static readonly TextField Set = new("set", SetFieldNumber, TaskKey.ExpectedName)
+    public static readonly TextField Set = new("set", SetFieldNumber, Names.Expected)
     {
         Doc = "For type 1 with a name: the set of apply that the task belongs to. Usually apply sets it.",
         NotForOneShot = "belongs to no set",
-        IsValid = TaskKey.IsName,
+        IsValid = Names.IsName,
         TakesNumber = true,
     };
 
@@ -156,7 +158,7 @@ internal static class TaskFields
         NotForOneShot = "runs at its time on any day",
         TakesNumber = true,
         MovesRuns = true,
-        IsValid = TaskKey.IsName,
+        IsValid = Names.IsName,
     };
 
     public static readonly ChoiceField DayOff = new("day_off", DayOffFieldNumber, "skip", "next", "previous")
@@ -180,7 +182,7 @@ internal static class TaskFields
     {
         Doc = "The limits of this queue apply to the task.",
         Default = "default",
-        IsValid = TaskKey.IsName,
+        IsValid = Names.IsName,
         TakesNumber = true,
     };
 
@@ -237,7 +239,7 @@ internal static class TaskFields
     public static readonly IntegerField KeepRuns = new("keep_runs", KeepRunsFieldNumber, 1, RunHistory.MaxKept)
     {
         Doc = "How many runs the task remembers.",
-        Default = RunHistory.Kept,
+        Default = EncodedDefinition.DefaultKeptRuns,
     };
 
     public static readonly TagsField Tags = new("tags", TagsFieldNumber, most: 16) { Doc = "To filter tasks by." };
@@ -254,7 +256,7 @@ internal static class TaskFields
         NotInUpdate = "it is an option of a create",
     };
 
-    public static readonly TextField TaskId = new("task_id", TaskField.NotStored, TaskKey.ExpectedId)
+    public static readonly TextField TaskId = new("task_id", TaskField.NotStored, Names.ExpectedId)
     {
         Doc = "The task to change. You can also identify it by name, which is then not changed.",
         IsOnlyInUpdate = true,

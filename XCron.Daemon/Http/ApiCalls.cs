@@ -161,7 +161,7 @@ internal static class ApiCalls
     public static readonly ApiCall SetQueue = Declare(
         new("/xcron/setQueue", ApiRole.Write, "Creates a queue, changes its limits, or pauses it.")
         {
-            Binding = Pipeline.Post(SetQueueOperation.Fields, static scope => new SetQueueOperation(scope.Services)),
+            Binding = Pipeline.Post(QueueJson.Fields, static scope => new SetQueueOperation(scope.Services)),
             ServesPrefix = true,
             Codes = [ApiCode.Conflict, .. WriteCodes],
         });

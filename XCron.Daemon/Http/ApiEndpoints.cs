@@ -90,7 +90,7 @@ internal sealed class ApiEndpoints
             // The client has left, so there is no response. Proposed commands continue.
             context.Abort();
         }
-        catch (Exception exception) when (ApiError.Of(exception) is { } error && !context.Response.HasStarted)
+        catch (Exception exception) when (GuardErrors.Of(exception) is { } error && !context.Response.HasStarted)
         {
             await Answer.ErrorAsync(context, requestId, error);
         }

@@ -52,7 +52,7 @@ internal sealed partial class AuditTrail(ApiKeys keys, ILogger logger)
             if (await endpoint.HandleAsync(context, requestId) is { } error)
                 await Answer.ErrorAsync(context, requestId, error);
         }
-        catch (Exception exception) when (ApiError.Of(exception) is { } error)
+        catch (Exception exception) when (GuardErrors.Of(exception) is { } error)
         {
             await Answer.ErrorAsync(context, requestId, error);
         }

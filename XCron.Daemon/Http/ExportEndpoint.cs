@@ -65,8 +65,8 @@ internal sealed class ExportEndpoint(ApiServices services, bool isBackup) : IStr
         if (isBackup)
         {
             var nowMs = services.Time.GetUtcNow().ToUnixTimeMilliseconds();
-            BackupFormat.First.Write(
-                writer, new() { Version = BackupFormat.Version, TimeMs = nowMs, Release = services.Version });
+            BackupHeader.Table.Write(
+                writer, new() { Version = BackupLines.Version, TimeMs = nowMs, Release = services.Version });
             await writer.EndLineAsync(cancellationToken);
         }
 

@@ -10,7 +10,7 @@ using XCron.Daemon.Times;
 namespace XCron.Daemon.Http;
 
 /// <summary>Reads a query string strictly. Rejects unknown parameters and unexpected duplicates.</summary>
-internal static partial class QueryParameters
+internal static class QueryParameters
 {
     private const int MaxRepeats = 16;
 
@@ -48,20 +48,6 @@ internal static partial class QueryParameters
     public static ApiError? ReadNone(QueryString query) => query.HasValue && query.Value.Length > 1
         ? ApiError.BadRequest("this call takes no query parameters; put the fields into the JSON body")
         : null;
-
-    /// <summary>Reads a time, if the parameter is given. Returns the error, or null.</summary>
-    public static ApiError? ReadTime(
-        QueryValues values, string parameter, long nowMs, ref long unixMs, string? timezone = null)
-    {
-        if (values[parameter] is not { } value)
-            return null;
-        var text = Encoding.UTF8.GetBytes(LostPlus().Replace(value, "+"));
-        return TimeParser.Read(parameter, text, nowMs, timezone, out unixMs);
-    }
-
-    /// <summary>The sign of an offset arrives as a space if the client did not escape it.</summary>
-    [GeneratedRegex(@"(?<=^[0-9-]{10}[T ][0-9:.]{5,18} ?) (?=[0-9]{2}:?[0-9]{2})")]
-    private static partial Regex LostPlus();
 
     private static ApiError Missing(FieldTable table, int parameter) => ApiError.BadRequest(
         $"query parameter \"{table.Names[parameter]}\" is missing; must be {table.Expected(parameter)}");

@@ -55,17 +55,13 @@ internal readonly struct RequestBody : IDisposable
                 return ValueTask.FromResult(new RequestBody(reader, read.Buffer).Decoded(request, maxBytes));
             reader.AdvanceTo(read.Buffer.Start, read.Buffer.Length > maxBytes ? read.Buffer.Start : read.Buffer.End);
         }
-        catch (IOException exception) when (IsNoHttp(exception))
+        catch (IOException exception) when (BrokenBody.IsNoHttp(exception))
         {
             return ValueTask.FromResult(new RequestBody(Unreadable(exception, maxBytes)));
         }
 
         return ReadOnAsync(request, maxBytes);
     }
-
-    /// <summary>Whether the request is not valid HTTP. Kestrel has two exceptions for this.</summary>
-    public static bool IsNoHttp(IOException exception) =>
-        exception is BadHttpRequestException or { InnerException: OverflowException };
 
     public void Dispose()
     {
@@ -107,7 +103,7 @@ internal readonly struct RequestBody : IDisposable
                 reader.AdvanceTo(read.Buffer.Start, read.Buffer.End);
             }
         }
-        catch (IOException exception) when (IsNoHttp(exception))
+        catch (IOException exception) when (BrokenBody.IsNoHttp(exception))
         {
             return new RequestBody(Unreadable(exception, maxBytes));
         }

@@ -85,21 +85,6 @@ internal sealed class LineTable<T>(string prefix)
         target => words[get(target)],
         (target, word) => Array.IndexOf(words, word) is var index and >= 0 && Set(set, target, index));
 
-    /// <summary>The id of a task. It is a string, because it has too many digits for JavaScript and jq.</summary>
-    public LineTable<T> TaskId(string name, Func<T, long> get, Action<T, long> set) => Text(
-        name,
-        TaskKey.ExpectedId,
-        target => get(target).ToString(CultureInfo.InvariantCulture),
-        (target, text) => TaskKey.Read(text, null, out var key) is null && Set(set, target, key.Id.Value));
-
-    /// <summary>The body of a callback as a string, which keeps its exact bytes. Null if there is none.</summary>
-    public LineTable<T> Body(string name, Func<T, ByteString?> get, Action<T, ByteString> set) => Add(
-        new(name, FieldType.Text, LineBody.Expected),
-        target => get(target) is not null,
-        (line, target) => LineBody.Write(line, name, get(target)!.Span),
-        (ref json, table, field, target) =>
-            LineBody.Read(ref json, table, field, out var body) && Set(set, target, body));
-
     public LineTable<T> Object<TInner>(
         string name, LineTable<TInner> inner, Func<T, TInner?> get, Action<T, TInner> set)
         where TInner : class, new() => Add(

@@ -35,7 +35,7 @@ internal sealed class ObjectReader<T>(string prefix = "")
 
     /// <summary>The name of a task, a queue, a calendar or a set.</summary>
     public ObjectReader<T> Name(Field declared, Action<T, string> set) =>
-        CheckedText(declared, (target, text) => TaskKey.IsName(Encoding.UTF8.GetBytes(text)) && Set(set, target, text));
+        CheckedText(declared, (target, text) => Names.IsName(Encoding.UTF8.GetBytes(text)) && Set(set, target, text));
 
     /// <summary>A whole number. If the field is nullable, null gives 0.</summary>
     public ObjectReader<T> Integer(Field declared, int least, int most, Action<T, int> set) => Add(

@@ -4,11 +4,12 @@ using System.Text.RegularExpressions;
 using Microsoft.AspNetCore.WebUtilities;
 using XCron.Daemon.Contract;
 using XCron.Daemon.Text;
+using XCron.Daemon.Times;
 
 namespace XCron.Daemon.Json;
 
 /// <summary>The values of query parameters, by their names in the <see cref="FieldTable"/>.</summary>
-internal readonly struct QueryValues(FieldTable table)
+internal readonly partial struct QueryValues(FieldTable table)
 {
     private readonly List<string>?[] _values = new List<string>?[table.Fields.Count];
 
@@ -23,6 +24,19 @@ internal readonly struct QueryValues(FieldTable table)
     /// <summary>The error for an invalid value.</summary>
     public ApiError Refuse(string parameter, string value) =>
         ApiError.BadRequest($"{parameter} is {Shown.Text(value)}; must be {table.Expected(IndexOf(parameter))}");
+
+    /// <summary>Reads a time, if the parameter is given. Returns the error, or null.</summary>
+    public ApiError? ReadTime(string parameter, long nowMs, ref long unixMs, string? timezone = null)
+    {
+        if (this[parameter] is not { } value)
+            return null;
+        var text = Encoding.UTF8.GetBytes(LostPlus().Replace(value, "+"));
+        return TimeParser.Read(parameter, text, nowMs, timezone, out unixMs);
+    }
+
+    /// <summary>The sign of an offset arrives as a space if the client did not escape it.</summary>
+    [GeneratedRegex(@"(?<=^[0-9-]{10}[T ][0-9:.]{5,18} ?) (?=[0-9]{2}:?[0-9]{2})")]
+    private static partial Regex LostPlus();
 
     private int IndexOf(string parameter) => Array.IndexOf(table.Names, parameter);
 }

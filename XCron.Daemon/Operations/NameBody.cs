@@ -8,7 +8,7 @@ namespace XCron.Daemon.Operations;
 internal static class NameBody
 {
     private static readonly ObjectReader<StrongBox<string>> Reader = new ObjectReader<StrongBox<string>>().Text(
-        new("name", FieldType.Text, TaskKey.ExpectedName) { IsRequired = true, TakesNumber = true },
+        new("name", FieldType.Text, Names.Expected) { IsRequired = true, TakesNumber = true },
         static (box, name) => box.Value = name);
 
     public static FieldTable Fields => Reader.Fields;

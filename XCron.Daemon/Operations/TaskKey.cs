@@ -15,18 +15,11 @@ namespace XCron.Daemon.Operations;
 /// <param name="Name">The name, or null.</param>
 internal readonly record struct TaskKey(TaskId Id, string? Name)
 {
-    public const string ExpectedId = "a task's id: a string of decimal digits such as \"289057701458138645\"";
-
-    /// <summary>The names of tasks and queues.</summary>
-    public const string ExpectedName = "1 to 128 characters of A-Za-z0-9._:/-";
-
     public static Field IdField { get; } =
-        new("task_id", FieldType.Text, ExpectedId) { Doc = "Use this or name.", TakesNumber = true };
+        new("task_id", FieldType.Text, Names.ExpectedId) { Doc = "Use this or name.", TakesNumber = true };
 
     public static Field NameField { get; } =
-        new("name", FieldType.Text, ExpectedName) { Doc = "Use this or task_id.", TakesNumber = true };
-
-    public static bool IsName(ReadOnlySpan<byte> name) => NamePrefix.IsName(name);
+        new("name", FieldType.Text, Names.Expected) { Doc = "Use this or task_id.", TakesNumber = true };
 
     /// <summary>Creates a key from exactly one of the two values. Returns the error, or null.</summary>
     public static ApiError? Read(string? id, string? name, out TaskKey key)
@@ -39,13 +32,13 @@ internal readonly record struct TaskKey(TaskId Id, string? Name)
         if (name is not null)
         {
             key = new TaskKey(default, name);
-            return IsName(Encoding.UTF8.GetBytes(name))
+            return Names.IsName(Encoding.UTF8.GetBytes(name))
                 ? null
-                : ApiError.BadRequest($"name is {Shown.Text(name)}; must be {ExpectedName}");
+                : ApiError.BadRequest($"name is {Shown.Text(name)}; must be {Names.Expected}");
         }
 
         if (!long.TryParse(id, NumberStyles.None, CultureInfo.InvariantCulture, out var value) || value <= 0)
-            return ApiError.BadRequest($"task_id is {Shown.Text(id!)}; must be {ExpectedId}");
+            return ApiError.BadRequest($"task_id is {Shown.Text(id!)}; must be {Names.ExpectedId}");
         key = new TaskKey(new TaskId(value), null);
         return null;
     }

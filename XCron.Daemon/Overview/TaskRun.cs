@@ -90,7 +90,7 @@ internal sealed record TaskRun
     public static TaskRun Of(TaskRecord record, FinishedRun run) => new(record) { Ended = run };
 
     public static TaskRun Of(FailedRun failed) =>
-        new(new TaskId(failed.TaskId), failed.Definition.Span) { Ended = SnapshotFormat.FinishedOf(failed.Run) };
+        new(new TaskId(failed.TaskId), failed.Definition.Span) { Ended = FinishedRunCodec.RunOf(failed.Run) };
 
     public static TaskRun Due(in TaskFrame task, long dueMs) => new(task.Id, task.Definition) { DueMs = dueMs };
 

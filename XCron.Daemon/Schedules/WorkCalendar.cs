@@ -5,6 +5,11 @@ internal sealed class WorkCalendar
 {
     public const int MaxYears = 20;
 
+    public const int FirstYear = 1970;
+
+    /// <summary>The last year in off and on. Searches go on for years after a date, and must not overflow.</summary>
+    public const int LastYear = 2999;
+
     /// <summary>The default weekdays, with Sunday as bit 0.</summary>
     public const byte MondayToFriday = 0b011_1110;
 

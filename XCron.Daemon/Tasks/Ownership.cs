@@ -46,17 +46,6 @@ internal sealed record Ownership
 
     public OwnerSession Of(ShardId shard) => Owners[shard.Value];
 
-    /// <summary>
-    /// The session that sends the callbacks of a task. Each queue has only one sender, so its limits are exact.
-    /// </summary>
-    public OwnerSession Of(TaskRecord task) => Of(ShardOf(task.Id, task.Queue));
-
-    /// <summary>
-    /// The shard whose owner sends the callbacks of a task. It depends on the queue, or on the id for tasks in the
-    /// default queue.
-    /// </summary>
-    public static ShardId ShardOf(TaskId id, TaskQueue? queue) => queue?.Shard ?? ShardId.Of(id);
-
     public LiveSession? Find(NodeId node)
     {
         foreach (var live in Live)
@@ -73,9 +62,6 @@ internal sealed record Ownership
     /// two live sessions, a run in progress is sent only once.
     /// </summary>
     public bool IsAlive(OwnerSession session) => !session.IsNone && Find(session.Node)?.Session == session;
-
-    /// <summary>Whether this session owns the task.</summary>
-    public bool MayClaim(OwnerSession session, TaskRecord task) => !session.IsNone && Of(task) == session;
 
     /// <summary>
     /// Applies a renewal. The first renewal of a process opens its session and ends that of the node's previous

@@ -48,7 +48,7 @@ internal sealed class BulkCalls(Invocation cli, string action)
     public async Task<Dictionary<string, string>> ListAsync(IEnumerable<TaskResponse> tasks)
     {
         Dictionary<string, string> elements = [];
-        foreach (var ids in tasks.Select(task => task.TaskId).Chunk(ChangeTasksOperation.MaxTaskIds))
+        foreach (var ids in tasks.Select(task => task.TaskId).Chunk(ApiLimits.MaxTaskIds))
         {
             foreach (var element in (await ListAsync(Only(ids)))?.TaskIds ?? [])
                 elements[IdOf(element)] = element;
@@ -65,7 +65,7 @@ internal sealed class BulkCalls(Invocation cli, string action)
         var total = plan with { DryRun = false, Changed = 0, Tasks = [], TaskIds = null };
         try
         {
-            foreach (var elements in plan.TaskIds!.Chunk(ChangeTasksOperation.MaxTaskIds))
+            foreach (var elements in plan.TaskIds!.Chunk(ApiLimits.MaxTaskIds))
             {
                 var part = await ChangeAsync(elements);
                 total = total with
@@ -76,7 +76,7 @@ internal sealed class BulkCalls(Invocation cli, string action)
                     Tasks = [.. total.Tasks.Concat(part.Tasks).Take(MaxNamed)],
                     Errors = [.. total.Errors.Concat(part.Errors).Take(MaxNamed)],
                 };
-                if (plan.Changed > ChangeTasksOperation.MaxTaskIds)
+                if (plan.Changed > ApiLimits.MaxTaskIds)
                     cli.Terminal.ShowProgress((double)total.Changed / plan.Changed, $"{action}d");
             }
         }

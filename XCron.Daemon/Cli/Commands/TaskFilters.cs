@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.Text.Json.Nodes;
+using XCron.Daemon.Contract;
 using XCron.Daemon.Operations.Tasks;
 
 namespace XCron.Daemon.Cli.Commands;
@@ -19,7 +20,7 @@ internal static class TaskFilters
     private static readonly Option<string> Set = Options.Text("--set", "NAME", "Only tasks of this set of apply");
     private static readonly Option<string> Calendar =
         Options.Text("--calendar", "NAME", "Only tasks with this calendar");
-    private static readonly Option<string> State = Options.OneOf("--state", "STATE", "Only", [.. TaskAnswer.States]);
+    private static readonly Option<string> State = Options.OneOf("--state", "STATE", "Only", [.. TaskWords.States]);
     private static readonly Option<string> Type = Options.OneOf("--type", "TYPE", "Only", "periodic", "once");
     private static readonly Option<bool> Failing = Options.Switch("--failing", "Only tasks whose last run failed");
 

@@ -84,7 +84,7 @@ internal static partial class TaskLookup
         return [.. reply.Data.Tasks.Select(task => task.Text("name")).OfType<string>()];
     }
 
-    private static bool IsName(string text) => TaskKey.IsName(Encoding.UTF8.GetBytes(text));
+    private static bool IsName(string text) => Names.IsName(Encoding.UTF8.GetBytes(text));
 
     private static async Task<ApiReply<TaskResponse>?> FindAsync(ApiClient api, string key, string value)
     {

@@ -1,7 +1,9 @@
 using System.IO.Compression;
 using System.IO.Pipelines;
 using System.Text.Json;
+using XCron.Daemon.Contract;
 using XCron.Daemon.Input;
+using XCron.Daemon.Json;
 using XCron.Daemon.Operations.Backup;
 
 namespace XCron.Daemon.Cli.Files;
@@ -78,7 +80,7 @@ internal static class BackupFile
 
     /// <summary>The first line of a backup, or null for other lines, such as those of an export.</summary>
     /// <exception cref="InvalidDataException">The file has no such lines at all.</exception>
-    public static async Task<BackupFormat.FirstLine?> ReadFirstLineAsync(
+    public static async Task<BackupHeader?> ReadFirstLineAsync(
         Stream file, CancellationToken cancellationToken)
     {
         var reader = PipeReader.Create(file, new StreamPipeReaderOptions(leaveOpen: true));
@@ -86,7 +88,7 @@ internal static class BackupFile
         using var lines = new LineReader(text, MaxLineBytes);
         if (await lines.NextAsync(cancellationToken) is not { Bytes: { Span: [(byte)'{', ..] } line })
             throw new InvalidDataException("it does not begin with a JSON object");
-        return BackupFormat.First.ReadLine(line, out var first) is null ? first : null;
+        return BackupHeader.Table.ReadLine(line, out var first) is null ? first : null;
     }
 
     /// <summary>
@@ -98,13 +100,13 @@ internal static class BackupFile
         await using var file = File.OpenRead(path);
         await using var text = await ImportText.OpenAsync(PipeReader.Create(file), cancellationToken);
         using var lines = new LineReader(text, MaxLineBytes);
-        if (await lines.NextAsync(cancellationToken) is not { } first || KeyOf(first) != BackupFormat.FirstKey)
+        if (await lines.NextAsync(cancellationToken) is not { } first || KeyOf(first) != BackupLines.FirstKey)
             throw new InvalidDataException("it does not begin like a backup");
 
         for (var found = 0L; await lines.NextAsync(cancellationToken) is { } line; found++)
         {
             using var json = Parse(line);
-            if (KeyOf(line) != BackupFormat.LastKey)
+            if (KeyOf(line) != BackupLines.LastKey)
                 continue;
             (string Kind, long Count)[] counts =
             [
@@ -137,7 +139,7 @@ internal static class BackupFile
             : throw CommandException.Usage($"{path}: the directory {Path.GetDirectoryName(target)} does not exist");
     }
 
-    private static string KeyOf(LineReader.Line line) => BackupFormat.KeyOf(line.Bytes.Span);
+    private static string KeyOf(LineReader.Line line) => BackupLines.KeyOf(line.Bytes.Span);
 
     private static JsonDocument Parse(LineReader.Line line)
     {
@@ -155,6 +157,6 @@ internal static class BackupFile
     /// <param name="Bytes">The size of the file.</param>
     internal sealed record Summary(IReadOnlyList<(string Kind, long Count)> Counts, long Bytes)
     {
-        public long Tasks => Counts.FirstOrDefault(static count => count.Kind == TaskLineKind.Instance.Plural).Count;
+        public long Tasks => Counts.FirstOrDefault(static count => count.Kind == BackupLines.TaskCount).Count;
     }
 }

@@ -1,5 +1,6 @@
 using System.Text;
 using XCron.Daemon.Definitions;
+using XCron.Daemon.Schedules;
 using XCron.Daemon.Tasks.Encodings;
 
 namespace XCron.Daemon.Cli.Files;
@@ -74,8 +75,8 @@ internal sealed class DaysFile
 
         foreach (var date in days.Dates.Where(date => !(date < _firstWanted)))
         {
-            if (date.Year is < StoredCalendar.FirstYear or > StoredCalendar.LastYear)
-                Refuse(line, $"{date:O} must be from {StoredCalendar.FirstYear} to {StoredCalendar.LastYear}");
+            if (date.Year is < WorkCalendar.FirstYear or > WorkCalendar.LastYear)
+                Refuse(line, $"{date:O} must be from {WorkCalendar.FirstYear} to {WorkCalendar.LastYear}");
             else if (!Days.TryAdd(date, isOff) && Days[date] != isOff)
                 Refuse(line, $"{date:O} is listed as a day off and as a working day");
             else
@@ -127,7 +128,7 @@ internal sealed class DaysFile
             return;
         }
 
-        Through = StoredCalendar.ThroughOf(read.Calendar);
+        Through = read.Through;
         foreach (var day in read.Calendar.Off.Concat(read.Calendar.On))
             Add(0, new(DateOnly.FromDayNumber(day)), read.Calendar.Off.Contains(day));
         if (Through is null)

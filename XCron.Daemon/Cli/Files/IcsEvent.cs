@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Text.RegularExpressions;
 using NodaTime;
 using NodaTime.TimeZones;
+using XCron.Daemon.Schedules;
 using XCron.Daemon.Tasks.Encodings;
 
 namespace XCron.Daemon.Cli.Files;
@@ -129,10 +130,10 @@ internal sealed partial class IcsEvent(IcsComponent source, DateTimeZone? zone)
     {
         if (DateTime.TryParseExact(
                 value, TimeFormats, CultureInfo.InvariantCulture, DateTimeStyles.AdjustToUniversal, out var time)
-            && time.Year is >= FirstYear and <= StoredCalendar.LastYear)
+            && time.Year is >= FirstYear and <= WorkCalendar.LastYear)
             return time;
         Error ??= property.Refuse(
-            $"must be a date such as 20261001 or a time such as 20261001T000000, up to {StoredCalendar.LastYear}");
+            $"must be a date such as 20261001 or a time such as 20261001T000000, up to {WorkCalendar.LastYear}");
         return DateTime.UnixEpoch;
     }
 

@@ -4,6 +4,7 @@ using System.Text.Json;
 using XCron.Daemon.Contract;
 using XCron.Daemon.Definitions;
 using XCron.Daemon.Operations;
+using XCron.Daemon.Schedules;
 
 namespace XCron.Daemon.Cli.Files;
 
@@ -74,12 +75,7 @@ internal sealed class ListedTasks(Invocation cli)
         task.State is "completed" or "failed" && task.Options.ContainsKey("max_runs");
 
     /// <summary>Only a task of an older release can have such a format.</summary>
-    private static bool IsAmbiguous(TaskResponse task)
-    {
-        var draft = new TaskDraft();
-        draft.Set(TaskFields.Format, Encoding.UTF8.GetBytes(task.Format));
-        return TaskValidator.CheckNewFormat(in draft) is not null;
-    }
+    private static bool IsAmbiguous(TaskResponse task) => ScheduleParser.RefuseIfNew(task.Format) is not null;
 
     private static long? TimeOf(TaskResponse task, string option) => task.Options.TryGetValue(option, out var time)
         ? time.Parse().Deserialize(ResponseJson.TypeOf<Moment>()).UnixMs

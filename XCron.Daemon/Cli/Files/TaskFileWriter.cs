@@ -54,8 +54,8 @@ internal sealed class TaskFileWriter(Invocation cli, bool withSecrets)
             cli,
             "the file does not say that these tasks are paused",
             tasks.Where(task => task.Paused && !pausedByFile.Contains(task.TaskId)));
-        if (tasks.Length > ApplyRequest.MaxTasks)
-            cli.Terminal.Warn($"apply takes at most {ApplyRequest.MaxTasks} tasks; write several files with --prefix");
+        if (tasks.Length > ApiLimits.MaxApplyTasks)
+            cli.Terminal.Warn($"apply takes at most {ApiLimits.MaxApplyTasks} tasks; write several files with --prefix");
         if (_variables.Count > 0)
         {
             cli.Terminal.Warn(
@@ -214,7 +214,7 @@ internal sealed class TaskFileWriter(Invocation cli, bool withSecrets)
 
     private string Header(string header, string value, string task)
     {
-        var isHidden = value == Audience.Masked;
+        var isHidden = value == TaskWords.Masked;
         if (!isHidden && (withSecrets || value.Length == 0 || PublicHeaders.Contains(header)))
             return TomlText.Text(value);
 

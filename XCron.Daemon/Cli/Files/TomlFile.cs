@@ -5,6 +5,7 @@ using Tomlyn;
 using Tomlyn.Parsing;
 using Tomlyn.Syntax;
 using XCron.Daemon.Configuration;
+using XCron.Daemon.Text;
 
 namespace XCron.Daemon.Cli.Files;
 
@@ -65,7 +66,7 @@ internal sealed partial class TomlFile
         // Input methods and web pages give spaces, quotes and commas that look like those of ASCII.
         return line.ElementAtOrDefault(mistake.Span.Start.Column) is > '~' and var sign && !char.IsSurrogate(sign)
             ? $"has \"{sign}\" (U+{(int)sign:X4}) outside of a string, where TOML takes only ASCII"
-            : $"is not valid TOML: {TomlSettings.Sentence(mistake.Message).TrimEnd('.')}";
+            : $"is not valid TOML: {TomlMistakes.Sentence(mistake.Message).TrimEnd('.')}";
     }
 
     /// <summary>One mistake often causes more in the same line, so only the first of each line counts.</summary>

@@ -3,6 +3,7 @@ using System.Text;
 using System.Text.Json;
 using XCron.Daemon.Cli.Output;
 using XCron.Daemon.Contract;
+using XCron.Daemon.Json;
 using XCron.Daemon.Operations.Backup;
 using XCron.Daemon.Text;
 
@@ -48,7 +49,7 @@ internal static class TomlText
 
     /// <summary>The JSON of a value without white space.</summary>
     public static string Compact(JsonElement value) =>
-        Encoding.UTF8.GetString(LineBody.Compact(JsonMarshal.GetRawUtf8Value(value)));
+        Encoding.UTF8.GetString(CompactJson.Of(JsonMarshal.GetRawUtf8Value(value)));
 
     /// <summary>The result may go to a terminal, so all that could act on one is escaped.</summary>
     private static string Quote(string text) => PlainText.OfJson(FileValue.Quote(text));

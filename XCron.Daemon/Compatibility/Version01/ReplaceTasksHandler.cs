@@ -27,7 +27,7 @@ internal static class ReplaceTasksHandler
             var after = RecordOf(task, before);
             tables.Create(after, EncodedDefinition.Utf8NameOf(after.Definition));
             foreach (var run in task.Ended)
-                tables.Observers.RunEnded(before ?? after, SnapshotFormat.FinishedOf(run)!);
+                tables.Observers.RunEnded(before ?? after, FinishedRunCodec.RunOf(run)!);
         }
 
         tables.Counters.Load(SnapshotLoader.CountersOf(command.Counters));
@@ -46,14 +46,14 @@ internal static class ReplaceTasksHandler
     {
         var history = before?.History;
         foreach (var run in task.Ended)
-            history = RunHistory.Add(history, SnapshotFormat.FinishedOf(run)!);
+            history = RunHistory.Add(history, FinishedRunCodec.RunOf(run)!);
 
         var message = task.Record;
         if (message.Definition.IsEmpty)
             message.Definition = ByteString.CopyFrom(before!.Definition);
         if (history?.Last is { } last)
         {
-            message.LastRun = SnapshotFormat.MessageOf(last);
+            message.LastRun = FinishedRunCodec.MessageOf(last);
             message.EarlierRuns = ByteString.CopyFrom(history.Earlier.Span);
         }
 

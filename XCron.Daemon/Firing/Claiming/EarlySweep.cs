@@ -64,7 +64,7 @@ internal sealed class EarlySweep(
 
             var task = new Finished(
                 frame.ExpireAtMs, frame.Id, frame.Revision, scan.Frame.Length + TaskGrowth.Timer,
-                Ownership.ShardOf(frame.Id, tasks.Queues.Of(frame.Definition)));
+                TaskOwners.ShardOf(frame.Id, tasks.Queues.Of(frame.Definition)));
             newestFirst.Enqueue(task, -task.ExpireAtMs);
             bytes -= task.Bytes;
             while (bytes + newestFirst.Peek().Bytes <= 0)

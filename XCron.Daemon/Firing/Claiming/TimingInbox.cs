@@ -40,7 +40,7 @@ internal sealed class TimingInbox(OwnerSession self) : IDisposable
         var wakeMs = record?.WakeAtMs(self) ?? 0;
 
         // The former owner of a deleted task is unknown.
-        var shard = record is null ? default(ShardId?) : Ownership.ShardOf(record.Id, record.Queue);
+        var shard = record is null ? default(ShardId?) : TaskOwners.ShardOf(record.Id, record.Queue);
         lock (_gate)
         {
             // The loop marks a new shard here before it reads the shard's tasks. So if a change is ignored here, it was

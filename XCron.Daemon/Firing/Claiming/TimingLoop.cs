@@ -424,7 +424,7 @@ internal sealed class TimingLoop(
 
     private bool IsOutdated(TaskRecord task) => task.Plan is not null && tasks.Calendars.IsOutdated(task);
 
-    private bool IsOwned(TaskId id, TaskQueue? queue) => _owned[Ownership.ShardOf(id, queue).Value];
+    private bool IsOwned(TaskId id, TaskQueue? queue) => _owned[TaskOwners.ShardOf(id, queue).Value];
 
     private void ShowFigures()
     {

@@ -1,4 +1,5 @@
 using System.Text;
+using XCron.Daemon.Contract;
 using XCron.Daemon.Json;
 
 namespace XCron.Daemon.Operations.Apply;
@@ -20,7 +21,7 @@ internal sealed record ApplyItem(string Kind, int? Index, string? Name)
         json.OpenDocument();
         while (json.NextEntry(out var field))
         {
-            if (field.SequenceEqual("name"u8) && json.Scalar(out var name) && TaskKey.IsName(name.Span))
+            if (field.SequenceEqual("name"u8) && json.Scalar(out var name) && Names.IsName(name.Span))
                 return new ApplyItem(kind, index, Encoding.UTF8.GetString(name.Span));
             json.SkipValue();
         }

@@ -116,7 +116,7 @@ internal sealed class ApplyPlan : IDisposable
         {
             // A limit that is left out is removed, but a pause stays.
             var queue = new SetQueue { MaxConcurrent = 0, MaxPerSecond = 0 };
-            if ((SetQueueOperation.ReadInto(json, queue) ?? Services.Guard?.RefuseName("name", queue.Name))
+            if ((QueueJson.ReadInto(json, queue) ?? Services.Guard?.RefuseName("name", queue.Name))
                 is { } error)
             {
                 Report.Refuse(item, error);

@@ -12,7 +12,7 @@ internal sealed partial class ApplyReport
 
     private static readonly HashSet<string> KnownFields =
     [
-        .. TaskFields.All.Select(static field => field.Path), .. SetQueueOperation.Fields.Names,
+        .. TaskFields.All.Select(static field => field.Path), .. QueueJson.Fields.Names,
         .. CalendarJson.Request.Names,
     ];
 

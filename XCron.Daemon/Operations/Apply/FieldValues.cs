@@ -15,7 +15,7 @@ namespace XCron.Daemon.Operations.Apply;
 internal sealed class FieldValues : IDisposable
 {
     private static readonly string HeaderPrefix = $"{TaskFields.Headers.Path}.";
-    private static readonly RawJson Masked = new(Encoding.UTF8.GetBytes($"\"{Audience.Masked}\""));
+    private static readonly RawJson Masked = new(Encoding.UTF8.GetBytes($"\"{TaskWords.Masked}\""));
     private static readonly RawJson True = new("true"u8.ToArray());
 
     /// <summary>A change has the name beside its fields, and the type is always 1.</summary>

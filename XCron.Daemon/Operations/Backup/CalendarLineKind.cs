@@ -1,4 +1,5 @@
 using System.Text.Json;
+using XCron.Daemon.Contract;
 using XCron.Daemon.Definitions;
 using XCron.Daemon.Json;
 using XCron.Daemon.Tasks.Encodings;
@@ -10,7 +11,7 @@ namespace XCron.Daemon.Operations.Backup;
 /// <summary>A calendar in a backup, with the fields of setCalendar.</summary>
 internal sealed class CalendarLineKind : ILineKind
 {
-    private const string Name = "calendar";
+    private const string Name = BackupLines.CalendarKey;
 
     private static readonly LineTable<RestoreItem> Line = new LineTable<RestoreItem>("")
         .Add(

@@ -9,7 +9,7 @@ namespace XCron.Daemon.Operations.Backup;
 /// <summary>A run of the <see cref="FailureLog"/> in a backup. Its task may have forgotten it, or be gone.</summary>
 internal sealed class FailureLineKind : ILineKind
 {
-    private const string Name = "failed_run";
+    private const string Name = BackupLines.FailureKey;
     private const int MaxTextCharacters = FailureLog.MostUrlCharacters;
 
     private static readonly ApiError NotFailed = ApiError.BadRequest($"{Name}.status must be failed");

@@ -3,6 +3,7 @@ using System.Text;
 using XCron.Daemon.Contract;
 using XCron.Daemon.Http;
 using XCron.Daemon.Input;
+using XCron.Daemon.Json;
 using XCron.Daemon.Tasks;
 using XCron.Daemon.Tasks.Commands;
 using XCron.Proto.Tasks;
@@ -47,7 +48,7 @@ internal sealed class FileImport(
             // Many clients read no response before they have sent everything.
             await file.CopyToAsync(Stream.Null, cancellationToken);
         }
-        catch (IOException exception) when (RequestBody.IsNoHttp(exception))
+        catch (IOException exception) when (BrokenBody.IsNoHttp(exception))
         {
             await _batch.EndAsync();
             report.Stop(_lastLine + 1, ApiError.BadRequest($"the body could not be read: {exception.Message}"));
@@ -85,13 +86,13 @@ internal sealed class FileImport(
     {
         report.CountLine();
         _isCutOff |= line.IsCutOff;
-        var key = line.IsTooLong ? TaskLineKind.Instance.Key : BackupFormat.KeyOf(line.Bytes.Span);
+        var key = line.IsTooLong ? TaskLineKind.Instance.Key : BackupLines.KeyOf(line.Bytes.Span);
         var error = key switch
         {
             _ when line.IsCutOff => ApiError.BadRequest("the file is cut off in this line, which is not JSON"),
-            BackupFormat.FirstKey => await BeginBackupAsync(line, cancellationToken),
-            BackupFormat.LastKey => EndBackup(line),
-            BackupFormat.ResponseKey => RefuseResponse(line),
+            BackupLines.FirstKey => await BeginBackupAsync(line, cancellationToken),
+            BackupLines.LastKey => EndBackup(line),
+            BackupLines.ResponseKey => RefuseResponse(line),
             _ => await AddAsync(KindOf(key), line, cancellationToken),
         };
         if (error is not null)
@@ -179,11 +180,11 @@ internal sealed class FileImport(
     {
         if (_backup is not null)
             report.NoteCutOff(_lastLine);
-        var error = BackupFormat.First.ReadLine(line.Bytes, out var first);
-        if (first.Version > BackupFormat.Version)
+        var error = BackupHeader.Table.ReadLine(line.Bytes, out var first);
+        if (first.Version > BackupLines.Version)
         {
             error = ApiError.BadRequest(
-                $"the backup has version {first.Version}; must be at most {BackupFormat.Version}, so use the release "
+                $"the backup has version {first.Version}; must be at most {BackupLines.Version}, so use the release "
                 + "of xcron that wrote it, or a later one");
         }
 

@@ -32,20 +32,4 @@ internal static class LineBody
 
     /// <summary>Export never writes line breaks into an object. So a tool such as jq has indented this one.</summary>
     public static bool HasLineBreaks(ReadOnlySpan<byte> body) => body.ContainsAny((byte)'\r', (byte)'\n');
-
-    /// <summary>Removes the white space between the tokens of valid JSON, and changes nothing else.</summary>
-    public static byte[] Compact(ReadOnlySpan<byte> json)
-    {
-        var compact = new List<byte>(json.Length);
-        var (isInString, isEscaped) = (false, false);
-        foreach (var next in json)
-        {
-            if (isInString || next > ' ')
-                compact.Add(next);
-            isInString ^= next == '"' && !isEscaped;
-            isEscaped = next == '\\' && !isEscaped;
-        }
-
-        return [.. compact];
-    }
 }

@@ -13,7 +13,8 @@ namespace XCron.Daemon.Operations.Backup;
 /// <summary>The definition of a task in its line. It is read as strictly as createTask reads it.</summary>
 internal static class LineDefinition
 {
-    public static readonly Field Field = new("task", FieldType.Object, "an object with the fields of createTask")
+    public static readonly Field Field = new(
+        BackupLines.TaskKey, FieldType.Object, "an object with the fields of createTask")
     {
         IsRequired = true,
         Fields = static () => TaskFields.Task.Create,
@@ -59,7 +60,7 @@ internal static class LineDefinition
             return LineContent.Of(ApiError.BadRequest("task.if_exists is given, but an import replaces no tasks"));
         var isReformatted = LineBody.HasLineBreaks(fields.Bytes(TaskFields.Body));
         if (isReformatted)
-            fields.Set(TaskFields.Body, LineBody.Compact(fields.Bytes(TaskFields.Body)));
+            fields.Set(TaskFields.Body, CompactJson.Of(fields.Bytes(TaskFields.Body)));
         if (line.BodyText is { IsEmpty: false } body)
         {
             if (fields.IsSet(TaskFields.Body))

@@ -1,4 +1,5 @@
 using System.Text;
+using XCron.Daemon.Contract;
 using XCron.Daemon.Json;
 using XCron.Daemon.Tasks.Store;
 using XCron.Daemon.Tasks.Tables;
@@ -9,7 +10,7 @@ namespace XCron.Daemon.Operations.Backup;
 /// <summary>A queue in a backup, with the fields of setQueue.</summary>
 internal sealed class QueueLineKind : ILineKind
 {
-    private const string Name = "queue";
+    private const string Name = BackupLines.QueueKey;
 
     private static readonly LineTable<QueueMessage> Queue = new LineTable<QueueMessage>($"{Name}.")
         .Text("name", $"the name of a queue other than \"{TaskQueue.Default}\"", queue => queue.Name, TrySetName)
@@ -40,5 +41,5 @@ internal sealed class QueueLineKind : ILineKind
         Line.ReadLine(line, out var item) is { } error ? LineContent.Of(error) : new LineContent(item);
 
     private static bool TrySetName(QueueMessage queue, string name) =>
-        TaskKey.IsName(Encoding.UTF8.GetBytes(queue.Name = name)) && name != TaskQueue.Default;
+        Names.IsName(Encoding.UTF8.GetBytes(queue.Name = name)) && name != TaskQueue.Default;
 }

@@ -28,8 +28,8 @@ internal sealed class TaskLineKind : ILineKind
         .Time("create_time", line => line.Record.CreateTimeMs, (line, value) => line.Record.CreateTimeMs = value)
             .Doc("By default now.")
         .Text(
-            "state", $"one of {string.Join(", ", TaskAnswer.States)}",
-            line => line.State, (line, value) => TaskAnswer.States.Contains(line.State = value))
+            "state", $"one of {string.Join(", ", TaskWords.States)}",
+            line => line.State, (line, value) => TaskWords.States.Contains(line.State = value))
             .Doc("By default scheduled. Paused tasks stay paused. Finished tasks are skipped, except in a backup.")
         .Time("due_time", line => line.Record.NextDueMs, (line, value) => line.Record.NextDueMs = value)
             .Doc("The next due time. By default the next one after now, or none in a backup or if queued_time or "
@@ -75,7 +75,7 @@ internal sealed class TaskLineKind : ILineKind
 
     public string Key => LineDefinition.Field.Name;
 
-    public string Plural => "tasks";
+    public string Plural => BackupLines.TaskCount;
 
     public FieldTable Fields => Line.Fields;
 

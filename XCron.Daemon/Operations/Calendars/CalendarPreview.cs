@@ -48,7 +48,7 @@ internal sealed class CalendarPreview(ScheduleParse.Parsed parsed, CalendarTerms
         for (var count = 0; count < MaxDates && parsed.Schedule.NextAfter(afterMs) is not 0 and var dueMs; count++)
         {
             var date = parsed.Zone.DateOf(dueMs);
-            if (date.Year > StoredCalendar.LastYear)
+            if (date.Year > WorkCalendar.LastYear)
                 yield break;
             yield return date;
             afterMs = Math.Max(dueMs, EndOf(date));

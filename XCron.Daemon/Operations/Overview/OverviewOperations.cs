@@ -211,8 +211,8 @@ internal sealed class TimelineOperation(ApiServices services) : IQueryOperation<
     {
         request = default;
         var (fromMs, toMs, nowMs) = (0L, 0L, services.Time.GetUtcNow().ToUnixTimeMilliseconds());
-        var badTime = QueryParameters.ReadTime(query, From, nowMs, ref fromMs)
-            ?? QueryParameters.ReadTime(query, To, nowMs, ref toMs);
+        var badTime = query.ReadTime(From, nowMs, ref fromMs)
+            ?? query.ReadTime(To, nowMs, ref toMs);
         if (badTime is not null)
             return badTime;
         if (!int.TryParse(query[Step], NumberStyles.None, CultureInfo.InvariantCulture, out var seconds)

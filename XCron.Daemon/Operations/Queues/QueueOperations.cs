@@ -1,5 +1,5 @@
-using System.Globalization;
 using XCron.Daemon.Contract;
+using XCron.Daemon.Definitions;
 using XCron.Daemon.Json;
 using XCron.Daemon.Tasks;
 using XCron.Daemon.Tasks.Commands;
@@ -12,45 +12,13 @@ namespace XCron.Daemon.Operations.Queues;
 /// <summary>POST /xcron/setQueue: creates a queue, or changes the given fields.</summary>
 internal sealed class SetQueueOperation(ApiServices services) : IBodyOperation<SetQueue, QueueResponse>
 {
-    private static readonly ObjectReader<SetQueue> Reader = new ObjectReader<SetQueue>()
-        .Name(
-            new("name", FieldType.Text, TaskKey.ExpectedName) { IsRequired = true, TakesNumber = true },
-            static (queue, name) => queue.Name = name)
-        .Integer(
-            new("max_concurrent", FieldType.Integer, $"an integer, 1 to {QueueLimits.MostConcurrent}")
-            {
-                Doc = "Limit of callbacks at the same time, for the whole cluster.",
-                IsNullable = true,
-            },
-            1, QueueLimits.MostConcurrent, static (queue, value) => queue.MaxConcurrent = value)
-        .Number(
-            new(
-                "max_per_second",
-                FieldType.Number,
-                string.Create(
-                    CultureInfo.InvariantCulture,
-                    $"a number, {QueueLimits.LeastPerSecond} to {QueueLimits.MostPerSecond}"))
-            {
-                Doc = "Limit of callbacks that start per second, for the whole cluster.",
-                IsNullable = true,
-            },
-            QueueLimits.LeastPerSecond, QueueLimits.MostPerSecond, static (queue, value) => queue.MaxPerSecond = value)
-        .Flag(
-            "paused", "While a queue is paused, no callbacks start, and due runs wait.",
-            static (queue, value) => queue.Paused = value);
-
-    private static readonly ApiError NotDefault = ApiError.BadRequest(
-        $"name is \"{TaskQueue.Default}\", the queue of all tasks without a queue, which you cannot change; must be "
-        + "another name");
-
     public static readonly ApiError TooMany = new(
         ApiCode.Conflict,
         $"there are already {QueueTable.Most} queues, which is the limit; delete one first",
         ApiReason.LimitReached);
 
-    public static FieldTable Fields => Reader.Fields;
-
-    public ApiError? Read(ReadOnlyMemory<byte> body, out SetQueue request) => ReadInto(body, request = new SetQueue());
+    public ApiError? Read(ReadOnlyMemory<byte> body, out SetQueue request) =>
+        QueueJson.ReadInto(body, request = new SetQueue());
 
     public async ValueTask<ApiResult<QueueResponse>> RunAsync(SetQueue request, ICaller caller)
     {
@@ -65,10 +33,6 @@ internal sealed class SetQueueOperation(ApiServices services) : IBodyOperation<S
         // This node has applied the command, so the queue exists unless another command has deleted it since.
         return ResponseOf(request.Name);
     }
-
-    /// <summary>Sets the fields that the body has. Returns the error, or null.</summary>
-    public static ApiError? ReadInto(ReadOnlyMemory<byte> body, SetQueue queue) =>
-        Reader.ReadDocument(body, queue) ?? (queue.Name == TaskQueue.Default ? NotDefault : null);
 
     private QueueResponse ResponseOf(string name) =>
         QueueAnswer.Of(QueueAnswer.Find(services, name) ?? new TaskQueue(name, number: 0));

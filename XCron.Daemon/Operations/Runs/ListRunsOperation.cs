@@ -37,7 +37,7 @@ internal sealed class ListRunsOperation(ApiServices services)
             new(UrlPrefix, FieldType.Text, "the beginning of callback.url, as it was given"),
             Field.OfTime(Since, "Only runs with this scheduled_time or a later one."),
             Field.OfTime(Until, "Only runs with an earlier scheduled_time."),
-            new(Queue, FieldType.Text, TaskKey.ExpectedName) { Doc = "Only runs of tasks in this queue." },
+            new(Queue, FieldType.Text, Names.Expected) { Doc = "Only runs of tasks in this queue." },
             PageLimit.Field,
             new(Cursor, FieldType.Text, "the data.next_cursor of the previous page"),
             ReadConsistency.Parameter,
@@ -58,8 +58,8 @@ internal sealed class ListRunsOperation(ApiServices services)
             return query.Refuse(Status, status);
         var (sinceMs, untilMs) = (0L, long.MaxValue);
         var nowMs = services.Time.GetUtcNow().ToUnixTimeMilliseconds();
-        var badTime = QueryParameters.ReadTime(query, Since, nowMs, ref sinceMs)
-            ?? QueryParameters.ReadTime(query, Until, nowMs, ref untilMs);
+        var badTime = query.ReadTime(Since, nowMs, ref sinceMs)
+            ?? query.ReadTime(Until, nowMs, ref untilMs);
         if (badTime is not null)
             return badTime;
         RunPlace? after = null;

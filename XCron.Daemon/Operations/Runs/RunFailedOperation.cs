@@ -45,7 +45,7 @@ internal sealed class RunFailedOperation(ApiServices services)
             },
             static (filter, text) => (filter.UrlPrefix = text).Length > 0)
         .Name(
-            new("queue", FieldType.Text, TaskKey.ExpectedName)
+            new("queue", FieldType.Text, Names.Expected)
             {
                 Doc = "Only runs of tasks in this queue.",
                 TakesNumber = true,
@@ -62,7 +62,7 @@ internal sealed class RunFailedOperation(ApiServices services)
             },
             ReadRunIds)
         .Name(
-            new("set", FieldType.Text, TaskKey.ExpectedName)
+            new("set", FieldType.Text, Names.Expected)
             {
                 Doc = "Only runs of the tasks that are now in this set of apply.",
                 TakesNumber = true,

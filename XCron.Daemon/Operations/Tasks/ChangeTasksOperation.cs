@@ -8,12 +8,10 @@ namespace XCron.Daemon.Operations.Tasks;
 /// <summary>POST /xcron/changeTasks: pauses, resumes or deletes all tasks that match a filter.</summary>
 internal sealed class ChangeTasksOperation(ApiServices services) : IBodyOperation<BulkChange, ChangeTasksResponse>
 {
-    public const int MaxTaskIds = 1000;
-
     private const int MaxTags = 16;
 
     /// <summary>A full task_ids fits, however small max_request_bytes is.</summary>
-    private const int MaxTaskIdsBytes = MaxTaskIds * 48;
+    private const int MaxTaskIdsBytes = ApiLimits.MaxTaskIds * 48;
 
     private static readonly ObjectReader<Body> Reader = TaskFilter.Fields
         .Aggregate(new ObjectReader<Body>(), static (reader, field) => field.IsRepeated
@@ -23,7 +21,7 @@ internal sealed class ChangeTasksOperation(ApiServices services) : IBodyOperatio
             new("action", FieldType.Text, "\"pause\", \"resume\" or \"delete\"") { IsRequired = true }, TrySetAction)
         .Flag("dry_run", "Counts the tasks without changing them.", static (body, value) => body.IsDryRun = value)
         .Add(
-            new("task_ids", FieldType.Array, $"an array of at most {MaxTaskIds} ids, or of elements from list_ids")
+            new("task_ids", FieldType.Array, $"an array of at most {ApiLimits.MaxTaskIds} ids, or of elements from list_ids")
             {
                 ValueType = FieldType.Text,
                 Doc = "Only these tasks. An element from list_ids is refused if its task has been edited since.",
@@ -103,7 +101,7 @@ internal sealed class ChangeTasksOperation(ApiServices services) : IBodyOperatio
         json.Array(table, field);
         for (var count = 1; json.NextElement(); count++)
         {
-            if (count > MaxTaskIds)
+            if (count > ApiLimits.MaxTaskIds)
                 json.Fail(ApiError.BadRequest($"task_ids has too many elements; must be {table.Expected(field)}"));
             else if (!json.Scalar(out var text) || ListedTask.Parse(Encoding.UTF8.GetString(text.Span)) is not { } task)
                 json.Refuse(table, field);

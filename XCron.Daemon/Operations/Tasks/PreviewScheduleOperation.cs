@@ -60,7 +60,7 @@ internal sealed class PreviewScheduleOperation(ApiServices services) : IQueryOpe
         if (!TryReadCount(values[Count], out var count))
             return values.Refuse(Count, values[Count]!);
         var afterMs = services.Time.GetUtcNow().ToUnixTimeMilliseconds();
-        if (QueryParameters.ReadTime(values, After, afterMs, ref afterMs, values[Timezone]) is { } badTime)
+        if (values.ReadTime(After, afterMs, ref afterMs, values[Timezone]) is { } badTime)
             return badTime;
 
         var (format, timezone) = (values[Format]!, values[Timezone] ?? services.DefaultTimezone);

@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using XCron.Daemon.Contract;
+using XCron.Daemon.Definitions;
 using XCron.Daemon.Operations.Runs;
 using XCron.Daemon.Tasks;
 using XCron.Daemon.Tasks.Encodings;
@@ -11,10 +12,6 @@ namespace XCron.Daemon.Operations.Tasks;
 /// <summary>Shows a task.</summary>
 internal sealed class TaskAnswer(ApiServices services)
 {
-    /// <summary>All states that can be used as a filter.</summary>
-    public static readonly string[] States =
-        ["scheduled", Waiting, "running", "paused", "completed", "failed", "expired"];
-
     private const string Waiting = "waiting";
 
     private readonly RunAnswer _runs = new(services);
@@ -44,7 +41,7 @@ internal sealed class TaskAnswer(ApiServices services)
                 : null,
             PredecessorMissing = isUnlinked,
             Followers = followers.Length == 0 ? null : followers.Select(static id => id.ToString()),
-            Recent = record.History?.ToList(RunHistory.Kept).Select(static run => RunAnswer.StatusName(run.Status))
+            Recent = record.History?.ToList(EncodedDefinition.DefaultKeptRuns).Select(static run => RunAnswer.StatusName(run.Status))
                 ?? [],
             Owner = OwnerOf(record),
         }.WithOptions(record.Definition, audience.SeesSecrets);

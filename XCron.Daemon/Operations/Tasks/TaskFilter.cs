@@ -44,23 +44,23 @@ internal sealed class TaskFilter
     /// <summary>The query parameters of a filter.</summary>
     public static readonly IReadOnlyList<Field> Fields =
     [
-        new(StateIs, FieldType.Text, $"one of {string.Join(", ", TaskAnswer.States)}"),
+        new(StateIs, FieldType.Text, $"one of {string.Join(", ", TaskWords.States)}"),
         new(TypeIs, FieldType.Integer, TaskFields.Type.Expected),
         new(TagIs, FieldType.Text, "a tag's name and value such as team:payments")
         {
             IsRepeated = true,
             Doc = "If given several times: only tasks that have all of these tags.",
         },
-        new(NameBegins, FieldType.Text, TaskKey.ExpectedName),
+        new(NameBegins, FieldType.Text, Names.Expected),
         new(UrlBegins, FieldType.Text, "the beginning of callback.url, as it was given"),
         new(Contains, FieldType.Text, $"1 to {MaxPartChars} characters")
         {
             Doc = "A part of the name, the title, callback.url or a tag. The case of A to Z does not matter.",
         },
         new(LastRun, FieldType.Text, "\"failed\"") { Doc = "Only tasks whose last run failed." },
-        new(QueueIs, FieldType.Text, TaskKey.ExpectedName) { Doc = "Only tasks in this queue." },
-        new(CalendarIs, FieldType.Text, TaskKey.ExpectedName) { Doc = "Only tasks with this calendar." },
-        new(SetIs, FieldType.Text, TaskKey.ExpectedName) { Doc = "Only tasks of this set of apply." },
+        new(QueueIs, FieldType.Text, Names.Expected) { Doc = "Only tasks in this queue." },
+        new(CalendarIs, FieldType.Text, Names.Expected) { Doc = "Only tasks with this calendar." },
+        new(SetIs, FieldType.Text, Names.Expected) { Doc = "Only tasks of this set of apply." },
     ];
 
     /// <summary>Null means any. The same applies to the other properties.</summary>
@@ -106,7 +106,7 @@ internal sealed class TaskFilter
     public static ApiError? Read(QueryValues values, TimeProvider time, out TaskFilter? filter)
     {
         filter = null;
-        if (values[StateIs] is { } state && !TaskAnswer.States.Contains(state))
+        if (values[StateIs] is { } state && !TaskWords.States.Contains(state))
             return values.Refuse(StateIs, state);
         if (values[TypeIs] is { } type and not ("1" or "2"))
             return values.Refuse(TypeIs, type) with { Code = ApiCode.BadType };
@@ -116,7 +116,7 @@ internal sealed class TaskFilter
             return values.Refuse(LastRun, lastRun);
         foreach (var field in (ReadOnlySpan<string>)[NameBegins, QueueIs, CalendarIs, SetIs])
         {
-            if (values[field] is { } given && !TaskKey.IsName(Encoding.UTF8.GetBytes(given)))
+            if (values[field] is { } given && !Names.IsName(Encoding.UTF8.GetBytes(given)))
                 return values.Refuse(field, given);
         }
 

@@ -14,6 +14,9 @@ namespace XCron.Daemon.Tasks.Encodings;
 /// </summary>
 internal static class EncodedDefinition
 {
+    /// <summary>How many runs a task remembers unless it has keep_runs.</summary>
+    public const int DefaultKeptRuns = 20;
+
     /// <summary>The body is not copied, so the array must not change afterwards.</summary>
     public static TaskDefinition Decode(byte[] definition)
     {
@@ -100,17 +103,17 @@ internal static class EncodedDefinition
 
     /// <summary>How many runs the task remembers.</summary>
     public static int KeptRunsOf(ReadOnlySpan<byte> definition) =>
-        Number(definition, DefinitionTag.KeepRuns) is > 0 and var kept ? kept : RunHistory.Kept;
+        Number(definition, DefinitionTag.KeepRuns) is > 0 and var kept ? kept : DefaultKeptRuns;
 
     /// <summary>In one pass, because every create and every change of a periodic task asks.</summary>
     public static (int KeptRuns, bool IsAsync, bool HasSet) SizeTermsOf(ReadOnlySpan<byte> definition)
     {
-        var terms = (KeptRuns: RunHistory.Kept, IsAsync: false, HasSet: false);
+        var terms = (KeptRuns: DefaultKeptRuns, IsAsync: false, HasSet: false);
         for (var reader = new WireReader(definition); !reader.AtEnd;)
         {
             var tag = reader.ReadTag();
             if (tag == DefinitionTag.KeepRuns)
-                terms.KeptRuns = (int)reader.ReadVarint() is > 0 and var kept ? kept : RunHistory.Kept;
+                terms.KeptRuns = (int)reader.ReadVarint() is > 0 and var kept ? kept : DefaultKeptRuns;
             else if (tag == DefinitionTag.AsyncTimeoutMs)
                 terms.IsAsync = reader.ReadVarint() != 0;
             else if (tag == DefinitionTag.Set)

@@ -9,11 +9,6 @@ namespace XCron.Daemon.Tasks.Encodings;
 /// <summary>A named calendar of working days. Immutable: a change replaces it.</summary>
 internal sealed class StoredCalendar
 {
-    public const int FirstYear = 1970;
-
-    /// <summary>The last year in off and on. Searches go on for years after a date, and must not overflow.</summary>
-    public const int LastYear = 2999;
-
     private const uint EveryWeekday = 0b111_1111;
 
     /// <param name="message">Must have passed <see cref="IsValid"/>, and must not change afterwards.</param>
@@ -46,7 +41,8 @@ internal sealed class StoredCalendar
         message is { Name: not "", Weekdays: <= EveryWeekday, Through: >= 0 }
         && message.Through <= DateOnly.MaxValue.DayNumber
         && message.Off.Concat(message.On).All(static day =>
-            day >= new DateOnly(FirstYear, 1, 1).DayNumber && day <= new DateOnly(LastYear, 12, 31).DayNumber)
+            day >= new DateOnly(WorkCalendar.FirstYear, 1, 1).DayNumber
+            && day <= new DateOnly(WorkCalendar.LastYear, 12, 31).DayNumber)
         && Refusal(message) is null;
 
     /// <summary>Says why these dates make no calendar, or returns null.</summary>

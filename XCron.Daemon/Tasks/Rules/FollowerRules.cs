@@ -8,15 +8,12 @@ namespace XCron.Daemon.Tasks.Rules;
 /// <summary>What a task with the format @after does when a run of its predecessor has ended. Pure functions.</summary>
 internal static class FollowerRules
 {
-    /// <summary>How many runs can wait while the follower is paused or busy.</summary>
-    public const int MaxWaiting = 16;
-
     /// <returns>The follower with a new run or a skip, or null if the run does not concern it.</returns>
     public static TaskRecord? Follow(TaskRecord follower, AfterSchedule after, FinishedRun run)
     {
         var terms = EncodedDefinition.TermsOf(follower.Definition);
         if (follower.IsFinished || run.ScheduledMs < terms.StartAtMs
-            || EndMs(follower, terms) is not 0 and var endMs && endMs < run.ScheduledMs)
+            || follower.FollowerEndMs(terms) is not 0 and var endMs && endMs < run.ScheduledMs)
             return null;
 
         return run.Status switch
@@ -28,16 +25,11 @@ internal static class FollowerRules
         };
     }
 
-    /// <summary>
-    /// When the follower is finished: 1 if it has had its max_runs, otherwise its end_at, or 0 for never.
-    /// </summary>
-    public static long EndMs(TaskRecord follower, in ScheduleTerms terms) =>
-        terms.MaxRuns != 0 && follower.CountedRuns >= terms.MaxRuns ? 1 : terms.EndAtMs;
-
     /// <summary>Finishes a follower whose end has come. Returns null if it has not.</summary>
     public static TaskRecord? Finish(TaskRecord follower, long nowMs, long expireAtMs) =>
         follower is { IsFollower: true, Runs: null, Phase: TaskPhase.Scheduled }
-        && EndMs(follower, EncodedDefinition.TermsOf(follower.Definition)) is not 0 and var endMs && endMs <= nowMs
+        && follower.FollowerEndMs(EncodedDefinition.TermsOf(follower.Definition)) is not 0 and var endMs
+        && endMs <= nowMs
             ? follower with
             {
                 Revision = follower.Revision + 1,
@@ -64,12 +56,13 @@ internal static class FollowerRules
             AfterRun = RunId.Format(follower.Predecessor, ended.Sequence),
         };
         var hasRoom = follower.Runs is not { } runs
-            || (runs.CountNotBegun() < MaxWaiting && runs.Count < OpenRuns.MostOfFollower);
+            || (runs.CountNotBegun() < OpenRuns.MaxWaiting && runs.Count < OpenRuns.MostOfFollower);
         var opened = DueRules.Open(follower, run, OwnerSession.None, nowMs) with { Revision = follower.Revision + 1 };
         if (hasRoom)
             return opened;
 
-        var error = $"not started: {MaxWaiting} earlier runs are still waiting, because the task is paused or busy";
+        var error =
+            $"not started: {OpenRuns.MaxWaiting} earlier runs are still waiting, because the task is paused or busy";
         return RunEnding.Finish(opened, run.EndedAs(RunStatus.Failed, ended.EndMs) with { Error = error });
     }
 

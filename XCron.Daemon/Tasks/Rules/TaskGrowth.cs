@@ -1,5 +1,6 @@
 using System.Text;
 using XCron.Daemon.Tasks.Encodings;
+using XCron.Daemon.Tasks.Runs;
 using XCron.Daemon.Tasks.Store;
 using XCron.Proto.Tasks;
 
@@ -86,7 +87,7 @@ internal static class TaskGrowth
         var usedBytes = Math.Min(earlierBytes, Math.Min(earlierRuns, room) * run);
 
         // A follower cannot refuse the runs of its predecessor. While they wait, they leave the history as it is.
-        return Math.Max(2 * ((room * run) - usedBytes), isFollower ? FollowerRules.MaxWaiting * WaitingRun : 0)
+        return Math.Max(2 * ((room * run) - usedBytes), isFollower ? OpenRuns.MaxWaiting * WaitingRun : 0)
             + (hasSet ? TableEntry : 0);
     }
 }

@@ -11,8 +11,11 @@ internal sealed class OpenRuns : IEquatable<OpenRuns>
     /// <summary>The highest number of open runs of a task. Further due times wait until one of them ends.</summary>
     public const int Most = 16;
 
+    /// <summary>How many runs of a follower can wait while it is paused or busy.</summary>
+    public const int MaxWaiting = 16;
+
     /// <summary>A follower has room for its waiting runs in addition.</summary>
-    public const int MostOfFollower = Most + FollowerRules.MaxWaiting;
+    public const int MostOfFollower = Most + MaxWaiting;
 
     // Invariant: never empty, and all sequences are different.
     private readonly OpenRun[] _runs;

@@ -12,9 +12,6 @@ namespace XCron.Daemon.Tasks.Runs;
 /// </summary>
 internal sealed class RunHistory : IEquatable<RunHistory>
 {
-    /// <summary>How many runs a task remembers unless it has keep_runs.</summary>
-    public const int Kept = 20;
-
     public const int MaxKept = 2000;
 
     private const int RunsField = RunHistoryMessage.RunsFieldNumber;
@@ -37,7 +34,8 @@ internal sealed class RunHistory : IEquatable<RunHistory>
 
     public static RunHistory Of(FinishedRun last) => new(last, [], 0);
 
-    public static RunHistory Add(RunHistory? before, FinishedRun run, int keptRuns = Kept)
+    public static RunHistory Add(
+        RunHistory? before, FinishedRun run, int keptRuns = EncodedDefinition.DefaultKeptRuns)
     {
         if (before?.Last is not { } last || keptRuns == 1)
             return new RunHistory(run, [], before?.ByHand ?? 0);
@@ -54,7 +52,7 @@ internal sealed class RunHistory : IEquatable<RunHistory>
         }
 
         var kept = earlierBefore.AsSpan(0, LengthOf(earlierBefore, keptRuns - 2));
-        return new RunHistory(run, RecordCodec.Prepend(last, kept), before.ByHand);
+        return new RunHistory(run, FinishedRunCodec.Prepend(last, kept), before.ByHand);
     }
 
     /// <param name="before">The history, or null.</param>
@@ -67,7 +65,7 @@ internal sealed class RunHistory : IEquatable<RunHistory>
     {
         var runs = ToList();
         runs.Remove(run);
-        var earlier = new RunHistoryMessage { Runs = { runs.Skip(1).Select(SnapshotFormat.MessageOf) } };
+        var earlier = new RunHistoryMessage { Runs = { runs.Skip(1).Select(FinishedRunCodec.MessageOf) } };
         return new RunHistory(runs.FirstOrDefault(), earlier.ToByteArray(), ByHand);
     }
 
@@ -96,7 +94,7 @@ internal sealed class RunHistory : IEquatable<RunHistory>
             return runs;
         runs.Add(Last);
         var fields = new FieldReader(_earlier);
-        while (runs.Count < most && RecordCodec.ReadFinished(ref fields, RunsField) is { } run)
+        while (runs.Count < most && FinishedRunCodec.Read(ref fields, RunsField) is { } run)
             runs.Add(run);
         return runs;
     }
@@ -107,7 +105,7 @@ internal sealed class RunHistory : IEquatable<RunHistory>
         var run = Last;
         var fields = new FieldReader(_earlier);
         while (run is { Status: RunStatus.Skipped or RunStatus.Cancelled })
-            run = RecordCodec.ReadFinished(ref fields, RunsField);
+            run = FinishedRunCodec.Read(ref fields, RunsField);
         return run is { Status: RunStatus.Failed } ? run : null;
     }
 

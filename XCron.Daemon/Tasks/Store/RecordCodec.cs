@@ -35,7 +35,7 @@ internal static class RecordCodec
         if (record.Run is { } first)
             Write(ref fields, TaskRecordMessage.OpenRunFieldNumber, first);
         if (record.LastRun is { } last)
-            Write(ref fields, TaskRecordMessage.LastRunFieldNumber, last);
+            FinishedRunCodec.Write(ref fields, TaskRecordMessage.LastRunFieldNumber, last);
         fields.Number(TaskRecordMessage.NextDelayMsFieldNumber, record.NextDelayMs);
         foreach (var run in record.Runs is null ? [] : record.Runs.AsSpan()[1..])
             Write(ref fields, TaskRecordMessage.MoreRunsFieldNumber, run);
@@ -54,7 +54,7 @@ internal static class RecordCodec
         if (record.Plan is { } plan)
             fields.PresentBytes(TaskRecordMessage.PlanFieldNumber, plan.ToByteArray());
         if (record.KeptFailure is { } failure)
-            Write(ref fields, TaskRecordMessage.OpenFailureFieldNumber, failure);
+            FinishedRunCodec.Write(ref fields, TaskRecordMessage.OpenFailureFieldNumber, failure);
         fields.Flag(TaskRecordMessage.HasForgottenFieldNumber, record.HasForgotten);
         fields.End(start);
         return fields.Length;
@@ -84,7 +84,7 @@ internal static class RecordCodec
         var failCount = fields.Number(TaskRecordMessage.FailCountFieldNumber);
         var missedCount = fields.Number(TaskRecordMessage.MissedCountFieldNumber);
         var firstRun = ReadOpen(ref fields, TaskRecordMessage.OpenRunFieldNumber);
-        var lastRun = ReadFinished(ref fields, TaskRecordMessage.LastRunFieldNumber);
+        var lastRun = FinishedRunCodec.Read(ref fields, TaskRecordMessage.LastRunFieldNumber);
         var record = new TaskRecord
         {
             Id = id,
@@ -110,75 +110,11 @@ internal static class RecordCodec
             Plan = fields.Has(TaskRecordMessage.PlanFieldNumber)
                 ? CalendarPlan.Parser.ParseFrom(fields.Bytes(TaskRecordMessage.PlanFieldNumber))
                 : null,
-            KeptFailure = ReadFinished(ref fields, TaskRecordMessage.OpenFailureFieldNumber),
+            KeptFailure = FinishedRunCodec.Read(ref fields, TaskRecordMessage.OpenFailureFieldNumber),
             HasForgotten = fields.Flag(TaskRecordMessage.HasForgottenFieldNumber),
         };
         fields.RequireEnd("a task");
         return record;
-    }
-
-    /// <summary>Returns an encoded RunHistoryMessage that has this run before the runs of another one.</summary>
-    public static byte[] Prepend(FinishedRun run, ReadOnlySpan<byte> history)
-    {
-        var measured = new FieldWriter([]);
-        Write(ref measured, RunHistoryMessage.RunsFieldNumber, run);
-        var longer = new byte[measured.Length + history.Length];
-        var fields = new FieldWriter(longer);
-        Write(ref fields, RunHistoryMessage.RunsFieldNumber, run);
-        history.CopyTo(longer.AsSpan(fields.Length));
-        return longer;
-    }
-
-    /// <summary>Reads the next field if it is this one, with a FinishedRunMessage. Otherwise returns null.</summary>
-    public static FinishedRun? ReadFinished(ref FieldReader outer, int field) =>
-        outer.Has(field) ? ReadFinished(outer.Bytes(field)) : null;
-
-    public static FinishedRun ReadFinished(ReadOnlySpan<byte> message)
-    {
-        var fields = new FieldReader(message);
-        var run = new FinishedRun
-        {
-            Sequence = fields.Number(FinishedRunMessage.SequenceFieldNumber),
-            ScheduledMs = fields.Number(FinishedRunMessage.ScheduledMsFieldNumber),
-            Attempt = (int)fields.Number(FinishedRunMessage.AttemptFieldNumber),
-            Status = (RunStatus)fields.Number(FinishedRunMessage.StatusFieldNumber),
-            HttpStatus = (int)fields.Number(FinishedRunMessage.HttpStatusFieldNumber),
-            Error = fields.Text(FinishedRunMessage.ErrorFieldNumber),
-            StartMs = fields.Number(FinishedRunMessage.StartMsFieldNumber),
-            EndMs = fields.Number(FinishedRunMessage.EndMsFieldNumber),
-            NodeId = (ulong)fields.Number(FinishedRunMessage.NodeIdFieldNumber),
-            Answer = fields.Text(FinishedRunMessage.AnswerFieldNumber),
-            Secrets = fields.Has(FinishedRunMessage.SecretsFieldNumber)
-                ? ByteString.CopyFrom(fields.Bytes(FinishedRunMessage.SecretsFieldNumber))
-                : ByteString.Empty,
-            AfterRun = fields.Text(FinishedRunMessage.AfterRunFieldNumber),
-            Message = fields.Text(FinishedRunMessage.MessageFieldNumber),
-            HasHungUp = fields.Flag(FinishedRunMessage.HungUpFieldNumber),
-        };
-        fields.RequireEnd("a finished run");
-        return run.Status is >= RunStatus.Ok and <= RunStatus.Cancelled
-            ? run
-            : throw new InvalidDataException($"Run {run.Sequence} has the unknown status {(int)run.Status}.");
-    }
-
-    private static void Write(ref FieldWriter fields, int field, FinishedRun run)
-    {
-        var start = fields.Begin(field);
-        fields.Number(FinishedRunMessage.SequenceFieldNumber, run.Sequence);
-        fields.Number(FinishedRunMessage.ScheduledMsFieldNumber, run.ScheduledMs);
-        fields.Number(FinishedRunMessage.AttemptFieldNumber, run.Attempt);
-        fields.Number(FinishedRunMessage.StatusFieldNumber, (int)run.Status);
-        fields.Number(FinishedRunMessage.HttpStatusFieldNumber, run.HttpStatus);
-        fields.Text(FinishedRunMessage.ErrorFieldNumber, run.Error);
-        fields.Number(FinishedRunMessage.StartMsFieldNumber, run.StartMs);
-        fields.Number(FinishedRunMessage.EndMsFieldNumber, run.EndMs);
-        fields.Number(FinishedRunMessage.NodeIdFieldNumber, (long)run.NodeId);
-        fields.Text(FinishedRunMessage.AnswerFieldNumber, run.Answer);
-        fields.Bytes(FinishedRunMessage.SecretsFieldNumber, run.Secrets.Span);
-        fields.Text(FinishedRunMessage.AfterRunFieldNumber, run.AfterRun);
-        fields.Text(FinishedRunMessage.MessageFieldNumber, run.Message);
-        fields.Flag(FinishedRunMessage.HungUpFieldNumber, run.HasHungUp);
-        fields.End(start);
     }
 
     private static void Write(ref FieldWriter fields, int field, OpenRun run)
@@ -193,7 +129,7 @@ internal static class RecordCodec
         fields.Number(OpenRunMessage.RetryAtMsFieldNumber, run.RetryAtMs);
         fields.Number(OpenRunMessage.ClaimedMsFieldNumber, run.ClaimedMs);
         if (run.LastAttempt is { } lastAttempt)
-            Write(ref fields, OpenRunMessage.LastAttemptFieldNumber, lastAttempt);
+            FinishedRunCodec.Write(ref fields, OpenRunMessage.LastAttemptFieldNumber, lastAttempt);
         fields.Number(OpenRunMessage.DelayMsFieldNumber, run.DelayMs);
         fields.Flag(OpenRunMessage.ByHandFieldNumber, run.IsByHand);
         if (run.Body is { } body)
@@ -227,7 +163,7 @@ internal static class RecordCodec
             ClaimedBy = StoredRunState.ClaimerOf(session),
             RetryAtMs = fields.Number(OpenRunMessage.RetryAtMsFieldNumber),
             ClaimedMs = fields.Number(OpenRunMessage.ClaimedMsFieldNumber),
-            LastAttempt = ReadFinished(ref fields, OpenRunMessage.LastAttemptFieldNumber),
+            LastAttempt = FinishedRunCodec.Read(ref fields, OpenRunMessage.LastAttemptFieldNumber),
             DelayMs = fields.Number(OpenRunMessage.DelayMsFieldNumber),
             IsByHand = fields.Flag(OpenRunMessage.ByHandFieldNumber),
             Body = fields.Has(OpenRunMessage.BodyFieldNumber)

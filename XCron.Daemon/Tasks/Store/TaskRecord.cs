@@ -141,7 +141,9 @@ internal sealed record TaskRecord
     public TaskRecord WithEnded(FinishedRun run) => this with
     {
         History = RunHistory.Add(
-            History, run, LastRun is null ? RunHistory.Kept : EncodedDefinition.KeptRunsOf(Definition)),
+            History,
+            run,
+            LastRun is null ? EncodedDefinition.DefaultKeptRuns : EncodedDefinition.KeptRunsOf(Definition)),
         JustEnded = JustEnded.Add(run),
     };
 
@@ -238,6 +240,10 @@ internal sealed record TaskRecord
         };
     }
 
+    /// <summary>When a follower is finished: 1 if it has had its max_runs, otherwise its end_at, or 0.</summary>
+    public long FollowerEndMs(in ScheduleTerms terms) =>
+        terms.MaxRuns != 0 && CountedRuns >= terms.MaxRuns ? 1 : terms.EndAtMs;
+
     /// <summary>About how much memory this object holds. Whoever keeps many records must limit the sum.</summary>
     public int EstimateBytes()
     {
@@ -259,7 +265,7 @@ internal sealed record TaskRecord
     }
 
     private long EndOrSweepMs() =>
-        IsFollower && !IsFinished ? FollowerRules.EndMs(this, EncodedDefinition.TermsOf(Definition))
+        IsFollower && !IsFinished ? FollowerEndMs(EncodedDefinition.TermsOf(Definition))
         : IsNeverSwept ? 0
         : ExpireAtMs;
 }

@@ -176,7 +176,7 @@ internal sealed class FailureLog
         {
             TaskId = task.Id.Value,
             Definition = shown.ToByteString(),
-            Run = SnapshotFormat.MessageOf(run with { Answer = "", Message = "", Secrets = ByteString.Empty }),
+            Run = FinishedRunCodec.MessageOf(run with { Answer = "", Message = "", Secrets = ByteString.Empty }),
         };
         lock (_lock)
         {

@@ -42,16 +42,10 @@ internal static class SnapshotFormat
         return header;
     }
 
-    /// <summary>This and the next three go through <see cref="RecordCodec"/>, which alone knows the fields.</summary>
+    /// <summary>This and the next go through <see cref="RecordCodec"/>, which alone knows the fields.</summary>
     public static TaskRecordMessage MessageOf(TaskRecord record) =>
         TaskRecordMessage.Parser.ParseFrom(TaskFrame.MessageOf(TaskFrame.ToBytes(record)));
 
     public static TaskRecord RecordOf(TaskRecordMessage message, TaskQueue? queue) =>
         RecordCodec.Read(message.ToByteArray(), queue);
-
-    public static FinishedRunMessage MessageOf(FinishedRun run) =>
-        RunHistoryMessage.Parser.ParseFrom(RecordCodec.Prepend(run, [])).Runs[0];
-
-    public static FinishedRun? FinishedOf(FinishedRunMessage? message) =>
-        message is null ? null : RecordCodec.ReadFinished(message.ToByteArray());
 }

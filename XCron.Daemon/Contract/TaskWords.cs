@@ -1,0 +1,20 @@
+namespace XCron.Daemon.Contract;
+
+/// <summary>The fixed words in the response for a task.</summary>
+internal static class TaskWords
+{
+    /// <summary>Shown instead of the value of a header.</summary>
+    public const string Masked = "***";
+
+    /// <summary>All states that can be used as a filter.</summary>
+    public static readonly string[] States =
+        ["scheduled", "waiting", "running", "paused", "completed", "failed", "expired"];
+
+    /// <summary>The fields between the fixed ones, in their order. A test compares them with the task's fields.</summary>
+    public static readonly string[] Options =
+    [
+        "callback", "name", "title", "set", "timezone", "misfire", "overlap", "deadline", "jitter", "start_at",
+        "end_at", "max_runs", "calendar", "day_off", "working_days", "alert", "queue", "retry", "async", "keep_runs",
+        "tags",
+    ];
+}
