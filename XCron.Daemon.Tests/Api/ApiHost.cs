@@ -33,10 +33,10 @@ internal sealed class ApiHost
         ITaskReader tasks = state is null ? Tasks : state;
         var runs = new RecentRuns(tasks);
         state?.Observe(runs);
-        Task<MemberAnswer> RaiseAsync(CancellationToken _) => Task.FromResult<MemberAnswer>(
+        Task<MemberOutcome> RaiseAsync(CancellationToken _) => Task.FromResult<MemberOutcome>(
             tasks.Version == ClusterVersions.Newest
-                ? new MemberAnswer.Done()
-                : new MemberAnswer.Refused($"{OldNode} runs 0.2 (upgrade it)"));
+                ? new MemberOutcome.Done()
+                : new MemberOutcome.Refused($"{OldNode} runs 0.2 (upgrade it)"));
         Services = new ApiServices
         {
             Replica = new VersionGuard(Replica, tasks, RaiseAsync),

@@ -15,7 +15,7 @@ internal sealed class MemberEndpointTests
         var endpoints = EndpointsThat((what, host) =>
         {
             asked.Add((what, host));
-            return new MemberAnswer.Done();
+            return new MemberOutcome.Done();
         });
 
         var answer = await SendAsync(
@@ -44,8 +44,8 @@ internal sealed class MemberEndpointTests
     [Test]
     public async Task Refusals_and_doubts_are_told()
     {
-        MemberAnswer[] answers =
-            [new MemberAnswer.Refused("it is not a member"), new MemberAnswer.NoLeader(), new MemberAnswer.Unknown()];
+        MemberOutcome[] answers =
+            [new MemberOutcome.Refused("it is not a member"), new MemberOutcome.NoLeader(), new MemberOutcome.Unknown()];
         var said = new List<(int, int, string)>();
         foreach (var given in answers)
         {
@@ -66,7 +66,7 @@ internal sealed class MemberEndpointTests
         return await ApiHost.ReadAsync(context);
     }
 
-    private static ApiEndpoints EndpointsThat(Func<MemberAction, string, MemberAnswer> answer) =>
+    private static ApiEndpoints EndpointsThat(Func<MemberAction, string, MemberOutcome> answer) =>
         new(new ApiHost().Services with
         {
             ChangeMembers = (action, host, _) => Task.FromResult(answer(action, host)),

@@ -236,25 +236,25 @@ internal sealed class ApiClientTests
         switch (path[^1] != "whoami" ? path[1] : isFrozen ? "frozen" : "well")
         {
             case "whole" or "halting":
-                await Answer.BeginLinesAsync(context, id);
+                await ResponseWriter.BeginLinesAsync(context, id);
                 await context.Response.WriteAsync(isFrozen ? FirstLine : FirstLine + LastLine, context.RequestAborted);
                 if (isFrozen)
                     goto case "frozen";
                 break;
             case "well":
-                await Answer.DataAsync(context, id, new ReportResponse { Stop = false });
+                await ResponseWriter.DataAsync(context, id, new ReportResponse { Stop = false });
                 break;
             case "leaderless":
-                await Answer.ErrorAsync(context, id, WriteOutcome.OfBarrier);
+                await ResponseWriter.ErrorAsync(context, id, WriteOutcome.OfBarrier);
                 break;
             case "unconfirmed":
-                await Answer.ErrorAsync(context, id, WriteOutcome.Of(new ProposeOutcome.Unknown())!);
+                await ResponseWriter.ErrorAsync(context, id, WriteOutcome.Of(new ProposeOutcome.Unknown())!);
                 break;
             case "reworded":
-                await Answer.ErrorAsync(context, id, WriteOutcome.OfBarrier with { Message = "other words" });
+                await ResponseWriter.ErrorAsync(context, id, WriteOutcome.OfBarrier with { Message = "other words" });
                 break;
             case "halfway":
-                await Answer.ErrorAsync(context, id, WriteOutcome.OfBarrier.AfterEarlierWrites());
+                await ResponseWriter.ErrorAsync(context, id, WriteOutcome.OfBarrier.AfterEarlierWrites());
                 break;
             case "old-leaderless" or "old-unconfirmed":
                 var message = path[1] == "old-leaderless" ? "nothing was written" : "the outcome is unknown";

@@ -38,7 +38,7 @@ internal sealed class MemberChangesTests
 
         var answer = await _changes.ChangeAsync(MemberAction.Add, "d:1", cancellationToken);
 
-        Assert.That(answer, Is.EqualTo(new MemberAnswer.Done()));
+        Assert.That(answer, Is.EqualTo(new MemberOutcome.Done()));
         Assert.That(_raft.Asked.Single(), Is.EqualTo("add 4 at d:1"));
         Assert.That(_raft.Membership.Find(new NodeId(4))!.Suffrage, Is.EqualTo(Suffrage.Learner));
     }
@@ -65,8 +65,8 @@ internal sealed class MemberChangesTests
 
         var answer = await _changes.ChangeAsync(MemberAction.Add, "d:1", cancellationToken);
 
-        Assert.That(answer, Is.TypeOf<MemberAnswer.Refused>());
-        Assert.That(((MemberAnswer.Refused)answer).Why, Does.Contain("another cluster").And.Contain("join"));
+        Assert.That(answer, Is.TypeOf<MemberOutcome.Refused>());
+        Assert.That(((MemberOutcome.Refused)answer).Why, Does.Contain("another cluster").And.Contain("join"));
         Assert.That(_raft.Asked, Is.Empty);
     }
 
@@ -79,7 +79,7 @@ internal sealed class MemberChangesTests
 
         var answer = await _changes.ChangeAsync(MemberAction.Add, "d:1", cancellationToken);
 
-        Assert.That(((MemberAnswer.Refused)answer).Why, Does.Contain("recovered and now has epoch 1"));
+        Assert.That(((MemberOutcome.Refused)answer).Why, Does.Contain("recovered and now has epoch 1"));
         Assert.That(_raft.Asked, Is.Empty);
     }
 
@@ -88,7 +88,7 @@ internal sealed class MemberChangesTests
     {
         var answer = await _changes.ChangeAsync(MemberAction.Add, "d:1", cancellationToken);
 
-        Assert.That(((MemberAnswer.Refused)answer).Why, Does.Contain("d:1"));
+        Assert.That(((MemberOutcome.Refused)answer).Why, Does.Contain("d:1"));
     }
 
     [Test]
@@ -98,7 +98,7 @@ internal sealed class MemberChangesTests
 
         var answer = await _changes.ChangeAsync(MemberAction.Add, "b:1", cancellationToken);
 
-        Assert.That(answer, Is.EqualTo(new MemberAnswer.Done()));
+        Assert.That(answer, Is.EqualTo(new MemberOutcome.Done()));
         Assert.That(_raft.Asked, Is.Empty);
     }
 
@@ -220,7 +220,7 @@ internal sealed class MemberChangesTests
         var unknown = await _changes.ChangeAsync(MemberAction.Remove, "z:1", cancellationToken);
 
         Assert.That(string.Join("; ", _raft.Asked), Is.EqualTo("transfer to 2; remove 3"));
-        Assert.That(((MemberAnswer.Refused)unknown).Why, Does.Contain("z:1").And.Contain("a:1"));
+        Assert.That(((MemberOutcome.Refused)unknown).Why, Does.Contain("z:1").And.Contain("a:1"));
     }
 
     [Test]
@@ -237,7 +237,7 @@ internal sealed class MemberChangesTests
         await _time.FireUntilAsync(again, TimeSpan.FromMilliseconds(20));
 
         Assert.That(early, Is.False);
-        Assert.That(await again, Is.EqualTo(new MemberAnswer.Done()));
+        Assert.That(await again, Is.EqualTo(new MemberOutcome.Done()));
         Assert.That(_raft.Asked, Is.Empty);
     }
 
@@ -249,7 +249,7 @@ internal sealed class MemberChangesTests
         var again = _changes.ChangeAsync(MemberAction.Remove, "c:1", cancellationToken);
         await _time.FireUntilAsync(again, Options.RequestTimeout);
 
-        Assert.That(await again, Is.EqualTo(new MemberAnswer.Unknown()));
+        Assert.That(await again, Is.EqualTo(new MemberOutcome.Unknown()));
     }
 
     [Test]
@@ -266,7 +266,7 @@ internal sealed class MemberChangesTests
         Assert.That(asked.Status, Is.EqualTo(MemberReply.Types.Status.Refused));
         Assert.That(asked.Message, Does.Contain("addPeer"));
         Assert.That(members.Find(new NodeId(3)), Is.Null);
-        Assert.That(added, Is.TypeOf<MemberAnswer.Done>());
+        Assert.That(added, Is.TypeOf<MemberOutcome.Done>());
         Assert.That(again.Status, Is.EqualTo(MemberReply.Types.Status.Done));
     }
 
@@ -288,7 +288,7 @@ internal sealed class MemberChangesTests
         var answer = changes.ChangeAsync(MemberAction.Remove, "c:1", cancellationToken);
         await _time.FireUntilAsync(answer, TimeSpan.FromMilliseconds(250));
 
-        Assert.That(await answer, Is.EqualTo(new MemberAnswer.Done()));
+        Assert.That(await answer, Is.EqualTo(new MemberOutcome.Done()));
         Assert.That(_time.GetUtcNow() - start, Is.InRange(TimeSpan.FromSeconds(2), TimeSpan.FromSeconds(2.5)));
         Assert.That(log.Tasks.Ownership.Owners, Does.Not.Contain(leaving));
 
@@ -310,7 +310,7 @@ internal sealed class MemberChangesTests
         var answer = changes.ChangeAsync(MemberAction.Remove, "c:1", cancellationToken);
         await _time.FireUntilAsync(answer, TimeSpan.FromMilliseconds(250));
 
-        Assert.That(await answer, Is.EqualTo(new MemberAnswer.Done()));
+        Assert.That(await answer, Is.EqualTo(new MemberOutcome.Done()));
         Assert.That(_time.GetUtcNow() - start, Is.EqualTo(Options.DrainTimeout + Options.RequestTimeout));
         Assert.That(_raft.Asked.Single(), Is.EqualTo("remove 3"));
     }
@@ -323,7 +323,7 @@ internal sealed class MemberChangesTests
 
         var answer = await changes.ChangeAsync(MemberAction.Remove, "c:1", cancellationToken);
 
-        Assert.That(answer, Is.EqualTo(new MemberAnswer.Done()));
+        Assert.That(answer, Is.EqualTo(new MemberOutcome.Done()));
     }
 
     [Test]
@@ -359,8 +359,8 @@ internal sealed class MemberChangesTests
         var never = _changes.ChangeAsync(MemberAction.Remove, "b:1", cancellationToken);
         await _time.FireUntilAsync(never, TimeSpan.FromMilliseconds(500));
 
-        Assert.That(await soon, Is.EqualTo(new MemberAnswer.Done()));
-        Assert.That(await never, Is.EqualTo(new MemberAnswer.NoLeader()));
+        Assert.That(await soon, Is.EqualTo(new MemberOutcome.Done()));
+        Assert.That(await never, Is.EqualTo(new MemberOutcome.NoLeader()));
     }
 
     [Test]

@@ -47,7 +47,7 @@ internal sealed class VersionRaiserTests
     {
         Start(2, ClusterVersion.V02);
 
-        Assert.That(await _raiser.RaiseAsync(cancellationToken), Is.EqualTo(new MemberAnswer.Refused(
+        Assert.That(await _raiser.RaiseAsync(cancellationToken), Is.EqualTo(new MemberOutcome.Refused(
             "node2:8899 runs 0.2 (upgrade it); node3:8899 does not respond (start or remove it)")));
     }
 
@@ -88,7 +88,7 @@ internal sealed class VersionRaiserTests
 
         Assert.That(
             await _raiser.RaiseAsync(cancellationToken),
-            Is.EqualTo(new MemberAnswer.Refused("node4:8899 runs 0.2 (upgrade it)")));
+            Is.EqualTo(new MemberOutcome.Refused("node4:8899 runs 0.2 (upgrade it)")));
     }
 
     [Test]
@@ -96,7 +96,7 @@ internal sealed class VersionRaiserTests
     {
         _raft.ReadBarrier = async _ => await _raft.Propose(TaskCommands.EncodeRaise()) is ProposeOutcome.Applied;
 
-        Assert.That(await _raiser.RaiseAsync(cancellationToken), Is.EqualTo(new MemberAnswer.Done()));
+        Assert.That(await _raiser.RaiseAsync(cancellationToken), Is.EqualTo(new MemberOutcome.Done()));
     }
 
     private void Start(ulong id, ClusterVersion version) => _dialer.Identities[InMemoryRaft.AddressOf(id)] =

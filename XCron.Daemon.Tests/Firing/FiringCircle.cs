@@ -172,7 +172,7 @@ internal sealed class FiringCircle
             case 2:
                 var result = _log.Apply(TaskCommands.EncodeRun(id, null, _clock.NowMs)).Result;
                 if (result.Code == ResultCode.Ok)
-                    _byHand.Add(RunId.Format(id, ChangeAnswer.Decode(result.Data.Span).RunSequence));
+                    _byHand.Add(RunId.Format(id, ChangeResult.Decode(result.Data.Span).RunSequence));
                 break;
             default:
                 var definition = EncodedDefinition.Decode(record.Definition);

@@ -23,7 +23,7 @@ internal sealed class CreateTasksHandlerTests
         using (Assert.EnterMultipleScope())
         {
             Assert.That(result.Code, Is.Zero);
-            Assert.That(Answer(result), Is.EqualTo(new CreateAnswer(0, new TaskId(1), false)));
+            Assert.That(Answer(result), Is.EqualTo(new StepResult(0, new TaskId(1), false)));
             Assert.That(_fixture.State.FindByName("nightly"), Is.EqualTo(record));
             Assert.That(record.Definition, Is.EqualTo(definition));
             Assert.That(record.CreateTimeMs, Is.EqualTo(500));
@@ -45,7 +45,7 @@ internal sealed class CreateTasksHandlerTests
 
         var result = _fixture.Apply(CreateCommand(tasks));
 
-        var ids = CreateAnswers.Decode(result.Data.Span).Select(static answer => answer.Id.Value).ToArray();
+        var ids = StepResults.Decode(result.Data.Span).Select(static answer => answer.Id.Value).ToArray();
         Assert.That(ids, Is.Ordered.And.Unique.And.All.Positive);
         Assert.That(ids[0] >> 22, Is.EqualTo(1_800_000_000_000 - 1_577_836_800_000), "milliseconds since 2020");
         Assert.That((ids[1] - ids[0], ids[2] - ids[0]), Is.EqualTo((1, 2)));
@@ -72,7 +72,7 @@ internal sealed class CreateTasksHandlerTests
         using (Assert.EnterMultipleScope())
         {
             Assert.That(result.Code, Is.Zero);
-            Assert.That(Answer(result), Is.EqualTo(new CreateAnswer(0, new TaskId(1), true)));
+            Assert.That(Answer(result), Is.EqualTo(new StepResult(0, new TaskId(1), true)));
             Assert.That(_fixture.State.Find(new TaskId(2)), Is.Null);
         }
     }
@@ -133,14 +133,14 @@ internal sealed class CreateTasksHandlerTests
 
         var result = _fixture.Apply(CreateCommand(tasks));
 
-        var answers = CreateAnswers.Decode(result.Data.Span);
+        var answers = StepResults.Decode(result.Data.Span);
         using (Assert.EnterMultipleScope())
         {
             Assert.That(result.Code, Is.EqualTo(1040));
             Assert.That(answers, Has.Length.EqualTo(40));
-            Assert.That(answers[20], Is.EqualTo(new CreateAnswer(1040, new TaskId(1), false)));
+            Assert.That(answers[20], Is.EqualTo(new StepResult(1040, new TaskId(1), false)));
             Assert.That(answers[30].Code, Is.EqualTo(ResultCode.Invalid));
-            Assert.That(answers[39], Is.EqualTo(new CreateAnswer(0, new TaskId(38), false)));
+            Assert.That(answers[39], Is.EqualTo(new StepResult(0, new TaskId(38), false)));
             Assert.That(_fixture.State.Counters.Created, Is.EqualTo(38));
         }
     }
@@ -175,5 +175,5 @@ internal sealed class CreateTasksHandlerTests
         Assert.That(perCreate - definition.Length, Is.LessThan(400));
     }
 
-    private static CreateAnswer Answer(Raft.ApplyResult result) => CreateAnswers.DecodeSingle(result.Data.Span);
+    private static StepResult Answer(Raft.ApplyResult result) => StepResults.DecodeSingle(result.Data.Span);
 }

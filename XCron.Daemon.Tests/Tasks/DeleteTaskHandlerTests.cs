@@ -22,7 +22,7 @@ internal sealed class DeleteTaskHandlerTests
         using (Assert.EnterMultipleScope())
         {
             Assert.That(result.Code, Is.Zero);
-            var answer = ChangeAnswer.Decode(result.Data.Span);
+            var answer = ChangeResult.Decode(result.Data.Span);
             Assert.That((answer.Id, answer.Running), Is.EqualTo((id, false)));
             Assert.That(_fixture.State.Find(id), Is.Null);
             Assert.That(_fixture.State.FindByName("nightly"), Is.Null);
@@ -68,7 +68,7 @@ internal sealed class DeleteTaskHandlerTests
 
         using (Assert.EnterMultipleScope())
         {
-            Assert.That(ChangeAnswer.Decode(result.Data.Span).Running, Is.True);
+            Assert.That(ChangeResult.Decode(result.Data.Span).Running, Is.True);
             Assert.That(_fixture.State.Ownership.Find(Alpha.Node)!.Recalled, Is.Positive, "whoever has it is to know");
             Assert.That(finish.Code, Is.Zero);
         }
@@ -83,7 +83,7 @@ internal sealed class DeleteTaskHandlerTests
 
         var result = _fixture.Apply(TaskCommands.EncodeDelete(id));
 
-        Assert.That(ChangeAnswer.Decode(result.Data.Span).Running, Is.False);
+        Assert.That(ChangeResult.Decode(result.Data.Span).Running, Is.False);
     }
 
     [Test]

@@ -163,7 +163,7 @@ internal sealed class ImportHandlerTests
 
         var result = _fixture.Apply(CreateCommand(NewTask(Definition())));
 
-        Assert.That(CreateAnswers.DecodeSingle(result.Data.Span).Id, Is.EqualTo(new TaskId(2)));
+        Assert.That(StepResults.DecodeSingle(result.Data.Span).Id, Is.EqualTo(new TaskId(2)));
     }
 
     [Test]

@@ -23,7 +23,7 @@ internal sealed class RunTaskHandlerTests
         using (Assert.EnterMultipleScope())
         {
             Assert.That(result.Code, Is.Zero);
-            Assert.That(ChangeAnswer.Decode(result.Data.Span).RunSequence, Is.EqualTo(record.Run!.Sequence));
+            Assert.That(ChangeResult.Decode(result.Data.Span).RunSequence, Is.EqualTo(record.Run!.Sequence));
             Assert.That(record.Run.ClaimedBy, Is.EqualTo(Alpha));
             Assert.That(record.Run.ScheduledMs, Is.EqualTo(5000));
             Assert.That(record.Run.IsByHand, Is.True);
@@ -74,7 +74,7 @@ internal sealed class RunTaskHandlerTests
         static (long, bool, bool) Answer(XCron.Raft.ApplyResult result)
         {
             Assert.That(result.Code, Is.Zero);
-            var answer = ChangeAnswer.Decode(result.Data.Span);
+            var answer = ChangeResult.Decode(result.Data.Span);
             return (answer.RunSequence, answer.Running, answer.Existing);
         }
     }
@@ -92,7 +92,7 @@ internal sealed class RunTaskHandlerTests
         var over = _fixture.Run(7, nowMs: 2002, scheduledMs: 1000);
 
         Assert.That((due.Code, queued.Code), Is.EqualTo((ResultCode.StillDue, ResultCode.StillDue)));
-        Assert.That(ChangeAnswer.Decode(over.Data.Span).Existing, Is.True);
+        Assert.That(ChangeResult.Decode(over.Data.Span).Existing, Is.True);
 
         _fixture.Pause(7);
         var paused = _fixture.Run(7, nowMs: 3001, scheduledMs: 3000);

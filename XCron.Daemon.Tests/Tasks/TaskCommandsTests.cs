@@ -47,13 +47,13 @@ internal sealed class TaskCommandsTests
     [Test]
     public void A_delete_answer_is_read_as_it_was_written()
     {
-        var read = ChangeAnswer.Decode(new ChangeAnswer(new TaskId(12), 5)
+        var read = ChangeResult.Decode(new ChangeResult(new TaskId(12), 5)
         {
             Running = true,
         }.Encode());
 
         Assert.That((read.Id, read.RunSequence, read.Running), Is.EqualTo((new TaskId(12), 5, true)));
-        Assert.That(() => ChangeAnswer.Decode([0x0a, 0x09]), Throws.TypeOf<InvalidDataException>());
+        Assert.That(() => ChangeResult.Decode([0x0a, 0x09]), Throws.TypeOf<InvalidDataException>());
     }
 
     [Test]

@@ -70,7 +70,7 @@ internal sealed class UpdateTaskHandlerTests
         var result = _fixture.Update(7, Definition(name: "theirs"));
 
         Assert.That(result.Code, Is.EqualTo(ResultCode.NameTaken));
-        Assert.That(ChangeAnswer.Decode(result.Data.Span).Id.Value, Is.EqualTo(8));
+        Assert.That(ChangeResult.Decode(result.Data.Span).Id.Value, Is.EqualTo(8));
         Assert.That(_fixture.Find(7), Is.EqualTo(record));
     }
 
@@ -116,7 +116,7 @@ internal sealed class UpdateTaskHandlerTests
         var result = _fixture.Update(7, Definition(TaskType.OneShot), nextDueMs: 50_000);
         var other = _fixture.Update(7, Definition(TaskType.OneShot, url: "http://y/"));
 
-        var answer = ChangeAnswer.Decode(result.Data.Span);
+        var answer = ChangeResult.Decode(result.Data.Span);
         using (Assert.EnterMultipleScope())
         {
             Assert.That((result.Code, other.Code), Is.EqualTo((ResultCode.TimeIsOver, 0)));

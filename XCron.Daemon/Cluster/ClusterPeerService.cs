@@ -78,12 +78,12 @@ internal static class MemberReplies
     };
 
     /// <summary>Returns null if the request must be sent again.</summary>
-    public static MemberAnswer? Read(MemberReply reply) => reply.Status switch
+    public static MemberOutcome? Read(MemberReply reply) => reply.Status switch
     {
-        MemberReply.Types.Status.Done => new MemberAnswer.Done(),
+        MemberReply.Types.Status.Done => new MemberOutcome.Done(),
         MemberReply.Types.Status.NotLeader => null,
-        MemberReply.Types.Status.Refused => new MemberAnswer.Refused(reply.Message),
-        _ => new MemberAnswer.Unknown(), // includes values of newer versions
+        MemberReply.Types.Status.Refused => new MemberOutcome.Refused(reply.Message),
+        _ => new MemberOutcome.Unknown(), // includes values of newer versions
     };
 
     private static MemberReply Of(ChangeRefusal reason) => reason switch

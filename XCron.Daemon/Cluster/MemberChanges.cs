@@ -30,10 +30,10 @@ internal sealed class MemberChanges(
     /// <param name="action">The change.</param>
     /// <param name="host">The member concerned, as "host:port" of its peer port.</param>
     /// <param name="cancellationToken">Abandons the wait, not the change.</param>
-    public async Task<MemberAnswer> ChangeAsync(MemberAction action, string host, CancellationToken cancellationToken)
+    public async Task<MemberOutcome> ChangeAsync(MemberAction action, string host, CancellationToken cancellationToken)
     {
         if (action == MemberAction.Remove && !await TryDrainAsync(host, cancellationToken))
-            return new MemberAnswer.NoLeader();
+            return new MemberOutcome.NoLeader();
 
         var request = new MemberRequest
         {
@@ -64,9 +64,9 @@ internal sealed class MemberChanges(
         var answer = await ProposeAsync(request, cancellationToken);
         return answer switch
         {
-            MemberAnswer.Done => MemberReplies.Done,
-            MemberAnswer.Refused refused => MemberReplies.Refused(refused.Why),
-            MemberAnswer.NoLeader => MemberReplies.NotLeader,
+            MemberOutcome.Done => MemberReplies.Done,
+            MemberOutcome.Refused refused => MemberReplies.Refused(refused.Why),
+            MemberOutcome.NoLeader => MemberReplies.NotLeader,
             _ => new MemberReply { Status = MemberReply.Types.Status.Unknown },
         };
     }
@@ -99,7 +99,7 @@ internal sealed class MemberChanges(
         return true;
     }
 
-    private async Task<MemberAnswer> ProposeAsync(MemberRequest request, CancellationToken cancellationToken)
+    private async Task<MemberOutcome> ProposeAsync(MemberRequest request, CancellationToken cancellationToken)
     {
         using var late = new CancellationTokenSource(options.RequestTimeout, timeProvider);
         using var ending = CancellationTokenSource.CreateLinkedTokenSource(late.Token, cancellationToken);
@@ -119,7 +119,7 @@ internal sealed class MemberChanges(
         }
         catch (OperationCanceledException) when (ending.IsCancellationRequested)
         {
-            return isUnderWay ? new MemberAnswer.Unknown() : new MemberAnswer.NoLeader();
+            return isUnderWay ? new MemberOutcome.Unknown() : new MemberOutcome.NoLeader();
         }
     }
 

@@ -29,10 +29,10 @@ internal sealed class VersionRaiser(
     /// <summary>Ends when the cluster has the newest version.</summary>
     public async Task RunAsync(CancellationToken stopping)
     {
-        MemberAnswer? told = null;
-        while (await RaiseAsync(stopping) is not MemberAnswer.Done and var answer)
+        MemberOutcome? told = null;
+        while (await RaiseAsync(stopping) is not MemberOutcome.Done and var answer)
         {
-            if (answer is MemberAnswer.Refused refused && refused != told)
+            if (answer is MemberOutcome.Refused refused && refused != told)
             {
                 trace.VersionStays(tasks.Version.Name(), refused.Why);
                 told = refused;
@@ -47,22 +47,22 @@ internal sealed class VersionRaiser(
     }
 
     /// <summary>Makes one attempt. It is done at once if the cluster already has the newest version.</summary>
-    public async Task<MemberAnswer> RaiseAsync(CancellationToken cancellationToken)
+    public async Task<MemberOutcome> RaiseAsync(CancellationToken cancellationToken)
     {
         // This node may be behind, and know neither of a raise nor of the newest members.
         if (!IsRaised && !await raft.ReadBarrierAsync(cancellationToken))
-            return new MemberAnswer.NoLeader();
+            return new MemberOutcome.NoLeader();
         if (IsRaised)
-            return new MemberAnswer.Done();
+            return new MemberOutcome.Done();
 
         var obstacles = await AskMembersAsync(cancellationToken);
         var outcome = obstacles.Count == 0 ? await raft.ProposeAsync(TaskCommands.EncodeRaise()) : null;
         return outcome switch
         {
-            _ when IsRaised => new MemberAnswer.Done(),
-            null => new MemberAnswer.Refused(string.Join("; ", obstacles)),
-            ProposeOutcome.Rejected { Reason: RejectReason.DiskFull } => new MemberAnswer.Refused("the disk is full"),
-            _ => new MemberAnswer.NoLeader(),
+            _ when IsRaised => new MemberOutcome.Done(),
+            null => new MemberOutcome.Refused(string.Join("; ", obstacles)),
+            ProposeOutcome.Rejected { Reason: RejectReason.DiskFull } => new MemberOutcome.Refused("the disk is full"),
+            _ => new MemberOutcome.NoLeader(),
         };
     }
 

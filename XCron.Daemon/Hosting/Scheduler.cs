@@ -254,10 +254,10 @@ internal sealed class Scheduler : IAsyncDisposable
         _logger.LeadershipHandedOver(outcome);
     }
 
-    private Task<MemberAnswer> ChangeMembersAsync(
+    private Task<MemberOutcome> ChangeMembersAsync(
         MemberAction action, string host, CancellationToken cancellationToken) => _changes is { } changes
         ? changes.ChangeAsync(action, host, cancellationToken)
-        : Task.FromResult<MemberAnswer>(new MemberAnswer.NoLeader());
+        : Task.FromResult<MemberOutcome>(new MemberOutcome.NoLeader());
 
     private ApiServices ApiServicesOf(XCronOptions options)
     {

@@ -72,18 +72,18 @@ internal sealed class ApiEndpoints
         try
         {
             if (route is null)
-                await Answer.ErrorAsync(context, requestId, _unknownPath);
+                await ResponseWriter.ErrorAsync(context, requestId, _unknownPath);
             else if (request.Method != route.Call.Method)
                 await RefuseMethodAsync(context, requestId, route.Call.Method);
             else if (Refuse(request, ref route) is { } refusal)
-                await Answer.ErrorAsync(context, requestId, refusal);
+                await ResponseWriter.ErrorAsync(context, requestId, refusal);
             else if (route.Call.NeedsTime && !_services.TimeSettled.IsCompleted && !await TimeSettlesAsync())
-                await Answer.ErrorAsync(context, requestId, NoTime);
+                await ResponseWriter.ErrorAsync(context, requestId, NoTime);
             else if (_services.Audit is { } audit && route.Call.Role >= ApiRole.Write
                 && HttpMethods.IsPost(request.Method))
                 await audit.HandleAsync(context, requestId, route.Call, route.Endpoint);
             else if (await route.Endpoint.HandleAsync(context, requestId) is { } error)
-                await Answer.ErrorAsync(context, requestId, error);
+                await ResponseWriter.ErrorAsync(context, requestId, error);
         }
         catch (Exception exception) when (IsClientGone(context, exception))
         {
@@ -92,12 +92,12 @@ internal sealed class ApiEndpoints
         }
         catch (Exception exception) when (GuardErrors.Of(exception) is { } error && !context.Response.HasStarted)
         {
-            await Answer.ErrorAsync(context, requestId, error);
+            await ResponseWriter.ErrorAsync(context, requestId, error);
         }
         catch (OutOfMemoryException) when (HttpMethods.IsGet(request.Method) && !context.Response.HasStarted)
         {
             context.Response.Clear();
-            await Answer.ErrorAsync(context, requestId, NoMemory);
+            await ResponseWriter.ErrorAsync(context, requestId, NoMemory);
         }
         catch (Exception exception)
         {
@@ -114,7 +114,7 @@ internal sealed class ApiEndpoints
         // With HTTP/2, the web server would log a warning about this header for each request.
         if (!HttpProtocol.IsHttp2(context.Request.Protocol))
             context.Response.Headers.Connection = "close";
-        await Answer.ErrorAsync(context, NewRequestId(), TooManyConnections);
+        await ResponseWriter.ErrorAsync(context, NewRequestId(), TooManyConnections);
         _services.RequestFinished("other", context.Response.StatusCode);
     }
 
@@ -152,7 +152,7 @@ internal sealed class ApiEndpoints
             ApiCode.NoSuchPath,
             $"the method is {context.Request.Method}; for this path it must be {allowed}",
             ApiReason.MethodNotAllowed);
-        return Answer.ErrorAsync(context, requestId, error, StatusCodes.Status405MethodNotAllowed);
+        return ResponseWriter.ErrorAsync(context, requestId, error, StatusCodes.Status405MethodNotAllowed);
     }
 
     private static async Task AnswerDefectAsync(HttpContext context, Guid requestId)
@@ -165,7 +165,7 @@ internal sealed class ApiEndpoints
         }
 
         context.Response.Clear();
-        await Answer.ErrorAsync(
+        await ResponseWriter.ErrorAsync(
             context, requestId, new ApiError(ApiCode.Defect, "a bug in xcron; find this uuid in the log"));
     }
 

@@ -50,11 +50,11 @@ internal sealed partial class AuditTrail(ApiKeys keys, ILogger logger)
         try
         {
             if (await endpoint.HandleAsync(context, requestId) is { } error)
-                await Answer.ErrorAsync(context, requestId, error);
+                await ResponseWriter.ErrorAsync(context, requestId, error);
         }
         catch (Exception exception) when (GuardErrors.Of(exception) is { } error)
         {
-            await Answer.ErrorAsync(context, requestId, error);
+            await ResponseWriter.ErrorAsync(context, requestId, error);
         }
     }
 

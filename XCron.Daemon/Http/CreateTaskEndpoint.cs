@@ -51,7 +51,7 @@ internal sealed class CreateTaskEndpoint(ApiServices services, TaskValidator val
             memory.ReleaseAll();
             if (outcome is not ProposeOutcome.Applied applied)
                 return WriteOutcome.Of(outcome);
-            created = CreateOutcome.Of(CreateAnswers.DecodeSingle(applied.Result.Data.Span));
+            created = CreateOutcome.Of(StepResults.DecodeSingle(applied.Result.Data.Span));
             _repeated.Complete(command, new Span<CreateOutcome>(ref created));
         }
 
@@ -84,8 +84,8 @@ internal sealed class CreateTaskEndpoint(ApiServices services, TaskValidator val
     }
 
     private static Task RespondAsync(HttpContext context, Guid requestId, CreateOutcome created) => created.IsPlain
-        ? Answer.CreatedAsync(context, requestId, created.Task)
-        : Answer.DataAsync(context, requestId, new CreateResponse
+        ? ResponseWriter.CreatedAsync(context, requestId, created.Task)
+        : ResponseWriter.DataAsync(context, requestId, new CreateResponse
         {
             TaskId = created.Task.ToString(),
             Existing = created.IsExisting,

@@ -49,7 +49,7 @@ internal sealed class EventFeed(ApiServices services, Func<StatsResponse> readSt
     private static readonly byte[] Reset = ResetWith(waitSeconds: 0);
     private static readonly byte[] Alive = "event: alive\ndata: {}\n\n"u8.ToArray();
 
-    private readonly RunAnswer _runAnswer = new(services);
+    private readonly RunPresenter _runPresenter = new(services);
     private readonly NamePrefix[] _prefixes = [.. services.Keys.Prefixes];
     private readonly Lock _lock = new();
 
@@ -239,7 +239,7 @@ internal sealed class EventFeed(ApiServices services, Func<StatsResponse> readSt
         var message = new ArrayBufferWriter<byte>(InitialBytes);
         var runs = changes.Ended.Where(ended => IsWanted(ended.Before)).ToList();
         foreach (var (before, run) in runs.TakeLast(MostTold))
-            Write(message, "run", _runAnswer.Of(TaskRun.Of(before, run)));
+            Write(message, "run", _runPresenter.Of(TaskRun.Of(before, run)));
 
         // A deleted task has no data that could be filtered.
         var tasks = changes.Tasks.Where(task => task.Value is null || IsWanted(task.Value)).ToList();
@@ -248,7 +248,7 @@ internal sealed class EventFeed(ApiServices services, Func<StatsResponse> readSt
             if (task.Value is { Runs: { } open } record)
             {
                 foreach (var run in open.AsSpan())
-                    Write(message, "run", _runAnswer.Of(TaskRun.Of(record, run)));
+                    Write(message, "run", _runPresenter.Of(TaskRun.Of(record, run)));
             }
 
             Write(message, "task", EventOf(task.Key, task.Value));
@@ -295,8 +295,8 @@ internal sealed class EventFeed(ApiServices services, Func<StatsResponse> readSt
     {
         TaskId = id.ToString(),
         Name = record is null ? null : ResponseValue.OrNull(EncodedDefinition.NameOf(record.Definition)),
-        State = record is null ? null : TaskAnswer.StateOf(record, services.Time),
-        NextRunTime = record is null ? null : Moment.OrNull(TaskAnswer.NextRunMs(record)),
+        State = record is null ? null : TaskPresenter.StateOf(record, services.Time),
+        NextRunTime = record is null ? null : Moment.OrNull(TaskPresenter.NextRunMs(record)),
     };
 
     private void EndStreams()
@@ -367,7 +367,7 @@ internal sealed class EventsEndpoint(EventFeed feed, NamePrefix? prefix) : IStre
         connection?.BeginWait();
         try
         {
-            await Answer.BeginEventsAsync(context, requestId);
+            await ResponseWriter.BeginEventsAsync(context, requestId);
             var writer = context.Response.BodyWriter;
             while (await events.WaitToReadAsync(context.RequestAborted))
             {

@@ -52,7 +52,7 @@ internal sealed class ExportEndpoint(ApiServices services, bool isBackup) : IStr
         if (context.Features.Get<IHttpMinResponseDataRateFeature>() is { } pace)
             pace.MinDataRate = LeastPace;
         using var state = services.Tasks.View();
-        await Answer.BeginLinesAsync(context, requestId);
+        await ResponseWriter.BeginLinesAsync(context, requestId);
         using var writer = new LineWriter(context.Response.BodyWriter, isBackup);
         if (await WriteLinesAsync(writer, state, context.RequestAborted))
             await context.Response.BodyWriter.FlushAsync(context.RequestAborted);

@@ -59,6 +59,6 @@ internal sealed class ImportEndpoint(ApiServices services, TaskValidator validat
         var report = new ImportReport(isDryRun: target is DryRunTarget);
         using (var import = new FileImport(services, validator, target, report))
             await import.RunAsync(context.Request.BodyReader, context.RequestAborted);
-        await Answer.DataAsync(context, requestId, report.ToResponse(), report.Error);
+        await ResponseWriter.DataAsync(context, requestId, report.ToResponse(), report.Error);
     }
 }

@@ -280,13 +280,13 @@ internal sealed class OpenApiEndpoint(string version) : IStreamEndpoint
 
     public async ValueTask<ApiError?> HandleAsync(HttpContext context, Guid requestId, QueryValues query)
     {
-        using var buffer = new AnswerBuffer(mayRefuse: true);
-        await Answer.DocumentAsync(context, requestId, Under(context.Request.PathBase, buffer));
+        using var buffer = new ResponseBuffer(mayRefuse: true);
+        await ResponseWriter.DocumentAsync(context, requestId, Under(context.Request.PathBase, buffer));
         return null;
     }
 
     /// <summary>The document with the prefix of a reverse proxy as the URL of its server.</summary>
-    private ReadOnlyMemory<byte> Under(PathString prefix, AnswerBuffer buffer)
+    private ReadOnlyMemory<byte> Under(PathString prefix, ResponseBuffer buffer)
     {
         var document = _document.Value;
         if (!prefix.HasValue)

@@ -41,7 +41,7 @@ internal static class Pipeline
         var result = await operation.RunAsync(request, new HttpCaller(context, keys));
         if (((object?)result.Serialized ?? result.Response) is not { } data)
             return result.Error ?? throw new InvalidOperationException("An operation has no response and no error.");
-        await Answer.DataAsync(context, requestId, data, result.Error);
+        await ResponseWriter.DataAsync(context, requestId, data, result.Error);
         return null;
     }
 

@@ -60,12 +60,12 @@ internal sealed record ApiServices
     public Action NoteOutage { get; init; } = static () => { };
 
     /// <summary>Changes the members of the cluster: the action, and the "host:port" of the member.</summary>
-    public Func<MemberAction, string, CancellationToken, Task<MemberAnswer>> ChangeMembers { get; init; } =
-        static (_, _, _) => Task.FromResult<MemberAnswer>(new MemberAnswer.NoLeader());
+    public Func<MemberAction, string, CancellationToken, Task<MemberOutcome>> ChangeMembers { get; init; } =
+        static (_, _, _) => Task.FromResult<MemberOutcome>(new MemberOutcome.NoLeader());
 
     /// <summary>Raises the cluster version, or says which members prevent that.</summary>
-    public Func<CancellationToken, Task<MemberAnswer>> RaiseVersion { get; init; } =
-        static _ => Task.FromResult<MemberAnswer>(new MemberAnswer.Done());
+    public Func<CancellationToken, Task<MemberOutcome>> RaiseVersion { get; init; } =
+        static _ => Task.FromResult<MemberOutcome>(new MemberOutcome.Done());
 
     /// <summary>Waits until no node can start an attempt of a deleted task any more.</summary>
     public Func<CancellationToken, Task> AwaitRecalls { get; init; } = static _ => Task.CompletedTask;

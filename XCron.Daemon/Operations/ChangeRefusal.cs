@@ -19,7 +19,7 @@ internal static class ChangeRefusal
         ApiReason.ConcurrentChange);
 
     /// <summary>The time of a one-time task can no longer change. Clients can start another run with runTask.</summary>
-    public static ApiError TimeIsOver(ChangeAnswer task)
+    public static ApiError TimeIsOver(ChangeResult task)
     {
         var why = task.RunSequence == 0
             ? "has passed without a run"

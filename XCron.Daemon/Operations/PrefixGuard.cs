@@ -79,7 +79,7 @@ internal sealed class PrefixGuard
         if (IsNewAndOutside(EncodedDefinition.SetOf(definition), EncodedDefinition.SetOf(before)))
             return RefuseName("set", Encoding.UTF8.GetString(EncodedDefinition.SetOf(definition)));
         if (IsNewAndOutside(EncodedDefinition.QueueOf(definition), EncodedDefinition.QueueOf(before)))
-            return QueueAnswer.Missing(definition);
+            return QueuePresenter.Missing(definition);
         return EncodedDefinition.AfterOf(definition) is { } after && !Prefix.Covers(after.Name)
             && after.Name != EncodedDefinition.AfterOf(before)?.Name
             ? ChainRefusal.OfDefinition(ResultCode.NoPredecessor, definition)
@@ -105,7 +105,7 @@ internal sealed class PrefixGuard
             if (!named.TryGetValue(Encoding.UTF8.GetString(EncodedDefinition.QueueOf(task.Definition)), out var queue))
                 continue;
             queue.Count(null, task.ToRecord(queue));
-            queue.Waiting += TaskAnswer.StateOf(task, _time) == RunAnswer.Waiting ? 1 : 0;
+            queue.Waiting += TaskPresenter.StateOf(task, _time) == RunPresenter.Waiting ? 1 : 0;
         }
 
         return queues;

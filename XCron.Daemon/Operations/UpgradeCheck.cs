@@ -21,9 +21,9 @@ internal static class UpgradeCheck
         {
             // This node may have been behind. The attempt to raise the version brings it up to date.
             _ when services.Tasks.Version >= needed => null,
-            MemberAnswer.Done => null,
-            MemberAnswer.Refused refused => ErrorOf(what, refused.Why),
-            MemberAnswer.NoLeader or MemberAnswer.Unknown => WriteOutcome.OfBarrier,
+            MemberOutcome.Done => null,
+            MemberOutcome.Refused refused => ErrorOf(what, refused.Why),
+            MemberOutcome.NoLeader or MemberOutcome.Unknown => WriteOutcome.OfBarrier,
             var answer => throw new UnreachableException($"No answer: {answer}."),
         };
 

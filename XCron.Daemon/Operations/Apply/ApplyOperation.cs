@@ -79,7 +79,7 @@ internal sealed class ApplyOperation(ApiServices services) : IBodyOperation<Appl
         using var plan = new ApplyPlan(services);
         plan.AddCalendars(request);
         plan.AddQueues(request);
-        var tasks = new SetTasks(plan, request, leadMs);
+        var tasks = new ApplyTaskPlanner(plan, request, leadMs);
         using var memory = new MemoryReservation(services);
         var noMemory = memory.AddAll(tasks.AddSteps());
         var response = plan.Report.ToResponse(request.IsDryRun);

@@ -95,7 +95,7 @@ internal sealed class ApplyPlan : IDisposable
 
             Calendars.Put(after);
             Batch.Expected.Add(Expectations.OfCalendar(after.Name, before));
-            Report.Warn(item, [.. read.Warnings, .. CalendarAnswer.WarningsOf(after, before, Services)]);
+            Report.Warn(item, [.. read.Warnings, .. CalendarPresenter.WarningsOf(after, before, Services)]);
             if (after.Hash == before?.Hash)
             {
                 Report.CountUnchanged();
@@ -103,7 +103,7 @@ internal sealed class ApplyPlan : IDisposable
             }
 
             if (Add(new TaskCommand { SetCalendar = after.Message }) == ResultCode.TooManyCalendars)
-                Report.Refuse(item, CalendarAnswer.TooMany);
+                Report.Refuse(item, CalendarPresenter.TooMany);
             Report.Add(before is null
                 ? FieldValues.Creation(item, Values.Of(after.Message))
                 : FieldValues.Update(item, Values.Of(before.Message), Values.Of(after.Message)));

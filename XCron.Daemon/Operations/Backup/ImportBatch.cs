@@ -119,8 +119,8 @@ internal sealed class ImportBatch(ApiServices services, IImportTarget target, Im
             ApiCode.Conflict,
             $"the calendar \"{calendar.Name}\" exists with other dates; an import does not overwrite calendars",
             ApiReason.NameTaken),
-        ResultCode.NoSuchCalendar => CalendarAnswer.Missing(item.Task.Definition.Span),
-        ResultCode.TooManyCalendars => CalendarAnswer.TooMany,
+        ResultCode.NoSuchCalendar => CalendarPresenter.Missing(item.Task.Definition.Span),
+        ResultCode.TooManyCalendars => CalendarPresenter.TooMany,
         ResultCode.NameTaken => new(
             ApiCode.Conflict,
             $"the queue \"{item.Queue.Name}\" exists with other settings; an import does not overwrite queues",

@@ -30,14 +30,14 @@ internal sealed class SetCalendarOperation(ApiServices services) : IBodyOperatio
         {
             var outcome = await services.Replica.ProposeAsync(TaskCommands.EncodeCalendar(request.Calendar));
             if (outcome is ProposeOutcome.Applied { Result.Code: ResultCode.TooManyCalendars })
-                return CalendarAnswer.TooMany;
+                return CalendarPresenter.TooMany;
             if (WriteOutcome.Of(outcome) is { } error)
                 return error;
         }
 
-        return CalendarAnswer.Of(request.Calendar, services) with
+        return CalendarPresenter.Of(request.Calendar, services) with
         {
-            Warnings = [.. request.Warnings, .. CalendarAnswer.WarningsOf(new(request.Calendar), before, services)],
+            Warnings = [.. request.Warnings, .. CalendarPresenter.WarningsOf(new(request.Calendar), before, services)],
         };
     }
 }
@@ -84,13 +84,13 @@ internal sealed class ListCalendarsOperation(ApiServices services)
             return error;
         return new CalendarListResponse
         {
-            Calendars = services.Tasks.Calendars.All.Select(one => CalendarAnswer.Of(one.Message, services)),
+            Calendars = services.Tasks.Calendars.All.Select(one => CalendarPresenter.Of(one.Message, services)),
         };
     }
 }
 
 /// <summary>Shows a calendar.</summary>
-internal static class CalendarAnswer
+internal static class CalendarPresenter
 {
     private const int MaxShownTasks = 20;
 

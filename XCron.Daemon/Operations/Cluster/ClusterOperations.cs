@@ -127,12 +127,12 @@ internal sealed class MemberOperation(ApiServices services, MemberAction action)
         return hasPort && Uri.CheckHostName(text[..colon]) != UriHostNameType.Unknown;
     }
 
-    private static ApiError? ErrorOf(MemberAnswer answer) => answer switch
+    private static ApiError? ErrorOf(MemberOutcome answer) => answer switch
     {
-        MemberAnswer.Done => null,
-        MemberAnswer.Refused refused => new ApiError(ApiCode.Conflict, refused.Why),
-        MemberAnswer.NoLeader => NoLeader,
-        MemberAnswer.Unknown => Unknown,
+        MemberOutcome.Done => null,
+        MemberOutcome.Refused refused => new ApiError(ApiCode.Conflict, refused.Why),
+        MemberOutcome.NoLeader => NoLeader,
+        MemberOutcome.Unknown => Unknown,
         _ => throw new UnreachableException($"No answer: {answer}."),
     };
 }

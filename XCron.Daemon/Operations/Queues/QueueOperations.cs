@@ -35,7 +35,7 @@ internal sealed class SetQueueOperation(ApiServices services) : IBodyOperation<S
     }
 
     private QueueResponse ResponseOf(string name) =>
-        QueueAnswer.Of(QueueAnswer.Find(services, name) ?? new TaskQueue(name, number: 0));
+        QueuePresenter.Of(QueuePresenter.Find(services, name) ?? new TaskQueue(name, number: 0));
 }
 
 /// <summary>POST /xcron/deleteQueue.</summary>
@@ -55,10 +55,10 @@ internal sealed class DeleteQueueOperation(ApiServices services) : IBodyOperatio
     private ApiError? Refusal(long code, string name) => code switch
     {
         ResultCode.Ok => null,
-        ResultCode.NoSuchQueue => QueueAnswer.NotFound(name),
+        ResultCode.NoSuchQueue => QueuePresenter.NotFound(name),
         ResultCode.QueueInUse => new ApiError(
             ApiCode.Conflict,
-            QueueAnswer.Find(services, name) is { Tasks: > 0 and var tasks }
+            QueuePresenter.Find(services, name) is { Tasks: > 0 and var tasks }
                 ? $"the queue \"{name}\" still has {tasks} tasks, including finished ones; move them to another queue "
                     + "or delete them first"
                 : $"the queue \"{name}\" is still used by {ChainRefusal.UnseenTasks}",
@@ -84,9 +84,9 @@ internal sealed class ListQueuesOperation(ApiServices services) : IQueryOperatio
     private QueueListResponse List()
     {
         if (services.Guard is { } guard)
-            return new QueueListResponse { Queues = guard.CountQueues().Select(QueueAnswer.Of) };
+            return new QueueListResponse { Queues = guard.CountQueues().Select(QueuePresenter.Of) };
         var queues = services.Tasks.Queues.All.ToList();
-        return new QueueListResponse { Queues = queues.Select(QueueAnswer.Of).Prepend(DefaultBeside(queues)) };
+        return new QueueListResponse { Queues = queues.Select(QueuePresenter.Of).Prepend(DefaultBeside(queues)) };
     }
 
     /// <summary>The default queue is not in the table. Its counts are those that no other queue has.</summary>

@@ -47,7 +47,7 @@ internal sealed class CancelRunOperation(ApiServices services) : IBodyOperation<
         {
             ResultCode.UnknownRun => UnknownRun,
             ResultCode.RunIsOver => RunIsOver,
-            _ => ChangeResult.Of(key, outcome),
+            _ => ChangePresenter.Of(key, outcome),
         };
     }
 

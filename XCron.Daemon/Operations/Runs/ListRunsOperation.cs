@@ -43,7 +43,7 @@ internal sealed class ListRunsOperation(ApiServices services)
             ReadConsistency.Parameter,
         ]);
 
-    private readonly RunAnswer _answer = new(services);
+    private readonly RunPresenter _presenter = new(services);
 
     public ApiError? Read(QueryValues query, out Request? request)
     {
@@ -54,7 +54,7 @@ internal sealed class ListRunsOperation(ApiServices services)
         if (isOfOneTask && TaskKey.Read(id, name, out key) is { } badKey)
             return badKey;
         if (query[Status] is { } status
-            and not ("ok" or "failed" or "skipped" or "cancelled" or RunAnswer.Running or RunAnswer.Waiting or Due))
+            and not ("ok" or "failed" or "skipped" or "cancelled" or RunPresenter.Running or RunPresenter.Waiting or Due))
             return query.Refuse(Status, status);
         var (sinceMs, untilMs) = (0L, long.MaxValue);
         var nowMs = services.Time.GetUtcNow().ToUnixTimeMilliseconds();
@@ -138,12 +138,12 @@ internal sealed class ListRunsOperation(ApiServices services)
         var runs = request.Status == Due ? [] : Known(request, request.Limit + 1);
 
         // Runs that have not started are the last ones in the order.
-        if (request.Status is Due or RunAnswer.Waiting)
+        if (request.Status is Due or RunPresenter.Waiting)
             runs.AddRange(services.Coming.Find(request.ToDueQuery(services.Time.GetUtcNow().ToUnixTimeMilliseconds())));
         var attempts = request.Record is null ? null : services.Runs.ReadAttempts(request.Record.Id);
         return new RunListResponse
         {
-            Runs = runs.Take(request.Limit).Select(run => _answer.Of(run, attempts?[run.Place.Sequence])),
+            Runs = runs.Take(request.Limit).Select(run => _presenter.Of(run, attempts?[run.Place.Sequence])),
             Complete = IsComplete(request),
             NextCursor = runs.Count > request.Limit ? WriteCursor(runs[request.Limit - 1].Place) : null,
         };
@@ -151,7 +151,7 @@ internal sealed class ListRunsOperation(ApiServices services)
 
     private bool IsComplete(Request request)
     {
-        if (request.Status is Due or RunAnswer.Waiting or RunAnswer.Running)
+        if (request.Status is Due or RunPresenter.Waiting or RunPresenter.Running)
             return request.Record is not null || request.Status == Due || services.Runs.HasAllOpen;
         var forgottenUntilMs = request.Record?.ForgottenUntilMs()
             ?? services.Runs.ForgottenUntilMs(onlyFailed: request.Status == "failed");
@@ -190,15 +190,15 @@ internal sealed class ListRunsOperation(ApiServices services)
         {
             Only = Record?.Id,
             SinceMs = SinceMs,
-            UntilMs = Status == RunAnswer.Waiting ? Math.Min(UntilMs, nowMs) : UntilMs,
+            UntilMs = Status == RunPresenter.Waiting ? Math.Min(UntilMs, nowMs) : UntilMs,
             After = After,
             UrlPrefix = UrlPrefix,
             Queue = Queue,
-            OnlyWaiting = Status == RunAnswer.Waiting,
+            OnlyWaiting = Status == RunPresenter.Waiting,
             Most = Limit + 1,
         };
 
         private static string StatusOf(TaskRun run) =>
-            run.Ended is { } ended ? RunAnswer.StatusName(ended.Status) : RunAnswer.StatusName(run.Open!);
+            run.Ended is { } ended ? RunPresenter.StatusName(ended.Status) : RunPresenter.StatusName(run.Open!);
     }
 }

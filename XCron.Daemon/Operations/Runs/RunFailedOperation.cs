@@ -301,7 +301,7 @@ internal sealed class RunFailedOperation(ApiServices services)
         {
             if (result.Code == ResultCode.Ok)
             {
-                var isExisting = ChangeAnswer.Decode(result.Data.Span).Existing;
+                var isExisting = ChangeResult.Decode(result.Data.Span).Existing;
                 (Started, Existing) = isExisting ? (Started, Existing + 1) : (Started + 1, Existing);
             }
             else if (result.Code is ResultCode.TooManyRuns or ResultCode.Changed)

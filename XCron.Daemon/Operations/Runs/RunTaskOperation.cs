@@ -37,7 +37,7 @@ internal sealed class RunTaskOperation(ApiServices services) : IBodyOperation<Ru
         caller.Audit?.AddTask(key, services.Tasks);
         var isOffSchedule = task is not null && IsOffSchedule(task, scheduledMs);
         var command = TaskCommands.EncodeRun(key.Id, key.Name, nowMs, scheduledMs, again, isOffSchedule);
-        return ChangeResult.Of(key, await services.Replica.ProposeAsync(command));
+        return ChangePresenter.Of(key, await services.Replica.ProposeAsync(command));
     }
 
     /// <summary>

@@ -78,6 +78,6 @@ internal sealed record CallbackTest(bool IsOk, int HttpStatus, string Error, Tim
         Error = ResponseValue.OrNull(Error),
         Duration = ResponseValue.Seconds((long)Duration.TotalMilliseconds),
         Answer = ResponseValue.OrNull(Answer),
-        Warning = HasHungUp ? RunAnswer.HungUp : null,
+        Warning = HasHungUp ? RunPresenter.HungUp : null,
     };
 }

@@ -28,7 +28,7 @@ internal sealed class BulkWriter(IReplica replica, Action<BulkStep, int> count)
         switch (await replica.ProposeAsync(TaskCommands.EncodeBatch(batch)))
         {
             case ProposeOutcome.Applied { Result.Code: ResultCode.Ok } applied:
-                foreach (var (step, answer) in steps.Zip(CreateAnswers.Decode(applied.Result.Data.Span)))
+                foreach (var (step, answer) in steps.Zip(StepResults.Decode(applied.Result.Data.Span)))
                     count(step, answer.Code);
                 return null;
             case ProposeOutcome.Applied when steps is [var only]:

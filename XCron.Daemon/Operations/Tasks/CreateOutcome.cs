@@ -37,7 +37,7 @@ internal readonly record struct CreateOutcome(TaskId Task, bool IsExisting, ApiE
     public static CreateOutcome OfExisting(TaskId task) => new(task, true, null);
 
     /// <exception cref="InvalidDataException">The code is not possible for a valid task.</exception>
-    public static CreateOutcome Of(CreateAnswer answer) => answer.Code switch
+    public static CreateOutcome Of(StepResult answer) => answer.Code switch
     {
         ResultCode.Ok => new CreateOutcome(answer.Id, answer.Existing, null),
         ResultCode.NameTaken => new CreateOutcome(answer.Id, false, NameTaken(answer.Id)),
@@ -60,7 +60,7 @@ internal readonly record struct CreateOutcome(TaskId Task, bool IsExisting, ApiE
         var warnings = TaskWarnings.Of(definition);
         return this with
         {
-            State = task is null ? null : TaskAnswer.StateOf(task, services.Time),
+            State = task is null ? null : TaskPresenter.StateOf(task, services.Time),
             Warnings = task is { IsFinished: true, Runs: null } ? [HasFinished, .. warnings] : warnings,
         };
     }

@@ -55,7 +55,7 @@ internal sealed class CreateTasksOperation(ApiServices services, TaskValidator v
             request.Memory.ReleaseAll();
             if (outcome is not ProposeOutcome.Applied applied)
                 return WriteOutcome.Of(outcome)!;
-            created = Array.ConvertAll(CreateAnswers.Decode(applied.Result.Data.Span), CreateOutcome.Of);
+            created = Array.ConvertAll(StepResults.Decode(applied.Result.Data.Span), CreateOutcome.Of);
             _repeated.Complete(command, created);
         }
 

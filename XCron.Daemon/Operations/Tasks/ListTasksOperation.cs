@@ -42,7 +42,7 @@ internal sealed class ListTasksOperation(ApiServices services) : IQueryOperation
             },
         ]);
 
-    private readonly TaskAnswer _answer = new(services);
+    private readonly TaskPresenter _presenter = new(services);
 
     public ApiError? Read(QueryValues query, out ListTasksRequest? request)
     {
@@ -71,7 +71,7 @@ internal sealed class ListTasksOperation(ApiServices services) : IQueryOperation
         var audience = caller.Audience;
         return new TaskListResponse
         {
-            Tasks = page.Tasks.Select(task => _answer.Of(task, audience)),
+            Tasks = page.Tasks.Select(task => _presenter.Of(task, audience)),
             NextCursor = page.Next?.ToCursor(),
             Complete = page.IsComplete ? null : false,
         };
@@ -179,7 +179,7 @@ internal readonly record struct TaskPlace(TaskOrder Order, long Key, ReadOnlyMem
 
         var key = order switch
         {
-            TaskOrder.NextRun => TaskAnswer.NextRunMs(task) is var nextMs and not 0 ? nextMs : long.MaxValue,
+            TaskOrder.NextRun => TaskPresenter.NextRunMs(task) is var nextMs and not 0 ? nextMs : long.MaxValue,
             TaskOrder.Name => 1,
             TaskOrder.LastFailure =>
                 task.FailCount == 0 ? 0 : -task.ToRecord(queue: null).LastFailureMs(),

@@ -121,7 +121,7 @@ internal sealed class PreviewScheduleOperation(ApiServices services) : IQueryOpe
         if (values[TaskFields.WorkingDays.Name] is { } list && !WorkingDaysField.TryParse(list, out workingDays))
             return values.Refuse(TaskFields.WorkingDays.Name, list);
         if (services.Tasks.Calendars.Find(name) is not { } stored)
-            return CalendarAnswer.Missing(name);
+            return CalendarPresenter.Missing(name);
 
         var terms = new CalendarTerms(name, (DayOff)dayOff, workingDays);
         calendar = new CalendarPreview(parsed, terms, stored);

@@ -9,7 +9,7 @@ internal sealed class QueryTaskOperation(ApiServices services) : IQueryOperation
     public static readonly FieldTable Parameters =
         new("", [TaskKey.IdField, TaskKey.NameField, ReadConsistency.Parameter]);
 
-    private readonly TaskAnswer _answer = new(services);
+    private readonly TaskPresenter _presenter = new(services);
 
     public ApiError? Read(QueryValues query, out QueryTaskRequest request)
     {
@@ -25,7 +25,7 @@ internal sealed class QueryTaskOperation(ApiServices services) : IQueryOperation
         if (await request.Consistency.AwaitAsync(services, caller.Aborted) is { } error)
             return error;
         return request.Key.FindIn(services.Tasks) is { } record
-            ? _answer.Of(record, caller.Audience)
+            ? _presenter.Of(record, caller.Audience)
             : request.Key.NotFound();
     }
 }

@@ -27,7 +27,7 @@ internal sealed class DeleteTaskOperation(ApiServices services) : IBodyOperation
         await services.AwaitRecalls(caller.Aborted);
         return ChainRefusal.OfTask(applied.Result.Code, request, services.Tasks) is { } refusal
             ? refusal
-            : ChangeResult.Of(request, outcome);
+            : ChangePresenter.Of(request, outcome);
     }
 }
 
@@ -40,7 +40,7 @@ internal sealed class PauseTaskOperation(ApiServices services) : IBodyOperation<
     {
         caller.Audit?.AddTask(request, services.Tasks);
         var outcome = await services.Replica.ProposeAsync(TaskCommands.EncodePause(request.Id, request.Name));
-        return ChangeResult.Of(request, outcome);
+        return ChangePresenter.Of(request, outcome);
     }
 }
 
@@ -71,7 +71,7 @@ internal sealed class ResumeTaskOperation(ApiServices services) : IBodyOperation
         var outcome = await services.Replica.ProposeAsync(TaskCommands.EncodeResume(TaskResume.Make(record, services)));
         if (outcome is ProposeOutcome.Applied { Result.Code: ResultCode.Changed })
             return null;
-        return ChangeResult.Of(key, outcome);
+        return ChangePresenter.Of(key, outcome);
     }
 }
 

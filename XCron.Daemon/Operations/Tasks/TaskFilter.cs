@@ -153,12 +153,12 @@ internal sealed class TaskFilter
     }
 
     public bool Matches(TaskRecord task) =>
-        (State is null || TaskAnswer.StateOf(task, Time!) == State) &&
+        (State is null || TaskPresenter.StateOf(task, Time!) == State) &&
         (!HasFailed || task.HasFailed) &&
         (!NeedsDefinition || Matches(task.Definition));
 
     public bool Matches(in TaskFrame task) =>
-        (State is null || TaskAnswer.StateOf(task, Time!) == State) &&
+        (State is null || TaskPresenter.StateOf(task, Time!) == State) &&
         (!HasFailed || (task.FailCount > 0 && task.ToRecord(queue: null).HasFailed)) &&
         (!NeedsDefinition || Matches(task.Definition));
 

@@ -103,7 +103,7 @@ internal sealed class TaskPlanner(ApiServices services, TaskValidator validator)
         planned = new PlannedTask(record, UnsafeByteOperations.UnsafeWrap(after.Definition), steps)
         {
             MovesRuns = update is { ReplacesDue: true } || after.Phase != record.Phase,
-            NextRunMs = TaskAnswer.NextRunMs(after),
+            NextRunMs = TaskPresenter.NextRunMs(after),
             IsPaused = after.Phase == TaskPhase.Paused,
         };
         return null;
@@ -114,8 +114,8 @@ internal sealed class TaskPlanner(ApiServices services, TaskValidator validator)
     /// </summary>
     public static ApiError? ErrorOf(int code, ReadOnlySpan<byte> definition) => code switch
     {
-        ResultCode.NoSuchQueue => QueueAnswer.Missing(definition),
-        ResultCode.NoSuchCalendar => CalendarAnswer.Missing(definition),
+        ResultCode.NoSuchQueue => QueuePresenter.Missing(definition),
+        ResultCode.NoSuchCalendar => CalendarPresenter.Missing(definition),
         _ => ChainRefusal.OfDefinition(code, definition),
     };
 }

@@ -78,7 +78,7 @@ internal sealed class TaskReplacement(ApiServices services, TaskValidator valida
         if (result.Code != ResultCode.Ok)
             return null;
 
-        var id = steps[0].Create is null ? before!.Id : CreateAnswers.DecodeSingle(result.Data.Span).Id;
+        var id = steps[0].Create is null ? before!.Id : StepResults.DecodeSingle(result.Data.Span).Id;
         return new CreateOutcome(id, false, null)
         {
             IsReplaced = before is not null,

@@ -49,7 +49,7 @@ internal sealed class UpdateTaskOperation(ApiServices services, TaskValidator va
         if (error is not null)
             return error;
         if (update is null)
-            return ChangeResult.Of(record.ToChangeAnswer(), TaskWarnings.Of(record.Definition));
+            return ChangePresenter.Of(record.ToChangeResult(), TaskWarnings.Of(record.Definition));
 
         using var memory = new MemoryReservation(services);
         if (memory.Add(TaskGrowth.OfChange(record, update.Definition.Span)) is { } noMemory)
@@ -67,15 +67,15 @@ internal sealed class UpdateTaskOperation(ApiServices services, TaskValidator va
         var warnings = outcome is ProposeOutcome.Applied { Result.Code: ResultCode.Ok }
             ? TaskWarnings.Report(services, record.Id, update.Definition.Span, record.Definition)
             : null;
-        return ChangeResult.Of(request.Key, outcome, warnings);
+        return ChangePresenter.Of(request.Key, outcome, warnings);
     }
 
     private ApiError? RefusalOf(ApplyResult result, TaskKey key, ReadOnlySpan<byte> definition) => result.Code switch
     {
-        ResultCode.NameTaken => NameTaken(ChangeAnswer.Decode(result.Data.Span).Id),
-        ResultCode.NoSuchQueue => QueueAnswer.Missing(definition),
-        ResultCode.NoSuchCalendar => CalendarAnswer.Missing(definition),
-        ResultCode.TimeIsOver => ChangeRefusal.TimeIsOver(ChangeAnswer.Decode(result.Data.Span)),
+        ResultCode.NameTaken => NameTaken(ChangeResult.Decode(result.Data.Span).Id),
+        ResultCode.NoSuchQueue => QueuePresenter.Missing(definition),
+        ResultCode.NoSuchCalendar => CalendarPresenter.Missing(definition),
+        ResultCode.TimeIsOver => ChangeRefusal.TimeIsOver(ChangeResult.Decode(result.Data.Span)),
         var code => ChainRefusal.OfDefinition(code, definition) ?? ChainRefusal.OfTask(code, key, services.Tasks),
     };
 

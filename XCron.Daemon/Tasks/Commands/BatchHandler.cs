@@ -9,7 +9,7 @@ using Kind = XCron.Proto.Tasks.TaskCommand.KindOneofCase;
 namespace XCron.Daemon.Tasks.Commands;
 
 /// <summary>
-/// Applies several commands in one log entry. The data of the result has a <see cref="CreateAnswer"/> for each step.
+/// Applies several commands in one log entry. The data of the result has a <see cref="StepResult"/> for each step.
 /// </summary>
 /// <remarks>
 /// The tables cannot undo a change. So an atomic batch is first checked completely, and changes nothing unless every
@@ -42,10 +42,10 @@ internal static class BatchHandler
         return ResultOf(failed.Code, answers);
     }
 
-    private static ApplyResult ResultOf(int code, IEnumerable<CreateAnswer> answers) =>
-        new(code, CreateAnswers.Encode([.. answers]));
+    private static ApplyResult ResultOf(int code, IEnumerable<StepResult> answers) =>
+        new(code, StepResults.Encode([.. answers]));
 
-    private static CreateAnswer Refused(int code) => new(code, default, false);
+    private static StepResult Refused(int code) => new(code, default, false);
 
     /// <summary>
     /// Adapts a step to the runs that its task has had since the proposer read it. Some task of a large batch has
@@ -90,7 +90,7 @@ internal static class BatchHandler
             : null;
     }
 
-    private static CreateAnswer Run(StateTables tables, TaskCommand step, LogIndex index)
+    private static StepResult Run(StateTables tables, TaskCommand step, LogIndex index)
     {
         if (step.Create is { } create)
             return Create(tables, create.Tasks[0]);
@@ -109,11 +109,11 @@ internal static class BatchHandler
             Kind.SetQueue => QueueHandlers.Apply(tables, step.SetQueue, index),
             _ => CalendarHandlers.Apply(tables, step.SetCalendar),
         };
-        return new CreateAnswer((int)result.Code, default, false);
+        return new StepResult((int)result.Code, default, false);
     }
 
     /// <summary>The new task takes the place of one with its name, and inherits its followers.</summary>
-    private static CreateAnswer Create(StateTables tables, CreateTask task)
+    private static StepResult Create(StateTables tables, CreateTask task)
     {
         var former = tables.FindByName(EncodedDefinition.NameOf(task.Definition.Span));
         if (former is not null)

@@ -17,7 +17,7 @@ internal static class CancelHandler
         if (tables.Tasks.Find(new TaskId(command.TaskId)) is not { } record)
             return new ApplyResult(ResultCode.UnknownTask);
 
-        var answer = new ChangeAnswer(record.Id, command.RunSequence);
+        var answer = new ChangeResult(record.Id, command.RunSequence);
         if (record.Runs?.Find(command.RunSequence) is not { } run)
         {
             return record.History?.ToList().Find(ended => ended.Sequence == command.RunSequence)?.Status switch

@@ -128,8 +128,8 @@ internal static class CreateTasksHandler
     public static ApplyResult Apply(StateTables tables, CreateCommand command)
     {
         var answers = command.Count <= AnswersOnStack
-            ? stackalloc CreateAnswer[AnswersOnStack]
-            : new CreateAnswer[command.Count];
+            ? stackalloc StepResult[AnswersOnStack]
+            : new StepResult[command.Count];
         var count = 0;
         var code = ResultCode.Ok;
         foreach (var entry in command)
@@ -140,10 +140,10 @@ internal static class CreateTasksHandler
                 code = answer.Code;
         }
 
-        return new ApplyResult(code, CreateAnswers.Encode(answers[..count]));
+        return new ApplyResult(code, StepResults.Encode(answers[..count]));
     }
 
-    public static CreateAnswer Create(StateTables tables, CreateEntry entry)
+    public static StepResult Create(StateTables tables, CreateEntry entry)
     {
         if (!EncodedDefinition.TryRead(entry.Definition, out var type, out var name, out var isPaused)
             || type == TaskType.Unspecified || entry.MostDelayMs is < 0 or > int.MaxValue)
@@ -190,14 +190,14 @@ internal static class CreateTasksHandler
 /// <summary>
 /// Writes and reads a CreateTasksResult without the generated classes, because this is needed for every create.
 /// </summary>
-internal static class CreateAnswers
+internal static class StepResults
 {
     private const uint AnswerTag = (1 << 3) | WireTag.Bytes;
     private const uint CodeTag = (1 << 3) | WireTag.Varint;
     private const uint IdTag = (2 << 3) | WireTag.Varint;
     private const uint ExistingTag = (3 << 3) | WireTag.Varint;
 
-    public static byte[] Encode(ReadOnlySpan<CreateAnswer> answers)
+    public static byte[] Encode(ReadOnlySpan<StepResult> answers)
     {
         var totalBytes = 0;
         foreach (var answer in answers)
@@ -218,9 +218,9 @@ internal static class CreateAnswers
 
     /// <summary>Reads the answers in the order of the tasks.</summary>
     /// <exception cref="InvalidDataException">The bytes are no CreateTasksResult.</exception>
-    public static CreateAnswer[] Decode(ReadOnlySpan<byte> encoded)
+    public static StepResult[] Decode(ReadOnlySpan<byte> encoded)
     {
-        var answers = new List<CreateAnswer>();
+        var answers = new List<StepResult>();
         var reader = new WireReader(encoded);
         while (!reader.AtEnd)
             answers.Add(ReadNext(ref reader));
@@ -229,14 +229,14 @@ internal static class CreateAnswers
 
     /// <summary>Reads the answer to a command with a single task.</summary>
     /// <exception cref="InvalidDataException">The bytes are not a CreateTasksResult with one task.</exception>
-    public static CreateAnswer DecodeSingle(ReadOnlySpan<byte> encoded)
+    public static StepResult DecodeSingle(ReadOnlySpan<byte> encoded)
     {
         var reader = new WireReader(encoded);
         var answer = ReadNext(ref reader);
         return reader.AtEnd ? answer : throw new InvalidDataException("There is more than one answer.");
     }
 
-    private static CreateAnswer ReadNext(ref WireReader outer)
+    private static StepResult ReadNext(ref WireReader outer)
     {
         var tag = outer.ReadTag();
         if (tag != AnswerTag)
@@ -266,7 +266,7 @@ internal static class CreateAnswers
         return new(code, new TaskId(id), existing);
     }
 
-    private static int SizeOf(CreateAnswer answer) =>
+    private static int SizeOf(StepResult answer) =>
         WireWriter.SizeOfNumber((ulong)answer.Code)
         + WireWriter.SizeOfNumber((ulong)answer.Id.Value)
         + WireWriter.SizeOfNumber(answer.Existing ? 1UL : 0);
@@ -276,4 +276,4 @@ internal static class CreateAnswers
 /// <param name="Code">A <see cref="ResultCode"/>.</param>
 /// <param name="Id">The id of the new task, or of an existing task with the same name.</param>
 /// <param name="Existing">Whether the same task already existed under this name.</param>
-internal readonly record struct CreateAnswer(int Code, TaskId Id, bool Existing);
+internal readonly record struct StepResult(int Code, TaskId Id, bool Existing);

@@ -43,7 +43,7 @@ internal static class RunTaskHandler
         var known = runs.Find(run => run.ScheduledMs == scheduledMs
             && (run.Sequence > former.Sequence || (run.IsOpen && run == former)));
         if (known != default)
-            return Ok(new ChangeAnswer(record.Id, known.Sequence) { Running = known.IsOpen, Existing = true });
+            return Ok(new ChangeResult(record.Id, known.Sequence) { Running = known.IsOpen, Existing = true });
         return !command.OffSchedule && IsStillDue(record, scheduledMs)
             ? new ApplyResult(ResultCode.StillDue)
             : Open(tables, record, scheduledMs, former.AfterRun ?? "", command);
@@ -87,10 +87,10 @@ internal static class RunTaskHandler
         tables.Change(record, after);
         if (!waits)
             tables.Observers.AttemptGranted(owner, after);
-        return Ok(new ChangeAnswer(record.Id, sequence) { Running = true });
+        return Ok(new ChangeResult(record.Id, sequence) { Running = true });
     }
 
-    private static ApplyResult Ok(ChangeAnswer answer) => new(ResultCode.Ok, answer.Encode());
+    private static ApplyResult Ok(ChangeResult answer) => new(ResultCode.Ok, answer.Encode());
 
     /// <summary>
     /// Whether the schedule has yet to run this due time, according to the misfire setting. For a paused task, this

@@ -26,7 +26,7 @@ internal static class DeleteTaskHandler
         var isRunning = record.Runs?.CountUnderWay() > 0;
         if (isRunning)
             tables.Owners.Recalled(record.Runs!.HasClaimOf, index);
-        var answer = record.ToChangeAnswer() with { Running = isRunning };
+        var answer = record.ToChangeResult() with { Running = isRunning };
         return new ApplyResult(ResultCode.Ok, answer.Encode());
     }
 }
@@ -43,12 +43,12 @@ internal static class PauseHandler
 
         // This can be a repeated call of a client that got no response.
         if (record.Phase == TaskPhase.Paused)
-            return new ApplyResult(ResultCode.Ok, record.ToChangeAnswer().Encode());
+            return new ApplyResult(ResultCode.Ok, record.ToChangeResult().Encode());
         if (!record.CanPause)
             return new ApplyResult(ResultCode.NothingToPause);
 
         tables.Change(record, record with { Revision = record.Revision + 1, Phase = TaskPhase.Paused });
-        return new ApplyResult(ResultCode.Ok, record.ToChangeAnswer().Encode());
+        return new ApplyResult(ResultCode.Ok, record.ToChangeResult().Encode());
     }
 
     public static ApplyResult Apply(StateTables tables, ResumeTask command)
@@ -63,7 +63,7 @@ internal static class PauseHandler
             return new ApplyResult(ResultCode.Invalid);
 
         tables.Change(record, Resume(record, command, tables.Version));
-        return new ApplyResult(ResultCode.Ok, record.ToChangeAnswer().Encode());
+        return new ApplyResult(ResultCode.Ok, record.ToChangeResult().Encode());
     }
 
     public static bool IsValid(ResumeTask command, TaskRecord record) =>

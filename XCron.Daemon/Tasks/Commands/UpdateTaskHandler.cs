@@ -26,12 +26,12 @@ internal static class UpdateTaskHandler
             return new ApplyResult(ResultCode.Changed);
 
         if (Refuse(record, command) is not ResultCode.Ok and var code)
-            return code == ResultCode.TimeIsOver ? new(code, record.ToChangeAnswer().Encode()) : new ApplyResult(code);
+            return code == ResultCode.TimeIsOver ? new(code, record.ToChangeResult().Encode()) : new ApplyResult(code);
 
         var definition = command.Definition.ToByteArray();
         var name = EncodedDefinition.Utf8NameOf(definition);
         if (name.Length > 0 && tables.Names.Find(name) is { } holder && holder != record.Id)
-            return new ApplyResult(ResultCode.NameTaken, new ChangeAnswer(holder, 0).Encode());
+            return new ApplyResult(ResultCode.NameTaken, new ChangeResult(holder, 0).Encode());
         if (!tables.Queues.TryFind(definition, out var queue))
             return new ApplyResult(ResultCode.NoSuchQueue);
         var proposed = command.ReplacesDue ? command.Plan ?? CalendarPlanner.Outdate(record.Plan) : record.Plan;
@@ -46,7 +46,7 @@ internal static class UpdateTaskHandler
         var after = Update(record, command, definition, queue, tables.Version) with { Plan = plan };
         after = after with { Links = ChainLinks.OfSorted(predecessor, record.Followers) };
         tables.Redefine(record, WaitForEnds(after), name);
-        return new ApplyResult(ResultCode.Ok, record.ToChangeAnswer().Encode());
+        return new ApplyResult(ResultCode.Ok, record.ToChangeResult().Encode());
     }
 
     /// <summary>

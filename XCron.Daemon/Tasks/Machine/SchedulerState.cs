@@ -156,7 +156,7 @@ internal sealed class SchedulerState : IStateMachine, ITaskReader
             TaskCommand.KindOneofCase.Update => UpdateTaskHandler.Apply(tables, command.Update),
             TaskCommand.KindOneofCase.Batch => BatchHandler.Apply(tables, command.Batch, index),
             TaskCommand.KindOneofCase.Import => ImportHandler.Apply(tables, command.Import),
-            TaskCommand.KindOneofCase.Replace => ReplaceTasksHandler.Apply(tables, command.Replace),
+            TaskCommand.KindOneofCase.Replace => ConvertedTasksHandler.Apply(tables, command.Replace),
             TaskCommand.KindOneofCase.Restore => RestoreHandler.Apply(tables, command.Restore),
             TaskCommand.KindOneofCase.Incident => tables.Incidents.Apply(command.Incident),
             TaskCommand.KindOneofCase.Alert => tables.Incidents.Apply(command.Alert),

@@ -12,7 +12,7 @@ namespace XCron.Daemon.Tasks.Machine;
 /// <param name="tasks">Has the version in force.</param>
 /// <param name="raiseVersion">Raises the cluster version, or says which members prevent that.</param>
 internal sealed class VersionGuard(
-    IReplica replica, ITaskReader tasks, Func<CancellationToken, Task<MemberAnswer>> raiseVersion) : IReplica
+    IReplica replica, ITaskReader tasks, Func<CancellationToken, Task<MemberOutcome>> raiseVersion) : IReplica
 {
     /// <exception cref="UpgradeNeededException">A member may not know the command. Nothing was written.</exception>
     public ValueTask<ProposeOutcome> ProposeAsync(ReadOnlyMemory<byte> command) =>
@@ -26,9 +26,9 @@ internal sealed class VersionGuard(
         {
             // This node may have been behind. The attempt to raise the version brings it up to date.
             _ when tasks.Version.Knows(command.Span) => await replica.ProposeAsync(command),
-            MemberAnswer.Done => await replica.ProposeAsync(command),
-            MemberAnswer.Refused refused => throw new UpgradeNeededException(refused.Why),
-            MemberAnswer.NoLeader or MemberAnswer.Unknown => new ProposeOutcome.Rejected(RejectReason.NoLeader),
+            MemberOutcome.Done => await replica.ProposeAsync(command),
+            MemberOutcome.Refused refused => throw new UpgradeNeededException(refused.Why),
+            MemberOutcome.NoLeader or MemberOutcome.Unknown => new ProposeOutcome.Rejected(RejectReason.NoLeader),
             var answer => throw new UnreachableException($"No answer: {answer}."),
         };
 }

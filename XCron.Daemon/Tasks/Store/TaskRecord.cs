@@ -208,7 +208,7 @@ internal sealed record TaskRecord
         version < ClusterVersion.V04 ? Runs?.FindFirstToExpire(outageEndMs: 0) : Runs?.FindAtWork();
 
     /// <summary>The answer to a change, with the state of the task before the change.</summary>
-    public ChangeAnswer ToChangeAnswer()
+    public ChangeResult ToChangeResult()
     {
         // The last run does not have the highest sequence if it makes up for a past time, or follows a repetition.
         var last = Runs is not null ? (Runs.Find(RunSequence) ?? Runs.First).Sequence : LastRun?.Sequence ?? 0;

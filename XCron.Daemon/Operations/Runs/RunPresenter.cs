@@ -9,7 +9,7 @@ using XCron.Raft;
 namespace XCron.Daemon.Operations.Runs;
 
 /// <summary>Shows a run.</summary>
-internal sealed class RunAnswer(ApiServices services)
+internal sealed class RunPresenter(ApiServices services)
 {
     public const string Running = "running";
     public const string Waiting = "waiting";

@@ -7,7 +7,7 @@ using XCron.Daemon.Tasks;
 namespace XCron.Daemon.Http;
 
 /// <summary>Writes the responses of the API.</summary>
-internal static class Answer
+internal static class ResponseWriter
 {
     private const string RequestIdHeader = "X-Request-Id";
     private const string RetryAfterSeconds = "1";
@@ -108,7 +108,7 @@ internal static class Answer
             context.Response.Headers.RetryAfter = RetryAfterSeconds;
 
         // A POST has already made its change. If its response were refused, the client would make the change again.
-        using var buffer = new AnswerBuffer(envelope.Data is not null && HttpMethods.IsGet(context.Request.Method));
+        using var buffer = new ResponseBuffer(envelope.Data is not null && HttpMethods.IsGet(context.Request.Method));
         using (var json = new Utf8JsonWriter(buffer, ResponseJson.WriterOptions))
             ResponseJson.Write(json, envelope);
         await WriteAsync(context, envelope.Uuid, httpStatus, buffer.Written);

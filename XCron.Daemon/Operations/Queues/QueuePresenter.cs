@@ -7,7 +7,7 @@ using XCron.Daemon.Text;
 namespace XCron.Daemon.Operations.Queues;
 
 /// <summary>Shows a queue.</summary>
-internal static class QueueAnswer
+internal static class QueuePresenter
 {
     public static QueueResponse Of(TaskQueue queue)
     {

@@ -6,7 +6,7 @@ namespace XCron.Daemon.Tasks;
 /// <summary>The answer to a pause, resume, run, update or delete: the task, and its last run.</summary>
 /// <param name="Id">The task's.</param>
 /// <param name="RunSequence">For RunTask, the new or existing run. Otherwise the last run that started, or 0.</param>
-internal readonly record struct ChangeAnswer(TaskId Id, long RunSequence)
+internal readonly record struct ChangeResult(TaskId Id, long RunSequence)
 {
     /// <summary>
     /// Whether a run is open, that is, in progress or waiting for its retry. For a deleted task, which is not retried:
@@ -28,7 +28,7 @@ internal readonly record struct ChangeAnswer(TaskId Id, long RunSequence)
 
     /// <summary>Reads the data of an answer with code 0.</summary>
     /// <exception cref="InvalidDataException">The bytes are no TaskChangeResult.</exception>
-    public static ChangeAnswer Decode(ReadOnlySpan<byte> encoded)
+    public static ChangeResult Decode(ReadOnlySpan<byte> encoded)
     {
         try
         {

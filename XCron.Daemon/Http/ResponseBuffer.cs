@@ -5,7 +5,7 @@ namespace XCron.Daemon.Http;
 
 /// <summary>The bytes of one response. Each part is reserved in <see cref="ClientMemory"/> before it is used.</summary>
 /// <param name="mayRefuse">Whether to throw <see cref="InsufficientMemoryException"/> at the limit.</param>
-internal sealed class AnswerBuffer(bool mayRefuse) : IBufferWriter<byte>, IDisposable
+internal sealed class ResponseBuffer(bool mayRefuse) : IBufferWriter<byte>, IDisposable
 {
     private const int LargestStepBytes = 512 * 1024;
 

@@ -16,7 +16,7 @@ namespace XCron.Daemon.Operations.Apply;
 /// <summary>
 /// Adds the tasks of a request to a plan that already has its queues and calendars. Use it only once.
 /// </summary>
-internal sealed class SetTasks
+internal sealed class ApplyTaskPlanner
 {
     private const int MaxNamed = 10;
 
@@ -36,7 +36,7 @@ internal sealed class SetTasks
     /// <param name="plan">Gets the steps.</param>
     /// <param name="request">The request.</param>
     /// <param name="leadMs">How far from now the changed schedules of existing tasks begin.</param>
-    public SetTasks(ApplyPlan plan, ApplyRequest request, long leadMs)
+    public ApplyTaskPlanner(ApplyPlan plan, ApplyRequest request, long leadMs)
     {
         (_plan, _request, _state) = (plan, request, plan.Services.Tasks);
         _validator = new TaskValidator(plan.Services, plan.Calendars);
@@ -207,7 +207,7 @@ internal sealed class SetTasks
 
     private ApplyChange ChangeOf(ApplyItem item, PlannedTask task)
     {
-        var nextRunBefore = Moment.OrNull(task.Before is null ? 0 : TaskAnswer.NextRunMs(task.Before));
+        var nextRunBefore = Moment.OrNull(task.Before is null ? 0 : TaskPresenter.NextRunMs(task.Before));
         if (task.Definition.IsEmpty)
         {
             return new ApplyChange

@@ -14,7 +14,7 @@ namespace XCron.Daemon.Compatibility.Version01;
 /// Sets tasks to given states. Other nodes get the same states from a snapshot, so this must change nothing else: no
 /// incident, no list of failures, and no last id.
 /// </summary>
-internal static class ReplaceTasksHandler
+internal static class ConvertedTasksHandler
 {
     public static ApplyResult Apply(StateTables tables, ReplaceTasks command)
     {

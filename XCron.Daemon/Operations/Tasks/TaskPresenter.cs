@@ -10,11 +10,11 @@ using XCron.Daemon.Tasks.Store;
 namespace XCron.Daemon.Operations.Tasks;
 
 /// <summary>Shows a task.</summary>
-internal sealed class TaskAnswer(ApiServices services)
+internal sealed class TaskPresenter(ApiServices services)
 {
     private const string Waiting = "waiting";
 
-    private readonly RunAnswer _runs = new(services);
+    private readonly RunPresenter _runs = new(services);
 
     public TaskResponse Of(TaskRecord record, Audience audience)
     {
@@ -41,7 +41,7 @@ internal sealed class TaskAnswer(ApiServices services)
                 : null,
             PredecessorMissing = isUnlinked,
             Followers = followers.Length == 0 ? null : followers.Select(static id => id.ToString()),
-            Recent = record.History?.ToList(EncodedDefinition.DefaultKeptRuns).Select(static run => RunAnswer.StatusName(run.Status))
+            Recent = record.History?.ToList(EncodedDefinition.DefaultKeptRuns).Select(static run => RunPresenter.StatusName(run.Status))
                 ?? [],
             Owner = OwnerOf(record),
         }.WithOptions(record.Definition, audience.SeesSecrets);
