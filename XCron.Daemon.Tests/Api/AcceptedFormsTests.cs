@@ -160,7 +160,7 @@ internal sealed class AcceptedFormsTests
     [TestCase(50_000_000, 1041)]
     public async Task A_packed_body_is_limited_by_its_size_after_unpacking(int moreBytes, int code)
     {
-        var body = new byte[ApiServices.DefaultMaxRequestBytes + moreBytes];
+        var body = new byte[ApiSettings.DefaultMaxRequestBytes + moreBytes];
         body.AsSpan().Fill((byte)' ');
         Encoding.UTF8.GetBytes(Clean, body);
 

@@ -209,7 +209,7 @@ internal sealed class ApiEndpointsTests
     public async Task An_answer_for_which_there_is_no_memory_is_refused_and_is_no_defect()
     {
         var endpoints = new ApiEndpoints(
-            _host.Services with { Rates = static () => throw new InsufficientMemoryException() });
+            _host.Parts with { Rates = static () => throw new InsufficientMemoryException() });
         var context = ApiHost.Request("GET", "/xcron/stats");
 
         await endpoints.HandleAsync(context);

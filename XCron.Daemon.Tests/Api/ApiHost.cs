@@ -10,6 +10,7 @@ using XCron.Daemon.Operations.Runs;
 using XCron.Daemon.Overview;
 using XCron.Daemon.Tasks;
 using XCron.Daemon.Tasks.Machine;
+using XCron.Daemon.Tasks.Rules;
 using XCron.Daemon.Tasks.Tables;
 using XCron.Proto.Tasks;
 
@@ -26,7 +27,7 @@ internal sealed class ApiHost
     /// <param name="keys">Those that open it; none by default.</param>
     /// <param name="audit">Hears who changed what; null: nobody does.</param>
     public ApiHost(
-        int maxRequestBytes = ApiServices.DefaultMaxRequestBytes, SchedulerState? state = null, ApiKeys? keys = null,
+        int maxRequestBytes = ApiSettings.DefaultMaxRequestBytes, SchedulerState? state = null, ApiKeys? keys = null,
         List<string>? audit = null)
     {
         Replica = new InMemoryReplica(state is null ? Tasks.Apply : new AppliedLog(state).Apply);
@@ -37,40 +38,63 @@ internal sealed class ApiHost
             tasks.Version == ClusterVersions.Newest
                 ? new MemberOutcome.Done()
                 : new MemberOutcome.Refused($"{OldNode} runs 0.2 (upgrade it)"));
-        Services = new ApiServices
+        Parts = new ApiParts
         {
-            Replica = new VersionGuard(Replica, tasks, RaiseAsync),
-            RaiseVersion = RaiseAsync,
-            Tasks = tasks,
-            Runs = runs,
-            Coming = new ComingRuns(tasks, Time),
-            Cluster = Cluster,
-            RefuseTarget = static target => target.Host == "169.254.169.254" ? "169.254.0.0/16 is denied" : null,
-            Keys = keys ?? ApiKeys.Off,
-            Audit = audit is null ? null : new AuditTrail(keys ?? ApiKeys.Off, new Listener<AuditTrail>(audit)),
-            Time = Time,
-            ReportDefect = (id, path, exception) => Defects.Add((id, path, exception)),
-            ReportWarning = (task, _) => Warned.Add(task),
-            AwaitRecalls = _ =>
+            State = new StateAccess
             {
-                Recalls++;
-                return Task.CompletedTask;
+                Replica = new VersionGuard(Replica, tasks, RaiseAsync),
+                Tasks = tasks,
+                Time = Time,
+                RaiseVersion = RaiseAsync,
+                AwaitRecalls = _ =>
+                {
+                    Recalls++;
+                    return Task.CompletedTask;
+                },
             },
-            AlertTargets = AlertTargets,
-            TestAlert = static (place, _) => Task.FromResult(place switch
+            Settings = new ApiSettings
             {
-                0 => new CallbackTest(false, 500, "HTTP 500", TimeSpan.FromMilliseconds(200), "no"),
-                1 => new CallbackTest(true, 200, "", TimeSpan.FromMilliseconds(200), ""),
-                _ => null,
-            }),
+                RefuseTarget = static target => target.Host == "169.254.169.254" ? "169.254.0.0/16 is denied" : null,
+                DefaultTimezone = "Asia/Shanghai",
+                Version = "0.2.0",
+                CompletedRetention = TimeSpan.FromHours(24),
+                MaxRequestBytes = maxRequestBytes,
+                RequestTimeout = TimeSpan.Zero,
+            },
+            Budget = new MemoryBudget
+            {
+                RefuseGrowth = more => NoMemory ?? (tasks.TaskBytes + more < MaxTaskBytes ? null : Full),
+                MaxTaskBytes = () => MaxTaskBytes,
+                MaxMessageBytes = static () => ReportRules.MaxMessageBytes,
+            },
+            Runs = runs,
+            Cluster = Cluster,
+            ChangeMembers = static (_, _, _) => Task.FromResult<MemberOutcome>(new MemberOutcome.NoLeader()),
+            Sender = new TestSender
+            {
+                TestCallback = static (_, _) =>
+                    Task.FromResult(new CallbackTest(false, 0, "this node does not send", TimeSpan.Zero, "")),
+                AlertTargets = AlertTargets,
+                TestAlert = static (place, _) => Task.FromResult(place switch
+                {
+                    0 => new CallbackTest(false, 500, "HTTP 500", TimeSpan.FromMilliseconds(200), "no"),
+                    1 => new CallbackTest(true, 200, "", TimeSpan.FromMilliseconds(200), ""),
+                    _ => null,
+                }),
+            },
             Rates = () => Rates,
-            RefuseGrowth = more => NoMemory ?? (tasks.TaskBytes + more < MaxTaskBytes ? null : Full),
-            MaxTaskBytes = () => MaxTaskBytes,
-            DefaultTimezone = "Asia/Shanghai",
-            Version = "0.2.0",
-            MaxRequestBytes = maxRequestBytes,
+            Keys = keys ?? ApiKeys.Off,
+            TimeSettled = Task.CompletedTask,
+            Observers = new ApiObservers
+            {
+                Audit = audit is null ? null : new AuditTrail(keys ?? ApiKeys.Off, new Listener<AuditTrail>(audit)),
+                Warnings = new WarningLog((task, _) => Warned.Add(task)),
+                ReportDefect = (id, path, exception) => Defects.Add((id, path, exception)),
+                NoteOutage = static () => { },
+                RequestFinished = static (_, _) => { },
+            },
         };
-        Endpoints = new ApiEndpoints(Services);
+        Endpoints = new ApiEndpoints(Parts);
     }
 
     public FixedTime Time { get; } = new();
@@ -81,7 +105,7 @@ internal sealed class ApiHost
 
     public InMemoryReplica Replica { get; }
 
-    public ApiServices Services { get; }
+    public ApiParts Parts { get; }
 
     public ApiEndpoints Endpoints { get; }
 

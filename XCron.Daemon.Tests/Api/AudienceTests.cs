@@ -17,7 +17,7 @@ internal sealed class AudienceTests
         """;
 
     private static readonly ApiKeys Keys = new([.. ((ApiRole[])[ApiRole.Read, ApiRole.Write, ApiRole.Admin]).Select(
-        static role => ApiKeyHash.TryParse($"{ApiKeys.Name(role)}:{ApiKeyHash.Hash($"key of {role}")}", out var hash)
+        static role => ApiKeyHash.TryParse($"{role.Name()}:{ApiKeyHash.Hash($"key of {role}")}", out var hash)
             ? hash
             : throw new InvalidOperationException($"No hash for {role}."))]);
 
@@ -96,7 +96,7 @@ internal sealed class AudienceTests
     {
         TaskDefinition? sent = null;
         var host = new ApiHost();
-        var endpoints = new ApiEndpoints(host.Services with
+        var sender = host.Parts.Sender with
         {
             TestCallback = (definition, _) =>
             {
@@ -104,7 +104,8 @@ internal sealed class AudienceTests
                 return Task.FromResult(
                     new CallbackTest(false, 503, "HTTP 503", TimeSpan.FromMilliseconds(1250), "no \"stock\""));
             },
-        });
+        };
+        var endpoints = new ApiEndpoints(host.Parts with { Sender = sender });
         var context = ApiHost.Request("POST", "/xcron/testCallback", """
             {"callback":{"url":"http://a.test/x","method":"PUT","body":{"a": 1},"headers":{"X-A":"b"},"timeout":90}}
             """);

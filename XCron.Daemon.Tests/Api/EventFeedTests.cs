@@ -21,7 +21,8 @@ internal sealed class EventFeedTests
     public void SetUp()
     {
         _running = new RunningHost();
-        _feed = new ApiEndpoints(_running.Host.Services with { Time = _time }).Events;
+        var parts = _running.Host.Parts;
+        _feed = new ApiEndpoints(parts with { State = parts.State with { Time = _time } }).Events;
         _running.State.Observe(_feed);
     }
 

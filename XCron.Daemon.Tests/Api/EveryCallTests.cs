@@ -188,7 +188,7 @@ internal sealed class EveryCallTests
             var answer = await SendAsync(host, method, call, $"key of {role}");
             Assert.That(answer.Code == 1061, Is.EqualTo(role < call.Role), $"{role} {call.Path}: {answer.Text}");
             if (role < call.Role)
-                Assert.That(answer.Message, Does.Contain($"needs the role {ApiKeys.Name(call.Role)}"));
+                Assert.That(answer.Message, Does.Contain($"needs the role {call.Role.Name()}"));
         }
     }
 
@@ -209,7 +209,7 @@ internal sealed class EveryCallTests
     }
 
     private static ApiKeyHash Hash(ApiRole role) =>
-        ApiKeyHash.TryParse($"{ApiKeys.Name(role)}:{ApiKeyHash.Hash($"key of {role}")}", out var hash)
+        ApiKeyHash.TryParse($"{role.Name()}:{ApiKeyHash.Hash($"key of {role}")}", out var hash)
             ? hash
             : throw new InvalidOperationException($"No hash for {role}.");
 

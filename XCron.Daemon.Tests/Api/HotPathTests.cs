@@ -2,7 +2,6 @@ using System.Text;
 using System.Text.Json;
 using XCron.Daemon.Contract;
 using XCron.Daemon.Http;
-using XCron.Daemon.Operations;
 
 namespace XCron.Daemon.Tests.Api;
 
@@ -21,7 +20,9 @@ internal sealed class HotPathTests
     {
         const int Rounds = 2000;
         var host = new ApiHost();
-        var endpoint = new CreateTaskEndpoint(host.Services, new TaskValidator(host.Services));
+        var (state, settings) = (host.Parts.State, host.Parts.Settings);
+        var endpoint = new CreateTaskEndpoint(
+            state, settings, host.Parts.Budget, host.Parts.Observers.Warnings, new(state, settings), isAudited: false);
         var json = Encoding.UTF8.GetBytes(body);
         var commandBytes = 0;
         for (var round = 0; round < Rounds; round++)

@@ -1,7 +1,6 @@
 using System.Text.Json;
 using XCron.Daemon.Overview;
 using XCron.Daemon.Tasks.Encodings;
-using XCron.Daemon.Tasks.Runs;
 using XCron.Daemon.Tests.Tasks;
 
 namespace XCron.Daemon.Tests.Api;
@@ -172,7 +171,7 @@ internal sealed class ListRunsEndpointTests
             _running.Run(task);
 
         var failed = (await Host.GetAsync($"{Path}?status=failed")).Data.GetProperty("runs");
-        var all = _running.Host.Services.Runs.Read();
+        var all = _running.Host.Parts.Runs.Read();
 
         Assert.That(NamesOf(failed), Is.EqualTo((string[])["t failed"]));
         Assert.That(all, Has.Count.EqualTo(RecentRuns.Kept + 1));
@@ -190,12 +189,12 @@ internal sealed class ListRunsEndpointTests
         var state = ApiHost.NewState();
         var other = new ApiHost(state: state);
         await state.RestoreAsync(new MemoryStream(await StateFixture.SnapshotOf(_running.State)), default);
-        await other.Services.Runs.Seeded;
+        await other.Parts.Runs.Seeded;
         var after = await other.GetAsync($"{Path}?limit=1000");
         var timeline = "/xcron/timeline?from=1800000000&to=1800100000&step=3600";
 
         Assert.That(after.Data.GetRawText(), Is.EqualTo(before.Data.GetRawText()));
-        Assert.That(other.Services.Runs.ReadFailing(), Is.EqualTo(Host.Services.Runs.ReadFailing()));
+        Assert.That(other.Parts.Runs.ReadFailing(), Is.EqualTo(Host.Parts.Runs.ReadFailing()));
         Assert.That(
             (await other.GetAsync(timeline)).Data.GetRawText(),
             Is.EqualTo((await Host.GetAsync(timeline)).Data.GetRawText()));
@@ -214,7 +213,7 @@ internal sealed class ListRunsEndpointTests
         var state = ApiHost.NewState();
         var other = new ApiHost(state: state);
         await state.RestoreAsync(new MemoryStream(await StateFixture.SnapshotOf(running.State)), default);
-        await other.Services.Runs.Seeded;
+        await other.Parts.Runs.Seeded;
 
         var after = await other.GetAsync($"{Path}?status=failed");
         Assert.That(after.Data.GetRawText(), Is.EqualTo(before.Data.GetRawText()).And.Contain("HTTP 503"));

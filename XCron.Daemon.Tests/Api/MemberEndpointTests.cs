@@ -45,7 +45,9 @@ internal sealed class MemberEndpointTests
     public async Task Refusals_and_doubts_are_told()
     {
         MemberOutcome[] answers =
-            [new MemberOutcome.Refused("it is not a member"), new MemberOutcome.NoLeader(), new MemberOutcome.Unknown()];
+        [
+            new MemberOutcome.Refused("it is not a member"), new MemberOutcome.NoLeader(), new MemberOutcome.Unknown(),
+        ];
         var said = new List<(int, int, string)>();
         foreach (var given in answers)
         {
@@ -67,7 +69,7 @@ internal sealed class MemberEndpointTests
     }
 
     private static ApiEndpoints EndpointsThat(Func<MemberAction, string, MemberOutcome> answer) =>
-        new(new ApiHost().Services with
+        new(new ApiHost().Parts with
         {
             ChangeMembers = (action, host, _) => Task.FromResult(answer(action, host)),
         });

@@ -93,7 +93,7 @@ internal sealed class MemoryReservationTests
     private static void AssertFull(SchedulerState state, ApiHost host)
     {
         Assert.That(state.TaskBytes, Is.InRange(Limit - Tolerance, Limit + Tolerance));
-        Assert.That(host.Services.Reserved.Bytes, Is.Zero);
+        Assert.That(host.Parts.Budget.ReservedBytes, Is.Zero);
     }
 
     private static async Task<string> BackupAsync(ApiHost host)

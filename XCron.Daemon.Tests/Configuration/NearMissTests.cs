@@ -1,4 +1,5 @@
 using XCron.Daemon.Configuration;
+using XCron.Daemon.Text;
 
 namespace XCron.Daemon.Tests.Configuration;
 
@@ -14,8 +15,8 @@ internal sealed class NearMissTests
     [TestCase("", "port", 4)]
     public void Distance_counts_single_mistakes(string left, string right, int distance)
     {
-        Assert.That(NearMiss.Distance(left, right), Is.EqualTo(distance));
-        Assert.That(NearMiss.Distance(right, left), Is.EqualTo(distance));
+        Assert.That(NearestName.Distance(left, right), Is.EqualTo(distance));
+        Assert.That(NearestName.Distance(right, left), Is.EqualTo(distance));
     }
 
     [TestCase("http_prot", "http_port")]

@@ -33,15 +33,16 @@ internal sealed class JobWorld : IDisposable
         _proposer = new MemoryProposer(_log, _replica);
         _runs = new RecentRuns(_replica.Tasks) { Time = Clock };
         _replica.Observe(_runs);
-        _api = new ApiEndpoints(new ApiHost().Services with
+        var parts = new ApiHost().Parts;
+        _api = new ApiEndpoints(parts with
         {
-            Replica = _proposer,
-            Tasks = _replica.Tasks,
+            State = parts.State with { Replica = _proposer, Tasks = _replica.Tasks, Time = Clock },
             Runs = _runs,
-            Coming = new ComingRuns(_replica.Tasks, Clock),
-            Time = Clock,
-            NoteOutage = () => _node!.Timing.Outage.EndsNow(),
-            ReportDefect = static (_, _, exception) => Assert.Fail(exception.ToString()),
+            Observers = parts.Observers with
+            {
+                NoteOutage = () => _node!.Timing.Outage.EndsNow(),
+                ReportDefect = static (_, _, exception) => Assert.Fail(exception.ToString()),
+            },
         });
         _node = StartNode();
     }

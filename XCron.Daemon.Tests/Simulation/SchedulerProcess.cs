@@ -75,7 +75,7 @@ internal sealed class SchedulerProcess : IDisposable
     /// <summary>
     /// How early it may send: by the error of its own clock. If it is overruled, by an error that two clocks have had.
     /// </summary>
-    public long MayBeAheadMs => Scheduler.Services.Time.GetUtcNow() <= _clock.GetUtcNow()
+    public long MayBeAheadMs => Scheduler.ApiParts.State.Time.GetUtcNow() <= _clock.GetUtcNow()
         ? _machine.Clock.AheadMs
         : _world.Machines.Select(static machine => machine.Clock.MostAheadMs).OrderDescending().ElementAt(1);
 

@@ -30,7 +30,7 @@ internal sealed class ClusterVersionTests
         var host = new ApiHost(state: ApiHost.NewState(ClusterVersion.V02));
 
         var refusal = Assert.ThrowsAsync<UpgradeNeededException>(
-            async () => await host.Services.Replica.ProposeAsync(TaskCommands.EncodeRaise()));
+            async () => await host.Parts.State.Replica.ProposeAsync(TaskCommands.EncodeRaise()));
 
         Assert.That(refusal?.Obstacle, Does.Contain(ApiHost.OldNode));
         Assert.That(host.Replica.Proposed, Is.Empty);

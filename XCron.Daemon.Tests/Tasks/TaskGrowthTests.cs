@@ -6,7 +6,6 @@ using XCron.Daemon.Tasks;
 using XCron.Daemon.Tasks.Commands;
 using XCron.Daemon.Tasks.Encodings;
 using XCron.Daemon.Tasks.Machine;
-using XCron.Daemon.Tasks.Runs;
 using XCron.Daemon.Tests.Firing;
 using XCron.Proto.Tasks;
 using XCron.Raft;

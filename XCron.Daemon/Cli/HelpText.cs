@@ -1,5 +1,4 @@
 using System.CommandLine;
-using XCron.Daemon.Cli.Commands;
 using XCron.Daemon.Cli.Output;
 
 namespace XCron.Daemon.Cli;

@@ -1,6 +1,5 @@
 using System.CommandLine;
 using System.CommandLine.Parsing;
-using XCron.Daemon.Cli.Commands;
 using XCron.Daemon.Text;
 
 namespace XCron.Daemon.Cli;

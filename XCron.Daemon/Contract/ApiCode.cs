@@ -1,6 +1,3 @@
-using XCron.Daemon.Operations;
-using XCron.Daemon.Tasks.Machine;
-
 namespace XCron.Daemon.Contract;
 
 /// <summary>The codes of the API. They are public, so the meaning of a code must never change.</summary>

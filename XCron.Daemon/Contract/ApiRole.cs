@@ -12,3 +12,14 @@ internal enum ApiRole
 
     Admin = 3,
 }
+
+internal static class ApiRoles
+{
+    public static string Name(this ApiRole role) => role switch
+    {
+        ApiRole.Read => "read",
+        ApiRole.Write => "write",
+        ApiRole.Admin => "admin",
+        _ => "none",
+    };
+}

@@ -10,7 +10,7 @@ internal static class TaskWords
     public static readonly string[] States =
         ["scheduled", "waiting", "running", "paused", "completed", "failed", "expired"];
 
-    /// <summary>The fields between the fixed ones, in their order. A test compares them with the task's fields.</summary>
+    /// <summary>The fields of the definition, in their order. A test compares them with TaskFields.</summary>
     public static readonly string[] Options =
     [
         "callback", "name", "title", "set", "timezone", "misfire", "overlap", "deadline", "jitter", "start_at",

@@ -1,8 +1,5 @@
 using XCron.Daemon.Contract;
 using XCron.Daemon.Json;
-using XCron.Daemon.Operations;
-using XCron.Daemon.Operations.Queues;
-using XCron.Daemon.Tasks;
 using XCron.Daemon.Tasks.Store;
 
 namespace XCron.Daemon.Definitions;

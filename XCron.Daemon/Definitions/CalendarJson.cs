@@ -1,9 +1,7 @@
 using System.Globalization;
 using XCron.Daemon.Contract;
 using XCron.Daemon.Json;
-using XCron.Daemon.Operations;
 using XCron.Daemon.Schedules;
-using XCron.Daemon.Tasks;
 using XCron.Daemon.Tasks.Encodings;
 using XCron.Proto.Tasks;
 

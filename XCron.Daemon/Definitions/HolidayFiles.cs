@@ -1,7 +1,6 @@
 using XCron.Daemon.Contract;
 using XCron.Daemon.Json;
 using XCron.Daemon.Schedules;
-using XCron.Daemon.Tasks.Encodings;
 
 namespace XCron.Daemon.Definitions;
 

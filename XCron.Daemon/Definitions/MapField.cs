@@ -1,7 +1,6 @@
 using System.Text.Json;
 using XCron.Daemon.Contract;
 using XCron.Daemon.Json;
-using XCron.Daemon.Operations;
 using XCron.Daemon.Tasks.Encodings;
 using XCron.Daemon.Text;
 

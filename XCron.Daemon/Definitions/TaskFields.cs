@@ -1,5 +1,4 @@
 using XCron.Daemon.Contract;
-using XCron.Daemon.Operations;
 using XCron.Daemon.Tasks.Encodings;
 using XCron.Daemon.Tasks.Runs;
 using static XCron.Proto.Tasks.TaskDefinition;
@@ -8,7 +7,7 @@ namespace XCron.Daemon.Definitions;
 
 /// <summary>
 /// Declares every field of a task. Reading, checking, storing, updating, showing, export, import and OpenAPI all follow
-/// from here. Rules about several fields are in <see cref="TaskValidator"/>.
+/// from here. Rules about several fields are in <c>TaskValidator</c>.
 /// </summary>
 internal static class TaskFields
 {

@@ -131,8 +131,7 @@ internal static class Daemon
         LogDamagedException? found = null;
         try
         {
-            var warming = Warmup.RunAsync(
-                host.Scheduler.Services with { RequestFinished = static (_, _) => { } }, HealthOf(options), stopping);
+            var warming = Warmup.RunAsync(host.Scheduler.ApiParts, HealthOf(options), stopping);
             found = await StartAsync(host, stopping);
             await warming;
             if (found is null)

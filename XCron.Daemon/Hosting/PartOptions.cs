@@ -1,8 +1,10 @@
 using XCron.Daemon.Callbacks;
 using XCron.Daemon.Cluster;
 using XCron.Daemon.Configuration;
+using XCron.Daemon.Diagnostics;
 using XCron.Daemon.Firing;
 using XCron.Daemon.Http;
+using XCron.Daemon.Operations;
 using XCron.Daemon.Timing;
 using XCron.Raft;
 
@@ -55,6 +57,16 @@ internal static class PartOptions
             Tls = around.CallbackTls,
             SigningSecrets = options.Callback.SigningSecrets,
         },
+    };
+
+    public static ApiSettings Api(XCronOptions options) => new()
+    {
+        RefuseTarget = new CallbackRules(options.Callback.Allow, options.Callback.Deny).Refusal,
+        DefaultTimezone = options.DefaultTimezone.Timezone,
+        Version = DaemonVersion.Number,
+        CompletedRetention = options.CompletedRetention,
+        MaxRequestBytes = options.MaxRequestBytes,
+        RequestTimeout = options.RequestTimeout,
     };
 
     public static ApiKeys Keys(XCronOptions options)

@@ -1,5 +1,4 @@
 using XCron.Daemon.Alerts;
-using XCron.Daemon.Callbacks;
 using XCron.Daemon.Cluster;
 using XCron.Daemon.Configuration;
 using XCron.Daemon.Contract;
@@ -102,8 +101,8 @@ internal sealed class Scheduler : IAsyncDisposable
         Cluster = new ClusterPeerService(around.Peer, around.Identity, _clusterView.Own);
         Readiness = new Readiness(_raft, _state, _firing, _lease, _liveness, _version, _lone, Session, _time);
         _runs = new RecentRuns(_state) { MostCharacters = MemoryShares.RecentRunCharacters, Time = _time };
-        Services = ApiServicesOf(options);
-        Api = new ApiEndpoints(Services);
+        ApiParts = ApiPartsOf(options);
+        Api = new ApiEndpoints(ApiParts);
         Connect();
     }
 
@@ -121,7 +120,7 @@ internal sealed class Scheduler : IAsyncDisposable
 
     public Readiness Readiness { get; }
 
-    public ApiServices Services { get; }
+    public ApiParts ApiParts { get; }
 
     public ApiEndpoints Api { get; }
 
@@ -259,43 +258,43 @@ internal sealed class Scheduler : IAsyncDisposable
         ? changes.ChangeAsync(action, host, cancellationToken)
         : Task.FromResult<MemberOutcome>(new MemberOutcome.NoLeader());
 
-    private ApiServices ApiServicesOf(XCronOptions options)
+    private ApiParts ApiPartsOf(XCronOptions options)
     {
         var keys = PartOptions.Keys(options);
-        var tests = new TestCalls(_firing, _alerts, _time);
-        return new ApiServices
+        return new ApiParts
         {
-            Replica = _replica,
-            Tasks = _state,
-            Cluster = _clusterView,
+            State = new StateAccess
+            {
+                Replica = _replica,
+                Tasks = _state,
+                Time = _time,
+                RaiseVersion = _version.RaiseAsync,
+                AwaitRecalls = _recalls.WaitAsync,
+            },
+            Settings = PartOptions.Api(options),
+            Budget = new MemoryBudget
+            {
+                RefuseGrowth = RefuseGrowth,
+                MaxTaskBytes = () => _memory.LimitBytes,
+                MaxMessageBytes = () => _memory.MaxMessageBytes,
+            },
             Runs = _runs,
-            Coming = new ComingRuns(_state, _time),
-            TestCallback = tests.CallAsync,
-            AlertTargets = [.. _alerts.Addresses.Select(static to => new AlertTarget(to.ToString(), to.Hash))],
-            TestAlert = tests.AlertAsync,
+            Cluster = _clusterView,
             ChangeMembers = ChangeMembersAsync,
-            RaiseVersion = _version.RaiseAsync,
-            AwaitRecalls = _recalls.WaitAsync,
-            RefuseTarget = new CallbackRules(options.Callback.Allow, options.Callback.Deny).Refusal,
-            Keys = keys,
-            Audit = options.Log.Audit
-                ? new AuditTrail(keys, _around.Loggers.CreateLogger(DaemonTrace.AuditCategory))
-                : null,
-            Time = _time,
-            TimeSettled = SettleAsync(),
-            RequestTimeout = options.RequestTimeout,
-            ReportDefect = (uuid, path, failure) => _logger.RequestFailed(uuid.ToString(), path, failure),
-            ReportWarning = (task, warning) => _logger.TaskWarning(task.Value, warning),
-            NoteOutage = _firing.Timing.Outage.EndsNow,
-            RequestFinished = _around.RequestFinished,
+            Sender = new TestCalls(_firing, _alerts, _time).ToSender(),
             Rates = _around.Rates,
-            RefuseGrowth = RefuseGrowth,
-            DefaultTimezone = options.DefaultTimezone.Timezone,
-            MaxTaskBytes = () => _memory.LimitBytes,
-            MaxMessageBytes = () => _memory.MaxMessageBytes,
-            Version = DaemonVersion.Number,
-            MaxRequestBytes = options.MaxRequestBytes,
-            CompletedRetention = options.CompletedRetention,
+            Keys = keys,
+            TimeSettled = SettleAsync(),
+            Observers = new ApiObservers
+            {
+                Audit = options.Log.Audit
+                    ? new AuditTrail(keys, _around.Loggers.CreateLogger(DaemonTrace.AuditCategory))
+                    : null,
+                Warnings = new WarningLog((task, warning) => _logger.TaskWarning(task.Value, warning)),
+                ReportDefect = (uuid, path, failure) => _logger.RequestFailed(uuid.ToString(), path, failure),
+                NoteOutage = _firing.Timing.Outage.EndsNow,
+                RequestFinished = _around.RequestFinished,
+            },
         };
     }
 

@@ -104,7 +104,8 @@ internal sealed class SchedulerHost : IAsyncDisposable
         _raft.Attach(_node, _directory.InitialMembership?.Epoch ?? 0);
         Scheduler.Measure(_metrics, _node, _firingMeters, _machine);
         Scheduler.Firing.StartTiming();
-        var zones = new ZoneUpdates(Scheduler.State, Scheduler.Services.Replica, Scheduler.Services.Time, _logger);
+        var access = Scheduler.ApiParts.State;
+        var zones = new ZoneUpdates(Scheduler.State, access.Replica, access.Time, _logger);
         _loops =
         [
             .. Scheduler.Start(_stopping.Token),

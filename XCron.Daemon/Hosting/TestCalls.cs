@@ -1,6 +1,7 @@
 using XCron.Daemon.Alerts;
 using XCron.Daemon.Callbacks;
 using XCron.Daemon.Firing.Station;
+using XCron.Daemon.Operations;
 using XCron.Daemon.Operations.Runs;
 using XCron.Daemon.Tasks;
 using XCron.Proto.Tasks;
@@ -10,7 +11,14 @@ namespace XCron.Daemon.Hosting;
 /// <summary>Sends the requests of testCallback and testAlert, and measures how long they take.</summary>
 internal sealed class TestCalls(FiringStation firing, AlertStation alerts, TimeProvider time)
 {
-    public async Task<CallbackTest> CallAsync(TaskDefinition definition, CancellationToken cancellationToken)
+    public TestSender ToSender() => new()
+    {
+        TestCallback = CallAsync,
+        AlertTargets = [.. alerts.Addresses.Select(static to => new AlertTarget(to.ToString(), to.Hash))],
+        TestAlert = AlertAsync,
+    };
+
+    private async Task<CallbackTest> CallAsync(TaskDefinition definition, CancellationToken cancellationToken)
     {
         var started = time.GetTimestamp();
         var nowMs = time.GetUtcNow().ToUnixTimeMilliseconds();
@@ -23,7 +31,7 @@ internal sealed class TestCalls(FiringStation firing, AlertStation alerts, TimeP
     /// <param name="position">The position of the address in the configuration.</param>
     /// <param name="cancellationToken">Aborts the request.</param>
     /// <returns>Null if there were too many tests.</returns>
-    public async Task<CallbackTest?> AlertAsync(int position, CancellationToken cancellationToken)
+    private async Task<CallbackTest?> AlertAsync(int position, CancellationToken cancellationToken)
     {
         var started = time.GetTimestamp();
         return await alerts.TestAsync(alerts.Addresses[position], cancellationToken) is { } answer

@@ -2,7 +2,6 @@ using System.Net;
 using System.Runtime.CompilerServices;
 using System.Text;
 using XCron.Daemon.Http;
-using XCron.Daemon.Operations;
 using XCron.Daemon.Tasks;
 using XCron.Raft;
 
@@ -19,14 +18,18 @@ internal static class Warmup
     private static readonly int Callbacks = RuntimeFeature.IsDynamicCodeCompiled ? 20 : 1;
     private static readonly TimeSpan Limit = TimeSpan.FromSeconds(2);
 
-    public static async Task RunAsync(ApiServices services, IPEndPoint health, CancellationToken stopping)
+    public static async Task RunAsync(ApiParts parts, IPEndPoint health, CancellationToken stopping)
     {
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(stopping);
         limit.CancelAfter(Limit);
         try
         {
-            // No client has made these calls, so the audit log must not show them.
-            var refusing = services with { Replica = new RefusingReplica(), Audit = null };
+            // No client has made these calls, so the audit log and the metrics must not show them.
+            var refusing = parts with
+            {
+                State = parts.State with { Replica = new RefusingReplica() },
+                Observers = parts.Observers with { Audit = null, RequestFinished = static (_, _) => { } },
+            };
             if (RuntimeFeature.IsDynamicCodeCompiled)
                 await CreateAsync(new ApiEndpoints(refusing), limit.Token);
             await CallAsync(health, limit.Token);

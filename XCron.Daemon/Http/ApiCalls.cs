@@ -47,7 +47,10 @@ internal static class ApiCalls
         new("/xcron/createTask", ApiRole.Write, "Creates a task.")
         {
             Binding = new CallBinding(
-                HttpMethods.Post, static scope => new CreateTaskEndpoint(scope.Services, scope.Validator))
+                HttpMethods.Post,
+                static scope => new CreateTaskEndpoint(
+                    scope.State, scope.Settings, scope.Budget, scope.Warnings, scope.Validator,
+                    isAudited: scope.Parts.Observers.Audit is not null))
             {
                 Body = TaskFields.Task.Create,
                 Data = typeof(CreateResponse),
@@ -62,7 +65,8 @@ internal static class ApiCalls
         {
             Binding = Pipeline.Post(
                 CreateTasksOperation.Fields,
-                static scope => new CreateTasksOperation(scope.Services, scope.Validator)),
+                static scope => new CreateTasksOperation(
+                    scope.State, scope.Settings, scope.Budget, scope.Warnings, scope.Validator)),
             ServesPrefix = true,
             NeedsTime = true,
             Codes = [.. TaskCodes, .. WriteCodes],
@@ -72,7 +76,8 @@ internal static class ApiCalls
         new("/xcron/updateTask", ApiRole.Write, "Changes the given fields of a task and keeps the others.")
         {
             Binding = Pipeline.Post(
-                TaskFields.Task.Update, static scope => new UpdateTaskOperation(scope.Services, scope.Validator)),
+                TaskFields.Task.Update,
+                static scope => new UpdateTaskOperation(scope.State, scope.Budget, scope.Warnings, scope.Validator)),
             ServesPrefix = true,
             NeedsTime = true,
             Codes = [ApiCode.NoSuchTask, .. TaskCodes, .. WriteCodes],
@@ -81,7 +86,7 @@ internal static class ApiCalls
     public static readonly ApiCall DeleteTask = Declare(
         new("/xcron/deleteTask", ApiRole.Write, "Deletes a task. No callback of the task starts after the response.")
         {
-            Binding = Pipeline.Post(TaskKeyBody.Fields, static scope => new DeleteTaskOperation(scope.Services)),
+            Binding = Pipeline.Post(TaskKeyBody.Fields, static scope => new DeleteTaskOperation(scope.State)),
             ServesPrefix = true,
             Codes = ChangeCodes,
         });
@@ -89,7 +94,7 @@ internal static class ApiCalls
     public static readonly ApiCall PauseTask = Declare(
         new("/xcron/pauseTask", ApiRole.Write, "Pauses a task: no new runs start until it is resumed.")
         {
-            Binding = Pipeline.Post(TaskKeyBody.Fields, static scope => new PauseTaskOperation(scope.Services)),
+            Binding = Pipeline.Post(TaskKeyBody.Fields, static scope => new PauseTaskOperation(scope.State)),
             ServesPrefix = true,
             Codes = ChangeCodes,
         });
@@ -97,7 +102,8 @@ internal static class ApiCalls
     public static readonly ApiCall ResumeTask = Declare(
         new("/xcron/resumeTask", ApiRole.Write, "Ends a pause. Missed runs follow the misfire setting.")
         {
-            Binding = Pipeline.Post(TaskKeyBody.Fields, static scope => new ResumeTaskOperation(scope.Services)),
+            Binding = Pipeline.Post(
+                TaskKeyBody.Fields, static scope => new ResumeTaskOperation(scope.State, scope.Settings)),
             ServesPrefix = true,
             NeedsTime = true,
             Codes = ChangeCodes,
@@ -107,7 +113,7 @@ internal static class ApiCalls
         new("/xcron/changeTasks", ApiRole.Write, "Pauses, resumes or deletes all tasks that match the filters.")
         {
             Binding = Pipeline.Post(
-                ChangeTasksOperation.Fields, static scope => new ChangeTasksOperation(scope.Services)),
+                ChangeTasksOperation.Fields, static scope => new ChangeTasksOperation(scope.State, scope.Settings)),
             ServesPrefix = true,
             NeedsTime = true,
             Codes = [ApiCode.BadType, ApiCode.Conflict, .. WriteCodes],
@@ -116,7 +122,9 @@ internal static class ApiCalls
     public static readonly ApiCall Apply = Declare(
         new("/xcron/apply", ApiRole.Write, "Makes a set of tasks what the request says. All or nothing.")
         {
-            Binding = Pipeline.Post(ApplyRequest.Fields, static scope => new ApplyOperation(scope.Services)),
+            Binding = Pipeline.Post(
+                ApplyRequest.Fields,
+                static scope => new ApplyOperation(scope.State, scope.Settings, scope.Budget, scope.Warnings)),
             ServesPrefix = true,
             NeedsTime = true,
             Codes = [.. TaskCodes, .. WriteCodes],
@@ -125,7 +133,8 @@ internal static class ApiCalls
     public static readonly ApiCall RunTask = Declare(
         new("/xcron/runTask", ApiRole.Write, "Starts one extra run of a task. Its schedule does not change.")
         {
-            Binding = Pipeline.Post(TaskKeyBody.RunFields, static scope => new RunTaskOperation(scope.Services)),
+            Binding = Pipeline.Post(
+                TaskKeyBody.RunFields, static scope => new RunTaskOperation(scope.State, scope.Budget)),
             ServesPrefix = true,
             NeedsTime = true,
             Codes = ChangeCodes,
@@ -134,7 +143,8 @@ internal static class ApiCalls
     public static readonly ApiCall RunFailed = Declare(
         new("/xcron/runFailed", ApiRole.Write, "Repeats failed runs, each with its own scheduled time.")
         {
-            Binding = Pipeline.Post(RunFailedOperation.Fields, static scope => new RunFailedOperation(scope.Services)),
+            Binding = Pipeline.Post(
+                RunFailedOperation.Fields, static scope => new RunFailedOperation(scope.State, scope.Parts.Runs)),
             ServesPrefix = true,
             NeedsTime = true,
             Codes = WriteCodes,
@@ -144,7 +154,9 @@ internal static class ApiCalls
         new("/xcron/reportRun", ApiRole.None, "Reports on a long job. Its token is the only credential.")
         {
             Binding = Pipeline.Post(
-                ReportReader.Fields, static scope => new ReportRunOperation(scope.Services, scope.Reports)),
+                ReportReader.Fields,
+                static scope => new ReportRunOperation(
+                    scope.State, scope.Settings, scope.Budget, scope.Reports, scope.Parts.Observers.NoteOutage)),
             NeedsTime = true,
             Codes = ChangeCodes,
         });
@@ -152,7 +164,8 @@ internal static class ApiCalls
     public static readonly ApiCall CancelRun = Declare(
         new("/xcron/cancelRun", ApiRole.Write, "Ends a run, with no further attempt and no alert.")
         {
-            Binding = Pipeline.Post(CancelRunOperation.Fields, static scope => new CancelRunOperation(scope.Services)),
+            Binding = Pipeline.Post(
+                CancelRunOperation.Fields, static scope => new CancelRunOperation(scope.State, scope.Settings)),
             ServesPrefix = true,
             NeedsTime = true,
             Codes = ChangeCodes,
@@ -161,7 +174,7 @@ internal static class ApiCalls
     public static readonly ApiCall SetQueue = Declare(
         new("/xcron/setQueue", ApiRole.Write, "Creates a queue, changes its limits, or pauses it.")
         {
-            Binding = Pipeline.Post(QueueJson.Fields, static scope => new SetQueueOperation(scope.Services)),
+            Binding = Pipeline.Post(QueueJson.Fields, static scope => new SetQueueOperation(scope.State)),
             ServesPrefix = true,
             Codes = [ApiCode.Conflict, .. WriteCodes],
         });
@@ -169,7 +182,7 @@ internal static class ApiCalls
     public static readonly ApiCall DeleteQueue = Declare(
         new("/xcron/deleteQueue", ApiRole.Write, "Deletes a queue that has no tasks.")
         {
-            Binding = Pipeline.Post(NameBody.Fields, static scope => new DeleteQueueOperation(scope.Services)),
+            Binding = Pipeline.Post(NameBody.Fields, static scope => new DeleteQueueOperation(scope.State)),
             ServesPrefix = true,
             Codes = ChangeCodes,
         });
@@ -178,7 +191,7 @@ internal static class ApiCalls
         new("/xcron/listQueues", ApiRole.Read, "Lists the queues with their limits and their runs.")
         {
             Binding = Pipeline.Get(
-                ListQueuesOperation.Parameters, static scope => new ListQueuesOperation(scope.Services)),
+                ListQueuesOperation.Parameters, static scope => new ListQueuesOperation(scope.State, scope.Parts.Runs)),
             ServesPrefix = true,
             Codes = [ApiCode.NoLeader],
         });
@@ -186,14 +199,15 @@ internal static class ApiCalls
     public static readonly ApiCall SetCalendar = Declare(
         new("/xcron/setCalendar", ApiRole.Write, "Creates or replaces a calendar of working days.")
         {
-            Binding = Pipeline.Post(CalendarJson.Request, static scope => new SetCalendarOperation(scope.Services)),
+            Binding = Pipeline.Post(
+                CalendarJson.Request, static scope => new SetCalendarOperation(scope.State, scope.Budget)),
             Codes = [ApiCode.Conflict, .. WriteCodes],
         });
 
     public static readonly ApiCall DeleteCalendar = Declare(
         new("/xcron/deleteCalendar", ApiRole.Write, "Deletes a calendar that has no tasks.")
         {
-            Binding = Pipeline.Post(NameBody.Fields, static scope => new DeleteCalendarOperation(scope.Services)),
+            Binding = Pipeline.Post(NameBody.Fields, static scope => new DeleteCalendarOperation(scope.State)),
             Codes = ChangeCodes,
         });
 
@@ -201,7 +215,7 @@ internal static class ApiCalls
         new("/xcron/listCalendars", ApiRole.Read, "Lists the calendars with their dates and their tasks.")
         {
             Binding = Pipeline.Get(
-                ListCalendarsOperation.Parameters, static scope => new ListCalendarsOperation(scope.Services)),
+                ListCalendarsOperation.Parameters, static scope => new ListCalendarsOperation(scope.State)),
             ServesPrefix = true,
             Codes = [ApiCode.NoLeader],
         });
@@ -210,7 +224,8 @@ internal static class ApiCalls
         new("/xcron/queryTask", ApiRole.Read, "Shows a task with every option, its state and its last run.")
         {
             Binding = Pipeline.Get(
-                QueryTaskOperation.Parameters, static scope => new QueryTaskOperation(scope.Services)),
+                QueryTaskOperation.Parameters,
+                static scope => new QueryTaskOperation(scope.State, scope.Parts.Cluster)),
             ServesPrefix = true,
             Codes = [ApiCode.NoSuchTask, ApiCode.NoLeader],
         });
@@ -219,7 +234,8 @@ internal static class ApiCalls
         new("/xcron/listTasks", ApiRole.Read, "Searches and lists tasks, page by page.")
         {
             Binding = Pipeline.Get(
-                ListTasksOperation.Parameters, static scope => new ListTasksOperation(scope.Services)),
+                ListTasksOperation.Parameters,
+                static scope => new ListTasksOperation(scope.State, scope.Parts.Runs, scope.Parts.Cluster)),
             ServesPrefix = true,
             Codes = [ApiCode.BadType, ApiCode.NoLeader],
         });
@@ -227,7 +243,10 @@ internal static class ApiCalls
     public static readonly ApiCall ListRuns = Declare(
         new("/xcron/listRuns", ApiRole.Read, "Lists the runs of one task, or the latest runs of all tasks.")
         {
-            Binding = Pipeline.Get(ListRunsOperation.Parameters, static scope => new ListRunsOperation(scope.Services)),
+            Binding = Pipeline.Get(
+                ListRunsOperation.Parameters,
+                static scope => new ListRunsOperation(
+                    scope.State, scope.Parts.Runs, scope.Coming, scope.Parts.Cluster)),
             ServesPrefix = true,
             Codes = [ApiCode.NoSuchTask, ApiCode.NoLeader],
         });
@@ -236,7 +255,8 @@ internal static class ApiCalls
         new("/xcron/previewSchedule", ApiRole.Read, "Shows when a cron expression runs next, and what it means.")
         {
             Binding = Pipeline.Get(
-                PreviewScheduleOperation.Parameters, static scope => new PreviewScheduleOperation(scope.Services)),
+                PreviewScheduleOperation.Parameters,
+                static scope => new PreviewScheduleOperation(scope.State, scope.Settings)),
             ServesPrefix = true,
             Codes = [ApiCode.BadExpression, ApiCode.UnknownTimezone, ApiCode.NoLeader],
         });
@@ -247,7 +267,7 @@ internal static class ApiCalls
             Binding = Pipeline.Stream(
                 HttpMethods.Get,
                 ExportEndpoint.Parameters,
-                static scope => new ExportEndpoint(scope.Services, isBackup: false)),
+                static scope => new ExportEndpoint(scope.State, scope.Settings, isBackup: false)),
             ServesPrefix = true,
             Lines = TaskLineKind.Instance.Fields,
             Codes = [ApiCode.NoLeader, ApiCode.Overloaded],
@@ -259,7 +279,7 @@ internal static class ApiCalls
             Binding = Pipeline.Stream(
                 HttpMethods.Get,
                 ExportEndpoint.Parameters,
-                static scope => new ExportEndpoint(scope.Services, isBackup: true)),
+                static scope => new ExportEndpoint(scope.State, scope.Settings, isBackup: true)),
             Lines = BackupFormat.Fields,
             Codes = [ApiCode.NoLeader, ApiCode.Overloaded],
         });
@@ -270,7 +290,8 @@ internal static class ApiCalls
             Binding = Pipeline.Stream(
                 HttpMethods.Post,
                 ImportEndpoint.Parameters,
-                static scope => new ImportEndpoint(scope.Services, scope.Validator)) with
+                static scope => new ImportEndpoint(
+                    scope.State, scope.Settings, scope.Budget, scope.Warnings, scope.Validator)) with
             {
                 Body = BackupFormat.Fields,
                 Data = typeof(ImportResponse),
@@ -283,14 +304,15 @@ internal static class ApiCalls
     public static readonly ApiCall Cluster = Declare(
         new("/xcron/cluster", ApiRole.Read, "Shows the cluster as this node sees it.")
         {
-            Binding = Pipeline.Get(FieldTable.Empty, static scope => new ClusterOperation(scope.Services)),
+            Binding = Pipeline.Get(FieldTable.Empty, static scope => new ClusterOperation(scope.Parts.Cluster)),
         });
 
     public static readonly ApiCall AddPeer = Declare(
         new("/xcron/addPeer", ApiRole.Admin, "Adds a node. It becomes a voting member when it has caught up.")
         {
             Binding = Pipeline.Post(
-                MemberOperation.Fields, static scope => new MemberOperation(scope.Services, MemberAction.Add)),
+                MemberOperation.Fields,
+                static scope => new MemberOperation(scope.Parts.ChangeMembers, MemberAction.Add)),
             Codes = MemberCodes,
         });
 
@@ -298,7 +320,8 @@ internal static class ApiCalls
         new("/xcron/removePeer", ApiRole.Admin, "Removes a member. The others take over its tasks.")
         {
             Binding = Pipeline.Post(
-                MemberOperation.Fields, static scope => new MemberOperation(scope.Services, MemberAction.Remove)),
+                MemberOperation.Fields,
+                static scope => new MemberOperation(scope.Parts.ChangeMembers, MemberAction.Remove)),
             Codes = MemberCodes,
         });
 
@@ -307,7 +330,7 @@ internal static class ApiCalls
         {
             Binding = Pipeline.Post(
                 MemberOperation.Fields,
-                static scope => new MemberOperation(scope.Services, MemberAction.TransferLeader)),
+                static scope => new MemberOperation(scope.Parts.ChangeMembers, MemberAction.TransferLeader)),
             Codes = MemberCodes,
         });
 
@@ -324,7 +347,7 @@ internal static class ApiCalls
             Binding = Pipeline.Stream(
                 HttpMethods.Get,
                 EventsEndpoint.Parameters,
-                static scope => new EventsEndpoint(scope.Events, scope.Services.Guard?.Prefix)),
+                static scope => new EventsEndpoint(scope.Events, scope.State.Guard?.Prefix)),
             ServesPrefix = true,
             AnswersEvents = true,
             Codes = [ApiCode.BadType, ApiCode.Overloaded],
@@ -333,13 +356,15 @@ internal static class ApiCalls
     public static readonly ApiCall Timeline = Declare(
         new("/xcron/timeline", ApiRole.Read, "Counts past runs by outcome, and future runs, in steps of time.")
         {
-            Binding = Pipeline.Get(TimelineOperation.Parameters, static scope => new TimelineOperation(scope.Services)),
+            Binding = Pipeline.Get(
+                TimelineOperation.Parameters,
+                static scope => new TimelineOperation(scope.State, scope.Parts.Runs, scope.Coming)),
         });
 
     public static readonly ApiCall Targets = Declare(
         new("/xcron/targets", ApiRole.Read, "Shows how the recently called services respond, slowest first.")
         {
-            Binding = Pipeline.Get(FieldTable.Empty, static scope => new TargetsOperation(scope.Services)),
+            Binding = Pipeline.Get(FieldTable.Empty, static scope => new TargetsOperation(scope.Parts.Runs)),
         });
 
     public static readonly ApiCall TestCallback = Declare(
@@ -347,7 +372,7 @@ internal static class ApiCalls
         {
             Binding = Pipeline.Post(
                 TestCallbackOperation.Fields,
-                static scope => new TestCallbackOperation(scope.Services, scope.Validator)),
+                static scope => new TestCallbackOperation(scope.Parts.Sender, scope.Validator)),
             ServesPrefix = true,
             Codes = [ApiCode.BadUrl, ApiCode.TargetNotAllowed, ApiCode.TooLarge, ApiCode.Overloaded],
         });
@@ -356,21 +381,25 @@ internal static class ApiCalls
         new("/xcron/listAlerts", ApiRole.Read, "Shows the alert addresses, current incidents and last messages.")
         {
             Binding = Pipeline.Get(
-                ListAlertsOperation.Parameters, static scope => new ListAlertsOperation(scope.Services)),
+                ListAlertsOperation.Parameters,
+                static scope => new ListAlertsOperation(scope.State, scope.Parts.Sender)),
             Codes = [ApiCode.NoLeader],
         });
 
     public static readonly ApiCall TestAlert = Declare(
         new("/xcron/testAlert", ApiRole.Write, "Sends a test message to the addresses in [alerts] to.")
         {
-            Binding = Pipeline.Post(TestAlertOperation.Fields, static scope => new TestAlertOperation(scope.Services)),
+            Binding = Pipeline.Post(
+                TestAlertOperation.Fields, static scope => new TestAlertOperation(scope.Parts.Sender)),
             Codes = [ApiCode.Conflict, ApiCode.TooLarge, ApiCode.Overloaded],
         });
 
     public static readonly ApiCall WhoAmI = Declare(
         new("/xcron/whoami", ApiRole.Read, "Shows the role and the prefix of your API key.")
         {
-            Binding = Pipeline.Get(FieldTable.Empty, static scope => new WhoAmIOperation(scope.Services)),
+            Binding = Pipeline.Get(
+                FieldTable.Empty,
+                static scope => new WhoAmIOperation(scope.State.Guard?.Prefix, scope.Parts.Keys.AreOn)),
             ServesPrefix = true,
         });
 
@@ -378,7 +407,7 @@ internal static class ApiCalls
         new("/openapi/v1.json", ApiRole.None, "This document.")
         {
             Binding = Pipeline.Stream(
-                HttpMethods.Get, FieldTable.Empty, static scope => new OpenApiEndpoint(scope.Services.Version)),
+                HttpMethods.Get, FieldTable.Empty, static scope => new OpenApiEndpoint(scope.Settings.Version)),
             AnswersBare = true,
         });
 
@@ -399,7 +428,7 @@ internal static class ApiCalls
 internal sealed record ApiCall(string Path, ApiRole Role, string Summary)
 {
     /// <summary>
-    /// Whether a key with a prefix can make the call, on the services of <see cref="PrefixGuard"/>. If not, the
+    /// Whether a key with a prefix can make the call, on a state with a <see cref="PrefixGuard"/>. If not, the
     /// call counts as one about the whole cluster, and such a key gets 1061.
     /// </summary>
     public bool ServesPrefix { get; init; }

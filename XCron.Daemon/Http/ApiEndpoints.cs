@@ -1,8 +1,8 @@
 using Microsoft.AspNetCore.Connections;
 using XCron.Daemon.Contract;
-using XCron.Daemon.Operations;
 using XCron.Daemon.Operations.Overview;
 using XCron.Daemon.Operations.Runs;
+using XCron.Daemon.Operations.Teams;
 using XCron.Daemon.Tasks;
 
 namespace XCron.Daemon.Http;
@@ -25,22 +25,27 @@ internal sealed class ApiEndpoints
         + "why); nothing was written, try again",
         ApiReason.NotWritten);
 
-    private readonly ApiServices _services;
+    private readonly ApiParts _parts;
     private readonly Dictionary<string, Route> _routes;
     private readonly Dictionary<NamePrefix, Dictionary<string, Route>> _limitedRoutes;
     private readonly StatsOperation _stats;
     private readonly ApiError _unknownPath;
 
-    public ApiEndpoints(ApiServices services)
+    public ApiEndpoints(ApiParts parts)
     {
-        ArgumentNullException.ThrowIfNull(services);
-        _services = services;
-        _stats = new StatsOperation(services);
-        Reports = new ReportThrottle(services.Replica, services.Time);
-        Events = new EventFeed(services, _stats.Current);
-        _routes = RoutesOn(services);
-        _limitedRoutes = services.Keys.Prefixes.ToDictionary(
-            static prefix => prefix, prefix => RoutesOn(PrefixGuard.Limit(services, prefix)));
+        ArgumentNullException.ThrowIfNull(parts);
+        _parts = parts;
+        _stats = new StatsOperation(parts.State, parts.Settings, parts.Runs, parts.Cluster, parts.Rates);
+        Reports = new ReportThrottle(parts.State.Replica, parts.State.Time);
+        Events = new EventFeed(
+            parts.State, parts.Cluster, parts.Keys, _stats.Current,
+            exception => parts.Observers.ReportDefect(Guid.Empty, ApiCalls.Events.Path, exception));
+        _routes = RoutesOn(parts);
+        _limitedRoutes = parts.Keys.Prefixes.ToDictionary(static prefix => prefix, prefix =>
+        {
+            var (state, runs) = TeamAccess.Limit(parts.State, parts.Runs, prefix);
+            return RoutesOn(parts with { State = state, Runs = runs });
+        });
         _unknownPath = new ApiError(
             ApiCode.NoSuchPath,
             $"this path does not exist; paths under {Prefix} are {string.Join(", ", NamesUnderPrefix())}");
@@ -77,9 +82,9 @@ internal sealed class ApiEndpoints
                 await RefuseMethodAsync(context, requestId, route.Call.Method);
             else if (Refuse(request, ref route) is { } refusal)
                 await ResponseWriter.ErrorAsync(context, requestId, refusal);
-            else if (route.Call.NeedsTime && !_services.TimeSettled.IsCompleted && !await TimeSettlesAsync())
+            else if (route.Call.NeedsTime && !_parts.TimeSettled.IsCompleted && !await TimeSettlesAsync())
                 await ResponseWriter.ErrorAsync(context, requestId, NoTime);
-            else if (_services.Audit is { } audit && route.Call.Role >= ApiRole.Write
+            else if (_parts.Observers.Audit is { } audit && route.Call.Role >= ApiRole.Write
                 && HttpMethods.IsPost(request.Method))
                 await audit.HandleAsync(context, requestId, route.Call, route.Endpoint);
             else if (await route.Endpoint.HandleAsync(context, requestId) is { } error)
@@ -101,11 +106,11 @@ internal sealed class ApiEndpoints
         }
         catch (Exception exception)
         {
-            _services.ReportDefect(requestId, request.Path, exception);
+            _parts.Observers.ReportDefect(requestId, request.Path, exception);
             await AnswerDefectAsync(context, requestId);
         }
 
-        _services.RequestFinished(route?.Call.Path ?? "other", context.Response.StatusCode);
+        _parts.Observers.RequestFinished(route?.Call.Path ?? "other", context.Response.StatusCode);
     }
 
     /// <summary>Responds to a request on a connection that exceeds the limit.</summary>
@@ -115,28 +120,28 @@ internal sealed class ApiEndpoints
         if (!HttpProtocol.IsHttp2(context.Request.Protocol))
             context.Response.Headers.Connection = "close";
         await ResponseWriter.ErrorAsync(context, NewRequestId(), TooManyConnections);
-        _services.RequestFinished("other", context.Response.StatusCode);
+        _parts.Observers.RequestFinished("other", context.Response.StatusCode);
     }
 
-    private Dictionary<string, Route> RoutesOn(ApiServices services)
+    private Dictionary<string, Route> RoutesOn(ApiParts parts)
     {
-        var scope = new CallScope(services, _stats, Reports, Events);
+        var scope = new CallScope(parts, _stats, Reports, Events);
         return ApiCalls.All.ToDictionary(
             static call => call.Path,
             call => new Route(
-                call, call.Binding.CreateEndpoint(scope), call.ServesPrefix ? null : services.Guard?.WholeCluster),
+                call, call.Binding.CreateEndpoint(scope), call.ServesPrefix ? null : parts.State.Guard?.WholeCluster),
             StringComparer.Ordinal);
     }
 
     private async Task<bool> TimeSettlesAsync()
     {
-        await _services.TimeSettled.WaitAsync(_services.RequestTimeout, _services.Time)
+        await _parts.TimeSettled.WaitAsync(_parts.Settings.RequestTimeout, _parts.State.Time)
             .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
-        return _services.TimeSettled.IsCompleted;
+        return _parts.TimeSettled.IsCompleted;
     }
 
     /// <summary>Sorts by time.</summary>
-    private Guid NewRequestId() => Guid.CreateVersion7(_services.Time.GetUtcNow());
+    private Guid NewRequestId() => Guid.CreateVersion7(_parts.State.Time.GetUtcNow());
 
     private static bool IsClientGone(HttpContext context, Exception exception) => exception switch
     {
@@ -177,7 +182,7 @@ internal sealed class ApiEndpoints
     {
         if (HttpMethods.IsPost(request.Method) && CrossSite.Refuses(request))
             return CrossSite.Refusal;
-        if (_services.Keys.Refuse(request, route.Call.Role, out var prefix) is { } error)
+        if (_parts.Keys.Refuse(request, route.Call.Role, out var prefix) is { } error)
             return error;
         if (prefix is not null)
             route = _limitedRoutes[prefix][route.Call.Path];

@@ -59,7 +59,7 @@ internal sealed class ApiKeys(IReadOnlyList<ApiKeyHash> hashes, bool isOpenToAll
         return key.Role >= needed
             ? null
             : new ApiError(
-                ApiCode.NotAllowed, $"the key's role is {Name(key.Role)}; this call needs the role {Name(needed)}");
+                ApiCode.NotAllowed, $"the key's role is {key.Role.Name()}; this call needs the role {needed.Name()}");
     }
 
     /// <summary>Whether the API requires a key.</summary>
@@ -79,14 +79,6 @@ internal sealed class ApiKeys(IReadOnlyList<ApiKeyHash> hashes, bool isOpenToAll
 
     /// <summary>Tells keys apart, even if they have the same label. Null if there is no valid key.</summary>
     public string? IdOf(HttpRequest request) => Find(request)?.Hex;
-
-    public static string Name(ApiRole role) => role switch
-    {
-        ApiRole.Read => "read",
-        ApiRole.Write => "write",
-        ApiRole.Admin => "admin",
-        _ => "none",
-    };
 
     /// <summary>Check both headers, because a proxy can use one of them for its own purposes.</summary>
     private ApiKeyHash? Find(HttpRequest request) =>
@@ -192,7 +184,7 @@ internal sealed partial record ApiKeyHash
 
     /// <summary>Returns the hash as it is written in the configuration.</summary>
     public override string ToString() =>
-        $"{ApiKeys.Name(Role)}:{(_label.Length > 0 ? $"{_label}:" : "")}{Algorithm}{Hex}"
+        $"{Role.Name()}:{(_label.Length > 0 ? $"{_label}:" : "")}{Algorithm}{Hex}"
         + (Prefix is null ? "" : $":{Prefix}");
 
     [GeneratedRegex(

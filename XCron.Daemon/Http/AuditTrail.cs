@@ -19,6 +19,9 @@ internal sealed partial class AuditTrail(ApiKeys keys, ILogger logger)
 
     private static readonly JsonDocumentOptions Deep = new() { MaxDepth = ResponseJson.MaxDepth };
 
+    /// <summary>Null if the request is not written to an audit log.</summary>
+    public static AuditNotes? NotesOf(HttpContext context) => context.Features.Get<AuditNotes>();
+
     public async ValueTask HandleAsync(HttpContext context, Guid requestId, ApiCall call, IApiEndpoint endpoint)
     {
         var sent = context.Features.GetRequiredFeature<IHttpResponseBodyFeature>();

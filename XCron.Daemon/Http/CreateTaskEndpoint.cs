@@ -12,10 +12,12 @@ namespace XCron.Daemon.Http;
 /// <summary>
 /// POST /xcron/createTask. It is an endpoint of its own, so that it allocates no request or response.
 /// </summary>
-internal sealed class CreateTaskEndpoint(ApiServices services, TaskValidator validator) : IApiEndpoint
+internal sealed class CreateTaskEndpoint(
+    StateAccess state, ApiSettings settings, MemoryBudget budget, WarningLog warningLog, TaskValidator validator,
+    bool isAudited) : IApiEndpoint
 {
-    private readonly RepeatedCreate _repeated = new(services, validator);
-    private readonly TaskReplacement _replacement = new(services, validator);
+    private readonly RepeatedCreate _repeated = new(state, warningLog, validator);
+    private readonly TaskReplacement _replacement = new(state, settings, budget, warningLog, validator);
 
     /// <remarks>
     /// Does not check whether the client has left. The wait is limited by request_timeout anyway, and RequestAborted
@@ -28,8 +30,8 @@ internal sealed class CreateTaskEndpoint(ApiServices services, TaskValidator val
         byte[]? replacing = null;
         ApiError? error;
         var created = default(CreateOutcome);
-        using var memory = new MemoryReservation(services);
-        using (var body = await RequestBody.ReadAsync(context.Request, services.MaxRequestBytes))
+        using var memory = new MemoryReservation(budget);
+        using (var body = await RequestBody.ReadAsync(context.Request, settings.MaxRequestBytes))
         {
             error = body.Error ?? QueryParameters.ReadNone(context.Request.QueryString);
             command = error is null ? Encode(body.Json, out error, out replacing) : null;
@@ -45,9 +47,9 @@ internal sealed class CreateTaskEndpoint(ApiServices services, TaskValidator val
 
         if (command is not null)
         {
-            if (services.Audit is not null)
-                AuditNotes.Of(context)?.AddCreates(command);
-            var outcome = await services.Replica.ProposeAsync(command);
+            if (isAudited)
+                AuditTrail.NotesOf(context)?.AddCreates(command);
+            var outcome = await state.Replica.ProposeAsync(command);
             memory.ReleaseAll();
             if (outcome is not ProposeOutcome.Applied applied)
                 return WriteOutcome.Of(outcome);
@@ -56,7 +58,7 @@ internal sealed class CreateTaskEndpoint(ApiServices services, TaskValidator val
         }
 
         if (replacing is not null && TaskReplacement.IsNeeded(created))
-            created = await _replacement.ReplaceAsync(replacing, AuditNotes.Of(context));
+            created = await _replacement.ReplaceAsync(replacing, AuditTrail.NotesOf(context));
         if (created.Error is null)
             await RespondAsync(context, requestId, created);
         return created.Error;
@@ -69,7 +71,7 @@ internal sealed class CreateTaskEndpoint(ApiServices services, TaskValidator val
     internal byte[]? Encode(ReadOnlyMemory<byte> body, out ApiError? error, out byte[]? replacing)
     {
         var task = new TaskDraft();
-        var nowMs = services.Time.GetUtcNow().ToUnixTimeMilliseconds();
+        var nowMs = state.NowMs;
         error = TaskJson.Read(body, ref task) ?? validator.CompleteNew(ref task, nowMs);
         replacing = TaskReplacement.IsAsked(in task) ? body.ToArray() : null;
         return error is null ? CreateCommandEncoder.EncodeOne(in task, nowMs) : null;

@@ -22,9 +22,9 @@ namespace XCron.Daemon.Http;
 /// nothing while there are no readers. If a reader is too slow, it misses events and is told to load its data again.
 /// Thread-safe.
 /// </summary>
-/// <param name="services">The services of the API.</param>
-/// <param name="readStats">Returns the data of the call stats.</param>
-internal sealed class EventFeed(ApiServices services, Func<StatsResponse> readStats) : IStateObserver
+internal sealed class EventFeed(
+    StateAccess state, IClusterView clusterView, ApiKeys keys, Func<StatsResponse> readStats,
+    Action<Exception> reportDefect) : IStateObserver
 {
     /// <summary>For each API key, so that no key can take the streams of the others.</summary>
     public const int MostReaders = 300;
@@ -49,8 +49,8 @@ internal sealed class EventFeed(ApiServices services, Func<StatsResponse> readSt
     private static readonly byte[] Reset = ResetWith(waitSeconds: 0);
     private static readonly byte[] Alive = "event: alive\ndata: {}\n\n"u8.ToArray();
 
-    private readonly RunPresenter _runPresenter = new(services);
-    private readonly NamePrefix[] _prefixes = [.. services.Keys.Prefixes];
+    private readonly RunPresenter _runPresenter = new(state, clusterView);
+    private readonly NamePrefix[] _prefixes = [.. keys.Prefixes];
     private readonly Lock _lock = new();
 
     // The following fields are guarded by the lock.
@@ -67,9 +67,9 @@ internal sealed class EventFeed(ApiServices services, Func<StatsResponse> readSt
     // any reader yet.
     private volatile bool _isWatched;
 
-    public TimeProvider Time => services.Time;
+    public TimeProvider Time => state.Time;
 
-    public ApiKeys Keys => services.Keys;
+    public ApiKeys Keys => keys;
 
     /// <summary>Adds a reader. Null if its key has too many, or if this node is stopping.</summary>
     /// <param name="filter">Selects the tasks, or null for all.</param>
@@ -173,10 +173,10 @@ internal sealed class EventFeed(ApiServices services, Func<StatsResponse> readSt
             for (var turn = 0L; TakeChanges() is { } changes; turn++)
             {
                 var common = new ArrayBufferWriter<byte>(InitialBytes);
-                var cluster = services.Cluster.Read();
+                var cluster = clusterView.Read();
                 if (members != (members = SignOf(cluster)) || changes.HasNewReader)
                 {
-                    cluster = await services.Cluster.AskAsync(CancellationToken.None);
+                    cluster = await clusterView.AskAsync(CancellationToken.None);
                     Write(common, "cluster", ClusterOperation.ResponseOf(cluster));
                 }
 
@@ -184,12 +184,12 @@ internal sealed class EventFeed(ApiServices services, Func<StatsResponse> readSt
                 if (turn % 2 == 0)
                     Write(common, "stats", readStats());
                 SendEach(changes, common.WrittenSpan, turn % 2 == 0 ? Alive : []);
-                await Task.Delay(Turn, services.Time);
+                await Task.Delay(Turn, state.Time);
             }
         }
         catch (Exception exception)
         {
-            services.ReportDefect(Guid.Empty, "/xcron/events", exception);
+            reportDefect(exception);
             EndStreams();
         }
     }
@@ -295,8 +295,8 @@ internal sealed class EventFeed(ApiServices services, Func<StatsResponse> readSt
     {
         TaskId = id.ToString(),
         Name = record is null ? null : ResponseValue.OrNull(EncodedDefinition.NameOf(record.Definition)),
-        State = record is null ? null : TaskPresenter.StateOf(record, services.Time),
-        NextRunTime = record is null ? null : Moment.OrNull(TaskPresenter.NextRunMs(record)),
+        State = record is null ? null : TaskStates.Of(record, state.Time),
+        NextRunTime = record is null ? null : Moment.OrNull(TaskStates.NextRunMs(record)),
     };
 
     private void EndStreams()

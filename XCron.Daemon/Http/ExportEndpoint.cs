@@ -10,9 +10,9 @@ using XCron.Daemon.Tasks.Tables;
 namespace XCron.Daemon.Http;
 
 /// <summary>GET /xcron/export and GET /xcron/backup: write the state of one moment as lines.</summary>
-internal sealed class ExportEndpoint(ApiServices services, bool isBackup) : IStreamEndpoint
+internal sealed class ExportEndpoint(StateAccess state, ApiSettings settings, bool isBackup) : IStreamEndpoint
 {
-    /// <summary>Each call keeps a frozen state, which needs memory.</summary>
+    /// <summary>Each call keeps a frozen view, which needs memory.</summary>
     private const int MaxAtOnce = 2;
 
     public static readonly FieldTable Parameters = new("", [ReadConsistency.Parameter]);
@@ -30,7 +30,7 @@ internal sealed class ExportEndpoint(ApiServices services, bool isBackup) : IStr
     public async ValueTask<ApiError?> HandleAsync(HttpContext context, Guid requestId, QueryValues query)
     {
         var error = ReadConsistency.Read(query, out var consistency)
-            ?? await consistency.AwaitAsync(services, context.RequestAborted);
+            ?? await consistency.AwaitAsync(state, context.RequestAborted);
         if (error is not null)
             return error;
 
@@ -51,30 +51,30 @@ internal sealed class ExportEndpoint(ApiServices services, bool isBackup) : IStr
     {
         if (context.Features.Get<IHttpMinResponseDataRateFeature>() is { } pace)
             pace.MinDataRate = LeastPace;
-        using var state = services.Tasks.View();
+        using var view = state.Tasks.View();
         await ResponseWriter.BeginLinesAsync(context, requestId);
         using var writer = new LineWriter(context.Response.BodyWriter, isBackup);
-        if (await WriteLinesAsync(writer, state, context.RequestAborted))
+        if (await WriteLinesAsync(writer, view, context.RequestAborted))
             await context.Response.BodyWriter.FlushAsync(context.RequestAborted);
     }
 
     /// <returns>False if the client has left.</returns>
-    private async Task<bool> WriteLinesAsync(LineWriter writer, StateView state, CancellationToken cancellationToken)
+    private async Task<bool> WriteLinesAsync(LineWriter writer, StateView view, CancellationToken cancellationToken)
     {
         var counts = new BackupFormat.LastLine();
         if (isBackup)
         {
-            var nowMs = services.Time.GetUtcNow().ToUnixTimeMilliseconds();
+            var nowMs = state.NowMs;
             BackupHeader.Table.Write(
-                writer, new() { Version = BackupLines.Version, TimeMs = nowMs, Release = services.Version });
+                writer, new() { Version = BackupLines.Version, TimeMs = nowMs, Release = settings.Version });
             await writer.EndLineAsync(cancellationToken);
         }
 
         // 0.2 reads no backups, so they keep everything.
-        var isFor02 = !isBackup && state.Header.Version == (uint)ClusterVersion.V02;
+        var isFor02 = !isBackup && view.Header.Version == (uint)ClusterVersion.V02;
         foreach (var kind in isBackup ? BackupFormat.Kinds : [TaskLineKind.Instance])
         {
-            foreach (var item in kind.ItemsOf(state))
+            foreach (var item in kind.ItemsOf(view))
             {
                 if (isFor02)
                     LinesOf02.Adapt(item.Task);

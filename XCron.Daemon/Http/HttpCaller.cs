@@ -9,7 +9,7 @@ internal sealed class HttpCaller(HttpContext context, ApiKeys keys) : ICaller
 {
     public CancellationToken Aborted => context.RequestAborted;
 
-    public AuditNotes? Audit => AuditNotes.Of(context);
+    public AuditNotes? Audit => AuditTrail.NotesOf(context);
 
     public ApiRole Role => keys.RoleOf(context.Request);
 

@@ -6,7 +6,9 @@ using XCron.Daemon.Operations.Backup;
 namespace XCron.Daemon.Http;
 
 /// <summary>POST /xcron/import: reads an export or a backup.</summary>
-internal sealed class ImportEndpoint(ApiServices services, TaskValidator validator) : IStreamEndpoint
+internal sealed class ImportEndpoint(
+    StateAccess state, ApiSettings settings, MemoryBudget budget, WarningLog warningLog, TaskValidator validator)
+    : IStreamEndpoint
 {
     private const string DryRun = "dry_run";
 
@@ -31,11 +33,11 @@ internal sealed class ImportEndpoint(ApiServices services, TaskValidator validat
             return query.Refuse(DryRun, query[DryRun]!);
 
         // The order in which tasks are written depends on the queues and tasks that exist.
-        if (!await services.Replica.ReadBarrierAsync(context.RequestAborted))
+        if (!await state.Replica.ReadBarrierAsync(context.RequestAborted))
             return WriteOutcome.OfBarrier;
         if (query[DryRun] == "true")
             return await CheckAsync(context, requestId);
-        await ImportAsync(context, requestId, new ClusterTarget(services));
+        await ImportAsync(context, requestId, new ClusterTarget(state, warningLog));
         return null;
     }
 
@@ -45,7 +47,7 @@ internal sealed class ImportEndpoint(ApiServices services, TaskValidator validat
         {
             if (Interlocked.Increment(ref _dryRuns) > 1)
                 return OneDryRun;
-            await ImportAsync(context, requestId, new DryRunTarget(services));
+            await ImportAsync(context, requestId, new DryRunTarget(state));
             return null;
         }
         finally
@@ -57,7 +59,7 @@ internal sealed class ImportEndpoint(ApiServices services, TaskValidator validat
     private async Task ImportAsync(HttpContext context, Guid requestId, IImportTarget target)
     {
         var report = new ImportReport(isDryRun: target is DryRunTarget);
-        using (var import = new FileImport(services, validator, target, report))
+        using (var import = new FileImport(state, settings, budget, validator, target, report))
             await import.RunAsync(context.Request.BodyReader, context.RequestAborted);
         await ResponseWriter.DataAsync(context, requestId, report.ToResponse(), report.Error);
     }

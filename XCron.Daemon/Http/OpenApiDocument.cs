@@ -102,7 +102,7 @@ internal static class OpenApiDocument
         json.WriteStartObject(call.Method.ToLowerInvariant());
         json.WriteString("operationId"u8, call.Path[(call.Path.LastIndexOf('/') + 1)..]);
         json.WriteString("summary"u8, call.Summary);
-        json.WriteString("x-xcron-role"u8, ApiKeys.Name(call.Role));
+        json.WriteString("x-xcron-role"u8, call.Role.Name());
         if (call.Query.Fields.Count > 0)
             WriteParameters(json, call.Query, "query");
         if (call.Body is { } body)

@@ -1,8 +1,6 @@
 using XCron.Daemon.Contract;
 using XCron.Daemon.Json;
 using XCron.Daemon.Operations;
-using XCron.Daemon.Operations.Overview;
-using XCron.Daemon.Operations.Runs;
 
 namespace XCron.Daemon.Http;
 
@@ -15,7 +13,7 @@ internal static class Pipeline
     public static CallBinding Post<TRequest, TResponse>(
         FieldTable body, Func<CallScope, IBodyOperation<TRequest, TResponse>> create)
         where TResponse : class =>
-        new(HttpMethods.Post, scope => new BodyEndpoint<TRequest, TResponse>(create(scope), scope.Services))
+        new(HttpMethods.Post, scope => new BodyEndpoint<TRequest, TResponse>(create(scope), scope.Parts))
         {
             Body = body,
             Data = typeof(TResponse),
@@ -24,7 +22,7 @@ internal static class Pipeline
     public static CallBinding Get<TRequest, TResponse>(
         FieldTable query, Func<CallScope, IQueryOperation<TRequest, TResponse>> create)
         where TResponse : class =>
-        new(HttpMethods.Get, scope => new QueryEndpoint<TRequest, TResponse>(query, create(scope), scope.Services))
+        new(HttpMethods.Get, scope => new QueryEndpoint<TRequest, TResponse>(query, create(scope), scope.Parts))
         {
             Query = query,
             Data = typeof(TResponse),
@@ -46,14 +44,14 @@ internal static class Pipeline
     }
 
     private sealed class BodyEndpoint<TRequest, TResponse>(
-        IBodyOperation<TRequest, TResponse> operation, ApiServices services) : IApiEndpoint
+        IBodyOperation<TRequest, TResponse> operation, ApiParts parts) : IApiEndpoint
         where TResponse : class
     {
         private readonly BodyRules _rules = operation.Rules;
 
         public async ValueTask<ApiError?> HandleAsync(HttpContext context, Guid requestId)
         {
-            var maxBytes = _rules.MaxBytes ?? services.MaxRequestBytes;
+            var maxBytes = _rules.MaxBytes ?? parts.Settings.MaxRequestBytes;
             TRequest? request = default;
             try
             {
@@ -62,10 +60,10 @@ internal static class Pipeline
                     if (Read(body, context.Request.QueryString, out request) is { } error)
                         return error;
                     if (_rules.IsKept)
-                        return await RunAsync(operation, request!, context, requestId, services.Keys);
+                        return await RunAsync(operation, request!, context, requestId, parts.Keys);
                 }
 
-                return await RunAsync(operation, request!, context, requestId, services.Keys);
+                return await RunAsync(operation, request!, context, requestId, parts.Keys);
             }
             finally
             {
@@ -85,13 +83,13 @@ internal static class Pipeline
     }
 
     private sealed class QueryEndpoint<TRequest, TResponse>(
-        FieldTable parameters, IQueryOperation<TRequest, TResponse> operation, ApiServices services) : IApiEndpoint
+        FieldTable parameters, IQueryOperation<TRequest, TResponse> operation, ApiParts parts) : IApiEndpoint
         where TResponse : class
     {
         public async ValueTask<ApiError?> HandleAsync(HttpContext context, Guid requestId) =>
             QueryParameters.Read(context.Request.QueryString, parameters, out var query)
             ?? operation.Read(query, out var request)
-            ?? await RunAsync(operation, request!, context, requestId, services.Keys);
+            ?? await RunAsync(operation, request!, context, requestId, parts.Keys);
     }
 
     private sealed class StreamEndpoint(FieldTable parameters, IStreamEndpoint endpoint) : IApiEndpoint
@@ -114,16 +112,6 @@ internal sealed record CallBinding(string Method, Func<CallScope, IApiEndpoint> 
 
     /// <summary>The record of the data in a successful response. Null if the response has another format.</summary>
     public Type? Data { get; init; }
-}
-
-/// <summary>What the operations for one prefix, or for the whole cluster, are created from.</summary>
-/// <param name="Services">Limited to the prefix, if there is one.</param>
-/// <param name="Stats">Shared by all scopes.</param>
-/// <param name="Reports">Shared by all scopes.</param>
-/// <param name="Events">Shared by all scopes.</param>
-internal sealed record CallScope(ApiServices Services, StatsOperation Stats, ReportThrottle Reports, EventFeed Events)
-{
-    public TaskValidator Validator { get; } = new(Services);
 }
 
 /// <summary>Serves one call over HTTP.</summary>

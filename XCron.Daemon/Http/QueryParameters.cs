@@ -1,11 +1,7 @@
-using System.Globalization;
-using System.Text;
-using System.Text.RegularExpressions;
 using Microsoft.AspNetCore.WebUtilities;
 using XCron.Daemon.Contract;
 using XCron.Daemon.Json;
 using XCron.Daemon.Text;
-using XCron.Daemon.Times;
 
 namespace XCron.Daemon.Http;
 

@@ -1,8 +1,5 @@
 using System.Globalization;
-using Google.Protobuf;
 using XCron.Daemon.Contract;
-using XCron.Daemon.Operations;
-using XCron.Daemon.Operations.Backup;
 
 namespace XCron.Daemon.Json;
 

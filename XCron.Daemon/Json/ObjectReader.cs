@@ -1,6 +1,5 @@
 using System.Text;
 using XCron.Daemon.Contract;
-using XCron.Daemon.Operations;
 
 namespace XCron.Daemon.Json;
 

@@ -1,7 +1,5 @@
-using System.Globalization;
 using System.Text;
 using System.Text.RegularExpressions;
-using Microsoft.AspNetCore.WebUtilities;
 using XCron.Daemon.Contract;
 using XCron.Daemon.Text;
 using XCron.Daemon.Times;

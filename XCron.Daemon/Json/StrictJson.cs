@@ -4,7 +4,6 @@ using System.Text;
 using System.Text.Json;
 using System.Text.Unicode;
 using XCron.Daemon.Contract;
-using XCron.Daemon.Text;
 using XCron.Daemon.Times;
 
 namespace XCron.Daemon.Json;

@@ -1,5 +1,3 @@
-using XCron.Proto.Tasks;
-
 namespace XCron.Daemon.Operations;
 
 /// <summary>Where alerts go.</summary>

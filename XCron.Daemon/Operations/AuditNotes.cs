@@ -23,9 +23,6 @@ internal sealed class AuditNotes
     /// <summary>What the request is about if its path does not say so, such as "action delete".</summary>
     public string? Purpose { get; set; }
 
-    /// <summary>Null if there is no audit log.</summary>
-    public static AuditNotes? Of(HttpContext context) => context.Features.Get<AuditNotes>();
-
     /// <summary>Call this before the change, which may delete or rename the task.</summary>
     public void AddTask(TaskKey key, ITaskReader tasks) =>
         Add(key.Name ?? NameOf(key.Id, tasks.Find(key.Id)?.Definition), null);

@@ -11,14 +11,16 @@ namespace XCron.Daemon.Operations;
 /// </summary>
 internal static class ChangePresenter
 {
-    public static ApiResult<ChangeResponse> Of(TaskKey key, ProposeOutcome outcome, string[]? warnings = null)
-    {
-        if (outcome is not ProposeOutcome.Applied applied)
-            return WriteOutcome.Of(outcome)!;
-        return applied.Result.Code == ResultCode.Ok
-            ? Of(ChangeResult.Decode(applied.Result.Data.Span), warnings)
-            : ChangeRefusal.Of(applied.Result.Code, key);
-    }
+    /// <summary>Proposes a command about one task, and returns its result.</summary>
+    public static async Task<ApiResult<ChangeResponse>> ChangeAsync(
+        this StateAccess state, Subject about, byte[] command) =>
+        state.ResultOf(about, await state.Replica.ProposeAsync(command));
+
+    public static ApiResult<ChangeResponse> ResultOf(
+        this StateAccess state, Subject about, ProposeOutcome outcome, string[]? warnings = null) =>
+        state.ErrorOf(outcome, about) is { } error
+            ? error
+            : Of(ChangeResult.Decode(((ProposeOutcome.Applied)outcome).Result.Data.Span), warnings);
 
     public static ApiResult<ChangeResponse> Of(ChangeResult changed, string[]? warnings) => new ChangeResponse
     {

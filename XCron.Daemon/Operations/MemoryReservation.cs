@@ -7,7 +7,7 @@ namespace XCron.Daemon.Operations;
 /// reservation does, so that neither the tasks of one call nor concurrent calls can take the same free memory. Release
 /// it when the command is applied. Not thread-safe.
 /// </summary>
-internal sealed class MemoryReservation(ApiServices services) : IDisposable
+internal sealed class MemoryReservation(MemoryBudget budget) : IDisposable
 {
     private long _bytes;
 
@@ -20,7 +20,7 @@ internal sealed class MemoryReservation(ApiServices services) : IDisposable
             return null;
 
         // Reserve first and look afterwards, so that of two concurrent calls at least one sees the other.
-        var error = services.RefuseGrowth(Hold(bytes) - bytes + assumedBytes);
+        var error = budget.RefuseGrowth(Hold(bytes) - bytes + assumedBytes);
         if (error is not null)
             Release(bytes);
         return error;
@@ -30,13 +30,13 @@ internal sealed class MemoryReservation(ApiServices services) : IDisposable
     public ApiError? AddAll(long bytes) => Add(bytes, assumedBytes: bytes);
 
     /// <summary>The error if no memory is free, or null. For a task whose size is known only afterwards.</summary>
-    public ApiError? Refusal() => services.RefuseGrowth(services.Reserved.Bytes);
+    public ApiError? Refusal() => budget.RefuseGrowth(budget.ReservedBytes);
 
     /// <summary>Reserves without a check. Returns the sum of all reservations.</summary>
     public long Hold(long bytes)
     {
         _bytes += bytes;
-        return services.Reserved.Add(bytes);
+        return budget.Reserve(bytes);
     }
 
     public void Release(long bytes) => Hold(-bytes);
@@ -44,15 +44,4 @@ internal sealed class MemoryReservation(ApiServices services) : IDisposable
     public void ReleaseAll() => Release(_bytes);
 
     public void Dispose() => ReleaseAll();
-}
-
-/// <summary>The sum of all reservations on this node. Thread-safe.</summary>
-internal sealed class ReservedMemory
-{
-    private long _bytes;
-
-    public long Bytes => Volatile.Read(ref _bytes);
-
-    /// <summary>Returns the new sum.</summary>
-    public long Add(long bytes) => Interlocked.Add(ref _bytes, bytes);
 }

@@ -1,62 +1,30 @@
 using System.Text;
 using XCron.Daemon.Contract;
-using XCron.Daemon.Operations.Queues;
-using XCron.Daemon.Operations.Runs;
-using XCron.Daemon.Operations.Tasks;
-using XCron.Daemon.Operations.Teams;
-using XCron.Daemon.Overview;
 using XCron.Daemon.Tasks;
 using XCron.Daemon.Tasks.Encodings;
-using XCron.Daemon.Tasks.Store;
-using XCron.Daemon.Tasks.Tables;
 using XCron.Daemon.Text;
 
 namespace XCron.Daemon.Operations;
 
 /// <summary>
-/// Limits a key to the names that begin with its prefix. Such a key gets endpoints of its own, on services in which
-/// other tasks do not exist: they cannot be read, and no command can reach them. So an endpoint cannot forget the
+/// Limits a key to the names that begin with its prefix. Such a key gets operations of its own, on a state in which
+/// other tasks do not exist: they cannot be read, and no command can reach them. So an operation cannot forget the
 /// prefix. The node that gets the request enforces this, before it proposes anything. Thread-safe.
 /// </summary>
-internal sealed class PrefixGuard
+internal sealed class PrefixGuard(NamePrefix prefix)
 {
-    private readonly GuardedTasks _tasks;
-    private readonly TimeProvider _time;
-
-    private PrefixGuard(NamePrefix prefix, ApiServices services)
-    {
-        Prefix = prefix;
-        WholeCluster = new ApiError(
-            ApiCode.NotAllowed,
-            $"this call is about the whole cluster, and the key is limited to names that begin with \"{prefix}\"");
-        _tasks = new GuardedTasks(services.Tasks, this);
-        _time = services.Time;
-    }
-
-    public NamePrefix Prefix { get; }
+    public NamePrefix Prefix => prefix;
 
     /// <summary>The error for everything that cannot be limited to a prefix.</summary>
-    public ApiError WholeCluster { get; }
+    public ApiError WholeCluster { get; } = new(
+        ApiCode.NotAllowed,
+        $"this call is about the whole cluster, and the key is limited to names that begin with \"{prefix}\"");
 
     /// <summary>The error for a calendar in an apply that differs from the stored one.</summary>
     public ApiError SharedCalendars => new(
         ApiCode.NotAllowed,
         $"the calendar is new or has changed, but all teams share calendars, and the key is limited to \"{Prefix}\"; "
         + "leave it out, or use a key without a prefix");
-
-    /// <summary>Returns the services for the keys with this prefix.</summary>
-    public static ApiServices Limit(ApiServices services, NamePrefix prefix)
-    {
-        var guard = new PrefixGuard(prefix, services);
-        return services with
-        {
-            Guard = guard,
-            Tasks = guard._tasks,
-            Replica = new GuardedReplica(services.Replica, guard._tasks, guard),
-            Runs = new GuardedRuns(services.Runs, guard._tasks, guard),
-            Coming = new ComingRuns(guard._tasks, services.Time),
-        };
-    }
 
     /// <summary>Returns the error if the key cannot give this name to something, or null.</summary>
     /// <param name="field">The field of the request.</param>
@@ -79,36 +47,11 @@ internal sealed class PrefixGuard
         if (IsNewAndOutside(EncodedDefinition.SetOf(definition), EncodedDefinition.SetOf(before)))
             return RefuseName("set", Encoding.UTF8.GetString(EncodedDefinition.SetOf(definition)));
         if (IsNewAndOutside(EncodedDefinition.QueueOf(definition), EncodedDefinition.QueueOf(before)))
-            return QueuePresenter.Missing(definition);
+            return StateErrors.OfDefinition(ResultCode.NoSuchQueue, definition);
         return EncodedDefinition.AfterOf(definition) is { } after && !Prefix.Covers(after.Name)
             && after.Name != EncodedDefinition.AfterOf(before)?.Name
-            ? ChainRefusal.OfDefinition(ResultCode.NoPredecessor, definition)
+            ? StateErrors.OfDefinition(ResultCode.NoPredecessor, definition)
             : null;
-    }
-
-    /// <summary>
-    /// Returns copies of the queues that the key sees. A key with more rights can put other tasks into them, so their
-    /// tasks are counted again.
-    /// </summary>
-    public IEnumerable<TaskQueue> CountQueues()
-    {
-        TaskQueue[] queues =
-        [
-            .. _tasks.Queues.All.Where(queue => Prefix.Covers(queue.Name))
-                .Select(static queue => new TaskQueue(queue.Name, queue.Number) { Limits = queue.Limits }),
-        ];
-        var named = queues.ToDictionary(static queue => queue.Name, StringComparer.Ordinal);
-        using var scan = new TaskScan(_tasks);
-        while (queues.Length > 0 && scan.MoveNext())
-        {
-            var task = new TaskFrame(scan.Frame);
-            if (!named.TryGetValue(Encoding.UTF8.GetString(EncodedDefinition.QueueOf(task.Definition)), out var queue))
-                continue;
-            queue.Count(null, task.ToRecord(queue));
-            queue.Waiting += TaskPresenter.StateOf(task, _time) == RunPresenter.Waiting ? 1 : 0;
-        }
-
-        return queues;
     }
 
     private bool IsNewAndOutside(ReadOnlySpan<byte> name, ReadOnlySpan<byte> before) =>

@@ -1,7 +1,3 @@
-using System.Globalization;
-using System.Text;
-using System.Text.RegularExpressions;
-using Microsoft.AspNetCore.WebUtilities;
 using XCron.Daemon.Contract;
 using XCron.Daemon.Json;
 
@@ -34,6 +30,6 @@ internal readonly record struct ReadConsistency(bool IsStale)
     }
 
     /// <summary>Waits until this node can answer. Returns the error if it cannot, or null.</summary>
-    public async ValueTask<ApiError?> AwaitAsync(ApiServices services, CancellationToken cancellationToken) =>
-        IsStale || await services.Replica.ReadBarrierAsync(cancellationToken) ? null : NoBarrier;
+    public async ValueTask<ApiError?> AwaitAsync(StateAccess state, CancellationToken cancellationToken) =>
+        IsStale || await state.Replica.ReadBarrierAsync(cancellationToken) ? null : NoBarrier;
 }

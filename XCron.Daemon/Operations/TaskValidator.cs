@@ -2,7 +2,6 @@ using System.Text;
 using XCron.Daemon.Compatibility;
 using XCron.Daemon.Contract;
 using XCron.Daemon.Definitions;
-using XCron.Daemon.Json;
 using XCron.Daemon.Schedules;
 using XCron.Daemon.Tasks;
 using XCron.Daemon.Tasks.Encodings;
@@ -17,9 +16,10 @@ namespace XCron.Daemon.Operations;
 /// Checks whether the fields of a task are consistent, and computes values for the command: the type, the time zone and
 /// the first due time.
 /// </summary>
-/// <param name="services">Those of the API.</param>
+/// <param name="state">For calendars, names and the prefix.</param>
+/// <param name="settings">The limits and defaults.</param>
 /// <param name="calendars">Those that will exist when the task is stored, if they are not the present ones.</param>
-internal sealed class TaskValidator(ApiServices services, CalendarTable? calendars = null)
+internal sealed class TaskValidator(StateAccess state, ApiSettings settings, CalendarTable? calendars = null)
 {
     private static readonly TimeField[] Times = [.. TaskFields.All.OfType<TimeField>()];
 
@@ -38,13 +38,13 @@ internal sealed class TaskValidator(ApiServices services, CalendarTable? calenda
         "timezone is given, but a one-time task has no time zone unless its format is a date and time without an "
         + "offset; leave it out");
 
-    private readonly CallbackUrls _urls = new(services.RefuseTarget);
+    private readonly CallbackUrls _urls = new(settings.RefuseTarget);
 
-    public CalendarTable Calendars => calendars ?? services.Tasks.Calendars;
+    public CalendarTable Calendars => calendars ?? state.Tasks.Calendars;
 
     /// <summary>Completes the fields of a task that a user has just written. Returns the error, or null.</summary>
     public ApiError? CompleteNew(ref TaskDraft task, long nowMs) =>
-        Complete(ref task, nowMs) ?? CheckNewFormat(in task) ?? services.Guard?.RefuseTask(task.Encode())
+        Complete(ref task, nowMs) ?? CheckNewFormat(in task) ?? state.Guard?.RefuseTask(task.Encode())
         ?? CheckRepeatedBeforeUpgrade(in task);
 
     /// <summary>Refuses the expressions that only tasks which already have them may keep.</summary>
@@ -114,7 +114,7 @@ internal sealed class TaskValidator(ApiServices services, CalendarTable? calenda
         ?? CompleteRetry(ref task);
 
     /// <summary>Checks the size of tasks that were not created by a single request.</summary>
-    public ApiError? CheckSize(int definitionBytes) => TaskSize.Check(definitionBytes, services.MaxRequestBytes);
+    public ApiError? CheckSize(int definitionBytes) => TaskSize.Check(definitionBytes, settings.MaxRequestBytes);
 
     /// <summary>Refuses what a one-time task cannot have, and drops a zone that only repeats the offset.</summary>
     public static ApiError? CheckOneShot(ref TaskDraft task)
@@ -153,9 +153,9 @@ internal sealed class TaskValidator(ApiServices services, CalendarTable? calenda
     /// a create must find its task, so it must not get as far as <c>VersionGuard</c>.
     /// </summary>
     private ApiError? CheckRepeatedBeforeUpgrade(in TaskDraft task) =>
-        services.Tasks.Version == ClusterVersion.V02 && task.IsSet(TaskFields.Name)
+        state.Tasks.Version == ClusterVersion.V02 && task.IsSet(TaskFields.Name)
         && TextsOf02.IsNewFormat(task.Text(TaskFields.Format))
-        && services.Tasks.FindByName(task.Text(TaskFields.Name)) is not null
+        && state.Tasks.FindByName(task.Text(TaskFields.Name)) is not null
             ? UpgradeCheck.ErrorOf("this format", "the cluster version is 0.2") with { MayBeRepeatedCreate = true }
             : null;
 
@@ -173,7 +173,7 @@ internal sealed class TaskValidator(ApiServices services, CalendarTable? calenda
         var (startAtMs, endAtMs) = (task.Number(TaskFields.StartAt), task.Number(TaskFields.EndAt));
         if (CheckWindow(startAtMs, endAtMs, nowMs) is { } error)
             return error;
-        var timezone = task.Has(TaskFields.Timezone) ? task.Text(TaskFields.Timezone) : services.DefaultTimezone;
+        var timezone = task.Has(TaskFields.Timezone) ? task.Text(TaskFields.Timezone) : settings.DefaultTimezone;
 
         // An interval keeps the phase of the known due time.
         var knownMs = task.DueMs != 0 ? task.DueMs : task.KeptDueMs;

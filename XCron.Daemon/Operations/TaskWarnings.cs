@@ -1,6 +1,5 @@
 using XCron.Daemon.Definitions;
 using XCron.Daemon.Schedules;
-using XCron.Daemon.Tasks;
 using XCron.Daemon.Tasks.Encodings;
 using XCron.Proto.Tasks;
 
@@ -28,20 +27,6 @@ internal static class TaskWarnings
                 warnings = [.. warnings, warning];
         }
 
-        return warnings;
-    }
-
-    /// <summary>Returns the warnings of a definition that was just stored, and logs those that are new.</summary>
-    /// <param name="services">For the log.</param>
-    /// <param name="task">The task.</param>
-    /// <param name="definition">Its encoded definition.</param>
-    /// <param name="before">Its definition before the call, or empty if it is a new task.</param>
-    public static string[] Report(
-        ApiServices services, TaskId task, ReadOnlySpan<byte> definition, ReadOnlySpan<byte> before = default)
-    {
-        var warnings = Of(definition);
-        foreach (var warning in warnings.Length == 0 || before.IsEmpty ? warnings : [.. warnings.Except(Of(before))])
-            services.ReportWarning(task, warning);
         return warnings;
     }
 

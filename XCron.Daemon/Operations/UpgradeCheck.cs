@@ -11,16 +11,16 @@ internal static class UpgradeCheck
     /// Returns the error, or null if the cluster has the version. <c>VersionGuard</c> refuses new
     /// commands and fields anyway. Use this for what it cannot see, and before the first of several writes.
     /// </summary>
-    /// <param name="services">Those of the operation.</param>
+    /// <param name="state">Those of the operation.</param>
     /// <param name="needed">The oldest version that will do.</param>
     /// <param name="what">What the request asks for, as the subject of "needs".</param>
     /// <param name="cancellationToken">Abandons the wait for the other nodes.</param>
     public static async Task<ApiError?> RefuseUntilUpgradedAsync(
-        this ApiServices services, ClusterVersion needed, string what, CancellationToken cancellationToken) =>
-        services.Tasks.Version >= needed ? null : await services.RaiseVersion(cancellationToken) switch
+        this StateAccess state, ClusterVersion needed, string what, CancellationToken cancellationToken) =>
+        state.Tasks.Version >= needed ? null : await state.RaiseVersion(cancellationToken) switch
         {
             // This node may have been behind. The attempt to raise the version brings it up to date.
-            _ when services.Tasks.Version >= needed => null,
+            _ when state.Tasks.Version >= needed => null,
             MemberOutcome.Done => null,
             MemberOutcome.Refused refused => ErrorOf(what, refused.Why),
             MemberOutcome.NoLeader or MemberOutcome.Unknown => WriteOutcome.OfBarrier,

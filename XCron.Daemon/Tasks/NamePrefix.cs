@@ -1,8 +1,6 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Text;
 using XCron.Daemon.Contract;
-using XCron.Daemon.Tasks.Encodings;
-using XCron.Daemon.Tasks.Store;
 
 namespace XCron.Daemon.Tasks;
 

@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using XCron.Daemon.Tasks.Store;
 using XCron.Proto.Tasks;
 using XCron.Raft;
 

@@ -10,7 +10,7 @@ internal static class NearestName
         var least = int.MaxValue;
         foreach (var name in names)
         {
-            var distance = Distance(misspelt, name);
+            var distance = Distance(misspelt.ToLowerInvariant(), name.ToLowerInvariant());
             if (distance < least && distance <= Math.Max(misspelt.Length, name.Length) / 2)
                 (nearest, least) = (name, distance);
         }
@@ -18,25 +18,28 @@ internal static class NearestName
         return nearest;
     }
 
-    /// <summary>The Levenshtein distance, ignoring case.</summary>
-    private static int Distance(string left, string right)
+    /// <summary>
+    /// Returns how many insertions, deletions, replacements and swaps of neighbouring characters turn one text into the
+    /// other (optimal string alignment).
+    /// </summary>
+    public static int Distance(string left, string right)
     {
-        var row = new int[right.Length + 1];
-        for (var column = 0; column <= right.Length; column++)
-            row[column] = column;
-        for (var line = 1; line <= left.Length; line++)
+        var costs = new int[left.Length + 1, right.Length + 1];
+        for (var i = 0; i <= left.Length; i++)
+            costs[i, 0] = i;
+        for (var j = 0; j <= right.Length; j++)
+            costs[0, j] = j;
+        for (var i = 1; i <= left.Length; i++)
         {
-            var diagonal = row[0];
-            row[0] = line;
-            for (var column = 1; column <= right.Length; column++)
+            for (var j = 1; j <= right.Length; j++)
             {
-                var isSame = char.ToLowerInvariant(left[line - 1]) == char.ToLowerInvariant(right[column - 1]);
-                var replaced = diagonal + (isSame ? 0 : 1);
-                diagonal = row[column];
-                row[column] = Math.Min(replaced, Math.Min(row[column], row[column - 1]) + 1);
+                var replace = costs[i - 1, j - 1] + (left[i - 1] == right[j - 1] ? 0 : 1);
+                costs[i, j] = Math.Min(replace, Math.Min(costs[i - 1, j], costs[i, j - 1]) + 1);
+                if (i > 1 && j > 1 && left[i - 1] == right[j - 2] && left[i - 2] == right[j - 1])
+                    costs[i, j] = Math.Min(costs[i, j], costs[i - 2, j - 2] + 1);
             }
         }
 
-        return row[right.Length];
+        return costs[left.Length, right.Length];
     }
 }

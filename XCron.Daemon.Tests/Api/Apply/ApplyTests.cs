@@ -253,7 +253,7 @@ internal sealed class ApplyTests
         var answer = await host.PostAsync("/xcron/apply", Request("", chain));
 
         Assert.That(answer.Code, Is.EqualTo(code));
-        Assert.That(StateFixture.AllOf(host.Services.Tasks), Has.Count.EqualTo(code == 0 ? count : 0));
+        Assert.That(StateFixture.AllOf(host.Parts.State.Tasks), Has.Count.EqualTo(code == 0 ? count : 0));
     }
 
     [Test]
@@ -261,7 +261,7 @@ internal sealed class ApplyTests
     {
         var host = new ApiHost(state: ApiHost.NewState());
         await host.PostAsync("/xcron/apply", Request("", Item("a", Daily), Item("b", Daily)));
-        host.MaxTaskBytes = host.Services.Tasks.TaskBytes + 10_000;
+        host.MaxTaskBytes = host.Parts.State.Tasks.TaskBytes + 10_000;
 
         var grown = await host.PostAsync("/xcron/apply", Request("", Item("a", Daily, "\"keep_runs\": 2000")));
         host.MaxTaskBytes = 1;

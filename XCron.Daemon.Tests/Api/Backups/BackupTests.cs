@@ -67,7 +67,7 @@ internal sealed class BackupTests
     public async Task The_restored_cluster_answers_as_the_old_one(string call)
     {
         await _new.Host.PostAsync(Import, await _old.Host.SaveAsync("backup"));
-        await _new.Host.Services.Runs.Seeded;
+        await _new.Host.Parts.Runs.Seeded;
 
         var (before, after) = (await _old.Host.GetAsync($"/xcron/{call}"), await _new.Host.GetAsync($"/xcron/{call}"));
         Assert.That(after.Data.GetRawText(), Is.EqualTo(before.Data.GetRawText()));

@@ -92,7 +92,7 @@ internal sealed class BodyFieldsTests
 
     private static async Task<(string Body, string Type)> SentAsync(ApiHost host)
     {
-        var record = host.Services.Tasks.Find(new TaskId(1001))! with
+        var record = host.Parts.State.Tasks.Find(new TaskId(1001))! with
         {
             Run = new OpenRun { State = RunState.Claimed, Sequence = 1, ScheduledMs = 1, Attempt = 1 },
         };

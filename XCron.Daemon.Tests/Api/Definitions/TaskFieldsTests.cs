@@ -1,6 +1,7 @@
 using System.Text.Json;
 using Google.Protobuf;
 using Google.Protobuf.Reflection;
+using XCron.Daemon.Contract;
 using XCron.Daemon.Definitions;
 using XCron.Daemon.Tasks;
 using XCron.Proto.Tasks;
@@ -126,8 +127,12 @@ internal sealed class TaskFieldsTests
         }
     }
 
+    [Test]
+    public void The_contract_lists_the_options_that_a_task_shows() =>
+        Assert.That(TaskWords.Options, Is.EqualTo(TaskJson.ShownOptions.Names));
+
     private static TaskDefinition DefinitionIn(ApiHost host) =>
-        TaskDefinition.Parser.ParseFrom(host.Services.Tasks.Find(new TaskId(1001))!.Definition);
+        TaskDefinition.Parser.ParseFrom(host.Parts.State.Tasks.Find(new TaskId(1001))!.Definition);
 
     /// <summary>A host with everything that the samples refer to.</summary>
     private static async Task<ApiHost> NewHostAsync()

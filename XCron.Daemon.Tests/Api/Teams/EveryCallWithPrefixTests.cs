@@ -147,7 +147,7 @@ internal sealed class EveryCallWithPrefixTests
     {
         var (alone, shared) = (await HostAsync(hasOthers: false), await HostAsync(hasOthers: true));
         var others = shared.DescribeOthers();
-        var key = ApiKeys.Name(call.Role);
+        var key = call.Role.Name();
 
         var (expected, response) = (await alone.AskAsync(call, input, key), await shared.AskAsync(call, input, key));
 

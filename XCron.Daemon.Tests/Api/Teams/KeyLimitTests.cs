@@ -13,11 +13,12 @@ internal sealed class KeyLimitTests
     public async Task Each_key_has_its_own_share(string method, string path, int limit, CancellationToken token)
     {
         var answered = new TaskCompletionSource<CallbackTest>(TaskCreationOptions.RunContinuationsAsynchronously);
-        var endpoints = new ApiEndpoints(new RunningHost().Host.Services with
+        var parts = new RunningHost().Host.Parts;
+        var endpoints = new ApiEndpoints(parts with
         {
             Keys = new ApiKeys([Key("greedy", ":pay/"), Key("mate", ":pay/"), Key("shop", ":shop/"), Key("ops", "")]),
-            Time = TimeProvider.System,
-            TestCallback = (_, _) => answered.Task,
+            State = parts.State with { Time = TimeProvider.System },
+            Sender = parts.Sender with { TestCallback = (_, _) => answered.Task },
         });
         string[] keys = [.. Enumerable.Repeat("greedy", limit + 1), "mate", "shop", "ops"];
         var calls = Array.ConvertAll(keys, key =>

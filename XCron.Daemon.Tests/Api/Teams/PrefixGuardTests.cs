@@ -1,5 +1,6 @@
 using XCron.Daemon.Http;
 using XCron.Daemon.Operations;
+using XCron.Daemon.Operations.Teams;
 using XCron.Daemon.Tasks;
 using XCron.Daemon.Tasks.Commands;
 using XCron.Daemon.Tasks.Store;
@@ -202,7 +203,7 @@ internal sealed class PrefixGuardTests
         Assert.That(_host.DescribeOthers(), Is.EqualTo(others));
     }
 
-    private ApiServices Limited() => NamePrefix.TryParse("pay/", out var prefix)
-        ? PrefixGuard.Limit(_host.Running.Host.Services, prefix)
+    private StateAccess Limited() => NamePrefix.TryParse("pay/", out var prefix)
+        ? TeamAccess.Limit(_host.Running.Host.Parts.State, _host.Running.Host.Parts.Runs, prefix).State
         : throw new FormatException();
 }

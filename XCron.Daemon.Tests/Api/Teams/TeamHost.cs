@@ -23,7 +23,11 @@ internal sealed partial class TeamHost
     {
         var keys = new ApiKeys([Hash("read"), Hash("write"), Hash("admin")]);
         Endpoints = new ApiEndpoints(
-            Running.Host.Services with { Keys = keys, Audit = new AuditTrail(keys, new Listener<AuditTrail>(Audit)) });
+            Running.Host.Parts with
+            {
+                Keys = keys,
+                Observers = Running.Host.Parts.Observers with { Audit = new(keys, new Listener<AuditTrail>(Audit)) },
+            });
         Running.State.Observe(Endpoints.Events);
     }
 

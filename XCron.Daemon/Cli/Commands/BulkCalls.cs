@@ -1,6 +1,5 @@
 using System.Text.Json.Nodes;
 using XCron.Daemon.Contract;
-using XCron.Daemon.Operations.Tasks;
 
 namespace XCron.Daemon.Cli.Commands;
 

@@ -1,7 +1,6 @@
 using System.CommandLine;
 using System.Text.Json.Nodes;
 using XCron.Daemon.Contract;
-using XCron.Daemon.Operations.Tasks;
 
 namespace XCron.Daemon.Cli.Commands;
 

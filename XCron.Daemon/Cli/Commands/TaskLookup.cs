@@ -3,7 +3,6 @@ using System.Globalization;
 using System.Text;
 using System.Text.RegularExpressions;
 using XCron.Daemon.Contract;
-using XCron.Daemon.Operations;
 
 namespace XCron.Daemon.Cli.Commands;
 

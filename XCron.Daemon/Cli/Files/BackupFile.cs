@@ -4,7 +4,6 @@ using System.Text.Json;
 using XCron.Daemon.Contract;
 using XCron.Daemon.Input;
 using XCron.Daemon.Json;
-using XCron.Daemon.Operations.Backup;
 
 namespace XCron.Daemon.Cli.Files;
 

@@ -1,7 +1,6 @@
 using System.Text;
 using XCron.Daemon.Definitions;
 using XCron.Daemon.Schedules;
-using XCron.Daemon.Tasks.Encodings;
 
 namespace XCron.Daemon.Cli.Files;
 

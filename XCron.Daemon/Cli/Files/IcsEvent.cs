@@ -3,7 +3,6 @@ using System.Text.RegularExpressions;
 using NodaTime;
 using NodaTime.TimeZones;
 using XCron.Daemon.Schedules;
-using XCron.Daemon.Tasks.Encodings;
 
 namespace XCron.Daemon.Cli.Files;
 

@@ -1,9 +1,6 @@
 using System.Globalization;
-using System.Text;
 using System.Text.Json;
 using XCron.Daemon.Contract;
-using XCron.Daemon.Definitions;
-using XCron.Daemon.Operations;
 using XCron.Daemon.Schedules;
 
 namespace XCron.Daemon.Cli.Files;

@@ -4,7 +4,6 @@ using System.Text;
 using System.Text.Json;
 using XCron.Daemon.Contract;
 using XCron.Daemon.Definitions;
-using XCron.Daemon.Operations;
 
 namespace XCron.Daemon.Cli.Files;
 
@@ -55,7 +54,11 @@ internal sealed class TaskFileWriter(Invocation cli, bool withSecrets)
             "the file does not say that these tasks are paused",
             tasks.Where(task => task.Paused && !pausedByFile.Contains(task.TaskId)));
         if (tasks.Length > ApiLimits.MaxApplyTasks)
-            cli.Terminal.Warn($"apply takes at most {ApiLimits.MaxApplyTasks} tasks; write several files with --prefix");
+        {
+            cli.Terminal.Warn(
+                $"apply takes at most {ApiLimits.MaxApplyTasks} tasks; write several files with --prefix");
+        }
+
         if (_variables.Count > 0)
         {
             cli.Terminal.Warn(

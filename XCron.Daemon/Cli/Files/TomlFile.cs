@@ -4,7 +4,6 @@ using System.Text.RegularExpressions;
 using Tomlyn;
 using Tomlyn.Parsing;
 using Tomlyn.Syntax;
-using XCron.Daemon.Configuration;
 using XCron.Daemon.Text;
 
 namespace XCron.Daemon.Cli.Files;

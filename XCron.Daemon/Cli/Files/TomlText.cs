@@ -4,7 +4,6 @@ using System.Text.Json;
 using XCron.Daemon.Cli.Output;
 using XCron.Daemon.Contract;
 using XCron.Daemon.Json;
-using XCron.Daemon.Operations.Backup;
 using XCron.Daemon.Text;
 
 namespace XCron.Daemon.Cli.Files;

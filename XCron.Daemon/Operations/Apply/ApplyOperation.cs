@@ -7,7 +7,9 @@ using XCron.Raft;
 namespace XCron.Daemon.Operations.Apply;
 
 /// <summary>POST /xcron/apply: makes a set of tasks what the request says, with one log entry.</summary>
-internal sealed class ApplyOperation(ApiServices services) : IBodyOperation<ApplyRequest, ApplyResponse>
+internal sealed class ApplyOperation(
+    StateAccess state, ApiSettings settings, MemoryBudget budget, WarningLog warningLog)
+    : IBodyOperation<ApplyRequest, ApplyResponse>
 {
     /// <summary>
     /// How often the plan is made again because somebody has changed one of its items in the meantime.
@@ -35,7 +37,7 @@ internal sealed class ApplyOperation(ApiServices services) : IBodyOperation<Appl
         + "plan",
         ApiReason.ConcurrentChange);
 
-    private readonly OptimisticChange _change = new(services.Replica, MaxAttempts, Restless);
+    private readonly OptimisticChange _change = new(state.Replica, MaxAttempts, Restless);
 
     public BodyRules Rules => new() { MaxBytes = MaxBytes, TooLarge = TooLarge, IsKept = true };
 
@@ -48,17 +50,17 @@ internal sealed class ApplyOperation(ApiServices services) : IBodyOperation<Appl
     public async ValueTask<ApiResult<ApplyResponse>> RunAsync(ApplyRequest request, ICaller caller)
     {
         caller.Audit?.Purpose = $"set {request.Set}";
-        var error = services.Guard?.RefuseName("set", request.Set)
-            ?? await services.RefuseUntilUpgradedAsync(ClusterVersion.V03, "apply", caller.Aborted);
+        var error = state.Guard?.RefuseName("set", request.Set)
+            ?? await state.RefuseUntilUpgradedAsync(ClusterVersion.V03, "apply", caller.Aborted);
         if (error is not null)
             return error;
 
-        var (start, leadMs) = (services.Time.GetTimestamp(), 0L);
+        var (start, leadMs) = (state.Time.GetTimestamp(), 0L);
         var result = await _change.RunAsync(TimedTryAsync, caller.Aborted);
 
         // Also without a change: an earlier call may have just made it, and its response was lost.
         if (result.Error is null && !request.IsDryRun && (request.Prunes || request.Queues.Count > 0))
-            await services.AwaitRecalls(caller.Aborted);
+            await state.AwaitRecalls(caller.Aborted);
         return result;
 
         async Task<ApiResult<ApplyResponse>?> TimedTryAsync()
@@ -67,8 +69,8 @@ internal sealed class ApplyOperation(ApiServices services) : IBodyOperation<Appl
 
             // The old schedule may have passed the first run of a new one on the way to the log. So the next plan
             // begins new schedules at about the time when it will be applied.
-            leadMs = (long)services.Time.GetElapsedTime(start).TotalMilliseconds;
-            start = services.Time.GetTimestamp();
+            leadMs = (long)state.Time.GetElapsedTime(start).TotalMilliseconds;
+            start = state.Time.GetTimestamp();
             return attempt;
         }
     }
@@ -76,11 +78,11 @@ internal sealed class ApplyOperation(ApiServices services) : IBodyOperation<Appl
     /// <summary>Returns null if the state has changed before the batch was applied.</summary>
     private async Task<ApiResult<ApplyResponse>?> TryAsync(ApplyRequest request, long leadMs)
     {
-        using var plan = new ApplyPlan(services);
+        using var plan = new ApplyPlan(state);
         plan.AddCalendars(request);
         plan.AddQueues(request);
-        var tasks = new ApplyTaskPlanner(plan, request, leadMs);
-        using var memory = new MemoryReservation(services);
+        var tasks = new ApplyTaskPlanner(plan, request, settings, leadMs);
+        using var memory = new MemoryReservation(budget);
         var noMemory = memory.AddAll(tasks.AddSteps());
         var response = plan.Report.ToResponse(request.IsDryRun);
         if (plan.Report.Error is { } wrong)
@@ -100,12 +102,12 @@ internal sealed class ApplyOperation(ApiServices services) : IBodyOperation<Appl
         if (request.IsDryRun)
             return response with { Plan = fingerprint };
 
-        var outcome = await services.Replica.ProposeAsync(command);
+        var outcome = await state.Replica.ProposeAsync(command);
         if (outcome is not ProposeOutcome.Applied applied)
             return WriteOutcome.Of(outcome)!;
         if (applied.Result.Code != ResultCode.Ok)
             return null;
-        tasks.LogWarnings();
+        tasks.LogWarnings(warningLog);
         return response;
     }
 }

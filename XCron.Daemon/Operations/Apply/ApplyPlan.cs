@@ -4,7 +4,6 @@ using Google.Protobuf;
 using XCron.Daemon.Contract;
 using XCron.Daemon.Definitions;
 using XCron.Daemon.Operations.Calendars;
-using XCron.Daemon.Operations.Queues;
 using XCron.Daemon.Tasks;
 using XCron.Daemon.Tasks.Commands;
 using XCron.Daemon.Tasks.Encodings;
@@ -25,15 +24,15 @@ internal sealed class ApplyPlan : IDisposable
     private readonly Dictionary<(string Kind, string Name), int?> _listed = [];
     private readonly BatchCheck _check;
 
-    public ApplyPlan(ApiServices services)
+    public ApplyPlan(StateAccess state)
     {
-        Services = services;
-        _check = new BatchCheck(services.Tasks);
-        foreach (var calendar in services.Tasks.Calendars.All)
+        State = state;
+        _check = new BatchCheck(state.Tasks);
+        foreach (var calendar in state.Tasks.Calendars.All)
             Calendars.Put(calendar);
     }
 
-    public ApiServices Services { get; }
+    public StateAccess State { get; }
 
     /// <summary>To be proposed only if the report has no error.</summary>
     public Batch Batch { get; } = new() { Atomic = true };
@@ -87,7 +86,7 @@ internal sealed class ApplyPlan : IDisposable
             }
 
             var (before, after) = (Calendars.Find(item.Name!), new StoredCalendar(read.Calendar));
-            if (after.Hash != before?.Hash && Services.Guard is { } guard)
+            if (after.Hash != before?.Hash && State.Guard is { } guard)
             {
                 Report.Refuse(item, guard.SharedCalendars);
                 continue;
@@ -95,15 +94,15 @@ internal sealed class ApplyPlan : IDisposable
 
             Calendars.Put(after);
             Batch.Expected.Add(Expectations.OfCalendar(after.Name, before));
-            Report.Warn(item, [.. read.Warnings, .. CalendarPresenter.WarningsOf(after, before, Services)]);
+            Report.Warn(item, [.. read.Warnings, .. CalendarPresenter.WarningsOf(after, before, State)]);
             if (after.Hash == before?.Hash)
             {
                 Report.CountUnchanged();
                 continue;
             }
 
-            if (Add(new TaskCommand { SetCalendar = after.Message }) == ResultCode.TooManyCalendars)
-                Report.Refuse(item, CalendarPresenter.TooMany);
+            if (StateErrors.OfDefinition(Add(new TaskCommand { SetCalendar = after.Message }), []) is { } full)
+                Report.Refuse(item, full);
             Report.Add(before is null
                 ? FieldValues.Creation(item, Values.Of(after.Message))
                 : FieldValues.Update(item, Values.Of(before.Message), Values.Of(after.Message)));
@@ -116,14 +115,14 @@ internal sealed class ApplyPlan : IDisposable
         {
             // A limit that is left out is removed, but a pause stays.
             var queue = new SetQueue { MaxConcurrent = 0, MaxPerSecond = 0 };
-            if ((QueueJson.ReadInto(json, queue) ?? Services.Guard?.RefuseName("name", queue.Name))
+            if ((QueueJson.ReadInto(json, queue) ?? State.Guard?.RefuseName("name", queue.Name))
                 is { } error)
             {
                 Report.Refuse(item, error);
                 continue;
             }
 
-            var before = Services.Tasks.Queues.Find(queue.Name)?.Limits;
+            var before = State.Tasks.Queues.Find(queue.Name)?.Limits;
             var after = QueueHandlers.LimitsAfter(queue, before);
             Batch.Expected.Add(Expectations.OfQueue(queue.Name, before));
             if (after.IsPaused && !queue.HasPaused)
@@ -134,8 +133,8 @@ internal sealed class ApplyPlan : IDisposable
                 continue;
             }
 
-            if (Add(new TaskCommand { SetQueue = queue }) == ResultCode.TooManyQueues)
-                Report.Refuse(item, SetQueueOperation.TooMany);
+            if (StateErrors.OfDefinition(Add(new TaskCommand { SetQueue = queue }), []) is { } full)
+                Report.Refuse(item, full);
             Report.Add(before is null
                 ? FieldValues.Creation(item, Values.Of(after))
                 : FieldValues.Update(item, Values.Of(before), Values.Of(after)));
@@ -157,7 +156,7 @@ internal sealed class ApplyPlan : IDisposable
         foreach (var expected in Batch.Expected.Where(static expected => expected.Set.Length == 0))
         {
             var isPaused = expected.Task is not "" and var name
-                && Services.Tasks.FindByName(name) is { Phase: TaskPhase.Paused };
+                && State.Tasks.FindByName(name) is { Phase: TaskPhase.Paused };
             hash.AppendData([.. expected.ToByteArray(), isPaused ? (byte)1 : (byte)0]);
         }
 

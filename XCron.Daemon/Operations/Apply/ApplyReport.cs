@@ -1,7 +1,6 @@
 using System.Text.RegularExpressions;
 using XCron.Daemon.Contract;
 using XCron.Daemon.Definitions;
-using XCron.Daemon.Operations.Queues;
 
 namespace XCron.Daemon.Operations.Apply;
 

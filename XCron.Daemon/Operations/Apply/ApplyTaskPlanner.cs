@@ -35,14 +35,15 @@ internal sealed class ApplyTaskPlanner
 
     /// <param name="plan">Gets the steps.</param>
     /// <param name="request">The request.</param>
+    /// <param name="settings">For the checks of tasks.</param>
     /// <param name="leadMs">How far from now the changed schedules of existing tasks begin.</param>
-    public ApplyTaskPlanner(ApplyPlan plan, ApplyRequest request, long leadMs)
+    public ApplyTaskPlanner(ApplyPlan plan, ApplyRequest request, ApiSettings settings, long leadMs)
     {
-        (_plan, _request, _state) = (plan, request, plan.Services.Tasks);
-        _validator = new TaskValidator(plan.Services, plan.Calendars);
-        _planner = new TaskPlanner(plan.Services, _validator);
+        (_plan, _request, _state) = (plan, request, plan.State.Tasks);
+        _validator = new TaskValidator(plan.State, settings, plan.Calendars);
+        _planner = new TaskPlanner(plan.State, settings, _validator);
         _set = Encoding.UTF8.GetBytes(request.Set);
-        _nowMs = plan.Services.Time.GetUtcNow().ToUnixTimeMilliseconds();
+        _nowMs = plan.State.NowMs;
         _leadMs = leadMs;
     }
 
@@ -74,12 +75,12 @@ internal sealed class ApplyTaskPlanner
     }
 
     /// <summary>Logs the warnings that tasks have got. Call this after the batch was applied.</summary>
-    public void LogWarnings()
+    public void LogWarnings(WarningLog warningLog)
     {
         foreach (var (item, task) in _tasks.Values)
         {
             if (task.Steps.Count > 0 && !task.Definition.IsEmpty && _state.FindByName(item.Name!) is { } stored)
-                TaskWarnings.Report(_plan.Services, stored.Id, task.Definition.Span, task.Before?.Definition);
+                warningLog.Report(stored.Id, task.Definition.Span, task.Before?.Definition);
         }
     }
 
@@ -187,8 +188,8 @@ internal sealed class ApplyTaskPlanner
                 $"prune would delete this task, but other tasks run after it: {FollowersOf(item.Name!, task.Before!)}; "
                 + "list it, or change their format",
                 ApiReason.HasFollowers),
-            ResultCode.JobAtWork => ChainRefusal.OfTask(code, new TaskKey(task.Before!.Id, null), _state),
-            _ => TaskPlanner.ErrorOf(code, definition),
+            ResultCode.JobAtWork => _plan.State.ErrorOf(code, new TaskKey(task.Before!.Id, null)),
+            _ => StateErrors.OfDefinition(code, definition),
         };
     }
 
@@ -202,12 +203,12 @@ internal sealed class ApplyTaskPlanner
             .Where(follower => !_tasks.ContainsKey(follower));
         var listed = _tasks.Where(one => EncodedDefinition.AfterOf(one.Value.Task.Definition.Span)?.Name == name);
         var names = listed.Select(static one => one.Key).Concat(others).Take(MaxNamed);
-        return string.Join(", ", names.DefaultIfEmpty(ChainRefusal.UnseenTasks));
+        return string.Join(", ", names.DefaultIfEmpty(StateErrors.UnseenTasks));
     }
 
     private ApplyChange ChangeOf(ApplyItem item, PlannedTask task)
     {
-        var nextRunBefore = Moment.OrNull(task.Before is null ? 0 : TaskPresenter.NextRunMs(task.Before));
+        var nextRunBefore = Moment.OrNull(task.Before is null ? 0 : TaskStates.NextRunMs(task.Before));
         if (task.Definition.IsEmpty)
         {
             return new ApplyChange

@@ -5,7 +5,6 @@ using XCron.Daemon.Contract;
 using XCron.Daemon.Definitions;
 using XCron.Daemon.Tasks.Encodings;
 using XCron.Daemon.Tasks.Store;
-using XCron.Daemon.Text;
 using XCron.Proto.Tasks;
 using Values = System.Collections.Generic.OrderedDictionary<string, XCron.Daemon.Contract.RawJson>;
 

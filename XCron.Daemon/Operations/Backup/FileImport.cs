@@ -1,7 +1,6 @@
 using System.IO.Pipelines;
 using System.Text;
 using XCron.Daemon.Contract;
-using XCron.Daemon.Http;
 using XCron.Daemon.Input;
 using XCron.Daemon.Json;
 using XCron.Daemon.Tasks;
@@ -15,7 +14,8 @@ namespace XCron.Daemon.Operations.Backup;
 /// nothing, so an import that was interrupted can be repeated.
 /// </summary>
 internal sealed class FileImport(
-    ApiServices services, TaskValidator validator, IImportTarget target, ImportReport report) : IDisposable
+    StateAccess state, ApiSettings settings, MemoryBudget budget, TaskValidator validator, IImportTarget target,
+    ImportReport report) : IDisposable
 {
     private const string LacksFollowers = "Other tasks ran after this one, but the file has none of them.";
 
@@ -25,9 +25,9 @@ internal sealed class FileImport(
     private static readonly ApiError LacksJob = ApiError.BadRequest(
         "the task was not imported, because the line of a job that holds a slot of its queue was refused");
 
-    private readonly HeldTasks _held = new(services, target);
-    private readonly int _maxLineBytes = TaskLineKind.MaxLineBytes(services.MaxRequestBytes);
-    private readonly ImportBatch _batch = new(services, target, report);
+    private readonly HeldTasks _held = new(state, budget, target);
+    private readonly int _maxLineBytes = TaskLineKind.MaxLineBytes(settings.MaxRequestBytes);
+    private readonly ImportBatch _batch = new(settings, budget, target, report);
 
     // The lines since the first line of a backup. Null outside of a backup. A file can have several.
     private BackupFormat.LastLine? _backup;
@@ -113,10 +113,10 @@ internal sealed class FileImport(
             return new ApiError(
                 ApiCode.TooLarge,
                 $"the line is too long; must have at most {_maxLineBytes} bytes, which follows from max_request_bytes "
-                + $"({services.MaxRequestBytes})");
+                + $"({settings.MaxRequestBytes})");
         }
 
-        var content = kind.Read(line.Bytes, new LineContext(services, validator, IsBackup: _backup is not null));
+        var content = kind.Read(line.Bytes, new(state.NowMs, settings, validator, IsBackup: _backup is not null));
         if (content.Warning is { } warning)
             report.Warn(warning);
         if (content is { Item: null, Error: null })
@@ -148,7 +148,7 @@ internal sealed class FileImport(
     /// </summary>
     private async Task WriteHeldAsync()
     {
-        var nowMs = services.Time.GetUtcNow().ToUnixTimeMilliseconds();
+        var nowMs = state.NowMs;
         foreach (var held in _held.InOrder().TakeWhile(_ => !report.HasStopped))
         {
             if (held.BeginsGroup)
@@ -164,7 +164,7 @@ internal sealed class FileImport(
         }
     }
 
-    private bool NeedsUpgrade(RestoreItem item, bool isInChain) => services.Tasks.Version switch
+    private bool NeedsUpgrade(RestoreItem item, bool isInChain) => state.Tasks.Version switch
     {
         ClusterVersions.Newest => false,
         ClusterVersion.V02 => isInChain || !LinesOf02.Include(item),
@@ -173,7 +173,7 @@ internal sealed class FileImport(
 
     /// <summary>Afterwards this node knows the version of the cluster, even if it was behind.</summary>
     private Task<ApiError?> AskForUpgradeAsync(CancellationToken cancellationToken) =>
-        services.RefuseUntilUpgradedAsync(ClusterVersions.Newest, "this line", cancellationToken);
+        state.RefuseUntilUpgradedAsync(ClusterVersions.Newest, "this line", cancellationToken);
 
     /// <summary>If the first line is wrong, the import stops, because the other lines could be misread.</summary>
     private async Task<ApiError?> BeginBackupAsync(LineReader.Line line, CancellationToken cancellationToken)
@@ -188,7 +188,7 @@ internal sealed class FileImport(
                 + "of xcron that wrote it, or a later one");
         }
 
-        error ??= await services.RefuseUntilUpgradedAsync(ClusterVersion.V03, "a backup", cancellationToken);
+        error ??= await state.RefuseUntilUpgradedAsync(ClusterVersion.V03, "a backup", cancellationToken);
         _backup = error is null ? new() : null;
         if (error is not null)
         {

@@ -18,7 +18,7 @@ namespace XCron.Daemon.Operations.Backup;
 /// long jobs that hold one. Both hold wherever the import is interrupted.
 /// </summary>
 /// <remarks>The tasks are about to be stored, so they count as task memory, and what fits there fits here.</remarks>
-internal sealed partial class HeldTasks(ApiServices services, IImportTarget target) : IDisposable
+internal sealed partial class HeldTasks(StateAccess state, MemoryBudget budget, IImportTarget target) : IDisposable
 {
     /// <summary>An element of the lists here, which double when they are full.</summary>
     private const int EntryBytes = 128;
@@ -31,7 +31,7 @@ internal sealed partial class HeldTasks(ApiServices services, IImportTarget targ
 
     private static readonly List<int> NoFollowers = [];
 
-    private readonly MemoryReservation _memory = new(services);
+    private readonly MemoryReservation _memory = new(budget);
     private readonly List<Entry> _entries = [];
 
     // By the name of a predecessor: the indexes of its followers, and whether another follower was refused.
@@ -142,7 +142,7 @@ internal sealed partial class HeldTasks(ApiServices services, IImportTarget targ
             || (EncodedDefinition.NameOf(existing.Definition) is not "" and var name
                 && name == EncodedDefinition.NameOf(task.Definition.Span)));
 
-    private ApiError? Reserve(long bytes) => _memory.Add(bytes, -ImportBatch.SpareBytes(services));
+    private ApiError? Reserve(long bytes) => _memory.Add(bytes, -ImportBatch.SpareBytes(budget));
 
     /// <summary>The ids of the tasks that have followers. A line written by hand may not say so itself.</summary>
     private Dictionary<string, long> FindPredecessors()
@@ -186,7 +186,7 @@ internal sealed partial class HeldTasks(ApiServices services, IImportTarget targ
         var entry = _entries[index];
         var task = TaskRecordMessage.Parser.ParseFrom(entry.Record);
         if (entry.After is { } after)
-            task.Predecessor = ids.GetValueOrDefault(after, services.Tasks.FindByName(after)?.Id.Value ?? 0);
+            task.Predecessor = ids.GetValueOrDefault(after, state.Tasks.FindByName(after)?.Id.Value ?? 0);
         task.Followers.Add(FollowersOf(entry).Select(follower => _entries[follower].Id));
         if ((entry.HasFollowers && _mayAllLackFollower) || _lackFollower.Contains(entry.Name ?? ""))
             task.Followers.Add(RefusedId);
@@ -195,7 +195,7 @@ internal sealed partial class HeldTasks(ApiServices services, IImportTarget targ
         return new HeldTask(new RestoreItem { Task = task }, entry.Line, IsInChain: entry.Name is not null)
         {
             LacksFollowers = entry.HasFollowers && task.Followers.Count == 0
-                && services.Tasks.Unlinked.CountOf(entry.Name!) == 0,
+                && state.Tasks.Unlinked.CountOf(entry.Name!) == 0,
         };
     }
 

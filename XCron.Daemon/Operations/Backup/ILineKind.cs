@@ -26,10 +26,11 @@ internal interface ILineKind
     LineContent Read(ReadOnlyMemory<byte> line, LineContext context);
 }
 
-/// <param name="Services">The clock and the limits.</param>
+/// <param name="NowMs">When the line is read.</param>
+/// <param name="Settings">The limits.</param>
 /// <param name="Validator">Checks the definitions of tasks.</param>
 /// <param name="IsBackup">Whether the line is part of a backup.</param>
-internal readonly record struct LineContext(ApiServices Services, TaskValidator Validator, bool IsBackup);
+internal readonly record struct LineContext(long NowMs, ApiSettings Settings, TaskValidator Validator, bool IsBackup);
 
 /// <summary>What a line has: an item, an error, or neither for a finished task in an export.</summary>
 internal readonly record struct LineContent(RestoreItem? Item, ApiError? Error = null)

@@ -2,7 +2,6 @@ using System.Diagnostics;
 using System.Text;
 using XCron.Daemon.Contract;
 using XCron.Daemon.Definitions;
-using XCron.Daemon.Operations.Calendars;
 using XCron.Daemon.Tasks;
 using XCron.Daemon.Tasks.Commands;
 using XCron.Daemon.Tasks.Encodings;
@@ -14,7 +13,8 @@ using XCron.Raft;
 namespace XCron.Daemon.Operations.Backup;
 
 /// <summary>Collects the items of one log entry, writes them, and reports the result of each.</summary>
-internal sealed class ImportBatch(ApiServices services, IImportTarget target, ImportReport report) : IDisposable
+internal sealed class ImportBatch(ApiSettings settings, MemoryBudget budget, IImportTarget target, ImportReport report)
+    : IDisposable
 {
     private const int MaxItems = 256;
 
@@ -26,7 +26,7 @@ internal sealed class ImportBatch(ApiServices services, IImportTarget target, Im
 
     private readonly List<RestoreItem> _items = [];
     private readonly List<(ILineKind Kind, long Number)> _lines = [];
-    private readonly MemoryReservation _memory = new(services);
+    private readonly MemoryReservation _memory = new(budget);
     private readonly HashSet<string> _queuesOfRefusedJobs = new(StringComparer.Ordinal);
     private int _bytes;
     private long _growthBytes;
@@ -41,7 +41,7 @@ internal sealed class ImportBatch(ApiServices services, IImportTarget target, Im
     /// How far an import that has begun may exceed the limit of task memory. Otherwise the backup of a full node would
     /// not fit into an equal one.
     /// </summary>
-    public static long SpareBytes(ApiServices services) => services.MaxTaskBytes() / 20;
+    public static long SpareBytes(MemoryBudget budget) => budget.MaxTaskBytes() / 20;
 
     /// <summary>Whether the task needs a slot in a queue that lacks one of its long jobs.</summary>
     public bool HasRefusedJobOf(TaskRecordMessage task) =>
@@ -61,7 +61,7 @@ internal sealed class ImportBatch(ApiServices services, IImportTarget target, Im
         }
 
         var growthBytes = bytes + (item.Task is { } task ? TaskGrowth.WithTask(task.Definition.Span) : 0);
-        if (_items.Count == MaxItems || _bytes + bytes > services.MaxRequestBytes
+        if (_items.Count == MaxItems || _bytes + bytes > settings.MaxRequestBytes
             || _growthBytes + growthBytes > MaxGrowthBytes)
             await WriteAsync();
         _items.Add(item);
@@ -79,7 +79,7 @@ internal sealed class ImportBatch(ApiServices services, IImportTarget target, Im
         if (_items.Count > 0 && !report.HasStopped)
         {
             var (codes, error) =
-                _memory.Add(_growthBytes, target.UncountedBytes - (_hasWritten ? SpareBytes(services) : 0)) is { } full
+                _memory.Add(_growthBytes, target.UncountedBytes - (_hasWritten ? SpareBytes(budget) : 0)) is { } full
                     ? ([], full)
                     : await target.WriteAsync(_items);
             _memory.ReleaseAll();
@@ -119,8 +119,6 @@ internal sealed class ImportBatch(ApiServices services, IImportTarget target, Im
             ApiCode.Conflict,
             $"the calendar \"{calendar.Name}\" exists with other dates; an import does not overwrite calendars",
             ApiReason.NameTaken),
-        ResultCode.NoSuchCalendar => CalendarPresenter.Missing(item.Task.Definition.Span),
-        ResultCode.TooManyCalendars => CalendarPresenter.TooMany,
         ResultCode.NameTaken => new(
             ApiCode.Conflict,
             $"the queue \"{item.Queue.Name}\" exists with other settings; an import does not overwrite queues",
@@ -132,13 +130,12 @@ internal sealed class ImportBatch(ApiServices services, IImportTarget target, Im
             ApiCode.Conflict,
             $"the queue \"{item.Queue.Name}\" does not fit: there are already {QueueTable.Most}, which is the limit",
             ApiReason.LimitReached),
-        ResultCode.NoPredecessor or ResultCode.Cycle or ResultCode.TooManyFollowers =>
-            ChainRefusal.OfDefinition(code, item.Task.Definition.Span)!,
         ResultCode.FollowerMissing => new(
             ApiCode.Conflict,
             $"\"{EncodedDefinition.NameOf(item.Task.Definition.Span)}\" was not imported, because the line of a task "
             + "that runs after it was refused; correct or remove that line, and import the file again"),
-        _ => throw new UnreachableException($"The state machine answered an import with code {code}."),
+        _ => StateErrors.OfDefinition(code, item.Task is { } task ? task.Definition.Span : [])
+            ?? throw new UnreachableException($"The state machine answered an import with code {code}."),
     };
 
     private void Count(int code, RestoreItem item, ILineKind kind, long line)

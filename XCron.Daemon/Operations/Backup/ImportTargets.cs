@@ -31,16 +31,16 @@ internal interface IImportTarget
 }
 
 /// <summary>Writes to the log.</summary>
-internal sealed class ClusterTarget(ApiServices services) : IImportTarget
+internal sealed class ClusterTarget(StateAccess state, WarningLog warningLog) : IImportTarget
 {
-    public QueueTable Queues => services.Tasks.Queues;
+    public QueueTable Queues => state.Tasks.Queues;
 
     public long UncountedBytes => 0;
 
     public async Task<(IReadOnlyList<int> Codes, ApiError? Error)> WriteAsync(IReadOnlyList<RestoreItem> items)
     {
         // The version never falls, and the import lets only such items pass that the version at that time can take.
-        var outcome = await services.Replica.ProposeAsync(services.Tasks.Version >= ClusterVersion.V03
+        var outcome = await state.Replica.ProposeAsync(state.Tasks.Version >= ClusterVersion.V03
             ? TaskCommands.EncodeRestore(new Restore { Items = { items } })
             : TaskCommands.EncodeImport(items.Select(static item => ImportHandler.TaskOf(item)!)));
         return outcome is ProposeOutcome.Applied applied
@@ -50,12 +50,12 @@ internal sealed class ClusterTarget(ApiServices services) : IImportTarget
 
     /// <summary>If this fails, the history is still stored. A node then shows it after its next start.</summary>
     public async Task ShowHistoryAsync() =>
-        await services.Replica.ProposeAsync(TaskCommands.EncodeRestore(new Restore { ShowsHistory = true }));
+        await state.Replica.ProposeAsync(TaskCommands.EncodeRestore(new Restore { ShowsHistory = true }));
 
-    public TaskRecord? Find(TaskId id) => services.Tasks.Find(id);
+    public TaskRecord? Find(TaskId id) => state.Tasks.Find(id);
 
     public string[] WarningsOf(TaskRecordMessage task) =>
-        TaskWarnings.Report(services, new TaskId(task.TaskId), task.Definition.Span);
+        warningLog.Report(new TaskId(task.TaskId), task.Definition.Span);
 }
 
 /// <summary>
@@ -64,19 +64,19 @@ internal sealed class ClusterTarget(ApiServices services) : IImportTarget
 /// </summary>
 internal sealed class DryRunTarget : IImportTarget
 {
-    private readonly ApiServices _services;
+    private readonly StateAccess _state;
     private readonly StateTables _tables;
     private readonly long _emptyBytes;
 
-    public DryRunTarget(ApiServices services)
+    public DryRunTarget(StateAccess state)
     {
-        _services = services;
-        _tables = new(new StateObservers(), new TaskIdSequence()) { Version = services.Tasks.Version };
+        _state = state;
+        _tables = new(new StateObservers(), new TaskIdSequence()) { Version = state.Tasks.Version };
 
         // The tasks are too many to copy, so they are looked up in the real state.
-        using var state = services.Tasks.View();
+        using var view = state.Tasks.View();
         foreach (var kind in BackupFormat.Kinds.Except([TaskLineKind.Instance]))
-            RestoreHandler.Restore(_tables, [.. kind.ItemsOf(state)]);
+            RestoreHandler.Restore(_tables, [.. kind.ItemsOf(view)]);
         _emptyBytes = _tables.TaskBytes;
     }
 
@@ -89,7 +89,7 @@ internal sealed class DryRunTarget : IImportTarget
 
     public Task ShowHistoryAsync() => Task.CompletedTask;
 
-    public TaskRecord? Find(TaskId id) => _services.Tasks.Find(id) ?? _tables.Tasks.Find(id);
+    public TaskRecord? Find(TaskId id) => _state.Tasks.Find(id) ?? _tables.Tasks.Find(id);
 
     public string[] WarningsOf(TaskRecordMessage task) => TaskWarnings.Of(task.Definition.Span);
 
@@ -103,10 +103,10 @@ internal sealed class DryRunTarget : IImportTarget
 
     private int? ConflictOf(TaskRecordMessage task)
     {
-        if (_services.Tasks.Find(new TaskId(task.TaskId)) is not null)
+        if (_state.Tasks.Find(new TaskId(task.TaskId)) is not null)
             return ResultCode.IdTaken;
         var name = EncodedDefinition.NameOf(task.Definition.Span);
-        return name.Length > 0 && _services.Tasks.FindByName(name) is not null ? ResultCode.NameTaken : null;
+        return name.Length > 0 && _state.Tasks.FindByName(name) is not null ? ResultCode.NameTaken : null;
     }
 
     /// <summary>Followers that already wait in the real state are not in the tables here.</summary>
@@ -115,7 +115,7 @@ internal sealed class DryRunTarget : IImportTarget
         if (item.Task is not { Followers.Count: > 0 } task)
             return item;
         var name = EncodedDefinition.NameOf(task.Definition.Span);
-        long[] others = [.. task.Followers.Where(id => !_services.Tasks.Unlinked.Contains(name, new TaskId(id)))];
+        long[] others = [.. task.Followers.Where(id => !_state.Tasks.Unlinked.Contains(name, new TaskId(id)))];
         task.Followers.Clear();
         task.Followers.Add(others);
         return item;

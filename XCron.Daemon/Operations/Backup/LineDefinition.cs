@@ -68,7 +68,7 @@ internal static class LineDefinition
             fields.Set(TaskFields.Body, body.Memory);
         }
 
-        var nowMs = context.Services.Time.GetUtcNow().ToUnixTimeMilliseconds();
+        var nowMs = context.NowMs;
         if (record.CreateTimeMs == 0)
             record.CreateTimeMs = nowMs;
 
@@ -94,7 +94,7 @@ internal static class LineDefinition
         if (line.State.Length == 0 && fields.IsSet(TaskFields.Paused))
             record.Phase = (int)TaskPhase.Paused;
         if (line.IsFinished && record.ExpireAtMs == 0 && !context.IsBackup)
-            record.ExpireAtMs = nowMs + (long)context.Services.CompletedRetention.TotalMilliseconds;
+            record.ExpireAtMs = context.Settings.ExpireAtMs(nowMs);
         return new LineContent(new RestoreItem { Task = record })
         {
             Warning = isReformatted ? Reformatted : null,

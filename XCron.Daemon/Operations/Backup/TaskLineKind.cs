@@ -2,7 +2,6 @@ using Google.Protobuf;
 using XCron.Daemon.Contract;
 using XCron.Daemon.Definitions;
 using XCron.Daemon.Json;
-using XCron.Daemon.Operations.Tasks;
 using XCron.Daemon.Tasks.Commands;
 using XCron.Daemon.Tasks.Encodings;
 using XCron.Daemon.Tasks.Rules;

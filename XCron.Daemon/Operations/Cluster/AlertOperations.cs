@@ -1,5 +1,6 @@
 using XCron.Daemon.Contract;
 using XCron.Daemon.Json;
+using XCron.Daemon.Operations.Runs;
 using XCron.Daemon.Tasks;
 using XCron.Daemon.Tasks.Encodings;
 using XCron.Daemon.Tasks.Runs;
@@ -9,7 +10,8 @@ using XCron.Proto.Tasks;
 namespace XCron.Daemon.Operations.Cluster;
 
 /// <summary>GET /xcron/listAlerts: the alert addresses, the current incidents, and the last messages.</summary>
-internal sealed class ListAlertsOperation(ApiServices services) : IQueryOperation<ReadConsistency, AlertListResponse>
+internal sealed class ListAlertsOperation(StateAccess state, TestSender sender)
+    : IQueryOperation<ReadConsistency, AlertListResponse>
 {
     /// <summary>The highest number of incidents in a response. Others are only counted.</summary>
     private const int MostIncidents = 100;
@@ -20,9 +22,9 @@ internal sealed class ListAlertsOperation(ApiServices services) : IQueryOperatio
 
     public async ValueTask<ApiResult<AlertListResponse>> RunAsync(ReadConsistency request, ICaller caller)
     {
-        if (await request.AwaitAsync(services, caller.Aborted) is { } error)
+        if (await request.AwaitAsync(state, caller.Aborted) is { } error)
             return error;
-        return ResponseOf(services.Tasks.Alerts);
+        return ResponseOf(state.Tasks.Alerts);
     }
 
     private AlertListResponse ResponseOf(AlertState state)
@@ -30,7 +32,7 @@ internal sealed class ListAlertsOperation(ApiServices services) : IQueryOperatio
         var open = state.Incidents.Where(static incident => incident.Closed == 0).Reverse().ToArray();
         return new AlertListResponse
         {
-            Addresses = services.AlertTargets.Select(static target => target.Name),
+            Addresses = sender.AlertTargets.Select(static target => target.Name),
             Incidents = open.Take(MostIncidents).Select(IncidentOf),
             More = Math.Max(0, open.Length - MostIncidents),
             Messages = state.Messages.Reverse().Select(MessageOf),
@@ -44,7 +46,7 @@ internal sealed class ListAlertsOperation(ApiServices services) : IQueryOperatio
         {
             Kind = IncidentNames.Of(incident.Kind),
             Name = ResponseValue.OrNull(incident.Name),
-            Title = isOfTask && services.Tasks.Find(task) is { } record
+            Title = isOfTask && state.Tasks.Find(task) is { } record
                 ? ResponseValue.OrNull(EncodedDefinition.TitleOf(record.Definition))
                 : null,
             Since = new Moment(incident.BeganMs),
@@ -58,7 +60,7 @@ internal sealed class ListAlertsOperation(ApiServices services) : IQueryOperatio
     private SentAlert MessageOf(RecordAlert message) => new()
     {
         Time = new Moment(message.SentMs),
-        Address = services.AlertTargets.FirstOrDefault(target => target.Hash == message.Address)?.Name,
+        Address = sender.AlertTargets.FirstOrDefault(target => target.Hash == message.Address)?.Name,
         Title = message.Title,
         Status = message.Error.Length == 0 ? "ok" : "failed",
         Error = ResponseValue.OrNull(message.Error),
@@ -66,7 +68,7 @@ internal sealed class ListAlertsOperation(ApiServices services) : IQueryOperatio
 }
 
 /// <summary>POST /xcron/testAlert: sends a test message, now and from this node.</summary>
-internal sealed class TestAlertOperation(ApiServices services) : IBodyOperation<TestAlertRequest, AlertTestResponse>
+internal sealed class TestAlertOperation(TestSender sender) : IBodyOperation<TestAlertRequest, AlertTestResponse>
 {
     private static readonly ObjectReader<TestAlertRequest> Reader = new ObjectReader<TestAlertRequest>().Integer(
         new("address", FieldType.Integer, "an integer, the position of an address in [alerts] to, starting at 1")
@@ -87,7 +89,7 @@ internal sealed class TestAlertOperation(ApiServices services) : IBodyOperation<
     {
         if (Reader.ReadDocument(body, request = new TestAlertRequest()) is { } error)
             return error;
-        var targets = services.AlertTargets.Count;
+        var targets = sender.AlertTargets.Count;
         if (targets == 0)
             return NoTarget;
         return request.Address <= targets
@@ -97,9 +99,9 @@ internal sealed class TestAlertOperation(ApiServices services) : IBodyOperation<
 
     public async ValueTask<ApiResult<AlertTestResponse>> RunAsync(TestAlertRequest request, ICaller caller)
     {
-        var places = request.Address == 0 ? Enumerable.Range(0, services.AlertTargets.Count) : [request.Address - 1];
+        var places = request.Address == 0 ? Enumerable.Range(0, sender.AlertTargets.Count) : [request.Address - 1];
         var tests = await Task.WhenAll(places.Select(async at =>
-            (services.AlertTargets[at].Name, Test: await services.TestAlert(at, caller.Aborted))));
+            (sender.AlertTargets[at].Name, Test: await sender.TestAlert(at, caller.Aborted))));
         return tests.Any(static test => test.Test is null) ? TooMany : new AlertTestResponse
         {
             Results = tests.Select(static each => new AddressTest(each.Test!.ToResponse(), each.Name)),

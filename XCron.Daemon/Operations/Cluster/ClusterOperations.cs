@@ -10,12 +10,12 @@ using XCron.Raft;
 namespace XCron.Daemon.Operations.Cluster;
 
 /// <summary>GET /xcron/cluster: the cluster as this node sees it.</summary>
-internal sealed class ClusterOperation(ApiServices services) : IQueryOperation<NoParameters, ClusterResponse>
+internal sealed class ClusterOperation(IClusterView clusterView) : IQueryOperation<NoParameters, ClusterResponse>
 {
     public ApiError? Read(QueryValues query, out NoParameters request) => NoParameters.Read(out request);
 
     public async ValueTask<ApiResult<ClusterResponse>> RunAsync(NoParameters request, ICaller caller) =>
-        ResponseOf(await services.Cluster.AskAsync(caller.Aborted));
+        ResponseOf(await clusterView.AskAsync(caller.Aborted));
 
     /// <summary>
     /// Returns the leader's address, its id if the address is unknown, or null if there is no leader.
@@ -78,7 +78,7 @@ internal sealed class ClusterOperation(ApiServices services) : IQueryOperation<N
 }
 
 /// <summary>POST /xcron/addPeer, /xcron/removePeer and /xcron/transferLeader: one action each.</summary>
-internal sealed class MemberOperation(ApiServices services, MemberAction action)
+internal sealed class MemberOperation(ChangeMembers changeMembers, MemberAction action)
     : IBodyOperation<string, MemberChangeResponse>
 {
     private const string ExpectedHost = "host:port at which the other nodes reach the node, such as \"10.0.0.1:8899\"";
@@ -110,7 +110,7 @@ internal sealed class MemberOperation(ApiServices services, MemberAction action)
 
     public async ValueTask<ApiResult<MemberChangeResponse>> RunAsync(string request, ICaller caller)
     {
-        var error = ErrorOf(await services.ChangeMembers(action, request, caller.Aborted));
+        var error = ErrorOf(await changeMembers(action, request, caller.Aborted));
         return error is null ? new MemberChangeResponse { Host = request } : error;
     }
 
@@ -136,3 +136,7 @@ internal sealed class MemberOperation(ApiServices services, MemberAction action)
         _ => throw new UnreachableException($"No answer: {answer}."),
     };
 }
+
+/// <summary>Changes the members of the cluster. The host is the "host:port" of the member.</summary>
+internal delegate Task<MemberOutcome> ChangeMembers(
+    MemberAction action, string host, CancellationToken cancellationToken);

@@ -1,7 +1,6 @@
 using System.Globalization;
 using XCron.Daemon.Contract;
 using XCron.Daemon.Diagnostics;
-using XCron.Daemon.Http;
 using XCron.Daemon.Json;
 using XCron.Daemon.Operations.Cluster;
 using XCron.Daemon.Overview;
@@ -11,41 +10,43 @@ using XCron.Daemon.Tasks.Tables;
 namespace XCron.Daemon.Operations.Overview;
 
 /// <summary>GET /xcron/stats: returns counts and rates.</summary>
-internal sealed class StatsOperation(ApiServices services) : IQueryOperation<ReadConsistency, StatsResponse>
+internal sealed class StatsOperation(
+    StateAccess state, ApiSettings settings, IRecentRuns recentRuns, IClusterView clusterView,
+    Func<RateFigures?> readRates) : IQueryOperation<ReadConsistency, StatsResponse>
 {
     private const int RateDecimals = 3;
 
     public static readonly FieldTable Parameters = new("", [ReadConsistency.Parameter]);
 
-    private readonly long _startedAt = services.Time.GetTimestamp();
+    private readonly long _startedAt = state.Time.GetTimestamp();
 
     public ApiError? Read(QueryValues query, out ReadConsistency request) => ReadConsistency.Read(query, out request);
 
     public async ValueTask<ApiResult<StatsResponse>> RunAsync(ReadConsistency request, ICaller caller)
     {
-        if (await request.AwaitAsync(services, caller.Aborted) is { } error)
+        if (await request.AwaitAsync(state, caller.Aborted) is { } error)
             return error;
         return Current();
     }
 
     public StatsResponse Current()
     {
-        var cluster = services.Cluster.Read();
-        var counters = services.Tasks.Counters;
-        var failing = services.Runs.ReadFailing();
+        var cluster = clusterView.Read();
+        var counters = state.Tasks.Counters;
+        var failing = recentRuns.ReadFailing();
         return new StatsResponse
         {
             Tasks = TasksOf(counters),
             Runs = RunsOf(counters),
             Failing = new FailingCount { Tasks = failing.Tasks, Since = Moment.OrNull(failing.SinceMs) },
-            PredecessorMissing = services.Tasks.Unlinked.Count,
-            Rates = services.Rates() is { } rates ? RatesOf(rates) : null,
-            Node = services.Cluster.HostOf(cluster.Self) ?? cluster.Self.ToString(),
+            PredecessorMissing = state.Tasks.Unlinked.Count,
+            Rates = readRates() is { } rates ? RatesOf(rates) : null,
+            Node = clusterView.HostOf(cluster.Self) ?? cluster.Self.ToString(),
             Leader = ClusterOperation.LeaderName(cluster),
             Term = cluster.Term,
             Members = cluster.Members.Count,
-            Uptime = (long)services.Time.GetElapsedTime(_startedAt).TotalSeconds,
-            Version = services.Version,
+            Uptime = (long)state.Time.GetElapsedTime(_startedAt).TotalSeconds,
+            Version = settings.Version,
         };
     }
 
@@ -85,7 +86,7 @@ internal sealed class StatsOperation(ApiServices services) : IQueryOperation<Rea
 }
 
 /// <summary>GET /xcron/targets: shows how the recently called services respond, by host and port.</summary>
-internal sealed class TargetsOperation(ApiServices services) : IQueryOperation<NoParameters, TargetListResponse>
+internal sealed class TargetsOperation(IRecentRuns recentRuns) : IQueryOperation<NoParameters, TargetListResponse>
 {
     private const int Most = 50;
 
@@ -117,7 +118,7 @@ internal sealed class TargetsOperation(ApiServices services) : IQueryOperation<N
     private IEnumerable<Target> Figures()
     {
         var targets = new Dictionary<string, Target>(StringComparer.OrdinalIgnoreCase);
-        foreach (var run in services.Runs.Read())
+        foreach (var run in recentRuns.Read())
         {
             // Skipped runs have not called the service. Runs that are waiting for a retry have called it and failed.
             if ((run.Ended ?? run.Open!.LastAttempt)
@@ -179,7 +180,8 @@ internal sealed class TargetsOperation(ApiServices services) : IQueryOperation<N
 }
 
 /// <summary>GET /xcron/timeline: counts past runs by outcome, and future runs, for each step of time.</summary>
-internal sealed class TimelineOperation(ApiServices services) : IQueryOperation<TimelineRequest, TimelineResponse>
+internal sealed class TimelineOperation(StateAccess state, IRecentRuns recentRuns, ComingRuns comingRuns)
+    : IQueryOperation<TimelineRequest, TimelineResponse>
 {
     private const int MostSteps = 1000;
     private const long MsPerSecond = 1000;
@@ -210,7 +212,7 @@ internal sealed class TimelineOperation(ApiServices services) : IQueryOperation<
     public ApiError? Read(QueryValues query, out TimelineRequest request)
     {
         request = default;
-        var (fromMs, toMs, nowMs) = (0L, 0L, services.Time.GetUtcNow().ToUnixTimeMilliseconds());
+        var (fromMs, toMs, nowMs) = (0L, 0L, state.NowMs);
         var badTime = query.ReadTime(From, nowMs, ref fromMs)
             ?? query.ReadTime(To, nowMs, ref toMs);
         if (badTime is not null)
@@ -232,22 +234,22 @@ internal sealed class TimelineOperation(ApiServices services) : IQueryOperation<
     public async ValueTask<ApiResult<TimelineResponse>> RunAsync(TimelineRequest request, ICaller caller)
     {
         var timeline = new Timeline(request.FromMs, request.StepMs, request.Steps);
-        services.Runs.AddOutcomes(timeline.FromMs, timeline.StepMs, timeline.Ended);
-        foreach (var run in services.Runs.ReadOpen())
+        recentRuns.AddOutcomes(timeline.FromMs, timeline.StepMs, timeline.Ended);
+        foreach (var run in recentRuns.ReadOpen())
         {
             var place = (run.ScheduledMs - timeline.FromMs) / timeline.StepMs;
             if (run.ScheduledMs >= timeline.FromMs && place < timeline.Running.Length)
                 timeline.Running[place]++;
         }
 
-        timeline.IsComplete = await services.Coming.AddToAsync(
+        timeline.IsComplete = await comingRuns.AddToAsync(
             timeline.FromMs, timeline.StepMs, timeline.Due, timeline.Overdue, caller.Aborted);
         return ResponseOf(timeline);
     }
 
     private TimelineResponse ResponseOf(Timeline timeline) => new()
     {
-        Now = new Moment(services.Time.GetUtcNow().ToUnixTimeMilliseconds()),
+        Now = new Moment(state.NowMs),
         Steps = timeline.Ended.Select((ended, step) => new TimelineStep
         {
             Time = new Moment(timeline.FromMs + (step * timeline.StepMs)),

@@ -2,7 +2,6 @@ using System.Buffers;
 using System.Buffers.Binary;
 using System.Buffers.Text;
 using XCron.Daemon.Contract;
-using XCron.Daemon.Http;
 using XCron.Daemon.Json;
 using XCron.Daemon.Overview;
 using XCron.Daemon.Tasks;
@@ -14,7 +13,8 @@ namespace XCron.Daemon.Operations.Runs;
 /// GET /xcron/listRuns: the runs of one task, or the latest runs of all tasks. Runs in progress come first, followed by
 /// the others from new to old.
 /// </summary>
-internal sealed class ListRunsOperation(ApiServices services)
+internal sealed class ListRunsOperation(
+    StateAccess state, IRecentRuns recentRuns, ComingRuns comingRuns, IClusterView clusterView)
     : IQueryOperation<ListRunsOperation.Request, RunListResponse>
 {
     private const string Due = "due";
@@ -43,7 +43,7 @@ internal sealed class ListRunsOperation(ApiServices services)
             ReadConsistency.Parameter,
         ]);
 
-    private readonly RunPresenter _presenter = new(services);
+    private readonly RunPresenter _presenter = new(state, clusterView);
 
     public ApiError? Read(QueryValues query, out Request? request)
     {
@@ -53,11 +53,11 @@ internal sealed class ListRunsOperation(ApiServices services)
         var isOfOneTask = id is not null || name is not null;
         if (isOfOneTask && TaskKey.Read(id, name, out key) is { } badKey)
             return badKey;
-        if (query[Status] is { } status
-            and not ("ok" or "failed" or "skipped" or "cancelled" or RunPresenter.Running or RunPresenter.Waiting or Due))
+        if (query[Status] is { } status and not ("ok" or "failed" or "skipped" or "cancelled"
+            or RunPresenter.Running or RunPresenter.Waiting or Due))
             return query.Refuse(Status, status);
         var (sinceMs, untilMs) = (0L, long.MaxValue);
-        var nowMs = services.Time.GetUtcNow().ToUnixTimeMilliseconds();
+        var nowMs = state.NowMs;
         var badTime = query.ReadTime(Since, nowMs, ref sinceMs)
             ?? query.ReadTime(Until, nowMs, ref untilMs);
         if (badTime is not null)
@@ -86,9 +86,9 @@ internal sealed class ListRunsOperation(ApiServices services)
 
     public async ValueTask<ApiResult<RunListResponse>> RunAsync(Request request, ICaller caller)
     {
-        if (await request.Consistency.AwaitAsync(services, caller.Aborted) is { } error)
+        if (await request.Consistency.AwaitAsync(state, caller.Aborted) is { } error)
             return error;
-        if (request.Task is { } key && (request.Record = key.FindIn(services.Tasks)) is null)
+        if (request.Task is { } key && (request.Record = key.FindIn(state.Tasks)) is null)
             return key.NotFound();
         return Find(request);
     }
@@ -123,7 +123,7 @@ internal sealed class ListRunsOperation(ApiServices services)
     private List<TaskRun> Known(Request request, int most)
     {
         var found = new FirstFew<TaskRun, RunPlace>(most);
-        foreach (var run in request.Record is null ? services.Runs.Read() : TaskRun.AllOf(request.Record))
+        foreach (var run in request.Record is null ? recentRuns.Read() : TaskRun.AllOf(request.Record))
         {
             if (request.Matches(run))
                 found.Add(run, run.Place);
@@ -139,8 +139,8 @@ internal sealed class ListRunsOperation(ApiServices services)
 
         // Runs that have not started are the last ones in the order.
         if (request.Status is Due or RunPresenter.Waiting)
-            runs.AddRange(services.Coming.Find(request.ToDueQuery(services.Time.GetUtcNow().ToUnixTimeMilliseconds())));
-        var attempts = request.Record is null ? null : services.Runs.ReadAttempts(request.Record.Id);
+            runs.AddRange(comingRuns.Find(request.ToDueQuery(state.NowMs)));
+        var attempts = request.Record is null ? null : recentRuns.ReadAttempts(request.Record.Id);
         return new RunListResponse
         {
             Runs = runs.Take(request.Limit).Select(run => _presenter.Of(run, attempts?[run.Place.Sequence])),
@@ -152,9 +152,9 @@ internal sealed class ListRunsOperation(ApiServices services)
     private bool IsComplete(Request request)
     {
         if (request.Status is Due or RunPresenter.Waiting or RunPresenter.Running)
-            return request.Record is not null || request.Status == Due || services.Runs.HasAllOpen;
+            return request.Record is not null || request.Status == Due || recentRuns.HasAllOpen;
         var forgottenUntilMs = request.Record?.ForgottenUntilMs()
-            ?? services.Runs.ForgottenUntilMs(onlyFailed: request.Status == "failed");
+            ?? recentRuns.ForgottenUntilMs(onlyFailed: request.Status == "failed");
         return forgottenUntilMs == 0 || forgottenUntilMs < request.SinceMs;
     }
 

@@ -12,7 +12,8 @@ namespace XCron.Daemon.Operations.Runs;
 /// POST /xcron/reportRun: the worker of a long job says how it is going. The token is its only credential, so a report
 /// is written to the log only if its token is valid and it changes something.
 /// </summary>
-internal sealed class ReportRunOperation(ApiServices services, ReportThrottle throttle)
+internal sealed class ReportRunOperation(
+    StateAccess state, ApiSettings settings, MemoryBudget budget, ReportThrottle throttle, Action noteOutage)
     : IBodyOperation<ReportRequest, ReportResponse>
 {
     private const string IgnoredQuery = "ignored: the query parameters; put the fields into the JSON body";
@@ -30,7 +31,7 @@ internal sealed class ReportRunOperation(ApiServices services, ReportThrottle th
 
     public ApiError? Read(ReadOnlyMemory<byte> body, out ReportRequest request)
     {
-        var error = ReportReader.Read(body, services.MaxMessageBytes(), out var report, out var warnings);
+        var error = ReportReader.Read(body, budget.MaxMessageBytes(), out var report, out var warnings);
         request = new ReportRequest(report, warnings);
         return error;
     }
@@ -55,15 +56,15 @@ internal sealed class ReportRunOperation(ApiServices services, ReportThrottle th
     private async ValueTask<(int Code, ApiError? Error)> ReportAsync(
         ReportRun report, CancellationToken cancellationToken)
     {
-        report.NowMs = services.Time.GetUtcNow().ToUnixTimeMilliseconds();
-        report.ExpireAtMs = report.NowMs + (long)services.CompletedRetention.TotalMilliseconds;
+        report.NowMs = state.NowMs;
+        report.ExpireAtMs = settings.ExpireAtMs(report.NowMs);
 
         // This node may be behind, so only the current state can show that a report changes nothing.
         var (code, after) = Judge(report);
         var isCurrent = after is null;
         if (isCurrent)
         {
-            if (!await services.Replica.ReadBarrierAsync(cancellationToken))
+            if (!await state.Replica.ReadBarrierAsync(cancellationToken))
                 return (0, WriteOutcome.OfBarrier);
             (code, after) = Judge(report);
         }
@@ -73,21 +74,21 @@ internal sealed class ReportRunOperation(ApiServices services, ReportThrottle th
         if (report.Status == ReportStatus.Running && !throttle.TryPass(report))
         {
             // The throttle has kept the report, and writes it later.
-            return isCurrent || await services.Replica.ReadBarrierAsync(cancellationToken)
+            return isCurrent || await state.Replica.ReadBarrierAsync(cancellationToken)
                 ? (Judge(report).Code, null)
                 : (0, WriteOutcome.Of(new ProposeOutcome.Unknown()));
         }
 
-        var outcome = await services.Replica.ProposeAsync(TaskCommands.EncodeReport(report));
+        var outcome = await state.Replica.ProposeAsync(TaskCommands.EncodeReport(report));
         if (outcome is ProposeOutcome.Applied applied)
             return ((int)applied.Result.Code, null);
 
-        services.NoteOutage();
+        noteOutage();
         return (0, WriteOutcome.Of(outcome));
     }
 
     private (int Code, TaskRecord? After) Judge(ReportRun report) =>
-        ReportRules.Judge(services.Tasks.Find(new TaskId(report.TaskId)), report, services.Tasks.Version);
+        ReportRules.Judge(state.Tasks.Find(new TaskId(report.TaskId)), report, state.Tasks.Version);
 }
 
 /// <param name="Report">The command, without its times.</param>

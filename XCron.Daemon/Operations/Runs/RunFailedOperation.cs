@@ -18,7 +18,7 @@ namespace XCron.Daemon.Operations.Runs;
 /// POST /xcron/runFailed: repeats failed runs, each with its own scheduled time. Skips runs that were already repeated,
 /// so the request can safely be sent again.
 /// </summary>
-internal sealed class RunFailedOperation(ApiServices services)
+internal sealed class RunFailedOperation(StateAccess state, IRecentRuns recentRuns)
     : IBodyOperation<RunFailedOperation.RunFilter, RunFailedResponse>
 {
     /// <summary>The number of concurrent commands, which share a few log entries.</summary>
@@ -81,15 +81,15 @@ internal sealed class RunFailedOperation(ApiServices services)
 
     public ApiError? Read(ReadOnlyMemory<byte> body, out RunFilter request)
     {
-        request = new RunFilter { NowMs = services.Time.GetUtcNow().ToUnixTimeMilliseconds() };
+        request = new RunFilter { NowMs = state.NowMs };
         return Reader.ReadGivenFields(body, request, out var seen) ?? (seen == 0 ? NoFilter : null);
     }
 
     public async ValueTask<ApiResult<RunFailedResponse>> RunAsync(RunFilter request, ICaller caller)
     {
-        if (!await services.Replica.ReadBarrierAsync(caller.Aborted))
+        if (!await state.Replica.ReadBarrierAsync(caller.Aborted))
             return WriteOutcome.OfBarrier;
-        var tally = new Tally();
+        var tally = new Tally(state);
         return await RepeatAsync(request, tally, caller.Aborted) is { } error ? error : ResponseOf(tally);
     }
 
@@ -99,12 +99,12 @@ internal sealed class RunFailedOperation(ApiServices services)
     private async Task<ApiError?> RepeatAsync(RunFilter filter, Tally tally, CancellationToken cancellationToken)
     {
         // After a restart, the recent runs are read from the state in the background.
-        await services.Runs.Seeded.WaitAsync(cancellationToken);
+        await recentRuns.Seeded.WaitAsync(cancellationToken);
         var all = RunsByTask(filter, tally).SelectMany(runs => ToRepeat(runs, filter, tally));
         var error = await StartAsync(all, tally, cancellationToken);
         for (var idleLooks = 0; error is null && tally.Waiting.Count > 0 && idleLooks < MostIdleLooks;)
         {
-            await Task.Delay(LookAgain, services.Time, cancellationToken);
+            await Task.Delay(LookAgain, state.Time, cancellationToken);
             TaskRun[] waiting = [.. tally.Waiting.OrderBy(static run => (run.Task.Value, run.ScheduledMs))];
             tally.Waiting.Clear();
             error = await StartAsync(waiting, tally, cancellationToken);
@@ -126,7 +126,7 @@ internal sealed class RunFailedOperation(ApiServices services)
         foreach (var some in CommandsFor(runs, tally).Chunk(AtOnce))
         {
             cancellationToken.ThrowIfCancellationRequested();
-            var outcomes = await Task.WhenAll(some.Select(one => services.Replica.ProposeAsync(one.Command).AsTask()));
+            var outcomes = await Task.WhenAll(some.Select(one => state.Replica.ProposeAsync(one.Command).AsTask()));
             ProposeOutcome? failed = null;
             for (var place = 0; place < some.Length; place++)
             {
@@ -152,7 +152,7 @@ internal sealed class RunFailedOperation(ApiServices services)
             if (run.Task != task)
             {
                 // Read the task before IsUnrepeated, which is then at least as new.
-                var record = services.Tasks.Find(task = run.Task);
+                var record = state.Tasks.Find(task = run.Task);
                 room = record is null ? int.MaxValue : OpenRuns.Most - (record.Runs?.Count ?? 0);
                 ended = record is null ? 0 : record.RunCount + record.MissedCount;
             }
@@ -163,13 +163,13 @@ internal sealed class RunFailedOperation(ApiServices services)
                 continue;
             }
 
-            var (nowMs, sequence) = (services.Time.GetUtcNow().ToUnixTimeMilliseconds(), run.Ended!.Sequence);
+            var (nowMs, sequence) = (state.NowMs, run.Ended!.Sequence);
             var command = new RunTask
             {
                 TaskId = task.Value, NowMs = nowMs, Again = RunId.Format(task, sequence), Waits = true,
             };
             if (run.ScheduledMs <= nowMs
-                && services.Tasks.Failures.IsUnrepeated(task.Value, run.ScheduledMs, sequence))
+                && state.Tasks.Failures.IsUnrepeated(task.Value, run.ScheduledMs, sequence))
                 (command.ScheduledMs, command.UnrepeatedAt) = (run.ScheduledMs, ended);
             yield return (run, TaskCommands.EncodeRun(command));
         }
@@ -181,9 +181,9 @@ internal sealed class RunFailedOperation(ApiServices services)
     /// </summary>
     private IEnumerable<TaskRun[]> RunsByTask(RunFilter filter, Tally tally)
     {
-        var mayHaveForgotten = services.Tasks.Failures.ForgottenUntilMs > filter.SinceMs;
-        var recent = services.Runs.Read().GroupBy(static run => run.Task).ToDictionary(static runs => runs.Key);
-        using var scan = new TaskScan(services.Tasks);
+        var mayHaveForgotten = state.Tasks.Failures.ForgottenUntilMs > filter.SinceMs;
+        var recent = recentRuns.Read().GroupBy(static run => run.Task).ToDictionary(static runs => runs.Key);
+        using var scan = new TaskScan(state.Tasks);
         while (scan.MoveNext())
         {
             if (new TaskFrame(scan.Frame).FailCount == 0 || !filter.MatchesSet(new TaskFrame(scan.Frame).Definition))
@@ -200,7 +200,7 @@ internal sealed class RunFailedOperation(ApiServices services)
 
         foreach (var (task, runs) in recent)
         {
-            if (filter.Set is null || (services.Tasks.Find(task) is { } record && filter.MatchesSet(record.Definition)))
+            if (filter.Set is null || (state.Tasks.Find(task) is { } record && filter.MatchesSet(record.Definition)))
                 yield return [.. runs];
         }
     }
@@ -277,7 +277,7 @@ internal sealed class RunFailedOperation(ApiServices services)
             url.StartsWith(UrlPrefix, StringComparison.Ordinal) || $"{url}/" == UrlPrefix;
     }
 
-    private sealed class Tally
+    private sealed class Tally(StateAccess state)
     {
         public int Started { get; private set; }
 
@@ -322,7 +322,7 @@ internal sealed class RunFailedOperation(ApiServices services)
                 Refuse(run, ResultCode.TooManyRuns);
         }
 
-        public void Refuse(TaskRun run, long code) => Refuse(run, ChangeRefusal.Of(code, new TaskKey(run.Task, null)));
+        public void Refuse(TaskRun run, long code) => Refuse(run, state.ErrorOf(code, new TaskKey(run.Task, null))!);
 
         public void Refuse(TaskRun run, ApiError why)
         {

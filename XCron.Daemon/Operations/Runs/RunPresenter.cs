@@ -9,7 +9,7 @@ using XCron.Raft;
 namespace XCron.Daemon.Operations.Runs;
 
 /// <summary>Shows a run.</summary>
-internal sealed class RunPresenter(ApiServices services)
+internal sealed class RunPresenter(StateAccess state, IClusterView clusterView)
 {
     public const string Running = "running";
     public const string Waiting = "waiting";
@@ -53,7 +53,7 @@ internal sealed class RunPresenter(ApiServices services)
 
     /// <summary>The address of a node, or its id if the address is unknown, or null.</summary>
     public string? NameOf(NodeId node) =>
-        node == NodeId.None ? null : services.Cluster.HostOf(node) ?? node.ToString();
+        node == NodeId.None ? null : clusterView.HostOf(node) ?? node.ToString();
 
     /// <summary>The name of a status in the API.</summary>
     public static string StatusName(RunStatus status) => status switch
@@ -94,7 +94,7 @@ internal sealed class RunPresenter(ApiServices services)
 
     private RunResponse OfDue(TaskRun run)
     {
-        var nowMs = services.Time.GetUtcNow().ToUnixTimeMilliseconds();
+        var nowMs = state.NowMs;
         var isWaiting = run.Queue != TaskQueue.Default && run.DueMs <= nowMs;
         return new RunResponse
         {

@@ -5,16 +5,16 @@ using XCron.Daemon.Tasks.Encodings;
 using XCron.Daemon.Tasks.Rules;
 using XCron.Daemon.Tasks.Store;
 using XCron.Proto.Tasks;
-using XCron.Raft;
 
 namespace XCron.Daemon.Operations.Runs;
 
 /// <summary>POST /xcron/runTask: starts one extra run.</summary>
-internal sealed class RunTaskOperation(ApiServices services) : IBodyOperation<RunTaskRequest, ChangeResponse>
+internal sealed class RunTaskOperation(StateAccess state, MemoryBudget budget)
+    : IBodyOperation<RunTaskRequest, ChangeResponse>
 {
     public ApiError? Read(ReadOnlyMemory<byte> body, out RunTaskRequest request)
     {
-        var nowMs = services.Time.GetUtcNow().ToUnixTimeMilliseconds();
+        var nowMs = state.NowMs;
         var error = TaskKeyBody.ReadRun(body, nowMs, out var key, out var which);
         request = new RunTaskRequest(key, which.ScheduledMs, which.Again, nowMs);
         if (error is not null || which.ScheduledMs <= nowMs)
@@ -29,15 +29,15 @@ internal sealed class RunTaskOperation(ApiServices services) : IBodyOperation<Ru
         var (key, scheduledMs, again, nowMs) = request;
 
         // The memory that is counted for a task includes only its first open run.
-        var task = key.FindIn(services.Tasks);
+        var task = key.FindIn(state.Tasks);
         if (task?.Runs is not null && !task.KnownRuns().Exists(run => run.IsOpen && run.ScheduledMs == scheduledMs)
-            && services.RefuseGrowth(0) is { } noMemory)
+            && budget.RefuseGrowth(0) is { } noMemory)
             return noMemory;
 
-        caller.Audit?.AddTask(key, services.Tasks);
+        caller.Audit?.AddTask(key, state.Tasks);
         var isOffSchedule = task is not null && IsOffSchedule(task, scheduledMs);
         var command = TaskCommands.EncodeRun(key.Id, key.Name, nowMs, scheduledMs, again, isOffSchedule);
-        return ChangePresenter.Of(key, await services.Replica.ProposeAsync(command));
+        return await state.ChangeAsync(key, command);
     }
 
     /// <summary>
@@ -48,7 +48,7 @@ internal sealed class RunTaskOperation(ApiServices services) : IBodyOperation<Ru
     {
         if (task.NextDueMs == 0 || scheduledMs <= task.NextDueMs)
             return false;
-        if (CalendarPlanner.Of(task, services.Tasks.Calendars) is { } calendar)
+        if (CalendarPlanner.Of(task, state.Tasks.Calendars) is { } calendar)
             return !calendar.IsDue(scheduledMs);
         var terms = EncodedDefinition.TermsOf(task.Definition);
         return terms.Type == TaskType.OneShot

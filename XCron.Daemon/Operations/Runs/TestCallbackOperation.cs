@@ -2,7 +2,6 @@ using System.Collections.Concurrent;
 using System.Runtime.CompilerServices;
 using XCron.Daemon.Contract;
 using XCron.Daemon.Definitions;
-using XCron.Daemon.Http;
 using XCron.Daemon.Json;
 using XCron.Daemon.Tasks.Encodings;
 using XCron.Proto.Tasks;
@@ -10,7 +9,7 @@ using XCron.Proto.Tasks;
 namespace XCron.Daemon.Operations.Runs;
 
 /// <summary>POST /xcron/testCallback: sends a callback once from this node. Nothing is stored.</summary>
-internal sealed class TestCallbackOperation(ApiServices services, TaskValidator validator)
+internal sealed class TestCallbackOperation(TestSender sender, TaskValidator validator)
     : IBodyOperation<TaskDefinition, CallbackTestResponse>
 {
     private const int MostAtOnce = 8;
@@ -45,7 +44,7 @@ internal sealed class TestCallbackOperation(ApiServices services, TaskValidator 
         {
             return _underWay.AddOrUpdate(key, 1, static (_, count) => count + 1) > MostAtOnce
                 ? TooMany
-                : (await services.TestCallback(request, caller.Aborted)).ToResponse();
+                : (await sender.TestCallback(request, caller.Aborted)).ToResponse();
         }
         finally
         {

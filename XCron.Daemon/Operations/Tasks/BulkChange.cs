@@ -5,7 +5,6 @@ using XCron.Daemon.Tasks.Commands;
 using XCron.Daemon.Tasks.Encodings;
 using XCron.Daemon.Tasks.Store;
 using XCron.Daemon.Tasks.Tables;
-using XCron.Daemon.Text;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Operations.Tasks;
@@ -14,7 +13,8 @@ namespace XCron.Daemon.Operations.Tasks;
 /// One call of changeTasks. It writes one small log entry after another, so claims and results pass between them. It is
 /// not atomic, but can be repeated.
 /// </summary>
-internal sealed class BulkChange(ApiServices services, TaskFilter filter, BulkAction action, bool isDryRun)
+internal sealed class BulkChange(
+    StateAccess state, ApiSettings settings, TaskFilter filter, BulkAction action, bool isDryRun)
 {
     private const int MaxSteps = 500;
     private const int MaxShown = 20;
@@ -59,7 +59,7 @@ internal sealed class BulkChange(ApiServices services, TaskFilter filter, BulkAc
         audit?.Purpose = $"action {action.ToString().ToLowerInvariant()}";
         var error = await ChangeAsync(Matches()) ?? await ChangeAsync(Predecessors());
         if (action == BulkAction.Delete && !isDryRun && (error is null || _changed > 0))
-            await services.AwaitRecalls(CancellationToken.None);
+            await state.AwaitRecalls(CancellationToken.None);
         return error is null || isDryRun || _changed == 0 ? error : error.AfterEarlierWrites() with
         {
             Message = $"{_changed} tasks were changed; repeat the call for the others. It stopped at: {error.Message}",
@@ -80,8 +80,8 @@ internal sealed class BulkChange(ApiServices services, TaskFilter filter, BulkAc
     private IEnumerable<TaskRecord> Matches()
     {
         // A listed task that is gone needs no change.
-        _unchanged += Only?.Keys.Count(id => services.Tasks.Find(id) is null) ?? 0;
-        using var scan = Only is null ? new TaskScan(services.Tasks) : new TaskScan(services.Tasks, [.. Only.Keys]);
+        _unchanged += Only?.Keys.Count(id => state.Tasks.Find(id) is null) ?? 0;
+        using var scan = Only is null ? new TaskScan(state.Tasks) : new TaskScan(state.Tasks, [.. Only.Keys]);
         while (NextMatch(scan) is { } task)
         {
             if (action == BulkAction.Delete && !task.Followers.IsEmpty)
@@ -108,7 +108,7 @@ internal sealed class BulkChange(ApiServices services, TaskFilter filter, BulkAc
     {
         foreach (var first in _predecessors.Order().ToArray())
         {
-            for (var id = first; _predecessors.Contains(id) && services.Tasks.Find(id) is { } task && IsFree(task);)
+            for (var id = first; _predecessors.Contains(id) && state.Tasks.Find(id) is { } task && IsFree(task);)
             {
                 _predecessors.Remove(id);
                 yield return task;
@@ -116,7 +116,7 @@ internal sealed class BulkChange(ApiServices services, TaskFilter filter, BulkAc
             }
         }
 
-        foreach (var task in _predecessors.Order().Select(services.Tasks.Find).OfType<TaskRecord>())
+        foreach (var task in _predecessors.Order().Select(state.Tasks.Find).OfType<TaskRecord>())
             yield return task;
     }
 
@@ -163,20 +163,20 @@ internal sealed class BulkChange(ApiServices services, TaskFilter filter, BulkAc
         BulkAction.Resume when task.Phase != TaskPhase.Paused => ResultCode.Unchanged,
         _ when IsEdited(task) => ResultCode.Changed,
         BulkAction.Delete when !isFree => ResultCode.HasFollowers,
-        BulkAction.Delete when task.FindJobAtWork(services.Tasks.Version) is not null => ResultCode.JobAtWork,
+        BulkAction.Delete when task.FindJobAtWork(state.Tasks.Version) is not null => ResultCode.JobAtWork,
         _ => ResultCode.Ok,
     };
 
     private TaskCommand CommandFor(TaskRecord task) => action switch
     {
         BulkAction.Pause => new() { Pause = new PauseTask { TaskId = task.Id.Value } },
-        BulkAction.Resume => new() { Resume = TaskResume.Make(task, services) },
+        BulkAction.Resume => new() { Resume = TaskResume.Make(task, state, settings) },
         BulkAction.Delete => new() { Delete = new DeleteTask { TaskId = task.Id.Value } },
     };
 
     private async Task<ApiError?> WriteAsync()
     {
-        var writer = new BulkWriter(services.Replica, (step, code) =>
+        var writer = new BulkWriter(state.Replica, (step, code) =>
             Count(step.Id, step.Name, code == ResultCode.Changed ? Explain(step.Id) : code));
         var error = await writer.WriteAsync(_steps);
         _steps.Clear();
@@ -184,7 +184,7 @@ internal sealed class BulkChange(ApiServices services, TaskFilter filter, BulkAc
     }
 
     /// <summary>The log does not say why it has refused an atomic batch, but the task does.</summary>
-    private int Explain(TaskId id) => services.Tasks.Find(id) is not { } task ? ResultCode.UnknownTask
+    private int Explain(TaskId id) => state.Tasks.Find(id) is not { } task ? ResultCode.UnknownTask
         : Predict(task, task.Followers.IsEmpty) is not ResultCode.Ok and var code ? code
         : ResultCode.Changed;
 
@@ -200,8 +200,9 @@ internal sealed class BulkChange(ApiServices services, TaskFilter filter, BulkAc
         {
             if (++_refused > MaxShown)
                 return;
-            var why = ChainRefusal.OfTask(code, new TaskKey(id, null), services.Tasks)
-                ?? (services.Tasks.Find(id) is { } task && IsEdited(task) ? Edited : ChangeRefusal.Restless);
+            var why = code == ResultCode.Changed && state.Tasks.Find(id) is { } task && IsEdited(task)
+                ? Edited
+                : state.ErrorOf(code, new TaskKey(id, null))!;
             _refusedTasks.Add(Shown() with { Reason = why.Reason, Message = why.Message });
         }
         else

@@ -6,7 +6,8 @@ using XCron.Daemon.Tasks;
 namespace XCron.Daemon.Operations.Tasks;
 
 /// <summary>POST /xcron/changeTasks: pauses, resumes or deletes all tasks that match a filter.</summary>
-internal sealed class ChangeTasksOperation(ApiServices services) : IBodyOperation<BulkChange, ChangeTasksResponse>
+internal sealed class ChangeTasksOperation(StateAccess state, ApiSettings settings)
+    : IBodyOperation<BulkChange, ChangeTasksResponse>
 {
     private const int MaxTags = 16;
 
@@ -21,7 +22,10 @@ internal sealed class ChangeTasksOperation(ApiServices services) : IBodyOperatio
             new("action", FieldType.Text, "\"pause\", \"resume\" or \"delete\"") { IsRequired = true }, TrySetAction)
         .Flag("dry_run", "Counts the tasks without changing them.", static (body, value) => body.IsDryRun = value)
         .Add(
-            new("task_ids", FieldType.Array, $"an array of at most {ApiLimits.MaxTaskIds} ids, or of elements from list_ids")
+            new(
+                "task_ids",
+                FieldType.Array,
+                $"an array of at most {ApiLimits.MaxTaskIds} ids, or of elements from list_ids")
             {
                 ValueType = FieldType.Text,
                 Doc = "Only these tasks. An element from list_ids is refused if its task has been edited since.",
@@ -39,16 +43,16 @@ internal sealed class ChangeTasksOperation(ApiServices services) : IBodyOperatio
 
     public static FieldTable Fields => Reader.Fields;
 
-    public BodyRules Rules => new() { MaxBytes = Math.Max(services.MaxRequestBytes, MaxTaskIdsBytes) };
+    public BodyRules Rules => new() { MaxBytes = Math.Max(settings.MaxRequestBytes, MaxTaskIdsBytes) };
 
     public ApiError? Read(ReadOnlyMemory<byte> body, out BulkChange? request)
     {
         var read = new Body();
         TaskFilter? filter = null;
-        var error = Reader.ReadDocument(body, read) ?? TaskFilter.Read(read.Filters, services.Time, out filter)
+        var error = Reader.ReadDocument(body, read) ?? TaskFilter.Read(read.Filters, state.Time, out filter)
             ?? (read.Only is null && TaskFilter.Fields.All(each => read.Filters[each.Name] is null) ? NoFilter : null)
             ?? (read is { ListsIds: true, IsDryRun: false } ? NoDryRun : null);
-        request = error is not null ? null : new BulkChange(services, filter!, read.Action, read.IsDryRun)
+        request = error is not null ? null : new BulkChange(state, settings, filter!, read.Action, read.IsDryRun)
         {
             Only = read.Only,
             ListsIds = read.ListsIds,
@@ -58,9 +62,9 @@ internal sealed class ChangeTasksOperation(ApiServices services) : IBodyOperatio
 
     public async ValueTask<ApiResult<ChangeTasksResponse>> RunAsync(BulkChange request, ICaller caller)
     {
-        if (await services.RefuseUntilUpgradedAsync(ClusterVersion.V03, "changeTasks", caller.Aborted) is { } tooOld)
+        if (await state.RefuseUntilUpgradedAsync(ClusterVersion.V03, "changeTasks", caller.Aborted) is { } tooOld)
             return tooOld;
-        if (!await services.Replica.ReadBarrierAsync(caller.Aborted))
+        if (!await state.Replica.ReadBarrierAsync(caller.Aborted))
             return WriteOutcome.OfBarrier;
 
         // It goes on if the client leaves, so that a timeout of the client does not leave half of the tasks changed.

@@ -50,17 +50,17 @@ internal readonly record struct CreateOutcome(TaskId Task, bool IsExisting, ApiE
     /// <summary>
     /// Adds the warnings of the task's definition, and logs them if the task is new. Adds the state of an existing one.
     /// </summary>
-    public CreateOutcome WithWarnings(ApiServices services, ReadOnlySpan<byte> definition)
+    public CreateOutcome WithWarnings(StateAccess state, WarningLog warningLog, ReadOnlySpan<byte> definition)
     {
         if (Error is not null)
             return this;
         if (!IsExisting)
-            return this with { Warnings = TaskWarnings.Report(services, Task, definition) };
-        var task = services.Tasks.Find(Task);
+            return this with { Warnings = warningLog.Report(Task, definition) };
+        var task = state.Tasks.Find(Task);
         var warnings = TaskWarnings.Of(definition);
         return this with
         {
-            State = task is null ? null : TaskPresenter.StateOf(task, services.Time),
+            State = task is null ? null : TaskStates.Of(task, state.Time),
             Warnings = task is { IsFinished: true, Runs: null } ? [HasFinished, .. warnings] : warnings,
         };
     }

@@ -10,7 +10,8 @@ using XCron.Raft;
 namespace XCron.Daemon.Operations.Tasks;
 
 /// <summary>POST /xcron/createTasks: creates many tasks with one log entry. Each task has its own result.</summary>
-internal sealed class CreateTasksOperation(ApiServices services, TaskValidator validator)
+internal sealed class CreateTasksOperation(
+    StateAccess state, ApiSettings settings, MemoryBudget budget, WarningLog warningLog, TaskValidator validator)
     : IBodyOperation<CreateTasksOperation.Batch, CreateManyResponse>
 {
     private const int MaxTasks = 1000;
@@ -30,14 +31,14 @@ internal sealed class CreateTasksOperation(ApiServices services, TaskValidator v
 
     // These buffers are large objects, which stay in memory for long as garbage.
     private readonly ObjectPool<ArrayBufferWriter<byte>> _buffers = ObjectPool.Create<ArrayBufferWriter<byte>>();
-    private readonly RepeatedCreate _repeated = new(services, validator);
-    private readonly TaskReplacement _replacement = new(services, validator);
+    private readonly RepeatedCreate _repeated = new(state, warningLog, validator);
+    private readonly TaskReplacement _replacement = new(state, settings, budget, warningLog, validator);
 
     public static FieldTable Fields => Reader.Fields;
 
     public ApiError? Read(ReadOnlyMemory<byte> body, out Batch request)
     {
-        request = new Batch(services);
+        request = new Batch(budget);
         request.Command = Encode(body, request, out var error);
         return error;
     }
@@ -51,7 +52,7 @@ internal sealed class CreateTasksOperation(ApiServices services, TaskValidator v
         if (request.Command is { } command)
         {
             caller.Audit?.AddCreates(command);
-            var outcome = await services.Replica.ProposeAsync(command);
+            var outcome = await state.Replica.ProposeAsync(command);
             request.Memory.ReleaseAll();
             if (outcome is not ProposeOutcome.Applied applied)
                 return WriteOutcome.Of(outcome)!;
@@ -99,7 +100,7 @@ internal sealed class CreateTasksOperation(ApiServices services, TaskValidator v
 
     private bool EncodeEach(ref StrictJson json, ArrayBufferWriter<byte> tasks, Batch batch)
     {
-        var nowMs = services.Time.GetUtcNow().ToUnixTimeMilliseconds();
+        var nowMs = state.NowMs;
         while (json.NextElement())
         {
             var place = batch.Count++;
@@ -181,13 +182,13 @@ internal sealed class CreateTasksOperation(ApiServices services, TaskValidator v
     private sealed record BatchTarget(CreateTasksOperation Operation, ArrayBufferWriter<byte> Tasks, Batch Batch);
 
     /// <summary>The tasks of one request, each by its place in it.</summary>
-    internal sealed class Batch(ApiServices services) : IDisposable
+    internal sealed class Batch(MemoryBudget budget) : IDisposable
     {
         /// <summary>Creates the valid tasks. Null if there are none.</summary>
         public byte[]? Command { get; set; }
 
         /// <summary>The memory of the tasks in the command.</summary>
-        public MemoryReservation Memory { get; } = new(services);
+        public MemoryReservation Memory { get; } = new(budget);
 
         public int Count { get; set; }
 

@@ -13,7 +13,8 @@ using XCron.Daemon.Tasks.Tables;
 namespace XCron.Daemon.Operations.Tasks;
 
 /// <summary>GET /xcron/listTasks: returns matching tasks, page by page.</summary>
-internal sealed class ListTasksOperation(ApiServices services) : IQueryOperation<ListTasksRequest, TaskListResponse>
+internal sealed class ListTasksOperation(StateAccess state, IRecentRuns recentRuns, IClusterView clusterView)
+    : IQueryOperation<ListTasksRequest, TaskListResponse>
 {
     private const string Order = "order";
     private const string Cursor = "cursor";
@@ -42,12 +43,12 @@ internal sealed class ListTasksOperation(ApiServices services) : IQueryOperation
             },
         ]);
 
-    private readonly TaskPresenter _presenter = new(services);
+    private readonly TaskPresenter _presenter = new(state, clusterView);
 
     public ApiError? Read(QueryValues query, out ListTasksRequest? request)
     {
         var (after, order, limit, consistency) = (default(TaskPlace?), TaskOrder.Id, 0, default(ReadConsistency));
-        var error = TaskFilter.Read(query, services.Time, out var filter)
+        var error = TaskFilter.Read(query, state.Time, out var filter)
             ?? ReadPlace(query, out order, out after)
             ?? PageLimit.Read(query, out limit)
             ?? RequireOnly("true", Partial, query)
@@ -63,10 +64,10 @@ internal sealed class ListTasksOperation(ApiServices services) : IQueryOperation
 
     public async ValueTask<ApiResult<TaskListResponse>> RunAsync(ListTasksRequest request, ICaller caller)
     {
-        if (await request.Consistency.AwaitAsync(services, caller.Aborted) is { } error)
+        if (await request.Consistency.AwaitAsync(state, caller.Aborted) is { } error)
             return error;
 
-        var search = new TaskSearch(services.Tasks, request.Filter, request.Order, request.After, request.Limit);
+        var search = new TaskSearch(state.Tasks, request.Filter, request.Order, request.After, request.Limit);
         var page = request.IsPredecessorMissing ? FindUnlinked(search) : Find(search, request.IsPartial);
         var audience = caller.Audience;
         return new TaskListResponse
@@ -79,21 +80,21 @@ internal sealed class ListTasksOperation(ApiServices services) : IQueryOperation
 
     private TaskPage Find(TaskSearch search, bool isPartial)
     {
-        var started = services.Time.GetTimestamp();
-        if (search.Filter.HasFailed && services.Runs.ReadFailingTasks() is { } failing)
+        var started = state.Time.GetTimestamp();
+        if (search.Filter.HasFailed && recentRuns.ReadFailingTasks() is { } failing)
             return search.ReadFailing(failing, isPartial ? HasTime : null);
         if (search.Order == TaskOrder.Id)
             return search.ReadById(isPartial || search.Filter.Part is not null ? HasTime : null);
 
-        using var scan = new TaskScan(services.Tasks);
+        using var scan = new TaskScan(state.Tasks);
         return search.Read(scan, isPartial ? HasTime : null);
 
-        bool HasTime() => services.Time.GetElapsedTime(started) < LongestSearch;
+        bool HasTime() => state.Time.GetElapsedTime(started) < LongestSearch;
     }
 
     private TaskPage FindUnlinked(TaskSearch search)
     {
-        using var scan = new TaskScan(services.Tasks, services.Tasks.Unlinked.All());
+        using var scan = new TaskScan(state.Tasks, state.Tasks.Unlinked.All());
         return search.Read(scan, hasTime: null);
     }
 
@@ -179,7 +180,7 @@ internal readonly record struct TaskPlace(TaskOrder Order, long Key, ReadOnlyMem
 
         var key = order switch
         {
-            TaskOrder.NextRun => TaskPresenter.NextRunMs(task) is var nextMs and not 0 ? nextMs : long.MaxValue,
+            TaskOrder.NextRun => TaskStates.NextRunMs(task) is var nextMs and not 0 ? nextMs : long.MaxValue,
             TaskOrder.Name => 1,
             TaskOrder.LastFailure =>
                 task.FailCount == 0 ? 0 : -task.ToRecord(queue: null).LastFailureMs(),

@@ -1,7 +1,6 @@
 using System.Globalization;
 using XCron.Daemon.Contract;
 using XCron.Daemon.Definitions;
-using XCron.Daemon.Http;
 using XCron.Daemon.Json;
 using XCron.Daemon.Operations.Calendars;
 using XCron.Daemon.Schedules;
@@ -10,7 +9,8 @@ using XCron.Daemon.Tasks.Encodings;
 namespace XCron.Daemon.Operations.Tasks;
 
 /// <summary>GET /xcron/previewSchedule: shows when an expression runs next, and describes it in words.</summary>
-internal sealed class PreviewScheduleOperation(ApiServices services) : IQueryOperation<QueryValues, PreviewResponse>
+internal sealed class PreviewScheduleOperation(StateAccess state, ApiSettings settings)
+    : IQueryOperation<QueryValues, PreviewResponse>
 {
     private const int DefaultCount = 10;
     private const int MaxCount = 100;
@@ -47,7 +47,7 @@ internal sealed class PreviewScheduleOperation(ApiServices services) : IQueryOpe
 
     public async ValueTask<ApiResult<PreviewResponse>> RunAsync(QueryValues request, ICaller caller)
     {
-        if (request[TaskFields.Calendar.Name] is not null && !await services.Replica.ReadBarrierAsync(caller.Aborted))
+        if (request[TaskFields.Calendar.Name] is not null && !await state.Replica.ReadBarrierAsync(caller.Aborted))
             return WriteOutcome.OfBarrier;
         var error = Preview(request, caller.Audience.Language, out var response);
         return new(response, error);
@@ -59,11 +59,11 @@ internal sealed class PreviewScheduleOperation(ApiServices services) : IQueryOpe
         response = null;
         if (!TryReadCount(values[Count], out var count))
             return values.Refuse(Count, values[Count]!);
-        var afterMs = services.Time.GetUtcNow().ToUnixTimeMilliseconds();
+        var afterMs = state.NowMs;
         if (values.ReadTime(After, afterMs, ref afterMs, values[Timezone]) is { } badTime)
             return badTime;
 
-        var (format, timezone) = (values[Format]!, values[Timezone] ?? services.DefaultTimezone);
+        var (format, timezone) = (values[Format]!, values[Timezone] ?? settings.DefaultTimezone);
         var parse = ScheduleParser.Parse(format, timezone, afterMs);
         var ambiguity = parse is ScheduleParse.UnknownTimezone ? null : ScheduleParser.FindAmbiguity(format);
         if (ambiguity is { Verdict: not Verdict.Warning })
@@ -120,8 +120,8 @@ internal sealed class PreviewScheduleOperation(ApiServices services) : IQueryOpe
         var workingDays = 0L;
         if (values[TaskFields.WorkingDays.Name] is { } list && !WorkingDaysField.TryParse(list, out workingDays))
             return values.Refuse(TaskFields.WorkingDays.Name, list);
-        if (services.Tasks.Calendars.Find(name) is not { } stored)
-            return CalendarPresenter.Missing(name);
+        if (state.Tasks.Calendars.Find(name) is not { } stored)
+            return StateErrors.MissingCalendar(name);
 
         var terms = new CalendarTerms(name, (DayOff)dayOff, workingDays);
         calendar = new CalendarPreview(parsed, terms, stored);

@@ -4,12 +4,13 @@ using XCron.Daemon.Json;
 namespace XCron.Daemon.Operations.Tasks;
 
 /// <summary>GET /xcron/queryTask.</summary>
-internal sealed class QueryTaskOperation(ApiServices services) : IQueryOperation<QueryTaskRequest, TaskResponse>
+internal sealed class QueryTaskOperation(StateAccess state, IClusterView clusterView)
+    : IQueryOperation<QueryTaskRequest, TaskResponse>
 {
     public static readonly FieldTable Parameters =
         new("", [TaskKey.IdField, TaskKey.NameField, ReadConsistency.Parameter]);
 
-    private readonly TaskPresenter _presenter = new(services);
+    private readonly TaskPresenter _presenter = new(state, clusterView);
 
     public ApiError? Read(QueryValues query, out QueryTaskRequest request)
     {
@@ -22,9 +23,9 @@ internal sealed class QueryTaskOperation(ApiServices services) : IQueryOperation
 
     public async ValueTask<ApiResult<TaskResponse>> RunAsync(QueryTaskRequest request, ICaller caller)
     {
-        if (await request.Consistency.AwaitAsync(services, caller.Aborted) is { } error)
+        if (await request.Consistency.AwaitAsync(state, caller.Aborted) is { } error)
             return error;
-        return request.Key.FindIn(services.Tasks) is { } record
+        return request.Key.FindIn(state.Tasks) is { } record
             ? _presenter.Of(record, caller.Audience)
             : request.Key.NotFound();
     }

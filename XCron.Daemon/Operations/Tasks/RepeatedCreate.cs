@@ -8,7 +8,7 @@ namespace XCron.Daemon.Operations.Tasks;
 /// Handles creates that are repeated after the time of the task has passed. If a client got no response to the first
 /// create, it repeats the call. It must then get the existing task, and not an error because it is too late.
 /// </summary>
-internal sealed class RepeatedCreate(ApiServices services, TaskValidator validator)
+internal sealed class RepeatedCreate(StateAccess state, WarningLog warningLog, TaskValidator validator)
 {
     /// <summary>For each request, returns the existing task, or the reason why there is none.</summary>
     public async ValueTask<CreateOutcome[]> FindAsync(
@@ -18,7 +18,7 @@ internal sealed class RepeatedCreate(ApiServices services, TaskValidator validat
 
         // Another node may have acknowledged the first create, and this node may not have applied it yet.
         var hasBarrier = Array.TrueForAll(names, static name => name is null)
-            || await services.Replica.ReadBarrierAsync(cancellationToken);
+            || await state.Replica.ReadBarrierAsync(cancellationToken);
         return [.. late.Zip(names, (create, name) => Find(create, name, hasBarrier))];
     }
 
@@ -34,12 +34,12 @@ internal sealed class RepeatedCreate(ApiServices services, TaskValidator validat
         foreach (var entry in new CreateCommand(command))
         {
             var outcome = outcomes[place];
-            if (outcome.IsNameTaken && services.Tasks.Find(outcome.Task) is { } holder
+            if (outcome.IsNameTaken && state.Tasks.Find(outcome.Task) is { } holder
                 && SameDefinition.Is(entry.Definition, holder.Definition, entry.CreateTimeMs - holder.CreateTimeMs))
                 outcome = CreateOutcome.OfExisting(holder.Id);
             else if (outcome.Unexplained is not 0 and var code)
-                outcome = CreateOutcome.Of(TaskPlanner.ErrorOf(code, entry.Definition)!);
-            outcomes[place++] = outcome.WithWarnings(services, entry.Definition);
+                outcome = CreateOutcome.Of(StateErrors.OfDefinition(code, entry.Definition)!);
+            outcomes[place++] = outcome.WithWarnings(state, warningLog, entry.Definition);
         }
     }
 
@@ -55,8 +55,8 @@ internal sealed class RepeatedCreate(ApiServices services, TaskValidator validat
             return CreateOutcome.Of(create.Refusal);
         if (!hasBarrier)
             return CreateOutcome.Of(WriteOutcome.OfBarrier);
-        return services.Tasks.FindByName(name) is { } record && IsSame(create.Json, record)
-            ? CreateOutcome.OfExisting(record.Id).WithWarnings(services, record.Definition)
+        return state.Tasks.FindByName(name) is { } record && IsSame(create.Json, record)
+            ? CreateOutcome.OfExisting(record.Id).WithWarnings(state, warningLog, record.Definition)
             : CreateOutcome.Of(create.Refusal);
     }
 

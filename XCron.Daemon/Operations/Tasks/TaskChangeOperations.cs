@@ -11,67 +11,66 @@ using XCron.Raft;
 namespace XCron.Daemon.Operations.Tasks;
 
 /// <summary>POST /xcron/deleteTask.</summary>
-internal sealed class DeleteTaskOperation(ApiServices services) : IBodyOperation<TaskKey, ChangeResponse>
+internal sealed class DeleteTaskOperation(StateAccess state) : IBodyOperation<TaskKey, ChangeResponse>
 {
     public ApiError? Read(ReadOnlyMemory<byte> body, out TaskKey request) => TaskKeyBody.Read(body, out request);
 
     public async ValueTask<ApiResult<ChangeResponse>> RunAsync(TaskKey request, ICaller caller)
     {
-        caller.Audit?.AddTask(request, services.Tasks);
-        var outcome = await services.Replica.ProposeAsync(
+        caller.Audit?.AddTask(request, state.Tasks);
+        var outcome = await state.Replica.ProposeAsync(
             request.Name is null ? TaskCommands.EncodeDelete(request.Id) : TaskCommands.EncodeDelete(request.Name));
-        if (outcome is not ProposeOutcome.Applied applied)
+        if (outcome is not ProposeOutcome.Applied)
             return WriteOutcome.Of(outcome)!;
 
         // Wait even if the task does not exist: an earlier request may have just deleted it, and its response was lost.
-        await services.AwaitRecalls(caller.Aborted);
-        return ChainRefusal.OfTask(applied.Result.Code, request, services.Tasks) is { } refusal
-            ? refusal
-            : ChangePresenter.Of(request, outcome);
+        await state.AwaitRecalls(caller.Aborted);
+        return state.ResultOf(request, outcome);
     }
 }
 
 /// <summary>POST /xcron/pauseTask.</summary>
-internal sealed class PauseTaskOperation(ApiServices services) : IBodyOperation<TaskKey, ChangeResponse>
+internal sealed class PauseTaskOperation(StateAccess state) : IBodyOperation<TaskKey, ChangeResponse>
 {
     public ApiError? Read(ReadOnlyMemory<byte> body, out TaskKey request) => TaskKeyBody.Read(body, out request);
 
     public async ValueTask<ApiResult<ChangeResponse>> RunAsync(TaskKey request, ICaller caller)
     {
-        caller.Audit?.AddTask(request, services.Tasks);
-        var outcome = await services.Replica.ProposeAsync(TaskCommands.EncodePause(request.Id, request.Name));
-        return ChangePresenter.Of(request, outcome);
+        caller.Audit?.AddTask(request, state.Tasks);
+        return await state.ChangeAsync(request, TaskCommands.EncodePause(request.Id, request.Name));
     }
 }
 
 /// <summary>POST /xcron/resumeTask.</summary>
-internal sealed class ResumeTaskOperation(ApiServices services) : IBodyOperation<TaskKey, ChangeResponse>
+internal sealed class ResumeTaskOperation(StateAccess state, ApiSettings settings)
+    : IBodyOperation<TaskKey, ChangeResponse>
 {
     /// <summary>How often the command is computed again because the task has changed in the meantime.</summary>
     private const int MaxAttempts = 8;
 
-    private readonly OptimisticChange _change = new(services.Replica, MaxAttempts, ChangeRefusal.Restless);
+    private readonly OptimisticChange _change = new(state.Replica, MaxAttempts, StateErrors.Restless);
 
     public ApiError? Read(ReadOnlyMemory<byte> body, out TaskKey request) => TaskKeyBody.Read(body, out request);
 
     public async ValueTask<ApiResult<ChangeResponse>> RunAsync(TaskKey request, ICaller caller)
     {
-        caller.Audit?.AddTask(request, services.Tasks);
+        caller.Audit?.AddTask(request, state.Tasks);
         return await _change.RunAsync(() => TryAsync(request), caller.Aborted);
     }
 
     /// <summary>Returns null if the task has changed before the command was applied.</summary>
     private async Task<ApiResult<ChangeResponse>?> TryAsync(TaskKey key)
     {
-        if (key.FindIn(services.Tasks) is not { } record)
+        if (key.FindIn(state.Tasks) is not { } record)
             return key.NotFound();
         if (record.Phase != TaskPhase.Paused)
-            return ChangeRefusal.Of(ResultCode.NotPaused, key);
+            return state.ErrorOf(ResultCode.NotPaused, key)!;
 
-        var outcome = await services.Replica.ProposeAsync(TaskCommands.EncodeResume(TaskResume.Make(record, services)));
+        var resume = TaskResume.Make(record, state, settings);
+        var outcome = await state.Replica.ProposeAsync(TaskCommands.EncodeResume(resume));
         if (outcome is ProposeOutcome.Applied { Result.Code: ResultCode.Changed })
             return null;
-        return ChangePresenter.Of(key, outcome);
+        return state.ResultOf(key, outcome);
     }
 }
 
@@ -82,9 +81,9 @@ internal sealed class ResumeTaskOperation(ApiServices services) : IBodyOperation
 internal static class TaskResume
 {
     /// <exception cref="InvalidDataException">This machine does not have the time zone of the task.</exception>
-    public static ResumeTask Make(TaskRecord record, ApiServices services)
+    public static ResumeTask Make(TaskRecord record, StateAccess state, ApiSettings settings)
     {
-        var nowMs = services.Time.GetUtcNow().ToUnixTimeMilliseconds();
+        var nowMs = state.NowMs;
         var resume = new ResumeTask { TaskId = record.Id.Value, Revision = record.Revision, NowMs = nowMs };
         var definition = EncodedDefinition.Decode(record.Definition);
         if (definition.Type != TaskType.Periodic)
@@ -94,7 +93,7 @@ internal static class TaskResume
         if (record is { NextDueMs: 0, QueuedDueMs: 0, HasFuture: true })
         {
             resume.ReplacesDue = true;
-            resume.ExpireAtMs = nowMs + (long)services.CompletedRetention.TotalMilliseconds;
+            resume.ExpireAtMs = settings.ExpireAtMs(nowMs);
             return resume;
         }
 
@@ -105,7 +104,7 @@ internal static class TaskResume
             return resume;
 
         // If the calendar has changed, the owner first plans the task again, and then handles what was missed.
-        var calendar = CalendarPlanner.Of(record, services.Tasks.Calendars);
+        var calendar = CalendarPlanner.Of(record, state.Tasks.Calendars);
         if (calendar?.HasPlanned(record) == false)
             return resume;
 
@@ -117,7 +116,7 @@ internal static class TaskResume
         resume.NextDelayMs = due.DelayMs(resume.NextDueMs);
         resume.Missed = isLost ? 0 : 1 + due.Count(record.NextDueMs, lastMs);
         if (resume.NextDueMs == 0)
-            resume.ExpireAtMs = nowMs + (long)services.CompletedRetention.TotalMilliseconds;
+            resume.ExpireAtMs = settings.ExpireAtMs(nowMs);
         return resume;
     }
 

@@ -2,7 +2,6 @@ using System.Text;
 using XCron.Daemon.Contract;
 using XCron.Daemon.Definitions;
 using XCron.Daemon.Json;
-using XCron.Daemon.Tasks;
 using XCron.Daemon.Tasks.Encodings;
 using XCron.Daemon.Tasks.Store;
 using XCron.Daemon.Text;
@@ -153,12 +152,12 @@ internal sealed class TaskFilter
     }
 
     public bool Matches(TaskRecord task) =>
-        (State is null || TaskPresenter.StateOf(task, Time!) == State) &&
+        (State is null || TaskStates.Of(task, Time!) == State) &&
         (!HasFailed || task.HasFailed) &&
         (!NeedsDefinition || Matches(task.Definition));
 
     public bool Matches(in TaskFrame task) =>
-        (State is null || TaskPresenter.StateOf(task, Time!) == State) &&
+        (State is null || TaskStates.Of(task, Time!) == State) &&
         (!HasFailed || (task.FailCount > 0 && task.ToRecord(queue: null).HasFailed)) &&
         (!NeedsDefinition || Matches(task.Definition));
 

@@ -1,9 +1,6 @@
 using Google.Protobuf;
 using XCron.Daemon.Contract;
 using XCron.Daemon.Definitions;
-using XCron.Daemon.Operations.Calendars;
-using XCron.Daemon.Operations.Queues;
-using XCron.Daemon.Tasks;
 using XCron.Daemon.Tasks.Commands;
 using XCron.Daemon.Tasks.Rules;
 using XCron.Daemon.Tasks.Store;
@@ -15,7 +12,7 @@ namespace XCron.Daemon.Operations.Tasks;
 /// Computes the steps that make a task what the body of a create says, for apply and for if_exists. Unlike in an
 /// update, a field that is left out gets its default.
 /// </summary>
-internal sealed class TaskPlanner(ApiServices services, TaskValidator validator)
+internal sealed class TaskPlanner(StateAccess state, ApiSettings settings, TaskValidator validator)
 {
     private readonly TaskUpdate _update = new(validator);
 
@@ -72,7 +69,7 @@ internal sealed class TaskPlanner(ApiServices services, TaskValidator validator)
         var before = TaskDraft.Decode(record.Definition);
         var update = _update.Make(ref task, in before, record, nowMs, out var error);
         if (update is not null)
-            error ??= services.Guard?.RefuseTask(update.Definition.Span, record.Definition);
+            error ??= state.Guard?.RefuseTask(update.Definition.Span, record.Definition);
         if (error is not null)
             return error;
 
@@ -93,7 +90,7 @@ internal sealed class TaskPlanner(ApiServices services, TaskValidator validator)
         else if (after.Phase == TaskPhase.Paused && !task.IsSet(TaskFields.Paused) && before.IsSet(TaskFields.Paused)
             && task.IsSame(TaskFields.Set, in before))
         {
-            var resume = TaskResume.Make(after with { Revision = record.Revision }, services);
+            var resume = TaskResume.Make(after with { Revision = record.Revision }, state, settings);
             steps.Add(new TaskCommand { Resume = resume });
             after = after with { Phase = TaskPhase.Scheduled };
             if (resume.ReplacesDue)
@@ -103,21 +100,11 @@ internal sealed class TaskPlanner(ApiServices services, TaskValidator validator)
         planned = new PlannedTask(record, UnsafeByteOperations.UnsafeWrap(after.Definition), steps)
         {
             MovesRuns = update is { ReplacesDue: true } || after.Phase != record.Phase,
-            NextRunMs = TaskPresenter.NextRunMs(after),
+            NextRunMs = TaskStates.NextRunMs(after),
             IsPaused = after.Phase == TaskPhase.Paused,
         };
         return null;
     }
-
-    /// <summary>
-    /// The error for a <see cref="ResultCode"/> about a new definition; null for other codes.
-    /// </summary>
-    public static ApiError? ErrorOf(int code, ReadOnlySpan<byte> definition) => code switch
-    {
-        ResultCode.NoSuchQueue => QueuePresenter.Missing(definition),
-        ResultCode.NoSuchCalendar => CalendarPresenter.Missing(definition),
-        _ => ChainRefusal.OfDefinition(code, definition),
-    };
 }
 
 /// <summary>The steps for one task in an atomic batch.</summary>

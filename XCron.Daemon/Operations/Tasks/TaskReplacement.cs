@@ -13,7 +13,8 @@ namespace XCron.Daemon.Operations.Tasks;
 /// Finishes a create with if_exists = replace that has found its name taken. A task that is waiting is updated. One
 /// that has finished, or has another type, makes way for a new task, which has a new id and so new run ids.
 /// </summary>
-internal sealed class TaskReplacement(ApiServices services, TaskValidator validator)
+internal sealed class TaskReplacement(
+    StateAccess state, ApiSettings settings, MemoryBudget budget, WarningLog warningLog, TaskValidator validator)
 {
     /// <summary>How often the command is computed again because the task has changed in the meantime.</summary>
     private const int MaxAttempts = 16;
@@ -21,8 +22,8 @@ internal sealed class TaskReplacement(ApiServices services, TaskValidator valida
     /// <summary>How many tasks of one createTasks are replaced at the same time.</summary>
     private const int MaxAtOnce = 100;
 
-    private readonly OptimisticChange _change = new(services.Replica, MaxAttempts, ChangeRefusal.Restless);
-    private readonly TaskPlanner _planner = new(services, validator);
+    private readonly OptimisticChange _change = new(state.Replica, MaxAttempts, StateErrors.Restless);
+    private readonly TaskPlanner _planner = new(state, settings, validator);
 
     public static bool IsAsked(in TaskDraft task) => task.IsSet(TaskFields.IfExists) && task.IsSet(TaskFields.Name);
 
@@ -59,16 +60,16 @@ internal sealed class TaskReplacement(ApiServices services, TaskValidator valida
             return error;
         var (before, definition, steps) = planned!;
         if (steps.Count == 0)
-            return CreateOutcome.OfExisting(before!.Id).WithWarnings(services, definition.Span);
+            return CreateOutcome.OfExisting(before!.Id).WithWarnings(state, warningLog, definition.Span);
 
-        using var memory = new MemoryReservation(services);
+        using var memory = new MemoryReservation(budget);
         if (memory.AddAll(planned.GrowthBytes) is { } noMemory)
             return noMemory;
 
         // Other tasks of a createTasks are written by now, so this must be the error of one task.
-        if (await services.RefuseUntilUpgradedAsync(ClusterVersion.V03, "if_exists", CancellationToken.None) is { } old)
+        if (await state.RefuseUntilUpgradedAsync(ClusterVersion.V03, "if_exists", CancellationToken.None) is { } old)
             return old;
-        var outcome = await services.Replica.ProposeAsync(TaskCommands.EncodeBatch(
+        var outcome = await state.Replica.ProposeAsync(TaskCommands.EncodeBatch(
             new Batch { Atomic = true, Steps = { steps }, Expected = { Expectations.OfTask(name, before) } }));
         if (before is not null
             && outcome is ProposeOutcome.Applied { Result.Code: ResultCode.Ok } or ProposeOutcome.Unknown)
@@ -82,7 +83,7 @@ internal sealed class TaskReplacement(ApiServices services, TaskValidator valida
         return new CreateOutcome(id, false, null)
         {
             IsReplaced = before is not null,
-            Warnings = TaskWarnings.Report(services, id, definition.Span, before?.Definition),
+            Warnings = warningLog.Report(id, definition.Span, before?.Definition),
         };
     }
 
@@ -92,13 +93,13 @@ internal sealed class TaskReplacement(ApiServices services, TaskValidator valida
         TaskJson.Read(json, ref task);
         TaskValidator.CompleteType(ref task);
         name = task.Text(TaskFields.Name);
-        var nowMs = services.Time.GetUtcNow().ToUnixTimeMilliseconds();
-        var error = services.Tasks.FindByName(name) is { } record
+        var nowMs = state.NowMs;
+        var error = state.Tasks.FindByName(name) is { } record
             ? Plan(ref task, record, nowMs, out planned)
             : _planner.Create(ref task, null, nowMs, out planned);
         if (error is not null || planned!.Steps.Count == 0)
             return error;
-        return TaskPlanner.ErrorOf(new BatchCheck(services.Tasks).Next(planned.Steps[0]), planned.Definition.Span);
+        return StateErrors.OfDefinition(new BatchCheck(state.Tasks).Next(planned.Steps[0]), planned.Definition.Span);
     }
 
     private ApiError? Plan(ref TaskDraft task, TaskRecord record, long nowMs, out PlannedTask? planned)

@@ -2,8 +2,6 @@ using Google.Protobuf;
 using XCron.Daemon.Contract;
 using XCron.Daemon.Definitions;
 using XCron.Daemon.Input;
-using XCron.Daemon.Operations.Calendars;
-using XCron.Daemon.Operations.Queues;
 using XCron.Daemon.Schedules;
 using XCron.Daemon.Tasks;
 using XCron.Daemon.Tasks.Commands;
@@ -15,13 +13,14 @@ using XCron.Raft;
 namespace XCron.Daemon.Operations.Tasks;
 
 /// <summary>POST /xcron/updateTask: changes the given fields and keeps the others.</summary>
-internal sealed class UpdateTaskOperation(ApiServices services, TaskValidator validator)
+internal sealed class UpdateTaskOperation(
+    StateAccess state, MemoryBudget budget, WarningLog warningLog, TaskValidator validator)
     : IBodyOperation<UpdateTaskRequest, ChangeResponse>
 {
     /// <summary>How often the command is computed again because the task has changed in the meantime.</summary>
     private const int MaxAttempts = 8;
 
-    private readonly OptimisticChange _change = new(services.Replica, MaxAttempts, ChangeRefusal.Restless);
+    private readonly OptimisticChange _change = new(state.Replica, MaxAttempts, StateErrors.Restless);
     private readonly TaskUpdate _update = new(validator);
 
     public BodyRules Rules => new() { IsKept = true };
@@ -35,49 +34,36 @@ internal sealed class UpdateTaskOperation(ApiServices services, TaskValidator va
 
     public async ValueTask<ApiResult<ChangeResponse>> RunAsync(UpdateTaskRequest request, ICaller caller)
     {
-        caller.Audit?.AddTask(request.Key, services.Tasks);
+        caller.Audit?.AddTask(request.Key, state.Tasks);
         return await _change.RunAsync(() => TryAsync(request, caller.Audit), caller.Aborted);
     }
 
     /// <summary>Returns null if the task has changed before the command was applied.</summary>
     private async Task<ApiResult<ChangeResponse>?> TryAsync(UpdateTaskRequest request, AuditNotes? audit)
     {
-        if (request.Key.FindIn(services.Tasks) is not { } record)
+        if (request.Key.FindIn(state.Tasks) is not { } record)
             return request.Key.NotFound();
-        var nowMs = services.Time.GetUtcNow().ToUnixTimeMilliseconds();
+        var nowMs = state.NowMs;
         var update = _update.Make(request.Json, record, nowMs, out var error);
         if (error is not null)
             return error;
         if (update is null)
             return ChangePresenter.Of(record.ToChangeResult(), TaskWarnings.Of(record.Definition));
 
-        using var memory = new MemoryReservation(services);
+        using var memory = new MemoryReservation(budget);
         if (memory.Add(TaskGrowth.OfChange(record, update.Definition.Span)) is { } noMemory)
             return noMemory;
 
         var outcome = await ProposeAsync(update);
         if (outcome is ProposeOutcome.Applied { Result.Code: ResultCode.Changed })
             return null;
-        if (outcome is ProposeOutcome.Applied applied
-            && RefusalOf(applied.Result, request.Key, update.Definition.Span) is { } refusal)
-            return refusal;
-
         if (outcome is ProposeOutcome.Applied { Result.Code: ResultCode.Ok } or ProposeOutcome.Unknown)
             audit?.AddUpdate(record, update.Definition.Memory);
         var warnings = outcome is ProposeOutcome.Applied { Result.Code: ResultCode.Ok }
-            ? TaskWarnings.Report(services, record.Id, update.Definition.Span, record.Definition)
+            ? warningLog.Report(record.Id, update.Definition.Span, record.Definition)
             : null;
-        return ChangePresenter.Of(request.Key, outcome, warnings);
+        return state.ResultOf(new() { Task = request.Key, Definition = update.Definition.Memory }, outcome, warnings);
     }
-
-    private ApiError? RefusalOf(ApplyResult result, TaskKey key, ReadOnlySpan<byte> definition) => result.Code switch
-    {
-        ResultCode.NameTaken => NameTaken(ChangeResult.Decode(result.Data.Span).Id),
-        ResultCode.NoSuchQueue => QueuePresenter.Missing(definition),
-        ResultCode.NoSuchCalendar => CalendarPresenter.Missing(definition),
-        ResultCode.TimeIsOver => ChangeRefusal.TimeIsOver(ChangeResult.Decode(result.Data.Span)),
-        var code => ChainRefusal.OfDefinition(code, definition) ?? ChainRefusal.OfTask(code, key, services.Tasks),
-    };
 
     /// <summary>Even a small request holds several copies of the whole definition until it is applied.</summary>
     private async Task<ProposeOutcome> ProposeAsync(UpdateTask update)
@@ -87,16 +73,13 @@ internal sealed class UpdateTaskOperation(ApiServices services, TaskValidator va
             return new ProposeOutcome.Rejected(RejectReason.Overloaded);
         try
         {
-            return await services.Replica.ProposeAsync(TaskCommands.EncodeUpdate(update));
+            return await state.Replica.ProposeAsync(TaskCommands.EncodeUpdate(update));
         }
         finally
         {
             ClientMemory.Release(bytes);
         }
     }
-
-    private static ApiError NameTaken(TaskId holder) =>
-        new(ApiCode.Conflict, $"name belongs to task {holder}; choose another name", ApiReason.NameTaken);
 }
 
 /// <param name="Key">The task.</param>

@@ -16,7 +16,7 @@ internal sealed class GuardedTasks(ITaskReader all, PrefixGuard guard) : ITaskRe
 
     public Ownership Ownership => all.Ownership;
 
-    /// <summary>For the queue of a task. <see cref="PrefixGuard.CountQueues"/> has the queues to show.</summary>
+    /// <summary>For the queue of a task. <see cref="VisibleQueues"/> has the queues to show.</summary>
     public QueueTable Queues => all.Queues;
 
     public CalendarTable Calendars => all.Calendars;

@@ -1,5 +1,3 @@
-using System.Text;
-using Google.Protobuf;
 using XCron.Daemon.Tasks.Store;
 using XCron.Daemon.Tasks.Tables;
 using XCron.Proto.Tasks;

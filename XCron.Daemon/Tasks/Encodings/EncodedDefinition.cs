@@ -2,7 +2,6 @@ using System.Text;
 using System.Text.Unicode;
 using Google.Protobuf;
 using XCron.Daemon.Schedules;
-using XCron.Daemon.Tasks.Runs;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Tasks.Encodings;

@@ -3,7 +3,6 @@ using XCron.Daemon.Tasks.Encodings;
 using XCron.Daemon.Tasks.Runs;
 using XCron.Daemon.Tasks.Store;
 using XCron.Proto.Tasks;
-using XCron.Raft;
 
 namespace XCron.Daemon.Tasks.Rules;
 

@@ -1,5 +1,3 @@
-using XCron.Daemon.Tasks.Rules;
-
 namespace XCron.Daemon.Tasks.Runs;
 
 /// <summary>

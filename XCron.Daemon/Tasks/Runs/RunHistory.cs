@@ -1,7 +1,5 @@
 using Google.Protobuf;
 using XCron.Daemon.Tasks.Encodings;
-using XCron.Daemon.Tasks.Store;
-using XCron.Daemon.Tasks.Tables;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Tasks.Runs;

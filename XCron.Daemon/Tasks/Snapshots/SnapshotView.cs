@@ -1,7 +1,5 @@
 using System.Buffers;
-using Google.Protobuf;
 using XCron.Daemon.Tasks.Tables;
-using XCron.Proto.Tasks;
 using XCron.Raft;
 
 namespace XCron.Daemon.Tasks.Snapshots;

@@ -1,6 +1,5 @@
 using XCron.Daemon.Tasks.Encodings;
 using XCron.Proto.Tasks;
-using XCron.Raft;
 
 namespace XCron.Daemon.Tasks.Store;
 

@@ -1,7 +1,6 @@
 using System.Text;
 using Google.Protobuf;
 using XCron.Proto.Tasks;
-using XCron.Raft;
 
 namespace XCron.Daemon.Tasks.Store;
 

@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using XCron.Daemon.Tasks.Encodings;
-using XCron.Daemon.Tasks.Rules;
 using XCron.Daemon.Tasks.Runs;
 using XCron.Proto.Tasks;
 
@@ -42,7 +41,7 @@ internal sealed record TaskRecord
     /// <summary>When to remove the finished task. 0 if it is not finished.</summary>
     public long ExpireAtMs { get; init; }
 
-    /// <summary>The highest sequence of its runs, or 0. See <see cref="RunSequences"/>.</summary>
+    /// <summary>The highest sequence of its runs, or 0. See <c>RunSequences</c>.</summary>
     public long RunSequence { get; init; }
 
     /// <summary>The number of opened runs that count towards max_runs.</summary>
@@ -195,7 +194,7 @@ internal sealed record TaskRecord
     /// </summary>
     public bool IsNeverSwept => !Followers.IsEmpty || !EncodedDefinition.SetOf(Definition).IsEmpty;
 
-    /// <summary>The failed run that makes the task a failing one, or null. See <see cref="FailureRules"/>.</summary>
+    /// <summary>The failed run that makes the task a failing one, or null. See <c>FailureRules</c>.</summary>
     public FinishedRun? OpenFailure => FailCount == 0 ? null : KeptFailure ?? History?.FailureAtEnd();
 
     public bool HasFailed => OpenFailure is not null;

@@ -1,4 +1,3 @@
-using System.Collections.Immutable;
 using XCron.Proto.Tasks;
 using XCron.Raft;
 

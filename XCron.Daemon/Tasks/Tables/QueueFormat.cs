@@ -1,8 +1,5 @@
-using System.Text;
-using Google.Protobuf;
 using XCron.Daemon.Tasks.Store;
 using XCron.Proto.Tasks;
-using XCron.Raft;
 
 namespace XCron.Daemon.Tasks.Tables;
 

@@ -1,10 +1,8 @@
 using System.Buffers;
 using Google.Protobuf;
 using XCron.Daemon.Tasks.Encodings;
-using XCron.Daemon.Tasks.Runs;
 using XCron.Daemon.Tasks.Store;
 using XCron.Proto.Tasks;
-using XCron.Raft;
 
 namespace XCron.Daemon.Tasks.Tables;
 

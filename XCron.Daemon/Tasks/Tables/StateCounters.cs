@@ -1,7 +1,3 @@
-using System.Security.Cryptography;
-using XCron.Proto.Tasks;
-using XCron.Raft;
-
 namespace XCron.Daemon.Tasks.Tables;
 
 /// <summary>Updated with each change. The sum of the first six is the number of all tasks.</summary>

@@ -1,0 +1,26 @@
+using XCron.Daemon.Operations;
+using XCron.Daemon.Operations.Overview;
+using XCron.Daemon.Operations.Runs;
+using XCron.Daemon.Overview;
+
+namespace XCron.Daemon.Http;
+
+/// <summary>What the operations for one prefix, or for the whole cluster, are created from.</summary>
+/// <param name="Parts">Its state and its runs are limited to the prefix, if there is one.</param>
+/// <param name="Stats">Shared by all scopes.</param>
+/// <param name="Reports">Shared by all scopes.</param>
+/// <param name="Events">Shared by all scopes.</param>
+internal sealed record CallScope(ApiParts Parts, StatsOperation Stats, ReportThrottle Reports, EventFeed Events)
+{
+    public StateAccess State => Parts.State;
+
+    public ApiSettings Settings => Parts.Settings;
+
+    public MemoryBudget Budget => Parts.Budget;
+
+    public WarningLog Warnings => Parts.Observers.Warnings;
+
+    public TaskValidator Validator { get; } = new(Parts.State, Parts.Settings);
+
+    public ComingRuns Coming { get; } = new(Parts.State.Tasks, Parts.State.Time);
+}
