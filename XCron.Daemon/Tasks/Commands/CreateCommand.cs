@@ -25,7 +25,6 @@ internal readonly ref struct CreateCommand
 
     private readonly ReadOnlySpan<byte> _body;
 
-    /// <summary>Checks the whole command first, so that nothing is applied if a part is invalid.</summary>
     /// <exception cref="InvalidDataException">The command is damaged or from a newer version.</exception>
     public CreateCommand(ReadOnlySpan<byte> command)
     {
@@ -36,19 +35,17 @@ internal readonly ref struct CreateCommand
         _body = outer.ReadBytes();
         if (!outer.AtEnd)
             throw new InvalidDataException("A second command follows the one that creates tasks.");
-
-        var reader = new WireReader(_body);
-        while (!reader.AtEnd)
-        {
-            var tag = reader.ReadTag();
-            if (tag != TaskTag)
-                throw Unknown(tag);
-            ReadTask(reader.ReadBytes());
-            Count++;
-        }
     }
 
-    public int Count { get; }
+    /// <summary>Reads all tasks, so that nothing is applied if one is invalid. Returns their number.</summary>
+    /// <exception cref="InvalidDataException">The command is damaged or from a newer version.</exception>
+    public int Check()
+    {
+        var count = 0;
+        for (var tasks = GetEnumerator(); tasks.MoveNext();)
+            count++;
+        return count;
+    }
 
     /// <summary>Whether this is the command that creates tasks.</summary>
     public static bool Is(ReadOnlySpan<byte> command) => !command.IsEmpty && command[0] == CommandTag;
@@ -100,7 +97,8 @@ internal readonly ref struct CreateCommand
         {
             if (_reader.AtEnd)
                 return false;
-            _reader.ReadTag();
+            if (_reader.ReadTag() is not TaskTag and var tag)
+                throw Unknown(tag);
             Current = ReadTask(_reader.ReadBytes());
             return true;
         }
@@ -127,9 +125,8 @@ internal static class CreateTasksHandler
 
     public static ApplyResult Apply(StateTables tables, CreateCommand command)
     {
-        var answers = command.Count <= AnswersOnStack
-            ? stackalloc StepResult[AnswersOnStack]
-            : new StepResult[command.Count];
+        var tasks = command.Check();
+        var answers = tasks <= AnswersOnStack ? stackalloc StepResult[AnswersOnStack] : new StepResult[tasks];
         var count = 0;
         var code = ResultCode.Ok;
         foreach (var entry in command)
