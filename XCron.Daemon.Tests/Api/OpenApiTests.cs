@@ -24,14 +24,18 @@ internal sealed class OpenApiTests
     /// <summary>Path, method, parameters or fields (! where required), and codes beside the common ones.</summary>
     private const string OpenRun =
         "run_sequence! scheduled_time! delay attempt! failures retry_time by_hand body_text unsent start_time "
-        + "last_attempt job after_run_id overtaken";
+        + "last_attempt job after_run_id overtaken work deciding_attempt returned";
 
     private const string Job =
         "secrets! revoked in_doubt timeout! heartbeat node accept_time heartbeat_time queue progress message stopping";
 
     private const string FinishedRun =
         "run_sequence scheduled_time attempt status! http_status error response start_time end_time node secrets "
-        + "after_run_id message hung_up";
+        + "after_run_id message hung_up work progress_millionths deciding_attempt";
+
+    private const string DecidingAttempt =
+        "run_sequence scheduled_time attempt status! http_status error response start_time end_time node message work "
+        + "progress_millionths";
 
     private static readonly (string Name, string Method, string Fields, int[] Codes)[] Contract =
     [
@@ -97,6 +101,9 @@ internal sealed class OpenApiTests
             "has_forgotten forgotten_until open_failure " + Within("open_failure", FinishedRun) +
             "has_followers " + Within("open_runs.job", Job) +
             Within("open_runs", OpenRun) + Within("open_runs.last_attempt", FinishedRun) +
+            string.Concat(
+                from run in (string[])["open_failure", "open_runs", "open_runs.last_attempt", "history", "failed_run"]
+                select Within($"{run}.deciding_attempt", DecidingAttempt)) +
             Within("history", FinishedRun) + Within("failed_run", FinishedRun) +
             Within("queue", "name! max_concurrent max_per_second paused") + Within("task", Task).TrimEnd(),
             [1001, 1002, 1003, 1005, 1010, 1011, 1020, 1040, 1041, 1050, 1051, 1052]),

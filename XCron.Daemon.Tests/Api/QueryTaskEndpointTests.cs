@@ -127,7 +127,7 @@ internal sealed class QueryTaskEndpointTests
 
         Assert.That(data.GetProperty("last_run").GetRawText(), Is.EqualTo("""
             {"run_id":"1001-1","scheduled_time":"5","start_time":null,"end_time":null,"attempt":0,
-            "status":"skipped","http_status":null,"error":null,"node":"0000000000000009"}
+            "status":"skipped","work":"not_started","http_status":null,"error":null,"node":"0000000000000009"}
             """.ReplaceLineEndings("")));
     }
 

@@ -163,6 +163,7 @@ internal sealed class MisbehavingTargetTests
         {
             IsOk = false,
             IsFinal = true,
+            IsInDoubt = true,
             HttpStatus = 200,
             Error = "may have been sent: the connection broke before the end of the response; not sent again",
         }));

@@ -26,7 +26,7 @@ internal sealed class JobCheckerTests
         job = Accept(job, out var worker);
         Change(3000, LogKind.Report, job, Ended(job, RunStatus.Ok));
         (worker.EndMs, worker.AnsweredMs, worker.HasSucceeded) = (2900, 3001, true);
-        Change(3000, LogKind.Follow, follower, follower.WithRun(OpenRun.New(DueMs, DueMs, 0, 3000)));
+        Change(3000, LogKind.Follow, follower, follower.WithRun(NewRun(DueMs, DueMs, 0, 3000)));
 
         Assert.That(Judge(endMs: 4000), Is.Empty);
     }
@@ -43,7 +43,7 @@ internal sealed class JobCheckerTests
     public void A_run_that_is_never_claimed_is_found_unless_there_is_a_fault([Values] bool hasFault)
     {
         var job = Create(1);
-        Change(10, LogKind.Run, job, job.WithRun(OpenRun.New(1, 10, 0, 10)));
+        Change(10, LogKind.Run, job, job.WithRun(NewRun(1, 10, 0, 10)));
         _quiet.Take(0, hasFault ? 30_000 : 0);
 
         Assert.That(Judge(endMs: 40_000), Has.Exactly(hasFault ? 0 : 1).Contains("stayed NotBegun"));
@@ -114,7 +114,7 @@ internal sealed class JobCheckerTests
         job = Accept(job, out _);
         Change(3000, LogKind.Report, job, Ended(job, status));
         for (var i = 0; i < runs; i++)
-            follower = Change(3000, LogKind.Follow, follower, follower.WithRun(OpenRun.New(DueMs + i, DueMs, 0, 3000)));
+            follower = Change(3000, LogKind.Follow, follower, follower.WithRun(NewRun(DueMs + i, DueMs, 0, 3000)));
 
         Assert.That(Judge(endMs: 4000), Has.Exactly(1).Contains(wrong));
     }
@@ -197,7 +197,7 @@ internal sealed class JobCheckerTests
     /// <summary>A run is claimed, sent and accepted in the second 1, and its worker works for 20 s.</summary>
     private TaskRecord Accept(TaskRecord job, out Worker worker, long sequence = DueMs)
     {
-        var run = OpenRun.New(sequence, DueMs, 0, 1000).Claim(MadeHistory.Owner, 1000, isSentAtMostOnce: false);
+        var run = NewRun(sequence, DueMs, 0, 1000).Claim(MadeHistory.Owner, 1000, isSentAtMostOnce: false);
         var secret = ByteString.CopyFrom(new byte[ReportToken.SecretBytes]);
         job = Change(1000, LogKind.Claim, job, JobRules.WithToken(job.WithRun(run), secret, isInDoubt: false));
         var call = new TargetCall
@@ -232,4 +232,7 @@ internal sealed class JobCheckerTests
         new ChainChecks(_history, wrongs.Add).Check(tasks);
         return wrongs;
     }
+
+    private static OpenRun NewRun(long sequence, long scheduledMs, long delayMs, long nowMs) =>
+        OpenRun.New(sequence, scheduledMs, delayMs, nowMs, ClusterVersions.Newest);
 }

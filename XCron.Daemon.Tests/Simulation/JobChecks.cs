@@ -39,6 +39,7 @@ internal sealed class JobChecks(History history, FreeTimes quiet, SimulatedTimeo
             {
                 CheckGrants(task, changes[i]);
                 CheckDelete(changes[i]);
+                CheckWork(task, changes[i]);
                 CheckAcceptances(task, changes, i);
                 CheckExpiries(task, changes[i]);
                 CheckProgress(changes[i], i + 1 < changes.Count ? changes[i + 1].AtMs : history.EndMs);
@@ -65,6 +66,16 @@ internal sealed class JobChecks(History history, FreeTimes quiet, SimulatedTimeo
                 && happened.After!.Runs!.CountUnderWay() > 1)
                 wrong($"started beside another run, against overlap: {happened}");
         }
+    }
+
+    /// <summary>A request that a frozen node sends after the end of its run counts too.</summary>
+    private void CheckWork(TaskChronicle task, LogEvent happened)
+    {
+        if (happened.After?.LastRun is not { Work: not Work.None } ended || ended == happened.Before?.LastRun)
+            return;
+        Count($"ended with the work {ended.Work}");
+        if (ended.Work == Work.NotStarted && task.Calls.FirstOrDefault(call => call.Run == ended.Sequence) is { } seen)
+            wrong($"its work counts as not started, but the service saw {seen}: {happened}");
     }
 
     /// <summary>From 0.4 on, a claimed run counts too, because its request may have arrived.</summary>

@@ -119,6 +119,10 @@ internal static class AlertFormat
             json.WriteString("scheduled_time"u8, CallbackRequest.UnixSeconds(incident.ScheduledMs));
             json.WriteNumber("attempts"u8, incident.Attempts);
             json.WriteNumber("http_status"u8, incident.HttpStatus);
+            if (((Work)incident.Work).Name() is { } work)
+                json.WriteString("work"u8, work);
+            if (incident.WorkDetail.Length > 0)
+                json.WriteString("work_detail"u8, incident.WorkDetail);
         }
 
         if (incident.Count > 0)

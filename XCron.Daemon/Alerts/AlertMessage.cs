@@ -3,6 +3,7 @@ using System.Globalization;
 using XCron.Daemon.Schedules;
 using XCron.Daemon.Tasks;
 using XCron.Daemon.Tasks.Encodings;
+using XCron.Daemon.Tasks.Runs;
 using XCron.Daemon.Tasks.Tables;
 using XCron.Proto.Tasks;
 
@@ -99,7 +100,7 @@ internal sealed class AlertMessage
     {
         var listed = Incidents.Take(MaxListedInShort).Select(static incident =>
             incident.Kind is IncidentKind.TaskFailing or IncidentKind.MoreFailing
-                ? new Incident(incident) { Detail = "" }
+                ? new Incident(incident) { Detail = "", WorkDetail = "" }
                 : incident);
         var refused = Say("this address refused an alert; see xcron status", "此地址拒收了一条告警，请查看 xcron status");
         return
@@ -203,7 +204,21 @@ internal sealed class AlertMessage
         var error = incident.Detail.Length == 0 ? "" : Say(": ", "：") + incident.Detail;
         var attempts = incident.Attempts == 1 ? "1 attempt" : $"{incident.Attempts} attempts";
         return often + error + Say($" ({attempts}, due {due}).", $"（尝试 {incident.Attempts} 次，计划时间 {due}）。")
-            + (IsOver(incident) ? Say(" It succeeds again.", "现已恢复。") : "");
+            + WorkOf(incident) + (IsOver(incident) ? Say(" It succeeds again.", "现已恢复。") : "");
+    }
+
+    private string WorkOf(Incident incident)
+    {
+        var detail = incident.WorkDetail is not "" and var text ? Say($" ({text})", $"（{text}）") : "";
+        return (Work)incident.Work switch
+        {
+            Work.None => "",
+            Work.NotStarted => Say(" No attempt reached the service.", "请求没有到达服务。"),
+            Work.Failed => Say($" The service may have done a part{detail}.", $"服务可能已完成一部分{detail}。"),
+            Work.Unknown or Work.InDoubt => Say(
+                $" The work may have been done{detail}. Ask the service before you repeat it.",
+                $"服务可能已经做完{detail}，重新执行前请先核实。"),
+        };
     }
 
     private string TextOfOther(Incident incident)

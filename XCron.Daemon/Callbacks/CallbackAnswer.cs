@@ -23,6 +23,9 @@ internal sealed record CallbackAnswer
     /// <summary>The target does not want further attempts of this run.</summary>
     public bool IsFinal { get; init; }
 
+    /// <summary>Whether the failure comes from <see cref="InDoubt"/>.</summary>
+    public bool IsInDoubt { get; init; }
+
     /// <summary>The target returned 410 (Gone). A periodic task is then paused.</summary>
     public bool IsGone { get; init; }
 
@@ -53,6 +56,8 @@ internal sealed record CallbackAnswer
     public Task? Rest { get; init; }
 
     /// <summary>The service has answered with 2xx and may have done the work, so the run is not retried.</summary>
-    public CallbackAnswer InDoubt(string why) =>
-        this with { IsOk = false, IsFinal = true, Error = $"may have been sent: {why}; not sent again" };
+    public CallbackAnswer InDoubt(string why) => this with
+    {
+        IsOk = false, IsFinal = true, IsInDoubt = true, Error = $"may have been sent: {why}; not sent again",
+    };
 }

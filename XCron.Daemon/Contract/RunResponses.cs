@@ -27,6 +27,12 @@ internal record RunResponse
     [Description("One of ok, failed, skipped, cancelled, running, waiting and due.")]
     public required string Status { get; init; }
 
+    [Description("What the service may have done in all attempts: done, failed, unknown or not_started.")]
+    public string? Work { get; init; }
+
+    [Description("The earlier attempt that work is due to, in words.")]
+    public string? WorkDetail { get; init; }
+
     [Description("The last HTTP status of the service.")]
     [WrittenWith("attempt")]
     public int? HttpStatus { get; init; }

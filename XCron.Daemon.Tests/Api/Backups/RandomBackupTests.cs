@@ -147,6 +147,7 @@ internal sealed class RandomBackupTests
         foreach (var attempt in command.Finish?.Attempts ?? [])
         {
             attempt.Answer = attempt.Outcome == AttemptOutcome.Failed ? "<p>\"忙\" 😀\0\n" : "";
+            attempt.Work = attempt.Outcome == AttemptOutcome.Failed ? 1 + (Math.Abs(attempt.HttpStatus) % 4) : 0;
             attempt.HungUp = attempt.HttpStatus % 3 == 0;
             if (random.Next(10) == 0)
                 attempt.Outcome = AttemptOutcome.Returned;

@@ -33,6 +33,7 @@ internal sealed class ClaimHandlerTests
                 ScheduledMs = 1000,
                 Attempt = 1,
                 State = RunState.Claimed,
+                Work = Work.NotStarted,
                 ClaimedBy = Alpha,
                 ClaimedMs = 1005,
             }));

@@ -55,6 +55,7 @@ internal static class GetCommand
                 ("", Styled.Dim(task.Type == 1 ? task.Description : null)),
                 ("next run", Full(cli, task.NextRunTime)),
                 ("runs", $"{Words.Number(task.RunCount)}, of which {Words.Number(task.FailCount)} failed"),
+                ("work", WorkOf(failed)),
                 ("last error", Styled.Red(failed?.Error)),
                 ("last answer", failed?.Answer),
                 ("predecessor", Styled.Red(task.PredecessorMissing ? "missing, so this task does not run" : null)),
@@ -77,6 +78,7 @@ internal static class GetCommand
             ("run", Styled.Bold(run.RunId)),
             ("task", Words.Join("  ", run.Name ?? run.TaskId, run.Title)),
             ("status", Words.Status(run.Status)),
+            ("work", WorkOf(run)),
             ("detail", run.Detail),
             ("answer", run.Answer),
             ("scheduled", Full(cli, run.ScheduledTime)),
@@ -91,6 +93,9 @@ internal static class GetCommand
 
     private static void Show(Invocation cli, IEnumerable<(Styled Label, Styled Value)> pairs) => cli.Terminal.Pairs(
         [.. pairs.Where(pair => pair.Value.Text.Length > 0).Select(pair => (Styled.Dim(pair.Label.Text), pair.Value))]);
+
+    /// <summary>It comes before the error, which is only that of the last attempt.</summary>
+    private static string WorkOf(RunResponse? run) => Words.Join("; ", run?.Work, run?.WorkDetail);
 
     private static string? Full(Invocation cli, Moment? moment) => moment is { } time ? cli.Times.Full(time) : null;
 

@@ -40,6 +40,7 @@ internal sealed class AttemptResults(ITaskReader tasks, RetryPolicy retries, Fir
         if (answer.IsOk)
             return result;
 
+        result.Work = tasks.Version >= ClusterVersion.V04 ? (int)WorkOf(made) : 0;
         var isScarce = options.IsSpaceScarce();
         result.Error = isScarce ? RunEnding.Cut(answer.Error, ShortErrorCharacters) : answer.Error;
         result.Answer = isScarce ? "" : FailureText.WithoutSecrets(answer.Text, definition);
@@ -65,6 +66,15 @@ internal sealed class AttemptResults(ITaskReader tasks, RetryPolicy retries, Fir
         (result.NextDueMs, result.NextDelayMs) = DuePlanner.Replacement(latest, run, terms, schedule);
         return result;
     }
+
+    /// <summary>A gateway responds with 502 or 504 if it does not know what the service has done.</summary>
+    private static Work WorkOf(SendOutcome.Made failed) => failed.Answer switch
+    {
+        { IsInDoubt: true } => Work.InDoubt,
+        { HttpStatus: 0 } => failed.WasWritten ? Work.Unknown : Work.NotStarted,
+        { HttpStatus: 502 or 504 } => Work.Unknown,
+        _ => Work.Failed,
+    };
 
     private FinishAttempt EndedNow(TaskRecord record, AttemptOutcome outcome)
     {

@@ -21,6 +21,9 @@ internal static class RunTables
     private static readonly string[] Statuses =
         Array.ConvertAll(Enum.GetNames<RunStatus>(), static name => name.ToLowerInvariant());
 
+    /// <summary>By the numbers of <see cref="Work"/>. The first is never written.</summary>
+    private static readonly string[] Works = ["none", "not_started", "failed", "unknown", "in_doubt"];
+
     public static LineTable<FinishedRunMessage> Finished(string prefix) => new LineTable<FinishedRunMessage>(prefix)
         .Count("run_sequence", run => run.Sequence, (run, value) => run.Sequence = value)
             .Doc("The number in the run id. Missing for due times that were skipped.")
@@ -37,7 +40,14 @@ internal static class RunTables
         .Run("after_run_id", run => run.AfterRun, (run, value) => run.AfterRun = value)
         .Text("message", MaxMessage, run => run.Message, (run, value) => run.Message = value)
         .Flag("hung_up", run => run.HungUp, (run, value) => run.HungUp = value)
-            .Doc("Whether the response was still open at the timeout.");
+            .Doc("Whether the response was still open at the timeout.")
+        .Choice("work", Works, run => run.Work, (run, value) => run.Work = value).WrittenIf(run => run.Work != 0)
+            .Doc("What the service may have done. runFailed holds a run with in_doubt back.")
+        .Integer("progress_millionths", FinishedRun.Whole, run => run.Progress, (run, value) => run.Progress = value)
+        .Object(
+            "deciding_attempt", Deciding($"{prefix}deciding_attempt."),
+            run => run.DecidingAttempt, (run, value) => run.DecidingAttempt = value)
+            .Doc("The earlier attempt that work is due to.");
 
     public static LineTable<OpenRunMessage> Open(string prefix) => new LineTable<OpenRunMessage>(prefix)
         .Count("run_sequence", run => run.Sequence, (run, value) => run.Sequence = value).Required()
@@ -69,7 +79,31 @@ internal static class RunTables
         .Run("after_run_id", run => run.AfterRun, (run, value) => run.AfterRun = value)
             .Doc("The id of the run that it follows.")
         .Flag("overtaken", run => run.Overtaken, (run, value) => run.Overtaken = value)
-            .Doc("Whether a later due time has come, so that it gets no further retry.");
+            .Doc("Whether a later due time has come, so that it gets no further retry.")
+        .Choice("work", Works, run => run.Work, (run, value) => run.Work = value).WrittenIf(run => run.Work != 0)
+            .Doc("What the service may have done in the attempts that have ended.")
+        .Object(
+            "deciding_attempt", Deciding($"{prefix}deciding_attempt."),
+            run => run.DecidingAttempt, (run, value) => run.DecidingAttempt = value)
+            .Doc("The attempt that work is due to, unless that is last_attempt.")
+        .Flag("returned", run => run.Returned, (run, value) => run.Returned = value)
+            .Doc("Whether its node has given the current attempt back without sending it.");
+
+    private static LineTable<DecidingAttemptMessage> Deciding(string prefix) =>
+        new LineTable<DecidingAttemptMessage>(prefix)
+        .Count("run_sequence", one => one.Sequence, (one, value) => one.Sequence = value)
+        .Time("scheduled_time", one => one.ScheduledMs, (one, value) => one.ScheduledMs = value)
+        .Integer("attempt", MaxAttempts, one => one.Attempt, (one, value) => one.Attempt = value)
+        .Choice("status", Statuses, one => one.Status, (one, value) => one.Status = value).Required()
+        .Integer("http_status", MaxHttpStatus, one => one.HttpStatus, (one, value) => one.HttpStatus = value)
+        .Text("error", RunEnding.MostErrorCharacters, one => one.Error, (one, value) => one.Error = value)
+        .Text("response", RunEnding.MostErrorCharacters, one => one.Answer, (one, value) => one.Answer = value)
+        .Time("start_time", one => one.StartMs, (one, value) => one.StartMs = value)
+        .Time("end_time", one => one.EndMs, (one, value) => one.EndMs = value)
+        .Node("node", one => one.NodeId, (one, value) => one.NodeId = value)
+        .Text("message", MaxMessage, one => one.Message, (one, value) => one.Message = value)
+        .Choice("work", Works, one => one.Work, (one, value) => one.Work = value)
+        .Integer("progress_millionths", FinishedRun.Whole, one => one.Progress, (one, value) => one.Progress = value);
 
     private static LineTable<LongJobMessage> Job(string prefix) => new LineTable<LongJobMessage>(prefix)
         .Secrets("secrets", job => job.Secrets, (job, value) => job.Secrets = value).Required()

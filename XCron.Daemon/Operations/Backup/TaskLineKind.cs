@@ -18,9 +18,9 @@ namespace XCron.Daemon.Operations.Backup;
 /// </summary>
 internal sealed class TaskLineKind : ILineKind
 {
-    /// <summary>A run with the longest error and response, if each character is escaped.</summary>
+    /// <summary>A run with the longest error, response and deciding attempt, if each character is escaped.</summary>
     private const int MaxFinishedRunBytes =
-        512 + (6 * (RunEnding.MostErrorCharacters + RunEnding.MostAnswerCharacters));
+        1024 + (6 * ((4 * RunEnding.MostErrorCharacters) + RunEnding.MostAnswerCharacters));
 
     private static readonly LineTable<TaskLine> Line = new LineTable<TaskLine>("")
         .TaskId("task_id", line => line.Record.TaskId, (line, value) => line.Record.TaskId = value).Required()

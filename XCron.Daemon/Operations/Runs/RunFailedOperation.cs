@@ -1,4 +1,5 @@
 using System.Text;
+using XCron.Daemon.Compatibility;
 using XCron.Daemon.Contract;
 using XCron.Daemon.Json;
 using XCron.Daemon.Overview;
@@ -218,11 +219,14 @@ internal sealed class RunFailedOperation(StateAccess state, IRecentRuns recentRu
         tally.CountExisting(runs.Count(filter.Matches) - wanted.Length);
 
         // These tasks would rather have no callback than two.
-        var inDoubt = wanted.ToLookup(run => filter is { Error: null, Runs: null } && JobRules.IsInDoubt(run.Ended!));
+        var inDoubt = wanted.ToLookup(run => filter is { Error: null, Runs: null } && IsInDoubt(run.Ended!));
         foreach (var run in inDoubt[true])
             tally.Refuse(run, InDoubt);
         return [.. inDoubt[false]];
     }
+
+    private static bool IsInDoubt(FinishedRun run) =>
+        run.Work == Work.None ? ErrorsOf03.IsInDoubt(run.Error) : run.Work == Work.InDoubt;
 
     private static bool ReadRunIds(ref StrictJson json, FieldTable table, int field, RunFilter filter)
     {

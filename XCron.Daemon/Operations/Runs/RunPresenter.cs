@@ -23,7 +23,14 @@ internal sealed class RunPresenter(StateAccess state, IClusterView clusterView)
         var shown = run.Open is { } open ? Of(run.Task, open)
             : run.Ended is { } ended ? Of(run.Task, ended)
             : OfDue(run);
-        var earlier = attempts?.Where(attempt => attempt.Attempt < shown.Attempt).ToArray() ?? [];
+
+        // This node may have forgotten attempts, but the state has the one that decides the work.
+        FinishedRun[] earlier =
+        [
+            .. (attempts ?? []).Append(run.Open?.DecidingAttempt ?? run.Ended?.DecidingAttempt).OfType<FinishedRun>()
+                .Where(attempt => attempt.Attempt < shown.Attempt).DistinctBy(static attempt => attempt.Attempt)
+                .OrderByDescending(static attempt => attempt.Attempt),
+        ];
         return new TaskRunResponse(shown, run.Task.ToString(), (int)run.Type, run.Url)
         {
             Name = ResponseValue.OrNull(run.Name),
@@ -42,11 +49,19 @@ internal sealed class RunPresenter(StateAccess state, IClusterView clusterView)
         EndTime = Moment.OrNull(run.EndMs),
         Attempt = run.Attempt,
         Status = StatusName(run.Status),
+        Work = run switch
+        {
+            { Status: RunStatus.Ok } => "done",
+            { Status: RunStatus.Skipped, Work: Work.None } => Work.NotStarted.Name(),
+            _ => run.Work.Name(),
+        },
+        WorkDetail = ResponseValue.OrNull(run.WorkDetail),
         HttpStatus = ResponseValue.OrNull(run.HttpStatus),
         Error = ResponseValue.OrNull(run.Error),
         Answer = ResponseValue.OrNull(run.Answer),
         Warning = run.HasHungUp ? HungUp : null,
         Node = NameOf(new NodeId(run.NodeId)),
+        Progress = run.Progress,
         Message = ResponseValue.OrNull(run.Message),
         AfterRunId = ResponseValue.OrNull(run.AfterRun),
     };

@@ -29,11 +29,12 @@ internal static class CancelHandler
         }
 
         var mayBeAtWork = run.State != RunState.Stopping && run.MayBeAtWork;
+        var cancelled = run.EndedAs(RunStatus.Cancelled, command.NowMs) with { Work = WorkRules.OfAbandoned(run) };
         tables.Change(
             record,
             mayBeAtWork
                 ? record.WithRun(run.Stop(command.NowMs, record.Queue?.Name ?? ""))
-                : RunEnding.End(record, run.EndedAs(RunStatus.Cancelled, command.NowMs), command.ExpireAtMs));
+                : RunEnding.End(record, cancelled, command.ExpireAtMs));
         if (run.State == RunState.Claimed)
             tables.Owners.Recalled(session => session == run.ClaimedBy, index);
         return new ApplyResult(ResultCode.Ok, (answer with { Running = mayBeAtWork }).Encode());

@@ -24,8 +24,6 @@ internal static class FinishHandler
                 continue;
 
             tables.Change(record, after);
-            if (after.Runs?.Find(attempt.RunSequence) is { RetryAtMs: not 0 } run)
-                tables.Observers.AttemptFailed(record.Id, run.LastAttempt!);
             recorded++;
         }
 

@@ -72,7 +72,7 @@ internal static class RunTaskHandler
         var sequence = command.Again.Length > 0
             ? RunSequences.OfRepetition(record, scheduledMs, nowMs, tables.Version)
             : RunSequences.Next(record, scheduledMs, nowMs, tables.Version);
-        var run = OpenRun.New(sequence, scheduledMs, nowMs - scheduledMs, nowMs) with
+        var run = OpenRun.New(sequence, scheduledMs, nowMs - scheduledMs, nowMs, tables.Version) with
         {
             IsByHand = true,
             AfterRun = afterRun,

@@ -90,7 +90,7 @@ internal static class ClaimRules
     private static TaskRecord? Reclaim(
         TaskRecord record, ClaimRun claim, OwnerSession session, Ownership owners, long nowMs) =>
         LostRunOf(record, claim, owners, nowMs) is { } run && MaySendAgain(record, run)
-            ? NextAttempt(record, run, session, nowMs)
+            ? NextAttempt(record, WorkRules.Lose(run, nowMs), session, nowMs)
             : null;
 
     /// <summary>
@@ -104,7 +104,9 @@ internal static class ClaimRules
         return run.Job is { IsRevoked: false }
             ? JobRules.Accept(record, run, nowMs)
             : RunEnding.End(
-                record, run.EndedAs(RunStatus.Failed, nowMs) with { Error = MayHaveBeenSent }, claim.ExpireAtMs);
+                record,
+                run.EndedAs(RunStatus.Failed, nowMs) with { Error = MayHaveBeenSent, Work = Work.InDoubt },
+                claim.ExpireAtMs);
     }
 
     private static OpenRun? LostRunOf(TaskRecord record, ClaimRun claim, Ownership owners, long nowMs) =>

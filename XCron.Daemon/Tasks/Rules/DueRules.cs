@@ -41,7 +41,7 @@ internal static class DueRules
             return null;
 
         var sequence = RunSequences.Next(record, record.QueuedDueMs, nowMs, version);
-        var run = OpenRun.New(sequence, record.QueuedDueMs, Math.Max(0, claim.DelayMs), nowMs);
+        var run = OpenRun.New(sequence, record.QueuedDueMs, Math.Max(0, claim.DelayMs), nowMs, version);
         return Open(record, run, session, nowMs) with { Revision = record.Revision + 1, QueuedDueMs = 0 };
     }
 
@@ -146,7 +146,7 @@ internal static class DueRules
         if (alone.Runs?.Find(sequence) is not null)
             return Advance(alone, claim) with { Revision = record.Revision + 1 };
 
-        var run = OpenRun.New(sequence, claim.ScheduledMs, DelayOf(record, claim), nowMs);
+        var run = OpenRun.New(sequence, claim.ScheduledMs, DelayOf(record, claim), nowMs, version);
         var opened = Open(alone, run, session, nowMs);
         if (claim.Sending)
             opened = opened with { Runs = OpenRuns.With(opened.Runs, opened.Run!.Announce()) };

@@ -43,6 +43,9 @@ internal static class FinishRules
             EndMs = attempt.EndMs,
             NodeId = session.Node.Value,
             HasHungUp = attempt.HungUp,
+            Work = attempt.Work != 0 ? WorkWords.Read(attempt.Work)
+                : attempt.Outcome == AttemptOutcome.Succeeded ? Work.None
+                : Work.Unknown,
         };
 
         var isRetried = attempt is { Outcome: AttemptOutcome.Failed, Pause: false } && attempt.RetryAtMs != 0
@@ -51,12 +54,13 @@ internal static class FinishRules
         // A worker may have the job, so it keeps its slot and no other run starts beside it.
         if (run.Job is { IsRevoked: false } job && (attempt.InDoubt || (job.IsInDoubt && !IsFromService(attempt))))
         {
-            var presumed = run.Accept(attempt.EndMs, record.Queue?.Name ?? "") with { LastAttempt = report };
+            var presumed = WorkRules.Fail(run, report).Accept(attempt.EndMs, record.Queue?.Name ?? "");
             return record.WithRun(presumed with { RetryAtMs = isRetried ? attempt.RetryAtMs : 0 });
         }
 
         return isRetried
-            ? record.WithRun(run.AwaitRetry(report, attempt.RetryAtMs, mayBeAccepted: attempt.HttpStatus == 0))
+            ? record.WithRun(
+                WorkRules.Fail(run, report).AwaitRetry(attempt.RetryAtMs, mayBeAccepted: attempt.HttpStatus == 0))
             : End(record, report, attempt);
     }
 

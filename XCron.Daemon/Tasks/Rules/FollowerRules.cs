@@ -9,7 +9,7 @@ namespace XCron.Daemon.Tasks.Rules;
 internal static class FollowerRules
 {
     /// <returns>The follower with a new run or a skip, or null if the run does not concern it.</returns>
-    public static TaskRecord? Follow(TaskRecord follower, AfterSchedule after, FinishedRun run)
+    public static TaskRecord? Follow(TaskRecord follower, AfterSchedule after, FinishedRun run, ClusterVersion version)
     {
         var terms = EncodedDefinition.TermsOf(follower.Definition);
         if (follower.IsFinished || run.ScheduledMs < terms.StartAtMs
@@ -18,8 +18,8 @@ internal static class FollowerRules
 
         return run.Status switch
         {
-            RunStatus.Ok => after.When == AfterWhen.Fails ? null : Open(follower, after, run),
-            RunStatus.Failed => after.When == AfterWhen.Succeeds ? null : Open(follower, after, run),
+            RunStatus.Ok => after.When == AfterWhen.Fails ? null : Open(follower, after, run, version),
+            RunStatus.Failed => after.When == AfterWhen.Succeeds ? null : Open(follower, after, run, version),
             RunStatus.Skipped => Skip(follower, run, $"{after.Name} was skipped"),
             RunStatus.Cancelled => Skip(follower, run, $"{after.Name} was cancelled"),
         };
@@ -38,7 +38,7 @@ internal static class FollowerRules
             }
             : null;
 
-    private static TaskRecord? Open(TaskRecord follower, AfterSchedule after, FinishedRun ended)
+    private static TaskRecord? Open(TaskRecord follower, AfterSchedule after, FinishedRun ended, ClusterVersion version)
     {
         var hasRun = follower.KnownRuns().Exists(run => run.ScheduledMs == ended.ScheduledMs);
         if (hasRun && after.When == AfterWhen.Succeeds)
@@ -51,7 +51,7 @@ internal static class FollowerRules
         var sequence = isRepetition
             ? RunSequences.OfRepetition(follower, scheduledMs, nowMs, ClusterVersion.V03)
             : scheduledMs;
-        var run = OpenRun.New(sequence, scheduledMs, nowMs - scheduledMs, nowMs) with
+        var run = OpenRun.New(sequence, scheduledMs, nowMs - scheduledMs, nowMs, version) with
         {
             AfterRun = RunId.Format(follower.Predecessor, ended.Sequence),
         };

@@ -13,15 +13,6 @@ namespace XCron.Daemon.Tasks.Rules;
 /// </summary>
 internal static class JobRules
 {
-    private const string Silent = "silent since ";
-    private const string TimedOut = "no final report within ";
-
-    /// <summary>Whether the work of a failed run may have been done nevertheless.</summary>
-    public static bool IsInDoubt(FinishedRun run) =>
-        run.Error.StartsWith("may have been sent", StringComparison.Ordinal)
-        || run.Error.StartsWith(Silent, StringComparison.Ordinal)
-        || run.Error.StartsWith(TimedOut, StringComparison.Ordinal);
-
     /// <summary>Gives the attempt that was just claimed its token, which is new unless a worker may have one.</summary>
     /// <param name="record">The task after the claim.</param>
     /// <param name="secret">The secret for a new token.</param>
@@ -65,21 +56,24 @@ internal static class JobRules
         var error = isSilent
             ? string.Create(
                 CultureInfo.InvariantCulture,
-                $"{Silent}{since:s}Z; a report was due within {job.HeartbeatMs / 1000.0} s (async.heartbeat)")
-            : string.Create(CultureInfo.InvariantCulture, $"{TimedOut}{job.TimeoutMs / 1000.0} s (async.timeout)");
-        return Fail(record, run, error, MayRetry(record, run, version), nowMs, expireAtMs);
+                $"silent since {since:s}Z; a report was due within {job.HeartbeatMs / 1000.0} s (async.heartbeat)")
+            : string.Create(
+                CultureInfo.InvariantCulture, $"no final report within {job.TimeoutMs / 1000.0} s (async.timeout)");
+        return Fail(record, run, error, Work.InDoubt, MayRetry(record, run, version), nowMs, expireAtMs);
     }
 
     /// <summary>Ends the attempt of a worker. A run that was cancelled ends as that.</summary>
     public static TaskRecord Fail(
-        TaskRecord record, OpenRun run, string error, bool mayRetry, long nowMs, long expireAtMs)
+        TaskRecord record, OpenRun run, string error, Work work, bool mayRetry, long nowMs, long expireAtMs)
     {
         if (run.State == RunState.Stopping)
-            return RunEnding.End(record, run.EndedAs(RunStatus.Cancelled, nowMs), expireAtMs);
+            return RunEnding.End(record, run.EndedAs(RunStatus.Cancelled, nowMs) with { Work = work }, expireAtMs);
 
         var failure = run.EndedAs(RunStatus.Failed, nowMs) with
         {
             Error = RunEnding.Cut(error, RunEnding.MostErrorCharacters),
+            Work = work,
+            ProgressMillionths = (int)Math.Round((run.Job!.Progress ?? 0) * FinishedRun.Whole),
         };
 
         // The state has no random numbers, so the jitter follows from the run.
@@ -89,7 +83,7 @@ internal static class JobRules
             ? RetryTime.Of(EncodedDefinition.Decode(record.Definition), record, run, nowMs, chance)
             : 0;
         return retryAtMs != 0
-            ? record.WithRun(run.AwaitRetry(failure, retryAtMs, mayBeAccepted: false))
+            ? record.WithRun(WorkRules.Fail(run, failure).AwaitRetry(retryAtMs, mayBeAccepted: false))
             : RunEnding.End(record, failure, expireAtMs);
     }
 

@@ -48,7 +48,8 @@ internal static class ReportRules
 
         var error = string.IsNullOrEmpty(message) ? "the job failed" : $"the job failed: {message}";
         var mayRetry = !report.NoRetry && JobRules.MayRetry(record, run, version);
-        return (ResultCode.Ok, JobRules.Fail(record, run, error, mayRetry, report.NowMs, report.ExpireAtMs));
+        var after = JobRules.Fail(record, run, error, Work.Failed, mayRetry, report.NowMs, report.ExpireAtMs);
+        return (ResultCode.Ok, after);
     }
 
     private static (int, TaskRecord?) OfEnded(TaskRecord record, FinishedRun ended, ReportRun report) =>
@@ -63,7 +64,7 @@ internal static class ReportRules
     /// <summary>The work is done after all. The run ends a second time, as the newest one.</summary>
     private static TaskRecord Succeed(TaskRecord record, FinishedRun ended, ReportRun report)
     {
-        var success = ended with
+        var success = WorkRules.WithoutWork(ended) with
         {
             Status = RunStatus.Ok,
             Error = "",

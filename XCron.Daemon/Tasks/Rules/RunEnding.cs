@@ -17,7 +17,10 @@ internal static class RunEnding
     /// <summary>A run has ended.</summary>
     public static TaskRecord Finish(TaskRecord record, FinishedRun run)
     {
-        if (record.Runs?.Find(run.Sequence) is ({ Job: not null } or { AfterRun: not "" }) and var open)
+        var open = record.Runs?.Find(run.Sequence);
+        if (open is not null)
+            run = WorkRules.End(open, run);
+        if (open is { Job: not null } or { AfterRun: not "" })
             run = run with { Secrets = open.Job?.Secrets ?? run.Secrets, AfterRun = open.AfterRun };
         return record.WithEnded(run) with
         {
@@ -36,8 +39,14 @@ internal static class RunEnding
     /// <summary>Ends a run that was never sent, in a new revision. It counts as a skipped due time.</summary>
     public static TaskRecord Skip(TaskRecord record, OpenRun run, SkipReason reason, long nowMs, ulong node)
     {
-        var after = record.WithEnded(
-            Skipped(run.ScheduledMs, reason, 1, nowMs, node) with { Sequence = run.Sequence, Attempt = run.Attempt });
+        var skipped = Skipped(run.ScheduledMs, reason, 1, nowMs, node) with
+        {
+            Sequence = run.Sequence,
+            Attempt = run.Attempt,
+        };
+
+        // An update can make a run count as unsent although an earlier attempt was made.
+        var after = record.WithEnded(run.Work > Work.NotStarted ? WorkRules.End(run, skipped) : skipped);
         return after with
         {
             Revision = record.Revision + 1,

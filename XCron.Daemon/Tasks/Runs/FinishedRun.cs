@@ -1,3 +1,4 @@
+using System.Globalization;
 using Google.Protobuf;
 
 namespace XCron.Daemon.Tasks.Runs;
@@ -5,6 +6,9 @@ namespace XCron.Daemon.Tasks.Runs;
 /// <summary>The result of a run, or of its last attempt.</summary>
 internal sealed record FinishedRun
 {
+    /// <summary>The <see cref="ProgressMillionths"/> of work that is complete.</summary>
+    public const int Whole = 1_000_000;
+
     public required long Sequence { get; init; }
 
     public required long ScheduledMs { get; init; }
@@ -39,6 +43,23 @@ internal sealed record FinishedRun
 
     /// <summary>Whether the response was still open at the timeout, so that xcron closed the connection.</summary>
     public bool HasHungUp { get; init; }
+
+    /// <summary>For a run, of all its attempts.</summary>
+    public Work Work { get; init; }
+
+    /// <summary>The last progress that the worker of a failed attempt reported, or 0.</summary>
+    public int ProgressMillionths { get; init; }
+
+    public double? Progress => ProgressMillionths == 0 ? null : (double)ProgressMillionths / Whole;
+
+    /// <summary>The earlier attempt that <see cref="Work"/> is due to, or null if it is due to the last one.</summary>
+    public FinishedRun? DecidingAttempt { get; init; }
+
+    /// <summary>Such as "attempt 1, at 33 %: silent since …". Empty if the last attempt has decided.</summary>
+    public string WorkDetail => DecidingAttempt is not { } attempt ? "" : string.Create(
+        CultureInfo.InvariantCulture,
+        $"attempt {attempt.Attempt}{(attempt.Progress is { } done ? $", at {(int)Math.Round(done * 100)} %" : "")}: "
+        + $"{attempt.Error}");
 }
 
 internal enum RunStatus

@@ -53,6 +53,9 @@ internal static class FinishedRunCodec
             AfterRun = fields.Text(FinishedRunMessage.AfterRunFieldNumber),
             Message = fields.Text(FinishedRunMessage.MessageFieldNumber),
             HasHungUp = fields.Flag(FinishedRunMessage.HungUpFieldNumber),
+            Work = WorkWords.Read(fields.Number(FinishedRunMessage.WorkFieldNumber)),
+            ProgressMillionths = (int)fields.Number(FinishedRunMessage.ProgressFieldNumber),
+            DecidingAttempt = Read(ref fields, FinishedRunMessage.DecidingAttemptFieldNumber),
         };
         fields.RequireEnd("a finished run");
         return run.Status is >= RunStatus.Ok and <= RunStatus.Cancelled
@@ -77,6 +80,10 @@ internal static class FinishedRunCodec
         fields.Text(FinishedRunMessage.AfterRunFieldNumber, run.AfterRun);
         fields.Text(FinishedRunMessage.MessageFieldNumber, run.Message);
         fields.Flag(FinishedRunMessage.HungUpFieldNumber, run.HasHungUp);
+        fields.Number(FinishedRunMessage.WorkFieldNumber, (int)run.Work);
+        fields.Number(FinishedRunMessage.ProgressFieldNumber, run.ProgressMillionths);
+        if (run.DecidingAttempt is { } attempt)
+            Write(ref fields, FinishedRunMessage.DecidingAttemptFieldNumber, attempt);
         fields.End(start);
     }
 }

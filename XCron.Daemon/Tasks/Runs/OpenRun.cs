@@ -69,6 +69,18 @@ internal sealed record OpenRun
     /// <summary>Whether a later due time has started a run or was skipped while this run was open.</summary>
     public bool IsOvertaken { get; init; }
 
+    /// <summary>Of the attempts that have ended. None if the run began before the cluster version 0.4.</summary>
+    public Work Work { get; init; }
+
+    /// <summary>The attempt that <see cref="Work"/> is due to, unless that is <see cref="LastAttempt"/>.</summary>
+    public FinishedRun? DecidingAttempt { get; init; }
+
+    /// <summary>
+    /// Whether the session has given the current attempt back unsent. An imported attempt is given back too, but may
+    /// have been sent.
+    /// </summary>
+    public bool IsReturned { get; init; }
+
     /// <summary>Whether a due time opened the run, and neither a user nor the run of another task.</summary>
     public bool IsFromSchedule => !IsByHand && AfterRun.Length == 0;
 
@@ -113,8 +125,10 @@ internal sealed record OpenRun
     };
 
     /// <summary>A run that can begin at the given time.</summary>
-    public static OpenRun New(long sequence, long scheduledMs, long delayMs, long nowMs) => new()
+    public static OpenRun New(
+        long sequence, long scheduledMs, long delayMs, long nowMs, ClusterVersion version) => new()
     {
+        Work = version >= ClusterVersion.V04 ? Work.NotStarted : Work.None,
         State = RunState.NotBegun,
         Sequence = sequence,
         ScheduledMs = scheduledMs,
@@ -158,6 +172,7 @@ internal sealed record OpenRun
         ClaimedMs = nowMs,
         RetryAtMs = 0,
         IsUnsent = IsUnsent || isSentAtMostOnce,
+        IsReturned = false,
     };
 
     /// <summary>The session is about to send its attempt.</summary>
@@ -169,19 +184,18 @@ internal sealed record OpenRun
         State = RunState.GivenBack,
         ClaimedBy = OwnerSession.None,
         IsUnsent = IsUnsent || Attempt == 1 || isSentAtMostOnce,
+        IsReturned = Work != Work.None,
     };
 
     /// <summary>The attempt has failed, and another one follows.</summary>
-    /// <param name="failure">Its result.</param>
     /// <param name="retryAtMs">The time of the next one.</param>
     /// <param name="mayBeAccepted">No response came, so the token of a long job stays valid.</param>
-    public OpenRun AwaitRetry(FinishedRun failure, long retryAtMs, bool mayBeAccepted) => this with
+    public OpenRun AwaitRetry(long retryAtMs, bool mayBeAccepted) => this with
     {
         State = RunState.AwaitingRetry,
         Failures = Failures + 1,
         ClaimedBy = OwnerSession.None,
         RetryAtMs = retryAtMs,
-        LastAttempt = failure,
         IsUnsent = false,
         Job = Job is null || mayBeAccepted ? Job : Job with { IsRevoked = true, AcceptedMs = 0, Queue = "" },
     };

@@ -139,6 +139,10 @@ internal static class RecordCodec
             fields.PresentBytes(OpenRunMessage.JobFieldNumber, job.ToByteArray());
         fields.Text(OpenRunMessage.AfterRunFieldNumber, run.AfterRun);
         fields.Flag(OpenRunMessage.OvertakenFieldNumber, run.IsOvertaken);
+        fields.Number(OpenRunMessage.WorkFieldNumber, (int)run.Work);
+        if (run.DecidingAttempt is { } deciding)
+            FinishedRunCodec.Write(ref fields, OpenRunMessage.DecidingAttemptFieldNumber, deciding);
+        fields.Flag(OpenRunMessage.ReturnedFieldNumber, run.IsReturned);
         fields.End(start);
     }
 
@@ -153,6 +157,17 @@ internal static class RecordCodec
         var attempt = (int)fields.Number(OpenRunMessage.AttemptFieldNumber);
         var failures = (int)fields.Number(OpenRunMessage.FailuresFieldNumber);
         var session = ReadSession(fields.Bytes(OpenRunMessage.ClaimedByFieldNumber));
+        var retryAtMs = fields.Number(OpenRunMessage.RetryAtMsFieldNumber);
+        var claimedMs = fields.Number(OpenRunMessage.ClaimedMsFieldNumber);
+        var lastAttempt = FinishedRunCodec.Read(ref fields, OpenRunMessage.LastAttemptFieldNumber);
+        var delayMs = fields.Number(OpenRunMessage.DelayMsFieldNumber);
+        var isByHand = fields.Flag(OpenRunMessage.ByHandFieldNumber);
+        var body = fields.Has(OpenRunMessage.BodyFieldNumber)
+            ? fields.Bytes(OpenRunMessage.BodyFieldNumber).ToArray()
+            : null;
+        var isUnsent = fields.Flag(OpenRunMessage.UnsentFieldNumber);
+        var hasJob = fields.Has(OpenRunMessage.JobFieldNumber);
+        var job = fields.Bytes(OpenRunMessage.JobFieldNumber);
         var run = new OpenRun
         {
             Sequence = sequence,
@@ -161,24 +176,21 @@ internal static class RecordCodec
             Failures = failures,
             State = StoredRunState.StateOf(session, attempt),
             ClaimedBy = StoredRunState.ClaimerOf(session),
-            RetryAtMs = fields.Number(OpenRunMessage.RetryAtMsFieldNumber),
-            ClaimedMs = fields.Number(OpenRunMessage.ClaimedMsFieldNumber),
-            LastAttempt = FinishedRunCodec.Read(ref fields, OpenRunMessage.LastAttemptFieldNumber),
-            DelayMs = fields.Number(OpenRunMessage.DelayMsFieldNumber),
-            IsByHand = fields.Flag(OpenRunMessage.ByHandFieldNumber),
-            Body = fields.Has(OpenRunMessage.BodyFieldNumber)
-                ? fields.Bytes(OpenRunMessage.BodyFieldNumber).ToArray()
-                : null,
-            IsUnsent = fields.Flag(OpenRunMessage.UnsentFieldNumber),
+            RetryAtMs = retryAtMs,
+            ClaimedMs = claimedMs,
+            LastAttempt = lastAttempt,
+            DelayMs = delayMs,
+            IsByHand = isByHand,
+            Body = body,
+            IsUnsent = isUnsent,
+            AfterRun = fields.Text(OpenRunMessage.AfterRunFieldNumber),
+            IsOvertaken = fields.Flag(OpenRunMessage.OvertakenFieldNumber),
+            Work = WorkWords.Read(fields.Number(OpenRunMessage.WorkFieldNumber)),
+            DecidingAttempt = FinishedRunCodec.Read(ref fields, OpenRunMessage.DecidingAttemptFieldNumber),
+            IsReturned = fields.Flag(OpenRunMessage.ReturnedFieldNumber),
         };
-        if (fields.Has(OpenRunMessage.JobFieldNumber))
-            run = LongJobFormat.Read(run, fields.Bytes(OpenRunMessage.JobFieldNumber));
-        if (fields.Has(OpenRunMessage.AfterRunFieldNumber))
-            run = run with { AfterRun = fields.Text(OpenRunMessage.AfterRunFieldNumber) };
-        if (fields.Flag(OpenRunMessage.OvertakenFieldNumber))
-            run = run with { IsOvertaken = true };
         fields.RequireEnd("an open run");
-        return run;
+        return hasJob ? LongJobFormat.Read(run, job) : run;
     }
 
     /// <summary>The followers are packed in little-endian order, which is also their order in memory.</summary>

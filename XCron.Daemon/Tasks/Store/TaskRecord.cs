@@ -251,7 +251,7 @@ internal sealed record TaskRecord
             + BytesOf(KeptFailure) + (sizeof(long) * Followers.Length) + (Plan is null ? 0 : ObjectBytes);
         foreach (var run in Runs is null ? [] : Runs.AsSpan())
         {
-            bytes += ObjectBytes + (run.Body?.Length ?? 0) + BytesOf(run.LastAttempt)
+            bytes += ObjectBytes + (run.Body?.Length ?? 0) + BytesOf(run.LastAttempt) + BytesOf(run.DecidingAttempt)
                 + (run.Job is { } job ? ObjectBytes + job.Secrets.Length + (sizeof(char) * job.Message.Length) : 0);
         }
 
@@ -260,7 +260,8 @@ internal sealed record TaskRecord
         static int BytesOf(FinishedRun? run) =>
             run is null
                 ? 0
-                : ObjectBytes + (sizeof(char) * (run.Error.Length + run.Answer.Length + run.Message.Length));
+                : ObjectBytes + (sizeof(char) * (run.Error.Length + run.Answer.Length + run.Message.Length))
+                    + BytesOf(run.DecidingAttempt);
     }
 
     private long EndOrSweepMs() =>

@@ -108,7 +108,7 @@ internal sealed class Chains(StateTables tables)
 
                 // A follower of every end has already had its run for this one.
                 if (!(ended.HadFailed && after.When == AfterWhen.Ends)
-                    && FollowerRules.Follow(follower, after, ended.Run) is { } changed)
+                    && FollowerRules.Follow(follower, after, ended.Run, tables.Version) is { } changed)
                     tables.Change(follower, changed);
             }
         }

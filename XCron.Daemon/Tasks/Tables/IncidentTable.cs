@@ -190,6 +190,7 @@ internal sealed class IncidentTable
         incident.RunSequence = run.Sequence;
         incident.Attempts = run.Attempt;
         incident.HttpStatus = run.HttpStatus;
+        (incident.Work, incident.WorkDetail) = ((int)run.Work, run.WorkDetail);
         incident.Final = key != More && task.IsFinished;
         Put(incident);
     }

@@ -112,6 +112,7 @@ internal sealed class StateTables(StateObservers observers, TaskIdSequence ids) 
         ExpectBytes(TaskGrowth.Of(after) - TaskGrowth.Of(before));
         if (!ended.IsEmpty)
             TellEnded(before, after, ended);
+        TellFailedAttempts(before, after);
         observers.TaskChanged(after.Id, after);
         Chains.PassOn();
         return after;
@@ -182,6 +183,16 @@ internal sealed class StateTables(StateObservers observers, TaskIdSequence ids) 
             observers.RunEnded(before, run);
             if (!after.Followers.IsEmpty)
                 Chains.RunEnded(after.Id, run, hadFailed);
+        }
+    }
+
+    /// <summary>An attempt fails by its result, by a report, or by the silence of its worker.</summary>
+    private void TellFailedAttempts(TaskRecord before, TaskRecord after)
+    {
+        foreach (var run in after.Runs is null ? [] : after.Runs.AsSpan())
+        {
+            if (run.LastAttempt is { } attempt && attempt != before.Runs?.Find(run.Sequence)?.LastAttempt)
+                observers.AttemptFailed(after.Id, attempt);
         }
     }
 

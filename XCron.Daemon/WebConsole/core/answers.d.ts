@@ -23,6 +23,9 @@ interface Run {
   heartbeat_time?: string;
   progress?: number;
   message?: string;
+  /** What the service may have done in all attempts. */
+  work?: 'done' | 'failed' | 'unknown' | 'not_started';
+  work_detail?: string;
   earlier_attempts?: Run[];
   /** In listRuns; so are the next four. */
   task_id?: string;

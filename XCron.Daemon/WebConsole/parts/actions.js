@@ -21,8 +21,12 @@ const named = tasks => tasks.length === 1 ? nameOf(tasks[0]) : text.tasks.count(
 export const firstOf = lines => lines.length <= LinesShown ? lines
   : [...lines.slice(0, LinesShown), text.others(number(lines.length - LinesShown))];
 
-/** Whether the service may have done the work although the run failed. @param {Partial<Run>} run */
-const isInDoubt = ({ error }) => /^(may have been sent|silent since|no final report)/.test(error ?? '');
+/**
+ * Whether the service may have done the work although the run failed. Runs from before 0.4 have only their error.
+ * @param {Partial<Run>} run
+ */
+const isInDoubt = ({ work, error }) =>
+  work ? work === 'unknown' : /^(may have been sent|silent since|no final report)/.test(error ?? '');
 
 /**
  * Makes a call, and says why if it is refused.

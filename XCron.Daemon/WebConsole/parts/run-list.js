@@ -67,6 +67,7 @@ export function drawRuns(all, actions) {
       drawStatus(run.status),
       h('span', { class: 'result' },
         !isEarlier && isRepetition(run) && h('span', { class: 'mark' }, text.task.repetition, time(run.start_time)),
+        run.work_detail && h('span', { class: 'error' }, run.work_detail, ' · '),
         h('span', { class: run.error && run.status !== 'skipped' ? 'error' : 'quiet' },
           run.error ?? (run.end_time ? run.message : null) ?? run.http_status),
         run.warning && h('span', { class: 'error' }, ' · ', run.warning)),
