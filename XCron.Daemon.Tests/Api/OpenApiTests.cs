@@ -24,7 +24,7 @@ internal sealed class OpenApiTests
     /// <summary>Path, method, parameters or fields (! where required), and codes beside the common ones.</summary>
     private const string OpenRun =
         "run_sequence! scheduled_time! delay attempt! failures retry_time by_hand body_text unsent start_time "
-        + "last_attempt job after_run_id overtaken work deciding_attempt returned";
+        + "last_attempt job after_run_id overtaken work deciding_attempt returned reopened";
 
     private const string Job =
         "secrets! revoked in_doubt timeout! heartbeat node accept_time heartbeat_time queue progress message stopping";
@@ -73,6 +73,7 @@ internal sealed class OpenApiTests
         ("listRuns", "get", "task_id name status url_prefix since until queue limit cursor consistency", [1030, 1050]),
         ("runFailed", "post", "since until url_prefix queue error run_ids set", [1041, 1050, 1051, 1052]),
         ("reportRun", "post", "token! status! progress message retry", [1030, 1040, 1041, 1050, 1051, 1052]),
+        ("retryRun", "post", "run_id! attempt", [1030, 1040, 1041, 1050, 1051, 1052]),
         ("cancelRun", "post", "run_id!", [1030, 1040, 1041, 1050, 1051, 1052]),
         ("setQueue", "post", "name! max_concurrent max_per_second paused", [1040, 1041, 1050, 1051, 1052]),
         ("deleteQueue", "post", "name!", [1030, 1040, 1041, 1050, 1051, 1052]),

@@ -118,6 +118,26 @@ internal sealed class CommandTests : CommandFixture
     }
 
     [Test]
+    public async Task Retry_keeps_the_run_id_and_makes_up_for_a_time_without_a_run()
+    {
+        var id = await CreateAsync("retry/settle", "/fail");
+        var failed = await Pipe.RunAsync("run", "retry/settle", "--wait", "--json");
+        await PostAsync("updateTask", $$$"""{"task_id": "{{{id}}}", "callback": {"url": "{{{Receiver.Url}}}/ok"}}""");
+
+        var retried = await Pipe.RunAsync("retry", "retry/settle", "--wait", "--json");
+        var nothingLeft = await Pipe.RunAsync("retry", "retry/settle");
+        var madeUp = await Pipe.RunAsync("retry", "retry/settle", "--at", "2024-02-29 09:00", "--wait");
+        var ofSuccess = await Pipe.RunAsync("retry", "retry/settle", "--at", "2024-02-29 09:00");
+
+        using var _ = Assert.EnterMultipleScope();
+        Assert.That((retried.Exit, nothingLeft.Exit, madeUp.Exit), Is.EqualTo((0, 1, 0)));
+        Assert.That(
+            retried.Json.GetProperty("run_id").GetString(), Is.EqualTo(failed.Json.GetProperty("run_id").GetString()));
+        Assert.That(ofSuccess.Output, Does.StartWith("Nothing was started"));
+        Assert.That(CallbacksOf(id), Has.Length.EqualTo(3));
+    }
+
+    [Test]
     public async Task Again_asks_before_it_goes_back_to_an_older_failure()
     {
         var id = await CreateAsync("again/older", "/fail");

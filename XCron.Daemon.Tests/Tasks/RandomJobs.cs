@@ -10,7 +10,7 @@ namespace XCron.Daemon.Tests.Tasks;
 /// <summary>Adds long jobs and chains to the commands of <see cref="CommandSource"/>.</summary>
 internal static class RandomJobs
 {
-    /// <summary>Returns the command with tokens, acceptances and followers, or a report or cancel instead.</summary>
+    /// <summary>Returns the command with tokens, acceptances and followers, or a report, cancel or retry.</summary>
     public static TaskCommand Enrich(TaskCommand command, SchedulerState state, Random random)
     {
         var tasks = StateFixture.AllOf(state);
@@ -19,6 +19,14 @@ internal static class RandomJobs
             .Where(static one => one.Run.Job is not null).ToArray();
         if (jobs.Length > 0 && random.Next(5) == 0)
             return OfWorker(random.GetItems(jobs, 1)[0], random);
+
+        var ended = tasks.SelectMany(static task => task.History?.ToList() ?? [], static (task, run) => (task.Id, run))
+            .Where(static one => one.run.Status is RunStatus.Failed or RunStatus.Cancelled).ToArray();
+        if (ended.Length > 0 && random.Next(12) == 0)
+        {
+            var (id, run) = random.GetItems(ended, 1)[0];
+            return new() { Retry = new() { TaskId = id.Value, RunSequence = run.Sequence, NowMs = run.EndMs + 1 } };
+        }
 
         var names = tasks.Select(static task => EncodedDefinition.NameOf(task.Definition))
             .Where(static name => name.Length > 0).ToArray();

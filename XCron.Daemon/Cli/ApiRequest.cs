@@ -36,7 +36,7 @@ internal sealed record ApiRequest(string Call)
     {
         "apply" => "Run the same command with --dry-run. It shows no changes if they were made.",
         "changeTasks" or "import" => "Run the same command with --dry-run. It shows what is left to do.",
-        "runTask" or "cancelRun" => "\"xcron runs TASK\" shows the runs.",
+        "runTask" or "retryRun" or "cancelRun" => "\"xcron runs TASK\" shows the runs.",
         "setQueue" => "\"xcron queue list\" shows the queues.",
         "setCalendar" or "deleteCalendar" => "\"xcron calendar show NAME\" shows the calendar.",
         _ => "\"xcron get TASK\" shows the task.",

@@ -140,6 +140,16 @@ internal static class ApiCalls
             Codes = ChangeCodes,
         });
 
+    public static readonly ApiCall RetryRun = Declare(
+        new("/xcron/retryRun", ApiRole.Write, "Opens a failed or cancelled run again, with its own run id.")
+        {
+            Binding = Pipeline.Post(
+                RetryRunOperation.Fields, static scope => new RetryRunOperation(scope.State, scope.Budget)),
+            ServesPrefix = true,
+            NeedsTime = true,
+            Codes = ChangeCodes,
+        });
+
     public static readonly ApiCall RunFailed = Declare(
         new("/xcron/runFailed", ApiRole.Write, "Repeats failed runs, each with its own scheduled time.")
         {

@@ -54,6 +54,11 @@ internal static class StateErrors
             + "resume it"),
         ResultCode.RunIsOver => Conflict(
             "this run has already ended, so it cannot be cancelled; listRuns shows its result", ApiReason.RunEnded),
+        ResultCode.NothingToRetry => new ApiError(
+            ApiCode.NoSuchTask,
+            "the task has no run with this id, has skipped it, or has forgotten it (keep_runs); nothing was changed. "
+            + "To make up for its time, call runTask with scheduled_time",
+            ApiReason.RunNotFound),
         ResultCode.UnknownRun when about.IsOneRun => new ApiError(
             ApiCode.NoSuchTask,
             "the task has no run with this id, or has forgotten it; nothing was changed",

@@ -69,6 +69,12 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver, IRecentRun
         }
     }
 
+    public void RunReopened(TaskId task, long sequence)
+    {
+        lock (_lock)
+            ForgetEarlierEnd(task, sequence);
+    }
+
     public void AttemptFailed(TaskId task, FinishedRun attempt)
     {
         lock (_lock)
@@ -208,7 +214,7 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver, IRecentRun
         runs.Enqueue(run);
     }
 
-    /// <summary>A late report has turned a run that failed or was cancelled into a success.</summary>
+    /// <summary>A run that failed or was cancelled has succeeded by a late report, or is open again.</summary>
     private void ForgetEarlierEnd(TaskId task, long sequence)
     {
         foreach (var runs in (Queue<TaskRun>[])[_latest, _failed])

@@ -74,6 +74,9 @@ internal static class ResultCode
     /// <summary>Restore: a task that runs after this one in the file is not there.</summary>
     public const int FollowerMissing = 38;
 
+    /// <summary>RetryRun: the run was skipped, or the task has forgotten it or never had it.</summary>
+    public const int NothingToRetry = 39;
+
     /// <summary>CreateTasks, UpdateTask, Restore, DeleteCalendar: the calendar does not exist.</summary>
     public const int NoSuchCalendar = 50;
 

@@ -89,6 +89,11 @@ internal sealed class EveryCallWithPrefixTests
             """{"error":"HTTP 500"}""", """{"url_prefix":"http://shop"}""", """{"queue":"shop/q"}""",
             $$"""{"run_ids":["{{Unnamed}}-1800003600000"]}""",
         ],
+        [ApiCalls.RetryRun] =
+        [
+            """{"run_id":"1022-1800003600000"}""", $$"""{"run_id":"{{Foreign}}-1800007200000"}""",
+            $$"""{"run_id":"{{Foreign}}-1800003600000"}""", $$"""{"run_id":"{{Unnamed}}-1800003600000"}""",
+        ],
         [ApiCalls.CancelRun] =
         [
             """{"run_id":"1022-1800003600000"}""", $$"""{"run_id":"{{Foreign}}-1800007200000"}""",

@@ -20,6 +20,7 @@ internal static class CommandTree
             RunsCommand.Command,
             WatchCommand.Command,
             RunCommand.Command,
+            RetryCommand.Command,
             CancelCommand.Command,
             ChangeCommand.Pause,
             ChangeCommand.Resume,

@@ -70,26 +70,28 @@ internal static class RunCommand
 
         var reply = await cli.Api.SendAsync<ChangeResponse>(
             ApiRequest.Post("runTask", body, isRepeatable: former is not null || at is not null));
-        return await ReportAsync(cli, task, what, reply);
+        return await ReportAsync(
+            cli, task, what, reply, cli.Get(Wait), cli.Get(Again) ? null : "Add --again to repeat it.");
     }
 
-    private static async Task<int> ReportAsync(
-        Invocation cli, TaskResponse task, string what, ApiReply<ChangeResponse> reply)
+    /// <summary>Says what was started. The advice is for a time that already has a run, which has failed.</summary>
+    public static async Task<int> ReportAsync(
+        Invocation cli, TaskResponse task, string what, ApiReply<ChangeResponse> reply, bool waits, string? advice)
     {
         var runId = reply.Data.RunId!;
         var existing = reply.Data.Existing ? (await cli.Api.FindRunAsync(task.TaskId, runId))?.Data : null;
         string[] lines = reply.Data.Existing
             ? [$"Nothing was started: {what} already has a run.", $"Run {runId}: {existing?.Status ?? "forgotten"}"]
             : [$"Started {what}.", $"Run {runId}"];
-        if (cli.IsJson && !cli.Get(Wait))
+        if (cli.IsJson && !waits)
             cli.Terminal.Json(reply.Json);
         foreach (var line in cli.IsJson ? [] : lines)
             cli.Terminal.Line(line);
 
         var hasFailed = existing is { IsOpen: false, Status: not "ok" };
-        if (hasFailed && !cli.Get(Again))
-            cli.Terminal.Note("Add --again to repeat it.");
-        return cli.Get(Wait) ? await new RunFollower(cli, task, runId).FollowAsync()
+        if (hasFailed && advice is not null)
+            cli.Terminal.Note(advice);
+        return waits ? await new RunFollower(cli, task, runId).FollowAsync()
             : hasFailed ? ExitCode.Failed
             : ExitCode.Ok;
     }
@@ -112,7 +114,7 @@ internal static class RunCommand
     /// The id of a run is its scheduled time. With a time in the wrong zone, the service's idempotency key would not
     /// protect a day that has already been settled.
     /// </summary>
-    private static async Task CheckDueTimeAsync(Invocation cli, TaskResponse task, Moment at)
+    public static async Task CheckDueTimeAsync(Invocation cli, TaskResponse task, Moment at)
     {
         if (at.UnixMs > cli.Times.Now.UnixMs)
             throw CommandException.Usage($"--at is {cli.Times.Full(at)}; must be in the past");

@@ -111,7 +111,7 @@ internal sealed class SendPermit(AttemptTicket ticket, SendCheck check, TimeProv
     private SendOutcome.PastDeadline? CheckDeadline()
     {
         var run = Record.Run!;
-        var isPast = Definition.DeadlineMs != 0 && (run.Attempt == 1 || run.IsUnsent)
+        var isPast = Definition.DeadlineMs != 0 && !run.IsReopened && (run.Attempt == 1 || run.IsUnsent)
             && time.GetUtcNow().ToUnixTimeMilliseconds() - run.ScheduledMs - run.DelayMs > Definition.DeadlineMs;
         return isPast ? new SendOutcome.PastDeadline() : null;
     }

@@ -87,7 +87,9 @@ internal static class RunTables
             run => run.DecidingAttempt, (run, value) => run.DecidingAttempt = value)
             .Doc("The attempt that work is due to, unless that is last_attempt.")
         .Flag("returned", run => run.Returned, (run, value) => run.Returned = value)
-            .Doc("Whether its node has given the current attempt back without sending it.");
+            .Doc("Whether its node has given the current attempt back without sending it.")
+        .Flag("reopened", run => run.Reopened, (run, value) => run.Reopened = value)
+            .Doc("Whether retryRun has opened it again.");
 
     private static LineTable<DecidingAttemptMessage> Deciding(string prefix) =>
         new LineTable<DecidingAttemptMessage>(prefix)

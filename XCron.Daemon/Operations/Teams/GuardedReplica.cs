@@ -44,7 +44,7 @@ internal sealed class GuardedReplica(IReplica replica, GuardedTasks tasks, Prefi
     /// </summary>
     private static bool NamesUnreadTask(TaskCommand command) => command
         is { Delete.TaskId: not 0 } or { Pause.TaskId: not 0 } or { Run: { TaskId: not 0, Waits: false } }
-        or { Cancel: not null };
+        or { Cancel: not null } or { Retry: not null };
 
     private static int Require(ApiError? error) =>
         error is null ? ResultCode.Ok : throw new OutsidePrefixException(error);
@@ -62,6 +62,7 @@ internal sealed class GuardedReplica(IReplica replica, GuardedTasks tasks, Prefi
         Kind.Run => CheckTask(command.Run.TaskId, command.Run.Name),
         Kind.Resume => CheckTask(command.Resume.TaskId),
         Kind.Cancel => CheckTask(command.Cancel.TaskId),
+        Kind.Retry => CheckTask(command.Retry.TaskId),
         Kind.SetQueue => Require(guard.RefuseName("name", command.SetQueue.Name)),
         Kind.DeleteQueue => guard.Prefix.Covers(command.DeleteQueue.Name) ? ResultCode.Ok : ResultCode.NoSuchQueue,
         _ => Require(guard.WholeCluster),

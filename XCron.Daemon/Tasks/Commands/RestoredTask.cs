@@ -90,7 +90,7 @@ internal static class RestoredTask
                 return $"failures of run {run.Sequence} is {run.Failures}; must be at most attempt ({run.Attempt})";
             if (run.Job is { AcceptedMs: not 0 } && (run.Job.Revoked || (run.Job.Stopping && run.RetryAtMs != 0)))
                 return $"the job of run {run.Sequence} has an accept_time; must not be revoked, or stop and be retried";
-            byHand += run.ByHand ? 1 : 0;
+            byHand += run is { ByHand: true, Reopened: false } ? 1 : 0;
         }
 
         return byHand <= task.RunsByHand

@@ -113,6 +113,8 @@ internal static class TaskCommands
 
     public static byte[] EncodeReport(ReportRun report) => new TaskCommand { Report = report }.ToByteArray();
 
+    public static byte[] EncodeRetry(RetryRun retry) => new TaskCommand { Retry = retry }.ToByteArray();
+
     public static byte[] EncodeCancel(CancelRun cancel) => new TaskCommand { Cancel = cancel }.ToByteArray();
 
     public static byte[] EncodeIncident(ReportIncident report) =>

@@ -166,6 +166,7 @@ internal sealed class SchedulerState : IStateMachine, ITaskReader
             TaskCommand.KindOneofCase.DeleteCalendar => CalendarHandlers.Apply(tables, command.DeleteCalendar),
             TaskCommand.KindOneofCase.Report => ReportHandler.Apply(tables, command.Report),
             TaskCommand.KindOneofCase.Cancel => CancelHandler.Apply(tables, command.Cancel, index),
+            TaskCommand.KindOneofCase.Retry => RetryRunHandler.Apply(tables, command.Retry),
             TaskCommand.KindOneofCase.Raise => tables.Apply(command.Raise),
 
             // An unknown command of a newer version must stop this node. If the node skipped it, its state would differ

@@ -21,6 +21,9 @@ internal sealed record OpenRun
     /// <summary>Whether this is a manual run.</summary>
     public bool IsByHand { get; init; }
 
+    /// <summary>Whether retryRun has opened it again. It is then manual, but does not count again.</summary>
+    public bool IsReopened { get; init; }
+
     /// <summary>
     /// No attempt is sent before this time, by the clock of the sending node. Manual runs do not have to wait.
     /// </summary>

@@ -5,7 +5,7 @@ namespace XCron.Daemon.Tasks.Runs;
 
 /// <summary>
 /// How an OpenRunMessage stores the state of a run. It has no field for it: the state follows from its session, its
-/// attempt and its job. Only codecs use this.
+/// attempts and its job. Only codecs use this.
 /// </summary>
 internal static class StoredRunState
 {
@@ -20,11 +20,11 @@ internal static class StoredRunState
         RunState.NotBegun or RunState.AwaitingRetry or RunState.Accepted or RunState.Stopping => OwnerSession.None,
     };
 
-    public static RunState StateOf(OwnerSession stored, int attempt) =>
+    public static RunState StateOf(OwnerSession stored, bool hasBegun) =>
         stored == GivenBack ? RunState.GivenBack
         : !stored.IsNone ? RunState.Claimed
-        : attempt == 0 ? RunState.NotBegun
-        : RunState.AwaitingRetry;
+        : hasBegun ? RunState.AwaitingRetry
+        : RunState.NotBegun;
 
     /// <summary>For a run with a job, given the state that follows from its other fields.</summary>
     public static RunState StateOf(LongJobMessage job, RunState otherwise) =>

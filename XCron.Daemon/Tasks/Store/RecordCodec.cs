@@ -143,6 +143,7 @@ internal static class RecordCodec
         if (run.DecidingAttempt is { } deciding)
             FinishedRunCodec.Write(ref fields, OpenRunMessage.DecidingAttemptFieldNumber, deciding);
         fields.Flag(OpenRunMessage.ReturnedFieldNumber, run.IsReturned);
+        fields.Flag(OpenRunMessage.ReopenedFieldNumber, run.IsReopened);
         fields.End(start);
     }
 
@@ -168,13 +169,18 @@ internal static class RecordCodec
         var isUnsent = fields.Flag(OpenRunMessage.UnsentFieldNumber);
         var hasJob = fields.Has(OpenRunMessage.JobFieldNumber);
         var job = fields.Bytes(OpenRunMessage.JobFieldNumber);
+        var afterRun = fields.Text(OpenRunMessage.AfterRunFieldNumber);
+        var isOvertaken = fields.Flag(OpenRunMessage.OvertakenFieldNumber);
+        var work = WorkWords.Read(fields.Number(OpenRunMessage.WorkFieldNumber));
+        var deciding = FinishedRunCodec.Read(ref fields, OpenRunMessage.DecidingAttemptFieldNumber);
+        var isReturned = fields.Flag(OpenRunMessage.ReturnedFieldNumber);
+        var isReopened = fields.Flag(OpenRunMessage.ReopenedFieldNumber);
         var run = new OpenRun
         {
             Sequence = sequence,
             ScheduledMs = scheduledMs,
             Attempt = attempt,
             Failures = failures,
-            State = StoredRunState.StateOf(session, attempt),
             ClaimedBy = StoredRunState.ClaimerOf(session),
             RetryAtMs = retryAtMs,
             ClaimedMs = claimedMs,
@@ -183,11 +189,13 @@ internal static class RecordCodec
             IsByHand = isByHand,
             Body = body,
             IsUnsent = isUnsent,
-            AfterRun = fields.Text(OpenRunMessage.AfterRunFieldNumber),
-            IsOvertaken = fields.Flag(OpenRunMessage.OvertakenFieldNumber),
-            Work = WorkWords.Read(fields.Number(OpenRunMessage.WorkFieldNumber)),
-            DecidingAttempt = FinishedRunCodec.Read(ref fields, OpenRunMessage.DecidingAttemptFieldNumber),
-            IsReturned = fields.Flag(OpenRunMessage.ReturnedFieldNumber),
+            AfterRun = afterRun,
+            IsOvertaken = isOvertaken,
+            Work = work,
+            DecidingAttempt = deciding,
+            IsReturned = isReturned,
+            IsReopened = isReopened,
+            State = StoredRunState.StateOf(session, isReopened ? claimedMs != 0 || failures != 0 : attempt != 0),
         };
         fields.RequireEnd("an open run");
         return hasJob ? LongJobFormat.Read(run, job) : run;

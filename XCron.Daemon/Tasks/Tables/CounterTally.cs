@@ -42,9 +42,10 @@ internal sealed class CounterTally
 
     public void CountChanged(TaskRecord before, TaskRecord after, ClusterVersion version)
     {
-        // If a late report turns a run into a success, it counts a second time, because counters never fall.
-        var hasEnded = !ReferenceEquals(before.LastRun, after.LastRun);
-        var (ended, failed) = (after.RunCount - before.RunCount, Math.Max(0, after.FailCount - before.FailCount));
+        // After a late success or a retryRun, a run counts a second time, because counters never fall.
+        var hasEnded = !ReferenceEquals(before.LastRun, after.LastRun) && after.RunCount >= before.RunCount;
+        var ended = Math.Max(0, after.RunCount - before.RunCount);
+        var failed = Math.Max(0, after.FailCount - before.FailCount);
         var cancelled = hasEnded && after.LastRun?.Status == RunStatus.Cancelled ? 1 : 0;
         var lateOk = hasEnded && ended == 0 && after.LastRun?.Status == RunStatus.Ok ? 1 : 0;
 

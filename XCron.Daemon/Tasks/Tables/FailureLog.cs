@@ -129,7 +129,7 @@ internal sealed class FailureLog
         }
     }
 
-    /// <summary>A failed run has turned out to be a success.</summary>
+    /// <summary>A failed run has turned out to be a success, or is open again.</summary>
     public void Forget(TaskId task, long sequence)
     {
         lock (_lock)
@@ -138,6 +138,9 @@ internal sealed class FailureLog
             _runs.Clear();
             foreach (var failed in others)
                 _runs.Enqueue(failed);
+            foreach (var (key, _) in _unrepeated.Where(one => one.Key.Task == task.Value && one.Value == sequence)
+                .ToArray())
+                _unrepeated.Remove(key);
         }
     }
 

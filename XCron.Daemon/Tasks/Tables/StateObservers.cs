@@ -60,6 +60,11 @@ internal interface IStateObserver
     {
     }
 
+    /// <summary>A run that had ended is open again. Called before TaskChanged.</summary>
+    void RunReopened(TaskId task, long sequence)
+    {
+    }
+
     /// <summary>An attempt has failed, and its run waits for a retry.</summary>
     void AttemptFailed(TaskId task, FinishedRun attempt)
     {
@@ -133,6 +138,12 @@ internal sealed class StateObservers
     {
         foreach (var observer in _observers)
             observer.TaskMoved(id);
+    }
+
+    public void RunReopened(TaskId task, long sequence)
+    {
+        foreach (var observer in _observers)
+            observer.RunReopened(task, sequence);
     }
 
     public void AttemptFailed(TaskId task, FinishedRun attempt)
