@@ -15,7 +15,7 @@ namespace XCron.Daemon.Tests.Api.Backups;
 [Category("Slow")]
 internal sealed class RandomBackupTests
 {
-    private const int Seeds = 6;
+    private const int Seeds = 12;
     private const int CommandCount = 500;
 
     /// <summary>With few tasks, each has a long life, and a backup after every command is cheap.</summary>

@@ -70,8 +70,8 @@ internal static class RunCommand
 
         var reply = await cli.Api.SendAsync<ChangeResponse>(
             ApiRequest.Post("runTask", body, isRepeatable: former is not null || at is not null));
-        return await ReportAsync(
-            cli, task, what, reply, cli.Get(Wait), cli.Get(Again) ? null : "Add --again to repeat it.");
+        var advice = cli.Get(Again) ? null : "Use xcron retry to keep its run id, or add --again for a new one.";
+        return await ReportAsync(cli, task, what, reply, cli.Get(Wait), advice);
     }
 
     /// <summary>Says what was started. The advice is for a time that already has a run, which has failed.</summary>

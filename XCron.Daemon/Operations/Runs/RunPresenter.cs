@@ -1,4 +1,3 @@
-using System.Buffers;
 using XCron.Daemon.Contract;
 using XCron.Daemon.Overview;
 using XCron.Daemon.Tasks;

@@ -21,11 +21,13 @@ internal static class FinishRules
     {
         if (record.Runs?.Find(attempt.RunSequence) is not { } run || !run.IsAttempt(attempt.Attempt, session))
             return null;
-        if (attempt.Outcome == AttemptOutcome.Skipped)
+
+        // A run that has ended once cannot count as skipped, so it is only given back.
+        if (attempt.Outcome == AttemptOutcome.Skipped && !run.IsReopened)
             return Skip(record, run, attempt, session);
         if (attempt.Outcome == AttemptOutcome.Sending)
             return record.WithRun(run.Announce());
-        if (attempt.Outcome == AttemptOutcome.Returned)
+        if (attempt.Outcome is AttemptOutcome.Returned or AttemptOutcome.Skipped)
             return record.WithRun(run.GiveBack(EncodedDefinition.IsSentAtMostOnce(record.Definition)));
         if (attempt.Outcome == AttemptOutcome.Accepted)
             return run.Job is { IsRevoked: false } ? JobRules.Accept(record, run, attempt.EndMs) : null;
