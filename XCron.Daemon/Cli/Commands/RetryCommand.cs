@@ -8,17 +8,14 @@ internal static class RetryCommand
 {
     private static readonly Argument<string> Task = TaskLookup.Argument("A name or an id, or the id of a run");
 
-    private static readonly Option<bool> Wait =
-        Options.Switch("--wait", "Follow the run, and exit with 0 only if it succeeds", "-w");
-
     private static readonly Option<string> At =
         Options.Text("--at", "TIME", "Retry the run of this scheduled time, or make up for it if it has none");
 
     public static readonly CliCommand Command = new("retry", "Try a failed run again, with the same run id", RunAsync)
     {
-        Takes = [Task, Wait, At],
-        Remarks = "By default, the failed run with the latest scheduled time. A service that uses the run id as its "
-            + "idempotency key does not repeat what it has done.",
+        Takes = [Task, RunCommand.Wait, At],
+        Remarks = "By default, it retries the failed run with the latest scheduled time. A service that uses the run "
+            + "id as its idempotency key does not repeat what it has done.",
         Examples = ["xcron retry pay/settle --wait", "xcron retry pay/settle --at '2026-12-24 01:00'"],
     };
 
@@ -44,7 +41,7 @@ internal static class RetryCommand
 
         var reply = await cli.Api.SendAsync<ChangeResponse>(
             ApiRequest.Post(run is null ? "runTask" : "retryRun", body, isRepeatable: run is not { Attempt: 0 }));
-        return await RunCommand.ReportAsync(cli, task, what, reply, cli.Get(Wait), advice: "To try it again, name it.");
+        return await RunCommand.ReportAsync(cli, task, what, reply, "To retry that run, give its id to xcron retry.");
     }
 
     /// <summary>Null if the given time has no run. Only the latest run of a scheduled time counts.</summary>

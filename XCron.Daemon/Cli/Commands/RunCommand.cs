@@ -8,7 +8,7 @@ internal static class RunCommand
 {
     private static readonly Argument<string> Task = TaskLookup.Argument("A name or an id, or the id of a run");
 
-    private static readonly Option<bool> Wait =
+    public static readonly Option<bool> Wait =
         Options.Switch("--wait", "Follow the run, and exit with 0 only if it succeeds", "-w");
 
     private static readonly Option<string> At =
@@ -71,19 +71,19 @@ internal static class RunCommand
         var reply = await cli.Api.SendAsync<ChangeResponse>(
             ApiRequest.Post("runTask", body, isRepeatable: former is not null || at is not null));
         var advice = cli.Get(Again) ? null : "Use xcron retry to keep its run id, or add --again for a new one.";
-        return await ReportAsync(cli, task, what, reply, cli.Get(Wait), advice);
+        return await ReportAsync(cli, task, what, reply, advice);
     }
 
-    /// <summary>Says what was started. The advice is for a time that already has a run, which has failed.</summary>
+    /// <summary>Says what was started. Prints the advice if the time already has a run that has failed.</summary>
     public static async Task<int> ReportAsync(
-        Invocation cli, TaskResponse task, string what, ApiReply<ChangeResponse> reply, bool waits, string? advice)
+        Invocation cli, TaskResponse task, string what, ApiReply<ChangeResponse> reply, string? advice)
     {
         var runId = reply.Data.RunId!;
         var existing = reply.Data.Existing ? (await cli.Api.FindRunAsync(task.TaskId, runId))?.Data : null;
         string[] lines = reply.Data.Existing
             ? [$"Nothing was started: {what} already has a run.", $"Run {runId}: {existing?.Status ?? "forgotten"}"]
             : [$"Started {what}.", $"Run {runId}"];
-        if (cli.IsJson && !waits)
+        if (cli.IsJson && !cli.Get(Wait))
             cli.Terminal.Json(reply.Json);
         foreach (var line in cli.IsJson ? [] : lines)
             cli.Terminal.Line(line);
@@ -91,7 +91,7 @@ internal static class RunCommand
         var hasFailed = existing is { IsOpen: false, Status: not "ok" };
         if (hasFailed && advice is not null)
             cli.Terminal.Note(advice);
-        return waits ? await new RunFollower(cli, task, runId).FollowAsync()
+        return cli.Get(Wait) ? await new RunFollower(cli, task, runId).FollowAsync()
             : hasFailed ? ExitCode.Failed
             : ExitCode.Ok;
     }

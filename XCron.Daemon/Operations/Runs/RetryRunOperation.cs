@@ -22,7 +22,7 @@ internal sealed class RetryRunOperation(StateAccess state, MemoryBudget budget)
         .Integer(
             new("attempt", FieldType.Integer, "an integer, 1 or more")
             {
-                Doc = "Only if this is the number of the run's last attempt. With it, the call is safe to repeat.",
+                Doc = "Retries only if the run's last attempt has this number. This makes the call safe to repeat.",
             },
             1, int.MaxValue, static (retry, attempt) => retry.Attempt = attempt);
 

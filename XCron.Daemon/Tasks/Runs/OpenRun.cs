@@ -52,7 +52,7 @@ internal sealed record OpenRun
 
     /// <summary>
     /// The body with which the run started, if an update has changed the task's body since. Otherwise null. Receivers
-    /// identify a run by its id, so a run must never have two different bodies.
+    /// identify a run by its id, so only retryRun may give a run a different body.
     /// </summary>
     public byte[]? Body { get; init; }
 
