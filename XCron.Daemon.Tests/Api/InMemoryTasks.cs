@@ -33,6 +33,8 @@ internal sealed class InMemoryTasks : ITaskReader
 
     public AlertState Alerts { get; set; } = new();
 
+    public DebtTable Debts { get; } = new();
+
     public FailureLog Failures { get; } = new();
 
     public QueueTable Queues { get; } = new();

@@ -1,5 +1,6 @@
 using System.Net;
 using System.Text.Json;
+using XCron.Daemon.Alerts;
 using XCron.Daemon.Callbacks;
 using XCron.Daemon.Http;
 using XCron.Daemon.Operations.Runs;
@@ -119,7 +120,12 @@ internal sealed class JobWorld : IDisposable
 
     public List<Call> CallsOf(string name) => Calls.FindAll(call => call.Task == name);
 
-    public Task StepAsync() => _node.FollowAndStepAsync(6);
+    public async Task StepAsync()
+    {
+        await _node.FollowAndStepAsync(6);
+        await new DebtWatch(_replica.Tasks, _proposer, _node.Self, Clock).TurnAsync(CancellationToken.None);
+        _replica.Follow();
+    }
 
     /// <summary>Lets time pass while the node works.</summary>
     public async Task PassAsync(double seconds)

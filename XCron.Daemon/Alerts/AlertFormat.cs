@@ -4,6 +4,7 @@ using System.Text;
 using System.Text.Encodings.Web;
 using System.Text.Json;
 using XCron.Daemon.Callbacks;
+using XCron.Daemon.Schedules;
 using XCron.Daemon.Tasks;
 using XCron.Daemon.Tasks.Rules;
 using XCron.Daemon.Tasks.Runs;
@@ -94,42 +95,60 @@ internal static class AlertFormat
         json.WriteString("time"u8, CallbackRequest.UnixSeconds(now.ToUnixTimeMilliseconds()));
         json.WriteStartArray("incidents"u8);
         foreach (var incident in message.Incidents.Take(MostIncidents))
-            WriteIncident(json, incident, message.TaskTitleOf(incident), message.LinkOf(incident));
+            WriteIncident(json, incident, message);
         json.WriteEndArray();
         json.WriteNumber("more"u8, message.Count - Math.Min(message.Incidents.Count, MostIncidents));
     }
 
-    private static void WriteIncident(Utf8JsonWriter json, Incident incident, string title, string? link)
+    private static void WriteIncident(Utf8JsonWriter json, Incident incident, AlertMessage message)
     {
         json.WriteStartObject();
         json.WriteString("kind"u8, IncidentNames.Of(incident.Kind));
         json.WriteBoolean("over"u8, AlertMessage.IsOver(incident));
+        if (message.IsReminder(incident))
+            json.WriteBoolean("reminder"u8, true);
         json.WriteString("since"u8, CallbackRequest.UnixSeconds(incident.BeganMs));
         if (AlertMessage.IsOver(incident))
             json.WriteString("until"u8, CallbackRequest.UnixSeconds(incident.EndedMs));
         json.WriteString("name"u8, incident.Name);
-        if (title.Length > 0)
+        if (message.TaskTitleOf(incident) is not "" and var title)
             json.WriteString("title"u8, title);
-        json.WriteString("detail"u8, incident.Detail);
-        if (incident.Kind == IncidentKind.TaskFailing)
-        {
-            var task = new TaskId((long)incident.Subject);
-            json.WriteString("task_id"u8, task.ToString());
-            json.WriteString("run_id"u8, RunId.Format(task, incident.RunSequence));
-            json.WriteString("scheduled_time"u8, CallbackRequest.UnixSeconds(incident.ScheduledMs));
-            json.WriteNumber("attempts"u8, incident.Attempts);
-            json.WriteNumber("http_status"u8, incident.HttpStatus);
-            if (((Work)incident.Work).Name() is { } work)
-                json.WriteString("work"u8, work);
-            if (incident.WorkDetail.Length > 0)
-                json.WriteString("work_detail"u8, incident.WorkDetail);
-        }
-
+        var details = message.DetailsOf(incident);
+        json.WriteString("detail"u8, details?.DetailIn(Language.English) ?? incident.Detail);
+        if (details is not null)
+            WriteTask(json, incident, details);
+        if (incident.Outstanding > 0)
+            json.WriteNumber("outstanding"u8, incident.Outstanding);
         if (incident.Count > 0)
             json.WriteNumber("failed_runs"u8, incident.Count);
-        if (link is not null)
+        if (message.LinkOf(incident) is { } link)
             json.WriteString("url"u8, link);
         json.WriteEndObject();
+    }
+
+    private static void WriteTask(Utf8JsonWriter json, Incident incident, TaskAlert details)
+    {
+        var task = new TaskId((long)incident.Subject);
+        json.WriteString("task_id"u8, task.ToString());
+        WriteIfAny("run_id", details.RunSequence == 0 ? null : RunId.Format(task, details.RunSequence));
+        json.WriteString("scheduled_time"u8, CallbackRequest.UnixSeconds(incident.ScheduledMs));
+        if (incident.Kind == IncidentKind.TaskFailing)
+        {
+            json.WriteNumber("attempts"u8, incident.Attempts);
+            json.WriteNumber("http_status"u8, incident.HttpStatus);
+        }
+
+        WriteIfAny("cause", details.Cause?.Name());
+        WriteIfAny("work", details.Work.Name());
+        WriteIfAny("work_detail", details.WorkDetail);
+        WriteIfAny("answer", details.Answer);
+        WriteIfAny("command", details.Command);
+
+        void WriteIfAny(string name, string? value)
+        {
+            if (!string.IsNullOrEmpty(value))
+                json.WriteString(name, value);
+        }
     }
 
     private static void WriteSlack(Utf8JsonWriter json, Chat chat)
@@ -241,7 +260,7 @@ internal static class AlertFormat
         ChatText.Cut(inert(line.Subject), MaxSubjectBytes);
 
     private static string TextOf(AlertLine line, Func<string, string> inert) =>
-        ChatText.Cut(inert(line.Text), MaxTextBytes);
+        ChatText.Cut(inert(line.Text), MaxTextBytes) + inert(line.Advice);
 
     /// <summary>As many lines as fit, followed by the number of the others.</summary>
     private static string Fit(string title, Chat chat, int mostBytes, Func<AlertLine, string> write)

@@ -1,9 +1,12 @@
 using System.Diagnostics;
 using System.Globalization;
+using XCron.Daemon.Contract;
 using XCron.Daemon.Schedules;
 using XCron.Daemon.Tasks;
 using XCron.Daemon.Tasks.Encodings;
+using XCron.Daemon.Tasks.Rules;
 using XCron.Daemon.Tasks.Runs;
+using XCron.Daemon.Tasks.Store;
 using XCron.Daemon.Tasks.Tables;
 using XCron.Proto.Tasks;
 
@@ -61,13 +64,13 @@ internal sealed class AlertMessage
     /// <param name="told">The last event that the address has received. Null for a new address, which receives all
     /// current incidents.</param>
     /// <param name="options">The options of alerts.</param>
-    /// <param name="tasks">Has the titles of the tasks. Null for a message without titles.</param>
+    /// <param name="tasks">Has the details of the tasks. Null for a message without them.</param>
     public static AlertMessage? Compose(AlertState state, long? told, AlertOptions options, ITaskReader? tasks = null)
     {
         // Tasks come last, because long lists are cut.
         var news = state.Incidents
-            .Where(incident => told is null ? incident.Closed == 0 : Math.Max(incident.Opened, incident.Closed) > told)
-            .OrderBy(static incident => (IsOver(incident), incident.Kind == IncidentKind.TaskFailing)).ToArray();
+            .Where(incident => told is null ? incident.Closed == 0 : incident.LastNews() > told)
+            .OrderBy(static incident => (IsOver(incident), incident.IsOfTask())).ToArray();
         return news.Length == 0 ? null : new AlertMessage(options, tasks, news, told ?? 0, state.News);
     }
 
@@ -77,17 +80,21 @@ internal sealed class AlertMessage
     /// <summary>The page of the console about an incident. Null without a console_url.</summary>
     public string? LinkOf(Incident incident) => LinkTo(incident.Kind switch
     {
-        IncidentKind.TaskFailing => $"tasks/{incident.Subject}",
+        _ when incident.IsOfTask() => $"tasks/{incident.Subject}?at={UnixTime.Format(incident.ScheduledMs)}",
         IncidentKind.MoreFailing => "failures",
         IncidentKind.CalendarEnding => "calendars",
         _ => "cluster",
     });
 
     /// <summary>The title of the incident's task. Empty if it has none, or if the task is gone.</summary>
-    public string TaskTitleOf(Incident incident) =>
-        incident.Kind == IncidentKind.TaskFailing && _tasks?.Find(new TaskId((long)incident.Subject)) is { } task
-            ? EncodedDefinition.TitleOf(task.Definition)
-            : "";
+    public string TaskTitleOf(Incident incident) => EncodedDefinition.TitleOf(TaskOf(incident)?.Definition);
+
+    /// <summary>Null unless the incident is about a task.</summary>
+    public TaskAlert? DetailsOf(Incident incident) =>
+        incident.IsOfTask() ? new TaskAlert(incident, TaskOf(incident), _options) : null;
+
+    /// <summary>Whether the address has received this open incident before.</summary>
+    public bool IsReminder(Incident incident) => incident.Closed == 0 && incident.Opened <= _told;
 
     /// <summary>Whether the incident has ended and this has to be reported.</summary>
     public static bool IsOver(Incident incident) => incident.Closed > incident.Opened;
@@ -100,7 +107,7 @@ internal sealed class AlertMessage
     {
         var listed = Incidents.Take(MaxListedInShort).Select(static incident =>
             incident.Kind is IncidentKind.TaskFailing or IncidentKind.MoreFailing
-                ? new Incident(incident) { Detail = "", WorkDetail = "" }
+                ? new Incident(incident) { Detail = "", WorkDetail = "", Answer = "" }
                 : incident);
         var refused = Say("this address refused an alert; see xcron status", "此地址拒收了一条告警，请查看 xcron status");
         return
@@ -115,6 +122,9 @@ internal sealed class AlertMessage
         : listed == 0 ? Say($"incidents that are not shown: {Count}", $"有 {Count} 条未显示")
         : More(Count - listed);
 
+    private TaskRecord? TaskOf(Incident incident) =>
+        incident.IsOfTask() ? _tasks?.Find(new TaskId((long)incident.Subject)) : null;
+
     private string More(int count) => Say($"and {count} more", $"另有 {count} 条");
 
     private string Say(string english, string chinese) => _options.Language == Language.Chinese ? chinese : english;
@@ -127,16 +137,24 @@ internal sealed class AlertMessage
         var tasks = incidents.Where(static incident => incident.Kind == IncidentKind.TaskFailing).ToArray();
         var failed = tasks.Where(incident => incident.Opened > told).ToArray();
         var recovered = tasks.Where(IsOver).ToArray();
-        var others = incidents.Except(tasks).ToArray();
+        var owing = incidents.Where(static incident => incident.Kind == IncidentKind.RunsOutstanding).ToLookup(IsOver);
+        var others = incidents.Where(static incident => !incident.IsOfTask()).ToArray();
         var parts = new List<string>();
-        if (failed.Length > 0)
-            parts.Add($"{Names(failed)} {Say("failed", "执行失败")}");
-        if (recovered.Length > 0)
-            parts.Add($"{Names(recovered)} {Say(recovered.Length == 1 ? "succeeds again" : "succeed again", "已恢复")}");
+        Name(owing[false], "is not done in time", "are not done in time", "逾期未完成");
+        Name(failed, "failed", "failed", "执行失败");
+        Name(tasks.Where(IsReminder), "is still failing", "are still failing", "仍在失败");
+        Name(recovered, "succeeds again", "succeed again", "已恢复");
+        Name(owing[true], "has no outstanding time any more", "have no outstanding time any more", "的逾期已了结");
         parts.AddRange(others.Take(MaxNamedOthers).Select(incident => $"{SubjectOf(incident)} {Short(incident)}"));
         if (others.Length > MaxNamedOthers)
             parts.Add(More(others.Length - MaxNamedOthers));
         return string.Join(Say(", ", "，"), parts);
+
+        void Name(IEnumerable<Incident> some, string one, string several, string chinese)
+        {
+            if (some.ToArray() is [_, ..] named)
+                parts.Add($"{Names(named)} {Say(named.Length == 1 ? one : several, chinese)}");
+        }
     }
 
     private string Names(Incident[] tasks) => tasks.Take(4).Select(SubjectOf).ToArray() switch
@@ -150,8 +168,8 @@ internal sealed class AlertMessage
 
     private string SubjectOf(Incident incident) => incident.Kind switch
     {
-        IncidentKind.TaskFailing when incident.Name.Length > 0 => incident.Name,
-        IncidentKind.TaskFailing => $"{Say("task", "任务")} {incident.Subject}",
+        _ when incident.IsOfTask() =>
+            incident.Name.Length > 0 ? incident.Name : $"{Say("task", "任务")} {incident.Subject}",
         IncidentKind.MoreFailing => Say("further tasks", "其他任务"),
         IncidentKind.CalendarEnding => $"{Say("calendar", "日历")} {incident.Name}",
         _ => $"{Say("node", "节点")} {incident.Name}",
@@ -159,6 +177,10 @@ internal sealed class AlertMessage
 
     private string Short(Incident incident) => (incident.Kind, IsOver(incident)) switch
     {
+        (IncidentKind.MoreFailing, false) when incident.Outstanding > 0 => Say(
+            $"are not done in time ({incident.Outstanding})"
+                + (incident.Count > 0 ? $" or failed ({Runs(incident.Count)})" : ""),
+            $"逾期未完成（{incident.Outstanding} 个）{(incident.Count > 0 ? $"或执行失败（{incident.Count} 次）" : "")}"),
         (IncidentKind.MoreFailing, false) when incident.Count == 0 =>
             Say("may have failed, because too many fail to name them all", "可能也已失败（失败的任务太多，无法逐一列出）"),
         (IncidentKind.MoreFailing, false) => Say($"failed ({Runs(incident.Count)})", $"执行失败（{incident.Count} 次）"),
@@ -187,37 +209,15 @@ internal sealed class AlertMessage
         });
     }
 
-    private AlertLine LineOf(Incident incident, bool isNew) => new(
-        TaskTitleOf(incident) is not "" and var title
+    private AlertLine LineOf(Incident incident, bool isNew)
+    {
+        var subject = TaskTitleOf(incident) is not "" and var title
             ? Say($"{title} ({SubjectOf(incident)})", $"{title}（{SubjectOf(incident)}）")
-            : SubjectOf(incident),
-        incident.Kind == IncidentKind.TaskFailing ? TextOfTask(incident, isNew) : TextOfOther(incident),
-        LinkOf(incident));
-
-    private string TextOfTask(Incident incident, bool isNew)
-    {
-        var (count, began, due) = (incident.Count, At(incident.BeganMs), At(incident.ScheduledMs));
-        if (!isNew)
-            return Say($"succeeds again. {Runs(count)} failed since {began}.", $"已恢复。自 {began} 起共失败 {count} 次。");
-
-        var often = count == 1 ? Say("failed", "执行失败") : Say($"failed {count} times", $"执行失败 {count} 次");
-        var error = incident.Detail.Length == 0 ? "" : Say(": ", "：") + incident.Detail;
-        var attempts = incident.Attempts == 1 ? "1 attempt" : $"{incident.Attempts} attempts";
-        return often + error + Say($" ({attempts}, due {due}).", $"（尝试 {incident.Attempts} 次，计划时间 {due}）。")
-            + WorkOf(incident) + (IsOver(incident) ? Say(" It succeeds again.", "现已恢复。") : "");
-    }
-
-    private string WorkOf(Incident incident)
-    {
-        var detail = incident.WorkDetail is not "" and var text ? Say($" ({text})", $"（{text}）") : "";
-        return (Work)incident.Work switch
+            : SubjectOf(incident);
+        var task = DetailsOf(incident);
+        return new(subject, task?.Text(isNew) ?? TextOfOther(incident), LinkOf(incident))
         {
-            Work.None => "",
-            Work.NotStarted => Say(" No attempt reached the service.", "请求没有到达服务。"),
-            Work.Failed => Say($" The service may have done a part{detail}.", $"服务可能已完成一部分{detail}。"),
-            Work.Unknown or Work.InDoubt => Say(
-                $" The work may have been done{detail}. Ask the service before you repeat it.",
-                $"服务可能已经做完{detail}，重新执行前请先核实。"),
+            Advice = task is { Command: not "" and var command } ? Say($" Next: {command}", $"下一步：{command}") : "",
         };
     }
 
@@ -240,12 +240,15 @@ internal sealed class AlertMessage
 
     private static string Runs(long count) => count == 1 ? "1 run" : $"{count} runs";
 
-    private string At(long unixMs) =>
-        _options.Zone.ToLocal(unixMs).ToString("yyyy-MM-dd HH:mm:ss zzz", CultureInfo.InvariantCulture);
+    private string At(long unixMs) => DebtCauses.Format(unixMs, _options.Zone);
 }
 
 /// <summary>One incident in words.</summary>
 /// <param name="Subject">The task or node, which is the text of the link.</param>
 /// <param name="Text">Follows the subject.</param>
 /// <param name="Link">The target of the link, or null.</param>
-internal sealed record AlertLine(string Subject, string Text, string? Link);
+internal sealed record AlertLine(string Subject, string Text, string? Link)
+{
+    /// <summary>The command to type. It follows the text, and is never cut.</summary>
+    public string Advice { get; init; } = "";
+}

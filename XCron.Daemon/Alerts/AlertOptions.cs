@@ -10,6 +10,12 @@ internal sealed class AlertOptions
     /// <summary>After this time, a due run that has not started is late.</summary>
     public TimeSpan LateAfter { get; init; } = TimeSpan.FromSeconds(60);
 
+    /// <summary>After this time, an open incident is sent again. Zero for never.</summary>
+    public TimeSpan RemindAfter { get; init; }
+
+    /// <summary>What to request each minute while the cluster can write, or empty. It is a secret.</summary>
+    public string HeartbeatUrl { get; init; } = "";
+
     /// <summary>The URL of the console for links, or empty.</summary>
     public string ConsoleUrl { get; init; } = "";
 

@@ -5,7 +5,7 @@ using XCron.Daemon.Tasks.Tables;
 namespace XCron.Daemon.Alerts;
 
 /// <summary>
-/// The alerts of this node: a notifier for each address, the watch over nodes and calendars, and test messages.
+/// The alerts of this node: a notifier for each address, the watches, the heartbeat, and test messages.
 /// </summary>
 internal sealed class AlertStation
 {
@@ -20,6 +20,9 @@ internal sealed class AlertStation
     private readonly ILogger _logger;
     private readonly NodeWatch _watch;
     private readonly CalendarWatch _calendars;
+    private readonly DebtWatch _debts;
+    private readonly Reminders _reminders;
+    private readonly Heartbeat? _heartbeat;
     private readonly Notifier[] _notifiers;
     private readonly Lock _testsLock = new();
     private readonly Dictionary<AlertAddress, Queue<long>> _tests = [];
@@ -49,6 +52,11 @@ internal sealed class AlertStation
         (_options, _send, _time, _logger) = (options, send, time, logger);
         _watch = new NodeWatch(tasks, replica, self, options, figures, time, logger);
         _calendars = new CalendarWatch(tasks, replica, self, options, time);
+        _debts = new DebtWatch(tasks, replica, self, time);
+        _reminders = new Reminders(tasks, replica, self, options, time);
+        _heartbeat = options.HeartbeatUrl.Length == 0
+            ? null
+            : new Heartbeat(new Uri(options.HeartbeatUrl), tasks, replica, self, send, time, logger);
         _notifiers =
         [
             .. options.To.Select(to => new Notifier(
@@ -68,6 +76,11 @@ internal sealed class AlertStation
     [
         GuardAsync(() => RepeatAsync(_watch.TurnAsync, interval, stopping), stopping),
         GuardAsync(() => RepeatAsync(_calendars.TurnAsync, interval, stopping), stopping),
+        GuardAsync(() => RepeatAsync(() => _debts.TurnAsync(stopping), interval, stopping), stopping),
+        GuardAsync(() => RepeatAsync(_reminders.TurnAsync, interval, stopping), stopping),
+        _heartbeat is null
+            ? Task.CompletedTask
+            : GuardAsync(() => RepeatAsync(() => _heartbeat.TurnAsync(stopping), interval, stopping), stopping),
         .. _notifiers.Select(notifier =>
             GuardAsync(() => RepeatAsync(() => notifier.TurnAsync(stopping), interval, stopping), stopping)),
     ]);
@@ -146,4 +159,8 @@ internal static partial class AlertTrace
 
     [LoggerMessage(3103, LogLevel.Warning, "{Address} refused an alert ({Error}), and got it without its details.")]
     public static partial void AlertShortened(this ILogger logger, string address, string error);
+
+    [LoggerMessage(3104, LogLevel.Warning,
+        "The request to [alerts] heartbeat_url failed ({Error}). xcron keeps trying.")]
+    public static partial void HeartbeatFailed(this ILogger logger, string error);
 }

@@ -100,7 +100,7 @@ internal sealed class Notifier(
     }
 
     /// <summary>
-    /// Returns the state with the incidents for this address. With a prefix, these are the failures of its tasks, and
+    /// Returns the state with the incidents for this address. With a prefix, these are those of its tasks, and
     /// the fact that the table is full, because its tasks can then fail without being named.
     /// </summary>
     private AlertState ReadState()
@@ -110,10 +110,11 @@ internal sealed class Notifier(
             return state;
         var incidents = state.Incidents.Select(incident => incident.Kind switch
         {
-            IncidentKind.TaskFailing when prefix.Covers(incident.Name) => incident,
+            _ when incident.IsOfTask() && prefix.Covers(incident.Name) => incident,
             IncidentKind.MoreFailing => new Incident
             {
                 Kind = incident.Kind, Opened = incident.Opened, Closed = incident.Closed, BeganMs = incident.BeganMs,
+                Renewed = incident.Renewed, RenewedMs = incident.RenewedMs,
             },
             _ => null,
         });
@@ -203,7 +204,8 @@ internal sealed class Notifier(
     /// </summary>
     private bool HasWaitedByLog(AlertState state, AlertMessage message, long told)
     {
-        var eventMs = message.Incidents.Min(incident => incident.Opened > told ? incident.BeganMs : incident.EndedMs);
+        var eventMs = message.Incidents.Min(incident =>
+            incident.Opened > told ? incident.BeganMs : Math.Max(incident.EndedMs, incident.RenewedMs));
         var sentMs = state.Messages.LastOrDefault(sent => sent.Address == to.Hash)?.SentMs ?? 0;
         return time.GetUtcNow().ToUnixTimeMilliseconds() - Math.Max(eventMs, sentMs) > Together.TotalMilliseconds;
     }

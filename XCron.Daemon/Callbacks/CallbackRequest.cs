@@ -81,13 +81,14 @@ internal static class CallbackRequest
     /// <param name="options">The User-Agent and the secrets to sign with.</param>
     public static HttpRequestMessage Build(Notice notice, long nowMs, SenderOptions options)
     {
-        var request = new HttpRequestMessage(HttpMethod.Post, WrittenUrl.Parse(notice.Url.OriginalString))
+        var method = notice.Body.IsEmpty ? HttpMethod.Get : HttpMethod.Post;
+        var request = new HttpRequestMessage(method, WrittenUrl.Parse(notice.Url.OriginalString))
         {
             Version = HttpVersion.Version11,
             VersionPolicy = HttpVersionPolicy.RequestVersionExact,
-            Content = new ReadOnlyMemoryContent(notice.Body),
+            Content = notice.Body.IsEmpty ? null : new ReadOnlyMemoryContent(notice.Body),
         };
-        request.Content.Headers.TryAddWithoutValidation("Content-Type", "application/json; charset=utf-8");
+        request.Content?.Headers.TryAddWithoutValidation("Content-Type", "application/json; charset=utf-8");
         request.Headers.TryAddWithoutValidation("User-Agent", options.UserAgent);
         if (!notice.IsSigned)
             return request;
@@ -135,7 +136,7 @@ internal static class CallbackRequest
 
 /// <summary>A message that does not belong to a task, such as an alert.</summary>
 /// <param name="Url">Where to.</param>
-/// <param name="Body">JSON.</param>
+/// <param name="Body">JSON, or empty for a GET request.</param>
 /// <param name="Id">The id of the message, which is the same for each attempt.</param>
 internal sealed record Notice(Uri Url, ReadOnlyMemory<byte> Body, string Id)
 {

@@ -184,7 +184,7 @@ internal static class ConfigurationKeys
         + "\"https://ops.example.com/hook\" gets JSON, signed like a callback. To send messages to Slack, DingTalk, "
         + "Feishu or WeCom, put \"slack+\", \"dingtalk+\", \"feishu+\" or \"wecom+\" in front of the URL. If DingTalk "
         + "or Feishu requires signatures, add &secret=SECRET or ?secret=SECRET. An address that ends with "
-        + "\"#prefix=pay/\" gets only the failures of tasks whose names begin with pay/. The rules of [callback] "
+        + "\"#prefix=pay/\" gets only the alerts of tasks whose names begin with pay/. The rules of [callback] "
         + "also apply here. Empty: no messages. Keep the addresses in the environment (XCRON_ALERTS__TO) or in a file "
         + "that only xcron can read.")
     {
@@ -193,6 +193,18 @@ internal static class ConfigurationKeys
 
     public static readonly TypedKey<TimeSpan> LateAfter = new("alerts.late_after", Defaults.Alerts.LateAfter,
         ValueKinds.Seconds(1, 86_400), "After how many seconds a due run that has not started counts as late.");
+
+    public static readonly TypedKey<TimeSpan> RemindAfter = new("alerts.remind_after", Defaults.Alerts.RemindAfter,
+        ValueKinds.Seconds(0, 31 * 86_400),
+        "After how many seconds an incident that is still open is sent again. 0: never.");
+
+    public static readonly TypedKey<string> HeartbeatUrl = new("alerts.heartbeat_url", Defaults.Alerts.HeartbeatUrl,
+        ValueKinds.OptionalUrl(),
+        "A URL that one node requests each minute while the cluster can write, so that a service such as Healthchecks "
+        + "or Uptime Kuma can tell you when xcron is gone. Use the same URL on every node. Empty: no requests.")
+    {
+        IsSecret = true,
+    };
 
     public static readonly TypedKey<string> ConsoleUrl = new("alerts.console_url", Defaults.Alerts.ConsoleUrl,
         ValueKinds.OptionalUrl(),
@@ -263,7 +275,7 @@ internal static class ConfigurationKeys
         MaxTaskMemoryBytes, OwnerTimeout, CompletedRetention, MisfireThreshold, DrainTimeout, PeerHosts, Join, Learner,
         Self, SharedSecret, ElectionTimeout, HeartbeatInterval, SegmentBytes, SnapshotLogBytes, MaxConcurrent,
         MaxPerHost, Allow, Deny, Proxy, ProxyHosts, SigningSecrets, TargetCa, ClientCert, ClientKey,
-        AlertsTo, LateAfter, ConsoleUrl, AlertLanguage,
+        AlertsTo, LateAfter, RemindAfter, HeartbeatUrl, ConsoleUrl, AlertLanguage,
         ApiKeys, Open, AllowedHosts, PeerCert, PeerKey, PeerCa, HttpCert, HttpKey, Level, Audit, Runs,
     ];
 

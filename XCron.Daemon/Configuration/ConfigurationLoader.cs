@@ -216,6 +216,8 @@ internal static class ConfigurationLoader
         {
             To = values.Get(ConfigurationKeys.AlertsTo),
             LateAfter = values.Get(ConfigurationKeys.LateAfter),
+            RemindAfter = values.Get(ConfigurationKeys.RemindAfter),
+            HeartbeatUrl = values.Get(ConfigurationKeys.HeartbeatUrl),
             ConsoleUrl = values.Get(ConfigurationKeys.ConsoleUrl),
             Language = values.Get(ConfigurationKeys.AlertLanguage),
             Env = values.Get(ConfigurationKeys.Env),

@@ -15,6 +15,10 @@ internal sealed record AlertListResponse
     [Description("The number of incidents that are not in this list.")]
     public required int More { get; init; }
 
+    [Description("The first 100 tasks without done_within whose next run has waited for an earlier one for longer than "
+        + "late_after. This is no incident.")]
+    public IEnumerable<HeldTask>? HeldBack { get; init; }
+
     [Description("The last messages, newest first.")]
     public required IEnumerable<SentAlert> Messages { get; init; }
 }
@@ -33,10 +37,10 @@ internal sealed record IncidentResponse
     [Description("When it began.")]
     public required Moment Since { get; init; }
 
-    [Description("The error or a number.")]
+    [Description("The error, the outstanding times with their causes, or a number.")]
     public required string? Detail { get; init; }
 
-    [Description("The id of the failing task.")]
+    [Description("The task's id.")]
     public string? TaskId { get; init; }
 
     [Description("The last run that failed.")]
@@ -44,6 +48,24 @@ internal sealed record IncidentResponse
 
     [Description("The number of runs that have failed since then.")]
     public long FailedRuns { get; init; }
+
+    [Description("How many times are outstanding. For more_failing, how many tasks have had some.")]
+    public long Outstanding { get; init; }
+}
+
+internal sealed record HeldTask
+{
+    [Description("The task's id.")]
+    public required string TaskId { get; init; }
+
+    [Description("The task's name.")]
+    public string? Name { get; init; }
+
+    [Description("The task's title.")]
+    public string? Title { get; init; }
+
+    [Description("Since when a run has been held back.")]
+    public required Moment Since { get; init; }
 }
 
 internal sealed record SentAlert

@@ -18,6 +18,7 @@ internal static class ApiReason
     public const string RunEnded = "run_ended";
     public const string RunInDoubt = "run_in_doubt";
     public const string NotPaused = "not_paused";
+    public const string NotWatched = "not_watched";
     public const string InUse = "in_use";
     public const string LimitReached = "limit_reached";
     public const string ConcurrentChange = "concurrent_change";
@@ -48,7 +49,7 @@ internal static class ApiReason
         [ApiCode.Conflict] =
         [
             "conflict", NameTaken, IdTaken, UpgradePending, HasFollowers, RunInProgress, RunEnded, RunInDoubt,
-            NotPaused, InUse, LimitReached, ConcurrentChange,
+            NotPaused, NotWatched, InUse, LimitReached, ConcurrentChange,
         ],
         [ApiCode.TooLarge] = ["too_large"],
         [ApiCode.NoLeader] = [OutcomeUnknown, NotWritten, PartlyWritten],

@@ -87,6 +87,9 @@ internal sealed record ChangeTasksResponse
     [Description("The number of matching tasks that cannot be changed now.")]
     public required long Refused { get; init; }
 
+    [Description("For a resume: how many of the tasks start a run at once.")]
+    public long RunsNow { get; init; }
+
     [Description("The first 20 of the changed tasks.")]
     public required IReadOnlyList<MatchedTask> Tasks { get; init; }
 
@@ -110,4 +113,10 @@ internal sealed record MatchedTask
 
     [Description("Why it was refused.")]
     public string? Message { get; init; }
+
+    [Description("For a resume: how many due times of the pause get no run.")]
+    public long Missed { get; init; }
+
+    [Description("For a resume: the scheduled time of the run that starts at once.")]
+    public Moment? RunsNow { get; init; }
 }

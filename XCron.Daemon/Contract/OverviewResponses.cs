@@ -14,6 +14,9 @@ internal sealed record StatsResponse
     [Description("Tasks whose last run failed.")]
     public required FailingCount Failing { get; init; }
 
+    [Description("Due times that have not succeeded within done_within.")]
+    public required OutstandingCount Outstanding { get; init; }
+
     [Description("How many followers do not run, because their predecessor is missing.")]
     public int PredecessorMissing { get; init; }
 
@@ -94,6 +97,15 @@ internal sealed record FailingCount
 
     [Description("Since when at least one task has been failing.")]
     public required Moment? Since { get; init; }
+}
+
+internal sealed record OutstandingCount
+{
+    [Description("How many there are.")]
+    public required long Runs { get; init; }
+
+    [Description("How many tasks have some.")]
+    public required long Tasks { get; init; }
 }
 
 internal sealed record RatesResponse

@@ -95,6 +95,7 @@ internal static class ResponseJson
 [JsonSerializable(typeof(CalendarListResponse))]
 [JsonSerializable(typeof(DeleteCalendarResponse))]
 [JsonSerializable(typeof(DeleteQueueResponse))]
+[JsonSerializable(typeof(DismissResponse))]
 [JsonSerializable(typeof(Envelope))]
 [JsonSerializable(typeof(ImportResponse))]
 [JsonSerializable(typeof(MemberChangeResponse))]

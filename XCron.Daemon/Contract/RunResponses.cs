@@ -33,6 +33,22 @@ internal record RunResponse
     [Description("The earlier attempt that work is due to, in words.")]
     public string? WorkDetail { get; init; }
 
+    [Description("How many due times the row stands for, from scheduled_time on.")]
+    public long Missed { get; init; }
+
+    [Description("The last of these times.")]
+    public Moment? MissedUntil { get; init; }
+
+    [Description("With status=outstanding: the deadline that the time has missed.")]
+    public Moment? OutstandingSince { get; init; }
+
+    [Description("With status=outstanding: paused, queue, earlier_run, running, retrying, failed, skipped, cancelled "
+        + "or late.")]
+    public string? Cause { get; init; }
+
+    [Description("True if the task has got another URL since this run.")]
+    public bool UrlChanged { get; init; }
+
     [Description("The last HTTP status of the service.")]
     [WrittenWith("attempt")]
     public int? HttpStatus { get; init; }
@@ -60,7 +76,7 @@ internal record RunResponse
     [Description("The progress that the worker last reported, from 0 to 1.")]
     public double? Progress { get; init; }
 
-    [Description("The last message of the worker. Of the runs that have ended, a task keeps it only for the newest.")]
+    [Description("The last message of the worker. Older runs keep it only if the task is watched.")]
     public string? Message { get; init; }
 
     [Description("The id of the run that this one follows.")]
@@ -92,7 +108,7 @@ internal sealed record TaskRunResponse : RunResponse
     [Description("The task's type, 1 or 2.")]
     public required int Type { get; init; }
 
-    [Description("What is called.")]
+    [Description("What is called. With url_changed, the former URL, or empty if xcron has forgotten it.")]
     public required string Url { get; init; }
 
     [Description("The task's queue, unless that is the default one.")]
@@ -145,6 +161,19 @@ internal sealed record RefusedRun
 
     [Description("Why it was refused.")]
     public required string Message { get; init; }
+}
+
+/// <summary>The data of dismissRun.</summary>
+internal sealed record DismissResponse : ResponseWithWarnings
+{
+    [Description("The task's id.")]
+    public required string TaskId { get; init; }
+
+    [Description("How many due times this call has dismissed.")]
+    public required long Dismissed { get; init; }
+
+    [Description("How many due times of the task are still outstanding.")]
+    public required long Outstanding { get; init; }
 }
 
 /// <summary>The data of testCallback.</summary>

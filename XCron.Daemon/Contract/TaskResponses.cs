@@ -64,6 +64,12 @@ internal sealed record ChangeResponse : ResponseWithWarnings
 
     [Description("True if the requested run already existed.")]
     public bool Existing { get; init; }
+
+    [Description("For a resume: how many due times of the pause get no run.")]
+    public long Missed { get; init; }
+
+    [Description("For a resume: the scheduled time of the run that starts at once.")]
+    public Moment? RunsNow { get; init; }
 }
 
 /// <summary>The data of queryTask.</summary>
@@ -110,6 +116,15 @@ internal sealed record TaskResponse
     [Description("Only while the task is failing: the failed run after which none for the same or a later time has "
         + "succeeded.")]
     public RunResponse? OpenFailure { get; init; }
+
+    [Description("True if the task has done_within, or inherits it from its chain.")]
+    public bool Watched { get; init; }
+
+    [Description("How many of its due times are outstanding.")]
+    public long Outstanding { get; init; }
+
+    [Description("The due times up to this future time are dismissed.")]
+    public Moment? DismissedUntil { get; init; }
 
     [Description("The long job that a worker has now.")]
     public RunResponse? CurrentRun { get; init; }

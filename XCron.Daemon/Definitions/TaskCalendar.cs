@@ -63,7 +63,7 @@ internal static class TaskCalendar
             Definition = update.Definition.ToByteArray(),
             NextDueMs = update.NextDueMs,
             NextDelayMs = (int)update.NextDelayMs,
-            QueuedDueMs = update.DropsQueued ? 0 : record.QueuedDueMs,
+            QueuedDueMs = update.DropsQueued ? update.QueuedDueMs : record.QueuedDueMs,
             Plan = plan,
         };
         if (CalendarPlanner.Of(after, calendars) is not { } planner)
@@ -77,8 +77,9 @@ internal static class TaskCalendar
             plan.QueuedMark = record.Plan?.QueuedMark ?? 0;
         }
 
-        // An update can only set a due time. If the new plan needs more than that, the owner makes it.
-        if (planner.Replan(after, nowMs) is { NextDueMs: not 0, Missed: 0, DropsQueued: false } claim)
+        // An update can only set a due time. If the new plan needs more than that, or moves debts, the owner makes it.
+        if (record.Ledger is not { HasDebts: true }
+            && planner.Replan(after, nowMs) is { NextDueMs: not 0, Missed: 0, DropsQueued: false } claim)
             (update.NextDueMs, update.NextDelayMs, update.Plan) = (claim.NextDueMs, claim.NextDelayMs, claim.Plan);
     }
 }

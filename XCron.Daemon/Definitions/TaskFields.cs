@@ -174,7 +174,19 @@ internal static class TaskFields
 
     public static readonly FlagField Alert = new("alert", NoAlertFieldNumber, byDefault: true)
     {
-        Doc = "Whether to send alerts when the task fails.",
+        Doc = "Whether to send alerts when the task fails or has outstanding times.",
+    };
+
+    public static readonly SecondsField DoneWithin =
+        new("done_within", DoneWithinMsFieldNumber, SecondMs, 31 * DayMs, " (31 days)")
+        {
+            Doc = "For a cron expression or @every: a due time that has not succeeded this much later is outstanding.",
+            NotForOneShot = "has no due times to watch, and its failure sends an alert",
+        };
+
+    public static readonly FlagField OnlyLatest = new("only_latest", OnlyLatestFieldNumber, byDefault: false)
+    {
+        Doc = "With done_within: a success makes up for all earlier times, and a failure alone sends no alert.",
     };
 
     public static readonly TextField Queue = new("queue", QueueFieldNumber, "the name of a queue")
@@ -283,6 +295,8 @@ internal static class TaskFields
             Calendar,
             DayOff,
             WorkingDays,
+            DoneWithin,
+            OnlyLatest,
             Alert,
             Queue,
             Retry,

@@ -1,3 +1,5 @@
+using XCron.Daemon.Overview;
+
 namespace XCron.Daemon.Hosting;
 
 /// <summary>
@@ -37,7 +39,8 @@ internal static class MemoryShares
     public static long DueRuns(long taskBytes) => ((Available / 16) + Math.Max(0, Tasks - taskBytes)) / DueRunBytes;
 
     /// <summary>For each of the 70,000 URLs and responses in the lists of recent runs: an eighth together.</summary>
-    public static int RecentRunCharacters => (int)Math.Max(128, Available / 8 / 70_000 / sizeof(char));
+    public static int RecentRunCharacters =>
+        (int)Math.Max(TaskRun.ShortestCut, Available / 8 / 70_000 / sizeof(char));
 
     /// <summary>For proposals and log entries that are not yet committed and applied.</summary>
     public static long UncommittedLog => Math.Clamp(Available / 16, 8 * MiB, 64 * MiB);

@@ -66,6 +66,10 @@ internal static class MeterWiring
         metrics.ObserveGauge(
             "xcron.incidents", "{incident}", "Current incidents. The same on every node.",
             () => tasks.Alerts.Incidents.Count(static incident => incident.Closed == 0));
+        metrics.ObserveGauge(
+            "xcron.runs.outstanding", "{run}",
+            "Due times that have not succeeded within done_within. The same on every node.",
+            () => tasks.Debts.Outstanding.Runs);
         metrics.ObserveTotal(
             "xcron.alerts.sent", "{message}", "Alert messages that this node sent, by status.", "status",
             () => alerts.Sent);

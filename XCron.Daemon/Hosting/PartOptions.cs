@@ -61,6 +61,8 @@ internal static class PartOptions
 
     public static ApiSettings Api(XCronOptions options) => new()
     {
+        MisfireThreshold = options.MisfireThreshold,
+        LateAfter = options.Alerts.LateAfter,
         RefuseTarget = new CallbackRules(options.Callback.Allow, options.Callback.Deny).Refusal,
         DefaultTimezone = options.DefaultTimezone.Timezone,
         Version = DaemonVersion.Number,

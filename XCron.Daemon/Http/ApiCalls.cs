@@ -150,6 +150,15 @@ internal static class ApiCalls
             Codes = ChangeCodes,
         });
 
+    public static readonly ApiCall DismissRun = Declare(
+        new("/xcron/dismissRun", ApiRole.Write, "Says that due times need no success any more. It changes no run.")
+        {
+            Binding = Pipeline.Post(DismissRunOperation.Fields, static scope => new DismissRunOperation(scope.State)),
+            ServesPrefix = true,
+            NeedsTime = true,
+            Codes = ChangeCodes,
+        });
+
     public static readonly ApiCall RunFailed = Declare(
         new("/xcron/runFailed", ApiRole.Write, "Repeats failed runs, each with its own scheduled time.")
         {
@@ -392,7 +401,8 @@ internal static class ApiCalls
         {
             Binding = Pipeline.Get(
                 ListAlertsOperation.Parameters,
-                static scope => new ListAlertsOperation(scope.State, scope.Parts.Sender)),
+                static scope => new ListAlertsOperation(
+                    scope.State, scope.Settings, scope.Parts.Sender, scope.Parts.Runs)),
             Codes = [ApiCode.NoLeader],
         });
 

@@ -17,6 +17,12 @@ internal sealed record ApiSettings
     /// <summary>How long a finished task can be queried.</summary>
     public required TimeSpan CompletedRetention { get; init; }
 
+    /// <summary>How late a run can start before it counts as missed.</summary>
+    public TimeSpan MisfireThreshold { get; init; } = TimeSpan.FromMinutes(1);
+
+    /// <summary>After this time, a due run that has not started is late.</summary>
+    public TimeSpan LateAfter { get; init; } = TimeSpan.FromMinutes(1);
+
     /// <summary>The size of the largest body in bytes (max_request_bytes).</summary>
     public required int MaxRequestBytes { get; init; }
 

@@ -46,6 +46,9 @@ internal static class StateErrors
         ResultCode.TimeIsOver => TimeIsOver(ChangeResult.Decode(about.Result.Span)),
         ResultCode.NothingToPause => Conflict("the task has no future run, so it cannot be paused"),
         ResultCode.NotPaused => Conflict("the task is not paused", ApiReason.NotPaused),
+        ResultCode.NotWatched => Conflict(
+            "the task has no done_within, and follows no task that has it, so there is nothing to dismiss",
+            ApiReason.NotWatched),
         ResultCode.RunGoingOn => Conflict(
             "a run of the task is in progress; wait until it has ended, or set overlap to \"allow\"",
             ApiReason.RunInProgress),

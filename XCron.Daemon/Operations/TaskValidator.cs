@@ -111,7 +111,7 @@ internal sealed class TaskValidator(StateAccess state, ApiSettings settings, Cal
     /// <summary>Checks everything that does not depend on the current time.</summary>
     public ApiError? CompleteRest(ref TaskDraft task) =>
         CheckCallback(in task) ?? CheckObjects(in task) ?? CheckName(in task) ?? CheckUpdatedFollower(in task)
-        ?? CompleteRetry(ref task);
+        ?? CheckWatch(in task) ?? CompleteRetry(ref task);
 
     /// <summary>Checks the size of tasks that were not created by a single request.</summary>
     public ApiError? CheckSize(int definitionBytes) => TaskSize.Check(definitionBytes, settings.MaxRequestBytes);
@@ -214,6 +214,24 @@ internal sealed class TaskValidator(StateAccess state, ApiSettings settings, Cal
         task.IsUpdate && (task.Has(TaskFields.Misfire) || task.Has(TaskFields.Overlap))
             ? FollowerOptions.Check(in task)
             : null;
+
+    private static ApiError? CheckWatch(in TaskDraft task)
+    {
+        if (!task.IsSet(TaskFields.DoneWithin))
+        {
+            return task.IsSet(TaskFields.OnlyLatest)
+                ? ApiError.BadRequest("only_latest is set, but done_within is not; set both, or remove only_latest")
+                : null;
+        }
+
+        var format = task.Text(TaskFields.Format);
+        var why = ScheduleParser.ReadAfter(format) is not null
+            ? "a task with @after is watched with its chain; set it on the first task of the chain"
+            : ScheduleParser.ReadDelayMs(format) != 0
+                ? "a task with @delay has no fixed due times; remove it, or use @every"
+            : null;
+        return why is null ? null : ApiError.BadRequest($"done_within is set, but {why}");
+    }
 
     private static ApiError? CheckWindow(long startAtMs, long endAtMs, long nowMs)
     {

@@ -13,6 +13,7 @@ internal static class TaskWarnings
     [
         AmbiguousFormat,
         BodyField.Warning,
+        SilentJob,
     ];
 
     /// <summary>A warning about an encoded definition, in whole sentences and without secrets, or null.</summary>
@@ -34,6 +35,20 @@ internal static class TaskWarnings
         EncodedDefinition.TypeOf(definition) == TaskType.Periodic
             ? ScheduleParser.FindAmbiguity(EncodedDefinition.FormatOf(definition))?.Warning
             : null;
+
+    private static string? SilentJob(ReadOnlySpan<byte> definition)
+    {
+        if (!EncodedDefinition.IsAsync(definition))
+            return null;
+        var (timeoutMs, heartbeatMs) = EncodedDefinition.AsyncOf(definition);
+        var cause = heartbeatMs == 0 ? "async has no heartbeat"
+            : heartbeatMs > timeoutMs ? "async.heartbeat is longer than async.timeout"
+            : null;
+        return cause is null
+            ? null
+            : $"{cause}, so a worker that dies is noticed only after async.timeout, {SecondsField.Text(timeoutMs)} s. "
+                + "Set a shorter async.heartbeat, and let the worker report more often than that.";
+    }
 }
 
 /// <summary>The warnings of a call with many tasks. It keeps the first ones and counts the others.</summary>

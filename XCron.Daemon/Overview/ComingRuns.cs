@@ -79,6 +79,7 @@ internal sealed class ComingRuns(ITaskReader tasks, TimeProvider time) : IDispos
             return false;
         var run = TaskRun.Due(task, dueMs);
         if (!run.Url.StartsWith(query.UrlPrefix, StringComparison.Ordinal) || (query.Queue ?? run.Queue) != run.Queue
+            || !run.Name.StartsWith(query.NamePrefix, StringComparison.Ordinal)
             || (query.OnlyWaiting && run.Queue == TaskQueue.Default))
             return false;
         found.Add(run, place);
@@ -102,6 +103,8 @@ internal sealed record DueQuery
     public RunPlace? After { get; init; }
 
     public required string UrlPrefix { get; init; }
+
+    public string NamePrefix { get; init; } = "";
 
     /// <summary>Only runs of this queue; null for all queues.</summary>
     public string? Queue { get; init; }

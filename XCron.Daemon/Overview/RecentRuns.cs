@@ -270,8 +270,10 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver, IRecentRun
                 if (!latest.Wants(place) && !isFailed)
                     continue;
 
-                // A history also has the response and the whole URL.
-                var ended = TaskRun.Of(record, run).Shorten(MostCharacters);
+                // A history also has the response, and the whole URL unless that has changed.
+                var ended = isFailed && run.IsUrlChanged
+                    ? failed[place]
+                    : TaskRun.Of(record, run).Shorten(MostCharacters);
                 latest.Add(ended, place);
                 if (isFailed)
                     failed[place] = ended;

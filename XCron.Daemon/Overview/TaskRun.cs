@@ -13,14 +13,15 @@ namespace XCron.Daemon.Overview;
 /// <summary>A run with the necessary data of its task, which may have been deleted since.</summary>
 internal sealed record TaskRun
 {
+    /// <summary>However little memory a node has, its lists of runs keep this much of a URL.</summary>
+    public const int ShortestCut = 128;
+
     // The runs of a burst mostly have the same URL. If each had its own string, the garbage collector of every node
     // would have to move all of them. Any thread may replace it.
     private static string _lastUrl = "";
 
-    private TaskRun(TaskRecord task)
-        : this(task.Id, task.Definition, task.Queue)
-    {
-    }
+    private TaskRun(TaskRecord task, bool isUrlChanged)
+        : this(task.Id, task.Definition, task.Queue) => Url = isUrlChanged ? "" : Url;
 
     private TaskRun(TaskId task, ReadOnlySpan<byte> definition, TaskQueue? queue = null)
     {
@@ -63,6 +64,7 @@ internal sealed record TaskRun
 
     public string? Title { get; }
 
+    /// <summary>What the run has called. Empty if that is not known, because the task has got another URL.</summary>
     public string Url { get; private init; }
 
     public string Queue { get; }
@@ -78,6 +80,9 @@ internal sealed record TaskRun
 
     public long ScheduledMs => Open?.ScheduledMs ?? Ended?.ScheduledMs ?? DueMs;
 
+    /// <summary>The last due time that the row stands for.</summary>
+    public long LastScheduledMs => Ended?.LastScheduledMs ?? ScheduledMs;
+
     public RunPlace Place => this switch
     {
         { Open: { } open } => new RunPlace(long.MaxValue, open.ClaimedMs, Task, open.Sequence),
@@ -85,14 +90,16 @@ internal sealed record TaskRun
         _ => RunPlace.OfDue(DueMs, Task),
     };
 
-    public static TaskRun Of(TaskRecord record, OpenRun run) => new(record) { Open = run };
+    public static TaskRun Of(TaskRecord record, OpenRun run) => new(record, run.IsUrlChanged) { Open = run };
 
-    public static TaskRun Of(TaskRecord record, FinishedRun run) => new(record) { Ended = run };
+    public static TaskRun Of(TaskRecord record, FinishedRun run) => new(record, run.IsUrlChanged) { Ended = run };
 
     public static TaskRun Of(FailedRun failed) =>
         new(new TaskId(failed.TaskId), failed.Definition.Span) { Ended = FinishedRunCodec.RunOf(failed.Run) };
 
     public static TaskRun Due(in TaskFrame task, long dueMs) => new(task.Id, task.Definition) { DueMs = dueMs };
+
+    public static TaskRun Due(TaskRecord task, long dueMs) => new(task, isUrlChanged: false) { DueMs = dueMs };
 
     /// <summary>Returns all known runs of a task, those in progress first.</summary>
     public static IEnumerable<TaskRun> AllOf(TaskRecord record) =>

@@ -66,6 +66,9 @@ internal sealed class DueTimes
         return Math.Max(firstMs, _schedule.LatestAtOrBefore(latestMs - 1, firstMs));
     }
 
+    /// <summary>Returns the latest due time up to a given time, or the first one if there is no later one.</summary>
+    public long Latest(long firstMs, long untilMs) => Math.Max(firstMs, _schedule.LatestAtOrBefore(untilMs, firstMs));
+
     /// <summary>
     /// Returns how many due times are after <paramref name="fromMs"/> and not after <paramref name="toMs"/>.
     /// </summary>

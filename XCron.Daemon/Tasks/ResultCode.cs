@@ -77,6 +77,9 @@ internal static class ResultCode
     /// <summary>RetryRun: the run was skipped, or the task has forgotten it or never had it.</summary>
     public const int NothingToRetry = 39;
 
+    /// <summary>DismissRun: the task has no done_within, and does not inherit it.</summary>
+    public const int NotWatched = 40;
+
     /// <summary>CreateTasks, UpdateTask, Restore, DeleteCalendar: the calendar does not exist.</summary>
     public const int NoSuchCalendar = 50;
 

@@ -3,6 +3,7 @@ using XCron.Daemon.Firing.Claiming;
 using XCron.Daemon.Schedules;
 using XCron.Daemon.Tasks;
 using XCron.Daemon.Tasks.Encodings;
+using XCron.Daemon.Tasks.Rules;
 using XCron.Daemon.Tasks.Runs;
 using XCron.Daemon.Tasks.Store;
 using XCron.Daemon.Tests.Tasks;

@@ -173,19 +173,19 @@ internal sealed class ClaimBatcher(
             return FindClaimByCalendar(record, terms, owners, nowMs);
         var anchorMs = record.QueuedDueMs != 0 ? record.QueuedDueMs : record.NextDueMs;
         var schedule = terms.Type == TaskType.Periodic ? _schedules.Find(terms, anchorMs) : null;
-        return _planner.Plan(record, terms, schedule, nowMs, owners, Outage.EndMs, tasks.Version);
+        var claim = _planner.Plan(record, terms, schedule, nowMs, owners, Outage.EndMs, tasks.Version);
+        return DebtPlanner.Complete(claim, record, terms, schedule, nowMs);
     }
 
     private ClaimRun? FindClaimByCalendar(TaskRecord record, in ScheduleTerms terms, Ownership owners, long nowMs)
     {
         var calendar = _schedules.FindPlanner(record, terms, tasks.Calendars)
             ?? throw new InvalidDataException($"No schedule can be made of '{terms.Format}' in '{terms.Timezone}'.");
-        if (!calendar.HasPlanned(record))
-            return new ClaimRun(calendar.Replan(record, nowMs)) { ExpireAtMs = options.ExpireAtMs(nowMs) };
-
-        var claim = _planner.Plan(record, terms, calendar.Schedule, nowMs, owners, Outage.EndMs, tasks.Version);
-        claim?.Plan = calendar.After(record.Plan!, claim, nowMs);
-        return claim;
+        var claim = calendar.HasPlanned(record)
+            ? _planner.Plan(record, terms, calendar.Schedule, nowMs, owners, Outage.EndMs, tasks.Version)
+            : new ClaimRun(calendar.Replan(record, nowMs)) { ExpireAtMs = options.ExpireAtMs(nowMs) };
+        claim?.Plan ??= calendar.After(record.Plan!, claim, nowMs);
+        return DebtPlanner.Complete(claim, record, terms, calendar.Schedule, nowMs);
     }
 
     /// <summary>Whether taking over this attempt now could exceed max_concurrent of its queue at the target.</summary>

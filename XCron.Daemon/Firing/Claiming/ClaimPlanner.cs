@@ -13,7 +13,7 @@ namespace XCron.Daemon.Firing.Claiming;
 /// </summary>
 internal sealed class ClaimPlanner(OwnerSession self, FiringOptions options)
 {
-    private readonly DuePlanner _due = new(options);
+    private readonly DuePlanner _due = new(options.MisfireThreshold, options.ExpireAtMs);
 
     /// <param name="record">The task.</param>
     /// <param name="terms">The terms of its schedule.</param>
@@ -27,9 +27,18 @@ internal sealed class ClaimPlanner(OwnerSession self, FiringOptions options)
         TaskRecord record, in ScheduleTerms terms, ISchedule? schedule, long nowMs, Ownership? owners = null,
         long outageEndMs = 0, ClusterVersion version = ClusterVersions.Newest)
     {
-        if (record.Runs is not { } runs)
-            return PlanIdle(record, terms, schedule, nowMs);
+        var claim = record.Runs is { } runs
+            ? PlanBusy(record, runs, terms, schedule, nowMs, owners, outageEndMs, version)
+            : PlanIdle(record, terms, schedule, nowMs);
+        if (version < ClusterVersion.V04)
+            claim?.MissedUntilMs = 0;
+        return claim;
+    }
 
+    private ClaimRun? PlanBusy(
+        TaskRecord record, OpenRuns runs, in ScheduleTerms terms, ISchedule? schedule, long nowMs, Ownership? owners,
+        long outageEndMs, ClusterVersion version)
+    {
         if (runs.FindFirstToExpire(outageEndMs) is { } job && job.Job!.ExpiryMs(outageEndMs) <= nowMs)
             return Ending(record, ClaimAction.Expire, job.Sequence, nowMs);
         if (FindLost(runs, owners, nowMs) is { } lost)

@@ -55,7 +55,7 @@ internal sealed class EarlySweep(
         while (scan.MoveNext())
         {
             var frame = new TaskFrame(scan.Frame);
-            if (frame.ExpireAtMs == 0 || frame.IsRunning || frame.HasFollowers
+            if (frame.ExpireAtMs == 0 || frame.IsRunning || frame.HasFollowers || tasks.Debts.HasDebts(frame.Id)
                 || !EncodedDefinition.SetOf(frame.Definition).IsEmpty
                 || (frame.ExpireAtMs > namesExpireMs && !EncodedDefinition.Utf8NameOf(frame.Definition).IsEmpty))
                 continue;

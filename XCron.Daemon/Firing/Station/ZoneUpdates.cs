@@ -4,6 +4,7 @@ using XCron.Daemon.Schedules;
 using XCron.Daemon.Tasks;
 using XCron.Daemon.Tasks.Commands;
 using XCron.Daemon.Tasks.Encodings;
+using XCron.Daemon.Tasks.Rules;
 using XCron.Daemon.Tasks.Store;
 using XCron.Daemon.Tasks.Tables;
 using XCron.Proto.Tasks;

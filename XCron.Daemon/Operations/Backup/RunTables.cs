@@ -18,11 +18,11 @@ internal static class RunTables
     private const int MaxMessage = ReportRules.MaxMessageBytes;
     private const int MaxQueueName = 128;
 
-    private static readonly string[] Statuses =
+    public static readonly string[] Statuses =
         Array.ConvertAll(Enum.GetNames<RunStatus>(), static name => name.ToLowerInvariant());
 
     /// <summary>By the numbers of <see cref="Work"/>. The first is never written.</summary>
-    private static readonly string[] Works = ["none", "not_started", "failed", "unknown", "in_doubt"];
+    public static readonly string[] Works = ["none", "not_started", "failed", "unknown", "in_doubt"];
 
     public static LineTable<FinishedRunMessage> Finished(string prefix) => new LineTable<FinishedRunMessage>(prefix)
         .Count("run_sequence", run => run.Sequence, (run, value) => run.Sequence = value)
@@ -47,7 +47,11 @@ internal static class RunTables
         .Object(
             "deciding_attempt", Deciding($"{prefix}deciding_attempt."),
             run => run.DecidingAttempt, (run, value) => run.DecidingAttempt = value)
-            .Doc("The earlier attempt that work is due to.");
+            .Doc("The earlier attempt that work is due to.")
+        .Count("missed", run => run.Missed, (run, value) => run.Missed = value)
+            .Doc("How many due times were skipped together.")
+        .Time("missed_until", run => run.MissedUntilMs, (run, value) => run.MissedUntilMs = value)
+        .Flag("url_changed", run => run.UrlChanged, (run, value) => run.UrlChanged = value);
 
     public static LineTable<OpenRunMessage> Open(string prefix) => new LineTable<OpenRunMessage>(prefix)
         .Count("run_sequence", run => run.Sequence, (run, value) => run.Sequence = value).Required()
@@ -89,7 +93,9 @@ internal static class RunTables
         .Flag("returned", run => run.Returned, (run, value) => run.Returned = value)
             .Doc("Whether its node has given the current attempt back without sending it.")
         .Flag("reopened", run => run.Reopened, (run, value) => run.Reopened = value)
-            .Doc("Whether retryRun has opened it again.");
+            .Doc("Whether retryRun has opened it again.")
+        .Flag("url_changed", run => run.UrlChanged, (run, value) => run.UrlChanged = value)
+            .Doc("Whether the task has got another URL since its last attempt began.");
 
     private static LineTable<DecidingAttemptMessage> Deciding(string prefix) =>
         new LineTable<DecidingAttemptMessage>(prefix)

@@ -22,6 +22,8 @@ internal sealed class TaskLineKind : ILineKind
     private const int MaxFinishedRunBytes =
         1024 + (6 * ((4 * RunEnding.MostErrorCharacters) + RunEnding.MostAnswerCharacters));
 
+    private const int MaxLedgerBytes = 160 * (Ledger.MaxDebts + 10);
+
     private static readonly LineTable<TaskLine> Line = new LineTable<TaskLine>("")
         .TaskId("task_id", line => line.Record.TaskId, (line, value) => line.Record.TaskId = value).Required()
         .Time("create_time", line => line.Record.CreateTimeMs, (line, value) => line.Record.CreateTimeMs = value)
@@ -59,6 +61,10 @@ internal sealed class TaskLineKind : ILineKind
             .OnlyInBackups().Doc("The run that makes the task a failing one, if the history does not show that.")
         .Object("calendar_plan", CalendarLineKind.Plan, line => line.Record.Plan, (line, to) => line.Record.Plan = to)
             .Doc("Which runs a task with a calendar has had, so that none is repeated. Do not change it.")
+        .Object("ledger", LedgerTables.Ledger, line => line.Record.Ledger, (line, value) => line.Record.Ledger = value)
+            .Doc("For a task with done_within, and for the followers of its successes.")
+        .List("debts", Ledger.MaxDebts + 1, LedgerTables.Debt, line => line.Debts)
+            .Doc("With ledger: the due times that have not succeeded, oldest first.")
         .Flag("has_followers", line => line.HasFollowers, (line, value) => line.HasFollowers = value)
             .Doc("Whether other tasks run after this one. It is then imported after them, even if it is finished.")
         .Body("body_text", line => line.BodyText, (line, value) => line.BodyText = value)
@@ -80,7 +86,7 @@ internal sealed class TaskLineKind : ILineKind
 
     /// <summary>No task that max_request_bytes allows has a longer line.</summary>
     public static int MaxLineBytes(int maxRequestBytes) =>
-        TaskSize.MostLineBytes(maxRequestBytes)
+        TaskSize.MostLineBytes(maxRequestBytes) + MaxLedgerBytes
         + ((RunHistory.MaxKept + OpenRuns.MostOfFollower + 1) * MaxFinishedRunBytes);
 
     public IEnumerable<RestoreItem> ItemsOf(StateView state) =>
@@ -92,8 +98,11 @@ internal sealed class TaskLineKind : ILineKind
     {
         if (Line.ReadLine(line, out var read) is { } error)
             return LineContent.Of(error);
-        if (read.IsFinished && !context.IsBackup && !read.HasFollowers && !LineDefinition.HasSet(read))
+        if (read is { IsFinished: true, HasFollowers: false, Debts: [] } && !context.IsBackup
+            && !LineDefinition.HasSet(read))
             return default;
+        if (read is { Record.Ledger: null, Debts.Count: > 0 })
+            return LineContent.Of(ApiError.BadRequest("debts is given, but ledger is not"));
 
         read.Pack();
         if (RestoredTask.Refusal(read.Record) is { } refusal)
@@ -116,6 +125,8 @@ internal sealed class TaskLine
     public List<OpenRunMessage> OpenRuns { get; } = [];
 
     public List<FinishedRunMessage> History { get; } = [];
+
+    public List<DebtLine> Debts { get; } = [];
 
     public bool HasFollowers { get; set; }
 
@@ -140,6 +151,8 @@ internal sealed class TaskLine
             BodyText = LineBody.NeedsText(body, isBackup) ? ByteString.CopyFrom(body) : null,
         };
         line.OpenRuns.AddRange(RestoredTask.OpenRunsOf(record));
+        if (record.Ledger is { } ledger)
+            line.Debts.AddRange(LedgerFormat.DebtsOf(ledger).Select(static debt => new DebtLine { Debt = debt }));
         if (isBackup && record.LastRun is { } last)
             line.History.AddRange([last, .. RunHistoryMessage.Parser.ParseFrom(record.EarlierRuns).Runs]);
         return line;
@@ -150,6 +163,8 @@ internal sealed class TaskLine
     {
         Record.Phase = (int)Phase;
         RestoredTask.SetOpenRuns(Record, OpenRuns);
+        if (Record.Ledger is { } ledger)
+            LedgerFormat.SetDebts(ledger, [.. Debts.Select(static line => line.Debt)]);
         if (History.Count == 0)
             return;
         Record.LastRun = History[0];

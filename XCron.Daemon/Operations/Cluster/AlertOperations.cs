@@ -1,16 +1,21 @@
 using XCron.Daemon.Contract;
 using XCron.Daemon.Json;
 using XCron.Daemon.Operations.Runs;
+using XCron.Daemon.Overview;
+using XCron.Daemon.Schedules;
 using XCron.Daemon.Tasks;
 using XCron.Daemon.Tasks.Encodings;
+using XCron.Daemon.Tasks.Rules;
 using XCron.Daemon.Tasks.Runs;
+using XCron.Daemon.Tasks.Store;
 using XCron.Daemon.Tasks.Tables;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Operations.Cluster;
 
 /// <summary>GET /xcron/listAlerts: the alert addresses, the current incidents, and the last messages.</summary>
-internal sealed class ListAlertsOperation(StateAccess state, TestSender sender)
+internal sealed class ListAlertsOperation(
+    StateAccess state, ApiSettings settings, TestSender sender, IRecentRuns recentRuns)
     : IQueryOperation<ReadConsistency, AlertListResponse>
 {
     /// <summary>The highest number of incidents in a response. Others are only counted.</summary>
@@ -35,26 +40,51 @@ internal sealed class ListAlertsOperation(StateAccess state, TestSender sender)
             Addresses = sender.AlertTargets.Select(static target => target.Name),
             Incidents = open.Take(MostIncidents).Select(IncidentOf),
             More = Math.Max(0, open.Length - MostIncidents),
+            HeldBack = FindHeldBack(),
             Messages = state.Messages.Reverse().Select(MessageOf),
         };
     }
 
     private IncidentResponse IncidentOf(Incident incident)
     {
-        var (task, isOfTask) = (new TaskId((long)incident.Subject), incident.Kind == IncidentKind.TaskFailing);
+        var (task, isOfTask) = (new TaskId((long)incident.Subject), incident.IsOfTask());
+        var record = isOfTask ? state.Tasks.Find(task) : null;
         return new IncidentResponse
         {
             Kind = IncidentNames.Of(incident.Kind),
             Name = ResponseValue.OrNull(incident.Name),
-            Title = isOfTask && state.Tasks.Find(task) is { } record
-                ? ResponseValue.OrNull(EncodedDefinition.TitleOf(record.Definition))
-                : null,
+            Title = ResponseValue.OrNull(EncodedDefinition.TitleOf(record?.Definition)),
             Since = new Moment(incident.BeganMs),
-            Detail = ResponseValue.OrNull(incident.Detail),
+            Detail = ResponseValue.OrNull(incident.Kind == IncidentKind.RunsOutstanding && record is not null
+                ? DebtCauses.Describe(record, Language.English)
+                : incident.Detail),
             TaskId = isOfTask ? task.ToString() : null,
-            RunId = isOfTask ? RunId.Format(task, incident.RunSequence) : null,
+            RunId = incident.Kind == IncidentKind.TaskFailing ? RunId.Format(task, incident.RunSequence) : null,
             FailedRuns = incident.Count,
+            Outstanding = incident.Outstanding,
         };
+    }
+
+    /// <summary>Only a task with an old open run can have held another run back for long.</summary>
+    private HeldTask[] FindHeldBack()
+    {
+        var lateMs = state.NowMs - (long)settings.LateAfter.TotalMilliseconds;
+        var held =
+            from id in recentRuns.ReadOpen().Where(run => run.Type == TaskType.Periodic && run.ScheduledMs < lateMs)
+                .Select(static run => run.Task).Distinct()
+            let task = state.Tasks.Find(id)
+            where task is { Ledger: null, Phase: TaskPhase.Scheduled, Runs: not null }
+            let sinceMs = DebtCauses.HeldBackSinceMs(task)
+            where sinceMs < lateMs
+            orderby sinceMs, id
+            select new HeldTask
+            {
+                TaskId = id.ToString(),
+                Name = ResponseValue.OrNull(EncodedDefinition.NameOf(task.Definition)),
+                Title = ResponseValue.OrNull(EncodedDefinition.TitleOf(task.Definition)),
+                Since = new Moment(sinceMs),
+            };
+        return [.. held.Take(MostIncidents)];
     }
 
     private SentAlert MessageOf(RecordAlert message) => new()

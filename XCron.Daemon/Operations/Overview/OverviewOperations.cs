@@ -34,11 +34,13 @@ internal sealed class StatsOperation(
         var cluster = clusterView.Read();
         var counters = state.Tasks.Counters;
         var failing = recentRuns.ReadFailing();
+        var outstanding = state.Tasks.Debts.Outstanding;
         return new StatsResponse
         {
             Tasks = TasksOf(counters),
             Runs = RunsOf(counters),
             Failing = new FailingCount { Tasks = failing.Tasks, Since = Moment.OrNull(failing.SinceMs) },
+            Outstanding = new OutstandingCount { Runs = outstanding.Runs, Tasks = outstanding.Tasks },
             PredecessorMissing = state.Tasks.Unlinked.Count,
             Rates = readRates() is { } rates ? RatesOf(rates) : null,
             Node = clusterView.HostOf(cluster.Self) ?? cluster.Self.ToString(),
@@ -122,7 +124,7 @@ internal sealed class TargetsOperation(IRecentRuns recentRuns) : IQueryOperation
         {
             // Skipped runs have not called the service. Runs that are waiting for a retry have called it and failed.
             if ((run.Ended ?? run.Open!.LastAttempt)
-                is not { StartMs: > 0, Status: not RunStatus.Cancelled } attempt)
+                is not { StartMs: > 0, Status: not RunStatus.Cancelled } attempt || run.Url.Length == 0)
                 continue;
             var name = TargetOf(run.Url);
             if (!targets.TryGetValue(name, out var target))

@@ -5,6 +5,7 @@ using XCron.Daemon.Contract;
 using XCron.Daemon.Json;
 using XCron.Daemon.Overview;
 using XCron.Daemon.Tasks;
+using XCron.Daemon.Tasks.Encodings;
 using XCron.Daemon.Tasks.Store;
 
 namespace XCron.Daemon.Operations.Runs;
@@ -17,11 +18,13 @@ internal sealed class ListRunsOperation(
     StateAccess state, IRecentRuns recentRuns, ComingRuns comingRuns, IClusterView clusterView)
     : IQueryOperation<ListRunsOperation.Request, RunListResponse>
 {
-    private const string Due = "due";
+    private const string Due = RunPresenter.Due;
     private const string Status = "status";
     private const string UrlPrefix = "url_prefix";
     private const string Since = "since";
     private const string Until = "until";
+    private const string EndedSince = "ended_since";
+    private const string NamePrefix = "name_prefix";
     private const string Queue = "queue";
     private const string Cursor = "cursor";
 
@@ -30,13 +33,16 @@ internal sealed class ListRunsOperation(
         [
             TaskKey.IdField with { Doc = "Only runs of this task. Use either this or name." },
             TaskKey.NameField with { Doc = "Only runs of the task with this name. Use either this or task_id." },
-            new(Status, FieldType.Text, "one of ok, failed, skipped, cancelled, running, waiting, due")
+            new(Status, FieldType.Text, "one of ok, failed, skipped, cancelled, running, waiting, due, outstanding")
             {
-                Doc = "due: future runs, the next one first. waiting: due runs that wait for their queue.",
+                Doc = "due: future runs, the next one first. waiting: due runs that wait for their queue. "
+                    + "outstanding: due times that have not succeeded within done_within, the oldest first.",
             },
             new(UrlPrefix, FieldType.Text, "the beginning of callback.url, as it was given"),
             Field.OfTime(Since, "Only runs with this scheduled_time or a later one."),
             Field.OfTime(Until, "Only runs with an earlier scheduled_time."),
+            Field.OfTime(EndedSince, "Only runs that ended at this time or later."),
+            new(NamePrefix, FieldType.Text, "the beginning of the task's name"),
             new(Queue, FieldType.Text, Names.Expected) { Doc = "Only runs of tasks in this queue." },
             PageLimit.Field,
             new(Cursor, FieldType.Text, "the data.next_cursor of the previous page"),
@@ -54,14 +60,17 @@ internal sealed class ListRunsOperation(
         if (isOfOneTask && TaskKey.Read(id, name, out key) is { } badKey)
             return badKey;
         if (query[Status] is { } status and not ("ok" or "failed" or "skipped" or "cancelled"
-            or RunPresenter.Running or RunPresenter.Waiting or Due))
+            or RunPresenter.Running or RunPresenter.Waiting or Due or OutstandingRuns.Status))
             return query.Refuse(Status, status);
-        var (sinceMs, untilMs) = (0L, long.MaxValue);
+        var (sinceMs, untilMs, endedSinceMs) = (0L, long.MaxValue, 0L);
         var nowMs = state.NowMs;
         var badTime = query.ReadTime(Since, nowMs, ref sinceMs)
-            ?? query.ReadTime(Until, nowMs, ref untilMs);
+            ?? query.ReadTime(Until, nowMs, ref untilMs) ?? query.ReadTime(EndedSince, nowMs, ref endedSinceMs);
         if (badTime is not null)
             return badTime;
+        if (endedSinceMs != 0
+            && query[Status] is Due or OutstandingRuns.Status or RunPresenter.Running or RunPresenter.Waiting)
+            return ApiError.BadRequest($"ended_since is given, but status is {query[Status]}; leave one of them out");
         RunPlace? after = null;
         if (query[Cursor] is { } cursor && (after = ReadCursor(cursor)) is null)
             return query.Refuse(Cursor, cursor);
@@ -77,6 +86,8 @@ internal sealed class ListRunsOperation(
             Queue = query[Queue],
             SinceMs = sinceMs,
             UntilMs = untilMs,
+            EndedSinceMs = endedSinceMs,
+            NamePrefix = query[NamePrefix] ?? "",
             After = after,
             Limit = limit,
             Consistency = consistency,
@@ -134,6 +145,17 @@ internal sealed class ListRunsOperation(
 
     private RunListResponse Find(Request request)
     {
+        if (request.Status == OutstandingRuns.Status)
+        {
+            var rows = new OutstandingRuns(state, _presenter).Find(request);
+            return new RunListResponse
+            {
+                Runs = rows.Take(request.Limit).Select(static one => one.Row),
+                Complete = true,
+                NextCursor = rows.Count > request.Limit ? WriteCursor(rows[request.Limit - 1].Place) : null,
+            };
+        }
+
         // Read one more than the page needs, to know whether there is another page.
         var runs = request.Status == Due ? [] : Known(request, request.Limit + 1);
 
@@ -141,12 +163,30 @@ internal sealed class ListRunsOperation(
         if (request.Status is Due or RunPresenter.Waiting)
             runs.AddRange(comingRuns.Find(request.ToDueQuery(state.NowMs)));
         var attempts = request.Record is null ? null : recentRuns.ReadAttempts(request.Record.Id);
+        var urls = new Dictionary<TaskId, string?>();
         return new RunListResponse
         {
-            Runs = runs.Take(request.Limit).Select(run => _presenter.Of(run, attempts?[run.Place.Sequence])),
+            Runs = runs.Take(request.Limit).Select(run => request.Record is null && HasFormerUrl(run, urls)
+                ? _presenter.Of(run) with { UrlChanged = true }
+                : _presenter.Of(run, attempts?[run.Place.Sequence])),
             Complete = IsComplete(request),
             NextCursor = runs.Count > request.Limit ? WriteCursor(runs[request.Limit - 1].Place) : null,
         };
+    }
+
+    /// <summary>The recent runs of all tasks keep the beginning of the URL that they had when they ended.</summary>
+    private bool HasFormerUrl(TaskRun run, Dictionary<TaskId, string?> urls)
+    {
+        if (run.Ended is null)
+            return false;
+        if (!urls.TryGetValue(run.Task, out var url))
+        {
+            url = state.Tasks.Find(run.Task) is { } task ? EncodedDefinition.UrlOf(task.Definition) : null;
+            urls[run.Task] = url;
+        }
+
+        return url is not null && url != run.Url
+            && (run.Url.Length < TaskRun.ShortestCut || !url.StartsWith(run.Url, StringComparison.Ordinal));
     }
 
     private bool IsComplete(Request request)
@@ -155,7 +195,7 @@ internal sealed class ListRunsOperation(
             return request.Record is not null || request.Status == Due || recentRuns.HasAllOpen;
         var forgottenUntilMs = request.Record?.ForgottenUntilMs()
             ?? recentRuns.ForgottenUntilMs(onlyFailed: request.Status == "failed");
-        return forgottenUntilMs == 0 || forgottenUntilMs < request.SinceMs;
+        return forgottenUntilMs == 0 || forgottenUntilMs < Math.Max(request.SinceMs, request.EndedSinceMs);
     }
 
     internal sealed class Request
@@ -174,6 +214,10 @@ internal sealed class ListRunsOperation(
 
         public required long UntilMs { get; init; }
 
+        public required long EndedSinceMs { get; init; }
+
+        public required string NamePrefix { get; init; }
+
         public required RunPlace? After { get; init; }
 
         public required int Limit { get; init; }
@@ -181,10 +225,16 @@ internal sealed class ListRunsOperation(
         public required ReadConsistency Consistency { get; init; }
 
         public bool Matches(TaskRun run) =>
-            run.ScheduledMs >= SinceMs && run.ScheduledMs < UntilMs &&
-            (Status is null || Status == StatusOf(run)) &&
-            run.Url.StartsWith(UrlPrefix, StringComparison.Ordinal) && (Queue ?? run.Queue) == run.Queue &&
-            (After is not { } after || after.CompareTo(run.Place) < 0);
+            Covers(run.ScheduledMs, run.LastScheduledMs, run.Place) && (Status is null || Status == StatusOf(run))
+            && (run.Ended?.EndMs ?? 0) >= EndedSinceMs && MatchesTask(run);
+
+        public bool MatchesTask(TaskRun run) =>
+            run.Url.StartsWith(UrlPrefix, StringComparison.Ordinal) && (Queue ?? run.Queue) == run.Queue
+            && run.Name.StartsWith(NamePrefix, StringComparison.Ordinal);
+
+        /// <summary>Whether a row for these scheduled times is within since and until, and after the cursor.</summary>
+        public bool Covers(long firstMs, long lastMs, RunPlace place) =>
+            lastMs >= SinceMs && firstMs < UntilMs && (After is not { } after || after.CompareTo(place) < 0);
 
         public DueQuery ToDueQuery(long nowMs) => new()
         {
@@ -193,6 +243,7 @@ internal sealed class ListRunsOperation(
             UntilMs = Status == RunPresenter.Waiting ? Math.Min(UntilMs, nowMs) : UntilMs,
             After = After,
             UrlPrefix = UrlPrefix,
+            NamePrefix = NamePrefix,
             Queue = Queue,
             OnlyWaiting = Status == RunPresenter.Waiting,
             Most = Limit + 1,

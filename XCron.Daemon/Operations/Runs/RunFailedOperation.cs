@@ -25,6 +25,7 @@ internal sealed class RunFailedOperation(StateAccess state, IRecentRuns recentRu
     private const int AtOnce = 256;
 
     private const int MostErrors = 10;
+    private const string SameId = "same_id";
 
     // A task can have only so many open runs. The call waits with the others until none has ended for 10 s.
     private const int MostWaiting = 100_000;
@@ -38,6 +39,9 @@ internal sealed class RunFailedOperation(StateAccess state, IRecentRuns recentRu
         .Add(
             Field.OfTime("until", "Only runs with an earlier scheduled_time."),
             static (ref json, table, field, filter) => json.Time(table, field, filter.NowMs, out filter.UntilMs))
+        .Add(
+            Field.OfTime("ended_since", "Only runs that failed at this time or later."),
+            static (ref json, table, field, filter) => json.Time(table, field, filter.NowMs, out filter.EndedSinceMs))
         .CheckedText(
             new("url_prefix", FieldType.Text, "the beginning of callback.url, as it was given")
             {
@@ -67,10 +71,14 @@ internal sealed class RunFailedOperation(StateAccess state, IRecentRuns recentRu
                 Doc = "Only runs of the tasks that are now in this set of apply.",
                 TakesNumber = true,
             },
-            static (filter, name) => filter.Set = Encoding.UTF8.GetBytes(name));
+            static (filter, name) => filter.Set = Encoding.UTF8.GetBytes(name))
+        .Flag(
+            SameId,
+            "Retries each run with its own run id, as retryRun does. This is no filter.",
+            static (filter, value) => filter.KeepsIds = value);
 
-    private static readonly ApiError NoFilter =
-        ApiError.BadRequest($"the request has no field; must have at least one of {string.Join(", ", Fields.Names)}");
+    private static readonly ApiError NoFilter = ApiError.BadRequest(
+        $"the request has no filter; must have at least one of {string.Join(", ", Fields.Names.Except([SameId]))}");
 
     private static readonly ApiError InDoubt = new(
         ApiCode.Conflict,
@@ -82,11 +90,17 @@ internal sealed class RunFailedOperation(StateAccess state, IRecentRuns recentRu
     public ApiError? Read(ReadOnlyMemory<byte> body, out RunFilter request)
     {
         request = new RunFilter { NowMs = state.NowMs };
-        return Reader.ReadGivenFields(body, request, out var seen) ?? (seen == 0 ? NoFilter : null);
+        var error = Reader.ReadGivenFields(body, request, out var seen);
+
+        // The last field is the only one that is no filter.
+        return error ?? (seen == 0 || seen == 1U << (Fields.Names.Length - 1) ? NoFilter : null);
     }
 
     public async ValueTask<ApiResult<RunFailedResponse>> RunAsync(RunFilter request, ICaller caller)
     {
+        if (request.KeepsIds
+            && await state.RefuseUntilUpgradedAsync(ClusterVersion.V04, SameId, caller.Aborted) is { } tooOld)
+            return tooOld;
         if (!await state.Replica.ReadBarrierAsync(caller.Aborted))
             return WriteOutcome.OfBarrier;
         var tally = new Tally(state);
@@ -101,13 +115,13 @@ internal sealed class RunFailedOperation(StateAccess state, IRecentRuns recentRu
         // After a restart, the recent runs are read from the state in the background.
         await recentRuns.Seeded.WaitAsync(cancellationToken);
         var all = RunsByTask(filter, tally).SelectMany(runs => ToRepeat(runs, filter, tally));
-        var error = await StartAsync(all, tally, cancellationToken);
+        var error = await StartAsync(all, filter, tally, cancellationToken);
         for (var idleLooks = 0; error is null && tally.Waiting.Count > 0 && idleLooks < MostIdleLooks;)
         {
             await Task.Delay(LookAgain, state.Time, cancellationToken);
             TaskRun[] waiting = [.. tally.Waiting.OrderBy(static run => (run.Task.Value, run.ScheduledMs))];
             tally.Waiting.Clear();
-            error = await StartAsync(waiting, tally, cancellationToken);
+            error = await StartAsync(waiting, filter, tally, cancellationToken);
             idleLooks = tally.Waiting.Count < waiting.Length ? 0 : idleLooks + 1;
         }
 
@@ -121,9 +135,9 @@ internal sealed class RunFailedOperation(StateAccess state, IRecentRuns recentRu
     }
 
     private async Task<ApiError?> StartAsync(
-        IEnumerable<TaskRun> runs, Tally tally, CancellationToken cancellationToken)
+        IEnumerable<TaskRun> runs, RunFilter filter, Tally tally, CancellationToken cancellationToken)
     {
-        foreach (var some in CommandsFor(runs, tally).Chunk(AtOnce))
+        foreach (var some in CommandsFor(runs, filter.KeepsIds, tally).Chunk(AtOnce))
         {
             cancellationToken.ThrowIfCancellationRequested();
             var outcomes = await Task.WhenAll(some.Select(one => state.Replica.ProposeAsync(one.Command).AsTask()));
@@ -144,7 +158,8 @@ internal sealed class RunFailedOperation(StateAccess state, IRecentRuns recentRu
     }
 
     /// <summary>Returns commands for as many runs of each task as it has room for. The others wait.</summary>
-    private IEnumerable<(TaskRun Run, byte[] Command)> CommandsFor(IEnumerable<TaskRun> runs, Tally tally)
+    private IEnumerable<(TaskRun Run, byte[] Command)> CommandsFor(
+        IEnumerable<TaskRun> runs, bool keepsIds, Tally tally)
     {
         var (task, room, ended) = (default(TaskId), 0, 0L);
         foreach (var run in runs)
@@ -164,6 +179,13 @@ internal sealed class RunFailedOperation(StateAccess state, IRecentRuns recentRu
             }
 
             var (nowMs, sequence) = (state.NowMs, run.Ended!.Sequence);
+            if (keepsIds)
+            {
+                yield return (run, TaskCommands.EncodeRetry(
+                    new() { TaskId = task.Value, RunSequence = sequence, Attempt = run.Ended.Attempt, NowMs = nowMs }));
+                continue;
+            }
+
             var command = new RunTask
             {
                 TaskId = task.Value, NowMs = nowMs, Again = RunId.Format(task, sequence), Waits = true,
@@ -181,7 +203,7 @@ internal sealed class RunFailedOperation(StateAccess state, IRecentRuns recentRu
     /// </summary>
     private IEnumerable<TaskRun[]> RunsByTask(RunFilter filter, Tally tally)
     {
-        var mayHaveForgotten = state.Tasks.Failures.ForgottenUntilMs > filter.SinceMs;
+        var mayHaveForgotten = state.Tasks.Failures.ForgottenUntilMs > filter.EarliestEndMs;
         var recent = recentRuns.Read().GroupBy(static run => run.Task).ToDictionary(static runs => runs.Key);
         using var scan = new TaskScan(state.Tasks);
         while (scan.MoveNext())
@@ -193,7 +215,7 @@ internal sealed class RunFailedOperation(StateAccess state, IRecentRuns recentRu
                 ? [.. runs.UnionBy(TaskRun.AllOf(task), static run => run.Place.Sequence)]
                 : [.. TaskRun.AllOf(task)];
             if (mayHaveForgotten && task.FailCount > known.Count(static run => run.Ended?.Status == RunStatus.Failed)
-                && known.Any(filter.MatchesTarget) && known.Min(static run => run.Place.EndMs) > filter.SinceMs)
+                && known.Any(filter.MatchesTarget) && known.Min(static run => run.Place.EndMs) > filter.EarliestEndMs)
                 tally.IsComplete = false;
             yield return known;
         }
@@ -209,7 +231,7 @@ internal sealed class RunFailedOperation(StateAccess state, IRecentRuns recentRu
     /// The wanted runs of one task that are the last ones for their scheduled time, oldest first. All runs of a
     /// one-time task do the same work, so a later one has repeated the others, whatever its time.
     /// </summary>
-    private static TaskRun[] ToRepeat(TaskRun[] runs, RunFilter filter, Tally tally)
+    private TaskRun[] ToRepeat(TaskRun[] runs, RunFilter filter, Tally tally)
     {
         var last = runs.Where(static run => run.Ended?.Status != RunStatus.Skipped)
             .GroupBy(static run => run.Type == TaskType.OneShot ? 0 : run.ScheduledMs)
@@ -218,7 +240,8 @@ internal sealed class RunFailedOperation(StateAccess state, IRecentRuns recentRu
         tally.CountExisting(runs.Count(filter.Matches) - wanted.Length);
 
         // These tasks would rather have no callback than two.
-        var inDoubt = wanted.ToLookup(run => filter is { Error: null, Runs: null } && IsInDoubt(run.Ended!));
+        var inDoubt = wanted.ToLookup(run => filter is { Error: null, Runs: null } && IsInDoubt(run.Ended!)
+            && (!filter.KeepsIds || EncodedDefinition.IsSentAtMostOnce(state.Tasks.Find(run.Task)?.Definition)));
         foreach (var run in inDoubt[true])
             tally.Refuse(run, InDoubt);
         return [.. inDoubt[false]];
@@ -259,15 +282,20 @@ internal sealed class RunFailedOperation(StateAccess state, IRecentRuns recentRu
         public long NowMs;
         public long SinceMs;
         public long UntilMs = long.MaxValue;
+        public long EndedSinceMs;
+        public bool KeepsIds;
         public string UrlPrefix = "";
         public string? Queue;
         public byte[]? Set;
         public string? Error;
         public HashSet<(TaskId Task, long Sequence)>? Runs;
 
+        /// <summary>No run that matches has ended before this.</summary>
+        public long EarliestEndMs => Math.Max(SinceMs, EndedSinceMs);
+
         public bool Matches(TaskRun run) =>
             run.Ended is { Status: RunStatus.Failed } && run.ScheduledMs >= SinceMs && run.ScheduledMs < UntilMs
-            && MatchesTarget(run) && (Error is null || run.Ended.Error == Error)
+            && run.Ended.EndMs >= EndedSinceMs && MatchesTarget(run) && (Error is null || run.Ended.Error == Error)
             && Runs?.Contains((run.Task, run.Ended.Sequence)) != false;
 
         public bool MatchesSet(ReadOnlySpan<byte> definition) =>

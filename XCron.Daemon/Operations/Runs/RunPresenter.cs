@@ -12,6 +12,7 @@ internal sealed class RunPresenter(StateAccess state, IClusterView clusterView)
 {
     public const string Running = "running";
     public const string Waiting = "waiting";
+    public const string Due = "due";
 
     public const string HungUp =
         "xcron hung up, because the response was still open at the timeout; this may have ended the work";
@@ -55,6 +56,9 @@ internal sealed class RunPresenter(StateAccess state, IClusterView clusterView)
             _ => run.Work.Name(),
         },
         WorkDetail = ResponseValue.OrNull(run.WorkDetail),
+        Missed = run.Missed,
+        MissedUntil = run.Missed == 0 ? null : new Moment(run.LastScheduledMs),
+        UrlChanged = run.IsUrlChanged,
         HttpStatus = ResponseValue.OrNull(run.HttpStatus),
         Error = ResponseValue.OrNull(run.Error),
         Answer = ResponseValue.OrNull(run.Answer),
@@ -94,6 +98,7 @@ internal sealed class RunPresenter(StateAccess state, IClusterView clusterView)
             StartTime = Moment.OrNull(isWaiting && last is not null ? last.StartMs : run.ClaimedMs),
             Attempt = run.Attempt,
             Status = StatusName(run),
+            UrlChanged = run.IsUrlChanged,
             HttpStatus = ResponseValue.OrNull(last?.HttpStatus ?? 0),
             Error = ResponseValue.OrNull(last?.Error ?? ""),
             Answer = ResponseValue.OrNull(last?.Answer ?? ""),
@@ -114,7 +119,7 @@ internal sealed class RunPresenter(StateAccess state, IClusterView clusterView)
         {
             RunId = null,
             ScheduledTime = new Moment(run.DueMs),
-            Status = isWaiting ? Waiting : "due",
+            Status = isWaiting ? Waiting : Due,
         };
     }
 }

@@ -40,7 +40,9 @@ internal sealed class BulkChange(
     // Tasks with followers are deleted last, and only if all their followers were.
     private readonly HashSet<TaskId> _predecessors = [];
     private readonly HashSet<TaskId> _deletedFollowers = [];
+    private readonly Dictionary<TaskId, TaskResume> _resumes = [];
     private AuditNotes? _audit;
+    private long _runsNow;
     private long _changed;
     private long _unchanged;
     private long _refused;
@@ -72,6 +74,7 @@ internal sealed class BulkChange(
         Changed = _changed,
         Unchanged = _unchanged,
         Refused = _refused,
+        RunsNow = _runsNow,
         Tasks = _changedTasks,
         Errors = _refusedTasks,
         TaskIds = ListsIds && _listed.Count == _changed ? _listed.Select(static task => task.ToString()) : null,
@@ -144,6 +147,9 @@ internal sealed class BulkChange(
         if (code == ResultCode.Ok && ListsIds && _listed.Count < MaxListed)
             _listed.Add(ListedTask.Of(task));
 
+        if (code == ResultCode.Ok && action == BulkAction.Resume)
+            _resumes[task.Id] = TaskResume.Make(task, state, settings);
+
         // The log knows expectations only by name. A task without a name has no followers, so it may go first.
         var name = EncodedDefinition.NameOf(task.Definition);
         if (code != ResultCode.Ok || isDryRun)
@@ -170,7 +176,7 @@ internal sealed class BulkChange(
     private TaskCommand CommandFor(TaskRecord task) => action switch
     {
         BulkAction.Pause => new() { Pause = new PauseTask { TaskId = task.Id.Value } },
-        BulkAction.Resume => new() { Resume = TaskResume.Make(task, state, settings) },
+        BulkAction.Resume => new() { Resume = _resumes[task.Id].Command },
         BulkAction.Delete => new() { Delete = new DeleteTask { TaskId = task.Id.Value } },
     };
 
@@ -190,11 +196,14 @@ internal sealed class BulkChange(
 
     private void Count(TaskId id, string name, int code)
     {
+        _resumes.Remove(id, out var resume);
         if (code == ResultCode.Ok)
         {
             _audit?.AddTask(id, name);
+            var runsNow = Moment.OrNull(resume?.RunsNowMs ?? 0);
+            _runsNow += runsNow is null ? 0 : 1;
             if (++_changed <= MaxShown)
-                _changedTasks.Add(Shown());
+                _changedTasks.Add(Shown() with { Missed = resume?.Missed ?? 0, RunsNow = runsNow });
         }
         else if (code is ResultCode.HasFollowers or ResultCode.JobAtWork or ResultCode.Changed)
         {

@@ -67,69 +67,12 @@ internal sealed class ResumeTaskOperation(StateAccess state, ApiSettings setting
             return state.ErrorOf(ResultCode.NotPaused, key)!;
 
         var resume = TaskResume.Make(record, state, settings);
-        var outcome = await state.Replica.ProposeAsync(TaskCommands.EncodeResume(resume));
+        var outcome = await state.Replica.ProposeAsync(TaskCommands.EncodeResume(resume.Command));
         if (outcome is ProposeOutcome.Applied { Result.Code: ResultCode.Changed })
             return null;
-        return state.ResultOf(key, outcome);
-    }
-}
-
-/// <summary>
-/// Creates the command that ends a pause. The owner of the task handles missed due times, as after an outage. Only
-/// misfire = skip is handled here, because the owner would still start runs that are only a little late.
-/// </summary>
-internal static class TaskResume
-{
-    /// <exception cref="InvalidDataException">This machine does not have the time zone of the task.</exception>
-    public static ResumeTask Make(TaskRecord record, StateAccess state, ApiSettings settings)
-    {
-        var nowMs = state.NowMs;
-        var resume = new ResumeTask { TaskId = record.Id.Value, Revision = record.Revision, NowMs = nowMs };
-        var definition = EncodedDefinition.Decode(record.Definition);
-        if (definition.Type != TaskType.Periodic)
-            return resume;
-
-        // The state finds the next due time of @delay itself, or finishes the task.
-        if (record is { NextDueMs: 0, QueuedDueMs: 0, HasFuture: true })
-        {
-            resume.ReplacesDue = true;
-            resume.ExpireAtMs = settings.ExpireAtMs(nowMs);
-            return resume;
-        }
-
-        // A task may have been imported paused, with nothing left to do but an open run.
-        var isLost = record is { NextDueMs: 0, QueuedDueMs: 0 };
-        var isSkipped = definition.Misfire == Misfire.Skip && record.NextDueMs != 0 && record.NextRunMs <= nowMs;
-        if (!isLost && !isSkipped)
-            return resume;
-
-        // If the calendar has changed, the owner first plans the task again, and then handles what was missed.
-        var calendar = CalendarPlanner.Of(record, state.Tasks.Calendars);
-        if (calendar?.HasPlanned(record) == false)
-            return resume;
-
-        var due = DueTimesOf(definition, record, calendar?.Schedule);
-        var lastMs = isLost ? nowMs : due.LatestBegun(record.NextDueMs, nowMs);
-        resume.Plan = isLost ? CalendarPlanner.Outdate(record.Plan) : calendar?.Use(record.Plan!, lastMs);
-        resume.ReplacesDue = true;
-        resume.NextDueMs = due.NextAfter(lastMs);
-        resume.NextDelayMs = due.DelayMs(resume.NextDueMs);
-        resume.Missed = isLost ? 0 : 1 + due.Count(record.NextDueMs, lastMs);
-        if (resume.NextDueMs == 0)
-            resume.ExpireAtMs = settings.ExpireAtMs(nowMs);
-        return resume;
-    }
-
-    private static DueTimes DueTimesOf(TaskDefinition definition, TaskRecord record, ISchedule? byCalendar)
-    {
-        // An interval keeps the phase of its next due time.
-        var anchorMs = record.NextDueMs != 0 ? record.NextDueMs : record.CreateTimeMs;
-        var parse = ScheduleParser.Parse(definition.Format, definition.Timezone, anchorMs);
-        return parse is ScheduleParse.Parsed parsed
-            ? new DueTimes(
-                byCalendar ?? parsed.Schedule,
-                record.Id.Value, definition.StartAtMs, definition.EndAtMs, definition.JitterMs)
-            : throw new InvalidDataException(
-                $"No schedule can be made of '{definition.Format}' in '{definition.Timezone}'.");
+        var (response, error) = state.ResultOf(key, outcome);
+        return error is not null
+            ? error
+            : response! with { Missed = resume.Missed, RunsNow = Moment.OrNull(resume.RunsNowMs) };
     }
 }

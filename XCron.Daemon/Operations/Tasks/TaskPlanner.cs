@@ -14,7 +14,7 @@ namespace XCron.Daemon.Operations.Tasks;
 /// </summary>
 internal sealed class TaskPlanner(StateAccess state, ApiSettings settings, TaskValidator validator)
 {
-    private readonly TaskUpdate _update = new(validator);
+    private readonly TaskUpdate _update = new(validator, state.Tasks);
 
     /// <summary>Plans a new task, which takes the place of the former one if there is one.</summary>
     public ApiError? Create(ref TaskDraft task, TaskRecord? former, long nowMs, out PlannedTask? planned)
@@ -90,7 +90,7 @@ internal sealed class TaskPlanner(StateAccess state, ApiSettings settings, TaskV
         else if (after.Phase == TaskPhase.Paused && !task.IsSet(TaskFields.Paused) && before.IsSet(TaskFields.Paused)
             && task.IsSame(TaskFields.Set, in before))
         {
-            var resume = TaskResume.Make(after with { Revision = record.Revision }, state, settings);
+            var resume = TaskResume.Make(after with { Revision = record.Revision }, state, settings).Command;
             steps.Add(new TaskCommand { Resume = resume });
             after = after with { Phase = TaskPhase.Scheduled };
             if (resume.ReplacesDue)

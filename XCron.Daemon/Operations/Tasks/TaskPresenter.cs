@@ -31,6 +31,11 @@ internal sealed class TaskPresenter(StateAccess state, IClusterView clusterView)
             Paused = record.Phase == TaskPhase.Paused,
             LastRun = record.LastRun is { } last ? _runs.Of(record.Id, last) : null,
             OpenFailure = record.OpenFailure is { } failure ? _runs.Of(record.Id, failure) : null,
+            Watched = record.Ledger is not null,
+            Outstanding = record.Ledger?.CountOutstanding().Count ?? 0,
+            DismissedUntil = record.Ledger?.DismissedUntilMs is { } untilMs && untilMs > state.NowMs
+                ? new Moment(untilMs)
+                : null,
             CurrentRun = record.Runs?.FindFirstToExpire(outageEndMs: 0) is { } job ? _runs.Of(record.Id, job) : null,
             Predecessor = record.IsFollower && !isUnlinked && state.Shows(record.Predecessor)
                 ? record.Predecessor.ToString()

@@ -7,6 +7,7 @@ using XCron.Daemon.Tasks;
 using XCron.Daemon.Tasks.Commands;
 using XCron.Daemon.Tasks.Rules;
 using XCron.Daemon.Tasks.Store;
+using XCron.Daemon.Tasks.Tables;
 using XCron.Proto.Tasks;
 using XCron.Raft;
 
@@ -21,7 +22,7 @@ internal sealed class UpdateTaskOperation(
     private const int MaxAttempts = 8;
 
     private readonly OptimisticChange _change = new(state.Replica, MaxAttempts, StateErrors.Restless);
-    private readonly TaskUpdate _update = new(validator);
+    private readonly TaskUpdate _update = new(validator, state.Tasks);
 
     public BodyRules Rules => new() { IsKept = true };
 
@@ -90,7 +91,7 @@ internal readonly record struct UpdateTaskRequest(TaskKey Key, ReadOnlyMemory<by
 /// Makes the command of an update. The given fields replace those of the task, and the result is validated like a new
 /// task. If the schedule changes, the next due time is computed from now.
 /// </summary>
-internal sealed class TaskUpdate(TaskValidator validator)
+internal sealed class TaskUpdate(TaskValidator validator, ITaskLookup tasks)
 {
     /// <summary>Reads which task is meant, and whether each field by itself is right; what is wrong, or null.</summary>
     public static ApiError? ReadKey(ReadOnlyMemory<byte> body, out TaskKey key)
@@ -154,6 +155,13 @@ internal sealed class TaskUpdate(TaskValidator validator)
             return null;
         if (isChanged)
             SetDue(update, in task, record, isSameGrid);
+        if (!task.IsOneShot && (tasks.Version >= ClusterVersion.V04 || task.IsSet(TaskFields.DoneWithin)))
+        {
+            update.NowMs = nowMs;
+            if (isChanged && !(isSameGrid && update.NextDueMs == record.NextDueMs))
+                PassedTimes.Settle(update, in task, record, tasks.Calendars, validator.Calendars);
+        }
+
         if (isChanged && task.Plan is not null)
             TaskCalendar.SetPlan(update, in task, record, isSameGrid, validator.Calendars, nowMs);
         return isChanged || !update.Definition.Span.SequenceEqual(record.Definition) ? update : null;
@@ -226,10 +234,7 @@ internal sealed class TaskUpdate(TaskValidator validator)
             : ApiError.BadRequest($"max_runs is {maxRuns}; must be more than the {runs} runs so far");
     }
 
-    /// <summary>
-    /// A time that is due already and is one of the new schedule's too is not lost; one of the old schedule's is not
-    /// run beside those of the new.
-    /// </summary>
+    /// <summary>The same expression keeps its next due time, even if that has passed.</summary>
     private static void SetDue(UpdateTask update, in TaskDraft task, TaskRecord record, bool isSameGrid)
     {
         var isKept = isSameGrid && record.NextDueMs != 0 && record.NextDueMs <= task.FirstDueMs

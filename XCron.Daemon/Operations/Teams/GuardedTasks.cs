@@ -27,6 +27,9 @@ internal sealed class GuardedTasks(ITaskReader all, PrefixGuard guard) : ITaskRe
     /// <inheritdoc cref="Sets"/>
     public UnlinkedFollowers Unlinked => all.Unlinked;
 
+    /// <inheritdoc cref="Sets"/>
+    public DebtTable Debts => all.Debts;
+
     /// <summary>For questions about the runs of a task that the key sees.</summary>
     public FailureLog Failures => all.Failures;
 

@@ -56,7 +56,8 @@ internal static class BatchHandler
         { Update: { } update } when IsNewer(tables, update.TaskId, update.Revision, out var task) =>
             Rebase(update, task) is { } rebased ? new TaskCommand { Update = rebased } : null,
         { Resume: { ReplacesDue: true } resume } when IsNewer(tables, resume.TaskId, resume.Revision, out var task) =>
-            resume is { NextDueMs: 0, Missed: 0 } && task.NextDueMs == 0 ? step : null,
+            resume is { Skipped: not null } or { NextDueMs: 0, Missed: 0 }
+            && task.NextDueMs == (resume.Skipped?.FirstMs ?? 0) ? step : null,
         _ => step,
     };
 
@@ -73,8 +74,15 @@ internal static class BatchHandler
             return null;
         if (!update.ReplacesDue)
             return update;
+
+        // What the update skips or keeps of the old schedule must still be due.
+        var isStillDue = (update.Skipped is null || update.Skipped.FirstMs == task.NextDueMs)
+            && (update.QueuedDueMs == 0 || update.QueuedDueMs == task.QueuedDueMs
+                || (task.NextDueMs != 0 && task.NextDueMs <= update.QueuedDueMs));
+        if (!isStillDue)
+            return null;
         var terms = EncodedDefinition.TermsOf(update.Definition.Span);
-        var runs = task.CountedRuns + (task.QueuedDueMs != 0 && !update.DropsQueued ? 1 : 0);
+        var runs = task.CountedRuns + ((update.DropsQueued ? update.QueuedDueMs : task.QueuedDueMs) != 0 ? 1 : 0);
         if (terms.MaxRuns != 0 && runs >= terms.MaxRuns)
             return null;
 

@@ -71,9 +71,21 @@ internal static class ClaimHandler
             after = RunEnding.Overtake(after, claim.ScheduledMs, tables.Version);
         if (claim.Plan is not null && record.Plan is not null)
             after = after with { Plan = claim.Plan };
+        if (record.Ledger is not null)
+            after = Owe(record, after, claim, nowMs);
         after = tables.Change(record, after);
         if (hasAttempt)
             tables.Observers.AttemptGranted(session, after);
         return true;
+    }
+
+    private static TaskRecord Owe(TaskRecord before, TaskRecord after, ClaimRun claim, long nowMs)
+    {
+        if (claim.Action == ClaimAction.Replan)
+            return DebtRules.Replan(after, claim.Owed, nowMs);
+        after = after with { Ledger = DebtRules.Name(before, claim.Owed).Ledger };
+        return before.NextDueMs != 0 && after.NextDueMs == 0
+            ? DebtRules.EndSchedule(after, Math.Max(claim.ScheduledMs, claim.MissedUntilMs), nowMs)
+            : after;
     }
 }

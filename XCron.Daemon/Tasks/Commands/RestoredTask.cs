@@ -46,7 +46,8 @@ internal static class RestoredTask
             return "the task is finished; must have no due_time, queued_time or open_runs";
         if (task.OpenFailure is { Status: not (int)RunStatus.Failed })
             return "open_failure.status must be failed";
-        return task.OpenRun is null ? null : RefuseRuns(task, OpenRunsOf(task));
+        return (task.Ledger is null ? null : RefuseDebts(task.Ledger))
+            ?? (task.OpenRun is null ? null : RefuseRuns(task, OpenRunsOf(task)));
     }
 
     /// <summary>No process of this cluster has its attempts, so the task's owner claims them again.</summary>
@@ -69,6 +70,20 @@ internal static class RestoredTask
         run is { RetryAtMs: 0, IsWithWorker: false }
             ? run with { State = RunState.GivenBack, ClaimedBy = OwnerSession.None }
             : run;
+
+    private static string? RefuseDebts(LedgerMessage ledger)
+    {
+        var debts = LedgerFormat.DebtsOf(ledger);
+        var hasOlder = ledger.OlderCount != 0;
+        if (debts.Length > Ledger.MaxDebts + (hasOlder ? 1 : 0))
+            return $"debts has {debts.Length} times; must be at most {Ledger.MaxDebts}";
+        if (debts.Zip(debts.Skip(1)).Any(static pair => pair.First.ScheduledMs >= pair.Second.ScheduledMs))
+            return "debts must be sorted by scheduled_time, and have each time once";
+        return hasOlder == (ledger.OlderUntilMs != 0)
+            && (!hasOlder || debts is [{ State: not DebtState.Dismissed }, ..])
+            ? null
+            : "ledger.older_count needs ledger.older_until and a first debt that is not dismissed";
+    }
 
     private static string? RefuseRuns(TaskRecordMessage task, OpenRunMessage[] runs)
     {

@@ -81,11 +81,17 @@ internal static class PauseHandler
             after = RunEnding.Overtake(after, record.NextDueMs, version).WithEnded(skipped);
         }
 
+        if (command.Skipped is { } times)
+        {
+            after = RunEnding.Overtake(DebtRules.Name(after, command.Owed), record.NextDueMs, version);
+            after = RunEnding.Miss(after, times, SkipReason.Pause, command.NowMs, 0);
+        }
+
         after = after with
         {
             NextDueMs = command.NextDueMs,
             NextDelayMs = (int)command.NextDelayMs,
-            MissedCount = record.MissedCount + command.Missed,
+            MissedCount = after.MissedCount + command.Missed,
             Plan = record.Plan is null ? null : command.Plan ?? record.Plan,
         };
         return RunEnding.Settle(after, RunEnding.PhaseAfterSkip(record), command.ExpireAtMs);

@@ -115,6 +115,15 @@ internal static class TaskCommands
 
     public static byte[] EncodeRetry(RetryRun retry) => new TaskCommand { Retry = retry }.ToByteArray();
 
+    public static byte[] EncodeWatch(WatchDebts watch) => new TaskCommand { Watch = watch }.ToByteArray();
+
+    public static byte[] EncodeDismiss(DismissRun dismiss) => new TaskCommand { Dismiss = dismiss }.ToByteArray();
+
+    public static byte[] EncodeRemind(RemindIncidents remind) => new TaskCommand { Remind = remind }.ToByteArray();
+
+    /// <summary>Changes nothing, in any version. It shows whether the cluster takes ordinary writes.</summary>
+    public static byte[] EncodeProbe() => EncodeImport([]);
+
     public static byte[] EncodeCancel(CancelRun cancel) => new TaskCommand { Cancel = cancel }.ToByteArray();
 
     public static byte[] EncodeIncident(ReportIncident report) =>

@@ -45,6 +45,10 @@ internal static class UpdateTaskHandler
 
         var after = Update(record, command, definition, queue, tables.Version) with { Plan = plan };
         after = after with { Links = ChainLinks.OfSorted(predecessor, record.Followers) };
+
+        // A task that stays a follower has no option of its own, and keeps what it has inherited.
+        if (!record.IsFollower || !after.IsFollower)
+            after = DebtRules.Watch(after, EncodedDefinition.WatchOf(definition), command.NowMs);
         tables.Redefine(record, WaitForEnds(after), name);
         return new ApplyResult(ResultCode.Ok, record.ToChangeResult().Encode());
     }
@@ -93,16 +97,44 @@ internal static class UpdateTaskHandler
                 && EncodedDefinition.KeptRunsOf(definition) > EncodedDefinition.KeptRunsOf(record.Definition)
                 && record.ForgottenUntilMs() != 0),
         };
-        return command.ReplacesDue
-            ? after with
-            {
-                NextDueMs = command.NextDueMs,
-                NextDelayMs = (int)command.NextDelayMs,
-                QueuedDueMs = command.DropsQueued ? 0 : record.QueuedDueMs,
-                Phase = record.IsFinished ? TaskPhase.Scheduled : record.Phase,
-                ExpireAtMs = 0,
-            }
-            : after;
+        if (version >= ClusterVersion.V04
+            && EncodedDefinition.UrlOf(definition) != EncodedDefinition.UrlOf(record.Definition))
+            after = MarkUrlChanged(after);
+        return command.ReplacesDue ? ReplaceDue(after, command) : after;
+    }
+
+    private static TaskRecord ReplaceDue(TaskRecord task, UpdateTask command)
+    {
+        task = DebtRules.Name(task, command.Owed);
+        var queuedMs = command.DropsQueued ? command.QueuedDueMs : task.QueuedDueMs;
+        if (command.NowMs != 0 && task.QueuedDueMs != 0 && task.QueuedDueMs != queuedMs)
+        {
+            var dropped = new SkippedTimes { FirstMs = task.QueuedDueMs, LastMs = task.QueuedDueMs, Count = 1 };
+            task = RunEnding.Miss(task, dropped, SkipReason.NewSchedule, command.NowMs, 0);
+        }
+
+        if (command.Skipped is { } skipped)
+            task = RunEnding.Miss(task, skipped, SkipReason.NewSchedule, command.NowMs, 0);
+        return task with
+        {
+            NextDueMs = command.NextDueMs,
+            NextDelayMs = (int)command.NextDelayMs,
+            QueuedDueMs = queuedMs,
+            Phase = task.IsFinished ? TaskPhase.Scheduled : task.Phase,
+            ExpireAtMs = 0,
+            Ledger = task.Ledger is null ? null : task.Ledger with { NextOwedMs = 0 },
+        };
+    }
+
+    private static TaskRecord MarkUrlChanged(TaskRecord task)
+    {
+        var runs = task.Runs is null ? [] : task.Runs.AsSpan().ToArray();
+        return task with
+        {
+            Runs = OpenRuns.Of(Array.ConvertAll(runs, static run => run with { IsUrlChanged = run.Attempt > 0 })),
+            History = task.History?.WithUrlChanged(),
+            KeptFailure = task.KeptFailure is null ? null : task.KeptFailure with { IsUrlChanged = true },
+        };
     }
 
     /// <summary>A follower has no due time, and neither has a task with @delay while a run is open.</summary>

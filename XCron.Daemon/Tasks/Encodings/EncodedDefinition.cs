@@ -105,9 +105,9 @@ internal static class EncodedDefinition
         Number(definition, DefinitionTag.KeepRuns) is > 0 and var kept ? kept : DefaultKeptRuns;
 
     /// <summary>In one pass, because every create and every change of a periodic task asks.</summary>
-    public static (int KeptRuns, bool IsAsync, bool HasSet) SizeTermsOf(ReadOnlySpan<byte> definition)
+    public static (int KeptRuns, bool IsAsync, bool HasSet, WatchTerms Watch) SizeTermsOf(ReadOnlySpan<byte> definition)
     {
-        var terms = (KeptRuns: DefaultKeptRuns, IsAsync: false, HasSet: false);
+        var terms = (KeptRuns: DefaultKeptRuns, IsAsync: false, HasSet: false, Watch: default(WatchTerms));
         for (var reader = new WireReader(definition); !reader.AtEnd;)
         {
             var tag = reader.ReadTag();
@@ -117,12 +117,19 @@ internal static class EncodedDefinition
                 terms.IsAsync = reader.ReadVarint() != 0;
             else if (tag == DefinitionTag.Set)
                 terms.HasSet = !reader.ReadBytes().IsEmpty;
+            else if (tag == DefinitionTag.DoneWithinMs)
+                terms.Watch.WithinMs = (long)reader.ReadVarint();
+            else if (tag == DefinitionTag.OnlyLatest)
+                terms.Watch.OnlyLatest = reader.ReadVarint() != 0;
             else
                 reader.Skip(tag);
         }
 
         return terms;
     }
+
+    public static WatchTerms WatchOf(ReadOnlySpan<byte> definition) =>
+        TypeOf(definition) == TaskType.OneShot ? default : SizeTermsOf(definition).Watch;
 
     /// <summary>Null unless the format is @after.</summary>
     public static AfterSchedule? AfterOf(ReadOnlySpan<byte> definition) =>
@@ -263,6 +270,9 @@ internal record struct ScheduleTerms(TaskType Type, string Format, string Timezo
     public bool IsAsync { get; set; }
 }
 
+/// <summary>The options done_within, which is 0 for a task that is not watched, and only_latest.</summary>
+internal record struct WatchTerms(long WithinMs, bool OnlyLatest);
+
 /// <summary>The tags of an encoded TaskDefinition's fields that are read in place.</summary>
 internal static class DefinitionTag
 {
@@ -290,5 +300,7 @@ internal static class DefinitionTag
     public const uint Calendar = (TaskDefinition.CalendarFieldNumber << 3) | WireTag.Bytes;
     public const uint DayOff = (TaskDefinition.DayOffFieldNumber << 3) | WireTag.Varint;
     public const uint WorkingDays = (TaskDefinition.WorkingDaysFieldNumber << 3) | WireTag.Varint;
+    public const uint DoneWithinMs = (TaskDefinition.DoneWithinMsFieldNumber << 3) | WireTag.Varint;
+    public const uint OnlyLatest = (TaskDefinition.OnlyLatestFieldNumber << 3) | WireTag.Varint;
     public const uint Queue = (TaskDefinition.QueueFieldNumber << 3) | WireTag.Bytes;
 }

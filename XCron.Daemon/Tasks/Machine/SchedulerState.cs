@@ -66,6 +66,8 @@ internal sealed class SchedulerState : IStateMachine, ITaskReader
 
     public AlertState Alerts => _tables.Incidents.Read();
 
+    public DebtTable Debts => _tables.Debts;
+
     public FailureLog Failures => _tables.Failures;
 
     /// <summary>
@@ -167,6 +169,9 @@ internal sealed class SchedulerState : IStateMachine, ITaskReader
             TaskCommand.KindOneofCase.Report => ReportHandler.Apply(tables, command.Report),
             TaskCommand.KindOneofCase.Cancel => CancelHandler.Apply(tables, command.Cancel, index),
             TaskCommand.KindOneofCase.Retry => RetryRunHandler.Apply(tables, command.Retry),
+            TaskCommand.KindOneofCase.Watch => DebtHandlers.Apply(tables, command.Watch),
+            TaskCommand.KindOneofCase.Dismiss => DebtHandlers.Apply(tables, command.Dismiss),
+            TaskCommand.KindOneofCase.Remind => tables.Incidents.Apply(command.Remind),
             TaskCommand.KindOneofCase.Raise => tables.Apply(command.Raise),
 
             // An unknown command of a newer version must stop this node. If the node skipped it, its state would differ

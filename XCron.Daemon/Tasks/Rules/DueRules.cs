@@ -54,7 +54,7 @@ internal static class DueRules
             return null;
 
         // The next run is due, so waiting runs are not retried.
-        return Advance(RunEnding.EndWaitingRetries(record, nowMs, 0), claim) with
+        return Pass(RunEnding.EndWaitingRetries(record, nowMs, 0), claim, SkipReason.Superseded, nowMs, 0) with
         {
             Revision = record.Revision + 1,
             QueuedDueMs = claim.ScheduledMs,
@@ -66,9 +66,12 @@ internal static class DueRules
         if (!ConsumesDue(record, claim, nowMs))
             return null;
 
-        var skipped = RunEnding.Skipped(
-            claim.ScheduledMs, claim.Reason, claim.Missed, nowMs, session.Node.Value);
-        var after = Advance(record.WithEnded(skipped), claim) with { Revision = record.Revision + 1 };
+        // Before the cluster version 0.4, a claim does not say which times it skips.
+        var node = session.Node.Value;
+        var before = claim.MissedUntilMs != 0
+            ? record
+            : record.WithEnded(RunEnding.Skipped(claim.ScheduledMs, claim.Reason, claim.Missed, nowMs, node));
+        var after = Pass(before, claim, claim.Reason, nowMs, node) with { Revision = record.Revision + 1 };
         return RunEnding.Settle(after, RunEnding.PhaseAfterSkip(record), claim.ExpireAtMs);
     }
 
@@ -144,13 +147,32 @@ internal static class DueRules
         // A manual run can have exactly this time. It is then the run of the due time, and its id is not used twice.
         var sequence = RunSequences.Next(alone, claim.ScheduledMs, nowMs, version);
         if (alone.Runs?.Find(sequence) is not null)
-            return Advance(alone, claim) with { Revision = record.Revision + 1 };
+            return PassSuperseded(alone);
 
         var run = OpenRun.New(sequence, claim.ScheduledMs, DelayOf(record, claim), nowMs, version);
         var opened = Open(alone, run, session, nowMs);
         if (claim.Sending)
             opened = opened with { Runs = OpenRuns.With(opened.Runs, opened.Run!.Announce()) };
-        return Advance(opened, claim) with { Revision = record.Revision + 1 };
+        return PassSuperseded(opened);
+
+        TaskRecord PassSuperseded(TaskRecord task) =>
+            Pass(task, claim, SkipReason.Superseded, nowMs, session.Node.Value) with { Revision = record.Revision + 1 };
+    }
+
+    /// <summary>Moves to the next due time of the claim, and records the times that it has missed.</summary>
+    private static TaskRecord Pass(TaskRecord record, ClaimRun claim, SkipReason reason, long nowMs, ulong node)
+    {
+        if (claim.MissedUntilMs == 0)
+            return Advance(record, claim);
+        var missed = new SkippedTimes
+        {
+            FirstMs = record.NextDueMs, LastMs = claim.MissedUntilMs, Count = claim.Missed,
+        };
+        return RunEnding.Miss(record, missed, reason, nowMs, node) with
+        {
+            NextDueMs = claim.NextDueMs,
+            NextDelayMs = (int)claim.NextDelayMs,
+        };
     }
 
     private static TaskRecord Advance(TaskRecord record, ClaimRun claim) => record with

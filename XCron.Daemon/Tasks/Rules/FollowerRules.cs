@@ -25,6 +25,22 @@ internal static class FollowerRules
         };
     }
 
+    /// <summary>
+    /// A watched follower owes a time if it has a run for it: the one that has just opened, or an earlier one by hand.
+    /// </summary>
+    /// <param name="follower">As it is stored.</param>
+    /// <param name="followed">What <see cref="Follow"/> has returned.</param>
+    /// <param name="run">The success of its predecessor.</param>
+    /// <param name="deadlineMs">That of the debt which the success has paid.</param>
+    public static TaskRecord? Owe(TaskRecord follower, TaskRecord? followed, FinishedRun run, long deadlineMs) =>
+        followed is null && !follower.KnownRuns().Exists(known => known.ScheduledMs == run.ScheduledMs)
+            ? null
+            : (followed ?? follower) with
+            {
+                Revision = follower.Revision + 1,
+                Ledger = DebtRules.PassOn(follower, run, deadlineMs),
+            };
+
     /// <summary>Finishes a follower whose end has come. Returns null if it has not.</summary>
     public static TaskRecord? Finish(TaskRecord follower, long nowMs, long expireAtMs) =>
         follower is { IsFollower: true, Runs: null, Phase: TaskPhase.Scheduled }
@@ -76,11 +92,13 @@ internal static class FollowerRules
             Status = RunStatus.Skipped,
             Error = RunEnding.Cut(why, RunEnding.MostErrorCharacters),
             EndMs = ended.EndMs,
+            Missed = ended.Missed,
+            MissedUntilMs = ended.MissedUntilMs,
         };
         return follower.WithEnded(skipped) with
         {
             Revision = follower.Revision + 1,
-            MissedCount = follower.MissedCount + 1,
+            MissedCount = follower.MissedCount + Math.Max(1, ended.Missed),
         };
     }
 }

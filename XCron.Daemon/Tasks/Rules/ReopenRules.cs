@@ -18,6 +18,7 @@ internal static class ReopenRules
             Attempt = ended.Attempt,
             IsByHand = true,
             IsReopened = true,
+            IsUrlChanged = ended.IsUrlChanged,
             AfterRun = ended.AfterRun,
             LastAttempt = ended.Attempt == 0 ? null : LastAttemptOf(ended),
             Work = ended.Work,
@@ -41,5 +42,9 @@ internal static class ReopenRules
 
     /// <summary>If an earlier attempt has decided the work of the run, that of the last one is not stored.</summary>
     private static FinishedRun LastAttemptOf(FinishedRun ended) =>
-        (ended.DecidingAttempt is null ? ended : WorkRules.WithoutWork(ended)) with { Secrets = ByteString.Empty };
+        (ended.DecidingAttempt is null ? ended : WorkRules.WithoutWork(ended)) with
+        {
+            Secrets = ByteString.Empty,
+            IsUrlChanged = false,
+        };
 }

@@ -22,6 +22,8 @@ internal static class RunEnding
             run = WorkRules.End(open, run);
         if (open is { Job: not null } or { AfterRun: not "" })
             run = run with { Secrets = open.Job?.Secrets ?? run.Secrets, AfterRun = open.AfterRun };
+        if (open is { IsUrlChanged: true })
+            run = run with { IsUrlChanged = true };
         return record.WithEnded(run) with
         {
             Runs = OpenRuns.Without(record.Runs, run.Sequence),
@@ -135,7 +137,7 @@ internal static class RunEnding
         foreach (var run in record.Runs is null ? [] : record.Runs.AsSpan())
             lastMs = run.IsByHand ? lastMs : Math.Max(lastMs, run.ScheduledMs);
         foreach (var run in record.History?.ToList() ?? [])
-            lastMs = Math.Max(lastMs, run.ScheduledMs);
+            lastMs = Math.Max(lastMs, run.LastScheduledMs);
         return lastMs;
     }
 
@@ -176,6 +178,17 @@ internal static class RunEnding
         NodeId = node,
     };
 
+    /// <summary>Adds one entry for due times that were missed together, and counts them.</summary>
+    public static TaskRecord Miss(TaskRecord record, SkippedTimes times, SkipReason reason, long nowMs, ulong node)
+    {
+        var skipped = Skipped(times.FirstMs, reason, times.Count, nowMs, node) with
+        {
+            Missed = times.Count,
+            MissedUntilMs = times.Count > 1 ? times.LastMs : 0,
+        };
+        return record.WithEnded(skipped) with { MissedCount = record.MissedCount + times.Count };
+    }
+
     public static string WhySkipped(SkipReason reason, long count)
     {
         var why = reason switch
@@ -185,6 +198,9 @@ internal static class RunEnding
             SkipReason.Deadline => "it could not start before its deadline",
             SkipReason.End => "it could not start before end_at",
             SkipReason.Calendar => "the calendar moved it to before a run that has already started",
+            SkipReason.Superseded => "a later time was due before it could start (misfire)",
+            SkipReason.Pause => "the task was paused",
+            SkipReason.NewSchedule => "the schedule was changed before it could start",
             _ => "",
         };
         return count > 1 && why.Length > 0

@@ -29,6 +29,11 @@ internal static class TaskGrowth
     /// <summary>The fields of a new record beside its definition, and its entries in the indexes.</summary>
     private const int NewRecord = 64;
 
+    /// <summary>The ledger of a watched task without its debts, and its entry in the table of debts.</summary>
+    private const int EmptyLedger = 160;
+
+    private const int OneDebt = 8;
+
     public static long Of(TaskRecord record)
     {
         var bytes = Timer + (record.LastRun is null ? FirstRun : 0L) + (record.Plan is null ? 0 : TableEntry);
@@ -40,7 +45,7 @@ internal static class TaskGrowth
         // A run with a long error must not use up what is reserved for the runs after it.
         var earlierRuns = Math.Max(0, record.RunCount + record.MissedCount - 1);
         var earlierBytes = record.History?.Earlier.Length ?? 0;
-        var later = OfPeriodic(record.Definition, record.IsFollower, earlierRuns, earlierBytes);
+        var later = OfPeriodic(record.Definition, record.IsFollower, earlierRuns, earlierBytes, record.Ledger);
         return bytes + Math.Max(0, later - (record.IsFollower ? WaitingRun * (record.Runs?.Count ?? 0) : 0));
     }
 
@@ -75,19 +80,26 @@ internal static class TaskGrowth
         return bytes;
     }
 
-    private static long OfPeriodic(ReadOnlySpan<byte> definition, bool isFollower, long earlierRuns, int earlierBytes)
+    private static long OfPeriodic(
+        ReadOnlySpan<byte> definition, bool isFollower, long earlierRuns, int earlierBytes, Ledger? ledger = null)
     {
         if (EncodedDefinition.TypeOf(definition) != TaskType.Periodic)
             return 0;
 
         // Twice the size, because a task that changes often has old frames that are not removed yet.
-        var (keptRuns, isAsync, hasSet) = EncodedDefinition.SizeTermsOf(definition);
-        var run = EarlierRun + (isAsync ? Token : 0) + (isFollower ? AfterRun : 0);
+        var (keptRuns, isAsync, hasSet, watch) = EncodedDefinition.SizeTermsOf(definition);
+        watch = ledger?.Terms ?? watch;
+        var run = EarlierRun + (isAsync ? Token : 0) + (isFollower ? AfterRun : 0)
+            + (isAsync && watch.WithinMs != 0 ? Ledger.MaxMessageBytes : 0);
         var room = keptRuns - 1;
         var usedBytes = Math.Min(earlierBytes, Math.Min(earlierRuns, room) * run);
 
         // A follower cannot refuse the runs of its predecessor. While they wait, they leave the history as it is.
         return Math.Max(2 * ((room * run) - usedBytes), isFollower ? OpenRuns.MaxWaiting * WaitingRun : 0)
-            + (hasSet ? TableEntry : 0);
+            + (hasSet ? TableEntry : 0) + OfLedger(watch, ledger?.Debts.Length ?? 0);
     }
+
+    private static int OfLedger(WatchTerms watch, int debts) => watch.WithinMs == 0
+        ? 0
+        : EmptyLedger + (OneDebt * Math.Max(0, (watch.OnlyLatest ? 2 : Ledger.MaxDebts) - debts));
 }

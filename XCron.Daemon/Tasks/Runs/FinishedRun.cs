@@ -38,7 +38,7 @@ internal sealed record FinishedRun
     /// <summary>The id of the run that this one followed, or empty.</summary>
     public string AfterRun { get; init; } = "";
 
-    /// <summary>The last message of its worker. Only the newest run of a task has it.</summary>
+    /// <summary>The last message of its worker. Only the newest run has it, unless the task is watched.</summary>
     public string Message { get; init; } = "";
 
     /// <summary>Whether the response was still open at the timeout, so that xcron closed the connection.</summary>
@@ -54,6 +54,18 @@ internal sealed record FinishedRun
 
     /// <summary>The earlier attempt that <see cref="Work"/> is due to, or null if it is due to the last one.</summary>
     public FinishedRun? DecidingAttempt { get; init; }
+
+    /// <summary>For skipped due times: how many, from <see cref="ScheduledMs"/> on. 0 if it is not recorded.</summary>
+    public long Missed { get; init; }
+
+    /// <summary>The last of them if there are several, otherwise 0.</summary>
+    public long MissedUntilMs { get; init; }
+
+    /// <summary>The last due time that this entry is about.</summary>
+    public long LastScheduledMs => Math.Max(ScheduledMs, MissedUntilMs);
+
+    /// <summary>Whether the task has got another URL since.</summary>
+    public bool IsUrlChanged { get; init; }
 
     /// <summary>Such as "attempt 1, at 33 %: silent since …". Empty if the last attempt has decided.</summary>
     public string WorkDetail => DecidingAttempt is not { } attempt ? "" : string.Create(

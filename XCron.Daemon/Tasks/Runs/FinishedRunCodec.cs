@@ -56,6 +56,9 @@ internal static class FinishedRunCodec
             Work = WorkWords.Read(fields.Number(FinishedRunMessage.WorkFieldNumber)),
             ProgressMillionths = (int)fields.Number(FinishedRunMessage.ProgressFieldNumber),
             DecidingAttempt = Read(ref fields, FinishedRunMessage.DecidingAttemptFieldNumber),
+            Missed = fields.Number(FinishedRunMessage.MissedFieldNumber),
+            MissedUntilMs = fields.Number(FinishedRunMessage.MissedUntilMsFieldNumber),
+            IsUrlChanged = fields.Flag(FinishedRunMessage.UrlChangedFieldNumber),
         };
         fields.RequireEnd("a finished run");
         return run.Status is >= RunStatus.Ok and <= RunStatus.Cancelled
@@ -84,6 +87,9 @@ internal static class FinishedRunCodec
         fields.Number(FinishedRunMessage.ProgressFieldNumber, run.ProgressMillionths);
         if (run.DecidingAttempt is { } attempt)
             Write(ref fields, FinishedRunMessage.DecidingAttemptFieldNumber, attempt);
+        fields.Number(FinishedRunMessage.MissedFieldNumber, run.Missed);
+        fields.Number(FinishedRunMessage.MissedUntilMsFieldNumber, run.MissedUntilMs);
+        fields.Flag(FinishedRunMessage.UrlChangedFieldNumber, run.IsUrlChanged);
         fields.End(start);
     }
 }

@@ -84,6 +84,9 @@ internal sealed record OpenRun
     /// </summary>
     public bool IsReturned { get; init; }
 
+    /// <summary>Whether the task has got another URL since the last attempt began.</summary>
+    public bool IsUrlChanged { get; init; }
+
     /// <summary>Whether a due time opened the run, and neither a user nor the run of another task.</summary>
     public bool IsFromSchedule => !IsByHand && AfterRun.Length == 0;
 
@@ -176,6 +179,7 @@ internal sealed record OpenRun
         RetryAtMs = 0,
         IsUnsent = IsUnsent || isSentAtMostOnce,
         IsReturned = false,
+        IsUrlChanged = false,
     };
 
     /// <summary>The session is about to send its attempt.</summary>

@@ -1,5 +1,6 @@
 using Google.Protobuf;
 using XCron.Daemon.Tasks.Encodings;
+using XCron.Daemon.Text;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Tasks.Runs;
@@ -33,13 +34,13 @@ internal sealed class RunHistory : IEquatable<RunHistory>
     public static RunHistory Of(FinishedRun last) => new(last, [], 0);
 
     public static RunHistory Add(
-        RunHistory? before, FinishedRun run, int keptRuns = EncodedDefinition.DefaultKeptRuns)
+        RunHistory? before, FinishedRun run, int keptRuns = EncodedDefinition.DefaultKeptRuns, int messageBytes = 0)
     {
         if (before?.Last is not { } last || keptRuns == 1)
             return new RunHistory(run, [], before?.ByHand ?? 0);
 
         if (last.Message.Length > 0)
-            last = last with { Message = "" };
+            last = last with { Message = Utf8Text.Cut(last.Message, messageBytes) };
         var earlierBefore = before._earlier;
         if (run.Status == RunStatus.Failed)
         {
@@ -65,6 +66,15 @@ internal sealed class RunHistory : IEquatable<RunHistory>
         runs.Remove(run);
         var earlier = new RunHistoryMessage { Runs = { runs.Skip(1).Select(FinishedRunCodec.MessageOf) } };
         return new RunHistory(runs.FirstOrDefault(), earlier.ToByteArray(), ByHand);
+    }
+
+    /// <summary>Returns the history after a change of the task's URL.</summary>
+    public RunHistory WithUrlChanged()
+    {
+        var earlier = RunHistoryMessage.Parser.ParseFrom(_earlier);
+        foreach (var run in earlier.Runs)
+            run.UrlChanged = true;
+        return new RunHistory(Last is null ? null : Last with { IsUrlChanged = true }, earlier.ToByteArray(), ByHand);
     }
 
     /// <summary>The history in a record, or null if it is empty.</summary>

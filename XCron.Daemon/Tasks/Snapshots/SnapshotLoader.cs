@@ -128,6 +128,7 @@ internal static class SnapshotLoader
                 if (record.Plan is not null && calendars.Of(record) is null)
                     throw new InvalidDataException($"The calendar of task {frame.Id} is not in the snapshot.");
                 calendars.TaskRedefined(null, record);
+                tables.Debts.TaskChanged(null, record);
                 result.BytesToCome += TaskGrowth.Of(record);
             }
 

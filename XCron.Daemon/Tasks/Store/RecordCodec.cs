@@ -56,6 +56,8 @@ internal static class RecordCodec
         if (record.KeptFailure is { } failure)
             FinishedRunCodec.Write(ref fields, TaskRecordMessage.OpenFailureFieldNumber, failure);
         fields.Flag(TaskRecordMessage.HasForgottenFieldNumber, record.HasForgotten);
+        if (record.Ledger is { } ledger)
+            fields.PresentBytes(TaskRecordMessage.LedgerFieldNumber, LedgerFormat.MessageOf(ledger).ToByteArray());
         fields.End(start);
         return fields.Length;
     }
@@ -112,6 +114,9 @@ internal static class RecordCodec
                 : null,
             KeptFailure = FinishedRunCodec.Read(ref fields, TaskRecordMessage.OpenFailureFieldNumber),
             HasForgotten = fields.Flag(TaskRecordMessage.HasForgottenFieldNumber),
+            Ledger = fields.Has(TaskRecordMessage.LedgerFieldNumber)
+                ? LedgerFormat.Read(fields.Bytes(TaskRecordMessage.LedgerFieldNumber))
+                : null,
         };
         fields.RequireEnd("a task");
         return record;
@@ -144,6 +149,7 @@ internal static class RecordCodec
             FinishedRunCodec.Write(ref fields, OpenRunMessage.DecidingAttemptFieldNumber, deciding);
         fields.Flag(OpenRunMessage.ReturnedFieldNumber, run.IsReturned);
         fields.Flag(OpenRunMessage.ReopenedFieldNumber, run.IsReopened);
+        fields.Flag(OpenRunMessage.UrlChangedFieldNumber, run.IsUrlChanged);
         fields.End(start);
     }
 
@@ -195,6 +201,7 @@ internal static class RecordCodec
             DecidingAttempt = deciding,
             IsReturned = isReturned,
             IsReopened = isReopened,
+            IsUrlChanged = fields.Flag(OpenRunMessage.UrlChangedFieldNumber),
             State = StoredRunState.StateOf(session, isReopened ? claimedMs != 0 || failures != 0 : attempt != 0),
         };
         fields.RequireEnd("an open run");

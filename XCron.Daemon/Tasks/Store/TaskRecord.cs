@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Runtime.CompilerServices;
 using XCron.Daemon.Tasks.Encodings;
 using XCron.Daemon.Tasks.Runs;
 using XCron.Proto.Tasks;
@@ -76,6 +77,9 @@ internal sealed record TaskRecord
     /// <summary>Whether the history had dropped runs before an update gave it more room.</summary>
     public bool HasForgotten { get; init; }
 
+    /// <summary>Null unless the task is watched.</summary>
+    public Ledger? Ledger { get; init; }
+
     /// <summary>
     /// The runs that a rule has just ended, oldest first. The history may have no room for all of them. This is empty
     /// in a stored record: <c>StateTables.Change</c> takes them out and passes them on.
@@ -110,7 +114,7 @@ internal sealed record TaskRecord
     public bool IsNew => this is
     {
         Runs: null, History: null, QueuedDueMs: 0, ExpireAtMs: 0, RunSequence: 0, RunCount: 0, FailCount: 0,
-        MissedCount: 0, Links: null, Plan: null, KeptFailure: null, HasForgotten: false,
+        MissedCount: 0, Links: null, Plan: null, KeptFailure: null, HasForgotten: false, Ledger: null,
     };
 
     /// <summary>Whether the task is finished and will be removed.</summary>
@@ -142,7 +146,8 @@ internal sealed record TaskRecord
         History = RunHistory.Add(
             History,
             run,
-            LastRun is null ? EncodedDefinition.DefaultKeptRuns : EncodedDefinition.KeptRunsOf(Definition)),
+            LastRun is null ? EncodedDefinition.DefaultKeptRuns : EncodedDefinition.KeptRunsOf(Definition),
+            Ledger is null ? 0 : Ledger.MaxMessageBytes),
         JustEnded = JustEnded.Add(run),
     };
 
@@ -189,10 +194,11 @@ internal sealed record TaskRecord
     public bool HasOnlyHeldRuns => Phase == TaskPhase.Paused && Runs is { AreHeldByPause: true };
 
     /// <summary>
-    /// Whether it stays after it has finished. Followers need their predecessor, and the next apply would start a task
-    /// of a set again.
+    /// Whether it stays after it has finished. Followers need their predecessor, the next apply would start a task of a
+    /// set again, and debts must be settled first.
     /// </summary>
-    public bool IsNeverSwept => !Followers.IsEmpty || !EncodedDefinition.SetOf(Definition).IsEmpty;
+    public bool IsNeverSwept =>
+        !Followers.IsEmpty || !EncodedDefinition.SetOf(Definition).IsEmpty || Ledger is { HasDebts: true };
 
     /// <summary>The failed run that makes the task a failing one, or null. See <c>FailureRules</c>.</summary>
     public FinishedRun? OpenFailure => FailCount == 0 ? null : KeptFailure ?? History?.FailureAtEnd();
@@ -248,7 +254,8 @@ internal sealed record TaskRecord
     {
         const int ObjectBytes = 128;
         var bytes = ObjectBytes + Definition.Length + (History?.Earlier.Length ?? 0) + BytesOf(LastRun)
-            + BytesOf(KeptFailure) + (sizeof(long) * Followers.Length) + (Plan is null ? 0 : ObjectBytes);
+            + BytesOf(KeptFailure) + (sizeof(long) * Followers.Length) + (Plan is null ? 0 : ObjectBytes)
+            + (Ledger is null ? 0 : ObjectBytes + (Ledger.Debts.Length * Unsafe.SizeOf<Debt>()));
         foreach (var run in Runs is null ? [] : Runs.AsSpan())
         {
             bytes += ObjectBytes + (run.Body?.Length ?? 0) + BytesOf(run.LastAttempt) + BytesOf(run.DecidingAttempt)

@@ -14,7 +14,7 @@ namespace XCron.Daemon.Tasks.Tables;
 internal sealed class Chains(StateTables tables)
 {
     // The end of a follower's run can be passed on too. A queue instead of recursion, because chains can be long.
-    private readonly Queue<(TaskId Task, FinishedRun Run, bool HadFailed)> _ended = new();
+    private readonly Queue<(TaskId Task, FinishedRun Run, bool HadFailed, long DeadlineMs)> _ended = new();
     private bool _isPassingOn;
 
     /// <summary>Finds the predecessor that a definition names. Returns a <see cref="ResultCode"/>.</summary>
@@ -65,6 +65,8 @@ internal sealed class Chains(StateTables tables)
 
         if (after is not null && tables.Unlinked.Count > 0 && tables.Version >= ClusterVersion.V04)
             Adopt(EncodedDefinition.NameOf(after.Definition));
+        if (after?.Links is not null)
+            Rewatch(after.Id);
     }
 
     /// <summary>Mends the chains that 0.3 has left broken.</summary>
@@ -85,13 +87,17 @@ internal sealed class Chains(StateTables tables)
             tables.Unlinked.Remove(task);
             tables.Change(task, task with { Revision = task.Revision + 1, Links = new(heir, task.Followers) });
         }
+
+        Rewatch(heir);
     }
 
     /// <summary>Notes the end of a run for <see cref="PassOn"/>.</summary>
     /// <param name="task">A task with followers.</param>
     /// <param name="run">The run, or skipped due times.</param>
     /// <param name="hadFailed">Whether the same run had failed before its worker reported success.</param>
-    public void RunEnded(TaskId task, FinishedRun run, bool hadFailed) => _ended.Enqueue((task, run, hadFailed));
+    /// <param name="deadlineMs">That of the debt which the run has paid, or 0.</param>
+    public void RunEnded(TaskId task, FinishedRun run, bool hadFailed, long deadlineMs) =>
+        _ended.Enqueue((task, run, hadFailed, deadlineMs));
 
     public void PassOn()
     {
@@ -107,13 +113,50 @@ internal sealed class Chains(StateTables tables)
                 var after = EncodedDefinition.AfterOf(follower.Definition)!;
 
                 // A follower of every end has already had its run for this one.
-                if (!(ended.HadFailed && after.When == AfterWhen.Ends)
-                    && FollowerRules.Follow(follower, after, ended.Run, tables.Version) is { } changed)
+                if (ended.HadFailed && after.When == AfterWhen.Ends)
+                    continue;
+                var changed = FollowerRules.Follow(follower, after, ended.Run, tables.Version);
+                if (ended.DeadlineMs != 0 && follower.Ledger is not null)
+                    changed = FollowerRules.Owe(follower, changed, ended.Run, ended.DeadlineMs);
+                if (changed is not null)
                     tables.Change(follower, changed);
             }
         }
 
         _isPassingOn = false;
+    }
+
+    /// <summary>
+    /// A follower of successes is watched like its predecessor. One whose predecessor is missing stays as it is,
+    /// because a restore adds followers first.
+    /// </summary>
+    private void Rewatch(TaskId start)
+    {
+        if (tables.Version < ClusterVersion.V04)
+            return;
+        var first = tables.Tasks.Find(start)!;
+        if (tables.Tasks.Find(first.Predecessor) is { } predecessor && predecessor.HasFollower(start))
+            first = Inherit(first, predecessor) ?? first;
+        var changed = new Queue<TaskRecord>([first]);
+        while (changed.TryDequeue(out var task))
+        {
+            foreach (var id in task.Followers)
+            {
+                if (Inherit(tables.Tasks.Find(id)!, task) is { } follower)
+                    changed.Enqueue(follower);
+            }
+        }
+    }
+
+    /// <summary>Returns null if nothing changes.</summary>
+    private TaskRecord? Inherit(TaskRecord follower, TaskRecord predecessor)
+    {
+        var terms = predecessor.Ledger is { } ledger
+            && EncodedDefinition.AfterOf(follower.Definition)!.When == AfterWhen.Succeeds ? ledger.Terms : default;
+        var watched = DebtRules.Watch(follower, terms, sinceMs: 0);
+        return ReferenceEquals(watched, follower)
+            ? null
+            : tables.Change(follower, watched with { Revision = follower.Revision + 1 });
     }
 
     private void RelinkPredecessors(TaskRecord? before, TaskRecord? after)

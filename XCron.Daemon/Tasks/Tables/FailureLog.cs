@@ -172,7 +172,7 @@ internal sealed class FailureLog
             Type = EncodedDefinition.TypeOf(task.Definition),
             Name = EncodedDefinition.NameOf(task.Definition),
             Title = RunEnding.Cut(EncodedDefinition.TitleOf(task.Definition), MostTitleCharacters),
-            Url = RunEnding.Cut(EncodedDefinition.UrlOf(task.Definition), MostUrlCharacters),
+            Url = run.IsUrlChanged ? "" : RunEnding.Cut(EncodedDefinition.UrlOf(task.Definition), MostUrlCharacters),
             Queue = task.Queue?.Name ?? "",
         };
         var failed = new FailedRun

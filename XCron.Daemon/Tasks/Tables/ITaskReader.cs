@@ -38,6 +38,9 @@ internal interface ITaskReader : ITaskLookup
     /// <summary>The incidents, and which of them each address has received. Do not modify the result.</summary>
     AlertState Alerts { get; }
 
+    /// <summary>The watched tasks.</summary>
+    DebtTable Debts { get; }
+
     /// <summary>The latest failed runs of all tasks.</summary>
     FailureLog Failures { get; }
 

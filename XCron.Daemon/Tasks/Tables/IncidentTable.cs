@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using XCron.Daemon.Tasks.Encodings;
+using XCron.Daemon.Tasks.Rules;
 using XCron.Daemon.Tasks.Runs;
 using XCron.Daemon.Tasks.Store;
 using XCron.Proto.Tasks;
@@ -8,14 +9,14 @@ using XCron.Raft;
 namespace XCron.Daemon.Tasks.Tables;
 
 /// <summary>
-/// The incidents for which alerts are sent: tasks whose last run failed for good, and problems of nodes. The beginning
-/// and the end of each incident get a number. So a single number shows which alerts an address has received, and the
-/// sending node can die at any time. Only the applier changes the table. Any thread can read it.
+/// The incidents for which alerts are sent: tasks that fail or have outstanding times, and problems of nodes. The
+/// beginning, each reminder and the end of an incident get a number. So a single number shows which alerts an address
+/// has received, and the sending node can die at any time. Only the applier changes the table. Any thread can read it.
 /// </summary>
 internal sealed class IncidentTable
 {
     /// <summary>
-    /// The highest number of failing tasks in the table. Others are only counted in one additional incident. A task
+    /// The highest number of incidents of tasks. Others are only counted in one additional incident. A task
     /// that begins to fail takes the place of one that was already reported.
     /// </summary>
     public const int MostTasks = 1000;
@@ -67,7 +68,7 @@ internal sealed class IncidentTable
         foreach (var incident in state.Incidents)
         {
             RequireKnown(incident.Kind);
-            if (incident.Opened <= last || Math.Max(incident.Opened, incident.Closed) > state.News)
+            if (incident.Opened <= last || incident.LastNews() > state.News)
                 throw new InvalidDataException($"Incident {incident.Opened} of the snapshot is out of its order.");
             Put(incident);
             last = incident.Opened;
@@ -84,7 +85,8 @@ internal sealed class IncidentTable
     /// <param name="task">The task after it.</param>
     /// <param name="run">The result. A failed run is not retried.</param>
     /// <param name="wasFailing">Whether the run before it failed too.</param>
-    public void RunEnded(TaskRecord task, FinishedRun run, bool wasFailing)
+    /// <param name="version">That of the cluster.</param>
+    public void RunEnded(TaskRecord task, FinishedRun run, bool wasFailing, ClusterVersion version)
     {
         // Most tasks never fail. The applier is the only writer, so it can check this without the lock.
         var key = KeyOf(task.Id);
@@ -93,22 +95,75 @@ internal sealed class IncidentTable
             return;
         lock (_lock)
         {
-            if (EncodedDefinition.IsWithoutAlert(task.Definition))
+            if (EncodedDefinition.IsWithoutAlert(task.Definition) || task.Ledger is { Terms.OnlyLatest: true })
                 End(key, run.EndMs, isNews: false);
             else if (run.Status == RunStatus.Ok)
                 End(key, run.EndMs, isNews: true);
             else
-                Fail(key, task, run, wasFailing);
+                Fail(key, task, run, wasFailing, version);
+        }
+    }
+
+    /// <summary>Begins, updates or ends the incident about the outstanding times of a task.</summary>
+    /// <param name="before">The task as it was, or null if it is new.</param>
+    /// <param name="after">The task as it is.</param>
+    public void DebtsChanged(TaskRecord? before, TaskRecord after)
+    {
+        var (had, has) = (AlertedOf(before), AlertedOf(after));
+        var key = (IncidentKind.RunsOutstanding, (ulong)after.Id.Value);
+        if (had == has || (has.Count <= had.Count && !_open.ContainsKey(key)))
+            return;
+        var nowMs = after.Ledger?.ChangedMs ?? 0;
+        lock (_lock)
+        {
+            if (has.Count == 0)
+            {
+                var isSettled = after.Ledger is not null && !EncodedDefinition.IsWithoutAlert(after.Definition);
+                End(key, nowMs, isNews: isSettled);
+                return;
+            }
+
+            var wasOpen = _open.ContainsKey(key);
+            var incident = Take(key, after, nowMs, wasFailing: had.Count > 0);
+            if (incident.Kind == IncidentKind.MoreFailing)
+            {
+                incident.Outstanding += had.Count == 0 || incident.Outstanding == 0 ? 1 : 0;
+            }
+            else
+            {
+                incident.HasNews |= wasOpen && has.Count > had.Count;
+                (incident.Outstanding, incident.ScheduledMs) = has;
+            }
+
+            Put(incident);
         }
     }
 
     /// <summary>The end of a deleted task is not reported. The failure of its last run still can be.</summary>
     public void TaskGone(TaskId id)
     {
-        if (!_open.ContainsKey(KeyOf(id)))
+        var outstanding = (IncidentKind.RunsOutstanding, (ulong)id.Value);
+        if (!_open.ContainsKey(KeyOf(id)) && !_open.ContainsKey(outstanding))
             return;
         lock (_lock)
+        {
             End(KeyOf(id), 0, isNews: false);
+            End(outstanding, 0, isNews: false);
+        }
+    }
+
+    public ApplyResult Apply(RemindIncidents remind)
+    {
+        var news = remind.News.ToHashSet();
+        lock (_lock)
+        {
+            Incident[] due = [.. _incidents.Values.Where(one => one.Closed == 0 && news.Contains(one.LastNews()))];
+            foreach (var open in due)
+                Put(new Incident(open) { Renewed = ++_news, RenewedMs = remind.NowMs, HasNews = false });
+            _isFull = default;
+        }
+
+        return new ApplyResult(ResultCode.Ok);
     }
 
     public ApplyResult Apply(ReportIncident report)
@@ -156,19 +211,23 @@ internal sealed class IncidentTable
 
     private static void RequireKnown(IncidentKind kind)
     {
-        if (kind is < IncidentKind.TaskFailing or > IncidentKind.CalendarEnding)
+        if (kind is < IncidentKind.TaskFailing or > IncidentKind.RunsOutstanding)
             throw new InvalidDataException($"This version does not know the incident kind {(int)kind}.");
     }
 
-    private static bool IsDone(Incident incident, long told) =>
-        incident.Closed != 0 && Math.Max(incident.Opened, incident.Closed) <= told;
+    private static bool IsDone(Incident incident, long told) => incident.Closed != 0 && incident.LastNews() <= told;
+
+    private static (long Count, long OldestMs) AlertedOf(TaskRecord? task) =>
+        task?.Ledger?.CountOutstanding() is ( > 0, _) and var outstanding
+        && !EncodedDefinition.IsWithoutAlert(task.Definition) ? outstanding : default;
 
     /// <summary>Without an address, there are no alerts to send.</summary>
     private long ToldToAll() => _told.Count == 0 ? long.MaxValue : _told.Values.Min();
 
     private long ToldToAny() => _told.Count == 0 ? long.MaxValue : _told.Values.Max();
 
-    private void Fail((IncidentKind, ulong) key, TaskRecord task, FinishedRun run, bool wasFailing)
+    /// <summary>Returns a copy of the task's open incident, a new one, or the one for tasks without a place.</summary>
+    private Incident Take((IncidentKind, ulong) key, TaskRecord task, long nowMs, bool wasFailing)
     {
         if (!_open.TryGetValue(key, out var opened) && !_ended.ContainsKey(key) && _tasks >= MostTasks
             && !TryFreePlace(wasFailing))
@@ -181,9 +240,15 @@ internal sealed class IncidentTable
         }
 
         // An open incident keeps its number, so a task that keeps failing causes only one message.
-        var incident = opened != 0
+        return opened != 0
             ? _incidents[opened].Clone()
-            : Begin(key, key == More ? "" : EncodedDefinition.NameOf(task.Definition), run.EndMs, "");
+            : Begin(key, key == More ? "" : EncodedDefinition.NameOf(task.Definition), nowMs, "");
+    }
+
+    private void Fail(
+        (IncidentKind, ulong) key, TaskRecord task, FinishedRun run, bool wasFailing, ClusterVersion version)
+    {
+        var incident = Take(key, task, run.EndMs, wasFailing);
         incident.Count++;
         incident.Detail = run.Error;
         incident.ScheduledMs = run.ScheduledMs;
@@ -191,7 +256,8 @@ internal sealed class IncidentTable
         incident.Attempts = run.Attempt;
         incident.HttpStatus = run.HttpStatus;
         (incident.Work, incident.WorkDetail) = ((int)run.Work, run.WorkDetail);
-        incident.Final = key != More && task.IsFinished;
+        incident.Answer = version < ClusterVersion.V04 ? "" : RunEnding.Cut(run.Answer, RunEnding.MostErrorCharacters);
+        incident.Final = incident.IsOfTask() && task.IsFinished;
         Put(incident);
     }
 
@@ -224,7 +290,7 @@ internal sealed class IncidentTable
             return;
         var incident = _incidents[opened].Clone();
         incident.Closed = isNews ? ++_news : opened;
-        incident.EndedMs = nowMs;
+        (incident.EndedMs, incident.Renewed, incident.RenewedMs, incident.HasNews) = (nowMs, 0, 0, false);
         incident.Detail = detail ?? incident.Detail;
         if (IsDone(incident, ToldToAll()))
             Remove(incident);
@@ -245,8 +311,7 @@ internal sealed class IncidentTable
         if (isFull)
             return false;
         var told = ToldToAny();
-        var known = _incidents.Values.Where(incident =>
-            incident.Kind == IncidentKind.TaskFailing && Math.Max(incident.Opened, incident.Closed) <= told);
+        var known = _incidents.Values.Where(incident => incident.IsOfTask() && incident.LastNews() <= told);
         var finished = known.Where(static incident => incident.Final || incident.Closed != 0);
 
         // If half of the table is not reported yet, this is a flood. It must not push out tasks that keep failing.
@@ -264,7 +329,7 @@ internal sealed class IncidentTable
     {
         var key = (incident.Kind, incident.Subject);
         var before = _incidents.GetValueOrDefault(incident.Opened);
-        if (before is null && incident.Kind == IncidentKind.TaskFailing)
+        if (before is null && incident.IsOfTask())
             _tasks++;
         if ((before?.Final, before?.Closed) != (incident.Final, incident.Closed))
             _isFull = default;
@@ -289,22 +354,7 @@ internal sealed class IncidentTable
         if (_ended.GetValueOrDefault(key) == incident.Opened)
             _ended.Remove(key);
         _isFull = default;
-        if (incident.Kind == IncidentKind.TaskFailing && --_tasks <= MostTasks / 2)
+        if (incident.IsOfTask() && --_tasks <= MostTasks / 2)
             End(More, 0, isNews: false);
     }
-}
-
-/// <summary>The names of the kinds in the API and in webhooks.</summary>
-internal static class IncidentNames
-{
-    public static string Of(IncidentKind kind) => kind switch
-    {
-        IncidentKind.TaskFailing => "task_failing",
-        IncidentKind.MoreFailing => "more_failing",
-        IncidentKind.RunsLate => "runs_late",
-        IncidentKind.MemberGone => "member_gone",
-        IncidentKind.DiskNearlyFull => "disk_nearly_full",
-        IncidentKind.CalendarEnding => "calendar_ending",
-        _ => throw new UnreachableException($"No kind of incident: {kind}."),
-    };
 }

@@ -39,6 +39,8 @@ internal sealed class StateTables(StateObservers observers, TaskIdSequence ids) 
 
     public FailureLog Failures { get; } = new();
 
+    public DebtTable Debts { get; } = new();
+
     public Chains Chains => field ??= new Chains(this);
 
     public QueueTable Queues => Tasks.Queues;
@@ -84,6 +86,9 @@ internal sealed class StateTables(StateObservers observers, TaskIdSequence ids) 
     /// <param name="name">Free, or empty for none.</param>
     public void Create(TaskRecord record, ReadOnlySpan<byte> name)
     {
+        if (!record.IsFollower)
+            record = DebtRules.Watch(record, EncodedDefinition.WatchOf(record.Definition), sinceMs: 0);
+
         // Add the record before the name, so that a reader who finds the name also finds the record.
         Tasks.Put(record);
         if (name.Length > 0)
@@ -93,6 +98,7 @@ internal sealed class StateTables(StateObservers observers, TaskIdSequence ids) 
         Sets.Add(record.Id, record.Definition);
         ExpectBytes(TaskGrowth.Of(record));
         Counters.CountCreated(record);
+        TellDebts(null, record);
         observers.TaskChanged(record.Id, record);
         Chains.Relink(null, record);
     }
@@ -102,6 +108,8 @@ internal sealed class StateTables(StateObservers observers, TaskIdSequence ids) 
     {
         if (Version >= ClusterVersion.V04)
             after = FailureRules.Carry(before, after);
+        var owed = after.Ledger;
+        after = DebtRules.Carry(after);
         var ended = after.JustEnded.AsSpan();
         if (!ended.IsEmpty)
             after = after with { JustEnded = [] };
@@ -111,7 +119,8 @@ internal sealed class StateTables(StateObservers observers, TaskIdSequence ids) 
             observers.QueueChanged();
         ExpectBytes(TaskGrowth.Of(after) - TaskGrowth.Of(before));
         if (!ended.IsEmpty)
-            TellEnded(before, after, ended);
+            TellEnded(before, after, ended, owed);
+        TellDebts(before, after);
         TellFailedAttempts(before, after);
         observers.TaskChanged(after.Id, after);
         Chains.PassOn();
@@ -168,7 +177,7 @@ internal sealed class StateTables(StateObservers observers, TaskIdSequence ids) 
     /// <summary>
     /// One change can end several runs, because a new due time ends all runs that are waiting for retries.
     /// </summary>
-    private void TellEnded(TaskRecord before, TaskRecord after, ReadOnlySpan<FinishedRun> ended)
+    private void TellEnded(TaskRecord before, TaskRecord after, ReadOnlySpan<FinishedRun> ended, Ledger? owed)
     {
         // 0.3 passes on only the runs that the history has room for.
         if (Version < ClusterVersion.V04)
@@ -178,12 +187,20 @@ internal sealed class StateTables(StateObservers observers, TaskIdSequence ids) 
             Failures.Forget(after.Id, ended[0].Sequence);
         foreach (var run in ended)
         {
-            Incidents.RunEnded(after, run, before.HasFailed);
+            Incidents.RunEnded(after, run, before.HasFailed, Version);
             Failures.RunEnded(before, run, Version);
             observers.RunEnded(before, run);
             if (!after.Followers.IsEmpty)
-                Chains.RunEnded(after.Id, run, hadFailed);
+                Chains.RunEnded(after.Id, run, hadFailed, DebtRules.DeadlineOf(owed, run));
         }
+    }
+
+    private void TellDebts(TaskRecord? before, TaskRecord after)
+    {
+        if (before?.Ledger is null && after.Ledger is null)
+            return;
+        Debts.TaskChanged(before, after);
+        Incidents.DebtsChanged(before, after);
     }
 
     /// <summary>An attempt fails by its result, by a report, or by the silence of its worker.</summary>
@@ -211,6 +228,7 @@ internal sealed class StateTables(StateObservers observers, TaskIdSequence ids) 
         Queues.CountChanged(record, null);
         Calendars.TaskRedefined(record, null);
         Sets.Remove(record.Id, record.Definition);
+        Debts.TaskChanged(record, null);
         Incidents.TaskGone(record.Id);
         ExpectBytes(-TaskGrowth.Of(record));
         observers.TaskChanged(record.Id, null);

@@ -1,23 +1,24 @@
 using XCron.Daemon.Schedules;
 using XCron.Daemon.Tasks.Encodings;
-using XCron.Daemon.Tasks.Rules;
 using XCron.Daemon.Tasks.Runs;
 using XCron.Daemon.Tasks.Store;
 using XCron.Proto.Tasks;
 
-namespace XCron.Daemon.Firing;
+namespace XCron.Daemon.Tasks.Rules;
 
 /// <summary>
 /// Completes a claim for a due time. After an outage or a pause, the misfire setting decides which due time to use.
 /// Also computes the next due time, and whether it is too late to run. The cost does not depend on the number of missed
 /// times.
 /// </summary>
-internal sealed class DuePlanner(FiringOptions options)
+/// <param name="misfireThreshold">How late a run can start before it counts as missed.</param>
+/// <param name="expireAtMs">When to remove a task that finishes at a given time.</param>
+internal sealed class DuePlanner(TimeSpan misfireThreshold, Func<long, long> expireAtMs)
 {
     /// <summary>The highest number of missed runs that misfire = fire_all makes up for.</summary>
     private const int MadeUpFor = 1000;
 
-    private readonly long _thresholdMs = (long)options.MisfireThreshold.TotalMilliseconds;
+    private readonly long _thresholdMs = (long)misfireThreshold.TotalMilliseconds;
 
     public ClaimRun Consume(
         ClaimRun claim, TaskRecord record, in ScheduleTerms terms, ISchedule? schedule, long nowMs)
@@ -68,6 +69,7 @@ internal sealed class DuePlanner(FiringOptions options)
         }
 
         claim.Missed = due.Count(record.NextDueMs, claim.ScheduledMs);
+        claim.MissedUntilMs = claim.Missed == 0 ? 0 : due.Latest(record.NextDueMs, claim.ScheduledMs - 1);
         MoveOn(claim, record, due, terms);
         return claim;
     }
@@ -109,7 +111,7 @@ internal sealed class DuePlanner(FiringOptions options)
             (claim.NextDueMs, claim.NextDelayMs) = due.NextRunAfter(record.QueuedDueMs);
         }
 
-        claim.ExpireAtMs = options.ExpireAtMs(nowMs);
+        claim.ExpireAtMs = expireAtMs(nowMs);
         return claim;
     }
 
@@ -180,6 +182,7 @@ internal sealed class DuePlanner(FiringOptions options)
         ClaimRun claim, TaskRecord record, DueTimes due, long lastMs, SkipReason reason, long nowMs)
     {
         claim.ScheduledMs = record.NextDueMs;
+        claim.MissedUntilMs = lastMs;
         (claim.NextDueMs, claim.NextDelayMs) = NextRunAfter(record, due, lastMs);
         return Skip(claim, reason, 1 + due.Count(record.NextDueMs, lastMs), nowMs);
     }
@@ -191,7 +194,7 @@ internal sealed class DuePlanner(FiringOptions options)
         claim.DelayMs = 0;
         claim.Missed = missed;
         if (claim.NextDueMs == 0)
-            claim.ExpireAtMs = options.ExpireAtMs(nowMs);
+            claim.ExpireAtMs = expireAtMs(nowMs);
         return claim;
     }
 }

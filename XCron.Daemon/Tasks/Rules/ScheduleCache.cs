@@ -1,9 +1,8 @@
 using XCron.Daemon.Schedules;
 using XCron.Daemon.Tasks.Encodings;
-using XCron.Daemon.Tasks.Rules;
 using XCron.Daemon.Tasks.Store;
 
-namespace XCron.Daemon.Firing;
+namespace XCron.Daemon.Tasks.Rules;
 
 /// <summary>
 /// A cache of parsed schedules, because many tasks share few expressions. For one loop. Not thread-safe.
@@ -51,6 +50,21 @@ internal sealed class ScheduleCache
         if (planner is not null && planner.Hash == key.Hash && !ScheduleParser.CountsFromStart(terms.Format))
             _planners.Add(key, planner);
         return planner;
+    }
+
+    /// <summary>
+    /// The due times of a periodic task by its calendar as it is now, also those before its next one. Null if this node
+    /// cannot compute them.
+    /// </summary>
+    public DueTimes? FindDueTimes(TaskRecord task, CalendarTable calendars)
+    {
+        var terms = EncodedDefinition.TermsOf(task.Definition);
+        var schedule = task.Plan is not null
+            ? FindPlanner(task, terms, calendars)?.Schedule
+            : Find(terms, task.NextDueMs != 0 ? task.NextDueMs : task.QueuedDueMs);
+        return schedule is null
+            ? null
+            : DuePlanner.DueTimesOf(task, terms, schedule is IntervalSchedule every ? every.Backdate() : schedule);
     }
 
     private static ISchedule? Parse(in ScheduleTerms terms, long startMs) =>

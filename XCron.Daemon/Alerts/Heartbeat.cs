@@ -1,0 +1,53 @@
+using Microsoft.Extensions.Logging;
+using XCron.Daemon.Callbacks;
+using XCron.Daemon.Tasks;
+using XCron.Daemon.Tasks.Commands;
+using XCron.Daemon.Tasks.Tables;
+using XCron.Raft;
+
+namespace XCron.Daemon.Alerts;
+
+/// <summary>
+/// Requests heartbeat_url while the cluster can write, so that a service outside can tell people when it cannot. The
+/// node that sends the alerts does this.
+/// </summary>
+internal sealed class Heartbeat(
+    Uri url,
+    ITaskReader tasks,
+    IReplica replica,
+    OwnerSession self,
+    Func<Notice, CancellationToken, Task<CallbackAnswer>> send,
+    TimeProvider time,
+    ILogger logger)
+{
+    public static readonly TimeSpan Interval = TimeSpan.FromMinutes(1);
+
+    /// <summary>One lost request should not look like an outage.</summary>
+    public static readonly TimeSpan AgainAfter = TimeSpan.FromSeconds(10);
+
+    private (long Since, TimeSpan Wait)? _last;
+    private bool _isFailing;
+
+    /// <summary>Call this about once a second, from one thread at a time.</summary>
+    public async Task TurnAsync(CancellationToken stopping)
+    {
+        if (tasks.Ownership.Of(Notifier.Shard) != self)
+        {
+            _last = null;
+            return;
+        }
+
+        var start = time.GetTimestamp();
+        if ((_last is { } last && time.GetElapsedTime(last.Since) < last.Wait)
+            || await replica.ProposeAsync(TaskCommands.EncodeProbe()) is not ProposeOutcome.Applied)
+            return;
+
+        var answer = await send(new Notice(url, default, "heartbeat"), stopping);
+        _last = (start, answer.IsOk ? Interval : AgainAfter);
+
+        // A redirect can repeat the secret of the URL, so only its status is logged.
+        if (!answer.IsOk && !answer.IsCutOff && !_isFailing)
+            logger.HeartbeatFailed(answer.HttpStatus == 0 ? answer.Error : FailureText.OfStatus(answer.HttpStatus));
+        _isFailing = !answer.IsOk;
+    }
+}

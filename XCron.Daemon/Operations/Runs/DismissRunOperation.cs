@@ -1,0 +1,129 @@
+using XCron.Daemon.Contract;
+using XCron.Daemon.Json;
+using XCron.Daemon.Tasks;
+using XCron.Daemon.Tasks.Commands;
+using XCron.Daemon.Tasks.Rules;
+using XCron.Daemon.Tasks.Runs;
+using XCron.Daemon.Text;
+using XCron.Proto.Tasks;
+using XCron.Raft;
+
+namespace XCron.Daemon.Operations.Runs;
+
+/// <summary>POST /xcron/dismissRun: ends debts without a run.</summary>
+internal sealed class DismissRunOperation(StateAccess state)
+    : IBodyOperation<DismissRunOperation.Request, DismissResponse>
+{
+    private const int MaxNoteCharacters = 200;
+
+    /// <summary>How often the command is computed again because the task has changed in the meantime.</summary>
+    private const int MaxAttempts = 8;
+
+    private static readonly ObjectReader<Request> Reader = new ObjectReader<Request>()
+        .Text(TaskKey.IdField, static (request, id) => request.Id = id)
+        .Text(TaskKey.NameField, static (request, name) => request.Name = name)
+        .Add(
+            Field.OfTime("scheduled_time", "The due time to dismiss. Use this or until."),
+            static (ref json, table, field, request) => json.Time(table, field, request.NowMs, out request.ScheduledMs)
+                && (request.ScheduledMs != 0 || json.Refuse(table, field)))
+        .Add(
+            Field.OfTime(
+                "until",
+                "Dismisses all due times up to and including this time. It can be in the future, for a planned pause; "
+                    + "a later call replaces it."),
+            static (ref json, table, field, request) => json.Time(table, field, request.NowMs, out request.UntilMs)
+                && (request.UntilMs != 0 || json.Refuse(table, field)))
+        .CheckedText(
+            new("note", FieldType.Text, $"a string of at most {MaxNoteCharacters} characters")
+            {
+                Doc = "Why, for the audit log.",
+            },
+            static (request, note) => (request.Note = note).EnumerateRunes().Count() <= MaxNoteCharacters);
+
+    private readonly OptimisticChange _change = new(state.Replica, MaxAttempts, StateErrors.Restless);
+
+    public static FieldTable Fields => Reader.Fields;
+
+    public ApiError? Read(ReadOnlyMemory<byte> body, out Request request)
+    {
+        request = new Request { NowMs = state.NowMs };
+        var error = Reader.ReadDocument(body, request) ?? TaskKey.Read(request.Id, request.Name, out request.Key);
+        if (error is not null)
+            return error;
+        return (request.ScheduledMs, request.UntilMs) switch
+        {
+            (0, 0) => ApiError.BadRequest("scheduled_time and until are both missing; one of them is required"),
+            (not 0, not 0) => ApiError.BadRequest("scheduled_time and until are both given; use only one of them"),
+            _ when request.ScheduledMs > request.NowMs => ApiError.BadRequest(
+                $"scheduled_time is {UnixTime.Format(request.ScheduledMs)}, which has not come yet; to dismiss future "
+                + "times, use until"),
+            _ => null,
+        };
+    }
+
+    public async ValueTask<ApiResult<DismissResponse>> RunAsync(Request request, ICaller caller)
+    {
+        caller.Audit?.AddTask(request.Key, state.Tasks);
+        caller.Audit?.Purpose = (request.UntilMs != 0 ? "until " : "scheduled_time ")
+            + UnixTime.Format(Math.Max(request.UntilMs, request.ScheduledMs))
+            + (request.Note.Length == 0 ? "" : $" and note \"{PlainText.Of(request.Note).Replace('"', '\'')}\"");
+        return await _change.RunAsync(() => TryAsync(request), caller.Aborted);
+    }
+
+    /// <summary>Returns null if the task has changed before the command was applied.</summary>
+    private async Task<ApiResult<DismissResponse>?> TryAsync(Request request)
+    {
+        if (request.Key.FindIn(state.Tasks) is not { } task)
+            return request.Key.NotFound();
+        if (task.Ledger is null)
+            return state.ErrorOf(ResultCode.NotWatched, request.Key)!;
+
+        // A time of a paused task is not named before its deadline, and can be dismissed all the same.
+        var nowMs = state.NowMs;
+        var due = task.NextDueMs == 0 ? null : new ScheduleCache().FindDueTimes(task, state.Tasks.Calendars);
+        var outcome = await state.Replica.ProposeAsync(TaskCommands.EncodeDismiss(new DismissRun
+        {
+            TaskId = task.Id.Value,
+            Revision = task.Revision,
+            ScheduledMs = request.ScheduledMs,
+            UntilMs = request.UntilMs,
+            NowMs = nowMs,
+            Owed = state.Tasks.Calendars.IsOutdated(task) ? null : DebtPlanner.Name(task, due, nowMs),
+        }));
+        if (outcome is ProposeOutcome.Applied { Result.Code: ResultCode.Changed })
+            return null;
+        if (state.ErrorOf(outcome, request.Key) is { } error)
+            return error;
+
+        var result = DismissResult.Parser.ParseFrom(((ProposeOutcome.Applied)outcome).Result.Data.Span);
+        return new DismissResponse
+        {
+            TaskId = task.Id.ToString(),
+            Dismissed = result.Dismissed,
+            Outstanding = result.Outstanding,
+            Warnings = WarningOf(request, task.Ledger, result) is { } warning ? [warning] : null,
+        };
+    }
+
+    /// <summary>A repeated call is no error, but a wrong time must not look like a success.</summary>
+    private static string? WarningOf(Request request, Ledger ledger, DismissResult result) =>
+        result.Dismissed > 0 ? null
+        : Math.Max(request.ScheduledMs, request.UntilMs) <= ledger.OlderUntilMs
+            ? $"Nothing was dismissed. The times up to {UnixTime.Format(ledger.OlderUntilMs)} are only counted, and "
+                + "end together: set until to that time or a later one."
+        : request.ScheduledMs != 0
+            ? "Nothing was dismissed: this time has succeeded, was already dismissed, or is not a due time of the task."
+        : null;
+
+    internal sealed class Request
+    {
+        /// <summary>The time from which a delay in the request counts.</summary>
+        public long NowMs;
+        public string? Id;
+        public string? Name;
+        public TaskKey Key;
+        public long ScheduledMs;
+        public long UntilMs;
+        public string Note = "";
+    }
+}

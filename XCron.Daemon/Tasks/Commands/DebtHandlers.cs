@@ -1,0 +1,57 @@
+using XCron.Daemon.Tasks.Rules;
+using XCron.Daemon.Tasks.Runs;
+using XCron.Daemon.Tasks.Tables;
+using XCron.Proto.Tasks;
+using XCron.Raft;
+using Google.Protobuf;
+
+namespace XCron.Daemon.Tasks.Commands;
+
+/// <summary>The commands that change only the ledger of a task.</summary>
+internal static class DebtHandlers
+{
+    public static ApplyResult Apply(StateTables tables, WatchDebts command)
+    {
+        foreach (var watch in command.Tasks)
+        {
+            if (tables.Tasks.Find(new TaskId(watch.TaskId)) is not { Ledger: { } ledger } record)
+                continue;
+
+            // A deadline holds whatever has happened since, so a busy task cannot keep the watch away.
+            if (record.Revision == watch.Revision && watch is { Owed: not null } or { NextOwedMs: not 0 })
+                ledger = DebtRules.Name(record, watch.Owed).Ledger! with { NextOwedMs = watch.NextOwedMs };
+            ledger = DebtRules.Mark(ledger, command.NowMs);
+            if (!ReferenceEquals(ledger, record.Ledger))
+                tables.Change(record, record with { Revision = record.Revision + 1, Ledger = ledger });
+        }
+
+        return new ApplyResult(ResultCode.Ok);
+    }
+
+    /// <summary>The data of the result is a DismissResult.</summary>
+    public static ApplyResult Apply(StateTables tables, DismissRun command)
+    {
+        if (tables.Tasks.Find(new TaskId(command.TaskId)) is not { } record)
+            return new ApplyResult(ResultCode.UnknownTask);
+        if (record.Revision != command.Revision)
+            return new ApplyResult(ResultCode.Changed);
+        if (DebtRules.Name(record, command.Owed).Ledger is not { } before)
+            return new ApplyResult(ResultCode.NotWatched);
+
+        var after = command.UntilMs != 0
+            ? DebtRules.DismissUntil(before, command.UntilMs, command.NowMs)
+            : DebtRules.Dismiss(before, command.ScheduledMs, command.NowMs);
+        if (!ReferenceEquals(after, before))
+            tables.Change(record, record with { Revision = record.Revision + 1, Ledger = after });
+        var dismissed = CountDebts(before) - CountDebts(after);
+        var result = new DismissResult
+        {
+            Dismissed = before.Terms.OnlyLatest ? Math.Min(dismissed, 1) : dismissed,
+            Outstanding = after.CountOutstanding().Count,
+        };
+        return new ApplyResult(ResultCode.Ok, result.ToByteArray());
+    }
+
+    private static long CountDebts(Ledger ledger) =>
+        ledger.Debts.Where(static debt => debt.State != DebtState.Dismissed).Sum(ledger.TimesOf);
+}

@@ -1,0 +1,154 @@
+using XCron.Daemon.Schedules;
+using XCron.Daemon.Tasks.Encodings;
+using XCron.Daemon.Tasks.Runs;
+using XCron.Daemon.Tasks.Store;
+using XCron.Proto.Tasks;
+using System.Globalization;
+using System.Text.Json;
+
+namespace XCron.Daemon.Tasks.Rules;
+
+/// <summary>Says why a due time has not succeeded. The cause changes with the task, so it is not stored.</summary>
+internal static class DebtCauses
+{
+    /// <summary>How many of the oldest times a description names, beside the newest.</summary>
+    private const int MaxNamed = 4;
+
+    public static DebtCause Of(TaskRecord task, Debt debt) => OpenRunOf(task, debt) is { } run
+        ? run.State switch
+        {
+            RunState.NotBegun or RunState.GivenBack =>
+                OfWaiting(task, run.IsHeldBy(task.Phase == TaskPhase.Paused), run),
+            RunState.Claimed => run.Failures > 0 ? DebtCause.Retrying : DebtCause.Running,
+            RunState.AwaitingRetry => DebtCause.Retrying,
+            RunState.Accepted => DebtCause.Running,
+            RunState.Stopping => DebtCause.Cancelled,
+        }
+        : debt.Status switch
+        {
+            RunStatus.Failed => DebtCause.Failed,
+            RunStatus.Skipped => DebtCause.Skipped,
+            RunStatus.Cancelled => DebtCause.Cancelled,
+            _ => OfWaiting(task, task.Phase == TaskPhase.Paused, null),
+        };
+
+    public static OpenRun? OpenRunOf(TaskRecord task, Debt debt)
+    {
+        foreach (var run in task.Runs is null ? [] : task.Runs.AsSpan())
+        {
+            if (run.ScheduledMs == debt.ScheduledMs)
+                return run;
+        }
+
+        return null;
+    }
+
+    /// <summary>What a task remembers of its ended runs, newest first.</summary>
+    public static List<FinishedRun> EndedRunsOf(TaskRecord task) =>
+        [.. task.History?.ToList() ?? [], .. task.KeptFailure is { } failure ? [failure] : (FinishedRun[])[]];
+
+    /// <summary>The entry of the history that gave a debt its status, or null.</summary>
+    /// <param name="history">From <see cref="EndedRunsOf"/>.</param>
+    /// <param name="debt">A debt of the task.</param>
+    public static FinishedRun? EndedRunOf(List<FinishedRun> history, Debt debt) => debt.Status is null ? null
+        : history.Find(run => run.Status == debt.Status
+            && run.ScheduledMs <= debt.ScheduledMs && debt.ScheduledMs <= run.LastScheduledMs);
+
+    /// <summary>Since when an open run keeps later ones from starting; the maximum if it does not.</summary>
+    public static long HeldBackSinceMs(TaskRecord task)
+    {
+        OpenRun[] runs = task.Runs is null ? [] : [.. task.Runs.AsSpan()];
+        if (OfWaiting(task, isPaused: false, null) != DebtCause.EarlierRun)
+            return long.MaxValue;
+
+        // With overlap = skip nothing waits, but the history has what was skipped since the run began.
+        var beganMs = runs.Where(static run => run.IsUnderWay).Min(static run => run.ScheduledMs + run.DelayMs);
+        long[] times =
+        [
+            task.QueuedDueMs, task.NextRunMs,
+            .. runs.Where(static run => run.State == RunState.NotBegun).Select(static run => run.RetryAtMs),
+            .. (task.History?.ToList() ?? [])
+                .TakeWhile(run => run.Status == RunStatus.Skipped && run.ScheduledMs > beganMs)
+                .Select(static run => run.ScheduledMs),
+        ];
+        return times.Where(static timeMs => timeMs != 0).DefaultIfEmpty(long.MaxValue).Min();
+    }
+
+    /// <summary>The word in the API and in webhooks.</summary>
+    public static string Name(this DebtCause cause) => JsonNamingPolicy.SnakeCaseLower.ConvertName(cause.ToString());
+
+    /// <summary>The outstanding times of a task with their causes, in words. Empty if it has none.</summary>
+    public static string Describe(TaskRecord task, Language language)
+    {
+        if (task.Ledger is not { } ledger)
+            return "";
+        var isChinese = language == Language.Chinese;
+        Debt[] debts = [.. ledger.Outstanding];
+        Debt[] named = debts.Length > MaxNamed + 1 ? [.. debts[..MaxNamed], debts[^1]] : debts;
+        var zone = ZoneOf(task) ?? Zone.Utc;
+        var text = string.Join(isChinese ? "；" : "; ", named.GroupBy(debt => Of(task, debt)).Select(same =>
+        {
+            var times = string.Join(isChinese ? "、" : ", ", same.Select(debt => Format(debt.ScheduledMs, zone)));
+            return isChinese ? $"{times}（{InChinese(same.Key)}）" : $"{times} ({InEnglish(same.Key)})";
+        }));
+        var more = ledger.CountOutstanding().Count - named.Length;
+        return more <= 0 ? text : text + (isChinese ? $"；另有 {more} 个" : $"; and {more} more");
+    }
+
+    /// <summary>The zone in which people think of the scheduled times of a task, if it has one.</summary>
+    public static Zone? ZoneOf(TaskRecord task) =>
+        EncodedDefinition.TermsOf(task.Definition).Timezone is not "" and var name
+        && ZoneCatalog.TryFind(name, out var zone) ? zone : null;
+
+    public static string Format(long unixMs, Zone zone) =>
+        zone.ToLocal(unixMs).ToString("yyyy-MM-dd HH:mm:ss zzz", CultureInfo.InvariantCulture);
+
+    private static DebtCause OfWaiting(TaskRecord task, bool isPaused, OpenRun? own)
+    {
+        var others = (task.Runs?.CountUnderWay() ?? 0) - (own is { IsUnderWay: true } ? 1 : 0);
+        return isPaused ? DebtCause.Paused
+            : others >= (EncodedDefinition.OverlapOf(task.Definition) == Overlap.Allow ? OpenRuns.Most : 1)
+                ? DebtCause.EarlierRun
+            : task.Queue is { Limits.AreNone: false } ? DebtCause.Queue
+            : DebtCause.Late;
+    }
+
+    private static string InEnglish(DebtCause cause) => cause switch
+    {
+        DebtCause.Paused => "the task is paused",
+        DebtCause.Queue => "waiting for its queue",
+        DebtCause.EarlierRun => "waiting for an earlier run",
+        DebtCause.Running => "still running",
+        DebtCause.Retrying => "still retrying",
+        DebtCause.Failed => "failed",
+        DebtCause.Skipped => "skipped",
+        DebtCause.Cancelled => "cancelled",
+        DebtCause.Late => "no node has started it yet",
+    };
+
+    private static string InChinese(DebtCause cause) => cause switch
+    {
+        DebtCause.Paused => "任务已暂停",
+        DebtCause.Queue => "正在队列中等待",
+        DebtCause.EarlierRun => "正在等待之前的执行",
+        DebtCause.Running => "仍在执行",
+        DebtCause.Retrying => "仍在重试",
+        DebtCause.Failed => "执行失败",
+        DebtCause.Skipped => "已跳过",
+        DebtCause.Cancelled => "已取消",
+        DebtCause.Late => "还没有节点开始执行",
+    };
+}
+
+internal enum DebtCause
+{
+    Paused,
+    Queue,
+    EarlierRun,
+    Running,
+    Retrying,
+    Failed,
+    Skipped,
+    Cancelled,
+    Late,
+}

@@ -1,0 +1,95 @@
+using XCron.Daemon.Schedules;
+using XCron.Daemon.Tasks.Encodings;
+using XCron.Daemon.Tasks.Runs;
+using XCron.Daemon.Tasks.Store;
+using XCron.Proto.Tasks;
+
+namespace XCron.Daemon.Tasks.Rules;
+
+/// <summary>
+/// Names the due times that become debts. It needs time zones, so only proposers use it. Pure functions.
+/// </summary>
+/// <remarks>
+/// Invariant: each due time before a task's next one is named, because every command that moves the next due time
+/// names what it passes, in the same log entry. A task that does not move, for whatever reason, is the job of
+/// <c>DebtWatch</c>. Nothing is kept outside the log, so a crash of any node loses no debt.
+/// </remarks>
+internal static class DebtPlanner
+{
+    /// <summary>Adds to a claim the due times that it passes.</summary>
+    public static ClaimRun? Complete(
+        ClaimRun? claim, TaskRecord task, in ScheduleTerms terms, ISchedule? schedule, long nowMs)
+    {
+        if (task.Ledger is not { } ledger || claim is null)
+            return claim;
+        if (claim.Action is ClaimAction.Start or ClaimAction.StartBeside or ClaimAction.Queue or ClaimAction.SkipDue)
+        {
+            var untilMs = Math.Max(claim.ScheduledMs, claim.MissedUntilMs);
+            claim.Owed = Name(task, DuePlanner.DueTimesOf(task, terms, schedule), untilMs);
+        }
+        else if (claim.Action == ClaimAction.Replan)
+        {
+            var replanned = task with { NextDueMs = claim.NextDueMs, Ledger = ledger with { NextOwedMs = 0 } };
+            claim.Owed = Name(replanned, DuePlanner.DueTimesOf(task, terms, schedule), nowMs) ?? new OwedTimes();
+            if (claim.Missed > 0)
+                claim.Owed.Times.Insert(0, new EvenTimes { FirstMs = claim.ScheduledMs });
+        }
+
+        return claim;
+    }
+
+    /// <summary>The due times up to a given time that are not named yet, or null if there are none.</summary>
+    /// <param name="task">Any task.</param>
+    /// <param name="due">Its due times. Without them, only its next due time is known.</param>
+    /// <param name="untilMs">The last time to name.</param>
+    public static OwedTimes? Name(TaskRecord task, DueTimes? due, long untilMs)
+    {
+        if (task is not { Ledger: { } ledger, NextDueMs: not 0 } || ledger.NextOwedMs > untilMs)
+            return null;
+        var afterMs = Math.Max(ledger.NextOwedMs - 1, Math.Max(ledger.SettledUntilMs, ledger.OlderUntilMs));
+        var firstMs = afterMs < task.NextDueMs ? task.NextDueMs : due?.NextAfter(afterMs) ?? 0;
+        if (firstMs == 0 || firstMs > untilMs)
+            return null;
+
+        var owed = new OwedTimes();
+        if (due is null || firstMs == untilMs || ledger.Terms.OnlyLatest)
+        {
+            Add(owed, firstMs);
+            if (firstMs < untilMs && due?.Latest(firstMs, untilMs) is { } lastMs && lastMs > firstMs)
+                Add(owed, lastMs);
+            return owed;
+        }
+
+        var keptMs = due.OldestKept(firstMs, untilMs, Ledger.MaxDebts);
+        if (keptMs > firstMs)
+        {
+            owed.Older = new SkippedTimes
+            {
+                FirstMs = firstMs, LastMs = due.Latest(firstMs, keptMs - 1), Count = due.Count(firstMs, keptMs),
+            };
+        }
+
+        for (var timeMs = keptMs; timeMs != 0 && timeMs <= untilMs; timeMs = due.NextAfter(timeMs))
+            Add(owed, timeMs);
+        return owed;
+    }
+
+    public static IEnumerable<long> TimesOf(OwedTimes owed)
+    {
+        foreach (var even in owed.Times)
+        {
+            for (var index = 0; index <= Math.Min(even.More, Ledger.MaxDebts); index++)
+                yield return even.FirstMs + (index * even.StepMs);
+        }
+    }
+
+    private static void Add(OwedTimes owed, long timeMs)
+    {
+        if (owed.Times is [.., { More: 0 } single])
+            (single.StepMs, single.More) = (timeMs - single.FirstMs, 1);
+        else if (owed.Times is [.., var even] && even.FirstMs + ((even.More + 1) * even.StepMs) == timeMs)
+            even.More++;
+        else
+            owed.Times.Add(new EvenTimes { FirstMs = timeMs });
+    }
+}

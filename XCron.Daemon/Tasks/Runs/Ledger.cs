@@ -1,0 +1,97 @@
+using System.Collections.Immutable;
+using XCron.Daemon.Tasks.Encodings;
+
+namespace XCron.Daemon.Tasks.Runs;
+
+/// <summary>
+/// The due times that a watched task still owes. A task is watched if it has done_within, or follows the successes of a
+/// watched task. Immutable.
+/// </summary>
+internal sealed record Ledger
+{
+    public const int MaxDebts = 1000;
+
+    /// <summary>How much of its last message each remembered run keeps.</summary>
+    public const int MaxMessageBytes = 256;
+
+    /// <summary>The task's own, or those of the first task in its chain.</summary>
+    public required WatchTerms Terms { get; init; }
+
+    /// <summary>Due times up to this one owe nothing: they came before the option, or were settled together.</summary>
+    public long FreeUntilMs { get; init; }
+
+    /// <summary>Like <see cref="FreeUntilMs"/>, for a planned pause. A later dismissal can take it back.</summary>
+    public long DismissedUntilMs { get; init; }
+
+    /// <summary>
+    /// All due times before this one are named. It matters only while it is later than the task's next due time.
+    /// Setting it back is always safe.
+    /// </summary>
+    public long NextOwedMs { get; init; }
+
+    /// <summary>When a debt last became outstanding or ended.</summary>
+    public long ChangedMs { get; init; }
+
+    /// <summary>If this is not 0, the first debt stands for so many times, for which there was no room.</summary>
+    public long OlderCount { get; init; }
+
+    /// <summary>The last of these older times.</summary>
+    public long OlderUntilMs { get; init; }
+
+    /// <summary>
+    /// Invariant: sorted by scheduled time, each time once. With only_latest, these are the oldest and the newest,
+    /// which takes over if a success pays only for the oldest.
+    /// </summary>
+    public ImmutableArray<Debt> Debts { get; init; } = [];
+
+    /// <summary>No due time up to this one becomes a debt.</summary>
+    public long SettledUntilMs => Math.Max(FreeUntilMs, DismissedUntilMs);
+
+    public bool HasDebts => Debts.Any(static debt => debt.State != DebtState.Dismissed);
+
+    /// <summary>The outstanding debts that users see, oldest first.</summary>
+    public IEnumerable<Debt> Outstanding =>
+        Debts.Where(static debt => debt.State == DebtState.Outstanding).Take(Terms.OnlyLatest ? 1 : int.MaxValue);
+
+    /// <summary>The number of outstanding times, and the oldest of them or 0.</summary>
+    public (long Count, long OldestMs) CountOutstanding()
+    {
+        var (count, oldestMs) = (0L, 0L);
+        foreach (var debt in Debts)
+        {
+            if (debt.State == DebtState.Outstanding)
+                (count, oldestMs) = (count + TimesOf(debt), count == 0 ? debt.ScheduledMs : oldestMs);
+        }
+
+        return (Terms.OnlyLatest ? Math.Min(count, 1) : count, oldestMs);
+    }
+
+    public bool IsOlder(Debt debt) => OlderCount != 0 && debt.ScheduledMs == Debts[0].ScheduledMs;
+
+    /// <summary>How many due times a debt stands for.</summary>
+    public long TimesOf(Debt debt) => IsOlder(debt) ? OlderCount : 1;
+}
+
+/// <summary>A due time that has not succeeded.</summary>
+/// <param name="ScheduledMs">The due time.</param>
+/// <param name="DeadlineMs">From when it is outstanding.</param>
+internal readonly record struct Debt(long ScheduledMs, long DeadlineMs)
+{
+    public DebtState State { get; init; }
+
+    /// <summary>How its latest run has ended, or null. The history may have forgotten that run.</summary>
+    public RunStatus? Status { get; init; }
+
+    /// <summary>Of all its runs that have ended.</summary>
+    public Work Work { get; init; }
+}
+
+/// <summary>The numbers are stored.</summary>
+internal enum DebtState
+{
+    InTime = 0,
+    Outstanding = 1,
+
+    /// <summary>It owes nothing. It is kept until the schedule has passed it, so that it is not named again.</summary>
+    Dismissed = 2,
+}

@@ -1,0 +1,95 @@
+using XCron.Daemon.Tasks.Rules;
+using XCron.Daemon.Tasks.Store;
+
+namespace XCron.Daemon.Tasks.Tables;
+
+/// <summary>
+/// An index of the watched tasks. It follows from their ledgers, so it is not in snapshots. Only the applier changes
+/// it. Any thread can read it.
+/// </summary>
+internal sealed class DebtTable
+{
+    // Several threads add the tasks of a snapshot.
+    private readonly Lock _lock = new();
+    private readonly Dictionary<TaskId, Entry> _tasks = [];
+    private (long Runs, int Tasks) _outstanding;
+
+    // No task has an earlier deadline. It spares most calls of FindOver their walk.
+    private long _earliestMs = long.MaxValue;
+
+    /// <summary>How many times are outstanding, and of how many tasks.</summary>
+    public (long Runs, int Tasks) Outstanding
+    {
+        get
+        {
+            lock (_lock)
+                return _outstanding;
+        }
+    }
+
+    public bool HasDebts(TaskId task)
+    {
+        lock (_lock)
+            return _tasks.GetValueOrDefault(task).HasDebts;
+    }
+
+    /// <summary>The tasks with a deadline that has come and is not handled yet, the earliest first.</summary>
+    public TaskId[] FindOver(long nowMs)
+    {
+        List<(long DeadlineMs, TaskId Task)> over = [];
+        lock (_lock)
+        {
+            if (_earliestMs > nowMs)
+                return [];
+            _earliestMs = long.MaxValue;
+            foreach (var (task, entry) in _tasks)
+            {
+                _earliestMs = Math.Min(_earliestMs, entry.DeadlineMs);
+                if (entry.DeadlineMs <= nowMs)
+                    over.Add((entry.DeadlineMs, task));
+            }
+        }
+
+        over.Sort();
+        return [.. over.Select(static one => one.Task)];
+    }
+
+    /// <summary>The tasks that have outstanding times, each with its oldest, in that order.</summary>
+    public List<(long OldestMs, TaskId Task)> FindOutstanding()
+    {
+        List<(long OldestMs, TaskId Task)> found = [];
+        lock (_lock)
+        {
+            foreach (var (task, entry) in _tasks)
+            {
+                if (entry.Outstanding > 0)
+                    found.Add((entry.OldestMs, task));
+            }
+        }
+
+        found.Sort();
+        return found;
+    }
+
+    /// <summary>Follows a change. Null means that the task did not exist before, or is gone.</summary>
+    public void TaskChanged(TaskRecord? before, TaskRecord? after)
+    {
+        if (before?.Ledger is null && after?.Ledger is null)
+            return;
+        var (count, oldestMs) = after?.Ledger?.CountOutstanding() ?? default;
+        var id = (after ?? before)!.Id;
+        lock (_lock)
+        {
+            _tasks.Remove(id, out var former);
+            _outstanding.Runs += count - former.Outstanding;
+            _outstanding.Tasks += Math.Sign(count) - Math.Sign(former.Outstanding);
+            if (after?.Ledger is not { } ledger)
+                return;
+            var deadlineMs = DebtRules.NextDeadlineMs(after, ledger);
+            _tasks.Add(id, new Entry(deadlineMs, count, oldestMs, ledger.HasDebts));
+            _earliestMs = Math.Min(_earliestMs, deadlineMs);
+        }
+    }
+
+    private readonly record struct Entry(long DeadlineMs, long Outstanding, long OldestMs, bool HasDebts);
+}
