@@ -24,6 +24,8 @@ switch (args)
         return await SteadyProfile.RunAsync(options);
     case ["jobs", .. var options]:
         return await JobsProfile.RunAsync(options);
+    case ["debts", .. var options]:
+        return await DebtsProfile.RunAsync(options);
     case ["failover", .. var options]:
         return await FailoverProfile.RunAsync(options);
     case ["demo", .. var options]:

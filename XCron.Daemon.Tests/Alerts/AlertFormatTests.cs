@@ -39,7 +39,7 @@ internal sealed class AlertFormatTests
                 """
                 {"kind":"task_failing","over":false,"since":"1577262000","name":"settle","detail":"HTTP 500",
                 "task_id":"7","run_id":"7-3","scheduled_time":"1577261999","attempts":5,"http_status":500,
-                "failed_runs":1,"url":"https://xcron.example.com/tasks/7"}
+                "failed_runs":1,"url":"https://xcron.example.com/tasks/7?at=1577261999"}
                 """.ReplaceLineEndings("")));
         }
     }
@@ -60,7 +60,7 @@ internal sealed class AlertFormatTests
             Assert.That(block.GetProperty("type").GetString(), Is.EqualTo("section"));
             Assert.That(block.GetProperty("text").GetProperty("type").GetString(), Is.EqualTo("mrkdwn"));
             Assert.That(block.GetProperty("text").GetProperty("text").GetString(), Is.EqualTo(
-                "*xcron (pay): settle failed*\n• <https://xcron.example.com/tasks/7|settle> failed: "
+                "*xcron (pay): settle failed*\n• <https://xcron.example.com/tasks/7?at=1577261999|settle> failed: "
                 + "&lt;!channel&gt; &amp; more (5 attempts, due 2019-12-25 16:19:59 +08:00)."));
         }
     }
@@ -73,7 +73,7 @@ internal sealed class AlertFormatTests
         var notice = Write("slack+https://chat.example.com/hooks/abcdefghijkl", message);
 
         Assert.That(Json(notice).GetProperty("text").GetString(), Is.EqualTo(
-            "xcron (pay): settle failed\n• <https://xcron.example.com/tasks/7|settle> failed: "
+            "xcron (pay): settle failed\n• <https://xcron.example.com/tasks/7?at=1577261999|settle> failed: "
             + "@\u200Ball (!here) (a)(b) (5 attempts, due 2019-12-25 16:19:59 +08:00)."));
     }
 
@@ -122,7 +122,8 @@ internal sealed class AlertFormatTests
             Assert.That(Json(notice).GetProperty("msgtype").GetString(), Is.EqualTo("markdown"));
             Assert.That(markdown.GetProperty("title").GetString(), Is.EqualTo("xcron (pay): settle failed"));
             Assert.That(markdown.GetProperty("text").GetString(), Is.EqualTo(
-                "**xcron (pay): settle failed**\n\n- [settle](https://xcron.example.com/tasks/7) failed: HTTP 500 "
+                "**xcron (pay): settle failed**\n\n- [settle](https://xcron.example.com/tasks/7?at=1577261999) "
+                + "failed: HTTP 500 "
                 + "(5 attempts, due 2019-12-25 16:19:59 +08:00)."));
         }
     }
@@ -147,7 +148,8 @@ internal sealed class AlertFormatTests
             Assert.That(Json(notice).GetProperty("msg_type").GetString(), Is.EqualTo("post"));
             Assert.That(post.GetProperty("title").GetString(), Is.EqualTo("xcron (pay): settle failed"));
             Assert.That(post.GetProperty("content")[0].GetRawText(), Is.EqualTo(
-                """[{"tag":"a","text":"settle","href":"https://xcron.example.com/tasks/7"},{"tag":"text","text":"""
+                """[{"tag":"a","text":"settle","href":"https://xcron.example.com/tasks/7?at=1577261999"},"""
+                + """{"tag":"text","text":"""
                 + "\" failed: HTTP 500 (5 attempts, due 2019-12-25 16:19:59 +08:00).\"}]"));
             Assert.That(Json(Write(Feishu, Message)).TryGetProperty("sign", out _), Is.False, "without a secret");
         }

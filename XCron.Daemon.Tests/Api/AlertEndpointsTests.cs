@@ -41,7 +41,7 @@ internal sealed class AlertEndpointsTests
             {"addresses":["https://ops.test/…","slack+https://s/…"],"incidents":[
             {"kind":"member_gone","name":"b:1","since":"2000","detail":null},
             {"kind":"task_failing","name":"settle","since":"1000","detail":"HTTP 500","task_id":"42",
-            "run_id":"42-9","failed_runs":3}],"more":0,"messages":[
+            "run_id":"42-9","failed_runs":3}],"more":0,"held_back":[],"messages":[
             {"time":"2000.500","address":"https://ops.test/…","title":"u","status":"ok","error":null},
             {"time":"1000.500","address":"slack+https://s/…","title":"t","status":"failed","error":"HTTP 404"}]}
             """.ReplaceLineEndings("")));

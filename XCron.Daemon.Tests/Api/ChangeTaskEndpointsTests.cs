@@ -42,14 +42,17 @@ internal sealed class ChangeTaskEndpointsTests
     }
 
     [Test]
-    public async Task Due_times_that_passed_while_paused_are_left_to_the_misfire_rule()
+    public async Task Due_times_that_passed_while_paused_follow_the_misfire_rule()
     {
         await CreateAsync("\"paused\":true");
         _host.Time.NowMs += 86_400_000;
 
-        await _host.PostAsync("/xcron/resumeTask", ById);
+        var resumed = await _host.PostAsync("/xcron/resumeTask", ById);
 
-        Assert.That(Record.WakeAtMs(Node), Is.EqualTo(1_800_003_600_000), "the first that was missed");
+        using var _ = Assert.EnterMultipleScope();
+        Assert.That(Record.WakeAtMs(Node), Is.EqualTo(1_800_086_400_000), "the latest, by fire_once");
+        Assert.That(resumed.Data.GetProperty("runs_now").GetString(), Is.EqualTo("1800086400"));
+        Assert.That(resumed.Data.GetProperty("missed").GetInt32(), Is.EqualTo(23));
     }
 
     [Test]

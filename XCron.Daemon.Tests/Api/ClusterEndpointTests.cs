@@ -60,7 +60,7 @@ internal sealed class ClusterEndpointTests
             {"tasks":{"scheduled":1,"running":2,"paused":3,"completed":4,"failed":5,"expired":0,"created":6,
             "deleted":7},
             "runs":{"ok":8,"failed":9,"skipped":10,"cancelled":13,"retries":11,"reclaims":12},
-            "failing":{"tasks":0,"since":null},
+            "failing":{"tasks":0,"since":null},"outstanding":{"runs":0,"tasks":0},
             "rates":null,"node":"10.0.0.1:8899",
             "leader":"10.0.0.1:8899","term":3,"members":2,"uptime":61,"version":"0.2.0"}
             """.ReplaceLineEndings("")));

@@ -132,7 +132,7 @@ internal sealed class EveryCallTests
         var host = new ApiHost(state: ApiHost.NewState());
         var calls = Calls.Where(static call => Tables(call).Any(static table => table.Names.Contains("task_id"))
             && call != ApiCalls.Import).ToArray();
-        Assert.That(calls, Has.Length.EqualTo(7));
+        Assert.That(calls, Has.Length.EqualTo(8));
 
         foreach (var call in calls)
         {
@@ -205,6 +205,8 @@ internal sealed class EveryCallTests
         var json = fields.Select(field => $"\"{field.Name}\":\"{field.Value}\"");
         if (call == ApiCalls.UpdateTask)
             json = json.Append("\"format\":\"@daily\"");
+        if (call == ApiCalls.DismissRun)
+            json = json.Append("\"until\":\"+1h\"");
         return host.PostAsync(call.Path, $"{{{string.Join(',', json)}}}");
     }
 

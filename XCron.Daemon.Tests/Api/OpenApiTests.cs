@@ -13,7 +13,7 @@ internal sealed class OpenApiTests
 {
     private const string Task =
         "type! format! callback! callback.url! callback.method callback.body callback.headers callback.timeout name " +
-        "callback.text callback.expect calendar day_off working_days title set " +
+        "callback.text callback.expect calendar day_off working_days title set done_within only_latest " +
         "timezone retry retry.max_attempts retry.min_backoff retry.max_backoff misfire tags deadline overlap jitter " +
         "start_at end_at max_runs paused alert queue async async.timeout! async.heartbeat keep_runs if_exists";
 
@@ -24,14 +24,14 @@ internal sealed class OpenApiTests
     /// <summary>Path, method, parameters or fields (! where required), and codes beside the common ones.</summary>
     private const string OpenRun =
         "run_sequence! scheduled_time! delay attempt! failures retry_time by_hand body_text unsent start_time "
-        + "last_attempt job after_run_id overtaken work deciding_attempt returned reopened";
+        + "last_attempt job after_run_id overtaken work deciding_attempt returned reopened url_changed";
 
     private const string Job =
         "secrets! revoked in_doubt timeout! heartbeat node accept_time heartbeat_time queue progress message stopping";
 
     private const string FinishedRun =
         "run_sequence scheduled_time attempt status! http_status error response start_time end_time node secrets "
-        + "after_run_id message hung_up work progress_millionths deciding_attempt";
+        + "after_run_id message hung_up work progress_millionths deciding_attempt missed missed_until url_changed";
 
     private const string DecidingAttempt =
         "run_sequence scheduled_time attempt status! http_status error response start_time end_time node message work "
@@ -70,8 +70,17 @@ internal sealed class OpenApiTests
                 + Within("calendars", "name! weekdays off on through holiday_cn").TrimEnd(),
             [1001, 1002, 1003, 1005, 1010, 1011, 1020, 1040, 1041, 1050, 1051, 1052]),
         ("runTask", "post", "task_id name scheduled_time again", [1030, 1040, 1041, 1050, 1051, 1052]),
-        ("listRuns", "get", "task_id name status url_prefix since until queue limit cursor consistency", [1030, 1050]),
-        ("runFailed", "post", "since until url_prefix queue error run_ids set", [1041, 1050, 1051, 1052]),
+        (
+            "listRuns",
+            "get",
+            "task_id name status url_prefix since until ended_since name_prefix queue limit cursor consistency",
+            [1030, 1050]),
+        (
+            "runFailed",
+            "post",
+            "since until ended_since url_prefix queue error run_ids set same_id",
+            [1040, 1041, 1050, 1051, 1052]),
+        ("dismissRun", "post", "task_id name scheduled_time until note", [1030, 1040, 1041, 1050, 1051, 1052]),
         ("reportRun", "post", "token! status! progress message retry", [1030, 1040, 1041, 1050, 1051, 1052]),
         ("retryRun", "post", "run_id! attempt", [1030, 1040, 1041, 1050, 1051, 1052]),
         ("cancelRun", "post", "run_id!", [1030, 1040, 1041, 1050, 1051, 1052]),
@@ -100,6 +109,11 @@ internal sealed class OpenApiTests
             "tasks calendar calendars calendar_plan " + Within("calendar", "name! weekdays off on through") +
             Within("calendar_plan", "calendar_hash used_mark used_time queued_mark start_time first_mark") +
             "has_forgotten forgotten_until open_failure " + Within("open_failure", FinishedRun) +
+            "ledger debts " + Within("debts", "scheduled_time! deadline! state status work") +
+            Within(
+                "ledger",
+                "done_within! only_latest free_until dismissed_until next_owed_time change_time older_count "
+                    + "older_until") +
             "has_followers " + Within("open_runs.job", Job) +
             Within("open_runs", OpenRun) + Within("open_runs.last_attempt", FinishedRun) +
             string.Concat(

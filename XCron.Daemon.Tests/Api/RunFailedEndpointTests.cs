@@ -240,8 +240,8 @@ internal sealed class RunFailedEndpointTests
         var gone = await _host.PostAsync(Call, """{"since":"1"}""");
 
         Assert.That((none.Code, none.Message), Is.EqualTo(
-            (1000, "the request has no field; must have at least one of since, until, url_prefix, queue, error, "
-                + "run_ids, set")));
+            (1000, "the request has no filter; must have at least one of since, until, ended_since, url_prefix, "
+                + "queue, error, run_ids, set")));
         Assert.That(gone.Data.GetProperty("refused").GetInt32(), Is.EqualTo(1));
         Assert.That($"{gone.Data.GetProperty("errors")[0].GetProperty("message")}", Does.StartWith("there is no"));
     }

@@ -5,6 +5,7 @@ using XCron.Daemon.Callbacks;
 using XCron.Daemon.Http;
 using XCron.Daemon.Operations.Runs;
 using XCron.Daemon.Overview;
+using XCron.Daemon.Tasks;
 using XCron.Daemon.Tasks.Machine;
 using XCron.Daemon.Tasks.Tables;
 using XCron.Daemon.Tests.Api;
@@ -58,6 +59,9 @@ internal sealed class JobWorld : IDisposable
     public bool IsReachable { get; set; } = true;
 
     public MemoryProposer Replica => _proposer;
+
+    /// <summary>The session that owns all shards.</summary>
+    public OwnerSession Self => _node.Self;
 
     public int LogLength => _log.Entries.Count;
 

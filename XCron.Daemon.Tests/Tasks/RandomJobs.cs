@@ -59,6 +59,7 @@ internal static class RandomJobs
         (definition.Type, definition.Format, definition.Timezone) = (TaskType.Periodic, $"@after {after}", "UTC");
         (definition.JitterMs, definition.Misfire, definition.Overlap) = (0, default, default);
         (definition.Calendar, definition.DayOff, definition.WorkingDays) = ("", 0, 0);
+        (definition.DoneWithinMs, definition.OnlyLatest) = (0, false);
         (task.Definition, task.FirstDueMs, task.MostDelayMs) = (definition.ToByteString(), 0, 0);
     }
 

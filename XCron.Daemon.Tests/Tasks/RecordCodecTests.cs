@@ -62,6 +62,14 @@ internal sealed class RecordCodecTests
             run.ClaimedBy = run.Job.AcceptedMs != 0 ? null : run.ClaimedBy;
         }
 
+        if (message.Ledger is { } ledger)
+        {
+            // Three numbers make a debt, and the last has its state, status and work.
+            ledger.Debts.Insert(0, random.NextInt64());
+            ledger.Debts.AddRange(ledger.Debts.Count == 1 ? [-5, 0] : []);
+            ledger.Debts[2] = random.Next(3) | (random.Next(4) << 2) | (random.Next(5) << 4);
+        }
+
         return message;
     }
 
@@ -88,7 +96,8 @@ internal sealed class RecordCodecTests
         FieldType.Int64 when field.Name is "next_delay_ms" => (long)random.Next(),
         FieldType.Int32 => random.Next(int.MinValue, int.MaxValue) >> random.Next(31),
         FieldType.Double => random.NextDouble(),
-        FieldType.Int64 or FieldType.SFixed64 => random.NextInt64(long.MinValue, long.MaxValue) >> random.Next(63),
+        FieldType.Int64 or FieldType.SInt64 or FieldType.SFixed64 =>
+            random.NextInt64(long.MinValue, long.MaxValue) >> random.Next(63),
         FieldType.UInt64 => ((ulong)random.NextInt64() << 1) | 1,
         FieldType.Bool => true,
         FieldType.String => string.Concat(Enumerable.Repeat("a支😀", random.Next(30))),

@@ -35,6 +35,10 @@ internal static class Words
             ? LocalTimes.Duration(TimeSpan.FromMilliseconds(end.UnixMs - start.UnixMs))
             : null;
 
+        /// <summary>For an outstanding time: the cause, unless the status says it, and the work.</summary>
+        public string Why => run.Cause is null ? "" : Join(
+            "; ", run.Cause == run.Status ? null : run.Cause, run.Work is null ? null : $"work {run.Work}");
+
         /// <summary>What the worker reported, and why the run or its previous attempt failed.</summary>
         public string Detail => Join(
             " ",

@@ -166,7 +166,7 @@ internal static class ApiCalls
                 RunFailedOperation.Fields, static scope => new RunFailedOperation(scope.State, scope.Parts.Runs)),
             ServesPrefix = true,
             NeedsTime = true,
-            Codes = WriteCodes,
+            Codes = [ApiCode.Conflict, .. WriteCodes],
         });
 
     public static readonly ApiCall ReportRun = Declare(

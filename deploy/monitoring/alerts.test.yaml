@@ -9,6 +9,7 @@ tests:
       - {series: 'xcron_raft_has_leader{job="xcron", instance="b:9910"}', values: '0x20'}
       - {series: 'xcron_run_oldest_overdue_seconds{job="xcron", instance="b:9910"}', values: '90x20'}
       - {series: 'xcron_runs_total{job="xcron", status="failed", instance="b:9910"}', values: '0 0 3x20'}
+      - {series: 'xcron_runs_outstanding{job="xcron", instance="b:9910"}', values: '2x20'}
       - {series: 'xcron_machine_disk_free_bytes{job="xcron", instance="b:9910"}', values: '5x20'}
       - {series: 'xcron_machine_disk_total_bytes{job="xcron", instance="b:9910"}', values: '100x20'}
       - {series: 'xcron_raft_fsync_duration_seconds_bucket{job="xcron", instance="b:9910", le="0.1"}', values: '0x20'}
@@ -24,6 +25,7 @@ tests:
           - {labels: '{alertname="XcronNodeDown"}', value: 1}
           - {labels: '{alertname="XcronNoLeader"}', value: 1}
           - {labels: '{alertname="XcronRunsLate"}', value: 1}
+          - {labels: '{alertname="XcronRunsOutstanding"}', value: 1}
           - {labels: '{alertname="XcronRunsFailed"}', value: 1}
           - {labels: '{alertname="XcronDiskNearlyFull"}', value: 1}
           - {labels: '{alertname="XcronDiskSlow"}', value: 1}
@@ -36,6 +38,7 @@ tests:
       - {series: 'xcron_raft_has_leader{job="xcron", instance="b:9910"}', values: '1x20'}
       - {series: 'xcron_run_oldest_overdue_seconds{job="xcron", instance="b:9910"}', values: '1x20'}
       - {series: 'xcron_runs_total{job="xcron", status="failed", instance="b:9910"}', values: '7x20'}
+      - {series: 'xcron_runs_outstanding{job="xcron", instance="b:9910"}', values: '0x20'}
       - {series: 'xcron_machine_disk_free_bytes{job="xcron", instance="b:9910"}', values: '50x20'}
       - {series: 'xcron_machine_disk_total_bytes{job="xcron", instance="b:9910"}', values: '100x20'}
     promql_expr_test:

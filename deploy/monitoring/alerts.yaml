@@ -21,6 +21,11 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "A run has been due for {{ $value | humanizeDuration }} and has not been sent."
+      - alert: XcronRunsOutstanding
+        expr: max by (job) (xcron_runs_outstanding{job="xcron"}) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $value | printf \"%.0f\" }} scheduled times are not done in time. xcron runs --status outstanding says why."
       - alert: XcronRunsFailed
         expr: max by (job) (increase(xcron_runs_total{job="xcron", status="failed"}[10m])) > 0
         labels: {severity: warning}

@@ -71,7 +71,8 @@ internal sealed class RandomBackupTests
             var command = TaskCommand.Parser.ParseFrom(source.Next());
             if (command.Create is not null && StateFixture.AllOf(state).Count >= MaxTasks)
                 continue;
-            log.Apply(InBatch(RandomJobs.Enrich(Enrich(command, random), state, random), i).ToByteArray());
+            command = RandomDebts.Enrich(RandomJobs.Enrich(Enrich(command, random), state, random), state, random);
+            log.Apply(InBatch(command, i).ToByteArray());
             if (state.StateHash() is var hash && hash == last)
                 continue;
             last = hash;
@@ -185,6 +186,7 @@ internal sealed class RandomBackupTests
             (task.StartAtMs, task.EndAtMs) = (Any(0, 500), Any(0, 9_000_000_000_000));
             (task.MaxRuns, task.Misfire) = (Any(0, 3), Any(Enum.GetValues<Misfire>()));
 
+            (task.DoneWithinMs, task.OnlyLatest) = Any((0, false), (1000, false), (3_600_000, false), (1500, true));
             task.Set = task.Name.Length == 0 ? "" : Any("", "pay");
 
             // The random claims know no calendar, so such a task never runs.

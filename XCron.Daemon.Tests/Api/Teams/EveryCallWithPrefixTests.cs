@@ -94,6 +94,10 @@ internal sealed class EveryCallWithPrefixTests
             """{"run_id":"1022-1800003600000"}""", $$"""{"run_id":"{{Foreign}}-1800007200000"}""",
             $$"""{"run_id":"{{Foreign}}-1800003600000"}""", $$"""{"run_id":"{{Unnamed}}-1800003600000"}""",
         ],
+        [ApiCalls.DismissRun] =
+        [
+            """{"name":"pay/paused","until":"+1h"}""", .. Others.Select(static key => $$"""{{{key}},"until":"+1h"}"""),
+        ],
         [ApiCalls.CancelRun] =
         [
             """{"run_id":"1022-1800003600000"}""", $$"""{"run_id":"{{Foreign}}-1800007200000"}""",
@@ -228,7 +232,7 @@ internal sealed class EveryCallWithPrefixTests
     private static async Task<TeamHost> HostAsync(bool hasOthers)
     {
         var host = await CreateAsync(hasOthers);
-        await host.Running.CreateAsync("pay/paused", "http://pay/x", more: ",\"paused\":true");
+        await host.Running.CreateAsync("pay/paused", "http://pay/x", more: ",\"paused\":true,\"done_within\":60");
         host.Running.Start(await host.Running.CreateAsync("pay/running", "http://pay/x"));
         await host.AsOperatorAsync("setQueue", """{"name":"pay/empty"}""");
         return host;

@@ -63,7 +63,7 @@ internal sealed class ClaimPlannerTests
         var claim = Plan("* * * * *", Misfire.FireOnce, Waiting(Due), nowMs);
 
         var latest = Due + (minutes - 1) * Minute;
-        Assert.That(claim, Is.EqualTo(Claim(ClaimAction.Start, latest, latest + Minute, missed)));
+        Assert.That(claim, Is.EqualTo(Claim(ClaimAction.Start, latest, latest + Minute, missed, latest - Minute)));
     }
 
     [Test]
@@ -71,7 +71,7 @@ internal sealed class ClaimPlannerTests
     {
         var claim = Plan("0 22 * * *", Misfire.FireOnce, Waiting(Due), Due + 71 * Hour);
 
-        Assert.That(claim, Is.EqualTo(Claim(ClaimAction.Start, Due + 48 * Hour, Due + 72 * Hour, missed: 2)));
+        Assert.That(claim, Is.EqualTo(Claim(ClaimAction.Start, Due + 48 * Hour, Due + 72 * Hour, 2, Due + 24 * Hour)));
     }
 
     [Test]
@@ -87,7 +87,7 @@ internal sealed class ClaimPlannerTests
     {
         var claim = Plan("* * * * * *", Misfire.Skip, Waiting(Due), Due + 6100);
 
-        Assert.That(claim, Is.EqualTo(Claim(ClaimAction.Start, Due + 6000, Due + 7000, missed: 6)));
+        Assert.That(claim, Is.EqualTo(Claim(ClaimAction.Start, Due + 6000, Due + 7000, missed: 6, Due + 5000)));
     }
 
     [Test]
@@ -95,7 +95,7 @@ internal sealed class ClaimPlannerTests
     {
         var claim = Plan("0 * * * *", Misfire.Skip, Waiting(Due), Due + 24 * Hour + Minute);
 
-        var expected = Claim(ClaimAction.SkipDue, Due, Due + 25 * Hour, missed: 25);
+        var expected = Claim(ClaimAction.SkipDue, Due, Due + 25 * Hour, missed: 25, Due + 24 * Hour);
         expected.Reason = SkipReason.Misfire;
         Assert.That(claim, Is.EqualTo(expected));
     }
@@ -106,7 +106,9 @@ internal sealed class ClaimPlannerTests
         var claim = Plan("* * * * *", Misfire.FireAll, Waiting(Due), Due + 24 * Hour);
 
         var oldestKept = Due + (24 * 60 - 999) * Minute;
-        Assert.That(claim, Is.EqualTo(Claim(ClaimAction.Start, oldestKept, oldestKept + Minute, 24 * 60 - 999)));
+        Assert.That(
+            claim,
+            Is.EqualTo(Claim(ClaimAction.Start, oldestKept, oldestKept + Minute, 24 * 60 - 999, oldestKept - Minute)));
     }
 
     [Test]
@@ -174,7 +176,7 @@ internal sealed class ClaimPlannerTests
     {
         var record = Waiting(Due) with { Run = Open(Self), QueuedDueMs = Due - Hour };
 
-        var expected = Claim(ClaimAction.SkipDue, Due, Due + Hour, missed: 1);
+        var expected = Claim(ClaimAction.SkipDue, Due, Due + Hour, missed: 1, Due);
         expected.Reason = SkipReason.Overlap;
         Assert.That(Plan("0 * * * *", (Misfire)misfire, record, Due + 1), Is.EqualTo(expected));
     }
@@ -234,7 +236,8 @@ internal sealed class ClaimPlannerTests
 
         var passed = Hour / (7 * Second);
         var latest = Due + passed * 7 * Second;
-        Assert.That(claim, Is.EqualTo(Claim(ClaimAction.Start, latest, latest + 7 * Second, passed)));
+        Assert.That(
+            claim, Is.EqualTo(Claim(ClaimAction.Start, latest, latest + 7 * Second, passed, latest - 7 * Second)));
     }
 
     [Test]
@@ -267,7 +270,7 @@ internal sealed class ClaimPlannerTests
     };
 
     private static ClaimRun Claim(
-        ClaimAction action, long scheduledMs = 0, long nextDueMs = 0, long missed = 0) => new()
+        ClaimAction action, long scheduledMs = 0, long nextDueMs = 0, long missed = 0, long missedUntilMs = 0) => new()
         {
             TaskId = 5,
             Revision = 3,
@@ -275,6 +278,7 @@ internal sealed class ClaimPlannerTests
             ScheduledMs = scheduledMs,
             NextDueMs = nextDueMs,
             Missed = missed,
+            MissedUntilMs = missedUntilMs,
         };
 
     private static ClaimRun OfRun(ClaimAction action) =>

@@ -61,7 +61,7 @@ internal sealed class BulkCalls(Invocation cli, string action)
     /// <summary>Changes the tasks of a dry run. The result also counts those that the dry run has left out.</summary>
     public async Task<ChangeTasksResponse> ChangeAsync(ChangeTasksResponse plan)
     {
-        var total = plan with { DryRun = false, Changed = 0, Tasks = [], TaskIds = null };
+        var total = plan with { DryRun = false, Changed = 0, RunsNow = 0, Tasks = [], TaskIds = null };
         try
         {
             foreach (var elements in plan.TaskIds!.Chunk(ApiLimits.MaxTaskIds))
@@ -71,6 +71,7 @@ internal sealed class BulkCalls(Invocation cli, string action)
                 {
                     Changed = total.Changed + part.Changed,
                     Unchanged = total.Unchanged + part.Unchanged,
+                    RunsNow = total.RunsNow + part.RunsNow,
                     Refused = total.Refused + part.Refused,
                     Tasks = [.. total.Tasks.Concat(part.Tasks).Take(MaxNamed)],
                     Errors = [.. total.Errors.Concat(part.Errors).Take(MaxNamed)],
@@ -108,7 +109,7 @@ internal sealed class BulkCalls(Invocation cli, string action)
         }
     }
 
-    private static JsonObject Only(string[] elements) =>
+    public static JsonObject Only(string[] elements) =>
         new() { ["task_ids"] = new JsonArray([.. elements.Select(element => (JsonNode)element)]) };
 
     private static string IdOf(string element) => element.Split(':')[0];

@@ -64,12 +64,12 @@ internal sealed class ChangeCommand(string verb)
         if (plan.Changed == 0 || cli.IsDryRun)
         {
             Say(cli, $"{(plan.Changed == 0 ? $"No task to {verb}" : $"Would {verb} {Count(plan)}")}{Unchanged(plan)}.");
-            foreach (var line in LinesOf(plan))
+            foreach (var line in LinesOf(cli, plan))
                 Say(cli, line);
             return plan with { DryRun = cli.IsDryRun, TaskIds = null };
         }
 
-        foreach (var line in LinesOf(plan))
+        foreach (var line in LinesOf(cli, plan))
             cli.Terminal.Note(line);
         await cli.ConfirmAsync(
             $"{Verb} {Count(plan)}?",
@@ -77,6 +77,8 @@ internal sealed class ChangeCommand(string verb)
             () => snapshot?.CoversAllAsync() ?? Task.FromResult(true));
         var done = listed is null ? await calls.SendAsync(filters, isDryRun: false) : await calls.ChangeAsync(listed);
         Say(cli, $"{Verb}d {Count(done)}{Unchanged(done)}.");
+        if (done.RunsNow > 0)
+            Say(cli, StartsNow(done));
         if (listed is not null)
             await calls.WarnOfOthersAsync(filters, listed);
         return done;
@@ -104,8 +106,11 @@ internal sealed class ChangeCommand(string verb)
             var match = new MatchedTask { TaskId = task.TaskId, Name = task.Text("name") };
             try
             {
-                if (shown is null ? await ChangeOneAsync(cli, task) : await DeleteShownAsync(cli, task, shown))
-                    changed.Add(match);
+                var done = await (shown is null
+                    ? ChangeOneAsync(cli, task, match)
+                    : DeleteShownAsync(cli, task, match, shown));
+                if (done is not null)
+                    changed.Add(done);
             }
             catch (CommandException error) when (!error.IsTemporary)
             {
@@ -119,6 +124,7 @@ internal sealed class ChangeCommand(string verb)
             Changed = changed.Count,
             Unchanged = tasks.Count - changed.Count - refused.Count,
             Refused = refused.Count,
+            RunsNow = changed.Count(static task => task.RunsNow is not null),
             Tasks = changed,
             Errors = refused,
         };
@@ -140,46 +146,59 @@ internal sealed class ChangeCommand(string verb)
     /// <summary>Deletes a task only if it is still as it was when the question came.</summary>
     /// <param name="cli">The command.</param>
     /// <param name="task">As it was read.</param>
+    /// <param name="match">What to return if it is deleted.</param>
     /// <param name="shown">By id. Without the tasks that the node would have refused. Empty for a node of 0.3.</param>
-    private async Task<bool> DeleteShownAsync(Invocation cli, TaskResponse task, Dictionary<string, string> shown)
+    private async Task<MatchedTask?> DeleteShownAsync(
+        Invocation cli, TaskResponse task, MatchedTask match, Dictionary<string, string> shown)
     {
         if (!shown.TryGetValue(task.TaskId, out var element))
-            return await cli.Api.IsUnchangedAsync(task) ? await ChangeOneAsync(cli, task) : throw Stale();
+            return await cli.Api.IsUnchangedAsync(task) ? await ChangeOneAsync(cli, task, match) : throw Stale();
 
         var isRunning = (await cli.Api.FindByIdAsync(task.TaskId) ?? throw Stale()).Data.State == "running";
         if ((await new BulkCalls(cli, verb).ChangeAsync([element])).Errors is [var refused])
             throw new CommandException(ExitCode.Failed, refused.Message!);
-        SayDone(cli, task, isRunning);
-        return true;
+        SayDone(cli, task, isRunning, match);
+        return match;
 
         static CommandException Stale() => new(
             ExitCode.Failed, "the task was edited, replaced or deleted while the question was open; nothing was done");
     }
 
-    /// <returns>Whether the task needed the change.</returns>
-    private async Task<bool> ChangeOneAsync(Invocation cli, TaskResponse task)
+    /// <returns>The match with what the change causes, or null if the task needed no change.</returns>
+    private async Task<MatchedTask?> ChangeOneAsync(Invocation cli, TaskResponse task, MatchedTask match)
     {
         if ((verb, task.Paused) is ("pause", true) or ("resume", false))
         {
             Say(cli, $"{task.Label} is {(task.Paused ? "already" : "not")} paused.");
-            return false;
+            return null;
         }
 
         if (cli.IsDryRun)
         {
-            Say(cli, $"Would {verb} {task.Label}.");
-            return true;
+            var calls = new BulkCalls(cli, verb);
+            var plan = verb == "resume" ? await calls.ListAsync(BulkCalls.Only([task.TaskId])) : null;
+            match = plan?.Tasks.FirstOrDefault() ?? match;
+            Say(cli, $"Would {verb} {task.Label}.{EffectOf(cli, match)}");
+            return match;
         }
 
         var body = new JsonObject { ["task_id"] = task.TaskId };
         var reply = await cli.Api.SendAsync<ChangeResponse>(
             ApiRequest.Post($"{verb}Task", body, isRepeatable: verb == "pause"));
-        SayDone(cli, task, reply.Data.Running);
-        return true;
+        match = match with { Missed = reply.Data.Missed, RunsNow = reply.Data.RunsNow };
+        SayDone(cli, task, reply.Data.Running && match.RunsNow is null, match);
+        return match;
     }
 
-    private void SayDone(Invocation cli, TaskResponse task, bool isRunning) =>
-        Say(cli, $"{Verb}d {task.Label}.{(isRunning ? " A run is still in progress." : "")}");
+    private void SayDone(Invocation cli, TaskResponse task, bool isRunning, MatchedTask match) =>
+        Say(cli, $"{Verb}d {task.Label}.{(isRunning ? " A run is still in progress." : "")}{EffectOf(cli, match)}");
+
+    private static string EffectOf(Invocation cli, MatchedTask resumed) =>
+        (resumed.RunsNow is { } time ? $" The run for {cli.Times.Exact(time)} starts at once." : "")
+        + (resumed.Missed > 0 ? $" Missed, and not run: {Words.Count(resumed.Missed, "time")}." : "");
+
+    private static string StartsNow(ChangeTasksResponse outcome) =>
+        $"Tasks that start a run at once: {Words.Number(outcome.RunsNow)}.";
 
     private static void Say(Invocation cli, Styled line)
     {
@@ -192,11 +211,13 @@ internal sealed class ChangeCommand(string verb)
     private static string Unchanged(ChangeTasksResponse outcome) =>
         outcome.Unchanged > 0 ? $"; {Words.Number(outcome.Unchanged)} needed no change" : "";
 
-    private static IEnumerable<string> LinesOf(ChangeTasksResponse plan)
+    private static IEnumerable<string> LinesOf(Invocation cli, ChangeTasksResponse plan)
     {
-        foreach (var label in plan.Tasks.Select(task => task.Name ?? task.TaskId).Order(StringComparer.Ordinal))
-            yield return $"  {label}";
+        foreach (var task in plan.Tasks.OrderBy(task => task.Name ?? task.TaskId, StringComparer.Ordinal))
+            yield return $"  {task.Name ?? task.TaskId} {EffectOf(cli, task)}".TrimEnd();
         if (plan.Changed > plan.Tasks.Count)
             yield return $"  and {Words.Number(plan.Changed - plan.Tasks.Count)} more";
+        if (plan.RunsNow > 0)
+            yield return StartsNow(plan);
     }
 }

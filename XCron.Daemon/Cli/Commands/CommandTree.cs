@@ -10,7 +10,7 @@ internal static class CommandTree
     {
         Remarks = "If the cluster has API keys, put yours into XCRON_API_KEY. \"xcron help COMMAND\" explains a "
             + "command. Without a command, xcron starts a server; \"xcron --help\" shows its settings.",
-        Examples = ["xcron status", "xcron runs --status failed --since 2h", "xcron run pay/settle --again --wait"],
+        Examples = ["xcron status", "xcron runs --status failed --since 2h", "xcron retry pay/settle --wait"],
         Takes =
         [
             .. GlobalOptions.All,
@@ -21,6 +21,7 @@ internal static class CommandTree
             WatchCommand.Command,
             RunCommand.Command,
             RetryCommand.Command,
+            DismissCommand.Command,
             CancelCommand.Command,
             ChangeCommand.Pause,
             ChangeCommand.Resume,

@@ -55,6 +55,10 @@ internal static class GetCommand
                 ("", Styled.Dim(task.Type == 1 ? task.Description : null)),
                 ("next run", Full(cli, task.NextRunTime)),
                 ("runs", $"{Words.Number(task.RunCount)}, of which {Words.Number(task.FailCount)} failed"),
+                ("outstanding", Styled.Red(task.Outstanding == 0
+                    ? null
+                    : $"{Words.Count(task.Outstanding, "time")}; see xcron runs {task.Label} --status outstanding")),
+                ("dismissed until", Full(cli, task.DismissedUntil)),
                 ("work", WorkOf(failed)),
                 ("last error", Styled.Red(failed?.Error)),
                 ("last answer", failed?.Answer),
@@ -85,7 +89,7 @@ internal static class GetCommand
             ("started", Full(cli, run.StartTime)),
             ("last report", Full(cli, run.HeartbeatTime)),
             ("took", run.Took),
-            ("url", run.Url),
+            ("url", run.UrlChanged ? Words.Join(" ", run.Url, "(the task has another URL now)") : run.Url),
             ("node", run.Node),
             ("after run", run.AfterRunId),
             .. (run.EarlierAttempts ?? []).Select(each => ((Styled)$"attempt {each.Attempt}", (Styled)each.Error)),

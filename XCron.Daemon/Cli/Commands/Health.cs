@@ -10,6 +10,8 @@ internal sealed record Health
 
     private const int MaxFailingTasks = 100;
     private const int MaxNamedFollowers = 3;
+    private const int MaxOutstanding = 100;
+    private const int MaxNoticed = 5;
     private const decimal MaxClockOffsetSeconds = 1;
 
     public ClusterResponse? Cluster { get; init; }
@@ -25,6 +27,12 @@ internal sealed record Health
 
     /// <summary>The first followers whose predecessor is missing.</summary>
     public TaskListResponse? Unlinked { get; init; }
+
+    /// <summary>The oldest outstanding times.</summary>
+    public RunListResponse? Outstanding { get; init; }
+
+    /// <summary>The first periodic tasks that are paused.</summary>
+    public TaskListResponse? Paused { get; init; }
 
     public static async Task<Health> ReadAsync(ApiClient api)
     {
@@ -45,7 +53,12 @@ internal sealed record Health
         {
             Queues = queues,
             Failing = (await api.SendAsync<TaskListResponse>(failing)).Data,
-            Unlinked = await ReadUnlinkedAsync(api),
+            Unlinked = await ReadIfKnownAsync<TaskListResponse>(
+                api, ApiRequest.Get("listTasks", ("predecessor", "missing"), ("limit", $"{MaxNamedFollowers}"))),
+            Outstanding = await ReadIfKnownAsync<RunListResponse>(
+                api, ApiRequest.Get("listRuns", ("status", "outstanding"), ("limit", $"{MaxOutstanding}"))),
+            Paused = await ReadIfKnownAsync<TaskListResponse>(
+                api, ApiRequest.Get("listTasks", ("state", "paused"), ("type", "1"), ("partial", "true"))),
             Cluster = await ReadIfAllowedAsync<ClusterResponse>(api, "cluster"),
             Stats = await ReadIfAllowedAsync<StatsResponse>(api, "stats"),
             Alerts = await ReadIfAllowedAsync<AlertListResponse>(api, "listAlerts"),
@@ -57,6 +70,13 @@ internal sealed record Health
     {
         if (Queues is null)
             yield return new(NoLeader, "The cluster has no leader or no majority. No task runs.");
+        if (Math.Max(Outstanding?.Runs.Count() ?? 0, Stats?.Outstanding?.Runs ?? 0) is > 0 and var times)
+        {
+            var over = Stats is null && Outstanding!.NextCursor is not null ? "More than " : "";
+            var state = times == 1 ? "is outstanding" : "are outstanding";
+            yield return new("runs_outstanding", $"{over}{Words.Count(times, "scheduled time")} {state}.");
+        }
+
         foreach (var member in Cluster?.Members ?? [])
         {
             if (!member.Up)
@@ -95,26 +115,41 @@ internal sealed record Health
         string Since(Moment? since) => since is { } time ? $", since {when(time)}" : "";
     }
 
+    /// <summary>Tasks without done_within that do not run. That can be right, so it is no problem.</summary>
+    public IEnumerable<Problem> FindNotices(Func<Moment, string> when)
+    {
+        string[] paused = [.. Paused?.Tasks.Where(static task => !task.Watched).Select(task => task.Label) ?? []];
+        if (paused.Length > 0)
+            yield return new("tasks_paused", $"Paused: {Some(paused, Paused!.NextCursor is not null)}.");
+        string[] held =
+            [.. Alerts?.HeldBack?.Select(task => $"{task.Name ?? task.TaskId} (since {when(task.Since)})") ?? []];
+        if (held.Length > 0)
+            yield return new("tasks_held_back", $"Held back by an earlier run: {Some(held, hasMore: false)}.");
+
+        static string Some(string[] names, bool hasMore) => string.Join(", ", names.Take(MaxNoticed))
+            + (hasMore ? " and more" : names.Length > MaxNoticed ? $" and {names.Length - MaxNoticed} more" : "");
+    }
+
     private static string Seconds(MemberResponse member) =>
         Math.Abs(member.ClockOffset ?? 0).ToString("0.#", CultureInfo.InvariantCulture);
 
-    /// <summary>Null for incidents that the lists of nodes and of failing tasks already show.</summary>
+    /// <summary>Null for incidents that the lists of nodes and tasks already show.</summary>
     private static string? Describe(IncidentResponse incident) => incident.Kind switch
     {
-        "task_failing" or "more_failing" or "member_gone" => null,
+        "task_failing" or "runs_outstanding" or "more_failing" or "member_gone" => null,
         "runs_late" => $"Node {incident.Name} sends runs late ({incident.Detail})",
         "disk_nearly_full" => $"The disk of {incident.Name} is nearly full ({incident.Detail})",
         "calendar_ending" => $"Calendar {incident.Name} has dates only through {incident.Detail}",
         _ => Words.Join(" ", $"Incident {incident.Kind}:", incident.Name, incident.Detail),
     };
 
-    /// <summary>A server of 0.3 does not know this filter.</summary>
-    private static async Task<TaskListResponse?> ReadUnlinkedAsync(ApiClient api)
+    /// <summary>An older server does not know all filters.</summary>
+    private static async Task<TData?> ReadIfKnownAsync<TData>(ApiClient api, ApiRequest request)
+        where TData : class
     {
-        var request = ApiRequest.Get("listTasks", ("predecessor", "missing"), ("limit", $"{MaxNamedFollowers}"));
         try
         {
-            return (await api.SendAsync<TaskListResponse>(request)).Data;
+            return (await api.SendAsync<TData>(request)).Data;
         }
         catch (ApiException error) when (error.Code == ApiCode.BadRequest)
         {

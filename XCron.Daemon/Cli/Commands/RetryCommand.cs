@@ -26,6 +26,7 @@ internal static class RetryCommand
         var task = found.Data;
         if (named is not null && at is not null)
             throw CommandException.Usage("the id of a run takes no --at");
+        at = at is null ? null : await cli.Api.ExactTimeAsync(task, at.Value);
         var run = named?.Data ?? await FindAsync(cli, task, at);
         if (run is null)
             await RunCommand.CheckDueTimeAsync(cli, task, at!.Value);
@@ -53,6 +54,8 @@ internal static class RetryCommand
         return at is not null
             ? latest.FirstOrDefault()
             : latest.Where(run => run.Status == "failed").MaxBy(run => run.ScheduledTime.UnixMs)
-                ?? throw new CommandException(ExitCode.Failed, $"{task.Label} remembers no failed run");
+                ?? throw new CommandException(
+                    ExitCode.Failed,
+                    $"{task.Label} remembers no failed run. For a time that was skipped or cancelled, use --at");
     }
 }

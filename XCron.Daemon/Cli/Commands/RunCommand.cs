@@ -25,7 +25,6 @@ internal static class RunCommand
         Examples =
         [
             "xcron run pay/settle --wait",
-            "xcron run pay/settle --again --wait",
             "xcron run pay/settle --at '2026-12-24 01:00'",
             "xcron run pay/settle --at '2026-12-24 01:00 Asia/Shanghai'",
         ],
@@ -53,6 +52,10 @@ internal static class RunCommand
         if (cli.IsDryRun)
             return cli.ReportDryRun($"Would {(former is null ? "run" : "repeat")} {what}.", body);
 
+        if (former is null && at is null)
+            await CheckFailureAsync(cli, task);
+        if (former is { Work: "failed" or "unknown" })
+            cli.Terminal.Warn("with a new run id, the service may do the work twice. xcron retry keeps the id");
         if (former is { Status: "ok" })
             await cli.ConfirmAsync(task, $"The run of {what} has succeeded. Repeat it anyway?");
 
@@ -96,6 +99,21 @@ internal static class RunCommand
             : ExitCode.Ok;
     }
 
+    /// <summary>
+    /// A run for now makes up for no earlier time, which is what a person wants after a failure. A script cannot
+    /// answer, and gets only the warning.
+    /// </summary>
+    private static async Task CheckFailureAsync(Invocation cli, TaskResponse task)
+    {
+        if ((task.OpenFailure ?? task.LastRun) is not { Status: "failed" } failed)
+            return;
+        cli.Terminal.Warn(
+            $"the run of {task.Label} for {cli.Times.Exact(failed.ScheduledTime)} has failed. A run for now has "
+            + $"another time and id. To try the failed one again: xcron retry {task.Label}");
+        if (cli.Terminal.CanAsk)
+            await cli.ConfirmAsync(task, "Start a run for now anyway?");
+    }
+
     /// <summary>The run to repeat. A failed run that has been repeated since is not the one that is meant.</summary>
     private static async Task<RunResponse> FindFormerAsync(Invocation cli, TaskResponse task, Moment? at)
     {
@@ -119,6 +137,11 @@ internal static class RunCommand
         if (at.UnixMs > cli.Times.Now.UnixMs)
             throw CommandException.Usage($"--at is {cli.Times.Full(at)}; must be in the past");
         if (await NextDueAsync(cli, task, at.UnixMs - 1) is not { } next || next == at)
+            return;
+
+        // An earlier schedule may have had this time.
+        if (await cli.Api.RunsOfAsync(task.TaskId, at).AnyAsync(
+            run => run.Data.ScheduledTime == at || run.Data.MissedUntil == at, cli.Interrupt))
             return;
         cli.Terminal.Warn(
             $"{task.Label} was not due at {cli.Times.WithOffset(at)}. Its schedule in {task.Text("timezone")}: "

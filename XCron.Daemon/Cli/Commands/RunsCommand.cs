@@ -11,7 +11,8 @@ internal static class RunsCommand
     private static readonly Argument<string> Task = TaskLookup.Argument("A name or an id. Default: all", true);
 
     private static readonly Option<string> Status = Options.OneOf(
-        "--status", "STATUS", "Only", "ok", "failed", "skipped", "cancelled", "running", "waiting", "due");
+        "--status", "STATUS", "Only",
+        "ok", "failed", "skipped", "cancelled", "running", "waiting", "due", "outstanding");
 
     private static readonly Option<string> Since =
         Options.Text("--since", "TIME", "Only runs scheduled for this time or later");
@@ -23,12 +24,13 @@ internal static class RunsCommand
 
     public static readonly CliCommand Command = new("runs", "List the latest runs, of one task or of all", RunAsync)
     {
-        Takes = [Task, Status, Since, Until, TaskFilters.Queue, TaskFilters.UrlPrefix, Limit],
+        Takes = [Task, Status, Since, Until, TaskFilters.Prefix, TaskFilters.Queue, TaskFilters.UrlPrefix, Limit],
         Remarks = "The ids of runs are shown if there is room, and always in a pipe.",
         Examples =
         [
             "xcron runs pay/settle",
             "xcron runs --status failed --since 2h",
+            "xcron runs --status outstanding --prefix pay/",
             "xcron runs pay/settle --since 2026-12-24 --until 2026-12-25",
         ],
     };
@@ -49,11 +51,14 @@ internal static class RunsCommand
                 Words.Status(run.Status),
                 run.Took ?? Words.Nothing,
                 run.RunId is null ? Words.Nothing : Styled.Dim(run.RunId),
-                run.Detail);
+                Words.Join("; ", run.Why, run.Missed > 1 ? SpanOf(cli, run) : null, run.Detail));
         }
 
         return table;
     }
+
+    private static string SpanOf(Invocation cli, RunResponse run) =>
+        $"{Words.Count(run.Missed, "time")} until {cli.Cell(run.MissedUntil).Text}";
 
     private static async Task<int> RunAsync(Invocation cli)
     {
@@ -70,6 +75,7 @@ internal static class RunsCommand
                 ("status", cli.Get(Status)),
                 ("since", since.ToApi()),
                 ("until", until.ToApi()),
+                ("name_prefix", cli.Get(TaskFilters.Prefix)),
                 ("queue", cli.Get(TaskFilters.Queue)),
                 ("url_prefix", cli.Get(TaskFilters.UrlPrefix)),
             ],

@@ -12,8 +12,9 @@ internal static class StatusCommand
 
     public static readonly CliCommand Command = new("status", "Say whether everything is all right", RunAsync)
     {
-        Remarks = "It exits with 0 if so; with 1 if a node is down, a task is failing or lacks its predecessor, a "
-            + "queue is paused or there is an incident; and with 4 if no node responds or there is no leader.",
+        Remarks = "It exits with 0 if so; with 1 if a node is down, a time is outstanding, a task is failing or "
+            + "lacks its predecessor, a queue is paused or there is an incident; and with 4 if no node responds or "
+            + "there is no leader.",
         Examples = ["xcron status", "xcron status --url 10.0.0.1,10.0.0.2,10.0.0.3", "xcron status --json | jq .ok"],
     };
 
@@ -22,7 +23,7 @@ internal static class StatusCommand
         var health = await Health.ReadAsync(cli.Api);
         var problems = health.FindProblems(cli.Times.Short).ToList();
         if (cli.IsJson)
-            cli.Terminal.Json(JsonOf(health, problems).ToJsonString());
+            cli.Terminal.Json(JsonOf(health, problems, health.FindNotices(cli.Times.Short)).ToJsonString());
         else
             Show(cli, health, problems);
         return problems switch
@@ -44,9 +45,24 @@ internal static class StatusCommand
         if (problems.Count > shown)
             terminal.Line($"   and {problems.Count - shown} more, which a pipe or --json shows");
 
+        terminal.Pairs(
+            [.. health.FindNotices(cli.Times.Short).Select(notice => (Styled.Yellow("-"), (Styled)notice.Message))]);
+        ShowOutstanding(cli, [.. health.Outstanding?.Runs ?? []]);
         ShowFailing(cli, [.. health.Failing?.Tasks ?? []]);
         terminal.Line();
         terminal.Pairs([.. FactsOf(cli, health).Select(fact => (Styled.Dim(fact.Label), (Styled)fact.Text))]);
+    }
+
+    private static void ShowOutstanding(Invocation cli, TaskRunResponse[] runs)
+    {
+        var table = new Table(new("OUTSTANDING", MinCells: Words.NameCells), "SCHEDULED", "CAUSE", "WORK");
+        foreach (var run in runs.Take(MaxShownTasks))
+            table.Add(run.Name ?? run.TaskId, cli.Cell(run.ScheduledTime), run.Cause, run.Work ?? Words.Nothing);
+        if (!table.IsEmpty)
+            cli.Terminal.Line();
+        table.WriteTo(cli.Terminal);
+        if (runs.Length > MaxShownTasks)
+            cli.Terminal.Line(Styled.Dim("\"xcron runs --status outstanding\" shows all."));
     }
 
     private static void ShowFailing(Invocation cli, TaskResponse[] failing)
@@ -104,11 +120,12 @@ internal static class StatusCommand
             ? Words.Join(", ", counts.Select(each => each.Count > 0 ? $"{Words.Number(each.Count)} {each.What}" : ""))
             : "none";
 
-    private static JsonObject JsonOf(Health health, List<Problem> problems) => new()
+    private static JsonObject JsonOf(Health health, List<Problem> problems, IEnumerable<Problem> notices) => new()
     {
         ["ok"] = problems.Count == 0,
-        ["problems"] = new JsonArray(
-            [.. problems.Select(problem => new JsonObject { ["kind"] = problem.Kind, ["message"] = problem.Message })]),
+        ["problems"] = ArrayOf(problems),
+        ["notices"] = ArrayOf(notices),
+        ["outstanding"] = NodeOf(health.Outstanding)?["runs"]?.DeepClone() ?? new JsonArray(),
         ["failing"] = new JsonArray(
         [
             .. from task in health.Failing?.Tasks ?? []
@@ -123,6 +140,9 @@ internal static class StatusCommand
         ["cluster"] = NodeOf(health.Cluster),
         ["stats"] = NodeOf(health.Stats),
     };
+
+    private static JsonArray ArrayOf(IEnumerable<Problem> problems) =>
+        new([.. problems.Select(problem => new JsonObject { ["kind"] = problem.Kind, ["message"] = problem.Message })]);
 
     private static JsonNode? NodeOf(object? response) =>
         response is null ? null : JsonSerializer.SerializeToNode(response, ResponseJson.ContractOf(response.GetType()));

@@ -68,6 +68,25 @@ internal static partial class TaskLookup
             ("until", scheduled is { } until ? UnixTime.Format(until.UnixMs + 1) : null),
         ]).ReadAsync();
 
+    /// <summary>
+    /// The due times of @every have milliseconds, which tables do not show. So a whole second means the outstanding
+    /// time within it, if there is one.
+    /// </summary>
+    public static async Task<Moment> ExactTimeAsync(this ApiClient api, TaskResponse task, Moment time)
+    {
+        const int SecondMs = 1000;
+        if (task.Outstanding == 0 || time.UnixMs % SecondMs != 0)
+            return time;
+        var found = await api.ListRuns(
+            [
+                ("task_id", task.TaskId), ("status", "outstanding"), ("since", UnixTime.Format(time.UnixMs)),
+                ("until", UnixTime.Format(time.UnixMs + SecondMs)),
+            ],
+            limit: 1).ReadAsync().FirstOrDefaultAsync();
+        var exact = found?.Data.MissedUntil ?? found?.Data.ScheduledTime ?? time;
+        return exact.UnixMs - time.UnixMs is >= 0 and < SecondMs ? exact : time;
+    }
+
     /// <summary>The names of tasks that match a filter, as far as a node finds them within 0.1 s.</summary>
     public static async Task<string[]> NamesAsync(
         this ApiClient api, string filter, string value, TimeSpan? timeout = null)

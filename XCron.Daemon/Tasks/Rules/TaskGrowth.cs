@@ -70,6 +70,10 @@ internal static class TaskGrowth
     public static long OfChange(TaskRecord? before, ReadOnlySpan<byte> definition)
     {
         var bytes = WithTask(definition) - WithTask(before?.Definition);
+
+        // The tasks that follow it directly will be watched too.
+        if (before is { Ledger: null, Followers.Length: > 0 and var followers } && !definition.IsEmpty)
+            bytes += (long)followers * OfLedger(EncodedDefinition.WatchOf(definition), debts: 0);
         if (before?.Runs is null || definition.IsEmpty)
             return bytes;
 

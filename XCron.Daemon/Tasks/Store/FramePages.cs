@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.Numerics;
 using System.Runtime.CompilerServices;
+using XCron.Daemon.Tasks.Runs;
 
 namespace XCron.Daemon.Tasks.Store;
 
@@ -236,7 +237,7 @@ internal readonly ref struct StoredTask(ReadOnlySpan<byte> stored, LargeTask? la
     public bool IsNew => large?.Record.IsNew ?? (IsPacked ? Packed.IsNew() : new TaskFrame(_stored).IsNew);
 
     public ReadOnlySpan<byte> Definition =>
-        large?.Record.Definition ?? (IsPacked ? Packed.ToDefinition() : new TaskFrame(_stored).Definition);
+        large?.Definition ?? (IsPacked ? Packed.ToDefinition() : new TaskFrame(_stored).Definition);
 
     public int FrameBytes => large?.FrameBytes ?? (IsPacked ? Packed.FrameBytes : _stored.Length);
 
@@ -267,14 +268,35 @@ internal readonly ref struct StoredTask(ReadOnlySpan<byte> stored, LargeTask? la
 }
 
 /// <summary>A task that is in no page, and the length that its frame would have.</summary>
-internal sealed record LargeTask(TaskRecord Record, int FrameBytes)
+internal sealed class LargeTask
 {
     /// <summary>About what a record or an open run takes as objects, in addition to its content.</summary>
     private const int ObjectBytes = 256;
 
-    /// <summary>Texts take up to twice as much as in the frame.</summary>
-    public int MemoryBytes { get; } =
-        Math.Max(FrameBytes, Record.EstimateBytes()) + (ObjectBytes * (1 + (Record.Runs?.Count ?? 0)));
+    private readonly TaskRecord _record;
+
+    // Debts stay encoded. As objects, they would take four times the memory that is reserved for them.
+    private readonly byte[]? _ledger;
+
+    public LargeTask(TaskRecord record, int frameBytes)
+    {
+        if (record.Ledger is { Debts.IsEmpty: false } ledger)
+            _ledger = LedgerFormat.MessageOf(ledger).ToByteArray();
+        _record = _ledger is null ? record : record with { Ledger = null };
+        FrameBytes = frameBytes;
+
+        // Texts take up to twice as much as in the frame.
+        MemoryBytes = Math.Max(frameBytes, _record.EstimateBytes() + (_ledger?.Length ?? 0))
+            + (ObjectBytes * (1 + (record.Runs?.Count ?? 0)));
+    }
+
+    public TaskRecord Record => _ledger is null ? _record : _record with { Ledger = LedgerFormat.Read(_ledger) };
+
+    public byte[] Definition => _record.Definition;
+
+    public int FrameBytes { get; }
+
+    public int MemoryBytes { get; }
 }
 
 /// <summary>An array of frames, which is reused when it is no longer retained.</summary>

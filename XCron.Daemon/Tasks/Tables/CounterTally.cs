@@ -40,10 +40,9 @@ internal sealed class CounterTally
             CountState(record, -1);
     }
 
-    public void CountChanged(TaskRecord before, TaskRecord after, ClusterVersion version)
+    public void CountChanged(TaskRecord before, TaskRecord after, bool hasEnded, ClusterVersion version)
     {
         // After a late success or a retryRun, a run counts a second time, because counters never fall.
-        var hasEnded = !ReferenceEquals(before.LastRun, after.LastRun) && after.RunCount >= before.RunCount;
         var ended = Math.Max(0, after.RunCount - before.RunCount);
         var failed = Math.Max(0, after.FailCount - before.FailCount);
         var cancelled = hasEnded && after.LastRun?.Status == RunStatus.Cancelled ? 1 : 0;

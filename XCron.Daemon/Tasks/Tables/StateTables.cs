@@ -114,7 +114,7 @@ internal sealed class StateTables(StateObservers observers, TaskIdSequence ids) 
         if (!ended.IsEmpty)
             after = after with { JustEnded = [] };
         Tasks.Put(after);
-        Counters.CountChanged(before, after, Version);
+        Counters.CountChanged(before, after, hasEnded: !ended.IsEmpty, Version);
         if (Queues.CountChanged(before, after))
             observers.QueueChanged();
         ExpectBytes(TaskGrowth.Of(after) - TaskGrowth.Of(before));
