@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.Numerics;
 using System.Runtime.CompilerServices;
+using Google.Protobuf;
 using XCron.Daemon.Tasks.Runs;
 
 namespace XCron.Daemon.Tasks.Store;
