@@ -20,7 +20,10 @@ internal sealed partial class ConsoleFilesTests
     [
         ["pages/edit.js", "parts/schedule-form.js", "texts/edit.js"],
         ["pages/calendars.js", "parts/calendar-draft.js", "parts/calendar-files.js", "texts/calendars.js"],
+        ["pages/queues.js"],
+        ["parts/form.js", "texts/fields.js"],
         ["parts/chain.js"],
+        ["parts/days.js", "parts/outstanding.js", "texts/outstanding.js"],
     ];
 
     private readonly ConsoleFiles _files = new();
@@ -103,7 +106,7 @@ internal sealed partial class ConsoleFilesTests
 
     [Test]
     public async Task Other_pages_import_nothing_that_is_loaded_on_demand(
-        [Values("/", "/tasks", "/tasks/1", "/queues", "/failures", "/calendar", "/alerts", "/cluster")] string path)
+        [Values("/", "/tasks", "/tasks/1", "/failures", "/calendar", "/alerts", "/cluster")] string path)
     {
         var index = BodyOf(await GetAsync(path));
 

@@ -45,7 +45,7 @@ internal sealed class ConsolePage : IAsyncDisposable
 
     public async Task ConfirmAsync(string question)
     {
-        await Page.Locator("dialog", new() { HasText = question }).Locator("button.danger").ClickAsync();
+        await Page.Locator("dialog", new() { HasText = question }).Locator("button[value=yes]").ClickAsync();
 
         // A list keeps its old rows while the pointer rests on one of its buttons, which may be behind the question.
         await Page.Mouse.MoveAsync(0, 0);

@@ -77,7 +77,7 @@ internal sealed class ConsoleStoryTests(int nodes)
             var (cursor, host) = route.Request.Url.Contains("cursor=more", StringComparison.Ordinal)
                 ? ("null", "settlement.test")
                 : ("\"more\"", "prices.test");
-            var run = $$"""{"run_id":"{{host}}","task_id":"1","url":"http://{{host}}","scheduled_time":"4000000000"}""";
+            var run = $$"""{"run_id":"{{host}}","task_id":"1","url":"http://{{host}}","end_time":"4000000000"}""";
             return route.FulfillAsync(
                 new() { Body = $$"""{"data":{"next_cursor":{{cursor}},"runs":[{{run}}]},"code":0}""" });
         });
@@ -127,7 +127,7 @@ internal sealed class ConsoleStoryTests(int nodes)
     }
 
     [Test]
-    public async Task A_failure_is_found_understood_mended_and_run_again()
+    public async Task A_failure_is_found_understood_mended_and_retried()
     {
         await CreateAsync("invoices", $"{_receiver.Url}/broken");
 
@@ -139,9 +139,10 @@ internal sealed class ConsoleStoryTests(int nodes)
         await _page.ClickAsync("Edit");
         await _page.FillAsync("URL to call", $"{_receiver.Url}/mended");
         await _page.ClickAsync("Save");
-        await _page.ClickAndConfirmAsync("Repeat the failed run", "Repeat a run of invoices?");
+        await _page.ClickAndConfirmAsync("Retry", "Retry a run of invoices?");
 
         await _page.SeesAsync("succeeded");
+        await _page.SeesAsync("attempt 2");
     }
 
     [Test]
@@ -162,7 +163,7 @@ internal sealed class ConsoleStoryTests(int nodes)
     }
 
     [Test]
-    public async Task Every_attempt_is_shown_and_the_failures_of_a_target_are_repeated_together()
+    public async Task Every_attempt_is_shown_and_the_failures_of_a_target_are_retried_together()
     {
         await using var target = await CallbackReceiver.StartAsync();
         target.Answer = static call =>
@@ -179,10 +180,11 @@ internal sealed class ConsoleStoryTests(int nodes)
         await Expect(_page.Page.Locator("#runs li.failed", new() { HasText = "1 Jan 2025" })).ToBeVisibleAsync();
         target.Answer = static _ => HttpStatusCode.OK;
         await _page.ClickAsync("Failures");
-        await _page.Page.Locator(".group", new() { HasText = "HTTP 504" }).GetByText("Run again").ClickAsync();
-        await _page.ConfirmAsync("Repeat 1 run?");
+        await _page.Page.Locator(".group", new() { HasText = "HTTP 504" }).GetByRole(AriaRole.Button).ClickAsync();
+        await _page.ConfirmAsync("Retry 2 runs?");
 
-        await _page.SeesAsync("1 started, 0 already repeated");
+        await _page.SeesAsync("2 started, 0 already retried");
+        await Expect(_page.Page.Locator(".group", new() { HasText = "HTTP 504" })).ToHaveCountAsync(0);
     }
 
     [Test]

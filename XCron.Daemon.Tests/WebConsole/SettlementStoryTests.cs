@@ -69,7 +69,7 @@ internal sealed class SettlementStoryTests
     }
 
     [Test]
-    public async Task A_failed_step_of_a_chain_is_repeated_for_the_same_time_and_the_chain_goes_on()
+    public async Task A_failed_step_of_a_chain_is_retried_for_the_same_time_and_the_chain_goes_on()
     {
         _receiver.Answer = static call => call.Path == "/reconcile" ? HttpStatusCode.BadGateway : HttpStatusCode.OK;
         var id = await CreateAsync("settle", "@yearly");
@@ -82,7 +82,7 @@ internal sealed class SettlementStoryTests
         Assert.That(await _page.FindBarriersAsync(), Is.Empty);
 
         _receiver.Answer = static _ => HttpStatusCode.OK;
-        await _page.ClickAndConfirmAsync("Run again", "Repeat a run of reconcile?");
+        await _page.ClickAndConfirmAsync("Retry", "Retry a run of reconcile?");
 
         await Expect(steps).ToHaveTextAsync(["succeeded", "succeeded", "succeeded"]);
         var times = _receiver.Callbacks.Select(static call => call.Headers["X-Xcron-Scheduled-Time"]).ToArray();
@@ -90,7 +90,7 @@ internal sealed class SettlementStoryTests
     }
 
     [Test]
-    public async Task Failures_with_one_status_and_two_causes_are_repeated_apart()
+    public async Task Failures_with_one_status_and_two_causes_are_retried_apart()
     {
         _receiver.Answer = static _ => HttpStatusCode.InternalServerError;
         _receiver.Text = static call => call.Path == "/invoices" ? "no template" : $"no database {Guid.NewGuid()}";
@@ -103,9 +103,9 @@ internal sealed class SettlementStoryTests
         await _page.GoToAsync("/failures");
         await _page.SeesAsync("2 runs of 2 tasks");
         await _page.SeesAsync("no template");
-        await _page.ClickAndConfirmAsync("Run all again", "Repeat 2 runs?");
+        await _page.ClickAndConfirmAsync("Retry all", "Retry 2 runs?");
 
-        await _page.SeesAsync("2 started, 0 already repeated");
+        await _page.SeesAsync("2 started, 0 already retried");
     }
 
     [Test]

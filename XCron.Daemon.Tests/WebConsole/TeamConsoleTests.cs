@@ -16,7 +16,7 @@ internal sealed class TeamConsoleTests
     private const string AdminKey = "admin-key-0123456789abcdef";
 
     [Test]
-    public async Task A_team_sees_its_tasks_failures_and_queues_and_an_edit_keeps_the_title()
+    public async Task A_team_sees_only_what_is_its_own_on_each_page_and_an_edit_keeps_the_title()
     {
         await using var receiver = await CallbackReceiver.StartAsync();
         receiver.Answer = static _ => HttpStatusCode.ServiceUnavailable;
@@ -28,9 +28,9 @@ internal sealed class TeamConsoleTests
             await PostAsync(daemon, "setQueue", $$"""{"name":"{{team}}/bank"}""");
             await PostAsync(daemon, "createTask", $$$"""
                 {"name":"{{{team}}}/settle","title":"每日结算","set":"{{{team}}}/all","queue":"{{{team}}}/bank","type":1,
-                "format":"@yearly","retry":{"max_attempts":1},"callback":{"url":"{{{receiver.Url}}}/x"}}
+                "format":"* * * * * *","max_runs":1,"done_within":1,"retry":{"max_attempts":1},
+                "callback":{"url":"{{{receiver.Url}}}/x"}}
                 """);
-            await PostAsync(daemon, "runTask", $$"""{"name":"{{team}}/settle"}""");
         }
 
         await using var page = await Browser.OpenAsync(daemon.HttpAddress);
@@ -38,7 +38,10 @@ internal sealed class TeamConsoleTests
 
         await page.GoToAsync("/");
         await page.SeesAsync("每日结算");
-        await Expect(page.Page.Locator("nav .links a")).ToHaveTextAsync(["Tasks", "Failures", "Queues", "Calendars"]);
+        await Expect(page.Page.Locator("h1")).ToHaveTextAsync("1 scheduled time is outstanding");
+        await Expect(page.Page.Locator("#outstanding .name")).ToHaveTextAsync(["每日结算 pay/settle"]);
+        await Expect(page.Page.Locator("nav .links a"))
+            .ToHaveTextAsync(["Now", "Tasks", "Failures", "Queues", "Calendars"]);
         (string, string)[] pages = [("Failures", "HTTP 503"), ("Queues", "pay/bank"), ("Tasks", "pay/settle")];
         foreach (var (link, text) in pages)
         {

@@ -13,13 +13,13 @@ const Routes = [
   { path: /^\/tasks\/([^/]+)$/, load: () => import('./pages/task.js') },
   { path: /^\/tasks\/([^/]+)\/edit$/, load: () => import('./pages/edit.js'), isOnDemand: true },
   { path: /^\/new$/, load: () => import('./pages/edit.js'), isOnDemand: true },
-  { path: /^\/queues$/, load: () => import('./pages/queues.js') },
+  { path: /^\/queues$/, load: () => import('./pages/queues.js'), isOnDemand: true },
   { path: /^\/failures$/, load: () => import('./pages/failures.js') },
   { path: /^\/calendar$/, load: () => import('./pages/calendar.js'), isOfCluster: true },
   { path: /^\/calendars$/, load: () => import('./pages/calendars.js'), isOnDemand: true },
   { path: /^\/alerts$/, load: () => import('./pages/alerts.js'), isOfCluster: true },
   { path: /^\/cluster$/, load: () => import('./pages/cluster.js'), isOfCluster: true },
-  { path: /^/, load: () => import('./pages/now.js'), isOfCluster: true },
+  { path: /^/, load: () => import('./pages/now.js') },
 ];
 
 const Links = /** @type {const} */ ([
@@ -41,7 +41,7 @@ function drawFrame(page) {
   return [
     h('a', { class: 'skip', href: '#main' }, text.skip),
     h('nav', { 'aria-label': text.pages },
-      h('a', { class: 'brand', href: mayOpen('/') ? '/' : '/tasks' }, Mark, 'xcron'),
+      h('a', { class: 'brand', href: '/' }, Mark, 'xcron'),
       h('div', { class: 'links' }, Links.map(name => {
         const href = name === 'now' ? '/' : `/${name}`;
         const isOpen = name === 'now' ? ownPath() === '/' : ownPath().split('/')[1] === name;
@@ -76,7 +76,7 @@ document.documentElement.lang = language;
 addEventListener('keydown', followKey);
 routeOf(ownPath())?.load(); // while the key is checked
 if (await isAdmitted()) {
-  if (!mayOpen(ownPath())) history.replaceState(null, '', `${prefix}/tasks`);
+  if (!mayOpen(ownPath())) history.replaceState(null, '', `${prefix}/`);
   await start(Routes, drawFrame);
   zone(); // loads Intl while the requests are in progress
   follow();

@@ -5,6 +5,10 @@ type RunStatus = 'ok' | 'failed' | 'skipped' | 'cancelled' | 'running' | 'waitin
 
 type TaskState = 'scheduled' | 'waiting' | 'running' | 'paused' | 'completed' | 'failed' | 'expired';
 
+/** Why a scheduled time is outstanding. */
+type Cause =
+  'paused' | 'queue' | 'earlier_run' | 'running' | 'retrying' | 'failed' | 'skipped' | 'cancelled' | 'late';
+
 interface Run {
   run_id: string | null;
   scheduled_time: string;
@@ -27,6 +31,14 @@ interface Run {
   work?: 'done' | 'failed' | 'unknown' | 'not_started';
   work_detail?: string;
   earlier_attempts?: Run[];
+  /** The row stands for this many due times, from scheduled_time to missed_until. */
+  missed?: number;
+  missed_until?: string;
+  /** Only in the list of outstanding times; so is the next one. */
+  outstanding_since?: string;
+  cause?: Cause;
+  /** Then url is the one that the run had, or empty. */
+  url_changed?: true;
   /** In listRuns; so are the next four. */
   task_id?: string;
   type?: 1 | 2;
@@ -52,6 +64,12 @@ interface Task {
   retry: { max_attempts: number };
   async?: { timeout: number, heartbeat?: number };
   calendar?: string;
+  done_within?: number;
+  only_latest?: boolean;
+  /** It has done_within, or inherits it from its chain. */
+  watched?: true;
+  outstanding?: number;
+  dismissed_until?: string;
   paused?: true;
   state: TaskState;
   create_time: string;
@@ -168,13 +186,15 @@ interface Stats {
   tasks: Record<TaskState, number>;
   /** Tasks whose last run failed. */
   failing: { tasks: number, since: string | null };
+  outstanding?: { runs: number, tasks: number };
   predecessor_missing?: number;
   uptime: number;
 }
 
 /** Something that people are told of, and that is not over. */
 interface Incident {
-  kind: 'task_failing' | 'more_failing' | 'runs_late' | 'member_gone' | 'disk_nearly_full' | 'calendar_ending';
+  kind: 'task_failing' | 'runs_outstanding' | 'more_failing' | 'runs_late' | 'member_gone' | 'disk_nearly_full'
+    | 'calendar_ending';
   /** The task's, the calendar's, or the node's address. */
   name: string | null;
   title?: string;
@@ -182,6 +202,15 @@ interface Incident {
   detail: string | null;
   task_id?: string;
   failed_runs?: number;
+  outstanding?: number;
+}
+
+/** A task without done_within whose due run has waited for an earlier run for too long. */
+interface HeldTask {
+  task_id: string;
+  name?: string;
+  title?: string;
+  since: string;
 }
 
 /** What was said to an address. */
@@ -199,6 +228,7 @@ interface Answers {
   listRuns: { runs: Run[], next_cursor?: string | null, complete?: boolean };
   listCalendars: { calendars: Calendar[] };
   chain: { first: Step, time: string | undefined, times: string[], isCut: boolean };
+  runAt: { unix: string, run: Run | undefined, isForgotten: boolean };
   listQueues: { queues: Queue[] };
   queryTask: Task;
   previewSchedule: {
@@ -207,6 +237,8 @@ interface Answers {
   timeline: { steps: Slot[], now: string };
   targets: { targets: Target[] };
   cluster: Cluster;
-  listAlerts: { addresses: string[], incidents: Incident[], more: number, messages: Message[] };
+  listAlerts: {
+    addresses: string[], incidents: Incident[], more: number, messages: Message[], held_back?: HeldTask[],
+  };
   stats: Stats;
 }

@@ -55,14 +55,15 @@ export const zone = () => ownZone ||= formatter(Clock).resolvedOptions().timeZon
 /** @param {number} count */
 export const number = count => count.toLocaleString(locale);
 
-/** @param {number} unix @returns {string} "14:05" */
-export const clock = unix => formatter(Clock).format(unix * 1000);
+/** @param {number} unix @param {string} [timeZone] @returns {string} "14:05" */
+export const clock = (unix, timeZone) => formatter({ ...Clock, timeZone }).format(unix * 1000);
 
-/** @param {number} unix @returns {string} "14:05:09" */
-export const clockWithSeconds = unix => formatter({ ...Clock, second: '2-digit' }).format(unix * 1000);
+/** @param {number} unix @param {string} [timeZone] @returns {string} "14:05:09" */
+export const clockWithSeconds = (unix, timeZone) =>
+  formatter({ ...Clock, second: '2-digit', timeZone }).format(unix * 1000);
 
-/** @param {number} unix @returns {string} "Thu 17 Dec" */
-export const date = unix => formatter({ weekday: 'short', ...Day }).format(unix * 1000);
+/** @param {number} unix @param {string} [timeZone] @returns {string} "Thu 17 Dec" */
+export const date = (unix, timeZone) => formatter({ weekday: 'short', ...Day, timeZone }).format(unix * 1000);
 
 /** @param {number} unix @param {string} [timeZone] @returns {string} "Thu 17 Dec, 14:05"; seconds if there are any. */
 export const dateAndClock = (unix, timeZone = zone()) => formatter({

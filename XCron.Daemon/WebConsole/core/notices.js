@@ -5,6 +5,7 @@ import { text } from './language.js';
 import { redraw } from './router.js';
 
 const ShownFor = 8000;
+const MaxNoteLength = 200;
 
 /** @type {{ id: number, message: string, kind: string, undo?: () => void }[]} */
 let notices = [];
@@ -47,12 +48,23 @@ export function drawNotices(lasting) {
 }
 
 /**
- * Asks before something that cannot be undone.
- * @param {{ title: string, loss: string, lines?: string[], warning?: string | false, action: string, refusal?: string }
- * } question
- * @returns {Promise<boolean>}
+ * @typedef {object} Prompt
+ * @property {string} title
+ * @property {string} loss What will happen.
+ * @property {string[]} [lines]
+ * @property {string | false} [warning]
+ * @property {string} action
+ * @property {boolean} [isSafe] The action is the recommended one, so its button is not red.
+ * @property {string | false} [other] A second choice.
+ * @property {string} [refusal]
+ * @property {string} [note] The label of an optional note.
  */
-export function confirmLoss({ title, loss, lines = [], warning, action, refusal = text.cancel }) {
+
+/**
+ * Asks before something that cannot be undone.
+ * @param {Prompt} prompt @returns {Promise<{ choice: string, note: string }>} The choice is "yes", "other" or empty.
+ */
+export function askFirst({ title, loss, lines = [], warning, action, isSafe, other, refusal = text.cancel, note }) {
   const dialog = document.createElement('dialog');
   dialog.setAttribute('aria-labelledby', 'question');
   render(
@@ -62,9 +74,11 @@ export function confirmLoss({ title, loss, lines = [], warning, action, refusal 
       h('p', {}, loss),
       lines.length > 0 && h('ul', {}, lines.map(line => h('li', {}, line))),
       warning && h('p', { class: 'warning' }, warning),
+      note && h('label', { class: 'field' }, note, h('input', { maxlength: MaxNoteLength, autocomplete: 'off' })),
       h('div', { class: 'buttons' },
-        h('button', { value: '' }, refusal),
-        h('button', { value: 'yes', class: 'danger' }, action),
+        other && h('button', { value: 'other', class: 'plain other' }, other),
+        h('button', { type: 'button', autofocus: !note, onclick: () => dialog.close() }, refusal),
+        h('button', { value: 'yes', class: isSafe ? 'primary' : 'danger' }, action),
       ),
     ),
   );
@@ -73,10 +87,13 @@ export function confirmLoss({ title, loss, lines = [], warning, action, refusal 
   return new Promise(resolve =>
     dialog.addEventListener('close', () => {
       dialog.remove();
-      resolve(dialog.returnValue === 'yes');
+      resolve({ choice: dialog.returnValue, note: dialog.querySelector('input')?.value.trim() ?? '' });
     }),
   );
 }
+
+/** A question with only yes and no. @param {Prompt} prompt */
+export const confirmLoss = async prompt => (await askFirst(prompt)).choice === 'yes';
 
 /** @param {number} id */
 function dismiss(id) {

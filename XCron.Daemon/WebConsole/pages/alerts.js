@@ -78,13 +78,14 @@ const drawMessage = ({ time: sent, address, title, status, error }) => h('li', {
     h('small', { class: 'wide-only' }, address), time(sent), drawOutcome(status)));
 
 /** @param {Incident} incident */
-function drawIncident({ kind, name, title, since, detail, task_id: task, failed_runs: runs }) {
+function drawIncident({ kind, name, title, since, detail, task_id: task, failed_runs: runs, outstanding }) {
   const subject = name ?? task ?? '';
+  const what = outstanding ? text.now.outstanding(number(outstanding)) : text.alerts.kinds[kind];
   const href = kind === 'calendar_ending' && `/calendars?name=${encodeURIComponent(subject)}`;
   return h('li', { key: `${kind} ${task ?? name}` },
     task ? linkTo({ task_id: task, name: subject, title }) : h(href ? 'a' : 'span', { class: 'name', href }, subject),
-    h('span', { class: 'error' }, kind === 'task_failing' && detail
-      ? detail : [text.alerts.kinds[kind], detail && `: ${detail}`]),
+    h('span', { class: 'error', title: detail }, kind === 'task_failing' && detail
+      ? detail : [what, detail && `: ${detail}`]),
     h('span', { class: 'end' }, h('small', {},
       runs !== undefined && h('span', { class: 'wide-only' }, text.alerts.runs(number(runs))),
       text.alerts.since, time(since))));

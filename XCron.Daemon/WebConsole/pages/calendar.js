@@ -23,7 +23,8 @@ export function open() {
     chosen = hour;
     runs.data = null;
     redraw();
-    await runs.ask({ status: 'due', since: hour, until: hour + Hour, limit: MostRuns });
+    const since = Math.max(hour, Math.floor(now())); // A run that was due before is stuck, not upcoming.
+    await runs.ask({ status: 'due', since, until: hour + Hour, limit: MostRuns });
   };
 
   return {

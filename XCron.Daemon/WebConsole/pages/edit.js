@@ -136,6 +136,7 @@ export function open(id) {
           input(form, 'name', { placeholder: 'settlement', required: Boolean(may.names) },
             may.names && text.limited(may.names)),
           input(form, 'title')),
+        applies('done_within', withFormat(form.values)) && drawWatch(form, Boolean(saved.done_within)),
         drawSuccess(form, Boolean(saved.expect || saved.job_timeout)),
         drawOptions(form, queues.data?.queues ?? [], !id),
         h('div', { key: 'buttons', class: 'buttons' },
@@ -159,6 +160,13 @@ const drawTest = tried => [
 ];
 
 const Seconds = { type: 'number', min: 0, step: 'any' };
+
+/** @param {Form} form @param {boolean} isInUse */
+const drawWatch = (form, isInUse) => h('details', { key: 'watch', open: isInUse },
+  h('summary', {}, words.watch),
+  h('div', { class: 'options' },
+    input(form, 'done_within', { placeholder: '5h' }),
+    form.values.done_within && select(form, 'only_latest', ['false', 'true'], words.mustSucceed)));
 
 /** @param {Form} form @param {boolean} isInUse */
 const drawSuccess = (form, isInUse) => h('details', { key: 'success', open: isInUse },

@@ -1,16 +1,16 @@
-// Failures: the failed runs of the last day by target, error and response, so that one cause is one entry.
+// Failures: the runs that failed in the last day, by target, error and response, so that one cause is one entry.
 
 import { get, may, Question } from '../core/api.js';
 import { h } from '../core/elements.js';
 import { now, number, text, time } from '../core/language.js';
-import { holdStill } from '../core/router.js';
-import { runFailed } from '../parts/actions.js';
+import { holdStill, release } from '../core/router.js';
+import { retryAll } from '../parts/actions.js';
 import { linkTo } from '../parts/runs.js';
 
 /**
  * @typedef {object} Group
  * @property {string} key
- * @property {string} target The URL up to the end of its host.
+ * @property {string} target The URL up to the end of its host. Empty if the URL of the runs is no longer known.
  * @property {Run[]} runs Newest first.
  * @property {Map<string, Run>} latest The last one of each task.
  */
@@ -23,21 +23,31 @@ const GroupsShown = 100;
 /** Ids and times, which differ although the cause is the same. */
 const Incidental = /\b[\da-f]{8,}[\da-f-]*\b|(\d{4}-\d\d-\d\d[T ])?\d+:\d\d:\d\d[\d.]*/gi;
 
+/** Milliseconds. A retry takes a run out of the list, which only reading all pages shows. */
+const ReadAllAfter = 30_000;
+
 /** Reads pages until one ends with a known run. @extends {Question<'listRuns'>} */
 class Failed extends Question {
+  readAllAt = 0;
+
   /** @override @param {Record<string, any>} filter */
   async *answers(filter) {
-    const known = this.data?.runs.filter(run => +run.scheduled_time >= filter.since) ?? [];
+    const isFresh = performance.now() < this.readAllAt;
+    const known = isFresh && this.data?.runs.filter(run => Number(run.end_time) >= filter.ended_since) || [];
     /** @type {Run[]} */
     const runs = [];
     for (let cursor, limit = known.length ? 20 : 200; cursor !== null; limit = 1000) {
       /** @type {Answers['listRuns']} */
       const page = await get('listRuns', { ...filter, cursor, limit });
       runs.push(...page.runs);
-      const place = known.findIndex(run => run.run_id === runs.at(-1)?.run_id);
+      const last = page.next_cursor ? runs.at(-1) : undefined;
+      const place = known.findIndex(run => run.run_id === last?.run_id && run.attempt === last.attempt);
+      const ids = new Set(runs.map(run => run.run_id));
+      const older = place < 0 ? [] : known.slice(place + 1).filter(run => !ids.has(run.run_id));
       cursor = place < 0 ? page.next_cursor : null;
-      yield { ...page, runs: runs.concat(place < 0 ? [] : known.slice(place + 1)).slice(0, MostRuns) };
+      yield { ...page, runs: runs.concat(older).slice(0, MostRuns) };
     }
+    if (!isFresh) this.readAllAt = performance.now() + ReadAllAfter;
   }
 }
 
@@ -45,9 +55,18 @@ class Failed extends Question {
 export function open() {
   const words = text.failures;
   const question = new Failed('listRuns', 800);
+  const filter = () => ({ status: 'failed', ended_since: Math.floor(now() - Day) });
+
+  /** @param {Run[]} runs */
+  const retry = async runs => {
+    await retryAll(runs);
+    question.readAllAt = 0;
+    await question.ask(filter(), () => release('failures'));
+  };
+
   return {
     title: () => words.title,
-    refresh: () => question.refresh({ status: 'failed', since: Math.floor(now() - Day) }),
+    refresh: () => question.refresh(filter()),
     draw() {
       const found = groupsOf(question.data?.runs ?? []);
       const groups = holdStill('failures', found.slice(0, GroupsShown), ({ key, runs }) => `${key} ${runs.length}`);
@@ -57,7 +76,7 @@ export function open() {
           question.data && h('p', { class: 'quiet' }, groups.length === 0 ? words.none
             : question.data.runs.length === MostRuns ? words.latest(number(MostRuns)) : words.lastDay))),
         question.error && h('p', { class: 'error', role: 'alert' }, question.error),
-        h('div', { id: 'failures' }, groups.map(drawGroup)),
+        h('div', { id: 'failures' }, groups.map(group => drawGroup(group, retry))),
         found.length > GroupsShown && h('p', { class: 'quiet' }, text.others(number(found.length - GroupsShown))),
         question.data?.complete === false && h('p', { class: 'quiet' }, text.runs.forgotten),
       ];
@@ -70,7 +89,7 @@ function groupsOf(runs) {
   /** @type {Map<string, Group>} */
   const groups = new Map();
   for (const run of runs) {
-    const target = `${run.url}/`.match(/^.*?\/\/[^/?]*[/?]/)?.[0] ?? location.href;
+    const target = `${run.url}/`.match(/^.*?\/\/[^/?]*[/?]/)?.[0] ?? '';
     const key = `${target} ${`${run.error} ${run.answer}`.replace(Incidental, '')}`;
     /** @type {Group} */
     const group = groups.get(key) ?? { key, target, runs: [], latest: new Map() };
@@ -82,22 +101,24 @@ function groupsOf(runs) {
     .sort((one, other) => other.latest.size - one.latest.size || one.key.localeCompare(other.key));
 }
 
-/** @param {Group} group */
-function drawGroup({ key, target, runs, latest }) {
+/** @param {Group} group @param {(runs: Run[]) => void} retry */
+function drawGroup({ key, target, runs, latest }, retry) {
   const words = text.failures;
   const last = runs[0];
-  const times = runs.map(run => +run.scheduled_time);
+  const times = runs.map(run => Number(run.end_time));
   const tasks = number(latest.size);
   return h('section', { key, class: 'group' },
     h('header', {},
       h('div', {},
-        h('h2', {}, new URL(target).host, ' ', h('span', { class: 'error' }, last.error)),
+        h('h2', {}, target ? new URL(target).host : text.runs.earlierUrl, ' ',
+          h('span', { class: 'error' }, last.error)),
         h('p', { class: 'quiet' }, words.extent(number(runs.length), tasks), runs.length > 1
           ? [words.since, time(Math.min(...times)), words.last, time(Math.max(...times))]
-          : [words.at, time(last.scheduled_time)])),
-      may.write && h('button', { onclick: () => runFailed(runs) }, runs.length > 1 ? words.again : text.task.again)),
+          : [words.at, time(last.end_time), words.scheduled, time(last.scheduled_time)])),
+      may.write && h('button', { onclick: () => retry(runs) }, runs.length > 1 ? words.retryAll : text.action.retry)),
     last.answer && h('pre', { tabindex: 0 }, last.answer),
     h('ul', { class: 'names' },
-      [...latest.values()].slice(0, NamesShown).map(run => h('li', { key: run.task_id }, linkTo(run))),
+      [...latest.values()].slice(0, NamesShown)
+        .map(run => h('li', { key: run.task_id }, linkTo(run, run.scheduled_time))),
       latest.size > NamesShown && h('li', { class: 'quiet' }, text.others(number(latest.size - NamesShown)))));
 }

@@ -1,16 +1,24 @@
 // Now: is everything all right; if not, what is wrong, since when, and what to do; and what happens next.
+// A key with a prefix may not ask about the whole cluster, so its page is made from the lists of tasks and runs alone.
 
 import { isNearlyFull, may, Question } from '../core/api.js';
 import { h } from '../core/elements.js';
 import { ahead, clock, duration, now, number, setClock, text, time } from '../core/language.js';
-import { holdStill, redraw } from '../core/router.js';
-import { makeUpFor } from '../parts/actions.js';
+import { holdStill, redraw, release } from '../core/router.js';
+import { resume, retry, runToRetry } from '../parts/actions.js';
 import { drawFirstTask } from '../parts/curl.js';
-import { drawHistory, drawRunList, linkTo } from '../parts/runs.js';
+import { drawHistory, drawRunList, holderOf, isHeld, linkTo } from '../parts/runs.js';
 import { axisSpan, drawTimeAxis, Step } from '../parts/time-axis.js';
 
 const Rows = 6;
 const Hour = 3600;
+const Repeating = 1;
+
+/** A list of which only a part is shown, or which is counted, has up to this many rows. */
+const RowsRead = 50;
+
+/** @typedef {[string, import('../core/elements.js').Content]} Line A kind of news, and its words. */
+/** @typedef {(action: Promise<unknown>) => Promise<void>} After Shows the result of an action when it has ended. */
 
 /** @returns {import('../core/router.js').Page} */
 export function open() {
@@ -21,9 +29,17 @@ export function open() {
   const chosenRuns = new Question('listRuns');
   const failing = new Question('listTasks', 800);
   const next = new Question('listTasks', 800);
+  const scheduled = new Question('listTasks', 800);
+  const outstanding = new Question('listRuns', 800);
+  const paused = new Question('listTasks', 5000);
+  const alerts = new Question('listAlerts', 5000);
   const running = new Question('listRuns', 2000);
   const targets = new Question('targets', 5000);
-  let isFailingKnown = false;
+  let areProblemsKnown = false;
+
+  /** @type {typeof import('../parts/outstanding.js') | undefined} Loaded when a time is outstanding. */
+  let outstandingPart;
+  release('outstanding');
 
   /** @type {import('../parts/time-axis.js').View} */
   const view = {
@@ -42,83 +58,139 @@ export function open() {
     },
   };
 
+  /** Searching costs time, so a list is read only if stats says that it has rows. @param {'ask' | 'refresh'} how */
+  const loadProblems = async how => {
+    if (!may.names) await stats.refresh();
+    const counts = stats.data;
+    await Promise.all([
+      (may.names || counts?.failing.tasks || failing.data?.tasks.length)
+        && failing[how]({ last_run: 'failed', order: 'last_failure', limit: Rows }),
+      (may.names || counts?.tasks.paused || paused.data?.tasks.length)
+        && paused[how]({ state: 'paused', type: Repeating, limit: RowsRead }),
+      (may.names || counts?.outstanding?.runs || outstanding.data?.runs.length)
+        && outstanding[how]({ status: 'outstanding', limit: RowsRead }),
+    ]);
+    if (outstanding.data?.runs.length) {
+      outstandingPart ??= await import('../parts/outstanding.js').catch(() => undefined);
+    }
+    areProblemsKnown = Boolean(counts ?? outstanding.isAnswered);
+    redraw();
+  };
+
+  /** Tasks that are held come first in this order, and there can be so many that no other task is in the list. */
+  const isCrowded = () => (next.data?.tasks.filter(isHeld).length ?? 0) > Rows;
+  const loadNext = async () => {
+    await next.refresh({ order: 'next_run', limit: 2 * Rows });
+    if (isCrowded()) await scheduled.refresh({ order: 'next_run', state: 'scheduled', limit: Rows });
+  };
+
+  const loadCluster = async () => {
+    const hourAgo = Math.ceil(now() / Step) * Step - Hour;
+    await Promise.all([
+      axis.refresh(axisSpan()),
+      lastHour.refresh({ from: hourAgo, to: hourAgo + Hour, step: Hour }),
+      targets.refresh(),
+      cluster.refresh(),
+      alerts.refresh(),
+    ]);
+    if (axis.data) setClock(axis.data.now);
+  };
+
+  /** @type {After} */
+  const after = async action => {
+    await action;
+    await loadProblems('ask');
+    ['outstanding', 'failing', 'held'].forEach(release);
+  };
+
   return {
     title: () => text.now.title,
 
-    async refresh() {
-      const hourAgo = Math.ceil(now() / Step) * Step - Hour;
-      await Promise.all([
-        stats.refresh().then(async () => {
-          if (!stats.data?.failing.tasks && !failing.data?.tasks.length) return;
-          await failing.refresh({ last_run: 'failed', order: 'last_failure', limit: Rows });
-        }),
-        next.refresh({ order: 'next_run', limit: Rows }),
-        running.refresh({ status: 'running' }),
-        axis.refresh(axisSpan()),
-        lastHour.refresh({ from: hourAgo, to: hourAgo + Hour, step: Hour }),
-        targets.refresh(),
-        cluster.refresh(),
-      ]);
-      if (axis.data) setClock(axis.data.now);
-    },
+    refresh: () => Promise.all([
+      loadProblems('refresh'), loadNext(), running.refresh({ status: 'running' }), may.names || loadCluster(),
+    ]),
 
     draw() {
-      if (!stats.data) return h('p', { class: 'error' }, stats.error);
-      if (Object.entries(text.state).every(([state]) => !stats.data?.tasks[/** @type {Task['state']} */ (state)])) {
-        return drawFirstTask();
+      const counts = stats.data;
+      if (may.names ? !outstanding.data || !failing.data : !counts) {
+        return h('p', { class: 'error' }, stats.error || outstanding.error || failing.error);
       }
-      isFailingKnown ||= failing.isAnswered || !stats.data.failing.tasks;
+      if (counts ? !Object.values(counts.tasks).some(Boolean) : next.data?.tasks.length === 0) return drawFirstTask();
+      const times = outstanding.data?.runs ?? [];
+      const timeCount = counts ? counts.outstanding?.runs ?? 0 : times.reduce((sum, run) => sum + (run.missed ?? 1), 0);
+      const failingTasks = failing.data?.tasks ?? [];
       return [
-        drawHeadline(stats.data, lastHour.data?.steps[0], cluster.data),
-        h('section', { 'aria-label': text.axis.label },
-          drawTimeAxis(axis.data?.steps ?? [], now() - stats.data.uptime, view),
+        drawHeadline(counts ? newsOfCluster(counts, lastHour.data?.steps[0], cluster.data)
+          : newsOfTeam(timeCount, outstanding.data?.next_cursor, failingTasks.length, failing.data?.next_cursor)),
+        outstanding.error && h('p', { class: 'error' }, outstanding.error),
+        outstandingPart?.drawAllOutstanding(times, timeCount, after),
+        counts && h('section', { key: 'axis', 'aria-label': text.axis.label },
+          drawTimeAxis(axis.data?.steps ?? [], now() - counts.uptime, view),
           axis.error && h('p', { class: 'error' }, axis.error),
           view.chosen !== null && drawChosen(view.chosen, chosenRuns)),
-        isFailingKnown && h('div', { id: 'columns', class: 'columns' },
-          drawFailing(failing.data?.tasks ?? [], stats.data.failing.tasks),
+        areProblemsKnown && h('div', { id: 'columns', class: 'columns' },
+          drawFailing(failingTasks, Boolean(failing.data?.next_cursor), counts?.failing.tasks, after),
+          drawHeld(paused.data, alerts.data?.held_back ?? [], next.data?.tasks ?? [], after),
           drawJobs(running.data?.runs.filter(run => run.accept_time) ?? []),
-          drawNext(next),
-          drawTargets(targets),
-          drawNodes(cluster.data?.members ?? [])),
+          drawNext(isCrowded() ? scheduled : next),
+          counts && [drawTargets(targets), drawNodes(cluster.data?.members ?? [])]),
       ];
     },
   };
 }
 
 /**
- * The worst problem, and below it the others. Without problems, the numbers of tasks.
+ * The worst problem first. Without problems, the numbers of tasks.
  * @param {Stats} stats
  * @param {Slot | undefined} hour
  * @param {Cluster | null} cluster
  */
-function drawHeadline({ failing, tasks, predecessor_missing: unlinked }, hour, cluster) {
+function newsOfCluster({ outstanding, failing, tasks, predecessor_missing: unlinked }, hour, cluster) {
   const words = text.now;
   const ran = (hour?.ok ?? 0) + (hour?.failed ?? 0) + (hour?.overdue ?? 0);
   const silent = cluster?.members.filter(member => !member.up) ?? [];
 
-  /** @type {[string, import('../core/elements.js').Content][]} */
+  /** @type {Line[]} */
   const lines = silent.map(member => ['late', [words.silent(member.host), words.since, time(member.since, clock)]]);
   lines.push(...(cluster?.members ?? []).filter(isNearlyFull).map(({ host }) =>
-    /** @type {[string, string]} */ (['late', words.full(host)])));
+    /** @type {Line} */ (['late', words.full(host)])));
   if (hour?.late) lines.unshift(['late', words.late(number(hour.late), number(ran))]);
   if (unlinked) lines.unshift(['failed', words.unlinked(number(unlinked))]);
   if (failing.tasks > 0) {
     lines.unshift(['failed', [words.failing(number(failing.tasks)), words.since, time(failing.since, clock)]]);
   }
+  if (outstanding?.runs) {
+    const among = outstanding.tasks > 1 && words.among(number(outstanding.tasks));
+    lines.unshift(['failed', [words.outstanding(number(outstanding.runs)), among]]);
+  }
   if (cluster && !cluster.leader) lines.unshift(['failed', words.noLeader]);
   if (lines.length === 0) lines.push(['ok', ran > 0 ? words.allOnTime(number(ran)) : words.nothingRan]);
   if (lines.length === 1) {
     const states = /** @type {const} */ (['running', 'scheduled', 'paused']).filter(state => tasks[state] > 0);
-    lines.push(...states.map(state => /** @type {[string, string]} */ (
+    lines.push(...states.map(state => /** @type {Line} */ (
       [state, words.tasks(number(tasks[state]), text.state[state])])));
   }
   if (hour?.skipped) lines.push(['late', words.tasks(number(hour.skipped), text.outcome.skipped)]);
-
-  const [[kind, first], ...others] = lines;
-  return h('header', { class: 'headline' },
-    h('h1', { class: kind }, first),
-    h('p', {}, others.map(([, line], place) => [place > 0 && ' · ', line])));
+  return lines;
 }
+
+/**
+ * @param {number} times Outstanding ones. @param {unknown} hasMoreTimes
+ * @param {number} tasks Failing ones. @param {unknown} hasMoreTasks
+ */
+function newsOfTeam(times, hasMoreTimes, tasks, hasMoreTasks) {
+  /** @type {Line[]} */
+  const lines = [];
+  if (times > 0) lines.push(['failed', text.now.outstanding(number(times) + (hasMoreTimes ? '+' : ''))]);
+  if (tasks > 0) lines.push(['failed', text.now.failing(number(tasks) + (hasMoreTasks ? '+' : ''))]);
+  if (lines.length === 0) lines.push(['ok', text.now.teamIsWell]);
+  return lines;
+}
+
+/** @param {Line[]} lines */
+const drawHeadline = ([[kind, first], ...others]) => h('header', { class: 'headline' },
+  h('h1', { class: kind }, first),
+  h('p', {}, others.map(([, line], place) => [place > 0 && ' · ', line])));
 
 /** @param {number} from @param {Question<'listRuns'>} runs */
 function drawChosen(from, runs) {
@@ -130,19 +202,53 @@ function drawChosen(from, runs) {
       : runs.data?.runs.length === 0 && h('p', { class: 'quiet' }, text.axis.nothing));
 }
 
-/** @param {Task[]} tasks The last ones. @param {number} count Of all. */
-function drawFailing(tasks, count) {
+/**
+ * @param {Task[]} tasks The last ones. @param {boolean} hasMore
+ * @param {number | undefined} count Of all, if it is known. @param {After} after
+ */
+function drawFailing(tasks, hasMore, count, after) {
   const rows = holdStill('failing', tasks, task => task.task_id, 'columns');
-  return rows.length > 0 && h('section', { id: 'failing' },
+  return rows.length > 0 && h('section', { key: 'failing', id: 'failing' },
     h('h2', {}, text.now.failingTitle,
-      count > rows.length && h('a', { href: '/tasks?state=last_run_failed' }, text.now.all(number(count)))),
+      hasMore && h('a', { href: '/tasks?state=last_run_failed' }, count ? text.now.all(number(count)) : text.more)),
     h('ul', { class: 'lines' }, rows.map(task => h('li', { key: task.task_id },
       linkTo(task),
       h('span', { class: 'error' }, task.open_failure?.error),
       h('span', { class: 'end' },
         h('span', { class: 'wide-only' }, drawHistory(task.recent ?? [])),
         h('small', { class: 'wide-only' }, time(task.open_failure?.scheduled_time)),
-        may.write && h('button', { onclick: () => makeUpFor(task, task.open_failure ?? {}) }, text.task.again))))));
+        drawRetry(task, after))))));
+}
+
+/** @param {Task} task @param {After} after */
+function drawRetry(task, after) {
+  const run = runToRetry(task);
+  return may.write && run && h('button', { onclick: () => after(retry(task, run)) }, text.action.retry);
+}
+
+/**
+ * Tasks that do not run, although nothing has failed. No alert tells of them.
+ * @param {Answers['listTasks'] | null} paused @param {HeldTask[]} heldBack @param {Task[]} next @param {After} after
+ */
+function drawHeld(paused, heldBack, next, after) {
+  /** @type {{ task: Task | HeldTask, why: string, since?: string | null, isPaused?: true }[]} */
+  const all = [
+    ...heldBack.map(task => ({ task, why: text.cause.earlier_run, since: task.since })),
+    ...next.filter(task => isHeld(task) && !task.outstanding && !heldBack.some(held => held.task_id === task.task_id))
+      .map(task => ({ task, why: holderOf(task), since: task.next_run_time })),
+  ].slice(0, Rows);
+  const unwatched = paused?.tasks.filter(task => !task.watched && !all.some(row => row.task.task_id === task.task_id));
+  for (const task of unwatched?.slice(0, Rows) ?? []) all.push({ task, why: text.state.paused, isPaused: true });
+  const rows = holdStill('held', all, row => row.task.task_id, 'columns');
+  const hasMore = paused?.next_cursor || Number(unwatched?.length) > Rows;
+  return rows.length > 0 && h('section', { key: 'held', id: 'held' },
+    h('h2', {}, text.now.held, hasMore && h('a', { href: '/tasks?state=paused&type=1' }, text.now.allPaused)),
+    h('ul', { class: 'lines' }, rows.map(({ task, why, since, isPaused }) => h('li', { key: task.task_id },
+      linkTo(task),
+      h('span', { class: 'quiet' }, why),
+      h('span', { class: 'end' },
+        since && h('small', {}, text.alerts.since, time(since)),
+        may.write && isPaused && h('button', { onclick: () => after(resume([task])) }, text.action.resume))))));
 }
 
 /** @param {Run[]} runs The long jobs that workers have now. */
@@ -155,7 +261,7 @@ function drawJobs(runs) {
 
 /** @param {Question<'listTasks'>} next */
 function drawNext(next) {
-  const coming = (next.data?.tasks ?? []).filter(task => task.next_run_time);
+  const coming = (next.data?.tasks ?? []).filter(task => task.next_run_time && !isHeld(task)).slice(0, Rows);
   const tasks = holdStill('next', coming, task => task.task_id, 'columns');
   return h('section', { id: 'next', class: !next.isAnswered && 'awaited' },
     h('h2', {}, text.now.next),

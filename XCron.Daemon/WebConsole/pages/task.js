@@ -2,17 +2,26 @@
 
 import { may, Question } from '../core/api.js';
 import { h } from '../core/elements.js';
-import { ahead, dateAndClock, duration, number, text, time, zone } from '../core/language.js';
+import { ahead, dateAndClock, duration, now, number, text, time, zone } from '../core/language.js';
 import { navigate, redraw, release } from '../core/router.js';
-import { cancel, makeUpFor, pause, remove, resume, runNow } from '../parts/actions.js';
+import { cancel, pause, remove, resume, retry, runAgain, runNow, runToRetry, zoneOf } from '../parts/actions.js';
 import { curlLine, drawCode } from '../parts/curl.js';
 import { drawJobs, drawRuns, Runs } from '../parts/run-list.js';
-import { drawSchedule, drawStatus, nameOf, uniqueNameOf } from '../parts/runs.js';
+import { drawSchedule, drawStatus, holderOf, isHeld, nameOf, uniqueNameOf } from '../parts/runs.js';
 import { moment, requestOf, valuesOf } from '../parts/task-request.js';
 
 const Repeating = 1;
 const TimesShown = 10;
 const PageSize = 100;
+
+const UnixSeconds = /^\d{1,11}(\.\d{1,3})?$/;
+
+/**
+ * @typedef {object} View What the parts of the page share.
+ * @property {string | null} chosen The scheduled time that the reader looks at. It is `at` in the address.
+ * @property {(time: string | null) => void} choose
+ * @property {(action: Promise<unknown>) => Promise<void>} after Shows the result of an action when it has ended.
+ */
 
 /** @param {string} id @returns {import('../core/router.js').Page} */
 export function open(id) {
@@ -21,41 +30,65 @@ export function open(id) {
   const times = new Question('listRuns', 5000);
   let limit = PageSize;
 
-  /** @type {ReturnType<typeof import('../parts/chain.js').openChain> | undefined} */
-  let chain;
-  const isInChain = () => Boolean(question.data?.predecessor || question.data?.followers);
-  const refreshChain = async () => {
-    chain ??= await import('../parts/chain.js').then(module => module.openChain(id), () => undefined);
-    await chain?.refresh();
+  /** @type {View} */
+  const view = {
+    chosen: new URLSearchParams(location.search).get('at')?.match(UnixSeconds)?.[0] ?? null,
+    choose(time) {
+      view.chosen = time;
+      history.replaceState(null, '', time ? `?at=${time}` : location.pathname);
+      redraw();
+      loadParts('ask');
+    },
+    async after(action) {
+      await action;
+      await refresh('ask');
+      release('runs');
+      release('outstanding');
+      redraw();
+    },
   };
 
-  const refresh = async () => {
+  /** @type {ReturnType<typeof import('../parts/chain.js').openChain> | undefined} */
+  let chain;
+  /** @type {ReturnType<typeof import('../parts/days.js').openDays> | undefined} */
+  let days;
+  const isInChain = () => Boolean(question.data?.predecessor || question.data?.followers);
+
+  /** These parts are loaded only for the tasks that have them. @param {'ask' | 'refresh'} how */
+  const loadParts = how => Promise.all([
+    isInChain() && import('../parts/chain.js')
+      .then(module => (chain ??= module.openChain(id, view)).load(how), () => {}),
+    (question.data?.watched || view.chosen) && import('../parts/days.js')
+      .then(module => question.data && (days ??= module.openDays(view)).load(question.data, how), () => {}),
+  ]);
+
+  /** @param {'ask' | 'refresh'} [usually] How to ask if the task is as it was. */
+  const refresh = async (usually = 'refresh') => {
     const before = JSON.stringify(question.data);
     await question.refresh({ task_id: id });
-    const how = JSON.stringify(question.data) === before && question.data?.state !== 'running' ? 'refresh' : 'ask';
+    const how = JSON.stringify(question.data) === before && question.data?.state !== 'running' ? usually : 'ask';
     await Promise.all([
-      isInChain() && refreshChain(),
+      loadParts(usually),
       runs[how]({ task_id: id, limit }),
-      times[how]({ task_id: id, status: 'due', limit: TimesShown }),
+      times[how]({ task_id: id, status: 'due', since: Math.floor(now()), limit: TimesShown }),
     ]);
   };
 
   /** @template T @param {(what: T) => Promise<unknown>} action @returns {(what: T) => Promise<void>} */
-  const act = action => async what => {
-    await action(what);
-    await refresh();
-    release('runs');
-    redraw();
-  };
+  const act = action => what => view.after(action(what));
 
   const showMore = () => runs.ask({ task_id: id, limit: limit *= 2 }, () => release('runs'));
 
-  /** After a failure, the first choice is to repeat that run, not to start another one. @param {Task} task */
+  /**
+   * After a failure, the first choice is to retry that run, not to start another one. A chosen time and outstanding
+   * times have their own buttons, and this one could be taken for theirs.
+   * @param {Task} task
+   */
   const drawActions = task => {
-    const failed = task.state !== 'running' && task.open_failure;
+    const failed = task.state !== 'running' && !view.chosen && !task.outstanding && runToRetry(task);
     return h('div', { class: 'buttons' },
-      failed && h('button', { key: 'again', class: 'primary', onclick: act(() => makeUpFor(task, failed)) },
-        text.action.repeat),
+      failed && h('button', { key: 'retry', class: 'primary', onclick: act(() => retry(task, failed)) },
+        text.action.retry),
       h('button', { onclick: act(() => runNow([task])) }, text.action.run),
       task.paused
         ? h('button', { class: 'switch', onclick: act(() => resume([task])) }, text.action.resume)
@@ -76,12 +109,17 @@ export function open(id) {
     },
 
     draw() {
-      const task = question.data;
+      const task = question.data && { ...question.data, chainZone: chain?.timeZone() };
       if (question.error) return h('p', { class: 'nothing' }, question.error);
       if (!task || !runs.isAnswered || !times.isAnswered) return [];
       const known = runs.data?.runs ?? [];
+
+      // The strip of days is in the task's zone. Below it, the same date must not mean another run.
+      const timeZone = task.watched && zoneOf(task) !== zone() ? zoneOf(task) : undefined;
+      const format = timeZone ? (/** @type {number} */ unix) => dateAndClock(unix, timeZone) : undefined;
       const actions = {
-        again: act((/** @type {Run} */ run) => makeUpFor(task, run)),
+        retry: act((/** @type {Run} */ run) => retry(task, run)),
+        again: act((/** @type {Run} */ run) => runAgain(task, run)),
         cancel: act((/** @type {Run} */ run) => cancel(task, run)),
       };
       return [
@@ -90,20 +128,19 @@ export function open(id) {
             h('h1', {}, task.title ?? uniqueNameOf(task)),
             task.title && h('p', { class: 'quiet' }, uniqueNameOf(task)),
             h('p', {}, drawSchedule(task)),
-            h('p', { class: 'quiet' }, task.next_run_time
-              ? [text.task.next, time(task.next_run_time), ' · ', ahead(task.next_run_time)]
-              : drawStatus(task.state)),
+            drawNext(task),
             task.set && h('p', { class: 'quiet' }, text.task.managed(task.set))),
           may.write && drawActions(task)),
         h('div', { class: 'beside' },
           h('div', {},
-            drawJobs(known, actions),
-            isInChain() && chain?.draw(),
+            days?.draw(task, known, zoneOf(task)),
+            drawJobs(known, actions, format),
+            isInChain() && chain?.draw(timeZone),
             h('section', { key: 'runs' },
-              h('h2', {}, text.task.runs),
+              h('h2', {}, text.task.runs, timeZone && [' ', h('small', {}, timeZone)]),
               runs.error && h('p', { class: 'error' }, runs.error),
               known.length === 0 && h('p', { class: 'quiet' }, text.task.noRuns),
-              drawRuns(known, actions),
+              drawRuns(known, actions, view.chosen, format),
               runs.data?.next_cursor ? h('button', { class: 'more', onclick: showMore }, text.more)
                 : runs.data?.complete === false && h('p', { class: 'quiet forgotten' }, text.task.forgotten))),
           h('aside', {},
@@ -116,6 +153,13 @@ export function open(id) {
   };
 }
 
+/** @param {Task} task */
+const drawNext = task => isHeld(task)
+  ? h('p', { class: 'warning' }, text.task.due, time(task.next_run_time), ' · ', holderOf(task))
+  : h('p', { class: 'quiet' }, task.next_run_time
+    ? [text.task.next, time(task.next_run_time), ' · ', ahead(task.next_run_time)]
+    : drawStatus(task.state));
+
 /** Tasks with @after or @delay go on although they have no next time. @param {Task} task */
 const mayRunAgain = ({ type, state, next_run_time }) =>
   next_run_time || type === Repeating && ['scheduled', 'waiting', 'running'].includes(state);
@@ -125,7 +169,7 @@ const drawMakeUp = task => h('details', {}, h('summary', {}, text.task.makeUp), 
   class: 'buttons',
   onsubmit(/** @type {any} */ event) {
     event.preventDefault();
-    makeUpFor(task, { scheduled_time: moment.read(event.target[0].value) });
+    retry(task, { scheduled_time: moment.read(event.target[0].value) });
   },
 }, h('input', { type: 'datetime-local', step: 1, required: true, 'aria-label': text.task.makeUp }),
 h('button', {}, text.send.makeUp)));
@@ -154,14 +198,17 @@ function drawFacts(task) {
   const facts = [
     [words.target, `${task.callback.method} ${task.callback.url}`],
     [words.schedule, [h('code', {}, task.format), ' ', task.timezone]],
-    [text.fields.calendar.label, task.calendar
+    [words.calendar, task.calendar
       && h('a', { class: 'name', href: `/calendars?name=${encodeURIComponent(task.calendar)}` }, task.calendar)],
-    [text.fields.queue.label, task.queue && h('a', { class: 'name', href: '/queues' }, task.queue)],
-    [text.fields.timeout.label, duration(task.callback.timeout)],
-    [text.fields.max_attempts.label, task.retry.max_attempts],
-    [text.fields.expect.label, task.callback.expect && h('code', {}, task.callback.expect)],
-    [text.fields.job_timeout.label, task.async && duration(task.async.timeout)],
-    [text.fields.heartbeat.label, task.async?.heartbeat && duration(task.async.heartbeat)],
+    [words.queue, task.queue && h('a', { class: 'name', href: '/queues' }, task.queue)],
+    [words.doneWithin, task.done_within ? duration(task.done_within) : task.watched && words.inherited],
+    [words.mustSucceed, task.only_latest && words.onlyLatest],
+    [words.dismissedUntil, time(task.dismissed_until, dateAndClock)],
+    [words.timeout, duration(task.callback.timeout)],
+    [words.attempts, task.retry.max_attempts],
+    [words.expect, task.callback.expect && h('code', {}, task.callback.expect)],
+    [words.jobTimeout, task.async && duration(task.async.timeout)],
+    [words.heartbeat, task.async?.heartbeat && duration(task.async.heartbeat)],
     [words.counts, words.countsOf(number(task.run_count), number(task.fail_count))],
     [words.owner, task.owner],
     [words.created, time(task.create_time)],

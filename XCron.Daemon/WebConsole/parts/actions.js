@@ -3,7 +3,7 @@
 
 import { get, post } from '../core/api.js';
 import { dateAndClock, exact, now, number, text } from '../core/language.js';
-import { confirmLoss, say, sayFailure } from '../core/notices.js';
+import { askFirst, confirmLoss, say, sayFailure } from '../core/notices.js';
 import { nameOf } from './runs.js';
 import { valuesOf } from './task-request.js';
 
@@ -12,7 +12,7 @@ const RunsInOneCall = 1000;
 const TasksInOneCall = 1000;
 const LinesShown = 8;
 
-/** @typedef {Pick<Task, 'task_id'> & Partial<Task>} Known */
+/** @typedef {Pick<Task, 'task_id'> & Partial<Task> & { chainZone?: string }} Known */
 
 /** @param {Known[]} tasks */
 const named = tasks => tasks.length === 1 ? nameOf(tasks[0]) : text.tasks.count(number(tasks.length));
@@ -21,12 +21,19 @@ const named = tasks => tasks.length === 1 ? nameOf(tasks[0]) : text.tasks.count(
 export const firstOf = lines => lines.length <= LinesShown ? lines
   : [...lines.slice(0, LinesShown), text.others(number(lines.length - LinesShown))];
 
-/**
- * Whether the service may have done the work although the run failed. Runs from before 0.4 have only their error.
- * @param {Partial<Run>} run
- */
-const isInDoubt = ({ work, error }) =>
-  work ? work === 'unknown' : /^(may have been sent|silent since|no final report)/.test(error ?? '');
+/** A follower gets its times from the first task of its chain, so its own zone means nothing. @param {Known} task */
+export const zoneOf = task => task.predecessor ? task.chainZone : task.timezone;
+
+/** In the reader's zone, and in the task's if that has another clock. @param {Known} task @param {string} unix */
+export function timeOf(task, unix) {
+  const timezone = zoneOf(task);
+  const there = dateAndClock(Number(unix), timezone);
+  return exact(Number(unix)) + (there === dateAndClock(Number(unix)) ? '' : text.send.there(there, timezone));
+}
+
+/** What the service may have done, and the attempt that decided it. @param {Partial<Run>} run */
+export const workOf = ({ work, work_detail }) =>
+  [work && text.work[work], work_detail].filter(line => line !== undefined);
 
 /**
  * Makes a call, and says why if it is refused.
@@ -59,16 +66,24 @@ async function unedited(tasks) {
  * Makes one call for each task. The notice and its undo cover only the tasks that have changed.
  * @param {string} call @param {Known[]} tasks @param {(what: string) => string} words
  * @param {(done: Known[]) => unknown} [undo]
+ * @param {(answers: any[]) => string} [effectOf] What else has happened. Such a notice stays until it is closed.
  */
-async function change(call, tasks, words, undo) {
+async function change(call, tasks, words, undo, effectOf) {
   /** @type {Known[]} */
   const done = [];
+  /** @type {object[]} */
+  const answers = [];
   for (const some of chunks(tasks, CallsAtOnce)) {
     await Promise.all(some.map(async task => {
-      if (await attempt(call, { task_id: task.task_id })) done.push({ ...task, state: undefined });
+      const answer = await attempt(call, { task_id: task.task_id });
+      if (!answer) return;
+      done.push({ ...task, state: undefined });
+      answers.push({ ...answer, task });
     }));
   }
-  if (done.length > 0) say(words(named(done)), { undo: undo && (() => undo(done)) });
+  const effect = effectOf?.(answers) ?? '';
+  const options = /** @type {const} */ ({ kind: effect && 'warning', undo: undo && (() => undo(done)) });
+  if (done.length > 0) say(words(named(done)) + effect, options);
   return done.length > 0 || tasks.length === 0;
 }
 
@@ -77,7 +92,17 @@ export const pause = tasks =>
   change('pauseTask', tasks.filter(task => task.state !== 'paused'), text.done.paused, resume);
 
 /** @param {Known[]} tasks */
-export const resume = tasks => change('resumeTask', tasks, text.done.resumed, pause);
+export const resume = tasks => change('resumeTask', tasks, text.done.resumed, pause, effectOfResume);
+
+/** @param {{ task: Known, missed?: number, runs_now?: string }[]} answers */
+function effectOfResume(answers) {
+  const missed = answers.reduce((sum, answer) => sum + (answer.missed ?? 0), 0);
+  const starts = answers.flatMap(({ task, runs_now: unix }) => unix ? timeOf(task, unix) : []);
+  const words = text.done;
+  return (missed > 0 ? words.missed(number(missed)) : '') + (
+    starts.length > 1 ? words.manyStart(number(starts.length))
+      : starts.length > 0 ? words.starts(starts[0]) : missed > 0 ? words.noneStarts : '');
+}
 
 /** The node lists the tasks as they are before the question, and deletes only those. @param {Known[]} tasks */
 export async function remove(tasks) {
@@ -130,47 +155,83 @@ export async function runNow(tasks) {
     title: words.nowTitle(named(tasks)),
     loss: words.now(number(tasks.length), exact(now())) + (tasks.some(task => task.followers) ? words.followers : ''),
     lines: tasks.length > 1 ? firstOf(tasks.map(nameOf)) : [],
-    warning: tasks.some(task => task.last_run?.status === 'failed') && words.noRepetition,
+    warning: tasks.some(task => task.open_failure) && words.noRetry,
     action: text.action.run,
   }) && change('runTask', await unedited(tasks), text.done.started);
 }
 
+/** @typedef {Pick<Run, 'scheduled_time'> & Partial<Run>} Wanted A run, or a scheduled time that has none. */
+
 /**
- * Makes up for a run under its own time. One that was sent is named: otherwise there is one run for each time.
- * @param {Known} task @param {Partial<Run>} run
+ * The first choice after a failure. It keeps the run's id, so the service can tell what it has already done. A time
+ * that was skipped or whose run is forgotten is made up for, and gets the id that belongs to that time.
+ * @param {Known} task @param {Wanted} run
  */
-export async function makeUpFor(task, run) {
+export async function retry(task, run) {
   const words = text.send;
-  const { run_id, status, scheduled_time } = run;
-  const wasSent = run_id && status !== 'skipped';
-  const isWanted = await confirmLoss({
-    title: (wasSent ? words.againTitle : words.makeUpTitle)(nameOf(task)),
-    loss: words.again(exact(Number(scheduled_time))) + (task.followers ? words.followers : ''),
-    warning: status === 'ok' ? words.succeeded : isInDoubt(run) && words.inDoubt,
-    action: wasSent ? text.task.again : words.makeUp,
+  const { run_id, status, scheduled_time, missed = 1 } = run;
+  const wasSent = Boolean(run_id) && status !== 'skipped';
+  const { choice } = await askFirst({
+    title: (wasSent ? words.retryTitle : words.makeUpTitle)(nameOf(task)),
+    loss: (wasSent ? words.retry : words.start)(timeOf(task, scheduled_time))
+      + (missed > 1 ? words.onlyFirst(number(missed)) : '') + (run.url_changed ? words.newUrl : '')
+      + (task.followers ? words.followers : ''),
+    lines: workOf(run),
+    action: wasSent ? text.action.retry : words.makeUp,
+    isSafe: true,
+    other: wasSent && words.withNewId,
   });
-  const which = wasSent ? { again: run_id } : { scheduled_time };
-  const answer = isWanted && (await unedited([task])).length > 0
-    && await attempt('runTask', { task_id: task.task_id, ...which });
+  if (choice === 'other') await runAgain(task, run);
+  if (choice !== 'yes') return;
+  await (wasSent ? start(task, 'retryRun', { run_id, attempt: run.attempt || undefined })
+    : start(task, 'runTask', { task_id: task.task_id, scheduled_time }));
+}
+
+/** Does the work a second time, under a new run id. @param {Known} task @param {Wanted} run */
+export async function runAgain(task, run) {
+  const words = text.send;
+  const isWanted = await confirmLoss({
+    title: words.againTitle(nameOf(task)),
+    loss: words.start(timeOf(task, run.scheduled_time)) + (task.followers ? words.followers : ''),
+    lines: workOf(run),
+    warning: run.status === 'ok' ? words.succeeded : words.twice,
+    action: text.action.again,
+  });
+  if (isWanted) await start(task, 'runTask', { task_id: task.task_id, again: run.run_id });
+}
+
+/** @param {Known} task @param {string} call @param {object} body */
+async function start(task, call, body) {
+  const answer = (await unedited([task])).length > 0 && await attempt(call, body);
   if (answer) say(answer.existing ? text.done.existing : text.done.started(nameOf(task)));
 }
 
-/** Repeats these runs and no others. @param {Run[]} runs Failed ones of any tasks, newest first. */
-export async function runFailed(runs) {
+/** The run that a task's own Retry is for, if there is one. @param {Task} task */
+export function runToRetry({ open_failure: failure, last_run: last }) {
+  const isLast = last?.status === 'cancelled' && (!failure || failure.scheduled_time === last.scheduled_time);
+  return isLast ? last : failure;
+}
+
+/** Retries these runs and no others. @param {Run[]} runs Failed ones of any tasks, newest first. */
+export async function retryAll(runs) {
   const words = text.send;
   const times = [...Map.groupBy(runs, run => `${run.task_id} ${run.scheduled_time}`).values()];
-  const isWanted = await confirmLoss({
-    title: words.manyTitle(number(times.length)),
-    loss: words.many,
-    lines: firstOf(times.map(([run]) => `${nameOf(run)}: ${dateAndClock(Number(run.scheduled_time))}`)),
-    warning: runs.some(isInDoubt) && words.inDoubt,
-    action: text.task.again,
+  const count = number(times.length);
+  const lines = firstOf(times.map(([run]) =>
+    [`${nameOf(run)}: ${dateAndClock(Number(run.scheduled_time))}`, ...workOf(run)].join(' · ')));
+  const { choice } = await askFirst({
+    title: words.retryAllTitle(count), loss: words.retryAll, lines, action: text.action.retry, isSafe: true,
+    other: words.withNewId,
+  });
+  const isWanted = choice === 'yes' || choice === 'other' && await confirmLoss({
+    title: words.againAllTitle(count), loss: words.againAll, lines, warning: words.twice, action: text.action.again,
   });
   if (!isWanted) return;
+  const same_id = choice === 'yes' || undefined;
   const ids = runs.map(run => run.run_id).reverse();
   let counts = [0, 0, 0];
   while (ids.length > 0) {
-    const answer = await attempt('runFailed', { run_ids: ids.splice(0, RunsInOneCall) });
+    const answer = await attempt('runFailed', { run_ids: ids.splice(0, RunsInOneCall), same_id });
     if (!answer) break;
     counts = [answer.started, answer.existing, answer.refused].map((count, place) => count + counts[place]);
     if (answer.refused) sayFailure(answer.errors[0].message);

@@ -2,9 +2,10 @@
 
 import { get, may, Question } from '../core/api.js';
 import { h } from '../core/elements.js';
-import { dateAndClock, text } from '../core/language.js';
-import { makeUpFor } from './actions.js';
-import { drawLength, drawProgress, drawStatus, nameOf } from './runs.js';
+import { dateAndClock, number, text } from '../core/language.js';
+import { retry } from './actions.js';
+import { runAt } from './run-list.js';
+import { drawLength, drawProgress, drawStatus, isRetriable, nameOf } from './runs.js';
 
 /** Each step costs two calls with every refresh. */
 const MaxSteps = 30;
@@ -25,7 +26,6 @@ class Steps extends Question {
     const known = lists.flatMap(({ runs }) => runs.map(run => run.scheduled_time));
     const times = [...new Set(chosen ? [chosen, ...known] : known)].sort((one, other) => other - one);
     const time = chosen ?? times[0];
-    const span = { since: time, until: (Number(time) + .001).toFixed(3), limit: 1 };
 
     let room = MaxSteps - line.length;
     let isCut = Boolean(line[0].predecessor);
@@ -35,36 +35,26 @@ class Steps extends Question {
       const ids = task.followers?.filter(id => line.some(({ task_id }) => task_id === id) || room-- > 0) ?? [];
       isCut ||= room < 0;
       const [found, ...followers] = await Promise.all([
-        time && get('listRuns', { task_id: task.task_id, ...span }),
+        time && runAt(task.task_id, time),
         ...ids.map(async id => stepOf(line.find(({ task_id }) => task_id === id)
           ?? await get('queryTask', { task_id: id }))),
       ]);
-      return { task, run: found?.runs[0], isForgotten: found?.complete === false, followers };
+      return { task, run: found?.run, isForgotten: Boolean(found?.isForgotten), followers };
     };
     yield { first: await stepOf(line[0]), time, times, isCut };
   }
 }
 
-/** @param {string} id The task whose page shows the chain. */
-export function openChain(id) {
+/** @param {string} id The task whose page shows the chain. @param {import('../pages/task.js').View} view */
+export function openChain(id, view) {
   const words = text.chain;
   const steps = new Steps('chain', 800);
+  const timeZone = () => steps.data?.first.task.timezone;
 
-  /** The scheduled time that the reader looks at; null: the newest. */
-  let chosen = new URLSearchParams(location.search).get('at');
-
-  /** @param {string} time */
-  const choose = time => {
-    chosen = time;
-    history.replaceState(null, '', `?at=${time}`);
-    return steps.ask({ id, chosen });
-  };
-
-  /** @param {Task} task @param {Run} run */
-  const repeat = async (task, run) => {
-    choose(run.scheduled_time);
-    await makeUpFor(task, run);
-    await steps.ask({ id, chosen });
+  /** The page stays at this time, so that the reader sees the chain go on. @param {Task} task @param {Run} run */
+  const retryStep = (task, run) => {
+    view.choose(run.scheduled_time);
+    return view.after(retry({ ...task, chainZone: timeZone() }, run));
   };
 
   /**
@@ -78,7 +68,7 @@ export function openChain(id) {
     return [
       h('li', { key: task.task_id, class: `step ${run?.status ?? ''}` },
         h('a', {
-          class: 'name', href: `/tasks/${task.task_id}${chosen ? `?at=${chosen}` : ''}`,
+          class: 'name', href: `/tasks/${task.task_id}${view.chosen ? `?at=${view.chosen}` : ''}`,
           'aria-current': task.task_id === id && 'step',
         }, nameOf(task)),
         before && condition && h('small', {}, words[condition === 'fails' ? 'fails' : 'ends'](nameOf(before.task))),
@@ -87,23 +77,30 @@ export function openChain(id) {
           run ? [drawProgress(run), h('small', { class: 'wide-only' }, drawLength(run)), drawStatus(run.status)]
             : h('span', { class: 'quiet' },
               step.isForgotten ? words.forgotten : isUnneeded ? words.unneeded : words.notStarted),
-          may.write && run?.end_time && ['failed', 'cancelled'].includes(run.status)
-            && h('button', { onclick: () => repeat(task, run) }, text.task.again)),
-        run?.error && h('p', { class: run.status === 'skipped' ? 'quiet' : 'error' }, run.error)),
+          may.write && run && isRetriable(run) && run.status !== 'skipped'
+            && h('button', { onclick: () => retryStep(task, run) }, text.action.retry)),
+        run?.error && h('p', { class: run.status === 'skipped' ? 'quiet' : 'error' },
+          Number(run.missed) > 1 && text.runs.missed(number(Number(run.missed))), run.error)),
       followers.length === 1 ? drawSteps(followers[0], step) : followers.map(follower =>
         h('li', { key: `branch ${follower.task.task_id}`, class: 'branch' }, h('ol', {}, drawSteps(follower, step)))),
     ];
   };
 
   return {
-    refresh: () => steps.refresh({ id, chosen }),
-    draw: () => h('section', { key: 'chain', class: 'chain' },
+    /** @param {'ask' | 'refresh'} how */
+    load: how => steps[how]({ id, chosen: view.chosen }),
+
+    timeZone,
+
+    /** @param {string} [shownZone] By default the reader's. */
+    draw: shownZone => h('section', { key: 'chain', class: 'chain' },
       h('header', {},
         h('h2', {}, words.title),
         steps.data?.time && h('select', {
-          'aria-label': words.time, onchange: (/** @type {any} */ event) => choose(event.target.value),
+          'aria-label': words.time, onchange: (/** @type {any} */ event) => view.choose(event.target.value),
           value: steps.data.time,
-        }, steps.data.times.map(value => h('option', { key: value, value }, dateAndClock(Number(value)))))),
+        }, steps.data.times.map(value =>
+          h('option', { key: value, value }, dateAndClock(Number(value), shownZone))))),
       steps.error && h('p', { class: 'error' }, steps.error),
       steps.data && h('ol', {}, drawSteps(steps.data.first)),
       steps.data?.isCut && h('p', { class: 'quiet' }, words.cut)),

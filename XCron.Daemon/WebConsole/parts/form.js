@@ -1,7 +1,7 @@
 // Labelled controls, each bound to one of a form's values.
 
 import { h } from '../core/elements.js';
-import { text } from '../core/language.js';
+import { fields } from '../texts/fields.js';
 
 /** @typedef {{ values: Record<string, string>, set: (name: string, value: string) => void }} Form */
 
@@ -43,7 +43,7 @@ const bound = (form, name, properties = {}) => ({
 
 /** @param {string} name @param {import('../core/elements.js').Content} control @param {string} [ownHint] */
 function labelled(name, control, ownHint) {
-  const { label, hint } = text.fields[/** @type {'url'} */ (name)];
+  const { label, hint } = fields[name];
   return h('label', { key: name, class: 'field' }, h('span', {}, label), control,
     (ownHint || hint) && h('small', {}, ownHint || hint));
 }

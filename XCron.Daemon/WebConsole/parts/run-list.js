@@ -4,7 +4,7 @@ import { get, may, Question } from '../core/api.js';
 import { h } from '../core/elements.js';
 import { duration, exact, now, text, time } from '../core/language.js';
 import { holdStill } from '../core/router.js';
-import { drawLength, drawProgress, drawStatus } from './runs.js';
+import { drawLength, drawMissed, drawProgress, drawStatus, isRetriable } from './runs.js';
 
 const Columns = 20;
 const MaxInOneCall = 1000;
@@ -12,7 +12,8 @@ const MaxInOneCall = 1000;
 /** A periodic task numbers its repetitions above this, and its other runs by their time. */
 const FirstRepetition = 1e15;
 
-/** @typedef {{ again: (run: Run) => void, cancel: (run: Run) => void }} Actions */
+/** @typedef {Record<'retry' | 'again' | 'cancel', (run: Run) => void>} Actions */
+/** @typedef {(unix: number) => string} Format Writes times in another zone than the reader's. */
 
 /** Reads as many pages as the limit needs. @extends {Question<'listRuns'>} */
 export class Runs extends Question {
@@ -30,29 +31,47 @@ export class Runs extends Question {
   }
 }
 
+/**
+ * The latest run of one scheduled time, or else the row of missed times that covers it.
+ * @param {string} task_id @param {string} unix @returns {Promise<Answers['runAt']>}
+ */
+export async function runAt(task_id, unix) {
+  /** @type {Answers['listRuns']} */
+  const { runs, complete } = await get('listRuns', { task_id, since: unix, until: (Number(unix) + .001).toFixed(3) });
+  return { unix, run: runs.find(run => run.status !== 'skipped') ?? runs[0], isForgotten: complete === false };
+}
+
+/** Whether a row is for this time, or has it among its missed times. @param {Run} run @param {string} unix */
+export const covers = ({ scheduled_time: first, missed_until: last = first }, unix) =>
+  +first <= +unix && +unix <= +last;
+
 /** @param {Run} run */
 const keyOf = run => `${run.run_id} ${run.scheduled_time}`;
 
 /** @param {Run} run */
 const isRepetition = run => Number(run.run_id?.split('-')[1]) > (run.type === 1 ? FirstRepetition : 1);
 
-/** @param {Run[]} runs @param {Actions} actions */
-export const drawJobs = (runs, actions) => runs.filter(run => run.accept_time && !run.end_time).map(run => {
+/** @param {Run[]} runs @param {Actions} actions @param {Format} [format] */
+export const drawJobs = (runs, actions, format) => runs.filter(run => run.accept_time && !run.end_time).map(run => {
   const words = text.job;
   const isStopping = run.status === 'cancelled';
   const silence = Math.max(1, Math.round(now() - Number(run.heartbeat_time)));
   return h('section', { key: keyOf(run), class: 'job' },
     h('header', {},
-      h('h2', {}, isStopping ? words.stopping : words.running, ' · ', time(run.scheduled_time)),
+      h('h2', {}, isStopping ? words.stopping : words.running, ' · ', time(run.scheduled_time, format)),
       may.write && h('button', { onclick: () => actions.cancel(run) }, isStopping ? words.free : words.cancel)),
     drawProgress(run),
     run.message && h('p', {}, run.message),
-    h('p', { class: 'quiet' }, words.accepted, time(run.accept_time), ' · ',
+    h('p', { class: 'quiet' }, words.accepted, time(run.accept_time, format), ' · ',
       run.heartbeat_time ? time(run.heartbeat_time, () => words.heard(duration(silence))) : words.notHeard));
 });
 
-/** A response that several attempts in a row got is shown once. @param {Run[]} all @param {Actions} actions */
-export function drawRuns(all, actions) {
+/**
+ * A response that several attempts in a row got is shown once.
+ * @param {Run[]} all @param {Actions} actions @param {string | null} chosen The scheduled time to mark.
+ * @param {Format} [format]
+ */
+export function drawRuns(all, actions, chosen, format) {
   // The first bytes of an answer make a run higher: it stands still as it was.
   const runs = holdStill('runs', all, run => `${keyOf(run)} ${run.status} ${run.attempt}`);
   const ranLater = new Set();
@@ -62,11 +81,18 @@ export function drawRuns(all, actions) {
   const drawRun = (run, button, isEarlier) => {
     const isNewAnswer = run.answer && run.answer !== lastAnswer;
     lastAnswer = run.answer ?? lastAnswer;
-    return h('li', { key: `${keyOf(run)} ${run.attempt}`, class: isEarlier ? 'earlier' : run.status },
-      time(isEarlier ? run.start_time : run.scheduled_time),
+    return h('li', {
+      key: `${keyOf(run)} ${run.attempt}`, class: isEarlier ? 'earlier' : run.status,
+      'aria-current': !isEarlier && chosen && covers(run, chosen) ? 'time' : null,
+    },
+      time(isEarlier ? run.start_time : run.scheduled_time, format),
       drawStatus(run.status),
       h('span', { class: 'result' },
-        !isEarlier && isRepetition(run) && h('span', { class: 'mark' }, text.task.repetition, time(run.start_time)),
+        !isEarlier && isRepetition(run)
+          && h('span', { class: 'mark' }, text.task.repetition, time(run.start_time, format)),
+        Number(run.missed) > 1 && h('span', { class: 'mark' }, drawMissed(run, format)),
+        run.url_changed && run.status !== 'skipped'
+          && h('span', { class: 'mark' }, text.runs.earlierUrl, run.url && `: ${run.url}`),
         run.work_detail && h('span', { class: 'error' }, run.work_detail, ' · '),
         h('span', { class: run.error && run.status !== 'skipped' ? 'error' : 'quiet' },
           run.error ?? (run.end_time ? run.message : null) ?? run.http_status),
@@ -78,7 +104,7 @@ export function drawRuns(all, actions) {
       isNewAnswer && h('pre', { tabindex: 0 }, run.answer));
   };
 
-  /** Only the last run of a scheduled time can be repeated. @param {Run} run */
+  /** Only the last run of a scheduled time can be retried or repeated. @param {Run} run */
   const drawButton = run => {
     const isLast = !ranLater.has(run.scheduled_time);
     ranLater.add(run.scheduled_time);
@@ -86,7 +112,8 @@ export function drawRuns(all, actions) {
     if (run.run_id && !run.end_time) {
       return !run.accept_time && h('button', { class: 'plain', onclick: () => actions.cancel(run) }, text.job.cancel);
     }
-    return isLast && h('button', { class: 'plain', onclick: () => actions.again(run) }, text.task.again);
+    const action = isRetriable(run) ? 'retry' : 'again';
+    return isLast && h('button', { class: 'plain', onclick: () => actions[action](run) }, text.action[action]);
   };
 
   return [

@@ -1,12 +1,15 @@
 // How tasks and runs are shown on every page.
 
 import { h } from '../core/elements.js';
-import { duration, text, time, zone } from '../core/language.js';
+import { duration, now, number, text, time, zone } from '../core/language.js';
 
 const Repeating = 1;
 const MostSquares = 20;
 const SquareEvery = 8;
 const IdDigits = 6;
+
+/** Seconds. What the page knows of a task can be this old. */
+const HeldAfter = 5;
 
 /** The last runs as small squares, the newest on the right. @param {string[]} statuses Newest first. */
 export function drawHistory(statuses) {
@@ -31,6 +34,20 @@ export const drawProgress = run => run?.progress !== undefined && h('span', { cl
 export const drawLength = run =>
   run.start_time && run.end_time && duration(Number(run.end_time) - Number(run.start_time));
 
+/** A cancelled long job is in progress until its worker has stopped. @param {Run} run */
+export const isRetriable = run => ['failed', 'cancelled', 'skipped'].includes(run.status) && !run.accept_time;
+
+/** Whether its next run is due, and waits for its queue or for an earlier run. @param {Task} task */
+export const isHeld = ({ state, next_run_time: next }) =>
+  next !== null && state !== 'scheduled' && Number(next) < now() - HeldAfter;
+
+/** What a task that is held waits for. @param {Task} task */
+export const holderOf = ({ state }) => text.cause[state === 'running' ? 'earlier_run' : 'queue'];
+
+/** The number and the span of a row of missed times. @param {Run} run @param {(unix: number) => string} [format] */
+export const drawMissed = ({ missed = 1, scheduled_time, missed_until }, format) => missed > 1 &&
+  [text.runs.missed(number(missed)), time(scheduled_time, format), ' – ', time(missed_until, format)];
+
 /** @typedef {{ task_id?: string, name?: string, title?: string, url?: string, callback?: { url: string } }} Named */
 
 /**
@@ -43,9 +60,10 @@ export const uniqueNameOf = ({ task_id = '', name, callback, url = callback?.url
 /** A task by what people know it by. Several tasks can have one title. @param {Named} task */
 export const nameOf = task => task.title ? `${task.title} (${uniqueNameOf(task)})` : uniqueNameOf(task);
 
-/** @param {Named} task */
-export const linkTo = task => h('a', { class: 'name', href: `/tasks/${task.task_id}`, title: nameOf(task) },
-  task.title ? [h('bdi', {}, task.title), ' ', h('small', {}, uniqueNameOf(task))] : uniqueNameOf(task));
+/** @param {Named} task @param {string} [at] The scheduled time to open. */
+export const linkTo = (task, at) => h('a', {
+  class: 'name', href: `/tasks/${task.task_id}${at ? `?at=${at}` : ''}`, title: nameOf(task),
+}, task.title ? [h('bdi', {}, task.title), ' ', h('small', {}, uniqueNameOf(task))] : uniqueNameOf(task));
 
 /** When a task runs, in words. Where a time of day is on another clock than the reader's, that one is named.
  * @param {Task} task
@@ -58,7 +76,8 @@ export const drawSchedule = ({ type, description = '', timezone }) => type !== R
 /** Runs of several tasks, one line each. @param {Run[]} runs */
 export const drawRunList = runs => h('ul', { class: 'lines' }, runs.map(run =>
   h('li', { key: `${run.task_id} ${run.run_id} ${run.scheduled_time}` },
-    linkTo(run),
+    linkTo(run, run.status === 'due' ? undefined : run.scheduled_time),
+    Number(run.missed) > 1 && h('span', { class: 'quiet' }, drawMissed(run)),
     run.error ? h('span', { class: 'error' }, run.error)
       : run.message && h('span', { class: 'quiet wide-only' }, run.message),
     h('span', { class: 'end' }, run.status === 'due'

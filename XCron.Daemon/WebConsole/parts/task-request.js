@@ -12,6 +12,12 @@ const amount = { read: Number, show: String };
 
 const json = { read: (/** @type {string} */ text) => JSON.parse(text), show: JSON.stringify };
 
+/** Seconds, or a text such as "5h", which the API reads. */
+const period = {
+  read: (/** @type {string} */ text) => Number(text) || text.trim(),
+  show: (/** @type {number} */ value) => value % 3600 === 0 ? `${value / 3600}h` : String(value),
+};
+
 /** Checked, and kept as text. */
 const exactJson = { read: (/** @type {string} */ text) => (JSON.parse(text), text.trim()), show: String };
 
@@ -81,6 +87,8 @@ const Fields = {
   max_backoff: { kind: amount, within: 'retry', usual: '300' },
   misfire: { kind: words, usual: 'fire_once', applies: values => isRepeating(values) && hasDueTimes(values) },
   overlap: { kind: words, usual: 'queue', applies: isRepeating },
+  done_within: { kind: period, applies: takesCalendar },
+  only_latest: { kind: json, usual: 'false', applies: values => takesCalendar(values) && values.done_within !== '' },
   deadline: { kind: amount },
   jitter: { kind: amount, applies: hasDueTimes },
   start_at: { kind: moment, applies: isRepeating },

@@ -1,0 +1,157 @@
+// The scheduled times of one task: the one that the reader has chosen, a strip of days, and those that are outstanding.
+
+import { may, Question } from '../core/api.js';
+import { h } from '../core/elements.js';
+import { clock, clockWithSeconds, date, dateAndClock, now, number, text, time, zone } from '../core/language.js';
+import { holdStill, redraw, release } from '../core/router.js';
+import { words } from '../texts/outstanding.js';
+import { retry, runAgain, workOf } from './actions.js';
+import { causeOf, countOf, dismiss, drawOutstanding, drawRemedies, keyOf } from './outstanding.js';
+import { covers, runAt, Runs } from './run-list.js';
+import { drawMissed, drawStatus, isRetriable } from './runs.js';
+
+/** A task keeps 1,000 times, and one more row counts the older ones. */
+const MaxOutstanding = 1001;
+const LatestTimes = 16;
+const Rows = 8;
+
+/** @typedef {import('./outstanding.js').Act} Act */
+/** @typedef {import('../pages/task.js').View} View */
+
+/** @extends {Question<'runAt'>} */
+class RunAt extends Question {
+  /** @override @param {Record<string, any>} parameters */
+  async *answers({ id, unix }) {
+    yield runAt(id, unix);
+  }
+}
+
+/** @param {View} view */
+export function openDays(view) {
+  const outstanding = new Runs('listRuns', 800);
+  const chosen = new RunAt('runAt', 800);
+  let rows = Rows;
+  release('outstanding');
+  release('days');
+
+  const showMore = () => {
+    rows *= 4;
+    release('outstanding');
+    redraw();
+  };
+
+  /** @param {Task} task @param {Run[]} all @param {Act} act @param {string} timeZone */
+  const drawList = (task, all, act, timeZone) => {
+    const shown = holdStill('outstanding', all.slice(0, rows), keyOf, 'main');
+    return shown.length > 0 && h('section', { key: 'outstanding', id: 'outstanding' },
+      h('header', {},
+        h('h2', {}, text.now.outstanding(number(countOf(all)))),
+        may.write && all.length > 1
+          && h('button', { class: 'plain', onclick: () => view.after(dismiss(task, all)) }, words.dismissAll)),
+      h('ul', { class: 'lines' }, shown.map(run => drawOutstanding(run, act, null, timeZone))),
+      all.length > rows && h('button', { class: 'more', onclick: showMore }, text.more));
+  };
+
+  return {
+    /** @param {Task} task @param {'ask' | 'refresh'} how */
+    load: ({ task_id: id, outstanding: count }, how) => Promise.all([
+      (count || outstanding.data?.runs.length)
+        && outstanding[how]({ task_id: id, status: 'outstanding', limit: MaxOutstanding }),
+      view.chosen && chosen[how]({ id, unix: view.chosen }),
+    ]),
+
+    /** @param {Task} task @param {Run[]} runs Its history. */
+    draw(task, runs, timeZone = zone()) {
+      const owed = task.outstanding && outstanding.data?.runs || [];
+      /** @type {Act} */
+      const act = action => view.after(action(task));
+
+      // Until the outstanding times are known, they would look like any other failure.
+      const isKnown = !task.outstanding || outstanding.data;
+      return [
+        [outstanding.error, view.chosen && chosen.error].map(error => error && h('p', { class: 'error' }, error)),
+        isKnown && task.watched && drawStrip(timesOf(runs, owed, rows), timeZone, view),
+        isKnown && view.chosen && chosen.data && drawChosen(task, chosen.data, owed, timeZone, view),
+        drawList(task, owed, act, timeZone),
+      ];
+    },
+  };
+}
+
+/**
+ * One row for each of the latest scheduled times and of the first outstanding ones, oldest first.
+ * @param {Run[]} runs Newest first. @param {Run[]} owed Oldest first. @param {number} rows How many are listed.
+ */
+function timesOf(runs, owed, rows) {
+  // The last row of a time wins: an outstanding one, then the latest run, and only then a skip.
+  const { skipped = [], sent = [] } = Object.groupBy(runs, run => run.status === 'skipped' ? 'skipped' : 'sent');
+  const byTime = new Map([...skipped, ...sent.toReversed(), ...owed].map(run => [Number(run.scheduled_time), run]));
+  const listed = new Set(owed.slice(0, rows));
+  const all = [...byTime].sort(([one], [other]) => one - other).map(([, run]) => run);
+  const isShown = (/** @type {number} */ place) => place >= all.length - LatestTimes || listed.has(all[place]);
+  return all.flatMap((run, place) => isShown(place) ? { ...run, isBeforeGap: !isShown(place + 1) } : []);
+}
+
+/** @param {ReturnType<typeof timesOf>} all @param {string} timeZone @param {View} view */
+function drawStrip(all, timeZone, view) {
+  const times = holdStill('days', all, run => run.scheduled_time, 'main');
+  const { chosen } = view;
+  const marked = chosen
+    && (times.find(run => +run.scheduled_time === +chosen) ?? times.find(run => covers(run, chosen)));
+
+  /** @param {Run} run */
+  const drawTime = run => {
+    const unix = Number(run.scheduled_time);
+    return h('button', {
+      key: run.scheduled_time, class: run.cause ? 'outstanding' : run.status, 'aria-pressed': String(run === marked),
+      title: dateAndClock(unix, timeZone), onclick: () => view.choose(run === marked ? null : run.scheduled_time),
+    }, (unix % 60 > 0 ? clockWithSeconds : clock)(unix, timeZone),
+    h('span', {}, run.cause ? words.outstanding : { ...text.state, ...text.outcome }[run.status],
+      Number(run.missed) > 1 && ` ×${number(Number(run.missed))}`));
+  };
+
+  return times.length > 0 && h('section', { key: 'days' },
+    h('h2', {}, words.days, ' ', h('small', {}, timeZone)),
+    h('ol', { class: 'days' }, [...Map.groupBy(times, run => date(Number(run.scheduled_time), timeZone))]
+      .map(([day, runs]) => h('li', { key: day }, h('small', {}, day),
+        runs.map(run => [drawTime(run), run.isBeforeGap && h('span', { class: 'gap quiet' }, '…')])))));
+}
+
+/**
+ * What became of one scheduled time, also if it has no run of its own.
+ * @param {Task} task @param {Answers['runAt']} found @param {Run[]} owed
+ * @param {string} timeZone @param {View} view
+ */
+function drawChosen(task, { unix, run: row, isForgotten }, owed, timeZone, view) {
+  const debt = owed.findLast(run => covers(run, unix));
+
+  // A task remembers its open failure for longer than its history does.
+  const run = row ?? [task.open_failure].find(failure => failure && covers(failure, unix));
+  const wanted = { ...run, scheduled_time: unix, missed: undefined };
+  const format = (/** @type {number} */ moment) => dateAndClock(moment, timeZone);
+  const [there, here] = [format(Number(unix)), dateAndClock(Number(unix))];
+  const isComing = Number(unix) > now();
+
+  /** @param {typeof retry} action @param {string} label */
+  const drawButton = (action, label) => h('button', { onclick: () => view.after(action(task, wanted)) }, label);
+
+  // A follower gets its run from its predecessor, so a missing run is no reason to start one.
+  const buttons = debt ? drawRemedies(debt, action => view.after(action(task)))
+    : run?.status === 'ok' ? drawButton(runAgain, text.action.again)
+    : run ? isRetriable(run) && drawButton(retry, text.action.retry)
+    : !isComing && !task.predecessor && task.type === 1 && drawButton(retry, text.send.makeUp);
+
+  return h('section', { key: 'chosen', class: 'job chosen' },
+    h('header', {},
+      h('h2', {}, there, ' ', h('small', {}, timeZone, there !== here && ` · ${words.yours}${here}`)),
+      h('button', { class: 'plain', 'aria-label': text.close, onclick: () => view.choose(null) }, '×')),
+    debt ? h('p', { class: 'error' }, causeOf(debt), ' · ', words.since, time(debt.outstanding_since, format))
+      : run ? h('p', {}, drawStatus(run.status), run.error && `: ${run.error}`)
+      : h('p', { class: 'quiet' }, isComing ? words.coming : isForgotten ? words.forgotten : words.noRun),
+    run && Number(run.missed) > 1
+      && h('p', { class: 'quiet' }, words.among, drawMissed(run, format)),
+    workOf(debt ? { work: debt.work } : run ?? {}).map(line => h('p', {}, line)),
+    run?.message && h('p', { class: 'quiet' }, run.message),
+    run?.answer && h('pre', { tabindex: 0 }, run.answer),
+    may.write && buttons && h('div', { class: 'buttons' }, buttons));
+}

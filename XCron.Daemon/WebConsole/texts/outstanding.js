@@ -1,0 +1,51 @@
+// What only outstanding times and the strip of days say. It is loaded with them.
+
+import { language } from '../core/language.js';
+
+const english = {
+  title: 'Outstanding',
+  outstanding: 'outstanding',
+  since: 'outstanding since ',
+  older: 'too old to be listed one by one',
+  byTask: 'By task',
+  dismiss: 'Dismiss',
+  dismissAll: 'Dismiss all',
+  dismissTitle: (count = '', what = '') =>
+    `Dismiss ${count} scheduled ${count === '1' ? 'time' : 'times'} of ${what}?`,
+  one: (time = '') => `xcron stops waiting for a success for ${time}.`,
+  until: (time = '') => `xcron stops waiting for a success for all times up to ${time}.`,
+  changesNoRun: ' Nothing is sent, and no run is changed.',
+  note: 'Note (optional)',
+  dismissed: (count = '', left = '') => `Dismissed ${count}. Still outstanding: ${left}`,
+  days: 'Scheduled times',
+  yours: 'Your time: ',
+  noRun: 'This time has no run.',
+  forgotten: 'xcron no longer knows whether this time had a run.',
+  coming: 'This time is not due yet.',
+  among: 'Missed together, ',
+};
+
+/** @type {typeof english} */
+const chinese = {
+  title: '逾期未完成',
+  outstanding: '逾期',
+  since: '逾期始于 ',
+  older: '时间太早，不再逐个列出',
+  byTask: '按任务查看',
+  dismiss: '忽略',
+  dismissAll: '全部忽略',
+  dismissTitle: (count, what) => `忽略 ${what} 的 ${count} 个计划时间？`,
+  one: time => `xcron 不再等待 ${time} 的执行成功。`,
+  until: time => `xcron 不再等待 ${time} 及更早的执行成功。`,
+  changesNoRun: '不会发送回调，也不会改变任何执行。',
+  note: '备注（可不填）',
+  dismissed: (count, left) => `已忽略 ${count} 个，仍有 ${left} 个逾期`,
+  days: '计划时间',
+  yours: '你的时间：',
+  noRun: '该时间没有执行。',
+  forgotten: 'xcron 已不再保留该时间是否执行过。',
+  coming: '该时间尚未到期。',
+  among: '连续错过，',
+};
+
+export const words = language === 'zh' ? chinese : english;
