@@ -38,6 +38,12 @@ internal sealed class History(VirtualTime time)
     /// <summary>Of the narrow queue: from the answer to the pause until it is asked to go on.</summary>
     public List<(long FromMs, long ToMs)> QueuePauses { get; } = [];
 
+    /// <summary>Only with watched tasks: the log entries that have changed a task or a calendar.</summary>
+    public List<DebtStep> Steps { get; } = [];
+
+    /// <summary>Those from which a deleted chain of watched tasks was restored.</summary>
+    public List<ChainBackup> Backups { get; } = [];
+
     public long StartMs { get; } = time.GetUtcNow().ToUnixTimeMilliseconds();
 
     public bool HadClockFaults { get; set; }
@@ -53,7 +59,11 @@ internal sealed class History(VirtualTime time)
         .Skip(Censuses.FindLastIndex(census => census.AtMs < operation.InvokedMs))
         .TakeWhile(census => operation.Code is null || census.AtMs <= operation.EndedMs);
 
+    public ChainBackup? BackupOf(string name) =>
+        Backups.Find(backup => name.StartsWith(backup.Prefix, StringComparison.Ordinal));
+
     public IEnumerable<string> Lines() => Log.Select(static happened => (happened.AtMs, Text: happened.ToString()))
+        .Concat(Steps.Select(static step => (step.AtMs, Text: step.ToString())))
         .Concat(Calls.Select(static call => (AtMs: call.StartMs, Text: call.ToString())))
         .Concat(Operations.Select(static operation => (AtMs: operation.InvokedMs, Text: operation.ToString())))
         .Concat(Troubles.Select(static trouble => (AtMs: trouble.FromMs, Text: trouble.ToString())))
@@ -145,6 +155,9 @@ internal sealed record TargetCall
 
     /// <summary>Empty unless it is a long job.</summary>
     public string Token { get; init; } = "";
+
+    /// <summary>The connection was refused, so the service saw nothing.</summary>
+    public bool IsRefused { get; init; }
 
     /// <summary>When the target answered; 0 where it did not.</summary>
     public long AnsweredMs { get; set; }

@@ -15,6 +15,9 @@ internal sealed class LogWitness(History history)
     /// <summary>Whether it reads all tasks after each change that a client has asked for.</summary>
     public bool TakesCensuses { get; init; }
 
+    /// <summary>If there is one, it looks at the tasks instead.</summary>
+    public DebtWitness? Debts { get; init; }
+
     /// <summary>The command before it is applied; null where a node has applied it already.</summary>
     public Look? Before(LogEntry entry, SchedulerState state)
     {
@@ -24,6 +27,8 @@ internal sealed class LogWitness(History history)
         _seen = entry.Index;
         var command = TaskCommand.Parser.ParseFrom(entry.Payload.Span);
         var look = new Look(command, TakesCensuses ? state.TaskBytes : 0);
+        if (Debts is not null)
+            return look;
         if (ChangesMany(command))
         {
             look.Touched.AddRange(Census.RecordsOf(state).Select(static task => (task.Id, (TaskRecord?)task)));
@@ -43,6 +48,12 @@ internal sealed class LogWitness(History history)
         if (command.KindCase is TaskCommand.KindOneofCase.Renew or TaskCommand.KindOneofCase.End
             or TaskCommand.KindOneofCase.Drain)
             return;
+
+        if (Debts is not null)
+        {
+            Debts.After(command, result, state);
+            return;
+        }
 
         if (command.KindCase == TaskCommand.KindOneofCase.Create)
         {

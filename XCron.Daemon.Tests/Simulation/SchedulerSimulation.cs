@@ -15,10 +15,11 @@ internal sealed class SchedulerSimulation
     private readonly AlertHook _alerts;
     private readonly Upgrade _upgrade;
 
-    public SchedulerSimulation(int seed)
+    public SchedulerSimulation(int seed, bool isWatched = false)
     {
         var random = new Random(seed);
         Plan = SimulationPlan.Draw(seed, random);
+        Plan = isWatched ? Plan.Watched() : Plan;
         _world = new SimulationWorld(Plan, random);
         _turns = new SimulationTurns(_world);
         _nemesis = new Nemesis(Plan, _world);
@@ -42,9 +43,12 @@ internal sealed class SchedulerSimulation
         _upgrade.Begin();
         foreach (var machine in _world.Machines)
             machine.TryStart();
-        _workload.Begin();
+        if (Plan.IsWatched)
+            new DebtWorkload(Plan, _world).Begin();
+        else
+            _workload.Begin();
         _nemesis.Begin();
-        for (var sample = 1; sample <= Samples && Plan.HasSets; sample++)
+        for (var sample = 1; sample <= Samples && (Plan.HasSets || Plan.IsWatched); sample++)
             _world.Agenda.After(Plan.LengthMs * sample / Samples, TakeSample);
         _turns.GoOn(Plan.LengthMs);
         _nemesis.End();
@@ -54,7 +58,9 @@ internal sealed class SchedulerSimulation
         History.EndMs = History.NowMs;
         new EqualStates(_world, _turns).Require();
         _upgrade.RequireDone();
-        var report = new HistoryChecker(History, Plan, _world.Timeouts, _alerts.Calls).Judge();
+        var report = Plan.IsWatched
+            ? new DebtChecker(History, Plan, _world.Timeouts, _alerts.Calls).Judge()
+            : new HistoryChecker(History, Plan, _world.Timeouts, _alerts.Calls).Judge();
         return Report = report with { Faults = _nemesis.Counts, Outcomes = _world.Outcomes };
     }
 

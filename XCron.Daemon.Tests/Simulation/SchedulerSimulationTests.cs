@@ -38,6 +38,25 @@ internal sealed class SchedulerSimulationTests
             Assert.That(total.Sets.Keys, Is.SupersetOf(["applied", "bulk changes", "imports refused", "orphans"]));
     }
 
+    [TestCase(1, 1)]
+    [TestCase(2, 4, Category = "Slow")]
+    public void Every_due_time_has_succeeded_was_dismissed_or_is_outstanding(int firstSeed, int seeds)
+    {
+        var total = new SimulationReport { Wrongs = [] };
+        foreach (var seed in SeedsToRun(firstSeed, seeds))
+        {
+            var simulation = new SchedulerSimulation(seed, isWatched: true);
+            SimulationReport report = null!;
+
+            Assert.That(() => report = simulation.Run(), Throws.Nothing, $"XCRON_SEED={seed} {simulation.Plan}");
+            Assert.That(report.Wrongs, Is.Empty, $"XCRON_SEED={seed} {simulation.Plan}: {report}");
+            total = total.Plus(report);
+        }
+
+        TestContext.Out.WriteLine(total);
+        Assert.That(total.Debts.Keys, Is.SupersetOf(["outstanding", "paid late", "dismissed", "retries"]));
+    }
+
     [Test]
     public async Task Until_the_version_is_raised_the_nodes_write_only_what_0_2_reads()
     {

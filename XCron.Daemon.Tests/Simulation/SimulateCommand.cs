@@ -10,7 +10,8 @@ namespace XCron.Daemon.Tests.Simulation;
 /// </summary>
 internal sealed class SimulateCommand
 {
-    public const string Usage = "usage: simulate [--seeds N] [--from S] [--step N] [--history FILE]";
+    public const string Usage =
+        "usage: simulate [--seeds N] [--from S] [--step N] [--workload general|watched] [--history FILE]";
 
     private const int MaxFailuresShown = 10;
 
@@ -26,6 +27,8 @@ internal sealed class SimulateCommand
 
     /// <summary>Every third seed simulates weeks. "--from 1 --step 3" leaves these out, and is much faster.</summary>
     private int Step { get; set; } = 1;
+
+    private bool IsWatched { get; set; }
 
     private string? HistoryFile { get; set; }
 
@@ -60,7 +63,7 @@ internal sealed class SimulateCommand
 
     private void RunOne(int seed)
     {
-        var simulation = new SchedulerSimulation(seed);
+        var simulation = new SchedulerSimulation(seed, IsWatched);
         string? failure = null;
         SimulationReport? report = null;
         try
@@ -99,6 +102,9 @@ internal sealed class SimulateCommand
                 return true;
             case "--step" when int.TryParse(value, CultureInfo.InvariantCulture, out var step) && step > 0:
                 Step = step;
+                return true;
+            case "--workload" when value is "general" or "watched":
+                IsWatched = value == "watched";
                 return true;
             case "--history":
                 HistoryFile = value;

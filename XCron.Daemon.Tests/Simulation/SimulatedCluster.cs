@@ -45,13 +45,15 @@ internal sealed class SimulatedCluster
     /// <param name="startMs">When it begins, in ms of the year 2026.</param>
     /// <param name="stretch">How patient it is.</param>
     /// <param name="snapshotLogBytes">After how much log a snapshot is taken.</param>
+    /// <param name="isWatched">Whether the history is for <see cref="DebtChecker"/>.</param>
     public static SimulatedCluster Form(
         int seed,
         int nodes = 3,
         int delayMs = 5,
         long startMs = 1000,
         int stretch = 1,
-        long snapshotLogBytes = 100_000)
+        long snapshotLogBytes = 100_000,
+        bool isWatched = false)
     {
         var cluster = new SimulatedCluster(new SimulationPlan
         {
@@ -64,6 +66,7 @@ internal sealed class SimulatedCluster
             Tasks = 0,
             SnapshotLogBytes = snapshotLogBytes,
             UsualDelayMs = delayMs,
+            IsWatched = isWatched,
         });
         foreach (var machine in cluster.World.Machines)
             machine.TryStart();

@@ -30,11 +30,11 @@ internal sealed class SimulatedTarget(SimulationWorld world)
         var host = request.RequestUri.Host.Split('.')[0].TrimEnd('0', '1', '2', '3', '4', '5', '6', '7', '8', '9');
         var isRefused = _refusingUntilMs.GetValueOrDefault(request.RequestUri.Host) > world.Time.NowMs;
 
-        // This is how the sender of a long job knows that its request may have arrived.
+        // This is how the sender knows that its request may have arrived.
         var isJob = host == SimulatedWorkers.Host;
-        if (isJob && !CallbackStream.PassesLastCheck())
+        if (!isRefused && !CallbackStream.PassesLastCheck())
             return Task.FromException<HttpResponseMessage>(new WithheldException());
-        var call = Enter(process, request);
+        var call = Enter(process, request, isRefused);
 
         // Goes on in the sender's context, since that is where it is awaited.
         var answered = new TaskCompletionSource<HttpResponseMessage>();
@@ -70,7 +70,7 @@ internal sealed class SimulatedTarget(SimulationWorld world)
         return answered.Task;
     }
 
-    private TargetCall Enter(SchedulerProcess process, HttpRequestMessage request)
+    private TargetCall Enter(SchedulerProcess process, HttpRequestMessage request, bool isRefused)
     {
         string One(string name) => request.Headers.GetValues(name).Single();
 
@@ -86,6 +86,7 @@ internal sealed class SimulatedTarget(SimulationWorld world)
             Attempt = int.Parse(One("X-Xcron-Attempt"), CultureInfo.InvariantCulture),
             ScheduledMs = (long)decimal.Round(
                 decimal.Parse(One("X-Xcron-Scheduled-Time"), CultureInfo.InvariantCulture) * 1000),
+            IsRefused = isRefused,
             Body = BodyOf(request),
             Token = request.Headers.TryGetValues("X-Xcron-Report-Token", out var token) ? token.Single() : "",
         };

@@ -39,6 +39,9 @@ internal sealed record SimulationPlan
     /// <summary>Whether clients also apply sets, change tasks in bulk and import chains.</summary>
     public bool HasSets { get; init; }
 
+    /// <summary>Whether <see cref="DebtWorkload"/> replaces all other clients.</summary>
+    public bool IsWatched { get; init; }
+
     /// <summary>For how long the members say that they run 0.3. 0 if they have the newest release at once.</summary>
     public long UpgradeMs { get; init; }
 
@@ -51,6 +54,16 @@ internal sealed record SimulationPlan
         var plan = isLong ? DrawLong(seed, random, Math.Min(nodes, 3)) : DrawDense(seed, random, nodes);
         return seed % 2 == 0 ? plan.WithSets() : plan;
     }
+
+    /// <summary>The same faults and times, with watched tasks. Every fourth seed starts at the version 0.3.</summary>
+    public SimulationPlan Watched() => this with
+    {
+        IsWatched = true,
+        HasSets = false,
+        UpgradeMs = Seed % 4 == 0 ? LengthMs / 3 : 0,
+        Nodes = Seed % 4 == 0 ? Math.Max(Nodes, 3) : Nodes,
+        MaxTaskMemoryBytes = 1L << 32,
+    };
 
     /// <summary>The seed itself decides, so that a few seeds in a row have every variant.</summary>
     private SimulationPlan WithSets()

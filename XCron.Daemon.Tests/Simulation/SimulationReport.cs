@@ -40,6 +40,9 @@ internal sealed record SimulationReport
     /// <summary>How often what happened to sets and to imported chains.</summary>
     public IReadOnlyDictionary<string, int> Sets { get; init; } = new Dictionary<string, int>();
 
+    /// <summary>How often what happened to the due times of watched tasks.</summary>
+    public IReadOnlyDictionary<string, int> Debts { get; init; } = new Dictionary<string, int>();
+
     /// <summary>Of first attempts in quiet times, in ms.</summary>
     public IReadOnlyList<long> Lateness { get; init; } = [];
 
@@ -64,6 +67,7 @@ internal sealed record SimulationReport
         Calls = Sum(Calls, other.Calls),
         Jobs = Sum(Jobs, other.Jobs),
         Sets = Sum(Sets, other.Sets),
+        Debts = Sum(Debts, other.Debts),
         Outcomes = Sum(Outcomes, other.Outcomes),
         Faults = Sum(Faults, other.Faults),
     };
@@ -80,7 +84,7 @@ internal sealed record SimulationReport
             + $"given up {GivenUp}; "
             + $"lateness in quiet p50 {At(0.5)} p99 {At(0.99)} max {At(1)} ms; operations {Operations}, "
             + $"in doubt {InDoubt}: {Shown(Calls)}; jobs: {Shown(Jobs)}; sets: {Shown(Sets)}; "
-            + $"faults: {Shown(Faults)}; members: {Shown(Outcomes)}");
+            + $"debts: {Shown(Debts)}; faults: {Shown(Faults)}; members: {Shown(Outcomes)}");
     }
 
     private static string Shown<TKey>(IReadOnlyDictionary<TKey, int> counts) => string.Join(

@@ -22,7 +22,10 @@ internal sealed class SimulationWorld
         Network = new DaemonNetwork(Time, random) { MaxDelayMs = plan.UsualDelayMs };
         Wires = new SimulatedWires(Network, id => _machines.GetValueOrDefault(id)?.Process);
         History = new History(Time);
-        Witness = new LogWitness(History) { TakesCensuses = plan.HasSets };
+        Witness = new LogWitness(History)
+        {
+            TakesCensuses = plan.HasSets, Debts = plan.IsWatched ? new DebtWitness(this) : null,
+        };
         Target = new SimulatedTarget(this);
         _lastId = (ulong)plan.Nodes;
         var ids = Enumerable.Range(1, plan.Nodes).Select(static number => new NodeId((ulong)number)).ToArray();

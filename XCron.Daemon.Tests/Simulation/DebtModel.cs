@@ -1,0 +1,328 @@
+using XCron.Daemon.Tasks.Runs;
+using XCron.Proto.Tasks;
+
+namespace XCron.Daemon.Tests.Simulation;
+
+/// <summary>
+/// The due times of one task and what each of them owes, by the contract alone. It learns of edits, calendars,
+/// dismissals and runs, and never of the times that the product has named.
+/// </summary>
+/// <param name="expected">The naive cron.</param>
+/// <param name="predecessor">Null for a task with a schedule.</param>
+internal sealed class DebtModel(ExpectedTimes expected, DebtModel? predecessor)
+{
+    /// <summary>A run is claimed a little before its time.</summary>
+    private const long AheadMs = 2000;
+
+    private ExpectedSchedule? _schedule;
+    private CalendarMessage? _calendar;
+
+    // The due times that are not in Times yet.
+    private Queue<(long DueMs, long PlainMs)> _coming = [];
+
+    // The schedule counts from somewhere in between, because clocks differ. So does the watch.
+    private (long EarliestMs, long LatestMs) _start;
+    private (long EarliestMs, long LatestMs) _watchStart;
+    private long _usedPlainMs;
+    private long _settledMs;
+    private long _plannedMs;
+
+    public DebtModel? Predecessor => predecessor;
+
+    /// <summary>The task as the checker saw it last. Null before its create.</summary>
+    public DebtView? View { get; set; }
+
+    /// <summary>Only a task with a schedule has its own.</summary>
+    public TaskDefinition Definition { get; private set; } = new();
+
+    public SortedDictionary<long, DueTime> Times { get; } = [];
+
+    /// <summary>The latest due time for which the schedule has opened a run or a row.</summary>
+    public long UsedMs { get; private set; }
+
+    /// <summary>The done_within that applies to the task, or 0.</summary>
+    public long WithinMs => predecessor is null ? Definition.DoneWithinMs
+        : View!.Definition.Format.Split(' ').Length == 2 ? predecessor.WithinMs
+        : 0;
+
+    public bool OnlyLatest => predecessor?.OnlyLatest ?? Definition.OnlyLatest;
+
+    /// <summary>Adds the due times that have come.</summary>
+    public void GoOnTo(long clockMs)
+    {
+        while (_coming.TryPeek(out var next) && next.DueMs <= clockMs + AheadMs)
+            AddDue(_coming.Dequeue().DueMs, knownMs: 0);
+    }
+
+    /// <summary>Follows the create or an edit of a task with a schedule.</summary>
+    public void Define(DebtView task, DebtStep step, CalendarMessage? calendar)
+    {
+        var (before, after) = (Definition, task.Definition);
+
+        // The updates of 0.3 do not have their time.
+        var start = task.EditedMs == 0
+            ? (0, Math.Max(step.ClockMs, task.NextDueMs - 1))
+            : (Math.Min(task.EditedMs, step.AtMs), Math.Max(task.EditedMs, LatestKnownMs()));
+        Definition = after;
+        if (before.DoneWithinMs == 0 && after.DoneWithinMs != 0)
+            _watchStart = View is null ? default : start;
+        if (View is null || (before.Format, before.Timezone) != (after.Format, after.Timezone))
+        {
+            EndSchedule(task.EditedMs, step.ClockMs);
+            _schedule = new ExpectedSchedule(after, expected, task.NextDueMs);
+
+            // An interval starts with a whole second.
+            _start = (start.Item1, start.Item2 + (_schedule.IsInterval ? 1000 : 0));
+            _calendar = calendar;
+            _coming = new(_schedule.By(calendar).Where(time => time.DueMs > _start.EarliestMs));
+            while (_coming.TryPeek(out var next) && next.DueMs <= step.ClockMs + AheadMs)
+                AddDue(_coming.Dequeue().DueMs, step.AtMs);
+        }
+    }
+
+    /// <summary>Follows a change of done_within or only_latest, also one that the task inherits.</summary>
+    public void Watch(long formerWithinMs, bool wasOnlyLatest, DebtStep step)
+    {
+        if (WithinMs == 0)
+            (_settledMs, _plannedMs) = (0, 0);
+        if (wasOnlyLatest && !OnlyLatest)
+            ForgetAllButOldest(step.ClockMs);
+        foreach (var time in Times.Values)
+        {
+            if (WithinMs == 0)
+                (time.Owes, time.IsDismissed, time.WasOutstanding, time.IsCounted) = (Surety.No, false, false, false);
+            else if (predecessor is null && formerWithinMs == 0)
+                Owe(time, step.AtMs);
+            else if (predecessor is null && !time.WasOutstanding)
+                (time.Deadline, time.KnownMs) = ((time.Ms + WithinMs, time.Ms + WithinMs), step.AtMs);
+            time.IsCounted &= !OnlyLatest;
+        }
+    }
+
+    /// <summary>The times that the schedule has not used yet are those of the new calendar.</summary>
+    public void ChangeCalendar(CalendarMessage calendar, DebtStep step)
+    {
+        if (_schedule!.Moves)
+        {
+            var used = _schedule.By(_calendar).FindLast(time => time.DueMs <= UsedMs);
+            _usedPlainMs = Math.Max(_usedPlainMs, used.PlainMs);
+        }
+
+        _calendar = calendar;
+        var times = _schedule.By(calendar);
+        var due = times.Select(static time => time.DueMs).ToHashSet();
+        foreach (var time in Times.Values.Where(time => !time.IsShown && !due.Contains(time.Ms)))
+            (time.IsDue, time.OffSinceMs) = (Surety.Maybe, Math.Min(time.OffSinceMs, step.AtMs));
+        foreach (var time in Times.Values.Where(time => time.Ms > UsedMs && !due.Contains(time.Ms)))
+            time.IsDue = Surety.Maybe;
+
+        var usedMs = Math.Max(UsedMs, due.Contains(View!.QueuedMs) ? View.QueuedMs : 0);
+        _coming = new(times.Where(time => time.PlainMs > _usedPlainMs && time.DueMs > usedMs));
+        while (_coming.TryPeek(out var next) && next.DueMs <= step.ClockMs + AheadMs)
+        {
+            if (_coming.Dequeue().DueMs > _start.EarliestMs || _schedule.Moves)
+                AddDue(next.DueMs, step.AtMs);
+        }
+
+        // A run that moves to before one that has started can be recorded as skipped.
+        foreach (var (dueMs, _) in times.Where(time => time.DueMs <= usedMs))
+        {
+            if (Times.TryGetValue(dueMs, out var time))
+                time.OffSinceMs = long.MaxValue;
+            else if (_schedule.Moves)
+                Owe(Times[dueMs] = new DueTime(dueMs) { IsDue = Surety.Maybe }, step.AtMs);
+        }
+    }
+
+    /// <summary>Notes that the history has these times, as a run or in a row.</summary>
+    public void Show(long firstMs, long lastMs, bool isFromSchedule)
+    {
+        if (isFromSchedule)
+            UsedMs = Math.Max(UsedMs, lastMs);
+        Times.TryAdd(firstMs, new DueTime(firstMs));
+        foreach (var time in firstMs == lastMs ? [Times[firstMs]] : Between(firstMs, lastMs))
+            time.IsShown = true;
+    }
+
+    public IEnumerable<DueTime> Between(long firstMs, long lastMs) =>
+        Times.Values.SkipWhile(time => time.Ms < firstMs).TakeWhile(time => time.Ms <= lastMs);
+
+    /// <summary>Whether the time is a debt now.</summary>
+    public Surety Owes(DueTime time) =>
+        time.IsCounted ? Min(time.Owes, time.IsDue)
+        : time.HasSucceeded || time.IsDismissed || time.Ms <= Math.Max(_settledMs, _plannedMs) ? Surety.No
+        : Min(time.Owes, time.IsDue);
+
+    /// <summary>Follows a success. Returns the debts that it has paid, each with how sure it is.</summary>
+    public List<(DueTime Time, Surety Owed)> Succeed(long scheduledMs, long clockMs)
+    {
+        var isForAll = WithinMs != 0 && OnlyLatest;
+        List<(DueTime Time, Surety Owed)> paid =
+        [
+            .. Between(isForAll ? 0 : scheduledMs, scheduledMs)
+                .Select(time => (time, Owed: time.IsCounted ? Min(Owes(time), Surety.Maybe) : Owes(time)))
+                .Where(static debt => debt.Owed != Surety.No),
+        ];
+        Times[scheduledMs].HasSucceeded = true;
+        if (isForAll)
+        {
+            _settledMs = Math.Max(_settledMs, scheduledMs);
+            if (paid.Count > 0)
+                ForgetAllButNewest(clockMs);
+        }
+
+        return paid;
+    }
+
+    /// <summary>The predecessor has succeeded, and has paid these debts with it.</summary>
+    public void Inherit(FinishedRun success, List<(DueTime Time, Surety Owed)> paid, long atMs)
+    {
+        if (WithinMs == 0 || paid.Count == 0)
+            return;
+        Times.TryAdd(success.ScheduledMs, new DueTime(success.ScheduledMs));
+        var time = Times[success.ScheduledMs];
+        long[] deadlines =
+        [
+            .. paid.SelectMany(static debt => new[] { debt.Time.Deadline.EarliestMs, debt.Time.Deadline.LatestMs })
+                .Select(deadlineMs => deadlineMs > success.EndMs ? deadlineMs : success.EndMs + WithinMs),
+            .. Owes(time) == Surety.No ? [] : new[] { time.Deadline.EarliestMs, time.Deadline.LatestMs },
+        ];
+        (time.IsDue, time.KnownMs, time.Deadline) = (Surety.Yes, atMs, (deadlines.Min(), deadlines.Max()));
+        time.Owes = (Surety)Math.Max((int)time.Owes, paid.Max(static debt => (int)debt.Owed));
+    }
+
+    public void Dismiss(DismissRun dismissal, DebtStep step)
+    {
+        if (dismissal.UntilMs != 0)
+        {
+            if (OnlyLatest && Between(0, dismissal.UntilMs).Any(time => Owes(time) != Surety.No))
+                ForgetAllButNewest(step.ClockMs);
+            _settledMs = Math.Max(_settledMs, Math.Min(dismissal.NowMs, Math.Max(dismissal.UntilMs, _plannedMs)));
+            Doubt(Between(dismissal.NowMs, Math.Min(_plannedMs, step.ClockMs + AheadMs)));
+            _plannedMs = dismissal.UntilMs > dismissal.NowMs ? dismissal.UntilMs : 0;
+
+            // The times that are only counted end together.
+            if (View!.Older.UntilMs <= _settledMs)
+                Times.Values.ToList().ForEach(static time => time.IsCounted = false);
+        }
+        else if (step.Dismissed > 0 && Times.TryGetValue(dismissal.ScheduledMs, out var time))
+        {
+            time.IsDismissed = true;
+            if (OnlyLatest)
+            {
+                // It stands for all times that have come. A follower can have got a later one.
+                _settledMs = Math.Max(_settledMs, time.Ms);
+                Doubt(Between(time.Ms, step.ClockMs + AheadMs));
+            }
+        }
+    }
+
+    /// <summary>The earlier release kept no rows for missed times.</summary>
+    public void Raise(long clockMs)
+    {
+        foreach (var time in Between(0, clockMs).Where(static time => time.IsDue == Surety.Yes))
+            time.IsDue = Surety.Maybe;
+    }
+
+    private static Surety Min(Surety one, Surety other) => one < other ? one : other;
+
+    private static void Doubt(IEnumerable<DueTime> times)
+    {
+        foreach (var time in times)
+            time.Owes = Min(time.Owes, Surety.Maybe);
+    }
+
+    /// <summary>With only_latest, a task does not keep the later times.</summary>
+    private void ForgetAllButOldest(long clockMs) =>
+        Doubt([.. Between(0, clockMs + AheadMs).Where(time => Owes(time) != Surety.No).Skip(1)]);
+
+    /// <summary>If only the oldest time ends, a later one takes its place. The ones in between were not kept.</summary>
+    private void ForgetAllButNewest(long clockMs) =>
+        Doubt([.. Between(0, clockMs).Where(time => Owes(time) == Surety.Yes).SkipLast(1)]);
+
+    private long LatestKnownMs() => View is null ? 0 : View.Rows.Select(static row => row.LastScheduledMs)
+        .Concat(View.Open.Select(static run => run.ScheduledMs)).Append(View.QueuedMs).Append(UsedMs).Max();
+
+    /// <summary>The times of the old schedule that had come stay due.</summary>
+    private void EndSchedule(long editedMs, long clockMs)
+    {
+        foreach (var time in Times.Values.Where(time => time.Ms > editedMs && !time.IsShown))
+            time.IsDue = time.Ms == View!.QueuedMs ? time.IsDue : time.Ms <= clockMs ? Surety.Maybe : Surety.No;
+    }
+
+    private void AddDue(long dueMs, long knownMs)
+    {
+        Times.TryAdd(dueMs, new DueTime(dueMs));
+        var time = Times[dueMs];
+        var isDue = dueMs > _start.LatestMs ? Surety.Yes : Surety.Maybe;
+        var wasOff = time.OffSinceMs != long.MaxValue;
+        time.OffSinceMs = long.MaxValue;
+        if (isDue <= time.IsDue)
+            return;
+
+        var isNew = time.IsDue == Surety.No;
+        (time.IsDue, time.KnownMs) = (isDue, knownMs);
+        if (isNew)
+            Owe(time, knownMs);
+
+        // A day that was off in between comes back as a new debt.
+        if (wasOff && (time.IsDismissed || time.WasOutstanding))
+        {
+            time.Owes = time.IsDismissed ? Min(time.Owes, Surety.Maybe) : time.Owes;
+            var deadlineMs = time.Ms + WithinMs;
+            time.Deadline =
+                (Math.Min(time.Deadline.EarliestMs, deadlineMs), Math.Max(time.Deadline.LatestMs, deadlineMs));
+            (time.IsDismissed, time.WasOutstanding) = (false, false);
+        }
+    }
+
+    private void Owe(DueTime time, long knownMs)
+    {
+        time.Owes = WithinMs == 0 || time.Ms <= _watchStart.EarliestMs ? Surety.No
+            : time.Ms <= _watchStart.LatestMs ? Surety.Maybe
+            : Surety.Yes;
+        (time.Deadline, time.KnownMs) = ((time.Ms + WithinMs, time.Ms + WithinMs), knownMs);
+    }
+}
+
+/// <summary>What the checker knows of one scheduled time of a task.</summary>
+internal sealed class DueTime(long ms)
+{
+    public long Ms => ms;
+
+    /// <summary>Whether the schedule has it. For a follower, whether a success has passed it on.</summary>
+    public Surety IsDue { get; set; }
+
+    /// <summary>Whether it came while the task was watched.</summary>
+    public Surety Owes { get; set; }
+
+    public (long EarliestMs, long LatestMs) Deadline { get; set; }
+
+    /// <summary>When a log entry last changed what it owes.</summary>
+    public long KnownMs { get; set; }
+
+    /// <summary>When a calendar took it away before it had a run; the maximum if none did.</summary>
+    public long OffSinceMs { get; set; } = long.MaxValue;
+
+    /// <summary>Whether the task has had a run or a row for it.</summary>
+    public bool IsShown { get; set; }
+
+    public bool HasSucceeded { get; set; }
+
+    public bool IsDismissed { get; set; }
+
+    public bool WasOutstanding { get; set; }
+
+    /// <summary>Whether it is one of the older times, for which the task has no room.</summary>
+    public bool IsCounted { get; set; }
+
+    public override string ToString() => $"{ms} ({DateTimeOffset.FromUnixTimeMilliseconds(ms):MM-dd HH:mm:ss})";
+}
+
+/// <summary>The contract leaves a few cases open, such as a due time between the clocks of two nodes.</summary>
+internal enum Surety
+{
+    No,
+    Maybe,
+    Yes,
+}

@@ -1,0 +1,148 @@
+using System.Collections.Immutable;
+using XCron.Daemon.Tasks;
+using XCron.Daemon.Tasks.Machine;
+using XCron.Daemon.Tasks.Runs;
+using XCron.Daemon.Tasks.Store;
+using XCron.Proto.Tasks;
+using XCron.Raft;
+
+namespace XCron.Daemon.Tests.Simulation;
+
+/// <summary>
+/// Enters in the history what each command left of the runs, debts and incidents of all tasks. It compares all tasks,
+/// so it need not know which ones a command can change.
+/// </summary>
+internal sealed class DebtWitness(SimulationWorld world)
+{
+    private readonly Dictionary<TaskId, (long Revision, DebtView View)> _known = [];
+    private long _clockMs;
+
+    public void After(TaskCommand command, ApplyResult result, SchedulerState state)
+    {
+        var nowMs = world.History.NowMs;
+        var aheadMs = world.Machines.Max(static machine => machine.Clock.MostAheadMs);
+        _clockMs = Math.Max(Math.Max(_clockMs, nowMs), Math.Min(ClockOf(command), nowMs + aheadMs));
+        var changed = FindChanged(command, state);
+        if (changed.Count == 0 && command is { SetCalendar: null, Raise: null, Dismiss: null, Retry: null })
+            return;
+        world.History.Steps.Add(new DebtStep(nowMs, command, [.. changed.OrderBy(static view => view.Depth)])
+        {
+            ClockMs = _clockMs,
+            Version = state.Version,
+            IsAccepted = result.Code == ResultCode.Ok,
+            Dismissed = command.Dismiss is null ? 0 : DismissResult.Parser.ParseFrom(result.Data.Span).Dismissed,
+        });
+    }
+
+    private static long ClockOf(TaskCommand command) => command.Claim?.NowMs ?? command.Watch?.NowMs
+        ?? command.Update?.NowMs ?? command.Resume?.NowMs ?? command.Dismiss?.NowMs ?? command.Run?.NowMs
+        ?? command.Batch?.Steps.Select(ClockOf).DefaultIfEmpty().Max() ?? 0;
+
+    private static long EditedMsOf(TaskCommand command, TaskId task) => command.Update?.TaskId == task.Value
+        ? command.Update.NowMs
+        : command.Batch?.Steps.Select(step => EditedMsOf(step, task)).DefaultIfEmpty().Max() ?? 0;
+
+    private List<DebtView> FindChanged(TaskCommand command, SchedulerState state)
+    {
+        var incidents = state.Alerts.Incidents
+            .Where(static incident => incident is { Kind: IncidentKind.RunsOutstanding, Closed: 0 })
+            .ToDictionary(static incident => new TaskId((long)incident.Subject), static one => one.Outstanding);
+        var records = Census.RecordsOf(state);
+        List<DebtView> changed = [];
+        foreach (var record in records)
+        {
+            long? incident = incidents.TryGetValue(record.Id, out var count) ? count : null;
+            var isKnown = _known.TryGetValue(record.Id, out var known);
+            if (isKnown && known.Revision == record.Revision && known.View.Incident == incident)
+                continue;
+            changed.Add(DebtView.Of(record) with
+            {
+                Incident = incident, EditedMs = isKnown ? EditedMsOf(command, record.Id) : record.CreateTimeMs,
+            });
+            _known[record.Id] = (record.Revision, changed[^1]);
+        }
+
+        foreach (var id in _known.Keys.Except(records.Select(static record => record.Id)).Order().ToArray())
+        {
+            _known.Remove(id, out var last);
+            changed.Add(last.View with { IsGone = true, Incident = incidents.ContainsKey(id) ? incidents[id] : null });
+        }
+
+        return changed;
+    }
+}
+
+/// <summary>A log entry, when it was first applied anywhere.</summary>
+/// <param name="AtMs">The true time.</param>
+/// <param name="Command">The checker reads only what a client has asked for, and the time of the request.</param>
+/// <param name="Tasks">Those that it has changed. Predecessors come before their followers.</param>
+internal sealed record DebtStep(long AtMs, TaskCommand Command, DebtView[] Tasks)
+{
+    /// <summary>The latest time that has come so far, in truth or by a wrong clock that has reached the log.</summary>
+    public long ClockMs { get; init; }
+
+    public ClusterVersion Version { get; init; }
+
+    public bool IsAccepted { get; init; }
+
+    /// <summary>How many times a dismissal says that it has ended.</summary>
+    public long Dismissed { get; init; }
+
+    public override string ToString() =>
+        $"step {Command.KindCase}{(Command.Claim is null && Command.Restore is null ? $" {Command}" : "")}"
+        + string.Concat(Tasks.Select(static task => $"{Environment.NewLine}    {task}"));
+}
+
+/// <summary>A task after a log entry.</summary>
+internal sealed record DebtView(TaskId Id, TaskDefinition Definition)
+{
+    public bool IsGone { get; init; }
+
+    /// <summary>The clock of the node that has just created or edited the task. 0 if the entry does not say.</summary>
+    public long EditedMs { get; init; }
+
+    public long NextDueMs { get; init; }
+
+    public long QueuedMs { get; init; }
+
+    public OpenRun[] Open { get; init; } = [];
+
+    /// <summary>The history, newest first.</summary>
+    public FinishedRun[] Rows { get; init; } = [];
+
+    public ImmutableArray<Debt> Debts { get; init; } = [];
+
+    /// <summary>The first debt stands for so many times up to this one. Both are 0 if it stands for itself.</summary>
+    public (long Count, long UntilMs) Older { get; init; }
+
+    /// <summary>How many times its open incident counts. Null if it has none.</summary>
+    public long? Incident { get; init; }
+
+    public string Name => Definition.Name;
+
+    /// <summary>The name of a follower is that of its predecessor with one more part.</summary>
+    public int Depth => Name.Count('/');
+
+    public IEnumerable<Debt> Outstanding => Debts.Where(static debt => debt.State == DebtState.Outstanding);
+
+    public static DebtView Of(TaskRecord record) => new(record.Id, TaskChronicle.DefinitionOf(record))
+    {
+        NextDueMs = record.NextDueMs,
+        QueuedMs = record.QueuedDueMs,
+        Open = record.Runs is null ? [] : [.. record.Runs.AsSpan()],
+        Rows = [.. record.History?.ToList() ?? []],
+        Debts = record.Ledger?.Debts ?? [],
+        Older = (record.Ledger?.OlderCount ?? 0, record.Ledger?.OlderUntilMs ?? 0),
+    };
+
+    /// <summary>What a backup must keep of its runs and debts.</summary>
+    public string Content() => $"due {NextDueMs} queued {QueuedMs} older {Older}; open "
+        + string.Join(' ', Open.Select(static run => $"{run.Sequence}.{run.Attempt}@{run.ScheduledMs}").Order())
+        + "; debts " + string.Join(' ', Debts.Select(static debt =>
+            $"{debt.ScheduledMs}+{debt.DeadlineMs - debt.ScheduledMs}:{debt.State}/{debt.Status}/{debt.Work}"))
+        + "; rows " + string.Join(' ', Rows.Select(static row =>
+            $"{row.Sequence}.{row.Attempt}@{row.ScheduledMs}+{row.Missed}..{row.MissedUntilMs}:"
+            + $"{row.Status}/{row.Work}"));
+
+    public override string ToString() => IsGone ? $"{Name} is gone" : $"{Name} incident {Incident} {Content()}";
+}
