@@ -181,9 +181,13 @@ internal sealed class DebtModel(ExpectedTimes expected, DebtModel? predecessor)
             return;
         Times.TryAdd(success.ScheduledMs, new DueTime(success.ScheduledMs));
         var time = Times[success.ScheduledMs];
+        var earliestMs = paid.Min(static debt => debt.Time.Deadline.EarliestMs);
+        var latestMs = paid.Max(static debt => debt.Time.Deadline.LatestMs);
+
+        // A deadline that has passed is replaced.
         long[] deadlines =
         [
-            .. paid.SelectMany(static debt => new[] { debt.Time.Deadline.EarliestMs, debt.Time.Deadline.LatestMs })
+            .. new[] { earliestMs, latestMs, Math.Clamp(success.EndMs + 1, earliestMs, latestMs) }
                 .Select(deadlineMs => deadlineMs > success.EndMs ? deadlineMs : success.EndMs + WithinMs),
             .. Owes(time) == Surety.No ? [] : new[] { time.Deadline.EarliestMs, time.Deadline.LatestMs },
         ];

@@ -124,7 +124,8 @@ internal static class SoakCommand
         {
             using var api = new SoakApi();
             var jobs = new SoakJobs(api, _cluster, _options.Seed, stop);
-            await using var receiver = await SoakReceiver.StartAsync(_stories, _alerts, _queue, jobs, _history);
+            var debts = new SoakDebts(api, _cluster, _faults, _options.Seed, stop);
+            await using var receiver = await SoakReceiver.StartAsync(_stories, _alerts, _queue, jobs, debts, _history);
             var actions = new FaultActions(_cluster, api, _faults, _options.Seed);
             var workload = new SoakWorkload(api, _cluster, _stories, _history, receiver.Url, _options.Seed);
             var watch = new SoakWatch(_cluster, workload, _stories, _faults, _options.Seed);
@@ -141,12 +142,13 @@ internal static class SoakCommand
             var failing = SoakAlerts.CreateAsync(api, _cluster, receiver.Url, howLong, stop);
             var queueing = _queue.RunAsync(api, _cluster, receiver.Url, howLong, stop);
             var chaining = jobs.RunAsync(receiver.Url, howLong);
+            var owing = debts.RunAsync(receiver.Url, howLong);
             await SoakAsync(actions, workload, watch, stop);
 
             // The queue, the chains and the alerts go on until the end, which can be an hour away.
             foreach (var finding in _findings)
                 await Console.Error.WriteLineAsync($"soak: no more faults, because {finding}");
-            await Task.WhenAll(failing, queueing, chaining);
+            await Task.WhenAll(failing, queueing, chaining, owing);
             if (_findings.Count == 0)
                 await actions.AllReadyAsync(stop);
             await watch.SettleAllAsync(SettleLimit, stop);
@@ -154,7 +156,7 @@ internal static class SoakCommand
             await _queue.SettleAsync(SettleLimit, stop);
             await jobs.SettleAsync(SettleLimit);
             await SoakTime.Delay(StillSeconds, stop);
-            return Judge(workload, jobs);
+            return Judge(workload, jobs, debts);
         }
 
         private async Task SoakAsync(
@@ -212,7 +214,7 @@ internal static class SoakCommand
             }
         }
 
-        private bool Judge(SoakWorkload workload, SoakJobs jobs)
+        private bool Judge(SoakWorkload workload, SoakJobs jobs, SoakDebts debts)
         {
             var windows = _faults.Windows;
             var verdict = new SoakChecker(windows).Check(_stories.All);
@@ -222,13 +224,14 @@ internal static class SoakCommand
             _findings.AddRange(_alerts.Check(windows));
             _findings.AddRange(_queue.Check());
             _findings.AddRange(jobs.Check(windows));
+            _findings.AddRange(debts.Findings);
             foreach (var finding in _findings.Take(MaxFindingsShown))
                 Console.WriteLine(finding);
             foreach (var late in verdict.Late.Take(MaxLateShown))
                 Console.WriteLine($"late: {late}");
             if (workload.PassedOver > 0)
                 Console.WriteLine($"{workload.PassedOver} creates were passed over: too many under way");
-            Console.WriteLine($"alerts: {_alerts}; queue: {_queue}; jobs: {jobs}");
+            Console.WriteLine($"alerts: {_alerts}; queue: {_queue}; jobs: {jobs}; watched: {debts}");
             Console.WriteLine(verdict.Line(windows, _options.Seed, LeftOut()));
             return _findings.Count == 0;
         }

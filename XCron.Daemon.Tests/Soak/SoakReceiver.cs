@@ -16,18 +16,24 @@ namespace XCron.Daemon.Tests.Soak;
 /// fail before one succeeds.
 /// </summary>
 internal sealed class SoakReceiver(
-    WebApplication app, TaskStories stories, SoakAlerts alerts, SoakQueue queue, SoakJobs jobs, SoakHistory history)
+    WebApplication app,
+    TaskStories stories,
+    SoakAlerts alerts,
+    SoakQueue queue,
+    SoakJobs jobs,
+    SoakDebts debts,
+    SoakHistory history)
     : IAsyncDisposable
 {
     public string Url { get; private set; } = "";
 
     public static async Task<SoakReceiver> StartAsync(
-        TaskStories stories, SoakAlerts alerts, SoakQueue queue, SoakJobs jobs, SoakHistory history)
+        TaskStories stories, SoakAlerts alerts, SoakQueue queue, SoakJobs jobs, SoakDebts debts, SoakHistory history)
     {
         var builder = WebApplication.CreateSlimBuilder();
         builder.Logging.ClearProviders();
         builder.WebHost.UseKestrelCore().ConfigureKestrel(kestrel => kestrel.Listen(IPAddress.Loopback, 0));
-        var receiver = new SoakReceiver(builder.Build(), stories, alerts, queue, jobs, history);
+        var receiver = new SoakReceiver(builder.Build(), stories, alerts, queue, jobs, debts, history);
         await receiver.StartAsync();
         return receiver;
     }
@@ -68,6 +74,12 @@ internal sealed class SoakReceiver(
         if (context.Request.Path == SoakJobs.Path)
         {
             jobs.Receive(context, arrivedMs);
+            return;
+        }
+
+        if (context.Request.Path == SoakDebts.Path)
+        {
+            debts.Receive(context);
             return;
         }
 
