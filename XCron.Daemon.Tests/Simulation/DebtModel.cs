@@ -102,14 +102,8 @@ internal sealed class DebtModel(ExpectedTimes expected, DebtModel? predecessor)
     /// <summary>The times that the schedule has not used yet are those of the new calendar.</summary>
     public void ChangeCalendar(CalendarMessage calendar, DebtStep step)
     {
-        if (_schedule!.Moves)
-        {
-            var used = _schedule.By(_calendar).FindLast(time => time.DueMs <= UsedMs);
-            _usedPlainMs = Math.Max(_usedPlainMs, used.PlainMs);
-        }
-
         _calendar = calendar;
-        var times = _schedule.By(calendar);
+        var times = _schedule!.By(calendar);
         var due = times.Select(static time => time.DueMs).ToHashSet();
         foreach (var time in Times.Values.Where(time => !time.IsShown && !due.Contains(time.Ms)))
             (time.IsDue, time.OffSinceMs) = (Surety.Maybe, Math.Min(time.OffSinceMs, step.AtMs));
@@ -137,6 +131,9 @@ internal sealed class DebtModel(ExpectedTimes expected, DebtModel? predecessor)
     /// <summary>Notes that the history has these times, as a run or in a row.</summary>
     public void Show(long firstMs, long lastMs, bool isFromSchedule)
     {
+        // The times that have moved to a run are used with it, wherever a later calendar puts them.
+        if (isFromSchedule && _schedule!.Moves && lastMs > UsedMs)
+            _usedPlainMs = Math.Max(_usedPlainMs, _schedule.By(_calendar).FindLast(one => one.DueMs <= lastMs).PlainMs);
         if (isFromSchedule)
             UsedMs = Math.Max(UsedMs, lastMs);
         Times.TryAdd(firstMs, new DueTime(firstMs));
