@@ -45,8 +45,8 @@ internal sealed class RowChecks(History history, DebtVerdict verdict)
             return added;
         if (model.Predecessor is null)
             CheckShown(model, task, model.UsedMs, step.AtMs);
-        CheckForgotten(before, task, step);
         CheckIds(before, task, step);
+        CheckForgotten(before, task, step);
         CheckDebts(before, task, step);
         return added;
     }
