@@ -87,13 +87,14 @@ internal sealed class DebtModel(ExpectedTimes expected, DebtModel? predecessor)
             (_settledMs, _plannedMs) = (0, 0);
         if (wasOnlyLatest && !OnlyLatest)
             ForgetAllButOldest(step.ClockMs);
+        var outstanding = View!.Outstanding.Select(static debt => debt.ScheduledMs).ToHashSet();
         foreach (var time in Times.Values)
         {
             if (WithinMs == 0)
                 (time.Owes, time.IsDismissed, time.WasOutstanding, time.IsCounted) = (Surety.No, false, false, false);
             else if (predecessor is null && formerWithinMs == 0)
                 Owe(time, step.AtMs);
-            else if (predecessor is null && !time.WasOutstanding)
+            else if (predecessor is null && !outstanding.Contains(time.Ms))
                 (time.Deadline, time.KnownMs) = ((time.Ms + WithinMs, time.Ms + WithinMs), step.AtMs);
             time.IsCounted &= !OnlyLatest;
         }
@@ -249,6 +250,10 @@ internal sealed class DebtModel(ExpectedTimes expected, DebtModel? predecessor)
     {
         foreach (var time in Times.Values.Where(time => time.Ms > editedMs && !time.IsShown))
             time.IsDue = time.Ms == View!.QueuedMs ? time.IsDue : time.Ms <= clockMs ? Surety.Maybe : Surety.No;
+
+        // The edit can count as earlier than a change of the calendar that was written while it was on its way.
+        foreach (var time in Times.Values.Where(time => time.AddedMs >= editedMs && !time.IsShown))
+            time.IsDue = Min(time.IsDue, Surety.Maybe);
     }
 
     private void AddDue(long dueMs, long knownMs)
@@ -262,7 +267,7 @@ internal sealed class DebtModel(ExpectedTimes expected, DebtModel? predecessor)
             return;
 
         var isNew = time.IsDue == Surety.No;
-        (time.IsDue, time.KnownMs) = (isDue, knownMs);
+        (time.IsDue, time.KnownMs, time.AddedMs) = (isDue, knownMs, knownMs);
         if (isNew)
             Owe(time, knownMs);
 
@@ -301,6 +306,9 @@ internal sealed class DueTime(long ms)
 
     /// <summary>When a log entry last changed what it owes.</summary>
     public long KnownMs { get; set; }
+
+    /// <summary>When a calendar or a schedule made it due after it had passed; 0 if it simply came.</summary>
+    public long AddedMs { get; set; }
 
     /// <summary>When a calendar took it away before it had a run; the maximum if none did.</summary>
     public long OffSinceMs { get; set; } = long.MaxValue;
