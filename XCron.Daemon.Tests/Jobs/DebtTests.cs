@@ -367,6 +367,44 @@ internal sealed class DebtTests : IDisposable
         Assert.That(created.GetRawText(), warning is null ? Does.Not.Contain("warnings") : Does.Contain(warning));
     }
 
+    [Test]
+    public async Task The_debts_of_a_paused_task_whose_schedule_has_ended_can_be_restored()
+    {
+        await _world.CreateAsync("job", Every10, $"{Watched}, \"paused\": true, \"end_at\": {At(25)}");
+        await _world.PassAsync(40);
+        using var restored = new JobWorld();
+
+        await restored.DoAsync("import", await _world.BackupAsync());
+
+        Assert.That(await restored.OutstandingAsync(), Is.EqualTo("job 10 paused, job 20 paused"));
+    }
+
+    [Test]
+    public async Task A_new_schedule_accounts_for_a_day_that_has_just_become_a_working_day()
+    {
+        await _world.DoAsync("setCalendar", """{"name": "cn", "off": ["2027-01-15"]}""");
+        await _world.CreateAsync("job", Every10, $$""" {{Watched}}, "timezone": "UTC", "calendar": "cn" """);
+        await _world.PassAsync(25);
+
+        // No turn of the owner lies between these two.
+        await _world.PostAsync("setCalendar", """{"name": "cn"}""");
+        await _world.PostAsync("updateTask", """{"name": "job", "format": "0 0 * * *"}""");
+        await _world.PassAsync(5);
+
+        Assert.That(await _world.OutstandingAsync(), Is.EqualTo("job 10 skipped, job 20 skipped"));
+    }
+
+    [Test]
+    public async Task The_times_of_a_follower_are_described_in_the_zone_of_its_chain()
+    {
+        await _world.CreateAsync("job", Every10, $$""" {{Watched}}, "timezone": "Asia/Kathmandu" """);
+        await _world.CreateAsync("next", "@after job", """ "paused": true """);
+
+        await _world.PassAsync(16);
+
+        Assert.That((await _world.GetAsync("listAlerts")).ToString(), Does.Contain("2027-01-15 13:45:10"));
+    }
+
     public void Dispose() => _world.Dispose();
 
     private void Succeed() => _world.Respond = JobWorld.Always(HttpStatusCode.OK);

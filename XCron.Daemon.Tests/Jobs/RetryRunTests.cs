@@ -104,6 +104,33 @@ internal sealed class RetryRunTests : IDisposable
         Assert.That((refusal.Code, refusal.Text.Contains("runTask")), Is.EqualTo((ApiCode.NoSuchTask, true)));
     }
 
+    [TestCase("", "unknown")]
+    [TestCase(""", "done_within": 5""", "failed")]
+    public async Task A_make_up_that_reaches_nobody_does_not_hide_the_work_of_a_forgotten_run(string more, string work)
+    {
+        await ForgetAFailureAsync(more);
+        _world.IsReachable = false;
+
+        await _world.DoAsync("runTask", $$"""{"name": "job", "scheduled_time": {{DebtWorld.At(60)}} }""");
+        await _world.PassAsync(1);
+
+        var run = (await _world.RunsAsync("job")).Single(run => run.GetProperty("run_id").GetString() == First.RunId);
+        Assert.That(run.GetProperty("work").GetString(), Is.EqualTo(work));
+    }
+
+    [Test]
+    public async Task RunFailed_with_the_same_id_makes_up_for_a_forgotten_run_which_is_then_no_failure()
+    {
+        await ForgetAFailureAsync("");
+        _world.Respond = JobWorld.Always(HttpStatusCode.OK);
+
+        var result = await _world.DoAsync("runFailed", $$"""{"run_ids": ["{{First.RunId}}"], "same_id": true}""");
+        await _world.PassAsync(1);
+
+        Assert.That((result.GetProperty("started").GetInt32(), _world.Calls[^1].RunId), Is.EqualTo((1, First.RunId)));
+        Assert.That((await _world.GetAsync("listRuns?status=failed")).GetRawText(), Does.Not.Contain(First.RunId));
+    }
+
     [Test]
     public async Task A_retry_does_not_count_for_max_runs_and_ignores_the_deadline()
     {
@@ -201,6 +228,12 @@ internal sealed class RetryRunTests : IDisposable
         await _world.CreateAsync("job", format, options);
         await _world.PassAsync(format[0] == '+' ? 5 : 65);
         Assert.That(await _world.StatusesAsync("job"), Is.EqualTo("failed"));
+    }
+
+    private async Task ForgetAFailureAsync(string options)
+    {
+        await FailAsync("@every 60s", $$"""{{Once}}, "keep_runs": 1{{options}}""");
+        await _world.PassAsync(60);
     }
 
     private Task<JsonElement> RetryAsync(string more = "") =>

@@ -1,11 +1,9 @@
 using System.Diagnostics;
-using System.Globalization;
 using XCron.Daemon.Contract;
 using XCron.Daemon.Schedules;
 using XCron.Daemon.Tasks;
 using XCron.Daemon.Tasks.Encodings;
 using XCron.Daemon.Tasks.Rules;
-using XCron.Daemon.Tasks.Runs;
 using XCron.Daemon.Tasks.Store;
 using XCron.Daemon.Tasks.Tables;
 using XCron.Proto.Tasks;
@@ -91,7 +89,7 @@ internal sealed class AlertMessage
 
     /// <summary>Null unless the incident is about a task.</summary>
     public TaskAlert? DetailsOf(Incident incident) =>
-        incident.IsOfTask() ? new TaskAlert(incident, TaskOf(incident), _options) : null;
+        incident.IsOfTask() ? new TaskAlert(incident, _tasks, _options) : null;
 
     /// <summary>Whether the address has received this open incident before.</summary>
     public bool IsReminder(Incident incident) => incident.Closed == 0 && incident.Opened <= _told;

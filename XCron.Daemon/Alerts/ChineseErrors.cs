@@ -45,6 +45,7 @@ internal static class ChineseErrors
         ("the target rejected the handshake: *", "对方拒绝握手：没有共同的版本或加密套件，或要求客户端证书"),
         ("the handshake failed: *", "握手失败：{0}"),
         ("#; * due times up to now", "{0}，共 {1} 个计划时间"),
+        ("#; * due times", "{0}，共 {1} 个计划时间"),
         ("no node could run it in time (misfire skip)", "没有节点能及时执行（misfire skip）"),
         ("the previous run had not ended (overlap)", "上一次执行尚未结束（overlap）"),
         ("it could not start before its deadline", "未能在 deadline 之前开始"),

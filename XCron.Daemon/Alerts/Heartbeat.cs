@@ -1,4 +1,3 @@
-using Microsoft.Extensions.Logging;
 using XCron.Daemon.Callbacks;
 using XCron.Daemon.Tasks;
 using XCron.Daemon.Tasks.Commands;

@@ -5,6 +5,7 @@ using XCron.Daemon.Tasks.Encodings;
 using XCron.Daemon.Tasks.Rules;
 using XCron.Daemon.Tasks.Runs;
 using XCron.Daemon.Tasks.Store;
+using XCron.Daemon.Tasks.Tables;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Alerts;
@@ -21,10 +22,12 @@ internal sealed class TaskAlert
     private readonly AlertOptions _options;
 
     /// <param name="incident">One that is about a task.</param>
-    /// <param name="task">Null if it is gone, or for a message without details.</param>
+    /// <param name="tasks">Null for a message without details.</param>
     /// <param name="options">The language, and the zone for a task that has none.</param>
-    public TaskAlert(Incident incident, TaskRecord? task, AlertOptions options)
+    public TaskAlert(Incident incident, ITaskReader? tasks, AlertOptions options)
     {
+        var task = tasks?.Find(new TaskId((long)incident.Subject));
+        Zone = (task is null ? null : DebtCauses.ZoneOf(task, tasks!.Find)) ?? options.Zone;
         (_incident, _task, _options) = (incident, task, options);
         (RunSequence, Work, WorkDetail) = (incident.RunSequence, (Work)incident.Work, incident.WorkDetail);
         (Answer, Error) = (incident.Answer, incident.Detail);
@@ -67,7 +70,7 @@ internal sealed class TaskAlert
 
     private bool IsChinese => _options.Language == Language.Chinese;
 
-    private Zone Zone => (_task is null ? null : DebtCauses.ZoneOf(_task)) ?? _options.Zone;
+    private Zone Zone { get; }
 
     /// <summary>The id if the name has changed, or if the command line or a chat could misread it.</summary>
     private string Target => _incident.Name is [var first, ..] name && char.IsAsciiLetter(first)
@@ -80,7 +83,7 @@ internal sealed class TaskAlert
 
     /// <summary>The outstanding times with their causes, or else the error.</summary>
     public string DetailIn(Language language) =>
-        Cause is null ? _incident.Detail : DebtCauses.Describe(_task!, language);
+        Cause is null ? _incident.Detail : DebtCauses.Describe(_task!, Zone, language);
 
     /// <param name="isNew">Whether the address has not heard of the incident yet.</param>
     public string Text(bool isNew) => IsOutstanding ? TextOfOutstanding(isNew) : TextOfFailure(isNew);

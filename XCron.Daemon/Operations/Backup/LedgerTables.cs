@@ -20,7 +20,9 @@ internal static class LedgerTables
         .Time("free_until", one => one.FreeUntilMs, (one, value) => one.FreeUntilMs = value)
             .Doc("Due times up to this one owe nothing.")
         .Time("dismissed_until", one => one.DismissedUntilMs, (one, value) => one.DismissedUntilMs = value)
-        .Time("next_owed_time", one => one.NextOwedMs, (one, value) => one.NextOwedMs = value)
+        .Time(
+            "next_owed_time", one => one.NextOwedMs < UnixTime.LastDueMs ? one.NextOwedMs : 0,
+            (one, value) => one.NextOwedMs = value)
             .Doc("The first due time that is not among the debts yet, if that is later than due_time.")
         .Time("change_time", one => one.ChangedMs, (one, value) => one.ChangedMs = value)
         .Count("older_count", one => one.OlderCount, (one, value) => one.OlderCount = value)

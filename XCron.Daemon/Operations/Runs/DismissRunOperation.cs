@@ -80,6 +80,7 @@ internal sealed class DismissRunOperation(StateAccess state)
 
         // A time of a paused task is not named before its deadline, and can be dismissed all the same.
         var nowMs = state.NowMs;
+        task = CalendarPlanner.AsReplanned(task, state.Tasks.Calendars, nowMs);
         var due = task.NextDueMs == 0 ? null : new ScheduleCache().FindDueTimes(task, state.Tasks.Calendars);
         var outcome = await state.Replica.ProposeAsync(TaskCommands.EncodeDismiss(new DismissRun
         {
@@ -88,7 +89,7 @@ internal sealed class DismissRunOperation(StateAccess state)
             ScheduledMs = request.ScheduledMs,
             UntilMs = request.UntilMs,
             NowMs = nowMs,
-            Owed = state.Tasks.Calendars.IsOutdated(task) ? null : DebtPlanner.Name(task, due, nowMs),
+            Owed = DebtPlanner.Name(task, due, nowMs),
         }));
         if (outcome is ProposeOutcome.Applied { Result.Code: ResultCode.Changed })
             return null;
@@ -101,7 +102,7 @@ internal sealed class DismissRunOperation(StateAccess state)
             TaskId = task.Id.ToString(),
             Dismissed = result.Dismissed,
             Outstanding = result.Outstanding,
-            Warnings = WarningOf(request, task.Ledger, result) is { } warning ? [warning] : null,
+            Warnings = WarningOf(request, task.Ledger!, result) is { } warning ? [warning] : null,
         };
     }
 

@@ -162,6 +162,7 @@ internal sealed class RunFailedOperation(StateAccess state, IRecentRuns recentRu
         IEnumerable<TaskRun> runs, bool keepsIds, Tally tally)
     {
         var (task, room, ended) = (default(TaskId), 0, 0L);
+        List<KnownRun>? known = null;
         foreach (var run in runs)
         {
             if (run.Task != task)
@@ -170,6 +171,7 @@ internal sealed class RunFailedOperation(StateAccess state, IRecentRuns recentRu
                 var record = state.Tasks.Find(task = run.Task);
                 room = record is null ? int.MaxValue : OpenRuns.Most - (record.Runs?.Count ?? 0);
                 ended = record is null ? 0 : record.RunCount + record.MissedCount;
+                known = keepsIds ? record?.KnownRuns() : null;
             }
 
             if (room-- <= 0)
@@ -179,6 +181,17 @@ internal sealed class RunFailedOperation(StateAccess state, IRecentRuns recentRu
             }
 
             var (nowMs, sequence) = (state.NowMs, run.Ended!.Sequence);
+            var isUnrepeated = run.ScheduledMs <= nowMs
+                && state.Tasks.Failures.IsUnrepeated(task.Value, run.ScheduledMs, sequence);
+
+            // A run that its task has forgotten is made up for, which gives it the id of its time again.
+            if (isUnrepeated && sequence == run.ScheduledMs && known?.Exists(one => one.Sequence == sequence) == false)
+            {
+                yield return (run, TaskCommands.EncodeRun(
+                    new() { TaskId = task.Value, NowMs = nowMs, ScheduledMs = sequence, Waits = true }));
+                continue;
+            }
+
             if (keepsIds)
             {
                 yield return (run, TaskCommands.EncodeRetry(
@@ -190,8 +203,7 @@ internal sealed class RunFailedOperation(StateAccess state, IRecentRuns recentRu
             {
                 TaskId = task.Value, NowMs = nowMs, Again = RunId.Format(task, sequence), Waits = true,
             };
-            if (run.ScheduledMs <= nowMs
-                && state.Tasks.Failures.IsUnrepeated(task.Value, run.ScheduledMs, sequence))
+            if (isUnrepeated)
                 (command.ScheduledMs, command.UnrepeatedAt) = (run.ScheduledMs, ended);
             yield return (run, TaskCommands.EncodeRun(command));
         }

@@ -24,6 +24,7 @@ internal static class PassedTimes
     public static void Settle(
         UpdateTask update, in TaskDraft task, TaskRecord record, CalendarTable calendars, CalendarTable newCalendars)
     {
+        record = CalendarPlanner.AsReplanned(record, calendars, update.NowMs);
         var isDue = record.NextDueMs != 0 && record.NextDueMs <= update.NowMs;
         if (!isDue && record.QueuedDueMs == 0)
             return;

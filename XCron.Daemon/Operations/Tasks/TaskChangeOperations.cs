@@ -1,11 +1,7 @@
 using XCron.Daemon.Contract;
-using XCron.Daemon.Schedules;
 using XCron.Daemon.Tasks;
 using XCron.Daemon.Tasks.Commands;
-using XCron.Daemon.Tasks.Encodings;
-using XCron.Daemon.Tasks.Rules;
 using XCron.Daemon.Tasks.Store;
-using XCron.Proto.Tasks;
 using XCron.Raft;
 
 namespace XCron.Daemon.Operations.Tasks;

@@ -182,6 +182,8 @@ internal sealed class TaskUpdate(TaskValidator validator, ITaskLookup tasks)
             task.MarkGiven(TaskFields.Timezone);
         if (!task.Has(TaskFields.Timezone))
             task.Reset(TaskFields.Timezone);
+        if (!task.IsSet(TaskFields.DoneWithin) && !task.Has(TaskFields.OnlyLatest))
+            task.Reset(TaskFields.OnlyLatest);
         task.MarkGiven(TaskFields.Url);
         return task.IsOneShot ? TaskValidator.CheckOneShot(ref task) : null;
     }

@@ -35,8 +35,7 @@ internal static class RetryRunHandler
         if (record.Runs?.Count >= OpenRuns.Most)
             return new ApplyResult(ResultCode.TooManyRuns);
 
-        tables.Failures.Forget(record.Id, ended.Sequence);
-        tables.Observers.RunReopened(record.Id, ended.Sequence);
+        tables.Reopen(record.Id, ended.Sequence);
         tables.Change(record, ReopenRules.Reopen(record, ended, command.NowMs));
         return new ApplyResult(ResultCode.Ok, (result with { Running = true, Existing = false }).Encode());
     }

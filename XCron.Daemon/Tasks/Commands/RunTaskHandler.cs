@@ -77,6 +77,14 @@ internal static class RunTaskHandler
             IsByHand = true,
             AfterRun = afterRun,
         };
+        if (command.ScheduledMs != 0 && tables.Version >= ClusterVersion.V04)
+        {
+            // A forgotten failure is open again if its id comes back.
+            run = WorkRules.Begin(record, run);
+            if (tables.Failures.IsUnrepeated(record.Id.Value, scheduledMs, sequence))
+                tables.Reopen(record.Id, sequence);
+        }
+
         var after = DueRules.Open(record, run, owner, nowMs) with
         {
             Revision = record.Revision + 1,

@@ -52,6 +52,15 @@ internal sealed class CalendarPlanner
     /// <summary>Returns a plan that makes the owner plan the task again.</summary>
     public static CalendarPlan? Outdate(CalendarPlan? plan) => plan is null ? null : new(plan) { CalendarHash = 0 };
 
+    /// <summary>The task with the due time that it has once its owner has noticed a change of its calendar.</summary>
+    public static TaskRecord AsReplanned(TaskRecord task, CalendarTable calendars, long nowMs) =>
+        !calendars.IsOutdated(task) || Of(task, calendars)?.Replan(task, nowMs) is not { } claim ? task : task with
+        {
+            NextDueMs = claim.NextDueMs,
+            QueuedDueMs = claim.DropsQueued ? 0 : task.QueuedDueMs,
+            Ledger = task.Ledger is null ? null : task.Ledger with { NextOwedMs = 0 },
+        };
+
     public bool HasPlanned(TaskRecord task) => task.Plan!.CalendarHash == Hash;
 
     public bool IsDue(long timeMs) => Schedule.NextAfter(timeMs - 1) == timeMs;
@@ -105,9 +114,10 @@ internal sealed class CalendarPlanner
         if (task.QueuedDueMs != 0 && !IsDue(task.QueuedDueMs))
         {
             claim.DropsQueued = true;
+            var beforeMs = task.QueuedDueMs - 1;
             task = task with { QueuedDueMs = 0 };
             if (plan.QueuedMark != 0)
-                (plan.UsedMark, plan.UsedMs) = (plan.QueuedMark - 1, RunEnding.LastDueMs(task));
+                (plan.UsedMark, plan.UsedMs) = (plan.QueuedMark - 1, Math.Max(beforeMs, RunEnding.LastDueMs(task)));
         }
 
         if (terms.MaxRuns != 0 && task.CountedRuns + (task.QueuedDueMs != 0 ? 1 : 0) >= terms.MaxRuns)

@@ -78,14 +78,13 @@ internal static class DebtCauses
     public static string Name(this DebtCause cause) => JsonNamingPolicy.SnakeCaseLower.ConvertName(cause.ToString());
 
     /// <summary>The outstanding times of a task with their causes, in words. Empty if it has none.</summary>
-    public static string Describe(TaskRecord task, Language language)
+    public static string Describe(TaskRecord task, Zone zone, Language language)
     {
         if (task.Ledger is not { } ledger)
             return "";
         var isChinese = language == Language.Chinese;
         Debt[] debts = [.. ledger.Outstanding];
         Debt[] named = debts.Length > MaxNamed + 1 ? [.. debts[..MaxNamed], debts[^1]] : debts;
-        var zone = ZoneOf(task) ?? Zone.Utc;
         var text = string.Join(isChinese ? "；" : "; ", named.GroupBy(debt => Of(task, debt)).Select(same =>
         {
             var times = string.Join(isChinese ? "、" : ", ", same.Select(debt => Format(debt.ScheduledMs, zone)));
@@ -95,10 +94,14 @@ internal static class DebtCauses
         return more <= 0 ? text : text + (isChinese ? $"；另有 {more} 个" : $"; and {more} more");
     }
 
-    /// <summary>The zone in which people think of the scheduled times of a task, if it has one.</summary>
-    public static Zone? ZoneOf(TaskRecord task) =>
-        EncodedDefinition.TermsOf(task.Definition).Timezone is not "" and var name
-        && ZoneCatalog.TryFind(name, out var zone) ? zone : null;
+    /// <summary>The zone in which people think of a task's scheduled times: that of the first in its chain.</summary>
+    public static Zone? ZoneOf(TaskRecord task, Func<TaskId, TaskRecord?> find)
+    {
+        while (task.IsFollower && find(task.Predecessor) is { } earlier)
+            task = earlier;
+        return EncodedDefinition.TermsOf(task.Definition).Timezone is not "" and var name
+            && ZoneCatalog.TryFind(name, out var zone) ? zone : null;
+    }
 
     public static string Format(long unixMs, Zone zone) =>
         zone.ToLocal(unixMs).ToString("yyyy-MM-dd HH:mm:ss zzz", CultureInfo.InvariantCulture);

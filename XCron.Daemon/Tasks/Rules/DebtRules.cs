@@ -7,8 +7,8 @@ namespace XCron.Daemon.Tasks.Rules;
 
 /// <summary>
 /// How debts begin and end. A debt begins when its time is named, becomes outstanding at its deadline, and ends with a
-/// success or a dismissal. No rule of runs reads a ledger, so watching never changes what is sent. Pure functions,
-/// which leave the revision to their callers.
+/// success or a dismissal. No rule reads a ledger to decide what is sent, so watching never changes that. Pure
+/// functions, which leave the revision to their callers.
 /// </summary>
 internal static class DebtRules
 {

@@ -104,11 +104,11 @@ internal sealed class DuePlanner(TimeSpan misfireThreshold, Func<long, long> exp
         claim.Action = ClaimAction.SkipQueued;
         claim.Reason = isPastDeadline ? SkipReason.Deadline : isPastEnd ? SkipReason.End : SkipReason.Misfire;
         claim.DelayMs = 0;
-        if (record.NextDueMs == 0 && terms.Type == TaskType.Periodic)
+        if (record.NextDueMs == 0 && terms.Type == TaskType.Periodic && terms.MaxRuns != 0)
         {
             // This may have been the last of max_runs. Only actual runs count, so another due time replaces it.
             var due = DueTimesOf(record, terms, schedule);
-            (claim.NextDueMs, claim.NextDelayMs) = due.NextRunAfter(record.QueuedDueMs);
+            (claim.NextDueMs, claim.NextDelayMs) = due.NextRunAfter(RunEnding.LastDueMs(record));
         }
 
         claim.ExpireAtMs = expireAtMs(nowMs);

@@ -67,10 +67,8 @@ internal static class FollowerRules
         var sequence = isRepetition
             ? RunSequences.OfRepetition(follower, scheduledMs, nowMs, ClusterVersion.V03)
             : scheduledMs;
-        var run = OpenRun.New(sequence, scheduledMs, nowMs - scheduledMs, nowMs, version) with
-        {
-            AfterRun = RunId.Format(follower.Predecessor, ended.Sequence),
-        };
+        var run = OpenRun.New(sequence, scheduledMs, nowMs - scheduledMs, nowMs, version);
+        run = WorkRules.Begin(follower, run) with { AfterRun = RunId.Format(follower.Predecessor, ended.Sequence) };
         var hasRoom = follower.Runs is not { } runs
             || (runs.CountNotBegun() < OpenRuns.MaxWaiting && runs.Count < OpenRuns.MostOfFollower);
         var opened = DueRules.Open(follower, run, OwnerSession.None, nowMs) with { Revision = follower.Revision + 1 };

@@ -181,8 +181,10 @@ internal static class RunEnding
     /// <summary>Adds one entry for due times that were missed together, and counts them.</summary>
     public static TaskRecord Miss(TaskRecord record, SkippedTimes times, SkipReason reason, long nowMs, ulong node)
     {
-        var skipped = Skipped(times.FirstMs, reason, times.Count, nowMs, node) with
+        var skipped = Skipped(times.FirstMs, reason, 1, nowMs, node);
+        skipped = skipped with
         {
+            Error = skipped.Error + (times.Count > 1 ? FormattableString.Invariant($"; {times.Count} due times") : ""),
             Missed = times.Count,
             MissedUntilMs = times.Count > 1 ? times.LastMs : 0,
         };

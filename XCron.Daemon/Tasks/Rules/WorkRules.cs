@@ -1,5 +1,6 @@
 using Google.Protobuf;
 using XCron.Daemon.Tasks.Runs;
+using XCron.Daemon.Tasks.Store;
 
 namespace XCron.Daemon.Tasks.Rules;
 
@@ -10,6 +11,15 @@ namespace XCron.Daemon.Tasks.Rules;
 internal static class WorkRules
 {
     private const string Lost = "its node was lost before the outcome was recorded";
+
+    /// <summary>A new run gets the id of its scheduled time, which a run that is now forgotten may have had.</summary>
+    public static OpenRun Begin(TaskRecord task, OpenRun run)
+    {
+        if (run.Work == Work.None || run.Sequence != run.ScheduledMs || run.ScheduledMs > task.ForgottenUntilMs())
+            return run;
+        var debt = task.Ledger?.Debts.FirstOrDefault(debt => debt.ScheduledMs == run.ScheduledMs) ?? default;
+        return run with { Work = debt == default ? Work.Unknown : (Work)Math.Max((int)run.Work, (int)debt.Work) };
+    }
 
     /// <summary>Returns the run with this as its last attempt.</summary>
     public static OpenRun Fail(OpenRun run, FinishedRun attempt)

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using XCron.Daemon.Tasks.Encodings;
 using XCron.Daemon.Tasks.Rules;
 using XCron.Daemon.Tasks.Runs;

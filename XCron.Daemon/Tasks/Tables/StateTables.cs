@@ -151,6 +151,13 @@ internal sealed class StateTables(StateObservers observers, TaskIdSequence ids) 
         Chains.Relink(before, after);
     }
 
+    /// <summary>A run that had failed is about to be opened again, so it is no failure any more.</summary>
+    public void Reopen(TaskId task, long sequence)
+    {
+        Failures.Forget(task, sequence);
+        observers.RunReopened(task, sequence);
+    }
+
     public TaskRecord? Find(TaskId id) => Tasks.Find(id);
 
     public TaskRecord? FindByName(string name) => Tasks.FindByName(name);
