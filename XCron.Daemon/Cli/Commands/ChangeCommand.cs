@@ -177,7 +177,7 @@ internal sealed class ChangeCommand(string verb)
         {
             var calls = new BulkCalls(cli, verb);
             var plan = verb == "resume" ? await calls.ListAsync(BulkCalls.Only([task.TaskId])) : null;
-            match = plan?.Tasks.FirstOrDefault() ?? match;
+            match = plan?.Tasks is [var listed, ..] ? listed : match;
             Say(cli, $"Would {verb} {task.Label}.{EffectOf(cli, match)}");
             return match;
         }
