@@ -405,6 +405,19 @@ internal sealed class DebtTests : IDisposable
         Assert.That((await _world.GetAsync("listAlerts")).ToString(), Does.Contain("2027-01-15 13:45:10"));
     }
 
+    [Test]
+    public async Task A_dismissed_time_of_a_pause_does_not_come_back_with_only_latest()
+    {
+        await _world.CreateAsync("job", Every10, $"{Watched}, \"paused\": true");
+        await _world.PassAsync(26);
+        await _world.OnJobAsync("dismissRun", $"\"scheduled_time\": {At(10)}");
+
+        await _world.OnJobAsync("updateTask", "\"only_latest\": true");
+        await _world.PassAsync(2);
+
+        Assert.That(await _world.OutstandingAsync(), Is.EqualTo("job 20 paused"));
+    }
+
     public void Dispose() => _world.Dispose();
 
     private void Succeed() => _world.Respond = JobWorld.Always(HttpStatusCode.OK);

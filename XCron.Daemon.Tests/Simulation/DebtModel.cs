@@ -103,6 +103,9 @@ internal sealed class DebtModel(ExpectedTimes expected, DebtModel? predecessor)
     /// <summary>The times that the schedule has not used yet are those of the new calendar.</summary>
     public void ChangeCalendar(CalendarMessage calendar, DebtStep step)
     {
+        // The newest time that only_latest has kept can be on a day that is now off.
+        if (OnlyLatest)
+            ForgetAllButOldest(step.ClockMs);
         _calendar = calendar;
         var times = _schedule!.By(calendar);
         var due = times.Select(static time => time.DueMs).ToHashSet();

@@ -249,10 +249,13 @@ internal static class DebtRules
     {
         if (ledger.Terms.OnlyLatest)
         {
+            // Dismissed times before the oldest debt must not be named again.
+            var settled = debts.TakeWhile(static debt => debt.State == DebtState.Dismissed).LastOrDefault();
             debts.RemoveAll(static debt => debt.State == DebtState.Dismissed);
             if (debts.Count > 2)
                 debts.RemoveRange(1, debts.Count - 2);
-            return ledger with { Debts = [.. debts], OlderCount = 0, OlderUntilMs = 0 };
+            var freeMs = Math.Max(ledger.FreeUntilMs, settled.ScheduledMs);
+            return ledger with { Debts = [.. debts], FreeUntilMs = freeMs, OlderCount = 0, OlderUntilMs = 0 };
         }
 
         var start = ledger.OlderCount == 0 ? 0 : 1;
