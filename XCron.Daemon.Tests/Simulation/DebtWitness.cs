@@ -65,7 +65,8 @@ internal sealed class DebtWitness(SimulationWorld world)
         foreach (var id in _known.Keys.Except(records.Select(static record => record.Id)).Order().ToArray())
         {
             _known.Remove(id, out var last);
-            changed.Add(last.View with { IsGone = true, Incident = incidents.ContainsKey(id) ? incidents[id] : null });
+            long? incident = incidents.TryGetValue(id, out var count) ? count : null;
+            changed.Add(last.View with { IsGone = true, Incident = incident });
         }
 
         return changed;

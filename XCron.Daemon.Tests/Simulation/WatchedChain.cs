@@ -123,5 +123,5 @@ internal sealed class WatchedChain
     private string Moment(long afterMs, int hours) =>
         $"\"{((_world.History.NowMs + afterMs) / 1000) + (hours * 3600)}\"";
 
-    private T Any<T>(IReadOnlyList<T> items) => items[Random.Next(items.Count)];
+    private T Any<T>(T[] items) => items[Random.Next(items.Length)];
 }
