@@ -1,5 +1,5 @@
 using XCron.Daemon.Contract;
-using XCron.Daemon.Operations;
+using XCron.Daemon.Http;
 using XCron.Daemon.Tasks.Encodings;
 using XCron.Proto.Tasks;
 
@@ -13,7 +13,8 @@ internal sealed class AlertEndpointsTests
     [Test]
     public async Task Alerts_are_listed_with_what_goes_on_and_the_last_messages()
     {
-        _host.AlertTargets.AddRange([new AlertTarget("https://ops.test/…", 7), new AlertTarget("slack+https://s/…", 8)]);
+        _host.AddAlertTarget("https://ops.test/…", 7);
+        _host.AddAlertTarget("slack+https://s/…", 8);
         _host.Tasks.Alerts = new AlertState
         {
             News = 4,
@@ -50,7 +51,8 @@ internal sealed class AlertEndpointsTests
     [Test]
     public async Task A_test_goes_to_every_address_or_to_one_and_says_what_came_back()
     {
-        _host.AlertTargets.AddRange([new AlertTarget("a", 7), new AlertTarget("b", 8)]);
+        _host.AddAlertTarget("a", 7);
+        _host.AddAlertTarget("b", 8);
 
         var all = await _host.PostAsync("/xcron/testAlert", "{}");
         var one = await _host.PostAsync("/xcron/testAlert", """{"address":2}""");
@@ -72,13 +74,45 @@ internal sealed class AlertEndpointsTests
     {
         Assert.That((await _host.PostAsync("/xcron/testAlert", "{}")).Code, Is.EqualTo(ApiCode.Conflict));
 
-        _host.AlertTargets.AddRange([new AlertTarget("a", 7), new AlertTarget("b", 8), new AlertTarget("c", 9)]);
+        _host.AddAlertTarget("a", 7);
+        _host.AddAlertTarget("b", 8);
+        _host.AddAlertTarget("c", 9);
         var unknown = await _host.PostAsync("/xcron/testAlert", """{"address":4}""");
         var tooMany = await _host.PostAsync("/xcron/testAlert", """{"address":3}""");
 
         Assert.That((unknown.Code, unknown.Message), Is.EqualTo(
             (ApiCode.BadRequest, "address is 4; must be 1 to 3, a position in [alerts] to")));
         Assert.That(tooMany.Code, Is.EqualTo(ApiCode.Overloaded));
+    }
+
+    [TestCase("pay/", "{}", 0, "eu all")]
+    [TestCase("pay/", """{"address":2}""", 0, "all")]
+    [TestCase("pay/eu/", "{}", 0, "eu")]
+    [TestCase("pay/", """{"address":3}""", ApiCode.BadRequest, "address is 3; must be 1 to 2, a position among")]
+    [TestCase("pay/us/", """{"address":9}""", ApiCode.Conflict, "no alert address is limited to pay/us/")]
+    public async Task A_team_tests_only_the_addresses_within_its_prefix(
+        string prefix, string body, int code, string expected)
+    {
+        Assert.That(ApiKeyHash.TryParse($"write:{ApiKeyHash.Hash("key")}:{prefix}", out var key));
+        var host = new ApiHost(keys: new ApiKeys([key!]));
+        (string Name, string Prefix)[] targets = [("eu", "pay/eu/"), ("all", "pay/"), ("ops", ""), ("wide", "pay")];
+        foreach (var (index, target) in targets.Index())
+            host.AddAlertTarget(target.Name, (ulong)index, target.Prefix);
+        var request = ApiHost.Request("POST", "/xcron/testAlert", body);
+        request.Request.Headers[ApiKeys.KeyHeader] = "key";
+
+        var answer = await host.SendAsync(request);
+
+        Assert.That(answer.Code, Is.EqualTo(code));
+        if (code == 0)
+        {
+            var tested = answer.Data.GetProperty("results").EnumerateArray();
+            Assert.That(tested.Select(test => test.GetProperty("address").GetString()), Is.EqualTo(expected.Split()));
+        }
+        else
+        {
+            Assert.That(answer.Message, Does.StartWith(expected));
+        }
     }
 
     [Test]

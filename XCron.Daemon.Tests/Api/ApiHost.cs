@@ -22,6 +22,8 @@ internal sealed class ApiHost
     /// <summary>The member that keeps a state at the version of 0.2.</summary>
     public const string OldNode = "10.0.0.3:8899";
 
+    private readonly List<AlertTarget> _alertTargets = [];
+
     /// <param name="maxRequestBytes">As in the configuration.</param>
     /// <param name="state">The real state, instead of one that a test may fill.</param>
     /// <param name="keys">Those that open it; none by default.</param>
@@ -74,13 +76,7 @@ internal sealed class ApiHost
             {
                 TestCallback = static (_, _) =>
                     Task.FromResult(new CallbackTest(false, 0, "this node does not send", TimeSpan.Zero, "")),
-                AlertTargets = AlertTargets,
-                TestAlert = static (place, _) => Task.FromResult(place switch
-                {
-                    0 => new CallbackTest(false, 500, "HTTP 500", TimeSpan.FromMilliseconds(200), "no"),
-                    1 => new CallbackTest(true, 200, "", TimeSpan.FromMilliseconds(200), ""),
-                    _ => null,
-                }),
+                AlertTargets = () => _alertTargets,
             },
             Rates = () => Rates,
             Keys = keys ?? ApiKeys.Off,
@@ -109,9 +105,6 @@ internal sealed class ApiHost
 
     public ApiEndpoints Endpoints { get; }
 
-    /// <summary>Of a test message the first refuses, the second takes it, and further ones have had too many.</summary>
-    public List<AlertTarget> AlertTargets { get; } = [];
-
     public RateFigures? Rates { get; set; }
 
     /// <summary>What creates are refused with.</summary>
@@ -129,6 +122,19 @@ internal sealed class ApiHost
 
     /// <summary>The task of each warning in the log.</summary>
     public List<TaskId> Warned { get; } = [];
+
+    /// <summary>Of a test message the first refuses, the second takes it, and further ones have had too many.</summary>
+    public void AddAlertTarget(string name, ulong hash, string prefix = "")
+    {
+        var test = _alertTargets.Count switch
+        {
+            0 => new CallbackTest(false, 500, "HTTP 500", TimeSpan.FromMilliseconds(200), "no"),
+            1 => new CallbackTest(true, 200, "", TimeSpan.FromMilliseconds(200), ""),
+            _ => null,
+        };
+        var limit = NamePrefix.TryParse(prefix, out var parsed) ? parsed : null;
+        _alertTargets.Add(new AlertTarget(name, hash, limit, _ => Task.FromResult(test)));
+    }
 
     public Task<ApiAnswer> PostAsync(string path, string body) => SendAsync(Request("POST", path, body));
 

@@ -104,11 +104,7 @@ internal sealed class DrainTests : DaemonFixture
         var id = await CallAsync(daemon, TimeSpan.FromSeconds(12));
         var start = Stopwatch.GetTimestamp();
 
-        // As when its terminal is closed. Under nohup, the daemon inherits that SIGHUP is ignored.
-        var status = $"/proc/{daemon.ProcessId}/status";
-        var ignoresHangUp = File.Exists(status) && File.ReadLines(status)
-            .Any(static line => line.StartsWith("SigIgn:", StringComparison.Ordinal) && "13579bdf".Contains(line[^1]));
-        var stopping = daemon.StopAsync(Limit, ignoresHangUp ? "TERM" : "HUP");
+        var stopping = daemon.StopAsync(Limit);
         await Eventually.HoldsAsync(
             async () => await daemon.ReadinessAsync() == "stopping\n", () => "it does not say that it stops");
         var query = await daemon.GetAsync($"/xcron/queryTask?task_id={id}");

@@ -5,7 +5,14 @@ namespace XCron.Daemon.Alerts;
 /// <summary>The options of alerts.</summary>
 internal sealed class AlertOptions
 {
-    public IReadOnlyList<AlertAddress> To { get; init; } = [];
+    // Replaced by a reload while the loops of the alerts and the API read it.
+    private volatile IReadOnlyList<AlertAddress> _to = [];
+
+    public IReadOnlyList<AlertAddress> To
+    {
+        get => _to;
+        set => _to = value;
+    }
 
     /// <summary>After this time, a due run that has not started is late.</summary>
     public TimeSpan LateAfter { get; init; } = TimeSpan.FromSeconds(60);

@@ -23,7 +23,7 @@ internal sealed class AlertStation
     private readonly DebtWatch _debts;
     private readonly Reminders _reminders;
     private readonly Heartbeat? _heartbeat;
-    private readonly Notifier[] _notifiers;
+    private readonly Func<AlertAddress, Notifier> _notifierOf;
     private readonly Lock _testsLock = new();
     private readonly Dictionary<AlertAddress, Queue<long>> _tests = [];
 
@@ -57,15 +57,27 @@ internal sealed class AlertStation
         _heartbeat = options.HeartbeatUrl.Length == 0
             ? null
             : new Heartbeat(new Uri(options.HeartbeatUrl), tasks, replica, self, send, time, logger);
-        _notifiers =
-        [
-            .. options.To.Select(to => new Notifier(
-                to, tasks, replica, self, options, (message, id, stop) => SendAsync(to, message, id, stop), time,
-                logger)),
-        ];
+        _notifierOf = to => new Notifier(
+            to, tasks, replica, self, options, (message, id, stop) => NotifyAsync(to, message, id, stop), time, logger);
     }
 
-    public IReadOnlyList<AlertAddress> Addresses => _options.To;
+    /// <summary>
+    /// Can be replaced at any time. A removed address gets no further message, and the notifier of a new one starts
+    /// within a turn.
+    /// </summary>
+    public IReadOnlyList<AlertAddress> Addresses
+    {
+        get => _options.To;
+        set
+        {
+            _options.To = value;
+            lock (_testsLock)
+            {
+                foreach (var removed in _tests.Keys.Except(value).ToArray())
+                    _tests.Remove(removed);
+            }
+        }
+    }
 
     /// <summary>The messages of this process: how many arrived, and how many did not.</summary>
     public IEnumerable<(string Status, long Count)> Sent =>
@@ -81,8 +93,7 @@ internal sealed class AlertStation
         _heartbeat is null
             ? Task.CompletedTask
             : GuardAsync(() => RepeatAsync(() => _heartbeat.TurnAsync(stopping), interval, stopping), stopping),
-        .. _notifiers.Select(notifier =>
-            GuardAsync(() => RepeatAsync(() => notifier.TurnAsync(stopping), interval, stopping), stopping)),
+        GuardAsync(() => RunNotifiersAsync(interval, stopping), stopping),
     ]);
 
     /// <summary>Sends a test message from this node, without retries.</summary>
@@ -94,6 +105,48 @@ internal sealed class AlertStation
         var id = $"test-{_time.GetUtcNow().ToUnixTimeMilliseconds()}";
         return await SendAsync(to, AlertMessage.Test(_options), id, cancellationToken);
     }
+
+    /// <summary>Keeps a loop for each address, so that a slow address does not delay the others.</summary>
+    private async Task RunNotifiersAsync(TimeSpan interval, CancellationToken stopping)
+    {
+        Dictionary<AlertAddress, (CancellationTokenSource Ending, Task Loop)> running = [];
+        try
+        {
+            await FollowAsync(Addresses);
+            await RepeatAsync(() => FollowAsync(Addresses), interval, stopping);
+        }
+        finally
+        {
+            await FollowAsync([]);
+        }
+
+        async Task FollowAsync(IReadOnlyList<AlertAddress> addresses)
+        {
+            foreach (var (to, (ending, loop)) in running.Where(each => !addresses.Contains(each.Key)).ToArray())
+            {
+                if (!ending.IsCancellationRequested)
+                    await ending.CancelAsync();
+                await loop;
+                ending.Dispose();
+                running.Remove(to);
+            }
+
+            foreach (var to in addresses.Where(to => !running.ContainsKey(to)))
+            {
+                var (notifier, ending) = (_notifierOf(to), CancellationTokenSource.CreateLinkedTokenSource(stopping));
+                var stop = ending.Token;
+                var loop = GuardAsync(() => RepeatAsync(() => notifier.TurnAsync(stop), interval, stop), stop);
+                running[to] = (ending, loop);
+            }
+        }
+    }
+
+    /// <summary>An address keeps its notifier if only its secret changes, so the secret is looked up here.</summary>
+    private Task<CallbackAnswer> NotifyAsync(
+        AlertAddress to, AlertMessage message, string id, CancellationToken cancellationToken) =>
+        Addresses.FirstOrDefault(to.Equals) is { } current
+            ? SendAsync(current, message, id, cancellationToken)
+            : Task.FromResult(new CallbackAnswer { IsOk = false, IsCutOff = true });
 
     private async Task<CallbackAnswer> SendAsync(
         AlertAddress to, AlertMessage message, string id, CancellationToken cancellationToken)

@@ -58,10 +58,9 @@ internal static class CallbackRequest
         headers.TryAddWithoutValidation("webhook-id", runId);
         var timestamp = (nowMs / 1000).ToString(CultureInfo.InvariantCulture);
         headers.TryAddWithoutValidation("webhook-timestamp", timestamp);
-        if (options.SigningSecrets.Count > 0)
+        if (options.SigningSecrets is { Count: > 0 } secrets)
         {
-            var signature = Sign(
-                options.SigningSecrets, runId, timestamp, method == HttpMethod.Get ? [] : body.Span);
+            var signature = Sign(secrets, runId, timestamp, method == HttpMethod.Get ? [] : body.Span);
             headers.TryAddWithoutValidation("webhook-signature", signature);
         }
 
@@ -95,9 +94,9 @@ internal static class CallbackRequest
         var timestamp = (nowMs / 1000).ToString(CultureInfo.InvariantCulture);
         request.Headers.TryAddWithoutValidation("webhook-id", notice.Id);
         request.Headers.TryAddWithoutValidation("webhook-timestamp", timestamp);
-        if (options.SigningSecrets.Count > 0)
+        if (options.SigningSecrets is { Count: > 0 } secrets)
         {
-            var signature = Sign(options.SigningSecrets, notice.Id, timestamp, notice.Body.Span);
+            var signature = Sign(secrets, notice.Id, timestamp, notice.Body.Span);
             request.Headers.TryAddWithoutValidation("webhook-signature", signature);
         }
 

@@ -8,6 +8,9 @@ namespace XCron.Daemon.Callbacks;
 /// <summary>Where callbacks and alerts may go, and how they are sent.</summary>
 internal sealed class SenderOptions
 {
+    // Replaced by a reload while attempts read it.
+    private volatile IReadOnlyList<SigningSecret> _signingSecrets = [];
+
     /// <summary>With more open connections than this, each is closed after its request.</summary>
     public int MaxKeptConnections { get; init; } = 256;
 
@@ -37,8 +40,12 @@ internal sealed class SenderOptions
     public CallbackTls Tls { get; init; } =
         new(new CallbackTlsFiles(), NullLoggerFactory.Instance, TimeProvider.System);
 
-    /// <summary>Every callback is signed with each of these. Empty: no signatures.</summary>
-    public IReadOnlyList<SigningSecret> SigningSecrets { get; init; } = [];
+    /// <summary>Every callback is signed with each of these. Empty: no signatures. Read it once per request.</summary>
+    public IReadOnlyList<SigningSecret> SigningSecrets
+    {
+        get => _signingSecrets;
+        set => _signingSecrets = value;
+    }
 
     /// <summary>The User-Agent of callbacks: xcron/VERSION.</summary>
     public string UserAgent { get; init; } = $"xcron/{DaemonVersion.Number}";

@@ -159,10 +159,11 @@ internal static class ConfigurationKeys
     public static readonly TypedKey<IReadOnlyList<SigningSecret>> SigningSecrets = new("callback.signing_secrets",
         Defaults.Callback.SigningSecrets, ValueKinds.SigningSecrets(),
         "Secrets for signing callbacks (Standard Webhooks). Use the same on every node. To replace a secret, list the "
-        + "old and the new one until all receivers know the new one. Empty: callbacks are not signed. Keep them in the "
-        + "environment (XCRON_CALLBACK__SIGNING_SECRETS) or in a file that only xcron can read.")
+        + "old and the new one until all receivers know the new one. Empty: callbacks are not signed. Keep them in a "
+        + "file that only xcron can read, or in the environment (XCRON_CALLBACK__SIGNING_SECRETS).")
     {
         IsSecret = true,
+        IsReloadable = true,
     };
 
     public static readonly TypedKey<string> TargetCa = new("callback.ca", "", PemPath(),
@@ -185,10 +186,11 @@ internal static class ConfigurationKeys
         + "Feishu or WeCom, put \"slack+\", \"dingtalk+\", \"feishu+\" or \"wecom+\" in front of the URL. If DingTalk "
         + "or Feishu requires signatures, add &secret=SECRET or ?secret=SECRET. An address that ends with "
         + "\"#prefix=pay/\" gets only the alerts of tasks whose names begin with pay/. The rules of [callback] "
-        + "also apply here. Empty: no messages. Keep the addresses in the environment (XCRON_ALERTS__TO) or in a file "
-        + "that only xcron can read.")
+        + "also apply here. Empty: no messages. Keep the addresses in a file that only xcron can read, or in the "
+        + "environment (XCRON_ALERTS__TO).")
     {
         IsSecret = true,
+        IsReloadable = true,
     };
 
     public static readonly TypedKey<TimeSpan> LateAfter = new("alerts.late_after", Defaults.Alerts.LateAfter,
@@ -223,6 +225,7 @@ internal static class ConfigurationKeys
         + "Empty: no key is needed, and only private networks can use the API.")
     {
         IsSecret = true,
+        IsReloadable = true,
     };
 
     public static readonly TypedKey<bool> Open = new("auth.open", Defaults.Auth.Open, ValueKinds.Flag(),
@@ -313,6 +316,12 @@ internal abstract class ConfigurationKey(string path, string doc)
 
     /// <summary>Whether messages must not contain the value.</summary>
     public bool IsSecret { get; init; }
+
+    /// <summary>
+    /// Whether a running node takes a new value from the file. <see cref="Hosting.Scheduler.Reload"/> must then give
+    /// the value to the part that uses it.
+    /// </summary>
+    public bool IsReloadable { get; init; }
 
     /// <summary>What a value must be. This text follows "must be ".</summary>
     public abstract string Expectation { get; }

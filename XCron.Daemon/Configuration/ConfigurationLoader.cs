@@ -1,6 +1,4 @@
-using System.Globalization;
 using System.Net;
-using System.Text;
 using XCron.Daemon.Alerts;
 using XCron.Daemon.Diagnostics;
 using XCron.Daemon.Schedules;
@@ -18,11 +16,22 @@ namespace XCron.Daemon.Configuration;
 /// </remarks>
 internal static class ConfigurationLoader
 {
-    public const string DefaultFileName = "xcron.toml";
+    public static ConfigurationOutcome Load(ProcessEnvironment environment) => Load(environment, changed: null);
 
-    private const long MaxFileBytes = 1024 * 1024;
+    /// <summary>Checks a changed file as a start would. Its errors are for the log, so they quote no value.</summary>
+    /// <returns>A <see cref="ConfigurationOutcome.Run"/> or a <see cref="ConfigurationOutcome.Refused"/>.</returns>
+    public static ConfigurationOutcome LoadAgain(ConfigurationOutcome.Run running, ConfigurationFile changed) =>
+        Load(running.Environment, changed);
 
-    public static ConfigurationOutcome Load(ProcessEnvironment environment)
+    /// <summary>Returns the running configuration, with the reloadable settings of the newer one.</summary>
+    public static ConfigurationOutcome.Run Merge(ConfigurationOutcome.Run running, ConfigurationOutcome.Run newer)
+    {
+        var (values, old) = (running.Values.WithReloadableOf(newer.Values), running.Options);
+        var options = Bind(values, running.Environment, old.Peer.Self, old.DefaultTimezone, old.Tls);
+        return running with { Options = options, File = newer.File, Values = values };
+    }
+
+    private static ConfigurationOutcome Load(ProcessEnvironment environment, ConfigurationFile? changed)
     {
         var recover = RecoverAsk.Parse(environment.Arguments, out var arguments, out var contradiction);
         var commandLine = CommandLine.Parse(arguments);
@@ -39,8 +48,9 @@ internal static class ConfigurationLoader
         var errors = new List<string>(commandLine.Errors);
         if (contradiction is not null)
             errors.Add(contradiction);
-        var (file, fileSettings) = ReadFile(environment, commandLine.ConfPath, errors);
-        var values = new ConfigurationValues();
+        var file = changed ?? ConfigurationFile.Read(environment, commandLine.ConfPath);
+        var fileSettings = SettingsOf(file, errors);
+        var values = new ConfigurationValues { QuotesValues = changed is null };
         Setting[] settings =
             [.. fileSettings, .. EnvironmentSettings.Read(environment.Environment), .. commandLine.Settings];
         foreach (var setting in settings)
@@ -62,7 +72,7 @@ internal static class ConfigurationLoader
 
         var options = Bind(values, environment, self, zone, tls);
         return recover is null
-            ? new ConfigurationOutcome.Run(options, file)
+            ? new ConfigurationOutcome.Run(options, file, values, environment)
             : new ConfigurationOutcome.Recover(options, recover);
     }
 
@@ -73,45 +83,15 @@ internal static class ConfigurationLoader
         _ => $"xcron {DaemonVersion.Full}\n",
     };
 
-    private static (string? File, IReadOnlyList<Setting> Settings) ReadFile(
-        ProcessEnvironment environment, string? optionPath, List<string> errors)
+    private static IReadOnlyList<Setting> SettingsOf(ConfigurationFile file, List<string> errors)
     {
-        var variable = environment.Environment.GetValueOrDefault(EnvironmentSettings.FileVariable, "");
-        var (path, namedBy) = (optionPath, variable) switch
-        {
-            ({ } option, _) => (option, "option --conf"),
-            (_, { Length: > 0 }) => (variable, $"environment {EnvironmentSettings.FileVariable}"),
-            _ => (DefaultFileName, null),
-        };
-        var file = new FileInfo(Path.Combine(environment.WorkingDirectory, path));
-        if (namedBy is null && !file.Exists)
-            return (null, []);
-
-        try
-        {
-            if (!file.Exists)
-                errors.Add($"{namedBy}: the file \"{path}\" does not exist.");
-            else if (file.Length > MaxFileBytes)
-                errors.Add(string.Create(CultureInfo.InvariantCulture,
-                    $"{path}: is {file.Length} bytes; must be at most {MaxFileBytes}."));
-            else
-            {
-                var utf8 = new UTF8Encoding(encoderShouldEmitUTF8Identifier: false, throwOnInvalidBytes: true);
-                var read = TomlSettings.Read(path, File.ReadAllText(file.FullName, utf8));
-                errors.AddRange(read.Errors);
-                return (path, read.Settings);
-            }
-        }
-        catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
-        {
-            errors.Add($"{path}: cannot be read: {exception.Message}");
-        }
-        catch (DecoderFallbackException)
-        {
-            errors.Add($"{path}: is not UTF-8; must be, as TOML requires.");
-        }
-
-        return (path, []);
+        if (file.Error is not null)
+            errors.Add(file.Error);
+        if (file is not { Name: { } name, Error: null })
+            return [];
+        var read = TomlSettings.Read(name, file.Text);
+        errors.AddRange(read.Errors);
+        return read.Settings;
     }
 
     private static string FindSelf(ConfigurationValues values, ProcessEnvironment environment, List<string> errors)
@@ -247,8 +227,12 @@ internal abstract record ConfigurationOutcome
     }
 
     /// <param name="Options">Complete and checked.</param>
-    /// <param name="File">The file that was read, or null.</param>
-    internal sealed record Run(XCronOptions Options, string? File) : ConfigurationOutcome;
+    /// <param name="File">The file as it was read.</param>
+    /// <param name="Values">What the options were made from.</param>
+    /// <param name="Environment">Everything else that a reload needs.</param>
+    internal sealed record Run(
+        XCronOptions Options, ConfigurationFile File, ConfigurationValues Values, ProcessEnvironment Environment)
+        : ConfigurationOutcome;
 
     /// <summary>Show or recover the data of a node that is not running. Nothing is started.</summary>
     internal sealed record Recover(XCronOptions Options, RecoverAsk Ask) : ConfigurationOutcome;

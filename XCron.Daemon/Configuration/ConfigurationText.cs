@@ -7,6 +7,8 @@ namespace XCron.Daemon.Configuration;
 internal static class ConfigurationText
 {
     private const int Columns = 118;
+    private const string Reloads =
+        "A change in the file applies within 10 s without a restart, unless it makes the list empty. ";
 
     public static string Help()
     {
@@ -87,7 +89,7 @@ internal static class ConfigurationText
     }
 
     private static string DocOf(ConfigurationKey key) =>
-        $"{key.Doc} Allowed: {key.Expectation}.";
+        $"{key.Doc} {(key.IsReloadable ? Reloads : "")}Allowed: {key.Expectation}.";
 
     private static void AppendWrapped(StringBuilder text, string indent, string sentences)
     {

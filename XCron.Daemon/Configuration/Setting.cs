@@ -142,7 +142,10 @@ internal sealed class TomlSettings
             var meant = NearMiss.Find(path, ConfigurationKeys.Sections) is { } section
                 ? $"did you mean [{section}]?"
                 : $"there are [{string.Join("], [", ConfigurationKeys.Sections)}].";
-            _errors.Add($"{At(table.Name!.Span)}: [{path}] is not a section; {meant}");
+
+            // A list of one secret that has lost its key looks like a section with a name in quotes.
+            var shown = table.Name!.Key is StringValueSyntax ? "\"…\"" : path;
+            _errors.Add($"{At(table.Name.Span)}: [{shown}] is not a section; {meant}");
             return;
         }
 

@@ -114,4 +114,7 @@ internal sealed record WhoAmIResponse
 
     [Description("The beginning of the names that the key is limited to.")]
     public string? Prefix { get; init; }
+
+    [Description("The label of the key, if the configuration gives one.")]
+    public string? Label { get; init; }
 }

@@ -151,6 +151,21 @@ internal static partial class DaemonTrace
         "Configuration: no file, only the environment and the command line")]
     public static partial void ConfiguredWithoutFile(this ILogger logger);
 
+    [LoggerMessage(210, LogLevel.Information, "The configuration was reloaded. Changed: {Settings}")]
+    public static partial void Reloaded(this ILogger logger, string settings);
+
+    [LoggerMessage(211, LogLevel.Error, "The configuration was not reloaded, so nothing has changed: {Errors}")]
+    public static partial void ReloadRefused(this ILogger logger, string errors);
+
+    [LoggerMessage(212, LogLevel.Warning, "These changed settings need a restart: {Settings}")]
+    public static partial void RestartNeeded(this ILogger logger, string settings);
+
+    [LoggerMessage(213, LogLevel.Warning, "{Setting} in the file has no effect, because {Source} overrides it")]
+    public static partial void SettingOverridden(this ILogger logger, string setting, string source);
+
+    [LoggerMessage(214, LogLevel.Error, "The configuration could not be reloaded because of a bug in xcron")]
+    public static partial void ReloadFailed(this ILogger logger, Exception defect);
+
     [LoggerMessage(300, LogLevel.Error, "Request {Uuid} to {Path} failed")]
     public static partial void RequestFailed(this ILogger logger, string uuid, string path, Exception exception);
 
@@ -160,6 +175,12 @@ internal static partial class DaemonTrace
 
     [LoggerMessage(302, LogLevel.Warning, "Task {Task}: {Warning}")]
     public static partial void TaskWarning(this ILogger logger, long task, string warning);
+
+    [LoggerMessage(310, LogLevel.Warning, "Refused a call of {Path} from {Address} with an unknown API key")]
+    public static partial void UnknownKeyRefused(this ILogger logger, string path, string address);
+
+    [LoggerMessage(311, LogLevel.Warning, "Refused a call of {Path} from {Address} with the removed API key {Label}")]
+    public static partial void RemovedKeyRefused(this ILogger logger, string path, string address, string label);
 
     [LoggerMessage(404, LogLevel.Warning,
         "The clock was set back by {Seconds} s. Due runs wait until it reaches their time again")]

@@ -26,16 +26,17 @@ internal static class Daemon
     /// <summary>Runs the daemon. A node that has set its directory aside starts again as a new one.</summary>
     public static async Task<int> RunAsync(ConfigurationOutcome.Run run)
     {
+        using var watch = new ConfigurationWatch(run);
         while (true)
         {
             try
             {
-                if (await LiveAsync(run) is { } exitCode)
+                if (await LiveAsync(watch) is { } exitCode)
                     return exitCode;
             }
             catch (LogDamagedException damage)
             {
-                if (await DamagedNode.RunAsync(run.Options, damage) is { } exitCode)
+                if (await DamagedNode.RunAsync(watch.Reloader.Current.Options, damage) is { } exitCode)
                     return exitCode;
             }
         }
@@ -43,16 +44,16 @@ internal static class Daemon
 
     /// <summary>Returns the exit code, or null if the daemon must start again.</summary>
     /// <exception cref="LogDamagedException">The node could not start because its data is damaged.</exception>
-    private static async Task<int?> LiveAsync(ConfigurationOutcome.Run run)
+    private static async Task<int?> LiveAsync(ConfigurationWatch watch)
     {
-        var options = run.Options;
+        var (options, file) = (watch.Reloader.Current.Options, watch.Reloader.Current.File.Name);
         await using var app = DaemonHost.Build(options);
         var loggers = app.Services.GetRequiredService<ILoggerFactory>();
         var logger = loggers.CreateLogger(DaemonTrace.Category);
-        if (run.File is null)
+        if (file is null)
             logger.ConfiguredWithoutFile();
         else
-            logger.ConfiguredByFile(run.File);
+            logger.ConfiguredByFile(file);
 
         TellOfOpenDoors(options, logger);
         int? exitCode = null;
@@ -66,10 +67,11 @@ internal static class Daemon
                 var scheduler = host.Scheduler;
                 logger.Starting(
                     DaemonVersion.Full, options.Env, scheduler.Session.Node, options.Peer.Self, options.RaftDir);
-                host.Observe(app.Services.GetServices<ConnectionLimit>());
+                host.Observe(app.Services.GetServices<ConnectionLimit>(), watch.Reloader);
                 TelemetryExport.Start(app.Services);
                 DaemonHost.Map(app, options, scheduler.Api, scheduler.Cluster, host.Transport, scheduler.Readiness);
-                exitCode = await ServeAsync(app, host, options, logger);
+                exitCode = await watch.WatchWhileAsync(
+                    () => ServeAsync(app, host, options, logger), scheduler.Reload, logger);
                 if (exitCode is not null || !host.MayLeave)
                     return exitCode;
             }
@@ -226,8 +228,8 @@ internal static class Daemon
     }
 
     /// <summary>
-    /// The first SIGTERM, SIGINT or SIGHUP (terminal closed) stops the process gracefully. The second one stops it at
-    /// once.
+    /// The first SIGTERM or SIGINT stops the process gracefully, as does closing the console on Windows. The second one
+    /// stops it at once.
     /// </summary>
     private sealed class StopSignals : IDisposable
     {
@@ -237,7 +239,7 @@ internal static class Daemon
         private static readonly TimeSpan SameWish = TimeSpan.FromMilliseconds(250);
 
         private readonly CancellationTokenSource _atOnce = new();
-        private readonly PosixSignalRegistration[] _registrations;
+        private readonly PosixSignalRegistration?[] _registrations;
 
         // When the first signal arrived; 0 before that. The handlers run on pool threads.
         private long _first;
@@ -247,7 +249,7 @@ internal static class Daemon
         [
             PosixSignalRegistration.Create(PosixSignal.SIGTERM, Count),
             PosixSignalRegistration.Create(PosixSignal.SIGINT, Count),
-            PosixSignalRegistration.Create(PosixSignal.SIGHUP, signal =>
+            !OperatingSystem.IsWindows() ? null : PosixSignalRegistration.Create(PosixSignal.SIGHUP, signal =>
             {
                 signal.Cancel = true;
                 Count(signal);
@@ -262,7 +264,7 @@ internal static class Daemon
         public void Dispose()
         {
             foreach (var registration in _registrations)
-                registration.Dispose();
+                registration?.Dispose();
             _atOnce.Dispose();
         }
 

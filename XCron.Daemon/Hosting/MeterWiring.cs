@@ -75,6 +75,10 @@ internal static class MeterWiring
             () => alerts.Sent);
     }
 
+    public static void Observe(DaemonMetrics metrics, Reloader reloader) => metrics.ObserveGauge(
+        "xcron.config.last_reload_successful", "{reload}", "0 while the configuration file is wrong, otherwise 1.",
+        () => reloader.HasSucceeded ? 1 : 0);
+
     /// <summary>Adds the number of open connections and files, and their limits.</summary>
     public static void Observe(DaemonMetrics metrics, ConnectionLimit[] limits)
     {

@@ -71,7 +71,7 @@ internal static class PartOptions
         RequestTimeout = options.RequestTimeout,
     };
 
-    public static ApiKeys Keys(XCronOptions options)
+    public static ApiKeys Keys(XCronOptions options, RefusedKeyLog? refusals = null)
     {
         string[] peers = [options.Peer.Self, .. options.Peer.PeerHosts, .. options.Peer.Join];
         HostPattern[] names =
@@ -83,6 +83,7 @@ internal static class PartOptions
         return new ApiKeys(options.Auth.ApiKeys, options.Auth.Open)
         {
             IsOwnName = host => names.Any(name => name.Matches(host)),
+            Refusals = refusals,
         };
     }
 

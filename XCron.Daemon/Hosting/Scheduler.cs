@@ -132,6 +132,17 @@ internal sealed class Scheduler : IAsyncDisposable
     }
 
     /// <summary>
+    /// Gives each setting with <see cref="ConfigurationKey.IsReloadable"/> to the part that owns it. Call this from one
+    /// thread at a time.
+    /// </summary>
+    public void Reload(XCronOptions options)
+    {
+        _firingOptions.Sender.SigningSecrets = options.Callback.SigningSecrets;
+        _alerts.Addresses = options.Alerts.To;
+        ApiParts.Keys.Replace(options.Auth.ApiKeys);
+    }
+
+    /// <summary>
     /// Starts all loops except the timing loop of <see cref="Firing"/>, and returns them. The Raft node must be
     /// running. If a loop fails, the process must end.
     /// </summary>
@@ -260,7 +271,7 @@ internal sealed class Scheduler : IAsyncDisposable
 
     private ApiParts ApiPartsOf(XCronOptions options)
     {
-        var keys = PartOptions.Keys(options);
+        var keys = PartOptions.Keys(options, new RefusedKeyLog(_logger, _time));
         return new ApiParts
         {
             State = new StateAccess

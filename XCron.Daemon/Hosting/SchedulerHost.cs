@@ -87,8 +87,12 @@ internal sealed class SchedulerHost : IAsyncDisposable
     public bool MayLeave => Scheduler.Leaving.IsCompleted && Scheduler.State.IsEmpty
         && _raft.Membership.Members.Length == 1;
 
-    /// <summary>Adds metrics for the limits of this process.</summary>
-    public void Observe(IEnumerable<ConnectionLimit> limits) => MeterWiring.Observe(_metrics, [.. limits]);
+    /// <summary>Adds metrics for the limits and the configuration of this process.</summary>
+    public void Observe(IEnumerable<ConnectionLimit> limits, Reloader reloader)
+    {
+        MeterWiring.Observe(_metrics, [.. limits]);
+        MeterWiring.Observe(_metrics, reloader);
+    }
 
     /// <summary>Forms, joins or rejoins the cluster and starts all loops. Returns when this node runs.</summary>
     public async Task StartAsync(CancellationToken cancellationToken)

@@ -14,8 +14,7 @@ internal sealed class TestCalls(FiringStation firing, AlertStation alerts, TimeP
     public TestSender ToSender() => new()
     {
         TestCallback = CallAsync,
-        AlertTargets = [.. alerts.Addresses.Select(static to => new AlertTarget(to.ToString(), to.Hash))],
-        TestAlert = AlertAsync,
+        AlertTargets = () => [.. alerts.Addresses.Select(TargetOf)],
     };
 
     private async Task<CallbackTest> CallAsync(TaskDefinition definition, CancellationToken cancellationToken)
@@ -28,16 +27,11 @@ internal sealed class TestCalls(FiringStation firing, AlertStation alerts, TimeP
         return TestOf(answer, started);
     }
 
-    /// <param name="position">The position of the address in the configuration.</param>
-    /// <param name="cancellationToken">Aborts the request.</param>
-    /// <returns>Null if there were too many tests.</returns>
-    private async Task<CallbackTest?> AlertAsync(int position, CancellationToken cancellationToken)
+    private AlertTarget TargetOf(AlertAddress to) => new(to.ToString(), to.Hash, to.Tasks, async cancellationToken =>
     {
         var started = time.GetTimestamp();
-        return await alerts.TestAsync(alerts.Addresses[position], cancellationToken) is { } answer
-            ? TestOf(answer, started)
-            : null;
-    }
+        return await alerts.TestAsync(to, cancellationToken) is { } answer ? TestOf(answer, started) : null;
+    });
 
     private CallbackTest TestOf(CallbackAnswer answer, long started) =>
         new(answer.IsOk, answer.HttpStatus, answer.Error, time.GetElapsedTime(started), answer.Text)

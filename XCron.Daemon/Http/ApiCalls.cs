@@ -410,16 +410,16 @@ internal static class ApiCalls
         new("/xcron/testAlert", ApiRole.Write, "Sends a test message to the addresses in [alerts] to.")
         {
             Binding = Pipeline.Post(
-                TestAlertOperation.Fields, static scope => new TestAlertOperation(scope.Parts.Sender)),
+                TestAlertOperation.Fields,
+                static scope => new TestAlertOperation(scope.Parts.Sender, scope.State.Guard?.Prefix)),
+            ServesPrefix = true,
             Codes = [ApiCode.Conflict, ApiCode.TooLarge, ApiCode.Overloaded],
         });
 
     public static readonly ApiCall WhoAmI = Declare(
-        new("/xcron/whoami", ApiRole.Read, "Shows the role and the prefix of your API key.")
+        new("/xcron/whoami", ApiRole.Read, "Shows the label, the role and the prefix of your API key.")
         {
-            Binding = Pipeline.Get(
-                FieldTable.Empty,
-                static scope => new WhoAmIOperation(scope.State.Guard?.Prefix, scope.Parts.Keys.AreOn)),
+            Binding = Pipeline.Get(FieldTable.Empty, static scope => new WhoAmIOperation(scope.State.Guard?.Prefix)),
             ServesPrefix = true,
         });
 
@@ -472,6 +472,9 @@ internal sealed record ApiCall(string Path, ApiRole Role, string Summary)
 
     /// <summary>Whether the response is a stream of server-sent events.</summary>
     public bool AnswersEvents { get; init; }
+
+    /// <summary>Whether the body or the response has no limit, so that the call can last long.</summary>
+    public bool IsStream => TakesLines || Lines is not null || AnswersEvents;
 
     /// <summary>Whether the response is another JSON object.</summary>
     public bool AnswersBare { get; init; }

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using Microsoft.AspNetCore.Connections;
 using XCron.Daemon.Contract;
 using XCron.Daemon.Operations.Overview;
@@ -27,7 +28,9 @@ internal sealed class ApiEndpoints
 
     private readonly ApiParts _parts;
     private readonly Dictionary<string, Route> _routes;
-    private readonly Dictionary<NamePrefix, Dictionary<string, Route>> _limitedRoutes;
+
+    // Made for the first request with a prefix, because a reload can bring new ones.
+    private readonly ConcurrentDictionary<NamePrefix, Dictionary<string, Route>> _limitedRoutes = new();
     private readonly StatsOperation _stats;
     private readonly ApiError _unknownPath;
 
@@ -41,11 +44,6 @@ internal sealed class ApiEndpoints
             parts.State, parts.Cluster, parts.Keys, _stats.Current,
             exception => parts.Observers.ReportDefect(Guid.Empty, ApiCalls.Events.Path, exception));
         _routes = RoutesOn(parts);
-        _limitedRoutes = parts.Keys.Prefixes.ToDictionary(static prefix => prefix, prefix =>
-        {
-            var (state, runs) = TeamAccess.Limit(parts.State, parts.Runs, prefix);
-            return RoutesOn(parts with { State = state, Runs = runs });
-        });
         _unknownPath = new ApiError(
             ApiCode.NoSuchPath,
             $"this path does not exist; paths under {Prefix} are {string.Join(", ", NamesUnderPrefix())}");
@@ -128,9 +126,20 @@ internal sealed class ApiEndpoints
         var scope = new CallScope(parts, _stats, Reports, Events);
         return ApiCalls.All.ToDictionary(
             static call => call.Path,
-            call => new Route(
-                call, call.Binding.CreateEndpoint(scope), call.ServesPrefix ? null : parts.State.Guard?.WholeCluster),
+            call => new Route(call, EndpointOf(call), call.ServesPrefix ? null : parts.State.Guard?.WholeCluster),
             StringComparer.Ordinal);
+
+        IApiEndpoint EndpointOf(ApiCall call)
+        {
+            var endpoint = call.Binding.CreateEndpoint(scope);
+            return call.IsStream ? new RevocableEndpoint(endpoint, parts.Keys) : endpoint;
+        }
+    }
+
+    private Dictionary<string, Route> RoutesOf(NamePrefix prefix)
+    {
+        var (state, runs) = TeamAccess.Limit(_parts.State, _parts.Runs, prefix);
+        return RoutesOn(_parts with { State = state, Runs = runs });
     }
 
     private async Task<bool> TimeSettlesAsync()
@@ -185,7 +194,7 @@ internal sealed class ApiEndpoints
         if (_parts.Keys.Refuse(request, route.Call.Role, out var prefix) is { } error)
             return error;
         if (prefix is not null)
-            route = _limitedRoutes[prefix][route.Call.Path];
+            route = _limitedRoutes.GetOrAdd(prefix, static (team, api) => api.RoutesOf(team), this)[route.Call.Path];
         return route.Refusal;
     }
 

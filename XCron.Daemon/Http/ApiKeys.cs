@@ -12,10 +12,13 @@ namespace XCron.Daemon.Http;
 /// The API keys, stored as SHA-256 hashes. Keys are long and random, so a slow hash would not be safer. Without keys,
 /// only this machine and private networks can use the API, unless it is open to everybody. Thread-safe.
 /// </summary>
+/// <remarks>The keys can be replaced. A request keeps those that it had when <see cref="Refuse"/> checked it.</remarks>
 internal sealed class ApiKeys(IReadOnlyList<ApiKeyHash> hashes, bool isOpenToAll = false)
 {
     public const string KeyHeader = "X-Api-Key";
     private const string Bearer = "Bearer ";
+    private const int MaxRemembered = 255;
+    private const int MaxStackBytes = 512;
 
     private static readonly ApiError NoneFits = new(
         ApiCode.NoKey,
@@ -30,13 +33,34 @@ internal sealed class ApiKeys(IReadOnlyList<ApiKeyHash> hashes, bool isOpenToAll
         IPNetwork.Parse("::1/128"), IPNetwork.Parse("fc00::/7"), IPNetwork.Parse("fe80::/10"),
     ];
 
-    public static ApiKeys Off { get; } = new([]);
+    private readonly KeySet _first = new([.. hashes], []);
+
+    // Null until the keys are replaced. Written by the reload, read by requests.
+    private volatile KeySet? _replaced;
+
+    /// <summary>Raised after <see cref="Replace"/> has changed the keys, on its thread.</summary>
+    public event Action? Replaced;
+
+    public static ApiKeys Off => new([]);
 
     /// <summary>Whether a host name belongs to this node. Matters only without keys.</summary>
     public Func<string, bool> IsOwnName { get; init; } = static _ => true;
 
-    /// <summary>The prefixes of the keys, each once.</summary>
-    public IEnumerable<NamePrefix> Prefixes => hashes.Select(static key => key.Prefix).OfType<NamePrefix>().Distinct();
+    /// <summary>Null if refused keys are not logged.</summary>
+    public RefusedKeyLog? Refusals { get; init; }
+
+    private KeySet Current => _replaced ?? _first;
+
+    /// <summary>Call this from one thread at a time.</summary>
+    public void Replace(IReadOnlyList<ApiKeyHash> keys)
+    {
+        var old = Current;
+        if (old.Valid.SequenceEqual(keys))
+            return;
+        var removed = old.Valid.Concat(old.Removed).ExceptBy(keys.Select(static key => key.Hex), static key => key.Hex);
+        _replaced = new KeySet([.. keys], [.. removed.Take(MaxRemembered)]);
+        Replaced?.Invoke();
+    }
 
     /// <summary>Returns the error if this request may not make a call with the given role, or null.</summary>
     /// <param name="request">The request.</param>
@@ -45,16 +69,25 @@ internal sealed class ApiKeys(IReadOnlyList<ApiKeyHash> hashes, bool isOpenToAll
     public ApiError? Refuse(HttpRequest request, ApiRole needed, out NamePrefix? prefix)
     {
         prefix = null;
+        if (_replaced is { } replaced)
+            request.HttpContext.Features.Set(replaced);
         if (needed == ApiRole.None)
             return null;
-        if (!AreOn)
+        var keys = KeysOf(request);
+        if (keys.Valid.Length == 0)
         {
             return (isOpenToAll ? null : RefuseStranger(request.HttpContext.Connection.RemoteIpAddress))
                 ?? DnsRebinding.Refuse(request, IsOwnName);
         }
 
-        if (Find(request) is not { } key)
+        if (Find(request, keys.Valid) is not { } key)
+        {
+            // The console first asks without a key, so only a key that was sent is worth a line.
+            if (BearerOf(request.Headers) is not null || request.Headers.ContainsKey(KeyHeader))
+                Refusals?.Write(request, Find(request, keys.Removed)?.Label);
             return NoneFits;
+        }
+
         prefix = key.Prefix;
         return key.Role >= needed
             ? null
@@ -62,13 +95,16 @@ internal sealed class ApiKeys(IReadOnlyList<ApiKeyHash> hashes, bool isOpenToAll
                 ApiCode.NotAllowed, $"the key's role is {key.Role.Name()}; this call needs the role {needed.Name()}");
     }
 
-    /// <summary>Whether the API requires a key.</summary>
-    public bool AreOn => hashes.Count > 0;
+    /// <summary>Whether the current keys still give a request with this key all that it was given.</summary>
+    /// <param name="key">Null for a request that needed no key.</param>
+    public bool StillAllow(ApiKeyHash? key) => key is null
+        ? Current.Valid.Length == 0
+        : Current.Valid.Any(known => known.Hex == key.Hex && known.Prefix == key.Prefix && known.Role >= key.Role);
 
     /// <summary>The role of this request. If no keys are configured, all rights.</summary>
     public ApiRole RoleOf(HttpRequest request)
     {
-        if (!AreOn)
+        if (KeysOf(request).Valid.Length == 0)
             return ApiRole.Admin;
 
         return Find(request)?.Role ?? ApiRole.None;
@@ -77,12 +113,22 @@ internal sealed class ApiKeys(IReadOnlyList<ApiKeyHash> hashes, bool isOpenToAll
     /// <summary>The label of the key that was sent, or null if there is no valid key.</summary>
     public string? LabelOf(HttpRequest request) => Find(request)?.Label;
 
+    /// <summary>The label of the key that was sent, if the configuration gives one.</summary>
+    public string? ConfiguredLabelOf(HttpRequest request) => Find(request)?.ConfiguredLabel;
+
     /// <summary>Tells keys apart, even if they have the same label. Null if there is no valid key.</summary>
     public string? IdOf(HttpRequest request) => Find(request)?.Hex;
 
+    /// <summary>The valid key that was sent, or null.</summary>
+    public ApiKeyHash? Find(HttpRequest request) => Find(request, KeysOf(request).Valid);
+
+    /// <summary>A request with the first keys is not marked, so a node that never reloads pays nothing.</summary>
+    private KeySet KeysOf(HttpRequest request) =>
+        _replaced is null ? _first : request.HttpContext.Features.Get<KeySet>() ?? _first;
+
     /// <summary>Check both headers, because a proxy can use one of them for its own purposes.</summary>
-    private ApiKeyHash? Find(HttpRequest request) =>
-        Find(BearerOf(request.Headers)) ?? Find(request.Headers[KeyHeader]);
+    private static ApiKeyHash? Find(HttpRequest request, ApiKeyHash[] keys) =>
+        Find(BearerOf(request.Headers), keys) ?? Find(request.Headers[KeyHeader], keys);
 
     /// <param name="client">The address of the client. Null if the request did not come over a network.</param>
     private static ApiError? RefuseStranger(IPAddress? client)
@@ -107,14 +153,17 @@ internal sealed class ApiKeys(IReadOnlyList<ApiKeyHash> hashes, bool isOpenToAll
     }
 
     /// <remarks>Compares all bytes of all keys, so that the time does not reveal anything.</remarks>
-    private ApiKeyHash? Find(string? key)
+    private static ApiKeyHash? Find(string? key, ApiKeyHash[] keys)
     {
         if (string.IsNullOrEmpty(key))
             return null;
         Span<byte> hash = stackalloc byte[SHA256.HashSizeInBytes];
-        SHA256.HashData(Encoding.UTF8.GetBytes(key), hash);
+        var length = Encoding.UTF8.GetByteCount(key);
+        var bytes = length <= MaxStackBytes ? stackalloc byte[length] : new byte[length];
+        Encoding.UTF8.GetBytes(key, bytes);
+        SHA256.HashData(bytes, hash);
         ApiKeyHash? found = null;
-        foreach (var known in hashes)
+        foreach (var known in keys)
         {
             if (CryptographicOperations.FixedTimeEquals(hash, known.Bytes) && !(known.Role <= found?.Role))
                 found = known;
@@ -122,6 +171,10 @@ internal sealed class ApiKeys(IReadOnlyList<ApiKeyHash> hashes, bool isOpenToAll
 
         return found;
     }
+
+    /// <param name="Valid">Empty if the API needs no key.</param>
+    /// <param name="Removed">Keys that were valid earlier in this process, latest first, for the log.</param>
+    private sealed record KeySet(ApiKeyHash[] Valid, ApiKeyHash[] Removed);
 }
 
 /// <summary>
@@ -148,7 +201,9 @@ internal sealed partial record ApiKeyHash
     public ApiRole Role { get; }
 
     /// <summary>The configured label, or the first digits of the hash.</summary>
-    public string Label => _label.Length > 0 ? _label : Hex[..8];
+    public string Label => ConfiguredLabel ?? Hex[..8];
+
+    public string? ConfiguredLabel => _label.Length > 0 ? _label : null;
 
     /// <summary>64 digits in lower case.</summary>
     public string Hex { get; }

@@ -50,7 +50,6 @@ internal sealed class EventFeed(
     private static readonly byte[] Alive = "event: alive\ndata: {}\n\n"u8.ToArray();
 
     private readonly RunPresenter _runPresenter = new(state, clusterView);
-    private readonly NamePrefix[] _prefixes = [.. keys.Prefixes];
     private readonly Lock _lock = new();
 
     // The following fields are guarded by the lock.
@@ -66,6 +65,9 @@ internal sealed class EventFeed(
     // Written under the lock, and read by the applier without it. A change that is missed this way is not expected by
     // any reader yet.
     private volatile bool _isWatched;
+
+    // Those of the readers, each once. Written and read like _isWatched.
+    private volatile NamePrefix[] _prefixes = [];
 
     public TimeProvider Time => state.Time;
 
@@ -84,6 +86,7 @@ internal sealed class EventFeed(
                 return null;
             var reader = new Reader(Channel.CreateBounded<ReadOnlyMemory<byte>>(MostWaiting), filter, prefix, key);
             _readers.Add(reader);
+            NotePrefixes();
             _hasNewReader = true;
             if (!_isWatched)
                 _turning = TurnAsync(_turning);
@@ -97,6 +100,7 @@ internal sealed class EventFeed(
         lock (_lock)
         {
             _readers.RemoveAll(known => known.Messages.Reader == reader);
+            NotePrefixes();
             _isWatched = _readers.Count > 0;
         }
     }
@@ -159,6 +163,9 @@ internal sealed class EventFeed(
                 reader.Send(Reset);
         }
     }
+
+    private void NotePrefixes() =>
+        _prefixes = [.. _readers.Select(static reader => reader.Prefix).OfType<NamePrefix>().Distinct()];
 
     private bool Fits(TaskRecord? record) => (_gatheredBytes += record?.EstimateBytes() ?? 0) <= MostGatheredBytes;
 

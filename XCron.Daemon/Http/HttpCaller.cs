@@ -15,6 +15,8 @@ internal sealed class HttpCaller(HttpContext context, ApiKeys keys) : ICaller
 
     public string? KeyId => keys.IdOf(context.Request);
 
+    public string? KeyLabel => keys.ConfiguredLabelOf(context.Request);
+
     public Audience Audience => new(LanguageOf(context.Request), Role >= ApiRole.Write);
 
     public bool HasSentQuery => QueryParameters.ReadNone(context.Request.QueryString) is not null;

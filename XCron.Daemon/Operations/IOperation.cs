@@ -47,6 +47,9 @@ internal interface ICaller
     /// <summary>Tells API keys apart. Null if there is no valid key.</summary>
     string? KeyId { get; }
 
+    /// <summary>The label of the API key. Null if the configuration gives none.</summary>
+    string? KeyLabel { get; }
+
     Audience Audience { get; }
 
     /// <summary>For an operation with <see cref="BodyRules.ToleratesQuery"/>.</summary>

@@ -18,6 +18,7 @@ tests:
       - {series: 'xcron_task_memory_used_bytes{job="xcron", instance="b:9910"}', values: '90x20'}
       - {series: 'xcron_task_memory_limit_bytes{job="xcron", instance="b:9910"}', values: '100x20'}
       - {series: 'xcron_certificate_expiry_seconds{job="xcron", instance="b:9910", file="http_cert"}', values: '86400x20'}
+      - {series: 'xcron_config_last_reload_successful{job="xcron", instance="b:9910"}', values: '0x20'}
     promql_expr_test:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
         eval_time: 8m
@@ -31,6 +32,7 @@ tests:
           - {labels: '{alertname="XcronDiskSlow"}', value: 1}
           - {labels: '{alertname="XcronTaskMemoryNearlyFull"}', value: 1}
           - {labels: '{alertname="XcronCertificateExpires"}', value: 1}
+          - {labels: '{alertname="XcronReloadFailed"}', value: 1}
   - interval: 30s
     input_series:
       - {series: 'up{job="xcron", instance="b:9910"}', values: '1x20'}
@@ -38,6 +40,7 @@ tests:
       - {series: 'xcron_raft_has_leader{job="xcron", instance="b:9910"}', values: '1x20'}
       - {series: 'xcron_run_oldest_overdue_seconds{job="xcron", instance="b:9910"}', values: '1x20'}
       - {series: 'xcron_runs_total{job="xcron", status="failed", instance="b:9910"}', values: '7x20'}
+      - {series: 'xcron_config_last_reload_successful{job="xcron", instance="b:9910"}', values: '1x20'}
       - {series: 'xcron_runs_outstanding{job="xcron", instance="b:9910"}', values: '0x20'}
       - {series: 'xcron_machine_disk_free_bytes{job="xcron", instance="b:9910"}', values: '50x20'}
       - {series: 'xcron_machine_disk_total_bytes{job="xcron", instance="b:9910"}', values: '100x20'}

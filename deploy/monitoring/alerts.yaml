@@ -54,3 +54,9 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.file }} on {{ $labels.instance }} expires in {{ $value | humanizeDuration }}."
+      - alert: XcronReloadFailed
+        expr: xcron_config_last_reload_successful{job="xcron"} == 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has refused its changed configuration file, and keeps its old keys. Its log says why."

@@ -123,12 +123,13 @@ internal sealed class EveryCallWithPrefixTests
         [ApiCalls.PreviewSchedule] = ["format=@daily&calendar=cn", "format=@after%20shop/sync"],
         [ApiCalls.Export] = [""],
         [ApiCalls.TestCallback] = [$"{{{Callback}}}"],
+        [ApiCalls.TestAlert] = ["{}", """{"address":1}""", """{"address":2}""", """{"address":4}"""],
         [ApiCalls.WhoAmI] = [""],
     };
 
     private static readonly ApiCall[] AboutWholeCluster =
     [
-        ApiCalls.Stats, ApiCalls.Timeline, ApiCalls.Targets, ApiCalls.Cluster, ApiCalls.ListAlerts, ApiCalls.TestAlert,
+        ApiCalls.Stats, ApiCalls.Timeline, ApiCalls.Targets, ApiCalls.Cluster, ApiCalls.ListAlerts,
         ApiCalls.Backup, ApiCalls.Import, ApiCalls.SetCalendar, ApiCalls.DeleteCalendar, ApiCalls.AddPeer,
         ApiCalls.RemovePeer, ApiCalls.TransferLeader,
     ];

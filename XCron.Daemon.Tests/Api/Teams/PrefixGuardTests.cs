@@ -48,7 +48,8 @@ internal sealed class PrefixGuardTests
         var (me, write) = (await _host.GetAsync("whoami", "read"), await _host.PostAsync("pauseTask", "{}", "read"));
 
         Assert.That(
-            (me.Data.GetRawText(), write.Code), Is.EqualTo(("""{"role":"read","keys":true,"prefix":"pay/"}""", 1061)));
+            (me.Data.GetRawText(), write.Code),
+            Is.EqualTo(("""{"role":"read","keys":true,"prefix":"pay/","label":"pay"}""", 1061)));
     }
 
     [TestCase("createTask", "{" + Hourly + "," + Callback + "}", "name is missing")]

@@ -32,6 +32,7 @@ internal static class CommandTree
             ApplyCommand.Command,
             BackupCommand.Command,
             RestoreCommand.Command,
+            WhoAmICommand.Command,
             CompletionCommand.Command,
             CompletionCommand.Complete,
             HelpCommand.Command,

@@ -35,13 +35,14 @@ internal sealed class ListAlertsOperation(
     private AlertListResponse ResponseOf(AlertState state)
     {
         var open = state.Incidents.Where(static incident => incident.Closed == 0).Reverse().ToArray();
+        var targets = sender.AlertTargets();
         return new AlertListResponse
         {
-            Addresses = sender.AlertTargets.Select(static target => target.Name),
+            Addresses = targets.Select(static target => target.Name),
             Incidents = open.Take(MostIncidents).Select(IncidentOf),
             More = Math.Max(0, open.Length - MostIncidents),
             HeldBack = FindHeldBack(),
-            Messages = state.Messages.Reverse().Select(MessageOf),
+            Messages = state.Messages.Reverse().Select(message => MessageOf(message, targets)),
         };
     }
 
@@ -87,51 +88,59 @@ internal sealed class ListAlertsOperation(
         return [.. held.Take(MostIncidents)];
     }
 
-    private SentAlert MessageOf(RecordAlert message) => new()
+    private static SentAlert MessageOf(RecordAlert message, IReadOnlyList<AlertTarget> targets) => new()
     {
         Time = new Moment(message.SentMs),
-        Address = sender.AlertTargets.FirstOrDefault(target => target.Hash == message.Address)?.Name,
+        Address = targets.FirstOrDefault(target => target.Hash == message.Address)?.Name,
         Title = message.Title,
         Status = message.Error.Length == 0 ? "ok" : "failed",
         Error = ResponseValue.OrNull(message.Error),
     };
 }
 
-/// <summary>POST /xcron/testAlert: sends a test message, now and from this node.</summary>
-internal sealed class TestAlertOperation(TestSender sender) : IBodyOperation<TestAlertRequest, AlertTestResponse>
+/// <summary>
+/// POST /xcron/testAlert: sends a test message, now and from this node. For a key with a prefix, only the addresses
+/// within that prefix exist, also when positions are counted.
+/// </summary>
+internal sealed class TestAlertOperation(TestSender sender, NamePrefix? prefix)
+    : IBodyOperation<TestAlertRequest, AlertTestResponse>
 {
     private static readonly ObjectReader<TestAlertRequest> Reader = new ObjectReader<TestAlertRequest>().Integer(
         new("address", FieldType.Integer, "an integer, the position of an address in [alerts] to, starting at 1")
         {
-            Doc = "By default, xcron tests all addresses.",
+            Doc = "By default, xcron tests all addresses. For a key with a prefix, only those of its team count.",
         },
         1, int.MaxValue, static (request, address) => request.Address = address);
-
-    private static readonly ApiError NoTarget = new(
-        ApiCode.Conflict, "no alert address is configured; add one to [alerts] to");
 
     private static readonly ApiError TooMany = new(
         ApiCode.Overloaded, "this address can take 10 test messages per minute; try again later");
 
     public static FieldTable Fields => Reader.Fields;
 
-    public ApiError? Read(ReadOnlyMemory<byte> body, out TestAlertRequest request)
-    {
-        if (Reader.ReadDocument(body, request = new TestAlertRequest()) is { } error)
-            return error;
-        var targets = sender.AlertTargets.Count;
-        if (targets == 0)
-            return NoTarget;
-        return request.Address <= targets
-            ? null
-            : ApiError.BadRequest($"address is {request.Address}; must be 1 to {targets}, a position in [alerts] to");
-    }
+    private ApiError NoTarget => new(
+        ApiCode.Conflict,
+        prefix is null
+            ? "no alert address is configured; add one to [alerts] to"
+            : $"no alert address is limited to {prefix}; add one that ends with #prefix={prefix} to [alerts] to");
+
+    public ApiError? Read(ReadOnlyMemory<byte> body, out TestAlertRequest request) =>
+        Reader.ReadDocument(body, request = new TestAlertRequest());
 
     public async ValueTask<ApiResult<AlertTestResponse>> RunAsync(TestAlertRequest request, ICaller caller)
     {
-        var places = request.Address == 0 ? Enumerable.Range(0, sender.AlertTargets.Count) : [request.Address - 1];
-        var tests = await Task.WhenAll(places.Select(async at =>
-            (sender.AlertTargets[at].Name, Test: await sender.TestAlert(at, caller.Aborted))));
+        var targets = sender.AlertTargets()
+            .Where(target => prefix is null || (target.Prefix is { } limit && prefix.Covers(limit.Text))).ToArray();
+        if (targets.Length == 0)
+            return NoTarget;
+        if (request.Address > targets.Length)
+        {
+            var list = prefix is null ? "in [alerts] to" : $"among the addresses for {prefix}";
+            return ApiError.BadRequest(
+                $"address is {request.Address}; must be 1 to {targets.Length}, a position {list}");
+        }
+
+        var chosen = request.Address == 0 ? targets : [targets[request.Address - 1]];
+        var tests = await Task.WhenAll(chosen.Select(async to => (to.Name, Test: await to.Test(caller.Aborted))));
         return tests.Any(static test => test.Test is null) ? TooMany : new AlertTestResponse
         {
             Results = tests.Select(static each => new AddressTest(each.Test!.ToResponse(), each.Name)),

@@ -4,9 +4,8 @@ using XCron.Daemon.Tasks;
 
 namespace XCron.Daemon.Operations.Teams;
 
-/// <summary>GET /xcron/whoami: the role and the prefix of the API key, and whether the API requires one.</summary>
-internal sealed class WhoAmIOperation(NamePrefix? prefix, bool hasKeys)
-    : IQueryOperation<NoParameters, WhoAmIResponse>
+/// <summary>GET /xcron/whoami: what the API key is, and whether the API requires one.</summary>
+internal sealed class WhoAmIOperation(NamePrefix? prefix) : IQueryOperation<NoParameters, WhoAmIResponse>
 {
     public ApiError? Read(QueryValues query, out NoParameters request) => NoParameters.Read(out request);
 
@@ -14,7 +13,8 @@ internal sealed class WhoAmIOperation(NamePrefix? prefix, bool hasKeys)
         new(new WhoAmIResponse
         {
             Role = caller.Role.Name(),
-            Keys = hasKeys,
+            Keys = caller.KeyId is not null,
             Prefix = prefix?.Text,
+            Label = caller.KeyLabel,
         });
 }

@@ -1,0 +1,86 @@
+using System.Runtime.InteropServices;
+using XCron.Daemon.Configuration;
+using XCron.Daemon.Diagnostics;
+
+namespace XCron.Daemon.Hosting;
+
+/// <summary>
+/// Lets a <see cref="Configuration.Reloader"/> look at the file regularly, and on SIGHUP. It lives as long as the
+/// process, so that SIGHUP never ends a node, and a node that starts again in this process keeps its latest keys.
+/// </summary>
+internal sealed partial class ConfigurationWatch : IDisposable
+{
+    private const int HangUp = 1;
+    private const nint DefaultAction = 0;
+
+    /// <summary>A change is applied at the second look that finds it.</summary>
+    private static readonly TimeSpan Interval = TimeSpan.FromSeconds(2);
+
+    private readonly SemaphoreSlim _asked = new(0);
+    private readonly PosixSignalRegistration? _signal;
+
+    public ConfigurationWatch(ConfigurationOutcome.Run started)
+    {
+        Reloader = new Reloader(started);
+
+        // On Windows, SIGHUP means that the console is closing, which no process survives.
+        if (OperatingSystem.IsWindows())
+            return;
+
+        // .NET does not handle a signal that the process has inherited as ignored, as it does from nohup.
+        SetSignalAction(HangUp, DefaultAction);
+        _signal = PosixSignalRegistration.Create(PosixSignal.SIGHUP, signal =>
+        {
+            signal.Cancel = true;
+            if (_asked.CurrentCount == 0)
+                _asked.Release();
+        });
+    }
+
+    public Reloader Reloader { get; }
+
+    /// <summary>Applies changes until <paramref name="serve"/> has ended, and returns its result.</summary>
+    public async Task<T> WatchWhileAsync<T>(Func<Task<T>> serve, Action<XCronOptions> apply, ILogger logger)
+    {
+        using var served = new CancellationTokenSource();
+        var watching = RunAsync(apply, logger, served.Token);
+        try
+        {
+            return await serve();
+        }
+        finally
+        {
+            await served.CancelAsync();
+            await watching;
+        }
+    }
+
+    public void Dispose()
+    {
+        _signal?.Dispose();
+        _asked.Dispose();
+    }
+
+    private async Task RunAsync(Action<XCronOptions> apply, ILogger logger, CancellationToken stopping)
+    {
+        while (!stopping.IsCancellationRequested)
+        {
+            try
+            {
+                Reloader.Look(isAsked: await _asked.WaitAsync(Interval, stopping), apply, logger);
+            }
+            catch (OperationCanceledException) when (stopping.IsCancellationRequested)
+            {
+                // The usual end.
+            }
+            catch (Exception defect)
+            {
+                // If the loop ended, a key that is removed later would go on working.
+                logger.ReloadFailed(defect);
+            }
+        }
+    }
+
+    [LibraryImport("libc", EntryPoint = "signal")]
+    private static partial nint SetSignalAction(int signal, nint action);
+}
