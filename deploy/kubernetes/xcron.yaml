@@ -2,10 +2,14 @@
 #   docker build -t xcron:local .
 #   kind load docker-image xcron:local     # or: minikube image load xcron:local
 # For other clusters, push the image to your registry, and put its name into "image" below. Then:
-#   kubectl create secret generic xcron --from-literal=shared-secret="$(openssl rand -hex 32)"
+#   printf '[auth]\napi_keys = []\n' > secrets.toml     # add your keys, see docs/security.md
+#   kubectl create secret generic xcron --from-literal=shared-secret="$(openssl rand -hex 32)" \
+#     --from-file=xcron.toml=secrets.toml
 #   kubectl apply -f xcron.yaml
 #   kubectl port-forward svc/xcron 8000
-# The secret can also have api-keys: hashes from `xcron_server --hash-key` with roles, separated by commas.
+# The file can also have signing_secrets and alert addresses. To change any of the three, change the secret:
+#   kubectl patch secret xcron -p "{\"data\": {\"xcron.toml\": \"$(base64 < secrets.toml | tr -d '\n')\"}}"
+# Kubernetes updates the file in the pods, usually within two minutes, and the nodes read it without a restart.
 apiVersion: v1
 kind: Service
 metadata:
@@ -85,8 +89,8 @@ spec:
               value: xcron-0.xcron-peers:8899,xcron-1.xcron-peers:8899,xcron-2.xcron-peers:8899
             - name: XCRON_PEER__SHARED_SECRET
               valueFrom: {secretKeyRef: {name: xcron, key: shared-secret}}
-            - name: XCRON_AUTH__API_KEYS
-              valueFrom: {secretKeyRef: {name: xcron, key: api-keys, optional: true}}
+            - name: XCRON_CONF
+              value: /etc/xcron/xcron.toml
           livenessProbe:
             httpGet: {path: /livez, port: monitor}
             periodSeconds: 10
@@ -103,6 +107,15 @@ spec:
             capabilities: {drop: [ALL]}
           volumeMounts:
             - {name: data, mountPath: /var/lib/xcron}
+            # The whole folder: Kubernetes never updates a file that is mounted with subPath.
+            - {name: configuration, mountPath: /etc/xcron, readOnly: true}
+      volumes:
+        # Not optional, so that a missing file stops a pod and does not open its API.
+        - name: configuration
+          secret:
+            secretName: xcron
+            defaultMode: 0440
+            items: [{key: xcron.toml, path: xcron.toml}]
   volumeClaimTemplates:
     - metadata:
         name: data
