@@ -1,7 +1,6 @@
 using XCron.Daemon.Alerts;
 using XCron.Daemon.Callbacks;
 using XCron.Daemon.Firing.Station;
-using XCron.Daemon.Operations;
 using XCron.Daemon.Operations.Runs;
 using XCron.Daemon.Tasks;
 using XCron.Proto.Tasks;
