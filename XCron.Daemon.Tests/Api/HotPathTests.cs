@@ -22,7 +22,8 @@ internal sealed class HotPathTests
         var host = new ApiHost();
         var (state, settings) = (host.Parts.State, host.Parts.Settings);
         var endpoint = new CreateTaskEndpoint(
-            state, settings, host.Parts.Budget, host.Parts.Observers.Warnings, new(state, settings), isAudited: false);
+            state, settings, host.Parts.Budget, host.Parts.Observers.Warnings, new(state, settings),
+            new(state, host.Parts.Keys, host.Parts.Budget), isAudited: false);
         var json = Encoding.UTF8.GetBytes(body);
         var commandBytes = 0;
         for (var round = 0; round < Rounds; round++)

@@ -37,6 +37,8 @@ internal sealed class InMemoryTasks : ITaskReader
 
     public FailureLog Failures { get; } = new();
 
+    public Journal Journal { get; } = new();
+
     public QueueTable Queues { get; } = new();
 
     public CalendarTable Calendars { get; } = new();

@@ -42,34 +42,39 @@ internal sealed class OpenApiTests
         ("addPeer", "post", "host!", [1040, 1041, 1050]),
         ("removePeer", "post", "host!", [1040, 1041, 1050]),
         ("transferLeader", "post", "host!", [1040, 1041, 1050]),
-        ("createTask", "post", Task, [1001, 1002, 1003, 1005, 1010, 1011, 1020, 1040, 1041, 1050, 1051, 1052]),
+        (
+            "createTask",
+            "post",
+            $"{Task} note",
+            [1001, 1002, 1003, 1005, 1010, 1011, 1020, 1040, 1041, 1050, 1051, 1052]),
         (
             "createTasks",
             "post",
-            "tasks! " + string.Join(' ', Task.Split(' ').Select(field => $"tasks.{field}")),
+            "tasks! note " + string.Join(' ', Task.Split(' ').Select(field => $"tasks.{field}")),
             [1001, 1002, 1003, 1005, 1010, 1011, 1020, 1040, 1041, 1050, 1051, 1052]),
-        ("deleteTask", "post", "task_id name", [1030, 1040, 1041, 1050, 1051, 1052]),
+        ("deleteTask", "post", "task_id name note", [1030, 1040, 1041, 1050, 1051, 1052]),
         (
             "updateTask",
             "post",
-            "task_id " + Task.Replace("!", "").Replace(" paused", "").Replace(" if_exists", ""),
+            "task_id note " + Task.Replace("!", "").Replace(" paused", "").Replace(" if_exists", ""),
             [1001, 1002, 1003, 1005, 1010, 1011, 1020, 1030, 1040, 1041, 1050, 1051, 1052]),
-        ("pauseTask", "post", "task_id name", [1030, 1040, 1041, 1050, 1051, 1052]),
-        ("resumeTask", "post", "task_id name", [1030, 1040, 1041, 1050, 1051, 1052]),
+        ("pauseTask", "post", "task_id name note", [1030, 1040, 1041, 1050, 1051, 1052]),
+        ("resumeTask", "post", "task_id name note", [1030, 1040, 1041, 1050, 1051, 1052]),
         (
             "changeTasks",
             "post",
-            "action! dry_run state type tag name_prefix url_prefix q last_run queue calendar set task_ids list_ids",
+            "action! dry_run state type tag name_prefix url_prefix q last_run queue calendar set task_ids list_ids "
+                + "paused_by note",
             [1020, 1040, 1041, 1050, 1051, 1052]),
         (
             "apply",
             "post",
-            "set! tasks queues calendars prune adopt dry_run plan "
+            "set! tasks queues calendars prune adopt dry_run plan note "
                 + Within("tasks", Task.Replace("type!", "type").Replace(" name ", " name! "))
                 + Within("queues", "name! max_concurrent max_per_second paused")
                 + Within("calendars", "name! weekdays off on through holiday_cn").TrimEnd(),
             [1001, 1002, 1003, 1005, 1010, 1011, 1020, 1040, 1041, 1050, 1051, 1052]),
-        ("runTask", "post", "task_id name scheduled_time again", [1030, 1040, 1041, 1050, 1051, 1052]),
+        ("runTask", "post", "task_id name scheduled_time again note", [1030, 1040, 1041, 1050, 1051, 1052]),
         (
             "listRuns",
             "get",
@@ -78,24 +83,29 @@ internal sealed class OpenApiTests
         (
             "runFailed",
             "post",
-            "since until ended_since url_prefix queue error run_ids set same_id",
+            "since until ended_since url_prefix queue error run_ids set same_id note",
             [1040, 1041, 1050, 1051, 1052]),
         ("dismissRun", "post", "task_id name scheduled_time until note", [1030, 1040, 1041, 1050, 1051, 1052]),
         ("reportRun", "post", "token! status! progress message retry", [1030, 1040, 1041, 1050, 1051, 1052]),
-        ("retryRun", "post", "run_id! attempt", [1030, 1040, 1041, 1050, 1051, 1052]),
-        ("cancelRun", "post", "run_id!", [1030, 1040, 1041, 1050, 1051, 1052]),
-        ("setQueue", "post", "name! max_concurrent max_per_second paused", [1040, 1041, 1050, 1051, 1052]),
-        ("deleteQueue", "post", "name!", [1030, 1040, 1041, 1050, 1051, 1052]),
+        ("retryRun", "post", "run_id! attempt note", [1030, 1040, 1041, 1050, 1051, 1052]),
+        ("cancelRun", "post", "run_id! note", [1030, 1040, 1041, 1050, 1051, 1052]),
+        ("setQueue", "post", "name! max_concurrent max_per_second paused note", [1040, 1041, 1050, 1051, 1052]),
+        ("deleteQueue", "post", "name! note", [1030, 1040, 1041, 1050, 1051, 1052]),
+        ("listChanges", "get", "task_id name name_prefix by since until limit cursor consistency", [1050]),
         ("listQueues", "get", "consistency", [1050]),
-        ("setCalendar", "post", "name! weekdays off on through holiday_cn dry_run", [1040, 1041, 1050, 1051, 1052]),
-        ("deleteCalendar", "post", "name!", [1030, 1040, 1041, 1050, 1051, 1052]),
+        (
+            "setCalendar",
+            "post",
+            "name! weekdays off on through holiday_cn dry_run note",
+            [1040, 1041, 1050, 1051, 1052]),
+        ("deleteCalendar", "post", "name! note", [1030, 1040, 1041, 1050, 1051, 1052]),
         ("listCalendars", "get", "consistency", [1050]),
         ("queryTask", "get", "task_id name consistency", [1030, 1050]),
         (
             "listTasks",
             "get",
             "state type tag name_prefix url_prefix q last_run queue calendar set order limit cursor partial "
-                + "predecessor consistency",
+                + "predecessor paused_by consistency",
             [1020, 1050]),
         ("previewSchedule", "get", "format! timezone count after calendar day_off working_days", [1010, 1011, 1050]),
         ("export", "get", "consistency", [1050, 1051]),
@@ -114,6 +124,11 @@ internal sealed class OpenApiTests
                 "ledger",
                 "done_within! only_latest free_until dismissed_until next_owed_time change_time older_count "
                     + "older_until") +
+            "change changes after_forgotten " + Within(
+                "change",
+                "order! time! action kind name former_name task_id run_sequence scheduled_time until by user note "
+                    + "debts summary count task_ids before after") +
+            "paused note pause " + Within("pause", "time by user note") + "open_runs.held " +
             "has_followers " + Within("open_runs.job", Job) +
             Within("open_runs", OpenRun) + Within("open_runs.last_attempt", FinishedRun) +
             string.Concat(
@@ -126,7 +141,7 @@ internal sealed class OpenApiTests
         ("stats", "get", "consistency", [1050]),
         ("timeline", "get", "from! to! step!", []),
         ("targets", "get", "", []),
-        ("events", "get", "state type tag name_prefix url_prefix q last_run queue calendar set", [1020, 1051]),
+        ("events", "get", "state type tag name_prefix url_prefix q last_run queue calendar set paused_by", [1020, 1051]),
         ("whoami", "get", "", []),
         ("listAlerts", "get", "consistency", [1050]),
         ("testAlert", "post", "address", [1040, 1041, 1051]),

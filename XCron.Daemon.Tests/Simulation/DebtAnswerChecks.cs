@@ -15,7 +15,8 @@ internal sealed class DebtAnswerChecks(History history, DebtVerdict verdict)
     {
         foreach (var operation in history.Operations)
         {
-            if (operation is { Code: ApiCode.Defect } or { Call: "createTask" or "import", Code: ApiCode.BadRequest })
+            if (operation is { Code: ApiCode.Defect }
+                or { Call: "createTask" or "import" or "import?paused=true", Code: ApiCode.BadRequest })
                 verdict.Wrongs.Add($"a right request has failed: {operation}");
             else if (operation.IsAcknowledged && operation.Call.StartsWith(ListOutstanding, StringComparison.Ordinal))
                 CheckList(operation, operation.Call[ListOutstanding.Length..]);

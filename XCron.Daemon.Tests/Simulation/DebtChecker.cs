@@ -44,6 +44,7 @@ internal sealed class DebtChecker
         foreach (var model in _models.Values.Where(model => !IsLost(model)))
             CheckEnd(model);
         new DebtAnswerChecks(_history, _verdict).Check();
+        new JournalChecks(_history, _verdict, _recoveryMs).Check();
         new StateChecks(_history, _quiet, _verdict.Wrongs.Add).Check(long.MaxValue);
         return new SimulationReport
         {

@@ -241,6 +241,15 @@ internal sealed class DebtCheckerTests
         AssertFinds("was restored as");
     }
 
+    [Test]
+    public void A_pause_that_is_not_in_the_journal_is_found()
+    {
+        var pause = _history.Steps.FindIndex(static step => step.Command.Pause is not null);
+        _history.Steps[pause] = _history.Steps[pause] with { Journaled = [] };
+
+        AssertFinds("the journal has no entry");
+    }
+
     private static (SimulatedCluster, AlertCall[]) Simulate()
     {
         var cluster = SimulatedCluster.Form(1, nodes: 1, startMs: 0, isWatched: true);

@@ -30,9 +30,16 @@ internal sealed class DebtWitness(SimulationWorld world)
             ClockMs = _clockMs,
             Version = state.Version,
             IsAccepted = result.Code == ResultCode.Ok,
+            Journaled = JournaledBy(command.Author, state),
             Dismissed = command.Dismiss is null ? 0 : DismissResult.Parser.ParseFrom(result.Data.Span).Dismissed,
         });
     }
+
+    private static long[] JournaledBy(Author? author, SchedulerState state) =>
+    [
+        .. state.Journal.Entries.Where(entry => entry.Call == author?.Call).Select(static entry => entry.Decode())
+            .SelectMany(static entry => entry.Tasks.Append(entry.TaskId)),
+    ];
 
     private static long ClockOf(TaskCommand command) => command.Claim?.NowMs ?? command.Watch?.NowMs
         ?? command.Update?.NowMs ?? command.Resume?.NowMs ?? command.Dismiss?.NowMs ?? command.Run?.NowMs
@@ -86,6 +93,9 @@ internal sealed record DebtStep(long AtMs, TaskCommand Command, DebtView[] Tasks
 
     public bool IsAccepted { get; init; }
 
+    /// <summary>The tasks for which the journal now has an entry of the command's call.</summary>
+    public long[] Journaled { get; init; } = [];
+
     /// <summary>How many times a dismissal says that it has ended.</summary>
     public long Dismissed { get; init; }
 
@@ -98,6 +108,9 @@ internal sealed record DebtStep(long AtMs, TaskCommand Command, DebtView[] Tasks
 internal sealed record DebtView(TaskId Id, TaskDefinition Definition)
 {
     public bool IsGone { get; init; }
+
+    /// <summary>Null unless the task is paused. Empty if nobody knows by whom.</summary>
+    public PauseMessage? Pause { get; init; }
 
     /// <summary>The clock of the node that has just created or edited the task. 0 if the entry does not say.</summary>
     public long EditedMs { get; init; }
@@ -128,6 +141,7 @@ internal sealed record DebtView(TaskId Id, TaskDefinition Definition)
 
     public static DebtView Of(TaskRecord record) => new(record.Id, TaskChronicle.DefinitionOf(record))
     {
+        Pause = record.Phase == TaskPhase.Paused ? record.Pause ?? new() : null,
         NextDueMs = record.NextDueMs,
         QueuedMs = record.QueuedDueMs,
         Open = record.Runs is null ? [] : [.. record.Runs.AsSpan()],

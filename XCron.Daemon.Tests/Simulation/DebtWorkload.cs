@@ -181,7 +181,8 @@ internal sealed class DebtWorkload(SimulationPlan plan, SimulationWorld world)
         if (!chain.Names.TrueForAll(name => Latest(name).IsGone))
             return;
         world.History.Backups.Add(backup);
-        _client.Insist("import", 0, backup.Lines, static () => { });
+        var call = plan.UpgradeMs == 0 && plan.Seed % 3 != 0 ? "import?paused=true" : "import";
+        _client.Insist(call, 0, backup.Lines, static () => { });
     }
 
     /// <summary>In a short simulation, today is a working day or not. In a long one, the days around it.</summary>

@@ -69,9 +69,10 @@ internal sealed class RecordedFormatTests : DaemonFixture
         using var client = new HttpClient();
         foreach (var daemon in (DaemonProcess[])[opened, restored])
         {
-            // The first line has the time of the backup and the version that wrote it.
+            // The first line has the time of the backup and the version that wrote it. The journal has the restore.
             var backup = await client.GetStringAsync(new Uri($"{daemon.HttpAddress}/xcron/backup"));
-            AssertHas(ParseLines(backup.Split('\n', 2)[1]), ParseLines(recorded.Split('\n', 2)[1]), "lines");
+            var lines = backup.Split('\n').Skip(1).Where(static line => !line.Contains("\"action\":\"restore\""));
+            AssertHas(ParseLines(string.Join('\n', lines)), ParseLines(recorded.Split('\n', 2)[1]), "lines");
         }
     }
 

@@ -58,6 +58,7 @@ internal sealed class ApiClient(
     private async Task<TResult> TryNodesAsync<TResult>(
         ApiRequest request, Func<HttpResponseMessage, CancellationToken, Task<TResult>> read)
     {
+        request = settings.Note is { } note && request.Body is not null ? request.With(note) : request;
         var failures = new List<string>();
         ApiException? refusal = null;
 

@@ -60,6 +60,18 @@ internal sealed record ApiRequest(string Call)
         IsRepeatable = isRepeatable,
     };
 
+    /// <summary>The same POST with a note. Except in an import, its body is an object with fields.</summary>
+    public ApiRequest With(string note)
+    {
+        if (Call == "import")
+            return this with { Query = [.. Query, ("note", note)] };
+        ReadOnlyMemory<byte> start = Encoding.UTF8.GetBytes($"{{\"note\":{JsonValue.Create(note).ToJsonString()},");
+        return this with
+        {
+            Body = () => Body!().Select(static (piece, index) => index == 0 ? piece[1..] : piece).Prepend(start),
+        };
+    }
+
     private static string Encode((string Name, string? Value) pair) =>
         $"{pair.Name}={Uri.EscapeDataString(pair.Value!)}";
 }

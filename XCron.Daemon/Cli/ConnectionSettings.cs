@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using XCron.Daemon.Diagnostics;
+using XCron.Daemon.Text;
 
 namespace XCron.Daemon.Cli;
 
@@ -21,6 +22,15 @@ internal sealed record ConnectionSettings(
 
     /// <summary>Null for none. Variables such as http_proxy do not count, because a proxy sees the key.</summary>
     public Uri? Proxy { get; init; }
+
+    /// <summary>The login name, for the journal.</summary>
+    public string User { get; init; } = "";
+
+    /// <summary>Goes with every change. Null for none.</summary>
+    public string? Note { get; init; }
+
+    public static string ReadUser(Func<string, string?> variable) =>
+        PlainText.Of(variable("USER") is { Length: > 0 } user ? user : Environment.UserName);
 
     public static ConnectionSettings Read(string[] urls, string? caFile, Func<string, string?> variable)
     {

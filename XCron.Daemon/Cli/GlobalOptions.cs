@@ -26,6 +26,13 @@ internal static class GlobalOptions
         Recursive = true,
     };
 
+    public static readonly Option<string> Note = new("--note")
+    {
+        Description = "Why you make a change, for the journal",
+        HelpName = "TEXT",
+        Recursive = true,
+    };
+
     public static readonly Option<bool> Json = Switch("Print JSON, for scripts", "--json");
 
     public static readonly Option<bool> Yes = Switch("Do not ask before a change", "--yes", "-y");
@@ -34,7 +41,7 @@ internal static class GlobalOptions
 
     public static readonly Option<bool> Help = Switch("Show the help", "--help", "-h");
 
-    public static Option[] All => [Url, CaFile, Proxy, Json, Yes, DryRun, Help];
+    public static Option[] All => [Url, CaFile, Proxy, Json, Yes, DryRun, Note, Help];
 
     private static Option<bool> Switch(string description, string name, params string[] aliases)
     {

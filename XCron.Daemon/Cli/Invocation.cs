@@ -37,6 +37,8 @@ internal sealed class Invocation(ParseResult arguments, Shell shell, Cancellatio
         ConnectionSettings.Read(Get(GlobalOptions.Url) ?? [], Get(GlobalOptions.CaFile), shell.Variable) with
         {
             Proxy = ConnectionSettings.ReadProxy(Get(GlobalOptions.Proxy), shell.Variable),
+            User = ConnectionSettings.ReadUser(shell.Variable),
+            Note = Get(GlobalOptions.Note),
         },
         shell.Terminal,
         shell.Time,

@@ -1,6 +1,7 @@
 using System.Net;
 using System.Security.Cryptography.X509Certificates;
 using System.Text;
+using XCron.Daemon.Contract;
 
 namespace XCron.Daemon.Cli;
 
@@ -25,6 +26,7 @@ internal static class NodeConnection
                 ? new WebProxy($"{proxy.Scheme}://{proxy.Authority}") { Credentials = credential }
                 : null,
             ConnectTimeout = TimeoutOf(settings),
+            RequestHeaderEncodingSelector = static (_, _) => Encoding.UTF8,
         };
         if (settings.Authorities is { } roots)
         {
@@ -39,6 +41,9 @@ internal static class NodeConnection
         var client = new HttpClient(handler) { Timeout = Timeout.InfiniteTimeSpan };
         if (settings.ApiKey is { } key)
             client.DefaultRequestHeaders.TryAddWithoutValidation("Authorization", $"Bearer {key}");
+
+        if (settings.User.Length > 0)
+            client.DefaultRequestHeaders.TryAddWithoutValidation(ApiLimits.UserHeader, settings.User);
 
         // Without a tunnel, .NET would wait for the proxy to ask, and then have to send the body a second time.
         if (credential is not null && settings.Proxy!.Scheme != "socks5" && new Uri(node).Scheme == "http")

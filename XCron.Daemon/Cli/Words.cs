@@ -66,6 +66,9 @@ internal static class Words
         : cli.Times.Short(time);
 
     /// <summary>Such as "1 task" or "2,000 tasks".</summary>
+    /// <summary>The key or the address, which the node knows, and the user, which the client claims.</summary>
+    public static string Who(string? by, string? user) => user is null ? by ?? "" : $"{by} ({user})";
+
     public static string Count(long count, string noun) => $"{Number(count)} {noun}{(count == 1 ? "" : "s")}";
 
     public static string Number(long number) => number.ToString("N0", CultureInfo.InvariantCulture);

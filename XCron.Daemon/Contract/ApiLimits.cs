@@ -3,6 +3,16 @@ namespace XCron.Daemon.Contract;
 /// <summary>The limits of requests that clients must know in order to split their work.</summary>
 internal static class ApiLimits
 {
+    /// <summary>A client says in this header who uses it. A longer name is cut.</summary>
+    public const string UserHeader = "X-Xcron-User";
+
+    public const int MaxUserCharacters = 64;
+
+    public const int MaxNoteCharacters = 200;
+
+    /// <summary>What a log entry needs beside its command, for the author.</summary>
+    public const int MaxAuthorBytes = 2048;
+
     /// <summary>In task_ids of changeTasks.</summary>
     public const int MaxTaskIds = 1000;
 

@@ -11,7 +11,10 @@ internal static class BackupLines
     public const string Name = "xcron-backup";
 
     /// <summary>Raise this when a release writes something that the release before it cannot read.</summary>
-    public const int Version = 1;
+    public const int Version = 2;
+
+    /// <summary>A cluster writes this version until all its nodes have 0.4.</summary>
+    public const int VersionOf03 = 1;
 
     public const string FirstKey = "format";
     public const string LastKey = "end";
@@ -20,6 +23,7 @@ internal static class BackupLines
     public const string ResponseKey = "uuid";
 
     // The field that only the lines of one kind have. Its value is an object.
+    public const string ChangeKey = "change";
     public const string QueueKey = "queue";
     public const string CalendarKey = "calendar";
     public const string FailureKey = "failed_run";
@@ -28,7 +32,7 @@ internal static class BackupLines
     /// <summary>The number of tasks in the last line.</summary>
     public const string TaskCount = "tasks";
 
-    private static readonly string[] KindKeys = [QueueKey, CalendarKey, FailureKey, TaskKey];
+    private static readonly string[] KindKeys = [ChangeKey, QueueKey, CalendarKey, FailureKey, TaskKey];
 
     /// <summary>
     /// Returns the field that shows what a line is: one of the keys above. It can be anywhere,

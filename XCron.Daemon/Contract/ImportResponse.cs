@@ -26,8 +26,29 @@ internal sealed record ImportResponse : ResponseWithWarnings
     [Description("The first lines that were rejected.")]
     public required IEnumerable<RejectedLine> Errors { get; init; }
 
+    [Description("How many of the created tasks send a callback at once. With paused, none does.")]
+    public required long Overdue { get; init; }
+
+    [Description("The first 20 of them.")]
+    public required IReadOnlyList<OverdueTask> OverdueTasks { get; init; }
+
+    [Description("How many of the created tasks are unfinished one-time tasks. They may have been deleted since.")]
+    public required long OneTime { get; init; }
+
     [Description("What a backup had besides tasks. Left out if there was nothing.")]
     public IEnumerable<ImportedKind>? Others { get; init; }
+}
+
+internal sealed record OverdueTask
+{
+    [Description("The task's id.")]
+    public required string TaskId { get; init; }
+
+    [Description("The task's name.")]
+    public string? Name { get; init; }
+
+    [Description("The time of the run that is sent.")]
+    public required Moment ScheduledTime { get; init; }
 }
 
 internal sealed record ImportedKind

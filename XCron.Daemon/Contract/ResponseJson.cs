@@ -98,6 +98,7 @@ internal static class ResponseJson
 [JsonSerializable(typeof(DismissResponse))]
 [JsonSerializable(typeof(Envelope))]
 [JsonSerializable(typeof(ImportResponse))]
+[JsonSerializable(typeof(JournalResponse))]
 [JsonSerializable(typeof(MemberChangeResponse))]
 [JsonSerializable(typeof(PreviewResponse))]
 [JsonSerializable(typeof(QueueListResponse))]

@@ -110,6 +110,18 @@ internal sealed record TaskResponse
     [Description("True while the task is paused.")]
     public bool Paused { get; init; }
 
+    [Description("Who paused it: the label of a key, an address, restore or http_410. Missing for a pause before 0.4.")]
+    public string? PausedBy { get; init; }
+
+    [Description("When it was paused.")]
+    public Moment? PauseTime { get; init; }
+
+    [Description("The header X-Xcron-User of the request that paused it.")]
+    public string? PauseUser { get; init; }
+
+    [Description("The note of that request.")]
+    public string? PauseNote { get; init; }
+
     [Description("The last run that has ended.")]
     public required RunResponse? LastRun { get; init; }
 

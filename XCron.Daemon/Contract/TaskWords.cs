@@ -3,6 +3,10 @@ namespace XCron.Daemon.Contract;
 /// <summary>The fixed words in the response for a task.</summary>
 internal static class TaskWords
 {
+    // The values of paused_by that name no person.
+    public const string PausedByRestore = "restore";
+    public const string PausedBy410 = "http_410";
+
     /// <summary>Shown instead of the value of a header.</summary>
     public const string Masked = "***";
 

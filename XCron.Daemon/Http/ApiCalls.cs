@@ -5,6 +5,7 @@ using XCron.Daemon.Operations;
 using XCron.Daemon.Operations.Apply;
 using XCron.Daemon.Operations.Backup;
 using XCron.Daemon.Operations.Calendars;
+using XCron.Daemon.Operations.Changes;
 using XCron.Daemon.Operations.Cluster;
 using XCron.Daemon.Operations.Overview;
 using XCron.Daemon.Operations.Queues;
@@ -48,8 +49,8 @@ internal static class ApiCalls
         {
             Binding = new CallBinding(
                 HttpMethods.Post,
-                static scope => new CreateTaskEndpoint(
-                    scope.State, scope.Settings, scope.Budget, scope.Warnings, scope.Validator,
+                static (scope, _) => new CreateTaskEndpoint(
+                    scope.State, scope.Settings, scope.Budget, scope.Warnings, scope.Validator, scope.Authors,
                     isAudited: scope.Parts.Observers.Audit is not null))
             {
                 Body = TaskFields.Task.Create,
@@ -114,6 +115,7 @@ internal static class ApiCalls
         {
             Binding = Pipeline.Post(
                 ChangeTasksOperation.Fields, static scope => new ChangeTasksOperation(scope.State, scope.Settings)),
+            IsBulk = true,
             ServesPrefix = true,
             NeedsTime = true,
             Codes = [ApiCode.BadType, ApiCode.Conflict, .. WriteCodes],
@@ -164,6 +166,7 @@ internal static class ApiCalls
         {
             Binding = Pipeline.Post(
                 RunFailedOperation.Fields, static scope => new RunFailedOperation(scope.State, scope.Parts.Runs)),
+            IsBulk = true,
             ServesPrefix = true,
             NeedsTime = true,
             Codes = [ApiCode.Conflict, .. WriteCodes],
@@ -270,6 +273,15 @@ internal static class ApiCalls
             Codes = [ApiCode.NoSuchTask, ApiCode.NoLeader],
         });
 
+    public static readonly ApiCall ListChanges = Declare(
+        new("/xcron/listChanges", ApiRole.Read, "Lists what people did to periodic tasks, queues and calendars.")
+        {
+            Binding = Pipeline.Get(
+                ListChangesOperation.Parameters, static scope => new ListChangesOperation(scope.State)),
+            ServesPrefix = true,
+            Codes = [ApiCode.NoLeader],
+        });
+
     public static readonly ApiCall PreviewSchedule = Declare(
         new("/xcron/previewSchedule", ApiRole.Read, "Shows when a cron expression runs next, and what it means.")
         {
@@ -310,7 +322,7 @@ internal static class ApiCalls
                 HttpMethods.Post,
                 ImportEndpoint.Parameters,
                 static scope => new ImportEndpoint(
-                    scope.State, scope.Settings, scope.Budget, scope.Warnings, scope.Validator)) with
+                    scope.State, scope.Settings, scope.Budget, scope.Warnings, scope.Validator, scope.Authors)) with
             {
                 Body = BackupFormat.Fields,
                 Data = typeof(ImportResponse),
@@ -333,6 +345,7 @@ internal static class ApiCalls
                 MemberOperation.Fields,
                 static scope => new MemberOperation(scope.Parts.ChangeMembers, MemberAction.Add)),
             Codes = MemberCodes,
+            ChangesNoTask = true,
         });
 
     public static readonly ApiCall RemovePeer = Declare(
@@ -342,6 +355,7 @@ internal static class ApiCalls
                 MemberOperation.Fields,
                 static scope => new MemberOperation(scope.Parts.ChangeMembers, MemberAction.Remove)),
             Codes = MemberCodes,
+            ChangesNoTask = true,
         });
 
     public static readonly ApiCall TransferLeader = Declare(
@@ -351,6 +365,7 @@ internal static class ApiCalls
                 MemberOperation.Fields,
                 static scope => new MemberOperation(scope.Parts.ChangeMembers, MemberAction.TransferLeader)),
             Codes = MemberCodes,
+            ChangesNoTask = true,
         });
 
     public static readonly ApiCall Stats = Declare(
@@ -393,6 +408,7 @@ internal static class ApiCalls
                 TestCallbackOperation.Fields,
                 static scope => new TestCallbackOperation(scope.Parts.Sender, scope.Validator)),
             ServesPrefix = true,
+            ChangesNoTask = true,
             Codes = [ApiCode.BadUrl, ApiCode.TargetNotAllowed, ApiCode.TooLarge, ApiCode.Overloaded],
         });
 
@@ -414,6 +430,7 @@ internal static class ApiCalls
                 static scope => new TestAlertOperation(scope.Parts.Sender, scope.State.Guard?.Prefix)),
             ServesPrefix = true,
             Codes = [ApiCode.Conflict, ApiCode.TooLarge, ApiCode.Overloaded],
+            ChangesNoTask = true,
         });
 
     public static readonly ApiCall WhoAmI = Declare(
@@ -460,7 +477,16 @@ internal sealed record ApiCall(string Path, ApiRole Role, string Summary)
 
     public FieldTable Query => Binding.Query;
 
-    public FieldTable? Body => Binding.Body;
+    public FieldTable? Body => field ??= IsJournaled && !TakesLines ? ChangeNote.AddTo(Binding.Body!) : Binding.Body;
+
+    /// <summary>Whether the call changes no task, queue or calendar, although it is a POST that needs a key.</summary>
+    public bool ChangesNoTask { get; init; }
+
+    /// <summary>Whether its commands have an author, and its request can have a note.</summary>
+    public bool IsJournaled => Method == HttpMethods.Post && Role >= ApiRole.Write && !ChangesNoTask;
+
+    /// <summary>Whether it selects many tasks at once. The journal then counts one-time tasks too.</summary>
+    public bool IsBulk { get; init; }
 
     public Type? Data => Binding.Data;
 

@@ -32,12 +32,14 @@ internal sealed class ApiEndpoints
     // Made for the first request with a prefix, because a reload can bring new ones.
     private readonly ConcurrentDictionary<NamePrefix, Dictionary<string, Route>> _limitedRoutes = new();
     private readonly StatsOperation _stats;
+    private readonly Authors _authors;
     private readonly ApiError _unknownPath;
 
     public ApiEndpoints(ApiParts parts)
     {
         ArgumentNullException.ThrowIfNull(parts);
-        _parts = parts;
+        _authors = new Authors(parts.State, parts.Keys, parts.Budget);
+        _parts = parts = parts with { State = parts.State with { Replica = _authors } };
         _stats = new StatsOperation(parts.State, parts.Settings, parts.Runs, parts.Cluster, parts.Rates);
         Reports = new ReportThrottle(parts.State.Replica, parts.State.Time);
         Events = new EventFeed(
@@ -123,7 +125,7 @@ internal sealed class ApiEndpoints
 
     private Dictionary<string, Route> RoutesOn(ApiParts parts)
     {
-        var scope = new CallScope(parts, _stats, Reports, Events);
+        var scope = new CallScope(parts, _stats, Reports, Events, _authors);
         return ApiCalls.All.ToDictionary(
             static call => call.Path,
             call => new Route(call, EndpointOf(call), call.ServesPrefix ? null : parts.State.Guard?.WholeCluster),
@@ -131,7 +133,7 @@ internal sealed class ApiEndpoints
 
         IApiEndpoint EndpointOf(ApiCall call)
         {
-            var endpoint = call.Binding.CreateEndpoint(scope);
+            var endpoint = call.Binding.CreateEndpoint(scope, call);
             return call.IsStream ? new RevocableEndpoint(endpoint, parts.Keys) : endpoint;
         }
     }

@@ -10,7 +10,9 @@ namespace XCron.Daemon.Http;
 /// <param name="Stats">Shared by all scopes.</param>
 /// <param name="Reports">Shared by all scopes.</param>
 /// <param name="Events">Shared by all scopes.</param>
-internal sealed record CallScope(ApiParts Parts, StatsOperation Stats, ReportThrottle Reports, EventFeed Events)
+/// <param name="Authors">Shared by all scopes.</param>
+internal sealed record CallScope(
+    ApiParts Parts, StatsOperation Stats, ReportThrottle Reports, EventFeed Events, Authors Authors)
 {
     public StateAccess State => Parts.State;
 

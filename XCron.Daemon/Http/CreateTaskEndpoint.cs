@@ -14,7 +14,7 @@ namespace XCron.Daemon.Http;
 /// </summary>
 internal sealed class CreateTaskEndpoint(
     StateAccess state, ApiSettings settings, MemoryBudget budget, WarningLog warningLog, TaskValidator validator,
-    bool isAudited) : IApiEndpoint
+    Authors authors, bool isAudited) : IApiEndpoint
 {
     private readonly RepeatedCreate _repeated = new(state, warningLog, validator);
     private readonly TaskReplacement _replacement = new(state, settings, budget, warningLog, validator);
@@ -33,14 +33,20 @@ internal sealed class CreateTaskEndpoint(
         using var memory = new MemoryReservation(budget);
         using (var body = await RequestBody.ReadAsync(context.Request, settings.MaxRequestBytes))
         {
-            error = body.Error ?? QueryParameters.ReadNone(context.Request.QueryString);
-            command = error is null ? Encode(body.Json, out error, out replacing) : null;
+            var (json, note) = (body.Json, "");
+            error = body.Error ?? QueryParameters.ReadNone(context.Request.QueryString)
+                ?? ChangeNote.Take(ref json, out note);
+            command = error is null ? Encode(json, out error, out replacing) : null;
+
+            // Most creates are of one-time tasks, which have no author and must not pay for one.
+            if (replacing is not null || (command is not null && new CreateCommand(command).NeedsAuthor()))
+                authors.Begin(context, note);
             error ??= memory.Add(BytesOf(command!));
             if (error is not null)
             {
                 command = null;
                 created = error.MayBeRepeatedCreate && replacing is null
-                    ? (await _repeated.FindAsync([new LateCreate(body.Json, error)], CancellationToken.None))[0]
+                    ? (await _repeated.FindAsync([new LateCreate(json, error)], CancellationToken.None))[0]
                     : CreateOutcome.Of(error);
             }
         }

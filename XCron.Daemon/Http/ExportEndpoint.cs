@@ -64,9 +64,10 @@ internal sealed class ExportEndpoint(StateAccess state, ApiSettings settings, bo
         var counts = new BackupFormat.LastLine();
         if (isBackup)
         {
-            var nowMs = state.NowMs;
+            var isFor03 = view.Header.Version < (uint)ClusterVersion.V04;
+            var version = isFor03 ? BackupLines.VersionOf03 : BackupLines.Version;
             BackupHeader.Table.Write(
-                writer, new() { Version = BackupLines.Version, TimeMs = nowMs, Release = settings.Version });
+                writer, new() { Version = version, TimeMs = state.NowMs, Release = settings.Version });
             await writer.EndLineAsync(cancellationToken);
         }
 

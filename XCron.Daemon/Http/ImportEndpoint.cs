@@ -2,23 +2,32 @@ using XCron.Daemon.Contract;
 using XCron.Daemon.Json;
 using XCron.Daemon.Operations;
 using XCron.Daemon.Operations.Backup;
+using XCron.Daemon.Tasks;
+using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Http;
 
 /// <summary>POST /xcron/import: reads an export or a backup.</summary>
 internal sealed class ImportEndpoint(
-    StateAccess state, ApiSettings settings, MemoryBudget budget, WarningLog warningLog, TaskValidator validator)
-    : IStreamEndpoint
+    StateAccess state, ApiSettings settings, MemoryBudget budget, WarningLog warningLog, TaskValidator validator,
+    Authors authors) : IStreamEndpoint
 {
     private const string DryRun = "dry_run";
+    private const string Paused = "paused";
+    private const string TrueOrFalse = "\"true\" or \"false\" (the default)";
 
     public static readonly FieldTable Parameters = new(
         "",
         [
-            new(DryRun, FieldType.Boolean, "\"true\" or \"false\" (the default)")
+            new(DryRun, FieldType.Boolean, TrueOrFalse)
             {
                 Doc = "Finds what the import would refuse, and writes nothing.",
             },
+            new(Paused, FieldType.Boolean, TrueOrFalse)
+            {
+                Doc = "Creates every unfinished task paused. Nothing of it is sent until it is resumed.",
+            },
+            ChangeNote.Field,
         ]);
 
     private static readonly ApiError OneDryRun = new(
@@ -29,25 +38,35 @@ internal sealed class ImportEndpoint(
 
     public async ValueTask<ApiError?> HandleAsync(HttpContext context, Guid requestId, QueryValues query)
     {
-        if (query[DryRun] is not (null or "true" or "false"))
-            return query.Refuse(DryRun, query[DryRun]!);
+        if (Array.Find([DryRun, Paused], flag => query[flag] is not (null or "true" or "false")) is { } wrong)
+            return query.Refuse(wrong, query[wrong]!);
+        var (note, isPaused) = (query[ChangeNote.Field.Name] ?? "", query[Paused] == "true");
+        if (!ChangeNote.Fits(note))
+            return query.Refuse(ChangeNote.Field.Name, note);
+        if ((isPaused || note.Length > 0) && await state.RefuseUntilUpgradedAsync(
+            ClusterVersion.V04, isPaused ? Paused : ChangeNote.Field.Name, context.RequestAborted) is { } tooOld)
+            return tooOld;
 
         // The order in which tasks are written depends on the queues and tasks that exist.
         if (!await state.Replica.ReadBarrierAsync(context.RequestAborted))
             return WriteOutcome.OfBarrier;
+
+        // The journal has the user and the note. A million tasks do not each need them.
+        var author = authors.Begin(context, note, isBulk: true);
+        var pause = isPaused ? new PauseMessage { By = TaskWords.PausedByRestore, TimeMs = author.TimeMs } : null;
         if (query[DryRun] == "true")
-            return await CheckAsync(context, requestId);
-        await ImportAsync(context, requestId, new ClusterTarget(state, warningLog));
+            return await CheckAsync(context, requestId, pause);
+        await ImportAsync(context, requestId, new ClusterTarget(state, warningLog), pause);
         return null;
     }
 
-    private async Task<ApiError?> CheckAsync(HttpContext context, Guid requestId)
+    private async Task<ApiError?> CheckAsync(HttpContext context, Guid requestId, PauseMessage? pause)
     {
         try
         {
             if (Interlocked.Increment(ref _dryRuns) > 1)
                 return OneDryRun;
-            await ImportAsync(context, requestId, new DryRunTarget(state));
+            await ImportAsync(context, requestId, new DryRunTarget(state), pause);
             return null;
         }
         finally
@@ -56,10 +75,10 @@ internal sealed class ImportEndpoint(
         }
     }
 
-    private async Task ImportAsync(HttpContext context, Guid requestId, IImportTarget target)
+    private async Task ImportAsync(HttpContext context, Guid requestId, IImportTarget target, PauseMessage? pause)
     {
-        var report = new ImportReport(isDryRun: target is DryRunTarget);
-        using (var import = new FileImport(state, settings, budget, validator, target, report))
+        var report = new ImportReport(isDryRun: target is DryRunTarget, new ComingSends(state, settings, target));
+        using (var import = new FileImport(state, settings, budget, validator, target, report) { Pause = pause })
             await import.RunAsync(context.Request.BodyReader, context.RequestAborted);
         await ResponseWriter.DataAsync(context, requestId, report.ToResponse(), report.Error);
     }

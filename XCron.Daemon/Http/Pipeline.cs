@@ -13,7 +13,7 @@ internal static class Pipeline
     public static CallBinding Post<TRequest, TResponse>(
         FieldTable body, Func<CallScope, IBodyOperation<TRequest, TResponse>> create)
         where TResponse : class =>
-        new(HttpMethods.Post, scope => new BodyEndpoint<TRequest, TResponse>(create(scope), scope.Parts))
+        new(HttpMethods.Post, (scope, call) => new BodyEndpoint<TRequest, TResponse>(create(scope), scope, call))
         {
             Body = body,
             Data = typeof(TResponse),
@@ -22,7 +22,7 @@ internal static class Pipeline
     public static CallBinding Get<TRequest, TResponse>(
         FieldTable query, Func<CallScope, IQueryOperation<TRequest, TResponse>> create)
         where TResponse : class =>
-        new(HttpMethods.Get, scope => new QueryEndpoint<TRequest, TResponse>(query, create(scope), scope.Parts))
+        new(HttpMethods.Get, (scope, _) => new QueryEndpoint<TRequest, TResponse>(query, create(scope), scope.Parts))
         {
             Query = query,
             Data = typeof(TResponse),
@@ -30,7 +30,7 @@ internal static class Pipeline
 
     /// <summary>For a call that reads or writes a stream. Only its query is read here.</summary>
     public static CallBinding Stream(string method, FieldTable query, Func<CallScope, IStreamEndpoint> create) =>
-        new(method, scope => new StreamEndpoint(query, create(scope))) { Query = query };
+        new(method, (scope, _) => new StreamEndpoint(query, create(scope))) { Query = query };
 
     private static async ValueTask<ApiError?> RunAsync<TRequest, TResponse>(
         IOperation<TRequest, TResponse> operation, TRequest request, HttpContext context, Guid requestId, ApiKeys keys)
@@ -44,26 +44,27 @@ internal static class Pipeline
     }
 
     private sealed class BodyEndpoint<TRequest, TResponse>(
-        IBodyOperation<TRequest, TResponse> operation, ApiParts parts) : IApiEndpoint
+        IBodyOperation<TRequest, TResponse> operation, CallScope scope, ApiCall call) : IApiEndpoint
         where TResponse : class
     {
+        private readonly ApiParts _parts = scope.Parts;
         private readonly BodyRules _rules = operation.Rules;
 
         public async ValueTask<ApiError?> HandleAsync(HttpContext context, Guid requestId)
         {
-            var maxBytes = _rules.MaxBytes ?? parts.Settings.MaxRequestBytes;
+            var maxBytes = _rules.MaxBytes ?? _parts.Settings.MaxRequestBytes;
             TRequest? request = default;
             try
             {
                 using (var body = await RequestBody.ReadAsync(context.Request, maxBytes))
                 {
-                    if (Read(body, context.Request.QueryString, out request) is { } error)
+                    if (Read(body, context, out request) is { } error)
                         return error;
                     if (_rules.IsKept)
-                        return await RunAsync(operation, request!, context, requestId, parts.Keys);
+                        return await RunAsync(operation, request!, context, requestId, _parts.Keys);
                 }
 
-                return await RunAsync(operation, request!, context, requestId, parts.Keys);
+                return await RunAsync(operation, request!, context, requestId, _parts.Keys);
             }
             finally
             {
@@ -71,14 +72,25 @@ internal static class Pipeline
             }
         }
 
-        private ApiError? Read(RequestBody body, QueryString query, out TRequest? request)
+        private ApiError? Read(RequestBody body, HttpContext context, out TRequest? request)
         {
             request = default;
             var bodyError = body.Error is { Code: ApiCode.TooLarge } ? _rules.TooLarge ?? body.Error : body.Error;
-            var queryError = QueryParameters.ReadNone(query);
+            var queryError = QueryParameters.ReadNone(context.Request.QueryString);
             if (!_rules.ToleratesQuery)
-                return bodyError ?? queryError ?? operation.Read(body.Json, out request);
-            return (bodyError ?? operation.Read(body.Json, out request)) is { } error ? queryError ?? error : null;
+                return bodyError ?? queryError ?? Read(body.Json, context, out request);
+            return (bodyError ?? Read(body.Json, context, out request)) is { } error ? queryError ?? error : null;
+        }
+
+        private ApiError? Read(ReadOnlyMemory<byte> json, HttpContext context, out TRequest? request)
+        {
+            request = default;
+            if (!call.IsJournaled)
+                return operation.Read(json, out request);
+            if (ChangeNote.Take(ref json, out var note) is { } error)
+                return error;
+            scope.Authors.Begin(context, note, call.IsBulk);
+            return operation.Read(json, out request);
         }
     }
 
@@ -103,7 +115,7 @@ internal static class Pipeline
 /// <summary>The request and the response of a call, and the code that serves it.</summary>
 /// <param name="Method">The HTTP method.</param>
 /// <param name="CreateEndpoint">Called once for the whole cluster, and once for each prefix of a key.</param>
-internal sealed record CallBinding(string Method, Func<CallScope, IApiEndpoint> CreateEndpoint)
+internal sealed record CallBinding(string Method, Func<CallScope, ApiCall, IApiEndpoint> CreateEndpoint)
 {
     public FieldTable Query { get; init; } = FieldTable.Empty;
 

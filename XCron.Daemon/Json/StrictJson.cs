@@ -261,7 +261,7 @@ internal ref struct StrictJson
         return false;
     }
 
-    private static ApiError NotJson(JsonException exception)
+    public static ApiError NotJson(JsonException exception)
     {
         // The message of the reader ends with the position, which is already reported. Its advice is for programmers.
         var message = exception.Message.Replace(

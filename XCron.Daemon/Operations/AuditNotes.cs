@@ -4,6 +4,7 @@ using XCron.Daemon.Tasks.Commands;
 using XCron.Daemon.Tasks.Encodings;
 using XCron.Daemon.Tasks.Store;
 using XCron.Daemon.Tasks.Tables;
+using XCron.Daemon.Text;
 
 namespace XCron.Daemon.Operations;
 
@@ -22,6 +23,9 @@ internal sealed class AuditNotes
 
     /// <summary>What the request is about if its path does not say so, such as "action delete".</summary>
     public string? Purpose { get; set; }
+
+    /// <summary>That of the request, or empty.</summary>
+    public string Note { get; set; } = "";
 
     /// <summary>Call this before the change, which may delete or rename the task.</summary>
     public void AddTask(TaskKey key, ITaskReader tasks) =>
@@ -58,7 +62,9 @@ internal sealed class AuditNotes
         lock (_lock)
         {
             var tasks = _tasks.Select(static task => task.Key + (task.Value is null ? "" : $" (changed {task.Value})"));
+            var note = PlainText.Of(Note).Replace('"', '\'');
             return (Purpose is null ? "" : $" with {Purpose}")
+                + (Note.Length == 0 ? "" : $" {(Purpose is null ? "with" : "and")} note \"{note}\"")
                 + (_tasks.Count == 0 ? "" : $" for {(_tasks.Count == 1 ? "task" : "tasks")} {string.Join(", ", tasks)}")
                 + (_others == 0 ? "" : $" and {_others} more");
         }

@@ -40,6 +40,10 @@ internal sealed class TaskValidator(StateAccess state, ApiSettings settings, Cal
 
     private readonly CallbackUrls _urls = new(settings.RefuseTarget);
 
+    // The tasks of a batch mostly have the same schedule.
+    private readonly LastText _formats = new();
+    private readonly LastText _timezones = new();
+
     public CalendarTable Calendars => calendars ?? state.Tasks.Calendars;
 
     /// <summary>Completes the fields of a task that a user has just written. Returns the error, or null.</summary>
@@ -173,12 +177,14 @@ internal sealed class TaskValidator(StateAccess state, ApiSettings settings, Cal
         var (startAtMs, endAtMs) = (task.Number(TaskFields.StartAt), task.Number(TaskFields.EndAt));
         if (CheckWindow(startAtMs, endAtMs, nowMs) is { } error)
             return error;
-        var timezone = task.Has(TaskFields.Timezone) ? task.Text(TaskFields.Timezone) : settings.DefaultTimezone;
+        var timezone = task.Has(TaskFields.Timezone)
+            ? _timezones.Of(task.Bytes(TaskFields.Timezone))
+            : settings.DefaultTimezone;
 
         // An interval keeps the phase of the known due time.
         var knownMs = task.DueMs != 0 ? task.DueMs : task.KeptDueMs;
         var startMs = knownMs != 0 ? knownMs : startAtMs != 0 ? startAtMs : nowMs;
-        var parse = ScheduleParser.Parse(task.Text(TaskFields.Format), timezone, startMs);
+        var parse = ScheduleParser.Parse(_formats.Of(task.Bytes(TaskFields.Format)), timezone, startMs);
         if (parse is not ScheduleParse.Parsed parsed)
             return Refusal(parse);
         if (!task.Has(TaskFields.Timezone))

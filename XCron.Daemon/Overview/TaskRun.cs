@@ -6,6 +6,7 @@ using XCron.Daemon.Tasks.Rules;
 using XCron.Daemon.Tasks.Runs;
 using XCron.Daemon.Tasks.Store;
 using XCron.Daemon.Tasks.Tables;
+using XCron.Daemon.Text;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Overview;
@@ -17,8 +18,8 @@ internal sealed record TaskRun
     public const int ShortestCut = 128;
 
     // The runs of a burst mostly have the same URL. If each had its own string, the garbage collector of every node
-    // would have to move all of them. Any thread may replace it.
-    private static string _lastUrl = "";
+    // would have to move all of them.
+    private static readonly LastText Urls = new();
 
     private TaskRun(TaskRecord task, bool isUrlChanged)
         : this(task.Id, task.Definition, task.Queue) => Url = isUrlChanged ? "" : Url;
@@ -42,7 +43,7 @@ internal sealed record TaskRun
                     Title = RunEnding.Cut(Encoding.UTF8.GetString(reader.ReadBytes()), FailureLog.MostTitleCharacters);
                     break;
                 case DefinitionTag.Url:
-                    Url = UrlOf(reader.ReadBytes());
+                    Url = Urls.Of(reader.ReadBytes());
                     break;
                 case DefinitionTag.Queue:
                     var name = reader.ReadBytes();
@@ -135,9 +136,6 @@ internal sealed record TaskRun
             Ended = Shorten(Ended, mostCharacters),
         };
     }
-
-    private static string UrlOf(ReadOnlySpan<byte> url) =>
-        _lastUrl is var last && Ascii.Equals(url, last) ? last : _lastUrl = Encoding.UTF8.GetString(url);
 }
 
 /// <summary>

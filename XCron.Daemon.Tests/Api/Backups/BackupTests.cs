@@ -53,10 +53,13 @@ internal sealed class BackupTests
 
         using (Assert.EnterMultipleScope())
         {
-            Assert.That(lines[0], Does.StartWith("""{"format":"xcron-backup","version":1,"time":"""));
-            Assert.That(lines[1], Is.EqualTo("""{"queue":{"name":"pay","max_concurrent":3}}"""));
-            Assert.That(lines[^1], Is.EqualTo("""{"end":true,"queues":1,"calendars":0,"failed_runs":1,"tasks":2}"""));
-            Assert.That(lines, Has.Length.EqualTo(6).And.All.Matches<string>(line => Ascii.IsValid(line)));
+            Assert.That(lines[0], Does.StartWith("""{"format":"xcron-backup","version":2,"time":"""));
+            Assert.That(lines[1..3], Has.All.StartWith("""{"change":{"""));
+            Assert.That(lines[3], Is.EqualTo("""{"queue":{"name":"pay","max_concurrent":3}}"""));
+            Assert.That(
+                lines[^1],
+                Is.EqualTo("""{"end":true,"changes":2,"queues":1,"calendars":0,"failed_runs":1,"tasks":2}"""));
+            Assert.That(lines, Has.Length.EqualTo(8).And.All.Matches<string>(line => Ascii.IsValid(line)));
         }
     }
 
@@ -83,9 +86,11 @@ internal sealed class BackupTests
         var again = await _new.Host.PostAsync(Import, backup);
 
         Assert.That(_new.State.StateHash(), Is.EqualTo(hash));
-        Assert.That(again.Data.GetRawText(), Is.EqualTo("""
-            {"dry_run":false,"lines":6,"created":0,"unchanged":2,"finished":0,"failed":0,"errors":[],"others":[
-            {"kind":"queues","created":0,"unchanged":1},{"kind":"failed_runs","created":0,"unchanged":1}]}
+        Assert.That(again.Data.GetRawText(), Does.StartWith("""
+            {"dry_run":false,"lines":8,"created":0,"unchanged":2,"finished":0,"failed":0,"errors":[],
+            "overdue":0,"overdue_tasks":[],"one_time":0,"others":[
+            {"kind":"queues","created":0,"unchanged":1},{"kind":"failed_runs","created":0,"unchanged":1}],
+            "warnings":["The journal of the backup is
             """.ReplaceLineEndings("")));
     }
 
@@ -119,7 +124,7 @@ internal sealed class BackupTests
     }
 
     [TestCase(0, "its first line is missing")]
-    [TestCase(3, "was written with 2 tasks, but has 1")]
+    [TestCase(5, "was written with 2 tasks, but has 1")]
     public async Task A_backup_that_has_lost_a_line_is_refused(int lost, string inMessage)
     {
         var lines = (await LinesAsync()).Where((_, index) => index != lost);
@@ -144,11 +149,11 @@ internal sealed class BackupTests
     [Test]
     public async Task A_backup_of_a_later_format_is_not_read()
     {
-        var backup = (await _old.Host.SaveAsync("backup")).Replace("\"version\":1", "\"version\":2,\"more\":1");
+        var backup = (await _old.Host.SaveAsync("backup")).Replace("\"version\":2", "\"version\":3,\"more\":1");
 
         var import = await _new.Host.PostAsync(Import, backup);
 
-        Assert.That(import.Message, Does.Contain("the backup has version 2"));
+        Assert.That(import.Message, Does.Contain("the backup has version 3"));
         Assert.That(_new.Host.Replica.Proposed, Is.Empty);
     }
 
@@ -309,6 +314,9 @@ internal sealed class BackupTests
         var import = await _new.Host.SendAsync(ApiHost.ChunkedRequest(Import, save(text), 7));
 
         Assert.That(import.Code, Is.Zero, import.Text);
-        Assert.That(await _new.Host.SaveAsync(call), Is.EqualTo(text));
+
+        // The restore itself is one more entry of the journal.
+        var lines = (await _new.Host.SaveAsync(call)).Replace("\"changes\":3", "\"changes\":2").Split('\n');
+        Assert.That(lines.Where(line => !line.Contains("\"action\":\"restore\"")), Is.EqualTo(text.Split('\n')));
     }
 }

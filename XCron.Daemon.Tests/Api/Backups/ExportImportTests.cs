@@ -95,8 +95,9 @@ internal sealed class ExportImportTests
         Assert.That(
             import.Data.GetRawText(),
             Is.EqualTo("""
-                {"dry_run":false,"lines":8,"created":0,"unchanged":8,"finished":0,"failed":0,"errors":[]}
-                """.Trim()));
+                {"dry_run":false,"lines":8,"created":0,"unchanged":8,"finished":0,"failed":0,"errors":[],
+                "overdue":0,"overdue_tasks":[],"one_time":0}
+                """.ReplaceLineEndings("")));
         Assert.That(_state.StateHash(), Is.EqualTo(hash));
     }
 

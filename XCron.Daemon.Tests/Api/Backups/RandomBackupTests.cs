@@ -72,11 +72,16 @@ internal sealed class RandomBackupTests
             if (command.Create is not null && StateFixture.AllOf(state).Count >= MaxTasks)
                 continue;
             command = RandomDebts.Enrich(RandomJobs.Enrich(Enrich(command, random), state, random), state, random);
-            log.Apply(InBatch(command, i).ToByteArray());
+            command = InBatch(command, i);
+            if (command is { Pause: not null } or { Batch: not null } && i % 2 == 0)
+                command.Author = new Author { TimeMs = i + 1, By = "ops", User = "王", Note = "why", Call = i };
+            log.Apply(command.ToByteArray());
             if (state.StateHash() is var hash && hash == last)
                 continue;
             last = hash;
             await AssertIsRestoredAsync(host, state, stored, $"seed {seed}, command {i}");
+            if (i % 10 == 0)
+                await AssertPausedRestoreIsRestoredAsync(host, stored, $"seed {seed}, command {i}, paused");
             if (i % 5 == 0)
                 await AssertExportIsImportedAsync(host, state, $"seed {seed}, command {i}");
         }
@@ -94,6 +99,17 @@ internal sealed class RandomBackupTests
         Assert.That(after, Has.Count.EqualTo(before.Count), when);
         foreach (var (old, now) in before.Zip(after).Where(static pair => !pair.First.Equals(pair.Second)))
             Assert.Fail($"{when}:\n{old}\nwas restored as\n{now}");
+    }
+
+    private static async Task AssertPausedRestoreIsRestoredAsync(ApiHost host, StoredState stored, string when)
+    {
+        var paused = new SchedulerState();
+        var pausedHost = new ApiHost(state: paused);
+
+        var import = await pausedHost.PostAsync("/xcron/import?paused=true", await host.SaveAsync("backup"));
+
+        Assert.That(import.Code, Is.Zero, () => $"{when}: {import.Text}");
+        await AssertIsRestoredAsync(pausedHost, paused, stored, when);
     }
 
     private static async Task AssertExportIsImportedAsync(ApiHost host, SchedulerState state, string when)

@@ -167,7 +167,8 @@ internal sealed class ChangeCommand(string verb)
     /// <returns>The match with what the change causes, or null if the task needed no change.</returns>
     private async Task<MatchedTask?> ChangeOneAsync(Invocation cli, TaskResponse task, MatchedTask match)
     {
-        if ((verb, task.Paused) is ("pause", true) or ("resume", false))
+        if ((verb, task) is ("pause", { Paused: true, PausedBy: not TaskWords.PausedByRestore })
+            or ("resume", { Paused: false }))
         {
             Say(cli, $"{task.Label} is {(task.Paused ? "already" : "not")} paused.");
             return null;

@@ -13,7 +13,7 @@ internal static class CliProgram
         arguments is [var first, ..] && first != "recover"
         && (!first.StartsWith('-')
             || first.Split('=')[0] is "--url" or "--ca-file" or "--proxy"
-                or "--json" or "--yes" or "-y" or "--dry-run");
+                or "--json" or "--yes" or "-y" or "--dry-run" or "--note");
 
     public static Task<int> RunInThisProcessAsync(IReadOnlyList<string> arguments)
     {

@@ -18,6 +18,7 @@ internal static class CommandTree
             ListCommand.Command,
             GetCommand.Command,
             RunsCommand.Command,
+            ChangesCommand.Command,
             WatchCommand.Command,
             RunCommand.Command,
             RetryCommand.Command,

@@ -15,11 +15,9 @@ internal static class DismissCommand
     private static readonly Option<string> Until =
         Options.Text("--until", "TIME", "Dismiss all times up to this one, which can be in the future");
 
-    private static readonly Option<string> Note = Options.Text("--note", "TEXT", "Why, for the audit log");
-
     public static readonly CliCommand Command = new("dismiss", "Say that an outstanding time needs no run", RunAsync)
     {
-        Takes = [Task, At, Until, Note],
+        Takes = [Task, At, Until],
         Remarks = "It changes no run. Without --at and --until, it asks about the task's only outstanding time.",
         Examples =
         [
@@ -41,8 +39,6 @@ internal static class DismissCommand
 
         var body = new JsonObject { ["task_id"] = task.TaskId };
         body[until is null ? "scheduled_time" : "until"] = UnixTime.Format(time.UnixMs);
-        if (cli.Get(Note) is { } note)
-            body["note"] = note;
         var what = $"{task.Label} {(until is null ? "for" : "for all times up to")} {cli.Times.WithOffset(time)}";
         if (cli.IsDryRun)
             return cli.ReportDryRun($"Would dismiss {what}.", body);

@@ -51,6 +51,9 @@ internal static class GetCommand
                 ("state", Words.Status(task.State).With(task is { Paused: true, State: not "paused" }
                     ? $"{task.State}, paused"
                     : task.State)),
+                ("paused by", Words.Who(task.PausedBy, task.PauseUser)),
+                ("paused at", Full(cli, task.PauseTime)),
+                ("pause note", task.PauseNote),
                 ("schedule", Words.Join("  ", task.Type == 1 ? task.Format : "once", task.Text("timezone"))),
                 ("", Styled.Dim(task.Type == 1 ? task.Description : null)),
                 ("next run", Full(cli, task.NextRunTime)),

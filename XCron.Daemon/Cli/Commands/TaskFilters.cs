@@ -23,10 +23,14 @@ internal static class TaskFilters
     private static readonly Option<string> Type = Options.OneOf("--type", "TYPE", "Only", "periodic", "once");
     private static readonly Option<bool> Failing = Options.Switch("--failing", "Only tasks whose last run failed");
 
+    private static readonly Option<string> PausedBy =
+        Options.Text("--paused-by", "WHO", "Only tasks paused by this key, by restore or by http_410");
+
     private static readonly Option<string[]> Tag =
         new("--tag") { HelpName = "NAME:VALUE", Description = "Only tasks with this tag. Can be repeated" };
 
-    public static Option[] All => [Prefix, Search, Tag, Set, State, Failing, Type, Queue, Calendar, UrlPrefix];
+    public static Option[] All =>
+        [Prefix, Search, Tag, Set, State, PausedBy, Failing, Type, Queue, Calendar, UrlPrefix];
 
     /// <summary>The filters that were given, by their names in the API.</summary>
     public static List<(string Name, string? Value)> Query(Invocation cli)
@@ -38,6 +42,7 @@ internal static class TaskFilters
             .. (cli.Get(Tag) ?? []).Select(tag => ("tag", (string?)tag)),
             ("set", cli.Get(Set)),
             ("state", cli.Get(State)),
+            ("paused_by", cli.Get(PausedBy)),
             ("last_run", cli.Get(Failing) ? "failed" : null),
             ("type", cli.Get(Type) switch { "periodic" => "1", "once" => "2", _ => null }),
             ("queue", cli.Get(Queue)),

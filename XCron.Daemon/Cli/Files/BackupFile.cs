@@ -11,7 +11,7 @@ namespace XCron.Daemon.Cli.Files;
 internal static class BackupFile
 {
     /// <summary>Above the longest line that any node writes.</summary>
-    private const int MaxLineBytes = 256 * 1024 * 1024;
+    public const int MaxLineBytes = 256 * 1024 * 1024;
 
     private const int BufferBytes = 1024 * 1024;
 
@@ -90,6 +90,19 @@ internal static class BackupFile
         return BackupHeader.Table.ReadLine(line, out var first) is null ? first : null;
     }
 
+    /// <exception cref="InvalidDataException">The line is no JSON.</exception>
+    public static JsonDocument Parse(LineReader.Line line)
+    {
+        try
+        {
+            return JsonDocument.Parse(line.Bytes);
+        }
+        catch (JsonException)
+        {
+            throw new InvalidDataException($"it is {(line.IsCutOff ? "cut off" : "damaged")} in line {line.Number}");
+        }
+    }
+
     /// <summary>
     /// Reads the whole file. It takes any kinds of lines, because the node can be of a later release.
     /// </summary>
@@ -139,18 +152,6 @@ internal static class BackupFile
     }
 
     private static string KeyOf(LineReader.Line line) => BackupLines.KeyOf(line.Bytes.Span);
-
-    private static JsonDocument Parse(LineReader.Line line)
-    {
-        try
-        {
-            return JsonDocument.Parse(line.Bytes);
-        }
-        catch (JsonException)
-        {
-            throw new InvalidDataException($"it is {(line.IsCutOff ? "cut off" : "damaged")} in line {line.Number}");
-        }
-    }
 
     /// <param name="Counts">What the last line says, such as ("tasks", 60).</param>
     /// <param name="Bytes">The size of the file.</param>

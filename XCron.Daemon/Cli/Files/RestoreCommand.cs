@@ -19,12 +19,27 @@ internal static class RestoreCommand
     private static readonly Option<bool> SkipConflicts =
         Options.Switch("--skip-conflicts", "Leave what exists with other content, and restore the rest");
 
+    private static readonly Option<bool> Paused =
+        Options.Switch("--paused", "Create the tasks paused, so that nothing is sent until you resume them");
+
+    private static readonly Option<string> Prefix =
+        Options.Text("--prefix", "TEXT", "Only tasks whose names begin with this, and their chains");
+
+    private static readonly Option<string[]> Only =
+        new("--only") { HelpName = "NAME", Description = "Only this task, and its chain. Can be repeated" };
+
     public static readonly CliCommand Command = new("restore", "Write a backup into the cluster", RunAsync)
     {
-        Takes = [FileName, SkipConflicts],
-        Remarks = "It checks the whole file first, and writes nothing if any line would be refused. It never "
-            + "overwrites what exists. Stop the old cluster first, or both will send the callbacks.",
-        Examples = ["xcron restore xcron.jsonl --dry-run", "xcron restore xcron.jsonl"],
+        Takes = [FileName, Paused, Prefix, Only, SkipConflicts],
+        Remarks = "It checks the file first, and writes nothing if any line would be refused. It never overwrites "
+            + "what exists, but it brings back tasks that were deleted since the backup. Stop the old cluster first, "
+            + "or both will send the callbacks.",
+        Examples =
+        [
+            "xcron restore xcron.jsonl --dry-run",
+            "xcron restore xcron.jsonl --paused",
+            "xcron restore xcron.jsonl --only pay/settle --paused",
+        ],
     };
 
     private static async Task<int> RunAsync(Invocation cli)
@@ -36,30 +51,81 @@ internal static class RestoreCommand
             throw CommandException.Usage($"{path}: must be a file, because it is read once to check and once to write");
         var version = VersionOf(file);
         var origin = await DescribeAsync(cli, path, file);
+        var source = new Source(path, file, await FindPartAsync(cli, path, file));
 
-        var result = await ImportAsync(cli, path, file, isDryRun: true);
+        var result = await ImportAsync(cli, source, isDryRun: true);
         var found = result.Data;
         var isNeeded = found.Created > 0 || found.Others?.Any(static kind => kind.Created > 0) == true;
         Say(cli, origin);
-        Say(cli, isNeeded ? $"To create: {Count(found, isCreated: true)}." : "There is nothing to restore.");
-        if (Count(found, isCreated: false) is { Length: > 0 } existing)
-            Say(cli, $"Already there: {existing}.");
-        if (found.Finished > 0)
-            Say(cli, $"Skipped: {Words.Count(found.Finished, "finished task")}.");
+        foreach (var line in PlanOf(cli, found, source.Part, isNeeded))
+            Say(cli, line);
         if (isNeeded && !cli.IsDryRun)
         {
             await cli.ConfirmAsync(
-                $"Tasks start at once. Restore into {cli.Api.Node}?",
+                $"{(cli.Get(Paused) ? "Tasks are created paused" : "Tasks start at once")}. "
+                    + $"Restore into {cli.Api.Node}?",
                 $"the cluster or {path}",
-                async () => IsWithin((await ImportAsync(cli, path, file, isDryRun: true)).Data, found)
+                async () => IsWithin((await ImportAsync(cli, source, isDryRun: true)).Data, found)
                     && VersionOf(file) == version);
-            result = await ImportAsync(cli, path, file, isDryRun: false);
+            result = await ImportAsync(cli, source, isDryRun: false);
             Say(cli, Styled.Green("Restored."));
+            if (cli.Get(Paused))
+                Say(cli, "Delete what must not run, and then: xcron resume --paused-by restore");
         }
 
         if (cli.IsJson)
             cli.Terminal.Json(result.Json);
         return ExitCode.Ok;
+    }
+
+    private static IEnumerable<Styled> PlanOf(Invocation cli, ImportResponse found, BackupPart? part, bool isNeeded)
+    {
+        const int MaxRelatives = 10;
+        yield return isNeeded ? $"To create: {Count(found, isCreated: true)}." : "There is nothing to restore.";
+        if (Count(found, isCreated: false) is { Length: > 0 } existing)
+            yield return $"Already there: {existing}.";
+        if (found.Finished > 0)
+            yield return $"Skipped: {Words.Count(found.Finished, "finished task")}.";
+        if (part?.Relatives is [_, ..] relatives)
+        {
+            yield return $"In the same chains: {string.Join(", ", relatives.Take(MaxRelatives))}"
+                + (relatives.Count > MaxRelatives ? $" and {relatives.Count - MaxRelatives} more." : ".");
+        }
+
+        if (found.OneTime > 0)
+        {
+            yield return Styled.Yellow(
+                $"One-time tasks that have not finished: {Words.Number(found.OneTime)}. They may have run, or been "
+                + "deleted, since the backup.");
+        }
+
+        if (found.Overdue > 0)
+        {
+            yield return Styled.Yellow($"Overdue, and sent at once: {Words.Count(found.Overdue, "task")}.");
+            foreach (var task in found.OverdueTasks)
+                yield return $"  {task.Name ?? task.TaskId}  {cli.Times.Exact(task.ScheduledTime)}";
+            if (found.Overdue > found.OverdueTasks.Count)
+                yield return $"  and {Words.Number(found.Overdue - found.OverdueTasks.Count)} more";
+        }
+
+        if (found.Overdue + found.OneTime > 0 && !cli.Get(Paused))
+            yield return "With --paused, nothing is sent until you have looked at the tasks and resumed them.";
+    }
+
+    private static async Task<BackupPart?> FindPartAsync(Invocation cli, string path, FileStream file)
+    {
+        var (prefix, names) = (cli.Get(Prefix), cli.Get(Only) ?? []);
+        if (prefix is "" || names.Contains(""))
+            throw CommandException.Usage("--prefix or --only is empty");
+        try
+        {
+            var isWhole = prefix is null && names.Length == 0;
+            return isWhole ? null : await BackupPart.FindAsync(file, prefix, names, cli.Interrupt);
+        }
+        catch (InvalidDataException error)
+        {
+            throw CommandException.Usage($"{path}: {error.Message}");
+        }
     }
 
     /// <summary>Changes if the open file is written again in place.</summary>
@@ -104,15 +170,16 @@ internal static class RestoreCommand
         }
     }
 
-    private static async Task<ApiReply<ImportResponse>> ImportAsync(
-        Invocation cli, string path, FileStream file, bool isDryRun)
+    private static async Task<ApiReply<ImportResponse>> ImportAsync(Invocation cli, Source source, bool isDryRun)
     {
+        var (path, file, part) = source;
         try
         {
             return await cli.Api.SendAsync<ImportResponse>(new ApiRequest("import")
             {
-                Query = [("dry_run", isDryRun ? "true" : null)],
-                Body = () => ReadAsync(cli, file, isDryRun ? "Checking" : "Restoring"),
+                Query = [("dry_run", isDryRun ? "true" : null), ("paused", cli.Get(Paused) ? "true" : null)],
+                Body = () => ShowProgressAsync(
+                    cli, file, part?.PiecesAsync(file, cli.Interrupt) ?? ReadAsync(cli, file), isDryRun),
                 IsRepeatable = true,
                 IsDryRun = isDryRun,
                 Timeout = MaxSilence,
@@ -141,7 +208,8 @@ internal static class RestoreCommand
 
     /// <summary>A node lists only the first errors. Those that it leaves out could be of any kind.</summary>
     private static bool HasOnlyConflicts(ApiException error, ImportResponse refused) => RefusesOnlyLines(error, refused)
-        && refused.Errors.Count(static line => line.Code == ApiCode.Conflict) == refused.Failed;
+        && refused.Errors.Count(
+            static line => line is { Code: ApiCode.Conflict, Reason: not ApiReason.UpgradePending }) == refused.Failed;
 
     private static CommandException Refusal(Invocation cli, string path, ApiException error, ImportResponse refused)
     {
@@ -162,15 +230,25 @@ internal static class RestoreCommand
         return new(exit, $"{path}: {message}") { Details = [outcome + advice] };
     }
 
-    private static async IAsyncEnumerable<ReadOnlyMemory<byte>> ReadAsync(
-        Invocation cli, FileStream file, string activity)
+    private static async IAsyncEnumerable<ReadOnlyMemory<byte>> ReadAsync(Invocation cli, FileStream file)
     {
-        var (step, length) = (new byte[StepBytes], file.Length);
+        var step = new byte[StepBytes];
         file.Position = 0;
         while (await file.ReadAsync(step, cli.Interrupt) is > 0 and var count)
-        {
             yield return step.AsMemory(0, count);
-            cli.Terminal.ShowProgress((double)file.Position / length, activity);
+    }
+
+    private static async IAsyncEnumerable<ReadOnlyMemory<byte>> ShowProgressAsync(
+        Invocation cli, FileStream file, IAsyncEnumerable<ReadOnlyMemory<byte>> pieces, bool isDryRun)
+    {
+        var length = file.Length;
+        await foreach (var piece in pieces)
+        {
+            yield return piece;
+            cli.Terminal.ShowProgress((double)file.Position / length, isDryRun ? "Checking" : "Restoring");
         }
     }
+
+    /// <summary>What is restored. Without a part, that is the whole file.</summary>
+    private sealed record Source(string Path, FileStream File, BackupPart? Part);
 }

@@ -86,7 +86,7 @@ internal sealed class ClaimPlanner(OwnerSession self, FiringOptions options)
         OpenRun? returned = null;
         foreach (var run in runs.AsSpan())
         {
-            if (run.State == RunState.GivenBack)
+            if (run is { State: RunState.GivenBack, IsHeld: false })
                 returned ??= run;
             else if (run.ClaimedBy != self && run.IsLost(owners ?? Ownership.Nobody, nowMs))
                 return run;

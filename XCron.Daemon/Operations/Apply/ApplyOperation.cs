@@ -97,7 +97,7 @@ internal sealed class ApplyOperation(
         if (request.Plan is not null && request.Plan != fingerprint)
             return Outdated;
         var command = TaskCommands.EncodeBatch(plan.Batch);
-        if ((command.Length > MaxBytes ? TooLarge : noMemory) is { } refusal)
+        if ((command.Length + ApiLimits.MaxAuthorBytes > MaxBytes ? TooLarge : noMemory) is { } refusal)
             return refusal;
         if (request.IsDryRun)
             return response with { Plan = fingerprint };

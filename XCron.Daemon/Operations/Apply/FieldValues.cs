@@ -34,11 +34,7 @@ internal sealed class FieldValues : IDisposable
     /// <summary>Has no fields if the values are the same.</summary>
     public static ApplyChange Update(ApplyItem item, Values before, Values after)
     {
-        string[] fields =
-        [
-            .. after.Keys.Union(before.Keys).Where(field => !before.TryGetValue(field, out var old)
-                || !after.TryGetValue(field, out var value) || !old.Utf8.Span.SequenceEqual(value.Utf8.Span)),
-        ];
+        string[] fields = [.. after.Keys.Union(before.Keys).Except(FindSame(before, after))];
         return new ApplyChange
         {
             Kind = item.Kind,
@@ -49,6 +45,12 @@ internal sealed class FieldValues : IDisposable
             After = Pick(after, fields),
         };
     }
+
+    public static string[] FindSame(Values before, Values after) =>
+    [
+        .. after.Keys.Where(field =>
+            before.TryGetValue(field, out var old) && old.Utf8.Span.SequenceEqual(after[field].Utf8.Span)),
+    ];
 
     /// <param name="task">The definition.</param>
     /// <param name="other">Fields that are the same here are left out.</param>
@@ -98,6 +100,11 @@ internal sealed class FieldValues : IDisposable
             values["through"] = ValueOf(json => json.WriteStringValue(CalendarJson.TextOf(through)));
         return values;
     }
+
+    /// <summary>The values as a response may have them.</summary>
+    public static Dictionary<string, RawJson> Show(Values values) => Pick(values, values.Keys);
+
+    public RawJson ValueOf(string text) => ValueOf(json => json.WriteStringValue(text));
 
     public void Dispose() => _json.Dispose();
 

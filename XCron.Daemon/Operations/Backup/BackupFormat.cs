@@ -8,13 +8,16 @@ internal static class BackupFormat
 {
     /// <summary>In the order of a backup: whatever a task needs comes before it, because it starts at once.</summary>
     public static readonly ILineKind[] Kinds =
-        [new QueueLineKind(), new CalendarLineKind(), new FailureLineKind(), TaskLineKind.Instance];
+    [
+        ChangeLineKind.Instance, new QueueLineKind(), new CalendarLineKind(), new FailureLineKind(),
+        TaskLineKind.Instance,
+    ];
 
     public static readonly LineTable<LastLine> Last = Kinds.Aggregate(
         new LineTable<LastLine>("").Flag(BackupLines.LastKey, _ => true, (_, _) => { }).Required()
             .Doc("Only in the last line of a backup, which has the number of lines of each kind."),
         static (table, kind) => table.Count(kind.Plural, line => line[kind], (line, value) => line[kind] = value)
-            .Always());
+            .WrittenIf(line => kind is not ChangeLineKind || line[kind] > 0));
 
     /// <summary>The fields of all lines together, for OpenAPI.</summary>
     public static readonly FieldTable Fields = new(

@@ -19,6 +19,8 @@ internal sealed class FileImport(
 {
     private const string LacksFollowers = "Other tasks ran after this one, but the file has none of them.";
 
+    private const string KeepsJournal = "The journal of the backup is left out, because this cluster has tasks.";
+
     private static readonly ApiError MayLackOthers = ApiError.BadRequest(
         "the task was not imported, because the file is cut off and may lack tasks of its chain or jobs of its queue");
 
@@ -29,6 +31,9 @@ internal sealed class FileImport(
     private readonly int _maxLineBytes = TaskLineKind.MaxLineBytes(settings.MaxRequestBytes);
     private readonly ImportBatch _batch = new(settings, budget, target, report);
 
+    // The history of another cluster must not mix with that of the tasks here.
+    private readonly bool _takesJournal = state.Tasks.Counters.Tasks == 0;
+
     // The lines since the first line of a backup. Null outside of a backup. A file can have several.
     private BackupFormat.LastLine? _backup;
     private long _lastLine;
@@ -36,6 +41,9 @@ internal sealed class FileImport(
 
     // Not null once the cluster was asked. The error is null if the cluster has the newest version.
     private Task<ApiError?>? _upgrade;
+
+    /// <summary>If there is one, all tasks get this pause.</summary>
+    public PauseMessage? Pause { get; init; }
 
     public async Task RunAsync(PipeReader file, CancellationToken cancellationToken)
     {
@@ -116,6 +124,12 @@ internal sealed class FileImport(
                 + $"({settings.MaxRequestBytes})");
         }
 
+        if (kind is ChangeLineKind && !_takesJournal)
+        {
+            report.Warn(KeepsJournal);
+            return null;
+        }
+
         var content = kind.Read(line.Bytes, new(state.NowMs, settings, validator, IsBackup: _backup is not null));
         if (content.Warning is { } warning)
             report.Warn(warning);
@@ -129,6 +143,9 @@ internal sealed class FileImport(
             return error;
         if (item.Task is null)
             return await _batch.AddAsync(kind, item, line.Number);
+
+        if (Pause is not null)
+            RestoredTask.Hold(item.Task, Pause);
 
         // Whether a task has to wait depends on its queue.
         if (_batch.HasQueues)

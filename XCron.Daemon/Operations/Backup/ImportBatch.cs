@@ -21,8 +21,8 @@ internal sealed class ImportBatch(ApiSettings settings, MemoryBudget budget, IIm
     /// <summary>The memory is checked before each entry, so tasks can exceed their limit by this much.</summary>
     private const int MaxGrowthBytes = 1024 * 1024;
 
-    /// <summary>Leaves room for the tags and lengths around an item.</summary>
-    private static readonly int MaxItemBytes = new RaftOptions().MaxEntryBytes - 64;
+    /// <summary>Leaves room for the tags and lengths around an item, and for the author.</summary>
+    private static readonly int MaxItemBytes = new RaftOptions().MaxEntryBytes - ApiLimits.MaxAuthorBytes;
 
     private readonly List<RestoreItem> _items = [];
     private readonly List<(ILineKind Kind, long Number)> _lines = [];
@@ -144,7 +144,7 @@ internal sealed class ImportBatch(ApiSettings settings, MemoryBudget budget, IIm
         if (code == ResultCode.Ok && item.Task is { } task)
             report.Warn(line, target.WarningsOf(task));
         if (code == ResultCode.Ok)
-            report.CountCreated(kind);
+            report.CountCreated(kind, item);
         else if (code == ResultCode.Unchanged || (code == ResultCode.IdTaken && IsThere(item.Task)))
             report.CountUnchanged(kind);
         else

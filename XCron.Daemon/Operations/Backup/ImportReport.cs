@@ -1,10 +1,11 @@
 using System.Runtime.InteropServices;
 using XCron.Daemon.Contract;
+using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Operations.Backup;
 
 /// <summary>What has happened to the lines of an import.</summary>
-internal sealed class ImportReport(bool isDryRun)
+internal sealed class ImportReport(bool isDryRun, ComingSends sends)
 {
     private const int MaxErrors = 100;
 
@@ -51,8 +52,12 @@ internal sealed class ImportReport(bool isDryRun)
 
     public void CountLine() => _lines++;
 
-    public void CountCreated(ILineKind kind) =>
+    public void CountCreated(ILineKind kind, RestoreItem item)
+    {
         CollectionsMarshal.GetValueRefOrAddDefault(_counts, kind, out _).Created++;
+        if (item.Task is { } task)
+            sends.Count(task);
+    }
 
     public void CountUnchanged(ILineKind kind) =>
         CollectionsMarshal.GetValueRefOrAddDefault(_counts, kind, out _).Unchanged++;
@@ -89,6 +94,9 @@ internal sealed class ImportReport(bool isDryRun)
         Unchanged = Tasks.Unchanged,
         Finished = _finished,
         Failed = _failed,
+        Overdue = sends.Overdue,
+        OverdueTasks = sends.FirstOverdue,
+        OneTime = sends.OneTime,
         Errors = _errors.Select(static error => new RejectedLine
         {
             Line = error.Key.Line,

@@ -95,7 +95,9 @@ internal static class RunTables
         .Flag("reopened", run => run.Reopened, (run, value) => run.Reopened = value)
             .Doc("Whether retryRun has opened it again.")
         .Flag("url_changed", run => run.UrlChanged, (run, value) => run.UrlChanged = value)
-            .Doc("Whether the task has got another URL since its last attempt began.");
+            .Doc("Whether the task has got another URL since its last attempt began.")
+        .Flag("held", run => run.Held, (run, value) => run.Held = value)
+            .Doc("Whether it was restored paused, and gets no attempt until its task is resumed.");
 
     private static LineTable<DecidingAttemptMessage> Deciding(string prefix) =>
         new LineTable<DecidingAttemptMessage>(prefix)

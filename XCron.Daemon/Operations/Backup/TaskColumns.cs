@@ -5,7 +5,7 @@ using XCron.Daemon.Json;
 
 namespace XCron.Daemon.Operations.Backup;
 
-/// <summary>The fields of lines that only tasks and runs have.</summary>
+/// <summary>The fields of lines that only tasks, runs and changes have.</summary>
 internal static class TaskColumns
 {
     /// <summary>The id of a task. It is a string, because it has too many digits for JavaScript and jq.</summary>
@@ -21,6 +21,20 @@ internal static class TaskColumns
             set(target, key.Id.Value);
             return true;
         });
+
+    /// <summary>Who has done something, and why.</summary>
+    public static LineTable<T> Person<T>(
+        this LineTable<T> lines,
+        Func<T, (string By, string User, string Note)> get,
+        Action<T, (string By, string User, string Note)> set)
+        where T : class, new() => lines
+        .Text("by", ApiLimits.MaxUserCharacters, one => get(one).By, (one, by) => set(one, get(one) with { By = by }))
+        .Text(
+            "user", ApiLimits.MaxUserCharacters,
+            one => get(one).User, (one, user) => set(one, get(one) with { User = user }))
+        .Text(
+            "note", 2 * ApiLimits.MaxNoteCharacters,
+            one => get(one).Note, (one, note) => set(one, get(one) with { Note = note }));
 
     /// <summary>The body of a callback as a string, which keeps its exact bytes. Null if there is none.</summary>
     public static LineTable<T> Body<T>(

@@ -24,6 +24,10 @@ internal sealed class TaskLineKind : ILineKind
 
     private const int MaxLedgerBytes = 160 * (Ledger.MaxDebts + 10);
 
+    private static readonly LineTable<PauseMessage> Pause = new LineTable<PauseMessage>("pause.")
+        .Time("time", one => one.TimeMs, (one, value) => one.TimeMs = value)
+        .Person(one => (one.By, one.User, one.Note), (one, to) => (one.By, one.User, one.Note) = to);
+
     private static readonly LineTable<TaskLine> Line = new LineTable<TaskLine>("")
         .TaskId("task_id", line => line.Record.TaskId, (line, value) => line.Record.TaskId = value).Required()
         .Time("create_time", line => line.Record.CreateTimeMs, (line, value) => line.Record.CreateTimeMs = value)
@@ -32,6 +36,8 @@ internal sealed class TaskLineKind : ILineKind
             "state", $"one of {string.Join(", ", TaskWords.States)}",
             line => line.State, (line, value) => TaskWords.States.Contains(line.State = value))
             .Doc("By default scheduled. Paused tasks stay paused. Finished tasks are skipped, except in a backup.")
+        .Object("pause", Pause, line => line.Record.Pause, (line, value) => line.Record.Pause = value)
+            .Doc("Who has paused the task.")
         .Time("due_time", line => line.Record.NextDueMs, (line, value) => line.Record.NextDueMs = value)
             .Doc("The next due time. By default the next one after now, or none in a backup or if queued_time or "
                 + "open_runs is given.")

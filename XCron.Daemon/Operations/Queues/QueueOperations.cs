@@ -69,15 +69,13 @@ internal sealed class ListQueuesOperation(StateAccess state, IRecentRuns recentR
     private QueueResponse DefaultBeside(List<TaskQueue> others)
     {
         var counters = state.Tasks.Counters;
-        var tasks = counters.Scheduled + counters.Running + counters.Paused + counters.Completed + counters.Failed
-            + counters.Expired;
         return new QueueResponse
         {
             Name = TaskQueue.Default,
             MaxConcurrent = null,
             MaxPerSecond = null,
             Paused = false,
-            Tasks = Math.Max(0, tasks - others.Sum(static queue => queue.Tasks)),
+            Tasks = Math.Max(0, counters.Tasks - others.Sum(static queue => queue.Tasks)),
             Waiting = 0,
             Running = Math.Max(0, counters.Running - others.Sum(static queue => queue.Open)),
             Failed = Math.Max(0, recentRuns.ReadFailing().Tasks - others.Sum(static queue => queue.Failed)),

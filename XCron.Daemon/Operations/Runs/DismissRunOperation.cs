@@ -14,8 +14,6 @@ namespace XCron.Daemon.Operations.Runs;
 internal sealed class DismissRunOperation(StateAccess state)
     : IBodyOperation<DismissRunOperation.Request, DismissResponse>
 {
-    private const int MaxNoteCharacters = 200;
-
     /// <summary>How often the command is computed again because the task has changed in the meantime.</summary>
     private const int MaxAttempts = 8;
 
@@ -32,13 +30,7 @@ internal sealed class DismissRunOperation(StateAccess state)
                 "Dismisses all due times up to and including this time. It can be in the future, for a planned pause; "
                     + "a later call replaces it."),
             static (ref json, table, field, request) => json.Time(table, field, request.NowMs, out request.UntilMs)
-                && (request.UntilMs != 0 || json.Refuse(table, field)))
-        .CheckedText(
-            new("note", FieldType.Text, $"a string of at most {MaxNoteCharacters} characters")
-            {
-                Doc = "Why, for the audit log.",
-            },
-            static (request, note) => (request.Note = note).EnumerateRunes().Count() <= MaxNoteCharacters);
+                && (request.UntilMs != 0 || json.Refuse(table, field)));
 
     private readonly OptimisticChange _change = new(state.Replica, MaxAttempts, StateErrors.Restless);
 
@@ -65,8 +57,7 @@ internal sealed class DismissRunOperation(StateAccess state)
     {
         caller.Audit?.AddTask(request.Key, state.Tasks);
         caller.Audit?.Purpose = (request.UntilMs != 0 ? "until " : "scheduled_time ")
-            + UnixTime.Format(Math.Max(request.UntilMs, request.ScheduledMs))
-            + (request.Note.Length == 0 ? "" : $" and note \"{PlainText.Of(request.Note).Replace('"', '\'')}\"");
+            + UnixTime.Format(Math.Max(request.UntilMs, request.ScheduledMs));
         return await _change.RunAsync(() => TryAsync(request), caller.Aborted);
     }
 
@@ -125,6 +116,5 @@ internal sealed class DismissRunOperation(StateAccess state)
         public TaskKey Key;
         public long ScheduledMs;
         public long UntilMs;
-        public string Note = "";
     }
 }

@@ -165,7 +165,7 @@ internal sealed class BulkChange(
     /// <summary>The <see cref="ResultCode"/> that the step for this task would have.</summary>
     private int Predict(TaskRecord task, bool isFree) => action switch
     {
-        BulkAction.Pause when task.Phase == TaskPhase.Paused || !task.CanPause => ResultCode.Unchanged,
+        BulkAction.Pause when task.IsPausedOnPurpose || !task.CanPause => ResultCode.Unchanged,
         BulkAction.Resume when task.Phase != TaskPhase.Paused => ResultCode.Unchanged,
         _ when IsEdited(task) => ResultCode.Changed,
         BulkAction.Delete when !isFree => ResultCode.HasFollowers,

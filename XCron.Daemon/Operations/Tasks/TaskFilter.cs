@@ -26,6 +26,7 @@ internal sealed class TaskFilter
     private const string QueueIs = "queue";
     private const string CalendarIs = "calendar";
     private const string SetIs = "set";
+    private const string PausedByIs = "paused_by";
 
     private const uint TypeTag = (TaskDefinition.TypeFieldNumber << 3) | WireTag.Varint;
     private const uint NameTag = (TaskDefinition.NameFieldNumber << 3) | WireTag.Bytes;
@@ -60,6 +61,10 @@ internal sealed class TaskFilter
         new(QueueIs, FieldType.Text, Names.Expected) { Doc = "Only tasks in this queue." },
         new(CalendarIs, FieldType.Text, Names.Expected) { Doc = "Only tasks with this calendar." },
         new(SetIs, FieldType.Text, Names.Expected) { Doc = "Only tasks of this set of apply." },
+        new(PausedByIs, FieldType.Text, "the paused_by of a task, such as restore")
+        {
+            Doc = "Only tasks that are paused by this key or address, by restore, or by http_410.",
+        },
     ];
 
     /// <summary>Null means any. The same applies to the other properties.</summary>
@@ -94,6 +99,8 @@ internal sealed class TaskFilter
     public string? Calendar { get; init; }
 
     public byte[]? Set { get; init; }
+
+    public string? PausedBy { get; init; }
 
     /// <summary>Shows which tasks are waiting for their queue. Required to filter by state.</summary>
     public TimeProvider? Time { get; init; }
@@ -145,6 +152,7 @@ internal sealed class TaskFilter
             },
             Calendar = values[CalendarIs],
             Set = values[SetIs] is { } set ? Encoding.UTF8.GetBytes(set) : null,
+            PausedBy = values[PausedByIs],
             Time = time,
             Tags = tags,
         };
@@ -154,11 +162,13 @@ internal sealed class TaskFilter
     public bool Matches(TaskRecord task) =>
         (State is null || TaskStates.Of(task, Time!) == State) &&
         (!HasFailed || task.HasFailed) &&
+        (PausedBy is null || task.Pause?.By == PausedBy) &&
         (!NeedsDefinition || Matches(task.Definition));
 
     public bool Matches(in TaskFrame task) =>
         (State is null || TaskStates.Of(task, Time!) == State) &&
         (!HasFailed || (task.FailCount > 0 && task.ToRecord(queue: null).HasFailed)) &&
+        (PausedBy is null || (task.Phase == TaskPhase.Paused && task.ToRecord(queue: null).Pause?.By == PausedBy)) &&
         (!NeedsDefinition || Matches(task.Definition));
 
     private bool Matches(ReadOnlySpan<byte> definition)

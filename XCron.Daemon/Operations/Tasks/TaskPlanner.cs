@@ -82,7 +82,7 @@ internal sealed class TaskPlanner(StateAccess state, ApiSettings settings, TaskV
             after = UpdateTaskHandler.Preview(record, update);
         }
 
-        if (task.IsSet(TaskFields.Paused) && after is { Phase: TaskPhase.Scheduled, HasFuture: true })
+        if (task.IsSet(TaskFields.Paused) && after is { IsFinished: false, IsPausedOnPurpose: false, HasFuture: true })
         {
             steps.Add(new TaskCommand { Pause = new PauseTask { TaskId = record.Id.Value } });
             after = after with { Phase = TaskPhase.Paused };

@@ -2,6 +2,7 @@ using XCron.Daemon.Schedules;
 using XCron.Daemon.Tasks;
 using XCron.Daemon.Tasks.Encodings;
 using XCron.Daemon.Tasks.Rules;
+using XCron.Daemon.Tasks.Runs;
 using XCron.Daemon.Tasks.Store;
 using XCron.Proto.Tasks;
 
@@ -16,12 +17,28 @@ internal sealed record TaskResume(ResumeTask Command, long Missed = 0, long Runs
     /// <exception cref="InvalidDataException">This machine does not have the time zone of the task.</exception>
     public static TaskResume Make(TaskRecord record, StateAccess state, ApiSettings settings)
     {
+        var resume = Plan(record, state, settings);
+
+        // A run that a restore has held back goes first, unless the next due time ends its retries.
+        OpenRun[] runs = record.Runs is null ? [] : [.. record.Runs.AsSpan()];
+        return resume.RunsNowMs == 0 && !IsQueuePaused(record, state) && Array.FindLast(
+            runs, run => run.IsHeld && run.WaitsForSending(state.NowMs)) is { } held
+            ? resume with { RunsNowMs = held.ScheduledMs }
+            : resume;
+    }
+
+    private static TaskResume Plan(TaskRecord record, StateAccess state, ApiSettings settings)
+    {
         var nowMs = state.NowMs;
-        var resume = new ResumeTask { TaskId = record.Id.Value, Revision = record.Revision, NowMs = nowMs };
+        var resume = new ResumeTask
+        {
+            TaskId = record.Id.Value, Revision = record.Revision, NowMs = nowMs, PauseMs = record.Pause?.TimeMs ?? 0,
+        };
         var terms = EncodedDefinition.TermsOf(record.Definition);
 
         // The state finds the next due time of @delay itself, or finishes the task.
-        if (terms.Type == TaskType.Periodic && record is { NextDueMs: 0, QueuedDueMs: 0, HasFuture: true })
+        if (terms.Type == TaskType.Periodic && record is { NextDueMs: 0, QueuedDueMs: 0 }
+            && (record.HasFuture || (terms.MaxRuns != 0 && record.CountedRuns >= terms.MaxRuns)))
         {
             (resume.ReplacesDue, resume.ExpireAtMs) = (true, settings.ExpireAtMs(nowMs));
             var waitingMs = record.Runs?.FindWaitingOfChain()?.ScheduledMs ?? 0;
@@ -87,8 +104,10 @@ internal sealed record TaskResume(ResumeTask Command, long Missed = 0, long Runs
         resume.ExpireAtMs = resume.NextDueMs == 0 ? settings.ExpireAtMs(resume.NowMs) : 0;
     }
 
+    private static bool IsQueuePaused(TaskRecord record, StateAccess state) =>
+        state.Tasks.Queues.Of(record.Definition) is { Limits.IsPaused: true };
+
     private static bool MayStart(TaskRecord record, StateAccess state) =>
-        state.Tasks.Queues.Of(record.Definition) is not { Limits.IsPaused: true }
-        && (record.Runs?.CountUnderWay() is null or 0
+        !IsQueuePaused(record, state) && (record.Runs?.CountUnderWay() is null or 0
             || EncodedDefinition.OverlapOf(record.Definition) == Overlap.Allow);
 }

@@ -33,6 +33,9 @@ internal sealed class GuardedTasks(ITaskReader all, PrefixGuard guard) : ITaskRe
     /// <summary>For questions about the runs of a task that the key sees.</summary>
     public FailureLog Failures => all.Failures;
 
+    /// <summary>listChanges decides which entries the key sees.</summary>
+    public Journal Journal => all.Journal;
+
     /// <summary>For the limit of memory, which all keys share.</summary>
     public long TaskBytes => all.TaskBytes;
 

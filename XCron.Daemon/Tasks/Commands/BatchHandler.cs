@@ -55,6 +55,8 @@ internal static class BatchHandler
     {
         { Update: { } update } when IsNewer(tables, update.TaskId, update.Revision, out var task) =>
             Rebase(update, task) is { } rebased ? new TaskCommand { Update = rebased } : null,
+        { Resume: { PauseMs: not 0 } resume } when IsNewer(tables, resume.TaskId, resume.Revision, out var task)
+            && task.Pause is { } pause && pause.TimeMs != resume.PauseMs => null,
         { Resume: { ReplacesDue: true } resume } when IsNewer(tables, resume.TaskId, resume.Revision, out var task) =>
             resume is { Skipped: not null } or { NextDueMs: 0, Missed: 0 }
             && task.NextDueMs == (resume.Skipped?.FirstMs ?? 0) ? step : null,

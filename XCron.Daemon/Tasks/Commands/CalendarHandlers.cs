@@ -12,7 +12,7 @@ namespace XCron.Daemon.Tasks.Commands;
 /// </summary>
 internal static class CalendarHandlers
 {
-    public static ApplyResult Apply(StateTables tables, CalendarMessage command)
+    public static ApplyResult Apply(StateTables tables, CalendarMessage command, bool isRestored = false)
     {
         if (!StoredCalendar.IsValid(command))
             return new ApplyResult(ResultCode.Invalid);
@@ -24,6 +24,8 @@ internal static class CalendarHandlers
         {
             tables.Calendars.Put(new StoredCalendar(command));
             tables.Observers.CalendarChanged(command.Name);
+            var action = isRestored ? ChangeAction.Restore : known is null ? ChangeAction.Create : ChangeAction.Update;
+            tables.Changes.Note(ChangeKind.Calendar, command.Name, action, known?.Message, command);
         }
 
         return new ApplyResult(ResultCode.Ok);
@@ -31,18 +33,19 @@ internal static class CalendarHandlers
 
     public static ApplyResult Apply(StateTables tables, DeleteCalendar command)
     {
-        if (tables.Calendars.Find(command.Name) is null)
+        if (tables.Calendars.Find(command.Name) is not { } known)
             return new ApplyResult(ResultCode.NoSuchCalendar);
         if (tables.Calendars.CountTasks(command.Name) > 0)
             return new ApplyResult(ResultCode.CalendarInUse);
 
         tables.Calendars.Remove(command.Name);
+        tables.Changes.Note(ChangeKind.Calendar, command.Name, ChangeAction.Delete, known.Message, null);
         return new ApplyResult(ResultCode.Ok);
     }
 
     /// <summary>Adds the calendar of a backup. Returns a <see cref="ResultCode"/>.</summary>
     public static int Restore(StateTables tables, CalendarMessage calendar) =>
-        tables.Calendars.Find(calendar.Name) is not { } known ? (int)Apply(tables, calendar).Code
+        tables.Calendars.Find(calendar.Name) is not { } known ? (int)Apply(tables, calendar, isRestored: true).Code
         : known.Message.Equals(calendar) ? ResultCode.Unchanged
         : ResultCode.NameTaken;
 }

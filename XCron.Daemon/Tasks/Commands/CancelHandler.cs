@@ -35,6 +35,8 @@ internal static class CancelHandler
             mayBeAtWork
                 ? record.WithRun(run.Stop(command.NowMs, record.Queue?.Name ?? ""))
                 : RunEnding.End(record, cancelled, command.ExpireAtMs));
+        tables.Changes.Note(
+            ChangeAction.Cancel, record, new() { RunSequence = run.Sequence, ScheduledMs = run.ScheduledMs });
         if (run.State == RunState.Claimed)
             tables.Owners.Recalled(session => session == run.ClaimedBy, index);
         return new ApplyResult(ResultCode.Ok, (answer with { Running = mayBeAtWork }).Encode());

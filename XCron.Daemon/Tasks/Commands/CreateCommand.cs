@@ -21,6 +21,7 @@ internal readonly ref struct CreateCommand
     private const uint MostDelayTag = (4 << 3) | WireTag.Varint;
     private const uint PlanTag = (5 << 3) | WireTag.Bytes;
 
+    private static readonly StrictParser<TaskCommand> RestParser = new(TaskCommand.Parser);
     private static readonly StrictParser<CalendarPlan> PlanParser = new(CalendarPlan.Parser);
 
     private readonly ReadOnlySpan<byte> _body;
@@ -33,8 +34,26 @@ internal readonly ref struct CreateCommand
             throw new InvalidDataException("The command is not the one that creates tasks.");
 
         _body = outer.ReadBytes();
-        if (!outer.AtEnd)
-            throw new InvalidDataException("A second command follows the one that creates tasks.");
+        if (outer.AtEnd)
+            return;
+        Author = RestParser.Parse(outer.Rest) is { KindCase: TaskCommand.KindOneofCase.None, Author: { } author }
+            ? author
+            : throw new InvalidDataException("A second command follows the one that creates tasks.");
+    }
+
+    public Author? Author { get; }
+
+    /// <summary>Whether an author would leave a trace. One-time tasks have none, unless they are paused.</summary>
+    public bool NeedsAuthor()
+    {
+        foreach (var entry in this)
+        {
+            if (EncodedDefinition.TryRead(entry.Definition, out var type, out _, out var isPaused)
+                && (isPaused || type == TaskType.Periodic))
+                return true;
+        }
+
+        return false;
     }
 
     /// <summary>Reads all tasks, so that nothing is applied if one is invalid. Returns their number.</summary>
@@ -176,10 +195,12 @@ internal static class CreateTasksHandler
                 : isPaused ? TaskPhase.Paused : TaskPhase.Scheduled,
             Links = predecessor == default ? null : new ChainLinks(predecessor, []),
             Plan = plan,
+            Pause = isPaused && (entry.FirstDueMs != 0 || predecessor != default) ? tables.Changes.Pause : null,
             NextDueMs = entry.FirstDueMs,
             NextDelayMs = (int)Jitter.DelayMs(id.Value, entry.FirstDueMs, entry.MostDelayMs),
         };
         tables.Create(record, name);
+        tables.Changes.Note(ChangeAction.Create, record);
         return new(ResultCode.Ok, id, false);
     }
 }

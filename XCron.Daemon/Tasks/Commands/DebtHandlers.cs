@@ -43,15 +43,17 @@ internal static class DebtHandlers
             : DebtRules.Dismiss(before, command.ScheduledMs, command.NowMs);
         if (!ReferenceEquals(after, before))
             tables.Change(record, record with { Revision = record.Revision + 1, Ledger = after });
-        var dismissed = CountDebts(before) - CountDebts(after);
-        var result = new DismissResult
+        var dismissed = before.Terms.OnlyLatest
+            ? before.Debts.Length == after.Debts.Length ? 0 : 1
+            : before.CountDebts() - after.CountDebts();
+        if (dismissed > 0 || before.DismissedUntilMs != after.DismissedUntilMs)
         {
-            Dismissed = before.Terms.OnlyLatest ? Math.Min(dismissed, 1) : dismissed,
-            Outstanding = after.CountOutstanding().Count,
-        };
+            tables.Changes.NoteEndedDebts(dismissed);
+            tables.Changes.Note(
+                ChangeAction.Dismiss, record, new() { ScheduledMs = command.ScheduledMs, UntilMs = command.UntilMs });
+        }
+
+        var result = new DismissResult { Dismissed = dismissed, Outstanding = after.CountOutstanding().Count };
         return new ApplyResult(ResultCode.Ok, result.ToByteArray());
     }
-
-    private static long CountDebts(Ledger ledger) =>
-        ledger.Debts.Where(static debt => debt.State != DebtState.Dismissed).Sum(ledger.TimesOf);
 }

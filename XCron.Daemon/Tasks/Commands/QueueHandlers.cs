@@ -34,6 +34,7 @@ internal static class QueueHandlers
             tables.Queues.Add(command.Name, limits);
         else
             queue.Limits = limits;
+        Note(tables, command.Name, queue is null ? null : before, limits);
         tables.Observers.QueueChanged();
 
         // Shards may have moved: any process may have claimed a callback that it has not sent yet.
@@ -50,6 +51,7 @@ internal static class QueueHandlers
             return new ApplyResult(ResultCode.QueueInUse);
 
         tables.Queues.Remove(queue);
+        Note(tables, command.Name, queue.Limits, null);
         tables.Observers.QueueChanged();
         return new ApplyResult(ResultCode.Ok);
     }
@@ -62,5 +64,22 @@ internal static class QueueHandlers
         if (tables.Queues.Find(wait.Queue) is { } queue
             && tables.Owners.Current.Of(queue.Shard) == session)
             queue.Waiting = wait.Waiting;
+    }
+
+    private static void Note(StateTables tables, string name, QueueLimits? before, QueueLimits? after)
+    {
+        if (before == after)
+            return;
+        var action = before is null ? ChangeAction.Create
+            : after is null ? ChangeAction.Delete
+            : before with { IsPaused = after.IsPaused } != after ? ChangeAction.Update
+            : after.IsPaused ? ChangeAction.Pause
+            : ChangeAction.Resume;
+        tables.Changes.Note(ChangeKind.Queue, name, action, MessageOf(before), MessageOf(after));
+
+        static QueueMessage? MessageOf(QueueLimits? limits) => limits is null ? null : new QueueMessage
+        {
+            MaxConcurrent = limits.MaxConcurrent, MaxPerSecond = limits.MaxPerSecond, Paused = limits.IsPaused,
+        };
     }
 }

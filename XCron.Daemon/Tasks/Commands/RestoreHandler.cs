@@ -31,6 +31,7 @@ internal static class RestoreHandler
             RestoreItem.KindOneofCase.Queue => Restore(tables, item.Queue),
             RestoreItem.KindOneofCase.Calendar => CalendarHandlers.Restore(tables, item.Calendar),
             RestoreItem.KindOneofCase.Failure => tables.Failures.Restore(item.Failure, tables.Version),
+            RestoreItem.KindOneofCase.Change => tables.Journal.Restore(item.Change),
             _ => throw new InvalidDataException("An item is of a kind that this version does not know."),
         }),
     ];
@@ -68,6 +69,7 @@ internal static class RestoreHandler
             comesLater ? record.Predecessor : predecessor,
             record.Followers.Distinct().Where(follower => tables.Tasks.Find(follower)?.Predecessor == id));
         tables.Create(record with { Links = links, Plan = plan }, name);
+        tables.Changes.Note(ChangeAction.Restore, record);
         return ResultCode.Ok;
     }
 
@@ -96,6 +98,7 @@ internal static class RestoreHandler
             return ResultCode.TooManyQueues;
 
         tables.Queues.Add(queue.Name, limits);
+        tables.Changes.Note(ChangeKind.Queue, queue.Name, ChangeAction.Restore, null, null);
         tables.Observers.QueueChanged();
         return ResultCode.Ok;
     }

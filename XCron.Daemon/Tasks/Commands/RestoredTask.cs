@@ -35,6 +35,15 @@ internal static class RestoredTask
         task.MoreRuns.AddRange(runs.Skip(1));
     }
 
+    /// <summary>Keeps an unfinished task from sending anything until it is resumed. An earlier pause stays.</summary>
+    public static void Hold(TaskRecordMessage task, PauseMessage pause)
+    {
+        if (task.Phase == (int)TaskPhase.Scheduled)
+            (task.Phase, task.Pause) = ((int)TaskPhase.Paused, pause);
+        foreach (var run in OpenRunsOf(task))
+            run.Held = true;
+    }
+
     /// <summary>Says in the words of a line why no task can have this state, or returns null.</summary>
     public static string? Refusal(TaskRecordMessage task)
     {
@@ -44,6 +53,8 @@ internal static class RestoredTask
             return $"runs_by_hand must be at most run_sequence ({task.RunSequence})";
         if ((TaskPhase)task.Phase is not (TaskPhase.Scheduled or TaskPhase.Paused) && HasWork(task))
             return "the task is finished; must have no due_time, queued_time or open_runs";
+        if (task.Phase != (int)TaskPhase.Paused && Array.Exists(OpenRunsOf(task), static run => run.Held))
+            return "open_runs has a run that is held; state must be paused";
         if (task.OpenFailure is { Status: not (int)RunStatus.Failed })
             return "open_failure.status must be failed";
         return (task.Ledger is null ? null : RefuseDebts(task.Ledger))
@@ -62,7 +73,10 @@ internal static class RestoredTask
         runs = Array.ConvertAll(runs, run => run.Job is { Queue: not "" } job && queues.Find(job.Queue) is null
             ? run with { Job = job with { Queue = "" } }
             : run);
-        return record with { Revision = 1, Runs = OpenRuns.Of(runs) };
+
+        // Somebody may have changed the state in the line.
+        var pause = record.Phase == TaskPhase.Paused ? record.Pause : null;
+        return record with { Revision = 1, Runs = OpenRuns.Of(runs), Pause = pause };
     }
 
     /// <summary>A run that waits for no time and for no worker had an attempt under way.</summary>

@@ -37,6 +37,8 @@ internal static class RetryRunHandler
 
         tables.Reopen(record.Id, ended.Sequence);
         tables.Change(record, ReopenRules.Reopen(record, ended, command.NowMs));
+        tables.Changes.Note(
+            ChangeAction.Retry, record, new() { RunSequence = ended.Sequence, ScheduledMs = ended.ScheduledMs });
         return new ApplyResult(ResultCode.Ok, (result with { Running = true, Existing = false }).Encode());
     }
 }

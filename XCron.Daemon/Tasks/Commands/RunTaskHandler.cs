@@ -93,6 +93,7 @@ internal static class RunTaskHandler
             History = RunHistory.AddByHand(record.History, 1),
         };
         tables.Change(record, after);
+        tables.Changes.Note(ChangeAction.Run, record, new() { RunSequence = sequence, ScheduledMs = scheduledMs });
         if (!waits)
             tables.Observers.AttemptGranted(owner, after);
         return Ok(new ChangeResult(record.Id, sequence) { Running = true });

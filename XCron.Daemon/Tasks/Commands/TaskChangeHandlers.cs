@@ -1,4 +1,5 @@
 using XCron.Daemon.Tasks.Rules;
+using XCron.Daemon.Tasks.Runs;
 using XCron.Daemon.Tasks.Store;
 using XCron.Daemon.Tasks.Tables;
 using XCron.Proto.Tasks;
@@ -42,12 +43,15 @@ internal static class PauseHandler
             return new ApplyResult(ResultCode.UnknownTask);
 
         // This can be a repeated call of a client that got no response.
-        if (record.Phase == TaskPhase.Paused)
+        if (record.IsPausedOnPurpose)
             return new ApplyResult(ResultCode.Ok, record.ToChangeResult().Encode());
         if (!record.CanPause)
             return new ApplyResult(ResultCode.NothingToPause);
 
-        tables.Change(record, record with { Revision = record.Revision + 1, Phase = TaskPhase.Paused });
+        tables.Change(
+            record,
+            record with { Revision = record.Revision + 1, Phase = TaskPhase.Paused, Pause = tables.Changes.Pause });
+        tables.Changes.Note(ChangeAction.Pause, record);
         return new ApplyResult(ResultCode.Ok, record.ToChangeResult().Encode());
     }
 
@@ -63,6 +67,7 @@ internal static class PauseHandler
             return new ApplyResult(ResultCode.Invalid);
 
         tables.Change(record, Resume(record, command, tables.Version));
+        tables.Changes.Note(ChangeAction.Resume, record);
         return new ApplyResult(ResultCode.Ok, record.ToChangeResult().Encode());
     }
 
@@ -71,7 +76,13 @@ internal static class PauseHandler
 
     private static TaskRecord Resume(TaskRecord record, ResumeTask command, ClusterVersion version)
     {
-        var after = record with { Revision = record.Revision + 1, Phase = TaskPhase.Scheduled };
+        var runs = record.Runs is null ? [] : record.Runs.AsSpan().ToArray();
+        var after = record with
+        {
+            Revision = record.Revision + 1,
+            Phase = TaskPhase.Scheduled,
+            Runs = OpenRuns.Of(Array.ConvertAll(runs, static run => run with { IsHeld = false })),
+        };
         if (!command.ReplacesDue)
             return after;
 

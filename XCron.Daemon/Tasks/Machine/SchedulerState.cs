@@ -70,6 +70,8 @@ internal sealed class SchedulerState : IStateMachine, ITaskReader
 
     public FailureLog Failures => _tables.Failures;
 
+    public Journal Journal => _tables.Journal;
+
     /// <summary>
     /// Adds an observer for all following changes. It is called on the applier's thread. First add the observer, and
     /// then read the state: every change is then either in the state or reported, so none is missed. A reported change
@@ -87,6 +89,7 @@ internal sealed class SchedulerState : IStateMachine, ITaskReader
             try
             {
                 results[i] = Apply(tables, batch[i].Payload.Span, batch[i].Index);
+                tables.Changes.End();
                 Volatile.Write(ref _applied, batch[i].Index.Value);
             }
             catch (InvalidDataException exception)
@@ -141,9 +144,14 @@ internal sealed class SchedulerState : IStateMachine, ITaskReader
     private static ApplyResult Apply(StateTables tables, ReadOnlySpan<byte> payload, LogIndex index)
     {
         if (CreateCommand.Is(payload))
-            return CreateTasksHandler.Apply(tables, new CreateCommand(payload));
+        {
+            var create = new CreateCommand(payload);
+            tables.Changes.Begin(create.Author);
+            return CreateTasksHandler.Apply(tables, create);
+        }
 
         var command = CommandParser.Parse(payload);
+        tables.Changes.Begin(command.Author);
         return command.KindCase switch
         {
             TaskCommand.KindOneofCase.Delete => DeleteTaskHandler.Apply(tables, command.Delete, index),

@@ -15,10 +15,9 @@ internal static class DebtCauses
     private const int MaxNamed = 4;
 
     public static DebtCause Of(TaskRecord task, Debt debt) => OpenRunOf(task, debt) is { } run
-        ? run.State switch
+        ? run.IsHeldBy(task.Phase == TaskPhase.Paused) ? DebtCause.Paused : run.State switch
         {
-            RunState.NotBegun or RunState.GivenBack =>
-                OfWaiting(task, run.IsHeldBy(task.Phase == TaskPhase.Paused), run),
+            RunState.NotBegun or RunState.GivenBack => OfWaiting(task, isPaused: false, run),
             RunState.Claimed => run.Failures > 0 ? DebtCause.Retrying : DebtCause.Running,
             RunState.AwaitingRetry => DebtCause.Retrying,
             RunState.Accepted => DebtCause.Running,

@@ -1,3 +1,4 @@
+using XCron.Daemon.Contract;
 using XCron.Daemon.Tasks.Encodings;
 using XCron.Daemon.Tasks.Runs;
 using XCron.Daemon.Tasks.Store;
@@ -63,17 +64,28 @@ internal static class FinishRules
         return isRetried
             ? record.WithRun(
                 WorkRules.Fail(run, report).AwaitRetry(attempt.RetryAtMs, mayBeAccepted: attempt.HttpStatus == 0))
-            : End(record, report, attempt);
+            : End(record, report, attempt, version);
     }
 
     /// <summary>Without a status, or with that of a gateway, a failure says nothing about an earlier attempt.</summary>
     private static bool IsFromService(FinishAttempt attempt) => attempt.HttpStatus is not (0 or 502 or 503 or 504);
 
-    private static TaskRecord End(TaskRecord record, FinishedRun report, FinishAttempt attempt)
+    private static TaskRecord End(TaskRecord record, FinishedRun report, FinishAttempt attempt, ClusterVersion version)
     {
         var isPaused = report.Status == RunStatus.Failed && attempt.Pause && record.Phase == TaskPhase.Scheduled
             && record.HasFuture && EncodedDefinition.TypeOf(record.Definition) == TaskType.Periodic;
-        return RunEnding.End(isPaused ? record with { Phase = TaskPhase.Paused } : record, report, attempt.ExpireAtMs);
+        if (isPaused)
+        {
+            record = record with
+            {
+                Phase = TaskPhase.Paused,
+                Pause = version < ClusterVersion.V04
+                    ? null
+                    : new PauseMessage { By = TaskWords.PausedBy410, TimeMs = report.EndMs },
+            };
+        }
+
+        return RunEnding.End(record, report, attempt.ExpireAtMs);
     }
 
     /// <summary>

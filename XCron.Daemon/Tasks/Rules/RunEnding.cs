@@ -150,7 +150,12 @@ internal static class RunEnding
     /// <param name="expireAtMs">When it is then swept.</param>
     public static TaskRecord Settle(TaskRecord record, TaskPhase phase, long expireAtMs)
     {
-        if (record is not { Runs: null, NextDueMs: 0, QueuedDueMs: 0, Phase: TaskPhase.Scheduled, IsFollower: false })
+        if (record is not { Runs: null, NextDueMs: 0, QueuedDueMs: 0, IsFollower: false })
+            return record;
+
+        // A one-time task that was restored paused during its run has nothing to resume.
+        if (record.Phase != TaskPhase.Scheduled
+            && (record.Pause is null || EncodedDefinition.TypeOf(record.Definition) == TaskType.Periodic))
             return record;
         return AfterDelay(record) ?? record with { Phase = phase, ExpireAtMs = expireAtMs };
     }

@@ -66,6 +66,13 @@ internal sealed record Ledger
         return (Terms.OnlyLatest ? Math.Min(count, 1) : count, oldestMs);
     }
 
+    /// <summary>The number of times that have not succeeded, whether or not their deadline has passed.</summary>
+    public long CountDebts()
+    {
+        var count = Debts.Where(static debt => debt.State != DebtState.Dismissed).Sum(TimesOf);
+        return Terms.OnlyLatest ? Math.Min(count, 1) : count;
+    }
+
     public bool IsOlder(Debt debt) => OlderCount != 0 && debt.ScheduledMs == Debts[0].ScheduledMs;
 
     /// <summary>How many due times a debt stands for.</summary>

@@ -87,6 +87,9 @@ internal sealed record OpenRun
     /// <summary>Whether the task has got another URL since the last attempt began.</summary>
     public bool IsUrlChanged { get; init; }
 
+    /// <summary>Whether it was restored paused, and gets no attempt for now. Invariant: its task is paused.</summary>
+    public bool IsHeld { get; init; }
+
     /// <summary>Whether a due time opened the run, and neither a user nor the run of another task.</summary>
     public bool IsFromSchedule => !IsByHand && AfterRun.Length == 0;
 
@@ -151,15 +154,19 @@ internal sealed record OpenRun
         RunState.NotBegun or RunState.GivenBack or RunState.AwaitingRetry => false,
     };
 
-    /// <summary>Whether the run of a follower waits until its task is resumed.</summary>
-    public bool IsHeldBy(bool isPaused) => isPaused && State == RunState.NotBegun && !IsByHand;
+    /// <summary>Whether it waits until its task is resumed: the run of a follower, or one that is held.</summary>
+    public bool IsHeldBy(bool isPaused) =>
+        isPaused && (IsHeld ? !CanExpire : State == RunState.NotBegun && !IsByHand);
+
+    /// <summary>Whether its next attempt is due.</summary>
+    public bool WaitsForSending(long nowMs) => State == RunState.GivenBack || (RetryAtMs != 0 && RetryAtMs <= nowMs);
 
     /// <summary>Whether this session has this attempt of the run.</summary>
     public bool IsAttempt(int attempt, OwnerSession session) =>
         State == RunState.Claimed && Attempt == attempt && ClaimedBy == session;
 
     /// <summary>Whether the attempt has no outcome, and no living session or worker will give it one.</summary>
-    public bool IsLost(Ownership owners, long nowMs) => State switch
+    public bool IsLost(Ownership owners, long nowMs) => !IsHeld && State switch
     {
         RunState.Claimed => !owners.IsAlive(ClaimedBy),
         RunState.GivenBack => true,

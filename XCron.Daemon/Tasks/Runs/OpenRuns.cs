@@ -97,7 +97,7 @@ internal sealed class OpenRuns : IEquatable<OpenRuns>
             var isForeign = run.State switch
             {
                 RunState.Claimed => run.ClaimedBy != owner,
-                RunState.GivenBack => true,
+                RunState.GivenBack => !run.IsHeld,
                 RunState.NotBegun or RunState.AwaitingRetry or RunState.Accepted or RunState.Stopping => false,
             };
             if (isForeign)

@@ -41,6 +41,7 @@ internal static class SnapshotLoader
         tables.Counters.Load(counters);
         tables.Incidents.Load(header.Alerts);
         tables.Failures.Load(header);
+        tables.Journal.Load(header);
         foreach (var queue in header.Queues)
             QueueFormat.Load(tables.Queues, queue);
         foreach (var calendar in header.Calendars)

@@ -58,6 +58,8 @@ internal static class RecordCodec
         fields.Flag(TaskRecordMessage.HasForgottenFieldNumber, record.HasForgotten);
         if (record.Ledger is { } ledger)
             fields.PresentBytes(TaskRecordMessage.LedgerFieldNumber, LedgerFormat.MessageOf(ledger).ToByteArray());
+        if (record.Pause is { } pause)
+            fields.PresentBytes(TaskRecordMessage.PauseFieldNumber, pause.ToByteArray());
         fields.End(start);
         return fields.Length;
     }
@@ -117,6 +119,9 @@ internal static class RecordCodec
             Ledger = fields.Has(TaskRecordMessage.LedgerFieldNumber)
                 ? LedgerFormat.Read(fields.Bytes(TaskRecordMessage.LedgerFieldNumber))
                 : null,
+            Pause = fields.Has(TaskRecordMessage.PauseFieldNumber)
+                ? PauseMessage.Parser.ParseFrom(fields.Bytes(TaskRecordMessage.PauseFieldNumber))
+                : null,
         };
         fields.RequireEnd("a task");
         return record;
@@ -150,6 +155,7 @@ internal static class RecordCodec
         fields.Flag(OpenRunMessage.ReturnedFieldNumber, run.IsReturned);
         fields.Flag(OpenRunMessage.ReopenedFieldNumber, run.IsReopened);
         fields.Flag(OpenRunMessage.UrlChangedFieldNumber, run.IsUrlChanged);
+        fields.Flag(OpenRunMessage.HeldFieldNumber, run.IsHeld);
         fields.End(start);
     }
 
@@ -202,6 +208,7 @@ internal static class RecordCodec
             IsReturned = isReturned,
             IsReopened = isReopened,
             IsUrlChanged = fields.Flag(OpenRunMessage.UrlChangedFieldNumber),
+            IsHeld = fields.Flag(OpenRunMessage.HeldFieldNumber),
             State = StoredRunState.StateOf(session, isReopened ? claimedMs != 0 || failures != 0 : attempt != 0),
         };
         fields.RequireEnd("an open run");

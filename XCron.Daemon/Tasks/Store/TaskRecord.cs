@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Runtime.CompilerServices;
+using XCron.Daemon.Contract;
 using XCron.Daemon.Tasks.Encodings;
 using XCron.Daemon.Tasks.Runs;
 using XCron.Proto.Tasks;
@@ -80,6 +81,9 @@ internal sealed record TaskRecord
     /// <summary>Null unless the task is watched.</summary>
     public Ledger? Ledger { get; init; }
 
+    /// <summary>Null unless the task is paused, and it is known by whom. Do not modify it.</summary>
+    public PauseMessage? Pause { get; init; }
+
     /// <summary>
     /// The runs that a rule has just ended, oldest first. The history may have no room for all of them. This is empty
     /// in a stored record: <c>StateTables.Change</c> takes them out and passes them on.
@@ -114,7 +118,7 @@ internal sealed record TaskRecord
     public bool IsNew => this is
     {
         Runs: null, History: null, QueuedDueMs: 0, ExpireAtMs: 0, RunSequence: 0, RunCount: 0, FailCount: 0,
-        MissedCount: 0, Links: null, Plan: null, KeptFailure: null, HasForgotten: false, Ledger: null,
+        MissedCount: 0, Links: null, Plan: null, KeptFailure: null, HasForgotten: false, Ledger: null, Pause: null,
     };
 
     /// <summary>Whether the task is finished and will be removed.</summary>
@@ -187,8 +191,11 @@ internal sealed record TaskRecord
     public bool HasFuture => NextDueMs != 0 || QueuedDueMs != 0
         || (!IsFinished && (IsFollower || EncodedDefinition.DelayOf(Definition) != 0));
 
+    /// <summary>Whether the task is paused, and not just by a restore, whose pause anybody can take over.</summary>
+    public bool IsPausedOnPurpose => Phase == TaskPhase.Paused && Pause?.By != TaskWords.PausedByRestore;
+
     /// <summary>Whether a pause would hold back a run.</summary>
-    public bool CanPause => HasFuture || Runs?.FindNotBegun() is { IsByHand: false };
+    public bool CanPause => HasFuture || Phase == TaskPhase.Paused || Runs?.FindNotBegun() is { IsByHand: false };
 
     /// <summary>Whether it has open runs, and its pause holds all of them back.</summary>
     public bool HasOnlyHeldRuns => Phase == TaskPhase.Paused && Runs is { AreHeldByPause: true };
@@ -255,7 +262,8 @@ internal sealed record TaskRecord
         const int ObjectBytes = 128;
         var bytes = ObjectBytes + Definition.Length + (History?.Earlier.Length ?? 0) + BytesOf(LastRun)
             + BytesOf(KeptFailure) + (sizeof(long) * Followers.Length) + (Plan is null ? 0 : ObjectBytes)
-            + (Ledger is null ? 0 : ObjectBytes + (Ledger.Debts.Length * Unsafe.SizeOf<Debt>()));
+            + (Ledger is null ? 0 : ObjectBytes + (Ledger.Debts.Length * Unsafe.SizeOf<Debt>()))
+            + (Pause is null ? 0 : ObjectBytes + (sizeof(char) * Pause.CalculateSize()));
         foreach (var run in Runs is null ? [] : Runs.AsSpan())
         {
             bytes += ObjectBytes + (run.Body?.Length ?? 0) + BytesOf(run.LastAttempt) + BytesOf(run.DecidingAttempt)

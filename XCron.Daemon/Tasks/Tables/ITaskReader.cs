@@ -44,6 +44,8 @@ internal interface ITaskReader : ITaskLookup
     /// <summary>The latest failed runs of all tasks.</summary>
     FailureLog Failures { get; }
 
+    Journal Journal { get; }
+
     /// <summary>The memory of all tasks, including the space that they will need when they run.</summary>
     long TaskBytes { get; }
 }

@@ -1,6 +1,6 @@
 namespace XCron.Daemon.Tasks.Tables;
 
-/// <summary>Updated with each change. The sum of the first six is the number of all tasks.</summary>
+/// <summary>Updated with each change.</summary>
 internal sealed record StateCounters
 {
     public long Scheduled { get; init; }
@@ -15,6 +15,9 @@ internal sealed record StateCounters
     public long Failed { get; init; }
 
     public long Expired { get; init; }
+
+    /// <summary>The number of all tasks.</summary>
+    public long Tasks => Scheduled + Running + Paused + Completed + Failed + Expired;
 
     /// <summary>The running tasks, and the paused ones whose runs wait.</summary>
     public long WithOpenRuns { get; init; }

@@ -41,6 +41,10 @@ internal sealed class StateTables(StateObservers observers, TaskIdSequence ids) 
 
     public DebtTable Debts { get; } = new();
 
+    public Journal Journal { get; } = new();
+
+    public ChangeRecorder Changes => field ??= new ChangeRecorder(Journal);
+
     public Chains Chains => field ??= new Chains(this);
 
     public QueueTable Queues => Tasks.Queues;
@@ -54,9 +58,10 @@ internal sealed class StateTables(StateObservers observers, TaskIdSequence ids) 
     public StateObservers Observers => observers;
 
     /// <summary>
-    /// The memory of all tasks and calendars, including the space that tasks will need when they run. For the applier.
+    /// The memory of all tasks, the calendars and the journal, including the space that tasks will need when they run.
+    /// For the applier.
     /// </summary>
-    public long TaskBytes => Tasks.Bytes + Calendars.Bytes + _bytesToCome;
+    public long TaskBytes => Tasks.Bytes + Calendars.Bytes + Journal.Bytes + _bytesToCome;
 
     public ApplyResult Apply(RaiseVersion command)
     {
@@ -67,6 +72,8 @@ internal sealed class StateTables(StateObservers observers, TaskIdSequence ids) 
         {
             Failures.AssumeForgotten(Counters.Read().RunsFailed);
             Chains.AdoptAll();
+            if (Tasks.Count + Queues.Count + Calendars.Count > 0)
+                Journal.NoteForgotten();
         }
 
         return new ApplyResult(ResultCode.Ok);
@@ -108,6 +115,8 @@ internal sealed class StateTables(StateObservers observers, TaskIdSequence ids) 
     {
         if (Version >= ClusterVersion.V04)
             after = FailureRules.Carry(before, after);
+        if (after is { Pause: not null, Phase: not TaskPhase.Paused })
+            after = after with { Pause = null };
         var owed = after.Ledger;
         after = DebtRules.Carry(after);
         var ended = after.JustEnded.AsSpan();
@@ -149,6 +158,7 @@ internal sealed class StateTables(StateObservers observers, TaskIdSequence ids) 
         if (before.Queue != after.Queue)
             observers.TaskMoved(after.Id);
         Chains.Relink(before, after);
+        Changes.NoteUpdate(before, after);
     }
 
     /// <summary>A run that had failed is about to be opened again, so it is no failure any more.</summary>
@@ -167,6 +177,8 @@ internal sealed class StateTables(StateObservers observers, TaskIdSequence ids) 
 
     public void Delete(TaskRecord record)
     {
+        Changes.NoteEndedDebts(record.Ledger?.CountDebts() ?? 0);
+        Changes.Note(ChangeAction.Delete, record);
         Counters.CountDeleted(record);
         Remove(record);
     }
@@ -206,6 +218,8 @@ internal sealed class StateTables(StateObservers observers, TaskIdSequence ids) 
     {
         if (before?.Ledger is null && after.Ledger is null)
             return;
+        if (after.Ledger is null)
+            Changes.NoteEndedDebts(before!.Ledger!.CountDebts());
         Debts.TaskChanged(before, after);
         Incidents.DebtsChanged(before, after);
     }

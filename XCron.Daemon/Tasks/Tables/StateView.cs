@@ -19,6 +19,7 @@ internal sealed record StateView(SnapshotHeader Header, FrozenTasks Tasks) : IDi
         header.Calendars.Add(tables.Calendars.All.Select(static calendar => calendar.Message));
         header.Alerts = tables.Incidents.Read();
         tables.Failures.WriteTo(header);
+        tables.Journal.WriteTo(header);
         header.LastTaskId = tables.Ids.Last;
         header.Version = (uint)tables.Version;
         return new StateView(header, tasks);

@@ -1,0 +1,33 @@
+namespace XCron.Daemon.Tests.Api.Teams;
+
+internal sealed class TeamJournalTests
+{
+    [Test]
+    public async Task A_team_sees_an_entry_if_all_its_names_are_its_own_or_if_it_is_about_a_calendar()
+    {
+        var host = await TeamHost.CreateAsync(hasOthers: false);
+        await CreateManyAsync(host, "pay/many/", "pay/many/");
+        await CreateManyAsync(host, "pay/mixed/", "shop/mixed/");
+        var id = await host.Running.CreateAsync("shop/moved");
+        await host.AsOperatorAsync("updateTask", $$"""{"task_id":"{{id}}","name":"pay/moved"}""");
+        await host.AsOperatorAsync("setQueue", """{"name":"shop/q"}""");
+        await host.PostAsync("pauseTask", """{"name":"pay/moved"}""");
+
+        var all = await host.GetAsync("listChanges", "read");
+        var ofTask = await host.GetAsync($"listChanges?task_id={id}", "read");
+
+        Assert.That(
+            all.Data.GetProperty("changes").EnumerateArray().Select(static one =>
+                (one.TryGetProperty("name", out var name) ? name : one.GetProperty("count")).ToString()),
+            Is.EqualTo(["pay/moved", "30", "pay/report", "pay/settle", "pay/q", "cn"]));
+        Assert.That(all.Text + ofTask.Text, Does.Not.Contain("shop"));
+        Assert.That(ofTask.Data.GetProperty("changes")[0].GetProperty("by").GetString(), Is.EqualTo("pay"));
+    }
+
+    private static Task CreateManyAsync(TeamHost host, params string[] prefixes)
+    {
+        var tasks = Enumerable.Range(0, 30).Select(number =>
+            $$"""{"name":"{{prefixes[number % 2]}}{{number}}",{{TeamHost.Hourly}},{{TeamHost.Callback}}}""");
+        return host.AsOperatorAsync("createTasks", $$"""{"tasks":[{{string.Join(',', tasks)}}]}""");
+    }
+}

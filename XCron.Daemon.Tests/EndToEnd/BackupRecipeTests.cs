@@ -1,0 +1,129 @@
+using System.Text.Json;
+using System.Text.RegularExpressions;
+using XCron.Daemon.Tests.Cli;
+
+namespace XCron.Daemon.Tests.EndToEnd;
+
+/// <summary>Types the recipes of docs/backup.md, against real nodes.</summary>
+[Category("EndToEnd")]
+[Category("Slow")]
+[FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
+[Parallelizable(ParallelScope.All)]
+internal sealed class BackupRecipeTests : DaemonFixture
+{
+    private string _folder = null!;
+    private DaemonProcess _old = null!;
+
+    private string Backup => Path.Combine(_folder, "xcron.jsonl");
+
+    /// <summary>The two orders are overdue in the backup, but not on the old node.</summary>
+    [SetUp]
+    public async Task MakeBackupAsync()
+    {
+        _folder = Directory.CreateTempSubdirectory("xcron-recipe-").FullName;
+        _old = await Daemons.StartOneAsync();
+        await _old.PostAsync("/xcron/setCalendar", """{"name":"cn"}""");
+        await _old.PostAsync("/xcron/setQueue", """{"name":"pay/bank"}""");
+        await CreateAsync("pay/settle", 1, "@yearly", ""","queue":"pay/bank","calendar":"cn" """);
+        await CreateAsync("pay/report", 1, "@after pay/settle");
+        await CreateAsync("pay/stopped", 1, "@yearly", ""","paused":true""");
+        await CreateAsync("order/1001", 2, "+1h");
+        await CreateAsync("order/1002", 2, "+1h");
+        await TypeAsync("xcron backup xcron.jsonl", _old);
+
+        var lines = (await File.ReadAllLinesAsync(Backup)).Select(static line =>
+            line.Contains("\"order/", StringComparison.Ordinal)
+                ? Regex.Replace(line, "\"due_time\":\"[^\"]+", "\"due_time\":\"1700000000")
+                : line);
+        await File.WriteAllLinesAsync(Backup, lines);
+    }
+
+    [TearDown]
+    public void DeleteFolder() => Directory.Delete(_folder, recursive: true);
+
+    [Test]
+    public async Task All_machines_are_lost()
+    {
+        await using var others = new DaemonGroup();
+        var node = await others.StartOneAsync();
+        var plan = await TypeAsync("xcron restore xcron.jsonl --dry-run", node);
+
+        await TypeAsync(Recipe("delete order/1001"), node);
+
+        Assert.That(plan, Does.Contain("sent at once: 2 tasks").And.Contain("order/1001").And.Contain("--paused"));
+        Assert.That((await Receiver.WaitForAsync(1)).Single().Path, Is.EqualTo("/order/1002"));
+        Assert.That(await NamesAsync(node, "state=paused"), Is.EqualTo(["pay/stopped"]));
+        Assert.That(await TypeAsync("xcron changes pay/settle", node), Does.Match("(?s)resume.*restore.*create"));
+    }
+
+    [Test]
+    public async Task One_task_was_deleted()
+    {
+        await TypeAsync("xcron delete --prefix order/\nxcron delete pay/settle pay/report", _old);
+        await _old.PostAsync("/xcron/deleteQueue", """{"name":"pay/bank"}""");
+
+        var output = await TypeAsync(Recipe("--only"), _old);
+
+        Assert.That(output, Does.Contain("To create: 2 tasks, 1 queue.").And.Contain("same chains: pay/report"));
+        Assert.That(await NamesAsync(_old, "state=scheduled"), Is.EqualTo(["pay/report", "pay/settle"]));
+        Assert.That(await NamesAsync(_old, "type=2"), Is.Empty);
+    }
+
+    [Test]
+    public async Task Moving_to_a_new_cluster()
+    {
+        await using var others = new DaemonGroup();
+        var node = await others.StartOneAsync();
+        var recipe = Recipe("http://new").Replace("http://old:8000", _old.HttpAddress);
+
+        await TypeAsync(recipe.Replace("http://new:8000", node.HttpAddress), node);
+
+        Assert.That(await NamesAsync(_old, "state=scheduled"), Is.Empty);
+        Assert.That(await NamesAsync(node, "state=scheduled"), Has.Length.EqualTo(4));
+        Assert.That(await NamesAsync(node, "state=paused"), Is.EqualTo(["pay/stopped"]));
+    }
+
+    [Test]
+    public async Task A_part_of_a_backup_that_has_lost_a_line_or_lacks_the_task_is_refused()
+    {
+        var shell = new FakeShell(_old.HttpAddress);
+        var unknown = await shell.RunAsync("restore", Backup, "--only", "pay/setle", "--dry-run");
+        await File.WriteAllLinesAsync(Backup, (await File.ReadAllLinesAsync(Backup)).Where((_, line) => line != 1));
+
+        var damaged = await shell.RunAsync("restore", Backup, "--prefix", "pay/", "--dry-run");
+
+        Assert.That((unknown.Exit, damaged.Exit), Is.EqualTo((2, 2)));
+        Assert.That(unknown.Errors + damaged.Errors, Does.Match("(?s)no task \"pay/setle\".*lines were lost"));
+    }
+
+    private static string Recipe(string text) =>
+        DocumentedCodeTests.Blocks("docs/backup.md", "bash").Single(block => block.Contains(text));
+
+    private static async Task<string?[]> NamesAsync(DaemonProcess node, string query) =>
+    [
+        .. (await node.GetAsync($"/xcron/listTasks?order=name&{query}")).GetProperty("data").GetProperty("tasks")
+            .EnumerateArray().Select(static task => task.GetProperty("name").GetString()),
+    ];
+
+    private Task<JsonElement> CreateAsync(string name, int type, string format, string more = "") => _old.PostAsync(
+        "/xcron/createTask",
+        $$"""
+        {"name":"{{name}}","type":{{type}},"format":"{{format}}","callback":{"url":"{{Receiver.Url}}/{{name}}"}{{more}}}
+        """);
+
+    /// <summary>Runs each line, says yes to each question, and returns the output.</summary>
+    private async Task<string> TypeAsync(string script, DaemonProcess node)
+    {
+        var output = "";
+        foreach (var line in script.Split('\n', StringSplitOptions.RemoveEmptyEntries))
+        {
+            var words = line.Split('#')[0].Split(' ', StringSplitOptions.RemoveEmptyEntries).Skip(1)
+                .Select(word => word == "xcron.jsonl" ? Backup : word);
+            var result = await new FakeShell(node.HttpAddress).RunAsync([.. words, "--yes"]);
+            Assert.That(result.Exit, Is.Zero, $"{line}: {result.Errors}");
+            output += result.Output;
+        }
+
+        return output;
+    }
+}

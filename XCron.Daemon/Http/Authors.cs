@@ -1,0 +1,57 @@
+using Google.Protobuf;
+using Microsoft.AspNetCore.Http;
+using XCron.Daemon.Contract;
+using XCron.Daemon.Operations;
+using XCron.Daemon.Tasks;
+using XCron.Daemon.Tasks.Commands;
+using XCron.Daemon.Tasks.Rules;
+using XCron.Proto.Tasks;
+using XCron.Raft;
+
+namespace XCron.Daemon.Http;
+
+/// <summary>
+/// Adds to each command who has asked for it, so that the state can write the journal. All operations propose through
+/// this, so none of them has to think of it. The author belongs to the asynchronous flow of its request. Thread-safe.
+/// </summary>
+internal sealed class Authors(StateAccess state, ApiKeys keys, MemoryBudget budget) : IReplica
+{
+    private readonly AsyncLocal<Author?> _current = new();
+
+    // Interlocked: all requests take a number. It starts at another one on each node.
+    private long _calls = state.Time.GetTimestamp() & uint.MaxValue;
+
+    /// <summary>The commands that the calling method proposes from now on have this author.</summary>
+    public Author Begin(HttpContext context, string note, bool isBulk = false)
+    {
+        var address = context.Connection.RemoteIpAddress;
+        AuditTrail.NotesOf(context)?.Note = note;
+        return _current.Value = new Author
+        {
+            TimeMs = state.NowMs,
+            By = keys.ConfiguredLabelOf(context.Request)
+                ?? (address is { IsIPv4MappedToIPv6: true } ? address.MapToIPv4() : address)?.ToString() ?? "",
+            User = RunEnding.Cut(context.Request.Headers[ApiLimits.UserHeader].ToString(), ApiLimits.MaxUserCharacters),
+            Note = note,
+            Call = Interlocked.Increment(ref _calls),
+            IsBulk = isBulk,
+        };
+    }
+
+    /// <remarks>Older releases know no author. A note must not be lost, so its call fails until the upgrade.</remarks>
+    public ValueTask<ProposeOutcome> ProposeAsync(ReadOnlyMemory<byte> command)
+    {
+        if (_current.Value is not { } author || (state.Tasks.Version < ClusterVersion.V04 && author.Note.Length == 0)
+            || (CreateCommand.Is(command.Span) && !new CreateCommand(command.Span).NeedsAuthor()))
+            return state.Replica.ProposeAsync(command);
+
+        // A pause must work when memory is full, and a million notes would not fit.
+        if (author is not { Note: "", User: "" } && budget.RefuseGrowth(0) is not null)
+            author = new Author(author) { IsMemoryShort = true };
+        byte[] authored = [.. command.Span, .. new TaskCommand { Author = author }.ToByteArray()];
+        return state.Replica.ProposeAsync(authored);
+    }
+
+    public ValueTask<bool> ReadBarrierAsync(CancellationToken cancellationToken) =>
+        state.Replica.ReadBarrierAsync(cancellationToken);
+}
