@@ -46,6 +46,9 @@ internal sealed record ApplyChange
 
     [Description("The next run from now on, if the task is new or its schedule changes.")]
     public Moment? NextRunAfter { get; init; }
+
+    [Description("For the update of a calendar: what it does to the tasks whose schedules the request keeps.")]
+    public CalendarEffect? Effect { get; init; }
 }
 
 internal sealed record ApplyError

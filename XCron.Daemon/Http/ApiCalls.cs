@@ -222,7 +222,8 @@ internal static class ApiCalls
         new("/xcron/setCalendar", ApiRole.Write, "Creates or replaces a calendar of working days.")
         {
             Binding = Pipeline.Post(
-                CalendarJson.Request, static scope => new SetCalendarOperation(scope.State, scope.Budget)),
+                CalendarJson.Request,
+                static scope => new SetCalendarOperation(scope.State, scope.Settings, scope.Budget)),
             Codes = [ApiCode.Conflict, .. WriteCodes],
         });
 

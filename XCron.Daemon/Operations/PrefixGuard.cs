@@ -20,11 +20,16 @@ internal sealed class PrefixGuard(NamePrefix prefix)
         ApiCode.NotAllowed,
         $"this call is about the whole cluster, and the key is limited to names that begin with \"{prefix}\"");
 
-    /// <summary>The error for a calendar in an apply that differs from the stored one.</summary>
-    public ApiError SharedCalendars => new(
+    /// <summary>The error for a calendar in an apply that does not exist.</summary>
+    public ApiError NewCalendar => new(
         ApiCode.NotAllowed,
-        $"the calendar is new or has changed, but all teams share calendars, and the key is limited to \"{Prefix}\"; "
-        + "leave it out, or use a key without a prefix");
+        $"the calendar does not exist, but all teams share calendars, and the key is limited to \"{Prefix}\"; "
+        + "create it with a key without a prefix");
+
+    /// <summary>The warning for a calendar in an apply that differs from the stored one.</summary>
+    public string OtherCalendar =>
+        $"This differs from the stored calendar, which a key that is limited to \"{Prefix}\" cannot change. The tasks "
+        + "follow the stored one. Remove the calendar from the file.";
 
     /// <summary>Returns the error if the key cannot give this name to something, or null.</summary>
     /// <param name="field">The field of the request.</param>

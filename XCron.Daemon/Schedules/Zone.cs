@@ -64,6 +64,13 @@ internal sealed class Zone
 
     public DateOnly DateOf(long unixMs) => DateOnly.FromDateTime(ToLocal(unixMs).DateTime);
 
+    /// <summary>Returns the last millisecond of a local date.</summary>
+    public long EndOf(DateOnly date)
+    {
+        var midnight = date.AddDays(1).ToDateTime(TimeOnly.MinValue) - DateTime.UnixEpoch;
+        return (FirstReached((long)midnight.TotalSeconds) * 1000) - 1;
+    }
+
     private static (byte[] File, ZoneFile Rules)? Load(string timezone, string directory) =>
         Load(Path.Combine(directory, timezone))
         ?? (BuiltInZones.CurrentName(timezone) is { } current ? Load(Path.Combine(directory, current)) : null);

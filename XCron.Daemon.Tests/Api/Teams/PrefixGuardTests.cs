@@ -176,6 +176,30 @@ internal sealed class PrefixGuardTests
     }
 
     [Test]
+    public async Task An_apply_changes_no_calendar_and_does_not_fail_if_somebody_else_has()
+    {
+        const string Request = $$"""
+            "set":"pay/all","calendars":[{"name":"cn"}],
+            "tasks":[{"name":"pay/new","format":"0 0 9 2,3 1 * 2090","timezone":"UTC","calendar":"cn",{{Callback}}}]
+            """;
+        var plan = (await _host.PostAsync("apply", $"{{{Request},\"dry_run\":true}}")).Data.GetProperty("plan");
+        await _host.AsOperatorAsync("setCalendar", """{"name":"cn","off":["2090-01-02"]}""");
+
+        var applied = await _host.PostAsync("apply", $"{{{Request},\"plan\":\"{plan}\"}}");
+        var missing = await _host.PostAsync("apply", """{"set":"pay/all","calendars":[{"name":"own"}]}""");
+
+        var calendars = await _host.GetAsync("listCalendars");
+        var change = applied.Data.GetProperty("changes").EnumerateArray().Single();
+        using (Assert.EnterMultipleScope())
+        {
+            Assert.That(change.GetProperty("next_run_after").GetString(), Is.EqualTo("3787117200"), "2090-01-03");
+            Assert.That(applied.Text, Does.Contain("calendar cn: This differs from the stored calendar"));
+            Assert.That(calendars.Text, Does.Contain("2090-01-02").And.Not.Contain("own"));
+            Assert.That(missing.Text, Does.Contain("\"code\":1061").And.Contain("the calendar does not exist"));
+        }
+    }
+
+    [Test]
     public async Task The_audit_line_of_an_apply_has_its_changes_without_their_values()
     {
         var answer = await _host.PostAsync("apply", """

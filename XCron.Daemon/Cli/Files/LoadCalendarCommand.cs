@@ -159,6 +159,7 @@ internal static class LoadCalendarCommand
             Fields = [.. after.Keys.Union(before.Keys)],
             Before = before,
             After = after,
+            Effect = next.Effect,
         };
 
         static RawJson JsonOf((string Name, string Json) field) => new(Encoding.UTF8.GetBytes(field.Json));

@@ -71,6 +71,10 @@ internal sealed class PlanView(Invocation cli)
             Line(Styled.Dim($"{Indent}  next run is  {cli.Times.Full(next)}"));
         else if (change is { Action: "update", NextRunBefore: not null })
             Line(Styled.Dim($"{Indent}  no next run is planned"));
+
+        // A node of 0.3 does not say.
+        foreach (var line in change.Effect is { } effect ? CalendarEffectView.Lines(effect, cli.Times) : [])
+            Line([Indent, .. line]);
     }
 
     private static string[] DatesOf(JsonElement? dates) =>

@@ -161,7 +161,18 @@ internal sealed class TaskFileWriter(Invocation cli, bool withSecrets)
 
     private async Task AddCalendarsAsync(HashSet<string?> names)
     {
-        var calendars = names.Count == 0 ? [] : (await CalendarCommands.FetchAsync(cli)).Data.Calendars;
+        if (names.Count == 0)
+            return;
+
+        // A team cannot change calendars, so its copy would only differ after the next holiday.
+        if ((await cli.Api.SendAsync<WhoAmIResponse>(ApiRequest.Get("whoami"))).Data.Prefix is not null)
+        {
+            _items.Append("\n# All teams share the calendars, so this file does not define them: ")
+                .AppendJoin(", ", names.Order(StringComparer.Ordinal)).Append('\n');
+            return;
+        }
+
+        var calendars = (await CalendarCommands.FetchAsync(cli)).Data.Calendars;
         foreach (var calendar in calendars.Where(calendar => names.Contains(calendar.Name)))
         {
             Begin("calendars", calendar.Name);

@@ -1,5 +1,6 @@
 using XCron.Daemon.Contract;
 using XCron.Daemon.Definitions;
+using XCron.Daemon.Operations.Calendars;
 using XCron.Daemon.Tasks;
 using XCron.Daemon.Tasks.Commands;
 using XCron.Raft;
@@ -84,6 +85,7 @@ internal sealed class ApplyOperation(
         var tasks = new ApplyTaskPlanner(plan, request, settings, leadMs);
         using var memory = new MemoryReservation(budget);
         var noMemory = memory.AddAll(tasks.AddSteps());
+        plan.ReportCalendarUpdates(new CalendarForecast(state, settings), tasks.Rescheduled);
         var response = plan.Report.ToResponse(request.IsDryRun);
         if (plan.Report.Error is { } wrong)
             return new ApiResult<ApplyResponse>(response, wrong);

@@ -22,6 +22,7 @@ internal sealed class ApplyPlan : IDisposable
     private const int FingerprintBytes = 16;
 
     private readonly Dictionary<(string Kind, string Name), int?> _listed = [];
+    private readonly List<(ApplyItem Item, StoredCalendar Before, StoredCalendar After)> _updatedCalendars = [];
     private readonly BatchCheck _check;
 
     public ApplyPlan(StateAccess state)
@@ -86,9 +87,15 @@ internal sealed class ApplyPlan : IDisposable
             }
 
             var (before, after) = (Calendars.Find(item.Name!), new StoredCalendar(read.Calendar));
-            if (after.Hash != before?.Hash && State.Guard is { } guard)
+            if (State.Guard is { } guard)
             {
-                Report.Refuse(item, guard.SharedCalendars);
+                // The tasks of a team follow the stored calendar, whoever changes it, and whenever.
+                if (before is null)
+                    Report.Refuse(item, guard.NewCalendar);
+                else if (after.Hash != before.Hash)
+                    Report.Warn(item, [guard.OtherCalendar]);
+                else
+                    Report.CountUnchanged();
                 continue;
             }
 
@@ -103,9 +110,22 @@ internal sealed class ApplyPlan : IDisposable
 
             if (StateErrors.OfDefinition(Add(new TaskCommand { SetCalendar = after.Message }), []) is { } full)
                 Report.Refuse(item, full);
-            Report.Add(before is null
-                ? FieldValues.Creation(item, Values.Of(after.Message))
-                : FieldValues.Update(item, Values.Of(before.Message), Values.Of(after.Message)));
+            if (before is null)
+                Report.Add(FieldValues.Creation(item, Values.Of(after.Message)));
+            else
+                _updatedCalendars.Add((item, before, after));
+        }
+    }
+
+    /// <summary>Reports the calendars that change, with what they do to runs. Call it after the tasks.</summary>
+    /// <param name="forecast">Finds those runs.</param>
+    /// <param name="rescheduled">The tasks whose own changes say what happens to their runs.</param>
+    public void ReportCalendarUpdates(CalendarForecast forecast, IEnumerable<TaskId> rescheduled)
+    {
+        foreach (var (item, before, after) in Report.Error is null ? _updatedCalendars : [])
+        {
+            var change = FieldValues.Update(item, Values.Of(before.Message), Values.Of(after.Message));
+            Report.Add(change with { Effect = forecast.Of(before, after, rescheduled) });
         }
     }
 

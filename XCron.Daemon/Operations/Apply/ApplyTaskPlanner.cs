@@ -47,6 +47,12 @@ internal sealed class ApplyTaskPlanner
         _leadMs = leadMs;
     }
 
+    /// <summary>The existing tasks that the steps delete, pause, resume or give another schedule.</summary>
+    public IEnumerable<TaskId> Rescheduled =>
+        from one in _tasks.Values
+        where one.Task.Before is not null && (one.Task.MovesRuns || one.Task.Definition.IsEmpty)
+        select one.Task.Before!.Id;
+
     /// <summary>Adds the steps. Returns about how much more memory they need.</summary>
     public long AddSteps()
     {

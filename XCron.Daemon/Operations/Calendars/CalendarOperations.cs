@@ -2,11 +2,12 @@ using XCron.Daemon.Contract;
 using XCron.Daemon.Definitions;
 using XCron.Daemon.Json;
 using XCron.Daemon.Tasks.Commands;
+using XCron.Daemon.Tasks.Encodings;
 
 namespace XCron.Daemon.Operations.Calendars;
 
 /// <summary>POST /xcron/setCalendar: creates a calendar, or replaces all of it.</summary>
-internal sealed class SetCalendarOperation(StateAccess state, MemoryBudget budget)
+internal sealed class SetCalendarOperation(StateAccess state, ApiSettings settings, MemoryBudget budget)
     : IBodyOperation<CalendarJson, CalendarResponse>
 {
     public ApiError? Read(ReadOnlyMemory<byte> body, out CalendarJson request)
@@ -21,6 +22,10 @@ internal sealed class SetCalendarOperation(StateAccess state, MemoryBudget budge
         var before = state.Tasks.Calendars.Find(request.Calendar.Name);
         if (before is null && budget.RefuseGrowth(0) is { } noMemory)
             return noMemory;
+
+        // Afterwards, the owners would already be planning the tasks again.
+        var after = new StoredCalendar(request.Calendar);
+        var effect = before is null ? null : new CalendarForecast(state, settings).Of(before, after, []);
         if (!request.IsDryRun)
         {
             var outcome = await state.Replica.ProposeAsync(TaskCommands.EncodeCalendar(request.Calendar));
@@ -30,7 +35,8 @@ internal sealed class SetCalendarOperation(StateAccess state, MemoryBudget budge
 
         return CalendarPresenter.Of(request.Calendar, state) with
         {
-            Warnings = [.. request.Warnings, .. CalendarPresenter.WarningsOf(new(request.Calendar), before, state)],
+            Effect = effect,
+            Warnings = [.. request.Warnings, .. CalendarPresenter.WarningsOf(after, before, state)],
         };
     }
 }

@@ -23,7 +23,7 @@ internal sealed class CalendarPreview(ScheduleParse.Parsed parsed, CalendarTerms
         // The runs of the days off just before the period can move into it.
         var (firstDate, lastDate) = (parsed.Zone.DateOf(afterMs), parsed.Zone.DateOf(lastRunMs));
         if (terms.DayOff == DayOff.Next && calendar.Days.Nearest(firstDate.AddDays(-1), -1) is { } working)
-            afterMs = EndOf(working);
+            afterMs = parsed.Zone.EndOf(working);
         return
         [
             .. DueDates(afterMs).TakeWhile(date => date <= lastDate || _rule.RunDayOf(date) <= lastDate)
@@ -51,13 +51,7 @@ internal sealed class CalendarPreview(ScheduleParse.Parsed parsed, CalendarTerms
             if (date.Year > WorkCalendar.LastYear)
                 yield break;
             yield return date;
-            afterMs = Math.Max(dueMs, EndOf(date));
+            afterMs = Math.Max(dueMs, parsed.Zone.EndOf(date));
         }
-    }
-
-    private long EndOf(DateOnly date)
-    {
-        var midnight = date.AddDays(1).ToDateTime(TimeOnly.MinValue) - DateTime.UnixEpoch;
-        return (parsed.Zone.FirstReached((long)midnight.TotalSeconds) * 1000) - 1;
     }
 }

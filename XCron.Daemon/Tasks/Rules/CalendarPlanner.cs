@@ -34,6 +34,8 @@ internal sealed class CalendarPlanner
 
     public IWorkSchedule Schedule { get; }
 
+    public Zone Zone => _parsed.Zone;
+
     /// <summary>Returns null if the task has no calendar, or if this node lacks its calendar or time zone.</summary>
     public static CalendarPlanner? Of(TaskRecord task, CalendarTable calendars)
     {
@@ -54,10 +56,16 @@ internal sealed class CalendarPlanner
 
     /// <summary>The task with the due time that it has once its owner has noticed a change of its calendar.</summary>
     public static TaskRecord AsReplanned(TaskRecord task, CalendarTable calendars, long nowMs) =>
-        !calendars.IsOutdated(task) || Of(task, calendars)?.Replan(task, nowMs) is not { } claim ? task : task with
+        calendars.IsOutdated(task) && Of(task, calendars) is { } planner ? planner.AsReplanned(task, nowMs) : task;
+
+    /// <summary>The task with its due time and its plan by this calendar.</summary>
+    public TaskRecord AsReplanned(TaskRecord task, long nowMs) =>
+        HasPlanned(task) || Replan(task, nowMs) is not { } claim ? task : task with
         {
             NextDueMs = claim.NextDueMs,
+            NextDelayMs = (int)claim.NextDelayMs,
             QueuedDueMs = claim.DropsQueued ? 0 : task.QueuedDueMs,
+            Plan = claim.Plan,
             Ledger = task.Ledger is null ? null : task.Ledger with { NextOwedMs = 0 },
         };
 
