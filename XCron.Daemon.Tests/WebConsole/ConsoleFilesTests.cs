@@ -19,10 +19,15 @@ internal sealed partial class ConsoleFilesTests
     private static readonly string[][] OnDemand =
     [
         ["pages/edit.js", "parts/schedule-form.js", "texts/edit.js"],
-        ["pages/calendars.js", "parts/calendar-draft.js", "parts/calendar-files.js", "texts/calendars.js"],
+        [
+            "pages/calendars.js", "parts/calendar-draft.js", "parts/calendar-effect.js", "parts/calendar-files.js",
+            "texts/calendars.js",
+        ],
         ["pages/queues.js"],
+        ["pages/door.js", "texts/door.js"],
         ["parts/form.js", "texts/fields.js"],
         ["parts/chain.js"],
+        ["parts/changes.js", "parts/pause-note.js", "texts/changes.js"],
         ["parts/days.js", "parts/outstanding.js", "texts/outstanding.js"],
     ];
 

@@ -173,6 +173,14 @@ internal sealed class SettlementStoryTests
         await _page.SeesAsync("salary");
         var calendar = (await _daemon.GetAsync("/xcron/listCalendars")).GetProperty("data").GetProperty("calendars")[0];
         Assert.That(calendar.GetProperty("on").GetRawText(), Is.EqualTo("""["2097-10-05"]"""));
+
+        await _page.Page.GetByLabel("Load days from files").SetInputFilesAsync(FileOf("more.txt", "2097-10-04"));
+        await _page.ClickAsync("Save");
+        await Expect(_page.Page.Locator("dialog")).ToContainTextAsync("salaryMoves Fri 4 Oct");
+        await Expect(_page.Page.Locator("dialog")).ToContainTextAsync("→ Sat 5 Oct");
+        Assert.That(await _page.FindBarriersAsync(), Is.Empty);
+        await _page.ConfirmAsync("This changes the runs of 1 task.");
+        await Expect(_page.Button("Discard")).ToHaveCountAsync(0);
         Assert.That(await _page.FindBarriersAsync(), Is.Empty);
     }
 

@@ -1,6 +1,6 @@
 // Starts the console: signs in, opens the page, and keeps it up to date.
 
-import { may, NodeGone, signIn } from './core/api.js';
+import { key, may, NodeGone, signIn } from './core/api.js';
 import { h } from './core/elements.js';
 import { language, otherLanguage, switchLanguage, text, time, zone } from './core/language.js';
 import { connection, follow, pause } from './core/live.js';
@@ -36,6 +36,11 @@ const mayOpen = path => !(may.names && routeOf(path)?.isOfCluster);
 const Mark = h('svg', { width: 18, height: 16, 'aria-hidden': 'true' }, [6, 0, 4, 9].map((y, place) =>
   h('rect', { x: place * 5, y, width: 3, height: 16 - y, rx: 1, opacity: place < 2 ? 1 : .45 })));
 
+function signOut() {
+  key.forget();
+  location.reload();
+}
+
 /** @param {import('./core/router.js').Page} page */
 function drawFrame(page) {
   return [
@@ -50,6 +55,7 @@ function drawFrame(page) {
       h('span', { class: 'end' },
         may.names && h('code', { class: 'quiet', title: text.limited(may.names) }, `${may.names}…`),
         h('button', { class: 'plain', lang: otherLanguage, onclick: switchLanguage }, text.otherLanguage),
+        key.get() && h('button', { class: 'plain', onclick: signOut }, text.signOut),
         may.write && h('a', {
           class: 'button primary', href: '/new', title: 'n', 'aria-keyshortcuts': 'n',
         }, text.action.create))),

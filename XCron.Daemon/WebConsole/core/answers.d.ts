@@ -71,6 +71,11 @@ interface Task {
   outstanding?: number;
   dismissed_until?: string;
   paused?: true;
+  /** The label of a key, an address, "restore" or "http_410". */
+  paused_by?: string;
+  pause_user?: string;
+  pause_time?: string;
+  pause_note?: string;
   state: TaskState;
   create_time: string;
   next_run_time: string | null;
@@ -155,6 +160,37 @@ interface Calendar {
   used_by: { task_id: string, name: string | null }[];
 }
 
+/** What a change of a calendar does to the coming runs of its tasks. */
+interface CalendarEffect {
+  affected: number;
+  runs_now?: number;
+  not_checked?: number;
+  tasks: { task_id: string, name?: string, paused?: true, runs_now?: string, changes: RunChange[], more?: true }[];
+}
+
+/** Runs of one day. Without before they are added, and without after they are dropped. */
+interface RunChange {
+  before?: string;
+  after?: string;
+  runs: number;
+}
+
+/** What somebody did to a task. */
+interface Change {
+  time: string;
+  action: string;
+  by?: string;
+  user?: string;
+  note?: string;
+  /** The number of tasks, if it stands for many. */
+  count?: number;
+  scheduled_time?: string;
+  until?: string;
+  fields?: string[];
+  before?: Record<string, unknown>;
+  after?: Record<string, unknown>;
+}
+
 /** A day off on which a schedule is due. Its run is skipped unless it is moved. */
 interface DayOff {
   date: string;
@@ -226,6 +262,7 @@ interface Message {
 interface Answers {
   listTasks: { tasks: Task[], next_cursor: string | null, complete?: false };
   listRuns: { runs: Run[], next_cursor?: string | null, complete?: boolean };
+  listChanges: { changes: Change[], next_cursor?: string | null };
   listCalendars: { calendars: Calendar[] };
   chain: { first: Step, time: string | undefined, times: string[], isCut: boolean };
   runAt: { unix: string, run: Run | undefined, isForgotten: boolean };

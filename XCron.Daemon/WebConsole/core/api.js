@@ -7,6 +7,9 @@ import { redraw } from './router.js';
 
 const KeyPlace = 'xcron-key';
 
+/** One host can serve several clusters, each under its own path. */
+const RememberedPlace = KeyPlace + prefix;
+
 /** What the API refused, in its own words. */
 export class ApiError extends Error {
   /** @param {number} code @param {string} message @param {any} data Some refusals have details. */
@@ -24,13 +27,29 @@ export class NodeGone extends Error {
   }
 }
 
-/** Kept for this tab only. */
+/** Kept for this tab only, unless the person has chosen to be remembered. */
 export const key = {
-  get: () => sessionStorage.getItem(KeyPlace),
+  get: () => sessionStorage.getItem(KeyPlace) ?? localStorage.getItem(RememberedPlace),
   /** @param {string} value */
   set: value => sessionStorage.setItem(KeyPlace, value),
-  forget: () => sessionStorage.removeItem(KeyPlace),
+
+  /** Moves the key of this tab to the device. */
+  remember() {
+    localStorage.setItem(RememberedPlace, String(key.get()));
+    sessionStorage.removeItem(KeyPlace);
+  },
+
+  /** @param {string} [only] A key that was refused. Another tab may have remembered a valid one. */
+  forget(only) {
+    if (!only || only === sessionStorage.getItem(KeyPlace)) sessionStorage.removeItem(KeyPlace);
+    if (!only || only === localStorage.getItem(RememberedPlace)) localStorage.removeItem(RememberedPlace);
+  },
 };
+
+// The tabs that use the remembered key sign in and out together.
+addEventListener('storage', event => {
+  if (event.key === RememberedPlace && !sessionStorage.getItem(KeyPlace)) location.reload();
+});
 
 /** What the key may do; a page shows nothing that it may not. `names`: the prefix that it is limited to, or empty. */
 export const may = { write: false, admin: false, changeCalendars: false, names: '' };
@@ -69,7 +88,9 @@ export async function send(path, request) {
   const known = key.get();
   if (known) headers.set('Authorization', `Bearer ${known}`);
   try {
-    return await fetch(prefix + path, { ...request, headers, cache: 'no-store' });
+    const response = await fetch(prefix + path, { ...request, headers, cache: 'no-store' });
+    if (known && response.status === 401) key.forget(known);
+    return response;
   } catch {
     throw new NodeGone();
   }

@@ -50,8 +50,9 @@ export function drawNotices(lasting) {
 /**
  * @typedef {object} Prompt
  * @property {string} title
+ * @property {string[]} [subject] What the reader has changed.
  * @property {string} loss What will happen.
- * @property {string[]} [lines]
+ * @property {import('./elements.js').Content[]} [lines]
  * @property {string | false} [warning]
  * @property {string} action
  * @property {boolean} [isSafe] The action is the recommended one, so its button is not red.
@@ -64,17 +65,20 @@ export function drawNotices(lasting) {
  * Asks before something that cannot be undone.
  * @param {Prompt} prompt @returns {Promise<{ choice: string, note: string }>} The choice is "yes", "other" or empty.
  */
-export function askFirst({ title, loss, lines = [], warning, action, isSafe, other, refusal = text.cancel, note }) {
+export function askFirst(prompt) {
+  const { title, subject, loss, lines, warning, action, isSafe, other, refusal = text.cancel, note } = prompt;
   const dialog = document.createElement('dialog');
   dialog.setAttribute('aria-labelledby', 'question');
   render(
     dialog,
     h('form', { method: 'dialog' },
       h('h2', { id: 'question' }, title),
+      drawLines(subject),
       h('p', {}, loss),
-      lines.length > 0 && h('ul', {}, lines.map(line => h('li', {}, line))),
+      drawLines(lines),
       warning && h('p', { class: 'warning' }, warning),
-      note && h('label', { class: 'field' }, note, h('input', { maxlength: MaxNoteLength, autocomplete: 'off' })),
+      note && h('label', { class: 'field' }, note,
+        h('input', { maxlength: MaxNoteLength, autocomplete: 'off', autofocus: true })),
       h('div', { class: 'buttons' },
         other && h('button', { value: 'other', class: 'plain other' }, other),
         h('button', { type: 'button', autofocus: !note, onclick: () => dialog.close() }, refusal),
@@ -91,6 +95,10 @@ export function askFirst({ title, loss, lines = [], warning, action, isSafe, oth
     }),
   );
 }
+
+/** A long list scrolls, also by keyboard. @param {import('./elements.js').Content[]} [lines] */
+const drawLines = (lines = []) =>
+  lines.length > 0 && h('ul', { tabindex: 0 }, lines.map(line => h('li', {}, line)));
 
 /** A question with only yes and no. @param {Prompt} prompt */
 export const confirmLoss = async prompt => (await askFirst(prompt)).choice === 'yes';

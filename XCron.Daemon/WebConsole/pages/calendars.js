@@ -7,6 +7,7 @@ import { confirmLoss, say } from '../core/notices.js';
 import { redraw } from '../core/router.js';
 import { attempt, firstOf } from '../parts/actions.js';
 import { addDays, Draft, weekdayOf, Weekdays } from '../parts/calendar-draft.js';
+import { describeEffect } from '../parts/calendar-effect.js';
 import { linkTo } from '../parts/runs.js';
 import { moment } from '../parts/task-request.js';
 import { words } from '../texts/calendars.js';
@@ -59,17 +60,11 @@ export function open() {
 
   /** @param {Draft} draft */
   const save = async draft => {
-    const { request, stored, changed } = draft;
+    const { request, stored } = draft;
     if (!stored.name && question.data?.calendars.some(({ name }) => name === request.name)) {
       throw new Error(words.taken(request.name));
     }
-    const isWanted = stored.tasks === 0 || await confirmLoss({
-      title: words.saveTitle(stored.name),
-      loss: words.saveLoss(number(stored.tasks)),
-      lines: firstOf(changed.map(date => `${longDate(date)}: ${draft.isWorking(date) ? words.working : words.off}`)),
-      action: text.action.save,
-    });
-    if (!isWanted) return;
+    if (stored.tasks > 0 && !await confirmSave(draft, request)) return;
     const { warnings } = await post('setCalendar', request);
     await question.ask();
     drafts.delete(stored.name);
@@ -231,6 +226,17 @@ export function open() {
       ];
     },
   };
+}
+
+/** Shows the changed days and the runs that they change. @param {Draft} draft @param {Draft['request']} request */
+async function confirmSave(draft, request) {
+  const { stored, changed } = draft;
+  const days = firstOf(changed.map(date => `${longDate(date)}: ${draft.isWorking(date) ? words.working : words.off}`));
+  const { effect } = await post('setCalendar', { ...request, dry_run: true });
+
+  // A node of 0.3 does not say what the change does.
+  const runs = effect ? describeEffect(effect) : { loss: words.saveLoss(number(stored.tasks)) };
+  return confirmLoss({ title: words.saveTitle(stored.name), subject: days, ...runs, action: text.action.save });
 }
 
 /** Which tasks use a calendar, and when it ends. @param {Calendar} calendar @param {() => void} remove */

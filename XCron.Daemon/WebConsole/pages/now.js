@@ -17,7 +17,8 @@ const Repeating = 1;
 /** A list of which only a part is shown, or which is counted, has up to this many rows. */
 const RowsRead = 50;
 
-/** @typedef {[string, import('../core/elements.js').Content]} Line A kind of news, and its words. */
+/** @typedef {import('../core/elements.js').Content} Content */
+/** @typedef {[string, Content]} Line A kind of news, and its words. */
 /** @typedef {(action: Promise<unknown>) => Promise<void>} After Shows the result of an action when it has ended. */
 
 /** @returns {import('../core/router.js').Page} */
@@ -40,6 +41,9 @@ export function open() {
   /** @type {typeof import('../parts/outstanding.js') | undefined} Loaded when a time is outstanding. */
   let outstandingPart;
   release('outstanding');
+
+  /** @type {typeof import('../parts/changes.js') | undefined} Loaded when a task is paused. */
+  let changesPart;
 
   /** @type {import('../parts/time-axis.js').View} */
   const view = {
@@ -73,6 +77,7 @@ export function open() {
     if (outstanding.data?.runs.length) {
       outstandingPart ??= await import('../parts/outstanding.js').catch(() => undefined);
     }
+    if (paused.data?.tasks.length) changesPart ??= await import('../parts/changes.js').catch(() => undefined);
     areProblemsKnown = Boolean(counts ?? outstanding.isAnswered);
     redraw();
   };
@@ -130,7 +135,7 @@ export function open() {
           view.chosen !== null && drawChosen(view.chosen, chosenRuns)),
         areProblemsKnown && h('div', { id: 'columns', class: 'columns' },
           drawFailing(failingTasks, Boolean(failing.data?.next_cursor), counts?.failing.tasks, after),
-          drawHeld(paused.data, alerts.data?.held_back ?? [], next.data?.tasks ?? [], after),
+          drawHeld(paused.data, alerts.data?.held_back ?? [], next.data?.tasks ?? [], after, changesPart?.drawPause),
           drawJobs(running.data?.runs.filter(run => run.accept_time) ?? []),
           drawNext(isCrowded() ? scheduled : next),
           counts && [drawTargets(targets), drawNodes(cluster.data?.members ?? [])]),
@@ -229,16 +234,17 @@ function drawRetry(task, after) {
 /**
  * Tasks that do not run, although nothing has failed. No alert tells of them.
  * @param {Answers['listTasks'] | null} paused @param {HeldTask[]} heldBack @param {Task[]} next @param {After} after
+ * @param {(task: Task) => Content} [drawPause]
  */
-function drawHeld(paused, heldBack, next, after) {
-  /** @type {{ task: Task | HeldTask, why: string, since?: string | null, isPaused?: true }[]} */
+function drawHeld(paused, heldBack, next, after, drawPause = () => text.state.paused) {
+  /** @type {{ task: Task | HeldTask, why: Content, since?: string | null, isPaused?: true }[]} */
   const all = [
     ...heldBack.map(task => ({ task, why: text.cause.earlier_run, since: task.since })),
     ...next.filter(task => isHeld(task) && !task.outstanding && !heldBack.some(held => held.task_id === task.task_id))
       .map(task => ({ task, why: holderOf(task), since: task.next_run_time })),
   ].slice(0, Rows);
   const unwatched = paused?.tasks.filter(task => !task.watched && !all.some(row => row.task.task_id === task.task_id));
-  for (const task of unwatched?.slice(0, Rows) ?? []) all.push({ task, why: text.state.paused, isPaused: true });
+  for (const task of unwatched?.slice(0, Rows) ?? []) all.push({ task, why: drawPause(task), isPaused: true });
   const rows = holdStill('held', all, row => row.task.task_id, 'columns');
   const hasMore = paused?.next_cursor || Number(unwatched?.length) > Rows;
   return rows.length > 0 && h('section', { key: 'held', id: 'held' },

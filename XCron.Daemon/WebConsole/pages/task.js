@@ -4,7 +4,9 @@ import { may, Question } from '../core/api.js';
 import { h } from '../core/elements.js';
 import { ahead, dateAndClock, duration, now, number, text, time, zone } from '../core/language.js';
 import { navigate, redraw, release } from '../core/router.js';
-import { cancel, pause, remove, resume, retry, runAgain, runNow, runToRetry, zoneOf } from '../parts/actions.js';
+import {
+  cancel, isPausedByRestore, pause, pauseWithNote, remove, resume, retry, runAgain, runNow, runToRetry, zoneOf,
+} from '../parts/actions.js';
 import { curlLine, drawCode } from '../parts/curl.js';
 import { drawJobs, drawRuns, Runs } from '../parts/run-list.js';
 import { drawSchedule, drawStatus, holderOf, isHeld, nameOf, uniqueNameOf } from '../parts/runs.js';
@@ -42,8 +44,7 @@ export function open(id) {
     async after(action) {
       await action;
       await refresh('ask');
-      release('runs');
-      release('outstanding');
+      ['runs', 'changes', 'outstanding'].forEach(release);
       redraw();
     },
   };
@@ -52,6 +53,10 @@ export function open(id) {
   let chain;
   /** @type {ReturnType<typeof import('../parts/days.js').openDays> | undefined} */
   let days;
+  /** @type {typeof import('../parts/changes.js') | undefined} */
+  let changesPart;
+  /** @type {ReturnType<typeof import('../parts/changes.js').openChanges> | undefined} */
+  let changes;
   const isInChain = () => Boolean(question.data?.predecessor || question.data?.followers);
 
   /** These parts are loaded only for the tasks that have them. @param {'ask' | 'refresh'} how */
@@ -62,6 +67,15 @@ export function open(id) {
       .then(module => question.data && (days ??= module.openDays(view)).load(question.data, how), () => {}),
   ]);
 
+  /** A one-time task has no changes of its own, but can be paused. @param {'ask' | 'refresh'} how */
+  const loadChanges = async how => {
+    const isRepeating = question.data?.type === Repeating;
+    if (isRepeating || question.data?.paused) {
+      changesPart ??= await import('../parts/changes.js').catch(() => undefined);
+    }
+    if (isRepeating) await (changes ??= changesPart?.openChanges(id))?.load(how);
+  };
+
   /** @param {'ask' | 'refresh'} [usually] How to ask if the task is as it was. */
   const refresh = async (usually = 'refresh') => {
     const before = JSON.stringify(question.data);
@@ -69,6 +83,7 @@ export function open(id) {
     const how = JSON.stringify(question.data) === before && question.data?.state !== 'running' ? usually : 'ask';
     await Promise.all([
       loadParts(usually),
+      loadChanges(how),
       runs[how]({ task_id: id, limit }),
       times[how]({ task_id: id, status: 'due', since: Math.floor(now()), limit: TimesShown }),
     ]);
@@ -94,6 +109,9 @@ export function open(id) {
         ? h('button', { class: 'switch', onclick: act(() => resume([task])) }, text.action.resume)
         : h('button', { class: 'switch', disabled: !mayRunAgain(task), onclick: act(() => pause([task])) },
           text.action.pause),
+      (task.paused ? isPausedByRestore(task) : mayRunAgain(task))
+        && h('button', { key: 'note', onclick: act(() => pauseWithNote([task])) },
+          task.paused ? text.action.keepPaused : text.action.pauseWithNote),
       h('a', { class: 'button', href: `/tasks/${id}/edit` }, text.action.edit),
       h('a', { class: 'button', href: `/new?from=${id}` }, text.action.duplicate),
       h('button', { onclick: async () => await remove([task]) && navigate('/tasks') }, text.action.remove));
@@ -128,7 +146,7 @@ export function open(id) {
             h('h1', {}, task.title ?? uniqueNameOf(task)),
             task.title && h('p', { class: 'quiet' }, uniqueNameOf(task)),
             h('p', {}, drawSchedule(task)),
-            drawNext(task),
+            task.paused && changesPart ? h('p', { class: 'warning' }, changesPart.drawPause(task)) : drawNext(task),
             task.set && h('p', { class: 'quiet' }, text.task.managed(task.set))),
           may.write && drawActions(task)),
         h('div', { class: 'beside' },
@@ -140,9 +158,10 @@ export function open(id) {
               h('h2', {}, text.task.runs, timeZone && [' ', h('small', {}, timeZone)]),
               runs.error && h('p', { class: 'error' }, runs.error),
               known.length === 0 && h('p', { class: 'quiet' }, text.task.noRuns),
-              drawRuns(known, actions, view.chosen, format),
+              drawRuns(known, actions, view.chosen, format, changes?.rows(format)),
               runs.data?.next_cursor ? h('button', { class: 'more', onclick: showMore }, text.more)
-                : runs.data?.complete === false && h('p', { class: 'quiet forgotten' }, text.task.forgotten))),
+                : runs.data?.complete === false && h('p', { class: 'quiet forgotten' }, text.task.forgotten),
+              changes?.drawEnd())),
           h('aside', {},
             task.type === Repeating && task.next_run_time && task.timezone && drawTimes(times, task.timezone),
             task.type === Repeating && may.write && drawMakeUp(task),

@@ -5,7 +5,7 @@ import { h } from '../core/elements.js';
 import { ahead, number, text, time } from '../core/language.js';
 import { say, sayFailure } from '../core/notices.js';
 import { holdStill, redraw, release } from '../core/router.js';
-import { pause, remove, resume, runNow } from '../parts/actions.js';
+import { pause, pauseWithNote, remove, resume, runNow } from '../parts/actions.js';
 import { drawFirstTask } from '../parts/curl.js';
 import { drawHistory, drawProgress, drawSchedule, drawStatus, linkTo, nameOf } from '../parts/runs.js';
 
@@ -192,6 +192,7 @@ export function open() {
           list.data?.next_cursor && h('button', { class: 'plain', onclick: selectMatching }, words.selectMatching),
           h('button', { onclick: act(runNow) }, text.action.run),
           h('button', { onclick: act(pause) }, text.action.pause),
+          h('button', { onclick: act(pauseWithNote) }, text.action.pauseWithNote),
           h('button', { onclick: act(resume) }, text.action.resume),
           h('button', { onclick: act(remove) }, text.action.remove),
           h('button', { class: 'plain', 'aria-label': text.cancel, onclick: selectNone }, '×')),

@@ -15,7 +15,7 @@ const LinesShown = 8;
 /** @typedef {Pick<Task, 'task_id'> & Partial<Task> & { chainZone?: string }} Known */
 
 /** @param {Known[]} tasks */
-const named = tasks => tasks.length === 1 ? nameOf(tasks[0]) : text.tasks.count(number(tasks.length));
+export const named = tasks => tasks.length === 1 ? nameOf(tasks[0]) : text.tasks.count(number(tasks.length));
 
 /** As many lines as fit into a question. @param {string[]} lines */
 export const firstOf = lines => lines.length <= LinesShown ? lines
@@ -65,17 +65,19 @@ async function unedited(tasks) {
 /**
  * Makes one call for each task. The notice and its undo cover only the tasks that have changed.
  * @param {string} call @param {Known[]} tasks @param {(what: string) => string} words
- * @param {(done: Known[]) => unknown} [undo]
- * @param {(answers: any[]) => string} [effectOf] What else has happened. Such a notice stays until it is closed.
+ * @param {object} [options]
+ * @param {(done: Known[]) => unknown} [options.undo]
+ * @param {(answers: any[]) => string} [options.effectOf] What else has happened. Such a notice stays until closed.
+ * @param {(task: Known) => string | undefined} [options.noteOf]
  */
-async function change(call, tasks, words, undo, effectOf) {
+async function change(call, tasks, words, { undo, effectOf, noteOf } = {}) {
   /** @type {Known[]} */
   const done = [];
   /** @type {object[]} */
   const answers = [];
   for (const some of chunks(tasks, CallsAtOnce)) {
     await Promise.all(some.map(async task => {
-      const answer = await attempt(call, { task_id: task.task_id });
+      const answer = await attempt(call, { task_id: task.task_id, note: noteOf?.(task) || undefined });
       if (!answer) return;
       done.push({ ...task, state: undefined });
       answers.push({ ...answer, task });
@@ -87,12 +89,27 @@ async function change(call, tasks, words, undo, effectOf) {
   return done.length > 0 || tasks.length === 0;
 }
 
-/** @param {Known[]} tasks @returns {Promise<boolean>} */
-export const pause = tasks =>
-  change('pauseTask', tasks.filter(task => task.state !== 'paused'), text.done.paused, resume);
+/** A person can take such a pause over. @param {Known} task */
+export const isPausedByRestore = task => task.paused_by === 'restore';
+
+/**
+ * A pause that was taken over cannot be given back, and a resume in its place would send callbacks.
+ * @param {Known[]} tasks @param {(task: Known) => string | undefined} [noteOf] @returns {Promise<boolean>}
+ */
+export const pause = (tasks, noteOf) => change(
+  'pauseTask', tasks.filter(task => task.state !== 'paused' || isPausedByRestore(task)), text.done.paused,
+  { undo: tasks.some(isPausedByRestore) ? undefined : resume, noteOf });
 
 /** @param {Known[]} tasks */
-export const resume = tasks => change('resumeTask', tasks, text.done.resumed, pause, effectOfResume);
+export async function pauseWithNote(tasks) {
+  const part = await import('./pause-note.js').catch(sayFailure);
+  return part ? part.askAndPause(tasks) : false;
+}
+
+/** Its undo gives each task its note again. @param {Known[]} tasks */
+export const resume = tasks => change('resumeTask', tasks, text.done.resumed, {
+  undo: done => pause(done, task => task.pause_note), effectOf: effectOfResume,
+});
 
 /** @param {{ task: Known, missed?: number, runs_now?: string }[]} answers */
 function effectOfResume(answers) {

@@ -70,8 +70,10 @@ export const drawJobs = (runs, actions, format) => runs.filter(run => run.accept
  * A response that several attempts in a row got is shown once.
  * @param {Run[]} all @param {Actions} actions @param {string | null} chosen The scheduled time to mark.
  * @param {Format} [format]
+ * @param {{ time: number, row: import('../core/elements.js').Content }[]} [changes] Newest first. Each stands below
+ * the runs that started after it.
  */
-export function drawRuns(all, actions, chosen, format) {
+export function drawRuns(all, actions, chosen, format, changes = []) {
   // The first bytes of an answer make a run higher: it stands still as it was.
   const runs = holdStill('runs', all, run => `${keyOf(run)} ${run.status} ${run.attempt}`);
   const ranLater = new Set();
@@ -116,12 +118,21 @@ export function drawRuns(all, actions, chosen, format) {
     return isLast && h('button', { class: 'plain', onclick: () => actions[action](run) }, text.action[action]);
   };
 
+  let drawnChanges = 0;
+
+  /** @param {number} unix */
+  const drawChangesAfter = unix => changes.slice(drawnChanges).filter(change => change.time > unix).map(({ row }) => {
+    drawnChanges++;
+    return row;
+  });
+
   return [
     runs.length > 0 && drawDurations(runs.slice(0, Columns)),
     h('ol', { id: 'runs', class: 'runs' }, runs.map(run => [
+      drawChangesAfter(Number(run.start_time ?? run.end_time ?? Infinity)),
       drawRun(run, drawButton(run)),
       run.earlier_attempts?.map(attempt => drawRun(attempt, null, true)),
-    ])),
+    ]), drawChangesAfter(0)),
   ];
 }
 

@@ -3,6 +3,7 @@
 /** @type {typeof import('./english.js').english} */
 export const chinese = {
   otherLanguage: 'English',
+  signOut: '退出',
   skip: '跳到正文',
   pages: '页面',
   gone: '此节点没有响应。页面保留它最后的数据，时间为 ',
@@ -111,6 +112,8 @@ export const chinese = {
     retry: '重试',
     again: '重新执行',
     pause: '暂停',
+    pauseWithNote: '暂停并备注…',
+    keepPaused: '保持暂停…',
     resume: '恢复',
     edit: '编辑',
     save: '保存',
@@ -200,15 +203,6 @@ export const chinese = {
     title: '还没有任务',
     what: '任务就是一个时间加一个 URL。到了时间，xcron 就调用这个 URL。',
     paste: '或在终端中',
-  },
-
-  door: {
-    title: 'API 密钥',
-    why: '访问此集群需要密钥。密钥只保存在当前标签页，关闭后即清除。',
-    key: '密钥',
-    open: '进入',
-    wrong: '密钥不正确。',
-    noAnswer: '节点没有响应，请稍后再试。',
   },
 
   tasks: {

@@ -4,6 +4,7 @@
 
 export const english = {
   otherLanguage: '中文',
+  signOut: 'Sign out',
   skip: 'Skip to content',
   pages: 'Pages',
   gone: 'This node is not responding. This is its last data, from ',
@@ -116,6 +117,8 @@ export const english = {
     retry: 'Retry',
     again: 'Run again',
     pause: 'Pause',
+    pauseWithNote: 'Pause with a note…',
+    keepPaused: 'Keep paused…',
     resume: 'Resume',
     edit: 'Edit',
     save: 'Save',
@@ -208,15 +211,6 @@ export const english = {
     title: 'No tasks yet',
     what: 'A task is a time and a URL. At that time xcron calls the URL.',
     paste: 'Or in a terminal',
-  },
-
-  door: {
-    title: 'API key',
-    why: 'This cluster requires a key. It is kept in this tab and forgotten when you close the tab.',
-    key: 'Key',
-    open: 'Open',
-    wrong: 'This key is not valid.',
-    noAnswer: 'The node is not responding. Try again in a moment.',
   },
 
   tasks: {

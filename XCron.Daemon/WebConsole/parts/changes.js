@@ -1,0 +1,77 @@
+// What people did to a task: its changes, which stand between its runs, and who has paused it.
+
+import { Question } from '../core/api.js';
+import { h } from '../core/elements.js';
+import { number, time } from '../core/language.js';
+import { holdStill, release } from '../core/router.js';
+import { words } from '../texts/changes.js';
+
+const PageSize = 20;
+const MaxInOneCall = 1000;
+
+/** The user is only what the client claims, so the key or the address is always named. */
+const whoOf = (by = '', user = '') => by && user ? `${user} (${by})` : by || user;
+
+/** A note in a script that runs from right to left must not reorder its line. @param {string | undefined} note */
+const drawNote = note => note && [' · ', h('bdi', {}, words.note(note))];
+
+/** Who has paused a task, when and why. A pause from before 0.4 has none of these. @param {Task} task */
+export const drawPause = ({ paused_by: by, pause_user: user, pause_time, pause_note }) => [
+  by === 'restore' || by === 'http_410' ? words[by] : by || user ? words.pausedBy(whoOf(by, user)) : words.paused,
+  pause_time && [' · ', time(pause_time)],
+  drawNote(pause_note),
+];
+
+/** @param {string} id Of the task. */
+export function openChanges(id) {
+  const question = new Question('listChanges', 2000);
+  let limit = PageSize;
+
+  /** @param {'ask' | 'refresh'} how */
+  const load = how => question[how]({ task_id: id, limit });
+
+  const showMore = async () => {
+    limit = Math.min(4 * limit, MaxInOneCall);
+    await load('ask');
+    release('changes');
+  };
+
+  return {
+    load,
+
+    /** For the list of runs, newest first. @param {import('./run-list.js').Format} [format] */
+    rows: format => holdStill('changes', question.data?.changes ?? [], change => JSON.stringify(change), 'runs')
+      .map(change => ({ time: Number(change.time), row: drawChange(change, format) })),
+
+    drawEnd: () => question.error ? h('p', { class: 'error' }, question.error)
+      : question.data?.next_cursor && limit < MaxInOneCall
+        && h('button', { key: 'changes', class: 'more', onclick: showMore }, words.more),
+  };
+}
+
+/** @param {Change} change @param {import('./run-list.js').Format} [format] */
+function drawChange(change, format) {
+  const { action, by, user, note, count, scheduled_time, until, fields = [] } = change;
+  const facts = [
+    (by || user) && words.by(whoOf(by, user)),
+    count && words.among(number(count)),
+    scheduled_time && [words.scheduled, time(scheduled_time, format)],
+    until && [words.until, time(until, format)],
+  ].filter(Boolean);
+  return h('li', { key: `${change.time} ${action}`, class: 'change' },
+    time(change.time, format),
+    h('span', {}, words.actions[action] ?? action),
+    h('div', { class: 'result' },
+      facts.map((fact, place) => [place > 0 && ' · ', fact]),
+      drawNote(note),
+      action !== 'create' && fields.map(field => drawField(field, change))));
+}
+
+/** @param {string} field @param {Change} change */
+function drawField(field, { before, after }) {
+  const [old, now] = [before, after].map(values => {
+    const value = values?.[field];
+    return value === undefined ? words.none : typeof value === 'string' ? value : JSON.stringify(value);
+  });
+  return h('p', {}, h('code', {}, field, ': ', old === now ? words.hidden : [h('del', {}, old), ' → ', now]));
+}
