@@ -117,7 +117,6 @@ internal sealed class CalendarEffectTests : IDisposable
         await RunUntilAsync(_world, JobWorld.StartMs + (25 * DayMs));
         await RunUntilAsync(unchanged, JobWorld.StartMs + (25 * DayMs));
 
-        Assert.That(effect.Affected, Is.EqualTo(effect.Tasks.Count).And.Positive);
         foreach (var name in unchanged.Calls.Concat(_world.Calls).Select(static call => call.Task).Distinct())
         {
             var (before, after) = (unchanged.CallsOf(name).Select(DueOf), _world.CallsOf(name).Select(DueOf));
@@ -127,6 +126,8 @@ internal sealed class CalendarEffectTests : IDisposable
             Assert.That(said, task is { More: true } ? Is.SubsetOf(happened) : Is.EquivalentTo(happened), name);
             Assert.That(task?.RunsNow, Is.EqualTo(atOnce.GetValueOrDefault(name)), name);
         }
+
+        Assert.That(effect.Affected, Is.EqualTo(effect.Tasks.Count).And.Positive);
 
         static IEnumerable<string> ByDay(string sign, IEnumerable<Moment?> times) =>
             times.GroupBy(static time => time!.Value.UnixMs / DayMs)

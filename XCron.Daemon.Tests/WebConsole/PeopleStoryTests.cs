@@ -51,8 +51,9 @@ internal sealed class PeopleStoryTests
         await PostAsync("runTask", """{"name": "settle"}""");
         await Expect(rows).ToHaveTextAsync(["succeeded", "started", "created"]);
 
-        await PostAsync(
-            "updateTask", $$"""{"name": "settle", "callback": {"url": "{{_receiver.Url}}/v2"}, "note": "<b>v2</b>"}""");
+        await PostAsync("updateTask", $$"""
+            {"name": "settle", "callback": {"url": "{{_receiver.Url}}/v2"}, "note": "<b>v2</b>"}
+            """);
         await PostAsync("runTask", """{"name": "settle"}""");
 
         await Expect(rows).ToHaveTextAsync(["failed", "started", "edited", "succeeded", "started", "created"]);
@@ -68,6 +69,23 @@ internal sealed class PeopleStoryTests
         Assert.That(await page.FindBarriersAsync(), Is.Empty);
         await page.ClickAsync("Now");
         await Expect(page.Page.Locator("#held")).ToContainTextAsync(pause);
+    }
+
+    [Test]
+    public async Task A_person_takes_over_the_pause_of_a_restore_and_no_undo_resumes_the_task()
+    {
+        await CreateAsync("restored");
+        var export = await Http.GetStringAsync(new Uri($"{_daemon.HttpAddress}/xcron/export"));
+        await PostAsync("deleteTask", """{"name": "restored"}""");
+        await PostAsync("import?paused=true", export);
+        await using var page = await OpenAsync("/tasks?q=restored");
+        await page.ClickAsync("restored");
+        await page.SeesAsync("Paused by a restore");
+
+        await page.ClickAndConfirmAsync("Keep paused…", "It stays paused");
+
+        await Expect(page.Page.Locator(".notice")).ToHaveTextAsync("Paused restored×");
+        await page.SeesAsync("Paused by ops");
     }
 
     [Test]
