@@ -109,9 +109,10 @@ export function open(id) {
         ? h('button', { class: 'switch', onclick: act(() => resume([task])) }, text.action.resume)
         : h('button', { class: 'switch', disabled: !mayRunAgain(task), onclick: act(() => pause([task])) },
           text.action.pause),
-      (task.paused ? isPausedByRestore(task) : mayRunAgain(task))
-        && h('button', { key: 'note', onclick: act(() => pauseWithNote([task])) },
-          task.paused ? text.action.keepPaused : text.action.pauseWithNote),
+      h('button', {
+        disabled: task.paused ? !isPausedByRestore(task) : !mayRunAgain(task),
+        onclick: act(() => pauseWithNote([task])),
+      }, isPausedByRestore(task) ? text.action.keepPaused : text.action.pauseWithNote),
       h('a', { class: 'button', href: `/tasks/${id}/edit` }, text.action.edit),
       h('a', { class: 'button', href: `/new?from=${id}` }, text.action.duplicate),
       h('button', { onclick: async () => await remove([task]) && navigate('/tasks') }, text.action.remove));

@@ -129,7 +129,7 @@ export function drawRuns(all, actions, chosen, format, changes = []) {
   return [
     runs.length > 0 && drawDurations(runs.slice(0, Columns)),
     h('ol', { id: 'runs', class: 'runs' }, runs.map(run => [
-      drawChangesAfter(Number(run.start_time ?? run.end_time ?? Infinity)),
+      drawChangesAfter(Number(run.missed ? run.scheduled_time : run.start_time ?? run.end_time ?? Infinity)),
       drawRun(run, drawButton(run)),
       run.earlier_attempts?.map(attempt => drawRun(attempt, null, true)),
     ]), drawChangesAfter(0)),
