@@ -141,7 +141,11 @@ internal sealed class OpenApiTests
         ("stats", "get", "consistency", [1050]),
         ("timeline", "get", "from! to! step!", []),
         ("targets", "get", "", []),
-        ("events", "get", "state type tag name_prefix url_prefix q last_run queue calendar set paused_by", [1020, 1051]),
+        (
+            "events",
+            "get",
+            "state type tag name_prefix url_prefix q last_run queue calendar set paused_by",
+            [1020, 1051]),
         ("whoami", "get", "", []),
         ("listAlerts", "get", "consistency", [1050]),
         ("testAlert", "post", "address", [1040, 1041, 1051]),

@@ -65,10 +65,10 @@ internal static class Words
         : cli.Terminal.Width is null ? cli.Times.Exact(time)
         : cli.Times.Short(time);
 
-    /// <summary>Such as "1 task" or "2,000 tasks".</summary>
     /// <summary>The key or the address, which the node knows, and the user, which the client claims.</summary>
     public static string Who(string? by, string? user) => user is null ? by ?? "" : $"{by} ({user})";
 
+    /// <summary>Such as "1 task" or "2,000 tasks".</summary>
     public static string Count(long count, string noun) => $"{Number(count)} {noun}{(count == 1 ? "" : "s")}";
 
     public static string Number(long number) => number.ToString("N0", CultureInfo.InvariantCulture);
