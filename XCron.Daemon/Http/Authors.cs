@@ -1,5 +1,4 @@
 using Google.Protobuf;
-using Microsoft.AspNetCore.Http;
 using XCron.Daemon.Contract;
 using XCron.Daemon.Operations;
 using XCron.Daemon.Tasks;

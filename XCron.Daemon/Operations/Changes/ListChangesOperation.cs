@@ -1,7 +1,9 @@
+using System.Collections.Immutable;
 using System.Globalization;
 using System.Text;
 using XCron.Daemon.Contract;
 using XCron.Daemon.Json;
+using XCron.Daemon.Tasks;
 using XCron.Daemon.Tasks.Tables;
 using XCron.Proto.Tasks;
 
@@ -67,12 +69,13 @@ internal sealed class ListChangesOperation(StateAccess state)
         {
             Changes = changes,
             NextCursor = hasMore ? lastOrder.ToString(CultureInfo.InvariantCulture) : null,
-            Complete = !journal.HasForgotten || (!entries.IsEmpty && entries[0].Decode().TimeMs < fromMs),
+            Complete = state.Tasks.Version >= ClusterVersion.V04
+                && (!journal.HasForgotten || (!entries.IsEmpty && entries[0].Decode().TimeMs < fromMs)),
         };
     }
 
     /// <summary>Most entries are left out without decoding them.</summary>
-    private IEnumerable<ChangeEntry> Search(IReadOnlyList<JournalEntry> entries, Query query, long taskId)
+    private IEnumerable<ChangeEntry> Search(ImmutableList<JournalEntry> entries, Query query, long taskId)
     {
         var text = Encoding.UTF8.GetBytes(query.Key.Name ?? query.Prefix);
         for (var index = entries.Count - 1; index >= 0; index--)

@@ -4,7 +4,6 @@ using XCron.Daemon.Tasks;
 using XCron.Daemon.Tasks.Commands;
 using XCron.Daemon.Tasks.Rules;
 using XCron.Daemon.Tasks.Runs;
-using XCron.Daemon.Text;
 using XCron.Proto.Tasks;
 using XCron.Raft;
 
