@@ -1,8 +1,25 @@
+using System.Text;
+
 namespace XCron.Daemon.Tests.Cli;
 
 [Category("EndToEnd")]
 internal sealed class ChangesCommandTests : CommandFixture
 {
+    [Test]
+    public async Task A_user_name_that_is_not_UTF8_does_not_fail_the_call()
+    {
+        await CreateAsync("pay/latin");
+        using var handler = new SocketsHttpHandler { RequestHeaderEncodingSelector = (_, _) => Encoding.Latin1 };
+        using var client = new HttpClient(handler);
+        client.DefaultRequestHeaders.Add("X-Api-Key", TeamKey);
+        client.DefaultRequestHeaders.Add("X-Xcron-User", "José");
+        using var body = new StringContent("""{"name":"pay/latin"}""");
+
+        using var response = await client.PostAsync(new Uri($"{Pipe.Url}/xcron/pauseTask"), body);
+
+        Assert.That((await Pipe.RunAsync("get", "pay/latin")).Output, Does.Contain("(Jos\uFFFD)"));
+    }
+
     [Test]
     public async Task Changes_and_get_say_who_has_paused_a_task_and_why_as_plain_text()
     {

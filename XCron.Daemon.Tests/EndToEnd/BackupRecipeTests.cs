@@ -48,8 +48,9 @@ internal sealed class BackupRecipeTests : DaemonFixture
         var node = await others.StartOneAsync();
         var plan = await TypeAsync("xcron restore xcron.jsonl --dry-run", node);
 
-        await TypeAsync(Recipe("delete order/1001"), node);
+        var output = await TypeAsync(Recipe("delete order/1001"), node);
 
+        Assert.That(output, Does.Contain("sent as soon as you resume them: 2 tasks"));
         Assert.That(plan, Does.Contain("sent at once: 2 tasks").And.Contain("order/1001").And.Contain("--paused"));
         Assert.That((await Receiver.WaitForAsync(1)).Single().Path, Is.EqualTo("/order/1002"));
         Assert.That(await NamesAsync(node, "state=paused"), Is.EqualTo(["pay/stopped"]));
@@ -94,6 +95,21 @@ internal sealed class BackupRecipeTests : DaemonFixture
 
         Assert.That((unknown.Exit, damaged.Exit), Is.EqualTo((2, 2)));
         Assert.That(unknown.Errors + damaged.Errors, Does.Match("(?s)no task \"pay/setle\".*lines were lost"));
+    }
+
+    [Test]
+    public async Task A_part_of_a_backup_with_any_damaged_line_is_refused()
+    {
+        var lines = await File.ReadAllLinesAsync(Backup);
+        for (var line = 0; line < lines.Length; line++)
+        {
+            var damaged = $"{lines[line][..^1]},}}";
+            await File.WriteAllLinesAsync(Backup, [.. lines[..line], damaged, .. lines[(line + 1)..]]);
+
+            var result = await new FakeShell(_old.HttpAddress).RunAsync("restore", Backup, "--only", "pay/settle");
+
+            Assert.That(result.Errors, Does.Contain($"damaged in line {line + 1}"));
+        }
     }
 
     private static string Recipe(string text) =>

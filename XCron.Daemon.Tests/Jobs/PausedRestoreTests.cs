@@ -42,6 +42,7 @@ internal sealed class PausedRestoreTests : IDisposable
     {
         await CreateAllAsync();
         await _old.CreateAsync("in-flight", "+1s");
+        _old.Clock.Advance(1000);
         await _old.SendAndHangAsync();
         using var between = new JobWorld();
         var result = await between.DoAsync("import?paused=true", await _old.BackupAsync());
@@ -60,6 +61,20 @@ internal sealed class PausedRestoreTests : IDisposable
         Assert.That(_new.CallsOf("retried")[0].RunId, Is.EqualTo(_old.CallsOf("retried")[0].RunId));
         Assert.That(resumed.GetProperty("runs_now").GetInt32(), Is.EqualTo(4));
         Assert.That(await _new.StateAsync("retried"), Is.EqualTo("completed"));
+    }
+
+    [Test]
+    public async Task A_resume_does_not_announce_a_run_that_must_not_be_sent_twice()
+    {
+        await _old.CreateAsync("job", "+1s", """ "retry": {"max_attempts": 1} """);
+        _old.Clock.Advance(1000);
+        await _old.SendAndHangAsync();
+        await _new.DoAsync("import?paused=true", await _old.BackupAsync());
+
+        var resumed = await _new.OnJobAsync("resumeTask");
+        await _new.PassAsync(5);
+
+        Assert.That((resumed.TryGetProperty("runs_now", out _), _new.Calls.Count), Is.EqualTo((false, 0)));
     }
 
     [Test]

@@ -53,7 +53,8 @@ internal sealed class Reloader(ConfigurationOutcome.Run started)
     private IEnumerable<string> Emptied(ConfigurationOutcome.Run newer) =>
         from key in ConfigurationKeys.All
         where key.IsReloadable && Current.Values.HasItems(key) && !newer.Values.HasItems(key)
-        select $"{newer.File}: {key.Label} would become empty; if you want that, restart the node.";
+        select $"{newer.File}: {key.Label} would become empty, so the file may be missing or half saved; if you "
+            + "want that, restart the node.";
 
     private void Apply(ConfigurationOutcome.Run newer, Action<XCronOptions> apply, ILogger logger)
     {

@@ -1,9 +1,11 @@
+using System.Text;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
 using Microsoft.Extensions.Options;
 using XCron.Daemon.Cluster;
 using XCron.Daemon.Configuration;
+using XCron.Daemon.Contract;
 using XCron.Daemon.Diagnostics;
 using XCron.Daemon.Http;
 using XCron.Daemon.Input;
@@ -109,6 +111,10 @@ internal static class DaemonHost
         kestrel.AddServerHeader = false;
         kestrel.Limits.MaxRequestLineSize = MemoryShares.RequestHead;
         kestrel.Limits.MaxRequestHeadersTotalSize = MemoryShares.RequestHead;
+
+        // A name in another encoding must not fail the call. This decoder replaces what is not UTF-8.
+        kestrel.RequestHeaderEncodingSelector = static name =>
+            name.Equals(ApiLimits.UserHeader, StringComparison.OrdinalIgnoreCase) ? Encoding.UTF8 : null;
         kestrel.Limits.MaxRequestBufferSize = ReadBufferBytes;
         kestrel.Limits.MaxResponseBufferSize = ClientMemory.UncountedBytes;
         kestrel.Limits.MinRequestBodyDataRate = LeastPace;

@@ -24,13 +24,17 @@ internal sealed class Authors(StateAccess state, ApiKeys keys, MemoryBudget budg
     public Author Begin(HttpContext context, string note, bool isBulk = false)
     {
         var address = context.Connection.RemoteIpAddress;
+        var label = keys.ConfiguredLabelOf(context.Request);
+        var user = context.Request.Headers[ApiLimits.UserHeader].ToString();
         AuditTrail.NotesOf(context)?.Note = note;
         return _current.Value = new Author
         {
             TimeMs = state.NowMs,
-            By = keys.ConfiguredLabelOf(context.Request)
+
+            // A bulk resume of what xcron itself has paused must leave the pauses of a key with such a label.
+            By = (label is TaskWords.PausedByRestore or TaskWords.PausedBy410 ? $"key {label}" : label)
                 ?? (address is { IsIPv4MappedToIPv6: true } ? address.MapToIPv4() : address)?.ToString() ?? "",
-            User = RunEnding.Cut(context.Request.Headers[ApiLimits.UserHeader].ToString(), ApiLimits.MaxUserCharacters),
+            User = RunEnding.Cut(user, ApiLimits.MaxUserCharacters),
             Note = note,
             Call = Interlocked.Increment(ref _calls),
             IsBulk = isBulk,

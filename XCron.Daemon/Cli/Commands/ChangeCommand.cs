@@ -171,6 +171,8 @@ internal sealed class ChangeCommand(string verb)
             or ("resume", { Paused: false }))
         {
             Say(cli, $"{task.Label} is {(task.Paused ? "already" : "not")} paused.");
+            if (task.PausedBy is { } by && cli.Get(GlobalOptions.Note) is not null)
+                Say(cli, $"That pause is by {Words.Who(by, task.PauseUser)}, so your note was not saved.");
             return null;
         }
 

@@ -35,7 +35,12 @@ internal sealed class BackupPart
         await foreach (var (line, key) in ReadAsync(file, cancellationToken))
         {
             if (key != BackupLines.TaskKey)
+            {
+                // A damaged line must be found now, and not while the part is being sent.
+                BackupFile.Parse(line).Dispose();
                 continue;
+            }
+
             var task = TaskLine.Of(line);
             if (task.IsInChain)
                 chained.Add(task);

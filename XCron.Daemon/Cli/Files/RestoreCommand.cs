@@ -51,13 +51,18 @@ internal static class RestoreCommand
             throw CommandException.Usage($"{path}: must be a file, because it is read once to check and once to write");
         var version = VersionOf(file);
         var origin = await DescribeAsync(cli, path, file);
-        var source = new Source(path, file, await FindPartAsync(cli, path, file));
+        var source = new Source(path, file, await FindPartAsync(cli, path, file), cli.Get(Paused));
 
         var result = await ImportAsync(cli, source, isDryRun: true);
         var found = result.Data;
         var isNeeded = found.Created > 0 || found.Others?.Any(static kind => kind.Created > 0) == true;
         Say(cli, origin);
-        foreach (var line in PlanOf(cli, found, source.Part, isNeeded))
+
+        // Paused tasks send nothing, but the reader must know what their resume will send.
+        var shown = source.IsPaused && found.Created > 0
+            ? (await ImportAsync(cli, source with { IsPaused = false }, isDryRun: true)).Data
+            : found;
+        foreach (var line in PlanOf(cli, shown, source.Part, isNeeded))
             Say(cli, line);
         if (isNeeded && !cli.IsDryRun)
         {
@@ -70,7 +75,7 @@ internal static class RestoreCommand
             result = await ImportAsync(cli, source, isDryRun: false);
             Say(cli, Styled.Green("Restored."));
             if (cli.Get(Paused))
-                Say(cli, "Delete what must not run, and then: xcron resume --paused-by restore");
+                Say(cli, "See what is paused with \"xcron list --paused-by restore\". Resume only what must run.");
         }
 
         if (cli.IsJson)
@@ -101,7 +106,8 @@ internal static class RestoreCommand
 
         if (found.Overdue > 0)
         {
-            yield return Styled.Yellow($"Overdue, and sent at once: {Words.Count(found.Overdue, "task")}.");
+            var when = cli.Get(Paused) ? "as soon as you resume them" : "at once";
+            yield return Styled.Yellow($"Overdue, and sent {when}: {Words.Count(found.Overdue, "task")}.");
             foreach (var task in found.OverdueTasks)
                 yield return $"  {task.Name ?? task.TaskId}  {cli.Times.Exact(task.ScheduledTime)}";
             if (found.Overdue > found.OverdueTasks.Count)
@@ -172,12 +178,12 @@ internal static class RestoreCommand
 
     private static async Task<ApiReply<ImportResponse>> ImportAsync(Invocation cli, Source source, bool isDryRun)
     {
-        var (path, file, part) = source;
+        var (path, file, part, isPaused) = source;
         try
         {
             return await cli.Api.SendAsync<ImportResponse>(new ApiRequest("import")
             {
-                Query = [("dry_run", isDryRun ? "true" : null), ("paused", cli.Get(Paused) ? "true" : null)],
+                Query = [("dry_run", isDryRun ? "true" : null), ("paused", isPaused ? "true" : null)],
                 Body = () => ShowProgressAsync(
                     cli, file, part?.PiecesAsync(file, cli.Interrupt) ?? ReadAsync(cli, file), isDryRun),
                 IsRepeatable = true,
@@ -250,5 +256,5 @@ internal static class RestoreCommand
     }
 
     /// <summary>What is restored. Without a part, that is the whole file.</summary>
-    private sealed record Source(string Path, FileStream File, BackupPart? Part);
+    private sealed record Source(string Path, FileStream File, BackupPart? Part, bool IsPaused);
 }

@@ -51,8 +51,7 @@ internal sealed class ComingSends(StateAccess state, ApiSettings settings, IImpo
         var isPaused = task.Phase == TaskPhase.Paused;
         foreach (var run in task.Runs is null ? [] : task.Runs.AsSpan())
         {
-            if (run.WaitsForSending(nowMs) && !run.IsHeldBy(isPaused)
-                && (run.State != RunState.GivenBack || ClaimRules.MaySendAgain(task, run)))
+            if (ClaimRules.IsSentNow(task, run, nowMs) && !run.IsHeldBy(isPaused))
                 return run.ScheduledMs;
         }
 

@@ -22,7 +22,7 @@ internal sealed record TaskResume(ResumeTask Command, long Missed = 0, long Runs
         // A run that a restore has held back goes first, unless the next due time ends its retries.
         OpenRun[] runs = record.Runs is null ? [] : [.. record.Runs.AsSpan()];
         return resume.RunsNowMs == 0 && !IsQueuePaused(record, state) && Array.FindLast(
-            runs, run => run.IsHeld && run.WaitsForSending(state.NowMs)) is { } held
+            runs, run => run.IsHeld && ClaimRules.IsSentNow(record, run, state.NowMs)) is { } held
             ? resume with { RunsNowMs = held.ScheduledMs }
             : resume;
     }

@@ -43,6 +43,10 @@ internal static class ClaimRules
         record.IsFinished && record.Runs is null && record.ExpireAtMs != 0 && record.ExpireAtMs <= nowMs
         && !record.IsNeverSwept;
 
+    /// <summary>Whether the next attempt of a run is due, and would be made if no pause held it back.</summary>
+    public static bool IsSentNow(TaskRecord record, OpenRun run, long nowMs) =>
+        run.WaitsForSending(nowMs) && (run.State != RunState.GivenBack || MaySendAgain(record, run));
+
     /// <summary>
     /// Whether a run can be sent again after its sender was lost. The outcome of the last attempt will never be known.
     /// With max_attempts 1, this is allowed only if the attempt was certainly not sent.
