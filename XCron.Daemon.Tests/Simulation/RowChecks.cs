@@ -39,6 +39,10 @@ internal sealed class RowChecks(History history, DebtVerdict verdict)
         {
             Show(model, task, row.ScheduledMs, row.LastScheduledMs, row.Sequence == 0, step);
             CheckRow(model, task, row, step);
+
+            // A row of 0.3 names only the first of the times that were missed.
+            if (step.Version < ClusterVersion.V04 && row.Sequence == 0 && task.NextDueMs != 0)
+                model.Show(row.ScheduledMs, task.NextDueMs - 1, isFromSchedule: false);
         }
 
         if (step.Version < ClusterVersion.V04)

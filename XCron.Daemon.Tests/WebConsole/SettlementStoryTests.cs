@@ -219,6 +219,7 @@ internal sealed class SettlementStoryTests
         var task = JsonObject.Create((await _daemon.GetAsync($"/xcron/queryTask?task_id={id}")).GetProperty("data"))!;
         task.Remove("task_id");
         task.Remove("create_time");
+        task.Remove("pause_time");
         return task.ToJsonString();
     }
 }

@@ -41,20 +41,36 @@ internal sealed class Authors(StateAccess state, ApiKeys keys, MemoryBudget budg
         };
     }
 
-    /// <remarks>Older releases know no author. A note must not be lost, so its call fails until the upgrade.</remarks>
     public ValueTask<ProposeOutcome> ProposeAsync(ReadOnlyMemory<byte> command)
     {
-        if (_current.Value is not { } author || (state.Tasks.Version < ClusterVersion.V04 && author.Note.Length == 0)
+        if (_current.Value is not { } author
             || (CreateCommand.Is(command.Span) && !new CreateCommand(command.Span).NeedsAuthor()))
             return state.Replica.ProposeAsync(command);
+        return state.Tasks.Version < ClusterVersion.V04
+            ? ProposeBeforeUpgradeAsync(command, author)
+            : ProposeAsync(command, author);
+    }
 
+    public ValueTask<bool> ReadBarrierAsync(CancellationToken cancellationToken) =>
+        state.Replica.ReadBarrierAsync(cancellationToken);
+
+    /// <summary>Older releases know no author. A note must not be lost, so its call fails until the upgrade.</summary>
+    private async ValueTask<ProposeOutcome> ProposeBeforeUpgradeAsync(ReadOnlyMemory<byte> command, Author author)
+    {
+        // This node may only be behind, as after a restart. Its change would then be missing from the journal.
+        if (!await state.Replica.ReadBarrierAsync(CancellationToken.None))
+            return new ProposeOutcome.Rejected(RejectReason.NoLeader);
+        return await (state.Tasks.Version < ClusterVersion.V04 && author.Note.Length == 0
+            ? state.Replica.ProposeAsync(command)
+            : ProposeAsync(command, author));
+    }
+
+    private ValueTask<ProposeOutcome> ProposeAsync(ReadOnlyMemory<byte> command, Author author)
+    {
         // A pause must work when memory is full, and a million notes would not fit.
         if (author is not { Note: "", User: "" } && budget.RefuseGrowth(0) is not null)
             author = new Author(author) { IsMemoryShort = true };
         byte[] authored = [.. command.Span, .. new TaskCommand { Author = author }.ToByteArray()];
         return state.Replica.ProposeAsync(authored);
     }
-
-    public ValueTask<bool> ReadBarrierAsync(CancellationToken cancellationToken) =>
-        state.Replica.ReadBarrierAsync(cancellationToken);
 }

@@ -156,11 +156,16 @@ internal static class DebtRules
     }
 
     /// <summary>Ends all debts up to a time, also future ones. Times that have passed stay dismissed.</summary>
-    public static Ledger DismissUntil(Ledger ledger, long untilMs, long nowMs) =>
-        Free(ledger, Math.Min(nowMs, Math.Max(untilMs, ledger.DismissedUntilMs)), nowMs) with
+    public static Ledger DismissUntil(Ledger ledger, long untilMs, long nowMs)
+    {
+        // The time of a debt has passed, even if the clock of the node that took the call is behind.
+        var passedMs = ledger.Debts.Select(static debt => debt.ScheduledMs).Where(timeMs => timeMs <= untilMs)
+            .Append(nowMs).Max();
+        return Free(ledger, Math.Min(passedMs, Math.Max(untilMs, ledger.DismissedUntilMs)), nowMs) with
         {
             DismissedUntilMs = untilMs > nowMs ? untilMs : 0,
         };
+    }
 
     private static bool IsUnused(TaskRecord task, Debt debt) => debt.Status is null
         && debt.ScheduledMs != task.QueuedDueMs && DebtCauses.OpenRunOf(task, debt) is null;
@@ -252,8 +257,11 @@ internal static class DebtRules
             // Dismissed times before the oldest debt must not be named again.
             var settled = debts.TakeWhile(static debt => debt.State == DebtState.Dismissed).LastOrDefault();
             debts.RemoveAll(static debt => debt.State == DebtState.Dismissed);
-            if (debts.Count > 2)
-                debts.RemoveRange(1, debts.Count - 2);
+
+            // In a follower, a time between the oldest and the newest can have the first deadline.
+            var (oldest, newest) = (debts.FirstOrDefault(), debts.LastOrDefault());
+            var earliest = debts.DefaultIfEmpty().MinBy(static debt => debt.DeadlineMs);
+            debts.RemoveAll(debt => debt != oldest && debt != earliest && debt != newest);
             var freeMs = Math.Max(ledger.FreeUntilMs, settled.ScheduledMs);
             return ledger with { Debts = [.. debts], FreeUntilMs = freeMs, OlderCount = 0, OlderUntilMs = 0 };
         }
