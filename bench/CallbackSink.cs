@@ -45,6 +45,20 @@ internal sealed class CallbackSink : IAsyncDisposable
     public long[] LatenessSince(int first) =>
         [.. _arrivals.Skip(first).Select(static arrival => arrival.LateMs).Order()];
 
+    /// <summary>Returns how late the task with the lowest id has arrived.</summary>
+    public long LatenessOfOldest() => _arrivals.Min().LateMs;
+
+    /// <summary>Receives one request, which is not counted.</summary>
+    public async Task WarmUpAsync()
+    {
+        using var client = new HttpClient();
+        client.DefaultRequestHeaders.Add("X-Xcron-Scheduled-Time", "0");
+        client.DefaultRequestHeaders.Add("X-Xcron-Task-Id", "0");
+        using var answer = await client.PostAsync(new Uri(Url), null);
+        _arrivals.Clear();
+        Volatile.Write(ref _count, 0);
+    }
+
     /// <summary>Returns how many different tasks were called.</summary>
     public int CountTasks() => _arrivals.DistinctBy(static arrival => arrival.Task).Count();
 

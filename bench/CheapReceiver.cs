@@ -6,8 +6,8 @@ using System.Runtime.InteropServices;
 namespace bench;
 
 /// <summary>
-/// Answers every POST with 200, and notes when the first and the last one arrived. It shares the processor with the
-/// sender that is measured, so it is no web server: one thread makes two system calls for a request. Only for Linux.
+/// Answers every POST with 200 or 202, and notes when the first and the last one arrived. It shares the processor with
+/// the measured sender, so it is no web server: one thread makes two system calls for a request. Only for Linux.
 /// </summary>
 internal sealed partial class CheapReceiver : IDisposable
 {
@@ -49,7 +49,12 @@ internal sealed partial class CheapReceiver : IDisposable
         }
     }
 
-    private static ReadOnlySpan<byte> Response => "HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\n{}"u8;
+    /// <summary>Whether it accepts long jobs.</summary>
+    public bool Accepts { get; init; }
+
+    private ReadOnlySpan<byte> Response => Accepts
+        ? "HTTP/1.1 202 Accepted\r\nContent-Length: 2\r\n\r\n{}"u8
+        : "HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\n{}"u8;
 
     public void Reset()
     {

@@ -14,6 +14,8 @@ switch (args)
         break;
     case ["burst", .. var options]:
         return await BurstProfile.RunAsync(options);
+    case ["bystanders", .. var options]:
+        return await BystanderProfile.RunAsync(options);
     case ["creates", .. var options]:
         return await CreatesProfile.RunAsync(options);
     case ["scale", .. var options]:

@@ -76,7 +76,7 @@ internal sealed class FiringStationTests
         station.StartTiming();
         await watch.All.Task.WaitAsync(token);
 
-        Assert.That(station.Figures.AttemptsWaiting, Is.GreaterThan(1000));
+        Assert.That(station.Figures.AttemptsWaiting + station.Figures.Overdue, Is.GreaterThan(1000));
     }
 
     [Test]
@@ -113,7 +113,8 @@ internal sealed class FiringStationTests
         using (Assert.EnterMultipleScope())
         {
             Assert.That(most, Is.InRange(1, new FiringOptions().MaxPerHost));
-            Assert.That(station.Figures.AttemptsWaiting, Is.GreaterThan(Slow / 2), "the rest waits as small tickets");
+            Assert.That(station.Figures.AttemptsWaiting, Is.AtMost(2 * new FiringOptions().MaxPerHost));
+            Assert.That(station.Figures.Overdue, Is.GreaterThan(Slow - 1000), "the rest is not claimed");
         }
     }
 

@@ -31,7 +31,7 @@ internal sealed class SteppedNode : IStateObserver, IDisposable
         var metrics = new CountingMetrics();
         _timingInbox = new TimingInbox(Self);
         Attempts = new AttemptInbox(clock);
-        Timing = new TimingLoop(replica.Tasks, Self, _timingInbox, _due, Attempts, clock, logger);
+        Timing = new TimingLoop(replica.Tasks, Self, options, _timingInbox, _due, Attempts, clock, logger);
         maySend ??= static () => true;
         Claims = new ClaimBatcher(
             replica.Tasks, proposer, maySend, Self, options, _due, _timingInbox, clock,

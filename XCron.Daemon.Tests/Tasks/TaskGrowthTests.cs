@@ -1,5 +1,6 @@
 using Google.Protobuf;
 using Microsoft.Extensions.Logging.Abstractions;
+using XCron.Daemon.Firing;
 using XCron.Daemon.Firing.Claiming;
 using XCron.Daemon.Firing.Sending;
 using XCron.Daemon.Tasks;
@@ -29,7 +30,7 @@ internal sealed class TaskGrowthTests
         var log = new SchedulerState();
         using var inbox = new TimingInbox(Self);
         var loop = new TimingLoop(
-            log, Self, inbox, new DueQueue(), new AttemptInbox(TimeProvider.System),
+            log, Self, new FiringOptions(), inbox, new DueQueue(), new AttemptInbox(TimeProvider.System),
             new ManualClock(StartMs), NullLogger.Instance);
         Apply(log, Sessions.Renew(Self));
         for (var id = 1; id <= Count; id++)

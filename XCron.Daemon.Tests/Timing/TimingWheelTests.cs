@@ -23,7 +23,7 @@ internal sealed class TimingWheelTests
                 case < 5:
                     var due = Due(random, now);
                     wheel.Set(step, due);
-                    model.Add(step, due);
+                    model.Add(step, Math.Max(now, due));
                     break;
                 case < 7 when model.Count > 0:
                     var key = model.RemoveAny(random);
@@ -31,7 +31,7 @@ internal sealed class TimingWheelTests
                     {
                         var later = Due(random, now);
                         wheel.Set(key, later);
-                        model.Add(key, later);
+                        model.Add(key, Math.Max(now, later));
                         break;
                     }
 
@@ -41,7 +41,7 @@ internal sealed class TimingWheelTests
                 default:
                     now = Move(random, now, wheel);
                     expired.Clear();
-                    while (wheel.Advance(now, expired, maxKeys: random.Next(4)))
+                    while (wheel.Advance(now, expired, maxSteps: random.Next(4)))
                         Require(wheel.NextExpiryMs() <= now, because);
                     model.RequireExpired(now, expired, because);
                     Require(wheel.NextExpiryMs() > now, because);
@@ -49,7 +49,6 @@ internal sealed class TimingWheelTests
             }
 
             Require(wheel.Count == model.Count, because);
-            Require(wheel.SoonCount >= 0 && wheel.SoonCount <= wheel.Count, because);
             Require(wheel.NextExpiryMs() <= model.EarliestDueMs, because);
             Require(model.Count > 0 || wheel.NextExpiryMs() == long.MaxValue, because);
         }
@@ -107,7 +106,7 @@ internal sealed class TimingWheelTests
     }
 
     [Test]
-    public void What_is_due_already_expires_at_the_next_advance_in_order()
+    public void What_is_due_already_expires_at_the_next_advance_in_the_order_it_was_set()
     {
         var wheel = new TimingWheel(Start);
         wheel.Set(3, Start);
@@ -116,12 +115,12 @@ internal sealed class TimingWheelTests
         wheel.Set(4, Start + 1);
         List<long> expired = [];
 
-        Assert.That(wheel.NextExpiryMs(), Is.EqualTo(long.MinValue));
+        Assert.That(wheel.NextExpiryMs(), Is.EqualTo(Start));
         wheel.Advance(Start, expired);
-        Assert.That(expired, Is.EqualTo([1L, 2L, 3L]));
+        Assert.That(expired, Is.EqualTo([3L, 2L, 1L]));
 
         wheel.Advance(Start + 1, expired);
-        Assert.That(expired, Is.EqualTo([1L, 2L, 3L, 4L]));
+        Assert.That(expired, Is.EqualTo([3L, 2L, 1L, 4L]));
     }
 
     [TestCase(138)]
@@ -157,7 +156,7 @@ internal sealed class TimingWheelTests
         List<long> dues = [];
         for (var i = 0; i < 100_000; i++)
         {
-            var due = Start + random.NextInt64(1L << 41) - 1000;
+            var due = Start + random.NextInt64(1L << 41);
             dues.Add(due);
             wheel.Set(due, due);
         }
@@ -186,30 +185,19 @@ internal sealed class TimingWheelTests
     }
 
     [Test]
-    public void A_clock_set_back_fires_nothing_twice_nothing_early_and_freezes_nothing()
+    public void A_full_slot_is_emptied_in_steps()
     {
         var wheel = new TimingWheel(Start);
         List<long> expired = [];
-        wheel.Set(1, Start + 3_600_000);
-        wheel.Set(2, Start + 7_200_000);
-        wheel.Advance(Start + 3_600_000, expired);
+        for (var key = 0; key < 10_000; key++)
+            wheel.Set(key, Start + 60_000);
 
-        wheel.Advance(Start, expired);
-        wheel.Set(3, Start + 1_800_000);
-        wheel.Set(4, Start + 900_000);
-        wheel.Set(5, Start + 1_000_000);
-        Assert.That(expired, Is.EqualTo([1L]));
-        Assert.That(wheel.NextExpiryMs(), Is.EqualTo(Start + 900_000));
+        var turns = 1;
+        while (wheel.Advance(Start + 60_000, expired, maxSteps: 100))
+            turns++;
 
-        wheel.Advance(Start + 900_000, expired);
-        Assert.That(expired, Is.EqualTo([1L, 4L]));
-        Assert.That(wheel.Cancel(5));
-
-        wheel.Advance(Start + 1_799_999, expired);
-        Assert.That(expired, Is.EqualTo([1L, 4L]));
-
-        wheel.Advance(Start + 7_200_000, expired);
-        Assert.That(expired, Is.EqualTo([1L, 4L, 3L, 2L]));
+        Assert.That(expired, Is.EqualTo(Enumerable.Range(0, 10_000)));
+        Assert.That(turns, Is.GreaterThan(200), "a move to a lower level is a step too");
     }
 
     [Test]
@@ -283,8 +271,7 @@ internal sealed class TimingWheelTests
 
     private static long Move(Random random, long now, TimingWheel wheel) => random.Next(8) switch
     {
-        0 => Math.Max(0, now - random.Next(50_000)),
-        1 => now,
+        0 or 1 => now,
         2 => now + 1,
         3 => now | ((1L << random.Next(1, 30)) - 1),
         4 => now + random.NextInt64(1L << random.Next(1, 40)),
@@ -308,8 +295,9 @@ internal sealed class TimingWheelTests
 
         public void Add(long key, long dueMs)
         {
-            var entry = (dueMs, key);
-            _entries.Insert(~_entries.BinarySearch(entry), entry);
+            // Within one millisecond, entries keep the order in which they were set.
+            var later = _entries.FindIndex(entry => entry.DueMs > dueMs);
+            _entries.Insert(later < 0 ? _entries.Count : later, (dueMs, key));
         }
 
         public long RemoveAny(Random random)

@@ -27,8 +27,8 @@ internal sealed class FiringOptions
     public long MaxConcurrentBytes { get; init; } = long.MaxValue;
 
     /// <summary>
-    /// How many due runs can be between the timing wheel and their recorded result, given the bytes that the tasks
-    /// use. Each needs memory there. Further ones wait on the wheel or in their queue.
+    /// How many due runs can be between their turn and their recorded result, given the bytes that the tasks use.
+    /// Each needs memory there. Further ones wait in their lines.
     /// </summary>
     public Func<long, long> MaxDue { get; init; } = static _ => long.MaxValue;
 

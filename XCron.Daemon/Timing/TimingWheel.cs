@@ -11,49 +11,41 @@ namespace XCron.Daemon.Timing;
 /// thread-safe.
 /// </summary>
 /// <remarks>
-/// The position runs <see cref="LeadMs"/> ahead of the time. Entries that it has passed wait in one sorted list. So a
-/// burst is moved down and sorted before it is due, and its first entry expires without delay.
+/// A slot is emptied step by step, so a million entries in one slot do not hold up the caller.
 /// </remarks>
 internal sealed class TimingWheel
 {
-    public const int LeadMs = 500;
-
     private const int LevelBits = 6;
     private const int SlotsPerLevel = 1 << LevelBits;
     private const int TopLevel = 6;
     private const int TopShift = TopLevel * LevelBits;
     private const int None = WheelEntries.None;
 
-    /// <summary>The slot after all levels, with the entries that the position has passed, by time and key.</summary>
-    private const int Passed = (TopLevel + 1) * SlotsPerLevel;
+    /// <summary>The slot after all levels, for entries that the position has reached. They expire or sink.</summary>
+    private const int Reached = (TopLevel + 1) * SlotsPerLevel;
 
-    private readonly WheelEntries _entries = new();
-    private readonly OverdueHeap _overdue;
-    private readonly List<long> _sorting = [];
+    private readonly WheelEntries _entries;
 
     // Invariant: all occupied slots of the levels begin after the position.
-    private readonly ulong[] _occupied = new ulong[(Passed / SlotsPerLevel) + 1];
-    private readonly int[] _first = new int[Passed + 1];
-    private readonly int[] _last = new int[Passed + 1];
+    private readonly ulong[] _occupied = new ulong[(Reached / SlotsPerLevel) + 1];
+    private readonly int[] _first = new int[Reached + 1];
+    private readonly int[] _last = new int[Reached + 1];
 
     // It never goes back.
     private long _positionMs;
-    private int _passedCount;
 
     /// <param name="nowMs">The wheel's first position, in Unix milliseconds.</param>
-    public TimingWheel(long nowMs)
+    /// <param name="entries">Where it keeps its timers. Others may keep entries with negative keys there.</param>
+    public TimingWheel(long nowMs, WheelEntries? entries = null)
     {
         ArgumentOutOfRangeException.ThrowIfNegative(nowMs);
-        _overdue = new OverdueHeap(_entries);
+        _entries = entries ?? new WheelEntries();
         Array.Fill(_first, None);
         Array.Fill(_last, None);
         _positionMs = nowMs;
     }
 
-    public int Count => _entries.Count;
-
-    /// <summary>How many entries are due, or will be within <see cref="LeadMs"/>.</summary>
-    public int SoonCount => _overdue.Count + _passedCount;
+    public int Count { get; private set; }
 
     /// <summary>
     /// Sets the timer of a key and replaces an existing one. If it is already due, it expires at the next <see
@@ -63,8 +55,9 @@ internal sealed class TimingWheel
     {
         Cancel(key);
         var handle = _entries.Take(key, dueMs);
+        Count++;
         if (dueMs <= _positionMs)
-            _overdue.Add(handle);
+            Append(Reached, handle);
         else
             Place(handle, dueMs);
     }
@@ -82,7 +75,7 @@ internal sealed class TimingWheel
     public void CancelAll(Func<long, bool> isCancelled)
     {
         var keys = new List<long>();
-        _entries.Find(isCancelled, keys);
+        _entries.Find(key => key >= 0 && isCancelled(key), keys);
         foreach (var key in keys)
             Cancel(key);
     }
@@ -91,71 +84,60 @@ internal sealed class TimingWheel
     /// Returns the earliest time at which <see cref="Advance"/> has something to do: entries expire, or move to a lower
     /// level. It is never later than the earliest due time. Returns long.MaxValue if the wheel is empty.
     /// </summary>
-    public long NextExpiryMs()
-    {
-        var startMs = FindNextSlot(out var slot);
-        var moveMs = slot == None ? long.MaxValue : startMs - LeadMs;
-        return Earliest() is not None and var handle ? Math.Min(_entries[handle].DueMs, moveMs) : moveMs;
-    }
+    public long NextExpiryMs() => _first[Reached] != None ? _positionMs : FindNextSlot(out _);
 
     /// <summary>
-    /// Removes the entries that are due at or before <paramref name="nowMs"/>, up to <paramref name="maxKeys"/>, and
-    /// appends their keys in the order of their due times. Within one millisecond, lower keys come first, so that the
-    /// older task runs first. The cost does not depend on the time that has passed.
+    /// Removes the entries that are due at or before <paramref name="nowMs"/>, and appends their keys in the order of
+    /// their due times. One that was due when it was set counts as due at that time. The cost does not depend on the
+    /// time that has passed.
     /// </summary>
-    /// <returns>Whether more entries are due.</returns>
-    public bool Advance(long nowMs, List<long> expiredKeys, int maxKeys = int.MaxValue)
+    /// <param name="nowMs">Must not go back; see <see cref="WheelClock"/>.</param>
+    /// <param name="expiredKeys">Gets the keys.</param>
+    /// <param name="maxSteps">How many entries may expire or move to a lower level.</param>
+    /// <returns>Whether more is left to do.</returns>
+    public bool Advance(long nowMs, List<long> expiredKeys, int maxSteps = int.MaxValue)
     {
-        MoveTo(Math.Min(nowMs, long.MaxValue - LeadMs) + LeadMs);
-        for (; Earliest() is not None and var handle && _entries[handle].DueMs <= nowMs; maxKeys--)
+        for (; _first[Reached] != None || ReachNextSlot(nowMs); maxSteps--)
         {
-            if (maxKeys == 0)
+            if (maxSteps == 0)
                 return true;
-            expiredKeys.Add(_entries[handle].Key);
-            Remove(handle);
+            var handle = _first[Reached];
+            ref var entry = ref _entries[handle];
+            if (entry.DueMs <= _positionMs)
+            {
+                expiredKeys.Add(entry.Key);
+                Remove(handle);
+            }
+            else
+            {
+                Unlink(handle);
+                Place(handle, entry.DueMs);
+            }
         }
 
         return false;
     }
 
-    private void MoveTo(long positionMs)
+    /// <summary>Moves the position to the next occupied slot. False if it stops at this time before that.</summary>
+    private bool ReachNextSlot(long nowMs)
     {
-        while (FindNextSlot(out var slot) is var startMs && slot != None && startMs <= positionMs)
-        {
-            _positionMs = startMs;
-            if (slot < SlotsPerLevel)
-                Pass(slot);
-            else
-                MoveDown(slot);
-        }
+        var startMs = FindNextSlot(out var slot);
+        _positionMs = Math.Max(_positionMs, Math.Min(startMs, nowMs));
+        if (slot == None || startMs > nowMs)
+            return false;
 
-        _positionMs = Math.Max(_positionMs, positionMs);
-    }
-
-    /// <summary>The first of the entries at or before the position, or None.</summary>
-    private int Earliest()
-    {
-        var (passed, overdue) = (_first[Passed], _overdue.EarliestHandle);
-        if (passed == None || overdue == None)
-            return Math.Max(passed, overdue);
-        var (one, other) = (_entries[passed], _entries[overdue]);
-        return (one.DueMs, one.Key).CompareTo((other.DueMs, other.Key)) < 0 ? passed : overdue;
+        (_first[Reached], _last[Reached]) = (_first[slot], _last[slot]);
+        _entries[_first[slot]].Previous = _entries[_last[slot]].Next = ~Reached;
+        _first[slot] = _last[slot] = None;
+        MarkEmpty(slot);
+        return true;
     }
 
     private void Remove(int handle)
     {
-        ref var entry = ref _entries[handle];
-        if (entry.Previous == WheelEntry.InHeap)
-        {
-            _overdue.Remove(handle);
-        }
-        else
-        {
-            _passedCount -= entry.DueMs <= _positionMs ? 1 : 0;
-            Unlink(handle);
-        }
-
+        Unlink(handle);
         _entries.Release(handle);
+        Count--;
     }
 
     /// <summary>
@@ -188,28 +170,6 @@ internal sealed class TimingWheel
         return turn << TopShift;
     }
 
-    private void Pass(int slot)
-    {
-        for (var handle = TakeAll(slot); handle >= 0; handle = _entries[handle].Next)
-            _sorting.Add(_entries[handle].Key);
-        _sorting.Sort();
-        foreach (var key in _sorting)
-            Append(Passed, _entries.Find(key));
-        _passedCount += _sorting.Count;
-        _sorting.Clear();
-    }
-
-    private void MoveDown(int slot)
-    {
-        for (var handle = TakeAll(slot); handle >= 0;)
-        {
-            ref var entry = ref _entries[handle];
-            var next = entry.Next;
-            Place(handle, entry.DueMs);
-            handle = next;
-        }
-    }
-
     /// <summary>Puts an entry that is due at or after the position into its slot.</summary>
     private void Place(int handle, long dueMs)
     {
@@ -222,7 +182,6 @@ internal sealed class TimingWheel
 
     private static int TopSlot(long turn) => TopLevel * SlotsPerLevel + (int)(turn & (SlotsPerLevel - 1));
 
-    /// <summary>Appends an entry to the end of a slot. Most slots are then already sorted by key.</summary>
     private void Append(int slot, int handle)
     {
         ref var entry = ref _entries[handle];
@@ -255,16 +214,6 @@ internal sealed class TimingWheel
             _last[~next] = Math.Max(previous, None);
         if (previous < 0 && next < 0)
             MarkEmpty(~previous);
-    }
-
-    /// <summary>Empties the slot and returns its first entry, which is linked to the others.</summary>
-    private int TakeAll(int slot)
-    {
-        var first = _first[slot];
-        _first[slot] = None;
-        _last[slot] = None;
-        MarkEmpty(slot);
-        return first;
     }
 
     private void MarkEmpty(int slot) => _occupied[slot / SlotsPerLevel] &= ~(1UL << (slot % SlotsPerLevel));

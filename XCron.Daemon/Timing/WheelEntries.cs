@@ -3,9 +3,9 @@ using System.Runtime.InteropServices;
 namespace XCron.Daemon.Timing;
 
 /// <summary>
-/// Stores all timers of a wheel and finds them by key. It grows page by page, because doubling a single array means
-/// copying it, which takes time and three times its memory. For the same reason, the buckets are in many parts that
-/// grow independently.
+/// Stores the timers of a wheel, and the tasks that have left it for a line, and finds them by key. It grows page by
+/// page, because doubling a single array means copying it, which takes time and three times its memory. For the same
+/// reason, the buckets are in many parts that grow independently.
 /// </summary>
 internal sealed class WheelEntries
 {
@@ -138,11 +138,6 @@ internal struct WheelEntry
     /// This value in <see cref="Previous"/> means that the entry is free, and <see cref="Next"/> is the next free one.
     /// </summary>
     public const int Free = int.MinValue;
-
-    /// <summary>
-    /// This value in <see cref="Previous"/> means that the entry is in the heap, at index <see cref="Next"/>.
-    /// </summary>
-    public const int InHeap = int.MinValue + 1;
 
     public long Key;
 

@@ -66,7 +66,7 @@ internal sealed class ClaimBatcherTests : IDisposable
     private Task<bool> Claim(int id)
     {
         _log.Create(id, Now, Sample.OneShot());
-        _due.Add([id]);
+        _due.Add([new DueTask(id)]);
         return _claims.RunOnceAsync();
     }
 

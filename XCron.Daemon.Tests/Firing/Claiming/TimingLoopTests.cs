@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using Microsoft.Extensions.Logging.Abstractions;
+using XCron.Daemon.Firing;
 using XCron.Daemon.Firing.Claiming;
 using XCron.Daemon.Firing.Sending;
 using XCron.Daemon.Tasks;
@@ -33,7 +34,7 @@ internal sealed class TimingLoopTests
         _inbox = new TimingInbox(Self);
         _due = new DueQueue();
         _attempts = new AttemptInbox(_clock);
-        _loop = new TimingLoop(_log.Tasks, Self, _inbox, _due, _attempts, _clock, NullLogger.Instance);
+        _loop = LoopOf(new FiringOptions());
         _log.Observe(new Observer(_inbox));
     }
 
@@ -60,12 +61,9 @@ internal sealed class TimingLoopTests
     }
 
     [Test]
-    public void Due_tasks_for_which_there_is_no_memory_wait_on_the_wheel_until_there_is_room()
+    public void Due_tasks_for_which_there_is_no_memory_wait_until_there_is_room()
     {
-        _loop = new TimingLoop(_log.Tasks, Self, _inbox, _due, _attempts, _clock, NullLogger.Instance)
-        {
-            MaxDue = static _ => 3,
-        };
+        _loop = LoopOf(new FiringOptions { MaxDue = static _ => 3 });
         _log.AssignAll(Self);
         for (var id = 1; id <= 5; id++)
             _log.Create(id, StartMs, Sample.OneShot());
@@ -312,36 +310,48 @@ internal sealed class TimingLoopTests
     }
 
     [Test]
-    public void A_burst_begins_with_small_pieces_and_then_stays_close_to_the_claims()
+    public void A_line_hands_out_twice_the_places_of_its_target_by_time_and_id()
     {
         CreateBurst(10_000);
 
-        List<List<long>> pieces = [NextPiece(), NextPiece()];
-        for (var task = 1; task <= 2; task++)
-        {
-            Release(task, revision: 1, StartMs + 60_000);
-            pieces.Add(NextPiece());
-        }
+        var first = NextPiece();
+        _clock.Advance(5000);
 
-        Assert.That(pieces.Select(static piece => piece.Count), Is.EqualTo([32, 0, 256, 2048]));
-        Assert.That(pieces.SelectMany(static piece => piece), Is.EqualTo(Enumerable.Range(1, 2336)));
-        Assert.That((_loop.OverdueCount, _loop.ArmedCount), Is.EqualTo((10_000, 2)));
+        Assert.That(first, Is.EqualTo(Enumerable.Range(1, 128)));
+        Assert.That(NextPiece(), Is.Empty);
+        Assert.That((_loop.OverdueCount, _loop.ArmedCount, _loop.OldestOverdueMs), Is.EqualTo((10_000, 0, 5000)));
     }
 
     [Test]
-    public void A_burst_is_handed_out_even_if_no_claim_ends()
+    public void A_task_for_another_target_is_in_the_next_command_although_it_is_the_last_of_its_millisecond()
     {
+        _loop = LoopOf(new FiringOptions { MaxPerHost = 100_000 });
         CreateBurst(10_000);
+        Turn();
+        _log.Create(10_001, _clock.NowMs, Sample.OneShot("http://other.test/"));
 
-        for (var turn = 0; turn < 12; turn++)
-            _clock.Advance(Math.Min(Turn(), 50));
+        Assert.That(NextPiece(), Has.Count.LessThan(new FiringOptions().MaxClaimsPerCommand).And.Contain(10_001));
+    }
 
-        Assert.That((_due.Count, _loop.OverdueCount), Is.EqualTo((10_000, 10_000)));
+    [Test]
+    public void Long_lines_take_turns([Values(2, 3, 50)] int targets)
+    {
+        _loop = LoopOf(new FiringOptions { MaxPerHost = 100_000 });
+        _log.AssignAll(Self);
+        for (var id = 0; id < targets * 2000; id++)
+            _log.Create(id + 1, StartMs, Sample.OneShot($"http://host{id / 2000}.test/"));
+        Turn();
+        NextPiece();
+
+        var served = Enumerable.Range(0, targets).SelectMany(_ => NextPiece()).CountBy(id => (id - 1) / 2000);
+
+        Assert.That(served.Select(target => target.Value).ToList(), Has.Count.EqualTo(targets).And.All.AtLeast(100));
     }
 
     [Test]
     public void More_changes_than_fit_are_read_from_the_state()
     {
+        _loop = LoopOf(new FiringOptions { MaxPerHost = 100_000 });
         _log.AssignAll(Self);
         Turn();
         for (var id = 1; id <= 70_000; id++)
@@ -385,6 +395,7 @@ internal sealed class TimingLoopTests
     {
         var random = new Random(seed);
         var model = new Dictionary<long, long>();
+        _loop = LoopOf(new FiringOptions { MaxPerHost = 100_000 });
         _log.AssignAll(Self);
         for (var step = 0; step < 2000; step++)
         {
@@ -408,7 +419,7 @@ internal sealed class TimingLoopTests
             foreach (var id in expected)
                 model.Remove(id);
 
-            Assert.That(Due(), Is.EquivalentTo(expected), $"seed {seed}, step {step}");
+            Assert.That(Due(mayBeEarly: true), Is.EquivalentTo(expected), $"seed {seed}, step {step}");
         }
     }
 
@@ -432,14 +443,22 @@ internal sealed class TimingLoopTests
         return sleepMs;
     }
 
-    /// <summary>All due tasks, even those of a burst: the release of a task that does not exist ends a pause.</summary>
-    private List<long> Due()
+    private TimingLoop LoopOf(FiringOptions options) =>
+        new(_log.Tasks, Self, options, _inbox, _due, _attempts, _clock, NullLogger.Instance);
+
+    /// <summary>A task that was in its line when the clock was set back comes early. The claims return it.</summary>
+    private List<long> Due(bool mayBeEarly = false)
     {
         var due = new List<long>();
         while (NextPiece() is { Count: > 0 } piece)
         {
-            due.AddRange(piece);
-            Release(task: 0, revision: 0, notBeforeMs: 0);
+            foreach (var id in piece)
+            {
+                if (mayBeEarly && _log.Tasks.Find(new TaskId(id))!.NextDueMs > _clock.NowMs)
+                    Release(id, revision: 1, notBeforeMs: 0);
+                else
+                    due.Add(id);
+            }
         }
 
         return due;
@@ -448,9 +467,9 @@ internal sealed class TimingLoopTests
     private List<long> NextPiece()
     {
         Turn();
-        var due = new List<long>();
+        var due = new List<DueTask>();
         _due.Take(due, int.MaxValue);
-        return due;
+        return due.ConvertAll(static task => task.Id);
     }
 
     private void Release(long task, long revision, long notBeforeMs) =>

@@ -1,3 +1,5 @@
+using System.Text;
+using XCron.Daemon.Firing;
 using XCron.Daemon.Firing.Sending;
 using XCron.Daemon.Tasks;
 
@@ -12,7 +14,7 @@ internal sealed class TargetPlacesTests
     {
         var places = new TargetPlaces(maxInFlight: 16, maxPerTarget: 8);
         for (var id = 1; id <= 4; id++)
-            places.Add("a", Ticket(id));
+            places.Add(Target("a"), Ticket(id));
 
         Assert.That(TakeAll(places).Select(taken => taken.Id), Is.EqualTo(Enumerable.Range(1, 4)));
     }
@@ -22,9 +24,9 @@ internal sealed class TargetPlacesTests
     {
         var places = new TargetPlaces(maxInFlight: 16, maxPerTarget: 8);
         for (var id = 1; id <= 3; id++)
-            places.Add("a", Ticket(id));
+            places.Add(Target("a"), Ticket(id));
         for (var id = 11; id <= 13; id++)
-            places.Add("b", Ticket(id));
+            places.Add(Target("b"), Ticket(id));
 
         Assert.That(TakeAll(places).Select(taken => taken.Id), Is.EqualTo(TurnByTurn));
     }
@@ -34,7 +36,7 @@ internal sealed class TargetPlacesTests
     {
         var places = new TargetPlaces(maxInFlight: 256, maxPerTarget: 64);
         for (var id = 1; id <= 1000; id++)
-            places.Add("a", Ticket(id));
+            places.Add(Target("a"), Ticket(id));
 
         Assert.That(TakeAll(places), Has.Count.EqualTo(64));
     }
@@ -46,11 +48,11 @@ internal sealed class TargetPlacesTests
         for (var host = 0; host < 60; host++)
         {
             for (var id = 1; id <= 100; id++)
-                places.Add($"stuck{host}", Ticket(id));
+                places.Add(Target($"stuck{host}"), Ticket(id));
             TakeAll(places);
         }
 
-        places.Add("alive", Ticket(9999));
+        places.Add(Target("alive"), Ticket(9999));
 
         Assert.That(TakeAll(places).Select(taken => taken.Id), Does.Contain(9999L));
     }
@@ -59,8 +61,8 @@ internal sealed class TargetPlacesTests
     public void Names_of_targets_differ_by_more_than_case()
     {
         var places = new TargetPlaces(maxInFlight: 256, maxPerTarget: 64);
-        places.Add("Target.test:80", Ticket(1));
-        places.Add("target.TEST:80", Ticket(2));
+        places.Add(Target("Target.test:80"), Ticket(1));
+        places.Add(Target("target.TEST:80"), Ticket(2));
 
         Assert.That(places.Targets, Is.EqualTo(1));
     }
@@ -74,7 +76,7 @@ internal sealed class TargetPlacesTests
         var taken = new List<long>();
         for (var id = 1; id <= 1500; id++)
         {
-            places.Add($"host{random.Next(12)}", Ticket(id));
+            places.Add(Target($"host{random.Next(12)}"), Ticket(id));
             if (random.Next(3) == 0)
                 Serve();
         }
@@ -100,6 +102,8 @@ internal sealed class TargetPlacesTests
             places.Done(done.Target, default);
         }
     }
+
+    private static TargetId Target(string host) => TargetId.OfUrl(Encoding.UTF8.GetBytes($"http://user@{host}/path"));
 
     private static AttemptTicket Ticket(long id) => new(new TaskId(id), 1, 1, 1);
 

@@ -47,7 +47,7 @@ internal sealed class ClaimBatcher(
 
     private readonly ClaimPlanner _planner = new(self, options);
     private readonly ScheduleCache _schedules = new();
-    private readonly List<long> _taken = [];
+    private readonly List<DueTask> _taken = [];
     private readonly List<ClaimRelease> _releases = [];
     private readonly CommandWindow _underWay = new(time, random);
     private readonly LogThrottle _warnings = new(time);
@@ -116,7 +116,7 @@ internal sealed class ClaimBatcher(
             Session = SessionMessage.Of(self),
             NowMs = nowMs,
         };
-        foreach (var id in CollectionsMarshal.AsSpan(_taken))
+        foreach (var (id, heldSinceMs) in CollectionsMarshal.AsSpan(_taken))
         {
             var task = new TaskId(id);
             if (tasks.Find(task) is not { } record)
@@ -124,13 +124,13 @@ internal sealed class ClaimBatcher(
             else if (!owners.MayClaim(self, record))
                 _releases.Add(new ClaimRelease(id, record.Revision, nowMs + AgainMs, IsWaiting: true));
             else
-                PlanOne(record, owners, nowMs, command);
+                PlanOne(record, owners, nowMs, heldSinceMs, command);
         }
 
         return command;
     }
 
-    private void PlanOne(TaskRecord record, Ownership owners, long nowMs, ClaimRuns command)
+    private void PlanOne(TaskRecord record, Ownership owners, long nowMs, long heldSinceMs, ClaimRuns command)
     {
         var id = record.Id.Value;
         try
@@ -141,7 +141,7 @@ internal sealed class ClaimBatcher(
             var mustWait = record.Runs?.CountUnderWay() > 1 && !record.Runs.HasForeign(self) && options.IsSpaceScarce()
                 && Outage.ExpiryOf(record) > nowMs;
             if (mustWait
-                || FindClaim(record, terms, owners, nowMs) is not { } claim
+                || FindClaim(record, terms, owners, nowMs, heldSinceMs) is not { } claim
                 || IsPlaceInUse(record, claim))
             {
                 var waitMs = record.Runs?.HasForeign(self) == true ? AgainMs : IdleMs;
@@ -167,25 +167,24 @@ internal sealed class ClaimBatcher(
         }
     }
 
-    private ClaimRun? FindClaim(TaskRecord record, in ScheduleTerms terms, Ownership owners, long nowMs)
+    private ClaimRun? FindClaim(
+        TaskRecord record, in ScheduleTerms terms, Ownership owners, long nowMs, long heldSinceMs)
     {
-        if (record.Plan is not null)
-            return FindClaimByCalendar(record, terms, owners, nowMs);
-        var anchorMs = record.QueuedDueMs != 0 ? record.QueuedDueMs : record.NextDueMs;
-        var schedule = terms.Type == TaskType.Periodic ? _schedules.Find(terms, anchorMs) : null;
-        var claim = _planner.Plan(record, terms, schedule, nowMs, owners, Outage.EndMs, tasks.Version);
-        return DebtPlanner.Complete(claim, record, terms, schedule, nowMs);
-    }
-
-    private ClaimRun? FindClaimByCalendar(TaskRecord record, in ScheduleTerms terms, Ownership owners, long nowMs)
-    {
-        var calendar = _schedules.FindPlanner(record, terms, tasks.Calendars)
+        var calendar = record.Plan is null ? null : _schedules.FindPlanner(record, terms, tasks.Calendars)
             ?? throw new InvalidDataException($"No schedule can be made of '{terms.Format}' in '{terms.Timezone}'.");
-        var claim = calendar.HasPlanned(record)
-            ? _planner.Plan(record, terms, calendar.Schedule, nowMs, owners, Outage.EndMs, tasks.Version)
-            : new ClaimRun(calendar.Replan(record, nowMs)) { ExpireAtMs = options.ExpireAtMs(nowMs) };
-        claim?.Plan ??= calendar.After(record.Plan!, claim, nowMs);
-        return DebtPlanner.Complete(claim, record, terms, calendar.Schedule, nowMs);
+        var anchorMs = record.QueuedDueMs != 0 ? record.QueuedDueMs : record.NextDueMs;
+        var schedule = calendar?.Schedule
+            ?? (terms.Type == TaskType.Periodic ? _schedules.Find(terms, anchorMs) : null);
+        ClaimRun? claim = null;
+        if (calendar?.HasPlanned(record) == false)
+            claim = new ClaimRun(calendar.Replan(record, nowMs)) { ExpireAtMs = options.ExpireAtMs(nowMs) };
+
+        // A run is not missed because its target was busy with others. It is planned as it would have been then.
+        if (heldSinceMs != 0 && heldSinceMs < nowMs)
+            claim ??= _planner.Plan(record, terms, schedule, heldSinceMs, owners, Outage.EndMs, tasks.Version);
+        claim ??= _planner.Plan(record, terms, schedule, nowMs, owners, Outage.EndMs, tasks.Version);
+        claim?.Plan ??= calendar?.After(record.Plan!, claim, nowMs);
+        return DebtPlanner.Complete(claim, record, terms, schedule, nowMs);
     }
 
     /// <summary>Whether taking over this attempt now could exceed max_concurrent of its queue at the target.</summary>

@@ -5,13 +5,13 @@ using XCron.Proto.Tasks;
 namespace XCron.Daemon.Firing.Claiming;
 
 /// <summary>
-/// Passes due tasks from the timing loop to the claims, oldest first. Contains each task of this node at most once,
+/// Passes due tasks from the timing loop to the claims, in the order of their turns. Contains each task at most once,
 /// until it is released. Thread-safe.
 /// </summary>
 internal sealed class DueQueue
 {
     private readonly Lock _gate = new();
-    private readonly Queue<long> _tasks = new();
+    private readonly Queue<DueTask> _tasks = new();
     private List<QueueWait> _waits = [];
     private readonly ChangeSignal _signal = new();
 
@@ -24,7 +24,7 @@ internal sealed class DueQueue
         }
     }
 
-    public void Add(List<long> tasks)
+    public void Add(List<DueTask> tasks)
     {
         lock (_gate)
         {
@@ -39,7 +39,7 @@ internal sealed class DueQueue
     public void Nudge() => _signal.Set();
 
     /// <summary>Moves up to this many tasks to the list. Returns whether there are more.</summary>
-    public bool Take(List<long> taken, int most)
+    public bool Take(List<DueTask> taken, int most)
     {
         lock (_gate)
         {
@@ -68,3 +68,8 @@ internal sealed class DueQueue
 
     public ValueTask WaitAsync(CancellationToken cancellationToken) => _signal.WaitAsync(cancellationToken);
 }
+
+/// <summary>A task whose turn it is.</summary>
+/// <param name="Id">The task's.</param>
+/// <param name="HeldSinceMs">When it would have been claimed if its target had been free. 0 for now.</param>
+internal readonly record struct DueTask(long Id, long HeldSinceMs = 0);

@@ -104,7 +104,7 @@ internal sealed class TimingInbox(OwnerSession self) : IDisposable
         }
     }
 
-    /// <summary>Wakes the loop for events that do not change a task: a stop, or new limits of a queue.</summary>
+    /// <summary>Wakes the loop for events that do not change a task: a stop, new limits, a target with room.</summary>
     public void Nudge()
     {
         lock (_gate)

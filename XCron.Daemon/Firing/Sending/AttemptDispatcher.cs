@@ -1,6 +1,5 @@
 using System.Runtime.ExceptionServices;
 using System.Runtime.InteropServices;
-using XCron.Daemon.Tasks.Encodings;
 using XCron.Daemon.Tasks.Tables;
 
 namespace XCron.Daemon.Firing.Sending;
@@ -167,9 +166,9 @@ internal sealed class AttemptDispatcher(
     {
         // An attempt holds its definition, and the connection needs buffers to send it.
         var extraPlaces = 2L * definition.Length * options.MaxConcurrent / options.MaxConcurrentBytes;
-        var host = CallbackTarget.HostOf(UrlOf(definition));
+        var target = TargetId.Of(definition);
         lock (_gate)
-            _places.Add(host, ticket with { ExtraPlaces = ushort.CreateSaturating(extraPlaces) });
+            _places.Add(target, ticket with { ExtraPlaces = ushort.CreateSaturating(extraPlaces) });
     }
 
     private void LookAgain()
@@ -258,19 +257,6 @@ internal sealed class AttemptDispatcher(
             // One free place can allow several attempts, because the share of each target grows with the free places.
             TryStartRunner();
             return true;
-        }
-    }
-
-    private static string UrlOf(byte[] definition)
-    {
-        try
-        {
-            return EncodedDefinition.UrlOf(definition);
-        }
-        catch (InvalidDataException)
-        {
-            // The attempt has the same problem and is recorded as failed.
-            return "";
         }
     }
 }

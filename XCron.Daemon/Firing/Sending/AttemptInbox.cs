@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 using XCron.Daemon.Tasks.Runs;
 using XCron.Daemon.Tasks.Store;
@@ -18,7 +19,13 @@ internal sealed class AttemptInbox(TimeProvider time)
     // The attempt of each run.
     private readonly Dictionary<RunKey, int> _known = [];
     private readonly Dictionary<string, QueuePace> _paces = new(StringComparer.Ordinal);
+
+    // The attempts of each target that have not ended, and at which number of them the timing loop wants to know.
+    private readonly Dictionary<TargetId, (int Open, int WakeAt)> _targets = [];
     private List<GrantedAttempt> _filling = [];
+
+    /// <summary>Called when a target has come down to the number that was given to <see cref="OpenOf"/>.</summary>
+    public Action TargetHasRoom { get; init; } = static () => { };
 
     /// <summary>The attempts that are waiting, in progress, or have an unrecorded result.</summary>
     public int OpenCount
@@ -33,6 +40,7 @@ internal sealed class AttemptInbox(TimeProvider time)
     /// <summary>Adds the open attempt of a run, unless it is already known.</summary>
     public void Offer(TaskRecord record, OpenRun run)
     {
+        var target = TargetId.Of(record.Definition);
         lock (_gate)
         {
             var key = new RunKey(record.Id.Value, run.Sequence);
@@ -42,13 +50,50 @@ internal sealed class AttemptInbox(TimeProvider time)
             known = run.Attempt;
             var pace = record.Queue is { } queue ? PaceOf(queue.Name) : null;
             pace?.Claimed();
-            var ticket = new AttemptTicket(record.Id, run.Sequence, run.Attempt, record.Revision) { Pace = pace };
+            ref var load = ref CollectionsMarshal.GetValueRefOrAddDefault(_targets, target, out exists);
+            load = exists ? (load.Open + 1, load.WakeAt) : (1, -1);
+            var ticket = new AttemptTicket(record.Id, run.Sequence, run.Attempt, record.Revision)
+            {
+                Pace = pace,
+                Target = target,
+            };
             _filling.Add(new GrantedAttempt(ticket, record.Definition));
             if (_filling.Count > 1)
                 return; // the first one has woken the dispatcher
         }
 
         _signal.Set();
+    }
+
+    /// <summary>An attempt needs its target no more. Call this once for each ticket.</summary>
+    public void Ended(TargetId target)
+    {
+        bool hasRoom;
+        lock (_gate)
+        {
+            ref var load = ref CollectionsMarshal.GetValueRefOrNullRef(_targets, target);
+            hasRoom = --load.Open == load.WakeAt;
+            if (load.Open == 0)
+                _targets.Remove(target);
+        }
+
+        if (hasRoom)
+            TargetHasRoom();
+    }
+
+    /// <summary>The number of attempts to a target that are waiting or in progress.</summary>
+    /// <param name="target">The target.</param>
+    /// <param name="wakeAt">See <see cref="TargetHasRoom"/>. It replaces the number of an earlier call.</param>
+    public int OpenOf(TargetId target, int wakeAt)
+    {
+        lock (_gate)
+        {
+            ref var load = ref CollectionsMarshal.GetValueRefOrNullRef(_targets, target);
+            if (Unsafe.IsNullRef(ref load))
+                return 0;
+            load.WakeAt = wakeAt;
+            return load.Open;
+        }
     }
 
     /// <summary>Removes an attempt that is recorded or no longer belongs to this session.</summary>

@@ -55,6 +55,8 @@ internal sealed class AttemptMaker(
     {
         permit.Close(outcome);
         var ticket = permit.Ticket;
+        if (outcome is not SendOutcome.Postponed)
+            inbox.Ended(ticket.Target);
         switch (outcome)
         {
             case SendOutcome.Made made:

@@ -3,7 +3,7 @@ using XCron.Daemon.Tasks;
 
 namespace XCron.Daemon.Firing.Sending;
 
-/// <summary>A granted attempt that has to be sent. Small, because a million of them can be waiting.</summary>
+/// <summary>A granted attempt that has to be sent.</summary>
 /// <param name="Task">The task.</param>
 /// <param name="RunSequence">The run's number.</param>
 /// <param name="Attempt">The number of the attempt in the run.</param>
@@ -13,6 +13,9 @@ internal readonly record struct AttemptTicket(TaskId Task, long RunSequence, int
 {
     /// <summary>Whether this machine lacked something when the attempt was last tried.</summary>
     public bool WasShort { get; init; }
+
+    /// <summary>The target for which it counts as open: that of its task when it was granted.</summary>
+    public TargetId Target { get; init; }
 
     /// <summary>How many more places it takes because its body is large.</summary>
     public ushort ExtraPlaces { get; init; }

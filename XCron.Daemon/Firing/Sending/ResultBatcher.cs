@@ -46,6 +46,9 @@ internal sealed class ResultBatcher(
     // Guarded by _gate. Exists while attempts wait for room, and completes when results have been recorded.
     private TaskCompletionSource? _room;
 
+    /// <summary>How many due runs are not claimed yet.</summary>
+    public Func<int> Overdue { get; init; } = static () => 0;
+
     /// <summary>The results that are not recorded yet.</summary>
     public int Waiting
     {
@@ -180,7 +183,7 @@ internal sealed class ResultBatcher(
     /// <summary>Whether enough attempts are still to be made to fill a command that is not full yet.</summary>
     private bool ShouldCollect(int recorded)
     {
-        var open = attempts.OpenCount;
+        var open = attempts.OpenCount + Overdue();
         lock (_gate)
         {
             return recorded >= ManyResults && _waiting.Count < options.MaxResultsPerCommand

@@ -9,7 +9,7 @@ namespace XCron.Daemon.Firing.Sending;
 /// </summary>
 internal sealed class TargetPlaces(int maxInFlight, int maxPerTarget)
 {
-    private readonly Dictionary<string, CallbackTarget> _targets = new(StringComparer.OrdinalIgnoreCase);
+    private readonly Dictionary<TargetId, CallbackTarget> _targets = [];
 
     private readonly int _kept = maxInFlight / 4;
 
@@ -25,11 +25,10 @@ internal sealed class TargetPlaces(int maxInFlight, int maxPerTarget)
 
     public int Targets => _targets.Count;
 
-    public void Add(ReadOnlySpan<char> host, in AttemptTicket ticket)
+    public void Add(TargetId id, in AttemptTicket ticket)
     {
-        var lookup = _targets.GetAlternateLookup<ReadOnlySpan<char>>();
-        if (!lookup.TryGetValue(host, out var target))
-            _targets.Add((target = new CallbackTarget(host.ToString())).Host, target);
+        if (!_targets.TryGetValue(id, out var target))
+            _targets.Add(id, target = new CallbackTarget(id));
         target.Waiting.Enqueue(ticket);
         Waiting++;
         Enter(target);
@@ -83,7 +82,7 @@ internal sealed class TargetPlaces(int maxInFlight, int maxPerTarget)
             tickets.AddRange(target.Waiting);
             target.Waiting.Clear();
             if (target.InFlight == 0)
-                _targets.Remove(target.Host);
+                _targets.Remove(target.Id);
         }
     }
 
@@ -93,7 +92,7 @@ internal sealed class TargetPlaces(int maxInFlight, int maxPerTarget)
         target.InFlight--;
         InFlight--;
         if (target.InFlight == 0 && target.Waiting.Count == 0)
-            _targets.Remove(target.Host);
+            _targets.Remove(target.Id);
         else
             Enter(target);
     }

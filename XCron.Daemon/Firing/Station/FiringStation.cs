@@ -76,14 +76,12 @@ internal sealed class FiringStation : IStateObserver, IDisposable, IAsyncDisposa
         _aborting = new CancellationTokenSource(Timeout.InfiniteTimeSpan, time);
         var seeds = new Random(seed);
         _timingInbox = new TimingInbox(self);
-        _attempts = new AttemptInbox(time);
+        _attempts = new AttemptInbox(time) { TargetHasRoom = _timingInbox.Nudge };
         _rewind = new DueRewind(tasks, replica, maySend, self, time, logger);
-        Timing = new TimingLoop(tasks, self, _timingInbox, _due, _attempts, time, logger)
+        Timing = new TimingLoop(tasks, self, options, _timingInbox, _due, _attempts, time, logger)
         {
             LongestSleepMs = longestSleepMs,
-            MaxDue = options.MaxDue,
             ClockSetBack = _rewind.ClockSetBack,
-            Doubt = new OutageDoubt(options.ClockPatience, time, logger),
         };
         Claims = new ClaimBatcher(
             tasks, replica, maySend, self, options, _due, _timingInbox, time,
@@ -94,7 +92,10 @@ internal sealed class FiringStation : IStateObserver, IDisposable, IAsyncDisposa
                 - Math.Max(0, _attempts.OpenCount - Results!.Waiting),
         };
         Results = new ResultBatcher(
-            tasks, replica, self, options, _attempts, time, new Random(seeds.Next()), metrics, logger);
+            tasks, replica, self, options, _attempts, time, new Random(seeds.Next()), metrics, logger)
+        {
+            Overdue = () => Timing.OverdueCount,
+        };
         _sender = new CallbackSender(
             handler ?? CallbackSender.CreateHandler(options.Sender, time, logger), options.Sender, time, logger);
         var check = new SendCheck(tasks, replica, maySend, self, time);

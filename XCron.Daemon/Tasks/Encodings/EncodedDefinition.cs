@@ -203,8 +203,9 @@ internal static class EncodedDefinition
         TypeOf(definition) == TaskType.OneShot ? [] : Bytes(definition, DefinitionTag.Timezone);
 
     /// <summary>Returns the callback URL; empty if there is none.</summary>
-    public static string UrlOf(ReadOnlySpan<byte> definition) =>
-        Encoding.UTF8.GetString(Bytes(definition, DefinitionTag.Url));
+    public static string UrlOf(ReadOnlySpan<byte> definition) => Encoding.UTF8.GetString(Utf8UrlOf(definition));
+
+    public static ReadOnlySpan<byte> Utf8UrlOf(ReadOnlySpan<byte> definition) => Bytes(definition, DefinitionTag.Url);
 
     /// <summary>Returns the format if it has this word after its first @. Creates no text for other formats.</summary>
     private static string? FormatWith(ReadOnlySpan<byte> word, ReadOnlySpan<byte> definition)
