@@ -2,19 +2,28 @@ namespace XCron.Daemon.Firing.Claiming;
 
 /// <summary>
 /// How many runs of one target may be claimed and not yet ended. At first these are twice its places, so a target that
-/// hangs gets no more. If the target runs short of attempts before the next claims are written, the window grows, as in
-/// the slow start of TCP. It ends with its line. Only for the thread of the timing loop.
+/// hangs gets no more. If the target runs short of attempts before the next claims are written, the window grows. It
+/// ends with its line. Only for the thread of the timing loop.
 /// </summary>
+/// <remarks>
+/// Large windows make large commands, which are cheaper. But if the processor is busy, they wait to be applied, and
+/// every other claim waits behind them. So while other lines have tasks, the window is only as large as the fastest of
+/// its writes needs, like that of TCP Vegas.
+/// </remarks>
 internal sealed class TargetWindow(int places)
 {
     private const int MaxSize = 8192;
     private const int Growth = 3;
 
+    /// <summary>For each millisecond that a write takes.</summary>
+    private const int RunsPerMs = 8;
+
     private int _size = 2 * places;
     private bool _isFull;
+    private long _fastestMs = MaxSize;
 
-    /// <summary>The tasks that have returned from their claims since the last <see cref="Take"/>.</summary>
-    public int Returned { get; set; }
+    // The tasks that have returned from their claims since the last Take.
+    private int _returned;
 
     /// <summary>Since when the due tasks have waited for the target, by the wall clock. 0 if they have not.</summary>
     public long HeldSinceMs { get; set; }
@@ -22,21 +31,30 @@ internal sealed class TargetWindow(int places)
     /// <summary>A full window opens again when this many are left, so that one command claims many runs.</summary>
     public int LowMark => _size / 2;
 
+    /// <summary>A task has returned from a claim that took this long.</summary>
+    public void Returned(long tookMs)
+    {
+        _returned++;
+        _fastestMs = Math.Clamp(tookMs, 0, _fastestMs);
+    }
+
     /// <summary>Returns how many tasks may have their turn now.</summary>
     /// <param name="wanted">At most this many.</param>
     /// <param name="open">The attempts that wait or are in progress.</param>
     /// <param name="turns">The tasks that are being claimed.</param>
+    /// <param name="isAlone">Whether no other line has tasks.</param>
     /// <param name="nowMs">The wall clock.</param>
-    public int Take(int wanted, int open, int turns, long nowMs)
+    public int Take(int wanted, int open, int turns, bool isAlone, long nowMs)
     {
-        var (free, ranShort) = (_size - open - turns, open - Returned < places);
-        Returned = 0;
+        var (free, ranShort) = (_size - open - turns, open - _returned < places);
+        _returned = 0;
         if (_isFull && HeldSinceMs == 0 && open > turns)
             HeldSinceMs = nowMs;
         if (_isFull && open + turns > LowMark)
             return 0;
         if (_isFull && ranShort)
-            _size = Math.Max(_size, Math.Min(MaxSize, _size + (Growth * free)));
+            _size += Growth * free;
+        _size = (int)Math.Min(_size, (2 * places) + Math.Min(MaxSize, isAlone ? MaxSize : RunsPerMs * _fastestMs));
         free = Math.Max(0, _size - open - turns);
         _isFull = wanted >= free;
         return Math.Min(wanted, free);

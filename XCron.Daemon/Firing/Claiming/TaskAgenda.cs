@@ -136,7 +136,7 @@ internal sealed class TaskAgenda
         if (!_claiming.Remove(id, out var claiming))
             return;
         claiming.Line.Key.Queue?.EndTurn(id);
-        claiming.Line.Window?.Returned += 1;
+        claiming.Line.Window?.Returned(_wheelMs - claiming.TurnMs);
         if (claiming.Lines == _lines)
             _lines.EndTurn(claiming.Line);
         if ((claiming.Latest ?? _tasks.Find(new TaskId(id))) is not { } record || !Owns(record.Id, record.Queue))
@@ -174,7 +174,7 @@ internal sealed class TaskAgenda
 
     /// <summary>Adds the tasks whose turn it is to the list.</summary>
     public void GiveTurns(int unclaimed, List<DueTask> handedOut) =>
-        _order.Give(_lines.Ring, unclaimed, _maxDue - _claiming.Count, line =>
+        _order.Give(_lines, unclaimed, _maxDue - _claiming.Count, line =>
         {
             var heldMs = line.Window?.HeldSinceMs ?? 0;
             var (id, dueMs) = _lines.BeginTurn(line);
@@ -183,7 +183,7 @@ internal sealed class TaskAgenda
             _wheel.Cancel(id);
 
             // While its queue held a task back, the task was not overdue.
-            _claiming.Add(id, new Claiming(_lines, line, line.Key.Queue is null ? dueMs : _nowMs));
+            _claiming.Add(id, new Claiming(_lines, line, _wheelMs, line.Key.Queue is null ? dueMs : _nowMs));
             handedOut.Add(new DueTask(id, heldMs == 0 ? 0 : Math.Max(heldMs, dueMs)));
         });
 
@@ -298,8 +298,9 @@ internal sealed class TaskAgenda
 
     /// <param name="Lines">Those to which the line belongs. They may have been dropped since.</param>
     /// <param name="Line">In which it has had its turn.</param>
+    /// <param name="TurnMs">When that was, by the clock of the wheel.</param>
     /// <param name="SinceMs">Since when it is overdue.</param>
-    private record struct Claiming(Lines Lines, Line Line, long SinceMs)
+    private record struct Claiming(Lines Lines, Line Line, long TurnMs, long SinceMs)
     {
         /// <summary>Its newest record, if it has changed. This saves the release a read.</summary>
         public TaskRecord? Latest { get; set; }

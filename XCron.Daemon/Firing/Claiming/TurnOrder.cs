@@ -45,19 +45,20 @@ internal sealed class TurnOrder(
         return turns;
     }
 
-    /// <param name="ring">The lines with due tasks.</param>
+    /// <param name="lines">All lines.</param>
     /// <param name="unclaimed">How many tasks already wait for the next command.</param>
     /// <param name="room">For how many more due runs there is memory.</param>
     /// <param name="handOut">Takes the first task of a line.</param>
-    public void Give(Queue<Line> ring, int unclaimed, long room, Action<Line> handOut)
+    public void Give(Lines lines, int unclaimed, long room, Action<Line> handOut)
     {
         (WaitMs, WaitsForPlaces) = (int.MaxValue, false);
-        var left = ring.Count;
+        var (ring, left) = (lines.Ring, lines.Ring.Count);
         for (; left > 0 && Math.Min(room, options.MaxClaimsPerCommand - unclaimed) is > 0 and var most; left--)
         {
             var line = ring.Dequeue();
             var share = Math.Max(Few - line.Turns, (options.MaxClaimsPerCommand / 2) - unclaimed);
-            var count = line.Due == 0 ? 0 : CountOf(line, (int)Math.Clamp(share, 0, most), room);
+            var isAlone = line.Count == lines.Count;
+            var count = line.Due == 0 ? 0 : CountOf(line, (int)Math.Clamp(share, 0, most), room, isAlone);
             for (var taken = 0; taken < count; taken++)
                 handOut(line);
             (unclaimed, room) = (unclaimed + count, room - count);
@@ -107,14 +108,14 @@ internal sealed class TurnOrder(
             (turns.Due, turns.Lines) = (0, 0);
     }
 
-    private int CountOf(Line line, int share, long room)
+    private int CountOf(Line line, int share, long room, bool isAlone)
     {
         var count = Math.Min(line.Due, share);
         if (count < line.Due)
             Wait(LookAgainMs);
         if (line.Key.Queue is { } turns)
             count = Math.Min(count, AllowedByQueue(line, turns, room));
-        return line.Key.NeedsPlace && line.Key.Target != default ? AllowedByTarget(line, count) : count;
+        return line.Key.NeedsPlace && line.Key.Target != default ? AllowedByTarget(line, count, isAlone) : count;
     }
 
     private int AllowedByQueue(Line line, QueueTurns turns, long room)
@@ -137,13 +138,13 @@ internal sealed class TurnOrder(
         return Math.Min(count, Math.Min(places, fitting));
     }
 
-    private int AllowedByTarget(Line line, int count)
+    private int AllowedByTarget(Line line, int count, bool isAlone)
     {
         var open = attempts.OpenOf(line.Key.Target, wakeAt: (line.Window?.LowMark ?? options.MaxPerHost) - line.Turns);
         if (line.Window is null && open + line.Turns + line.Due <= options.MaxPerHost)
             return count;
         var window = line.Window ??= new TargetWindow(options.MaxPerHost);
-        return window.Take(count, open, line.Turns, time.GetUtcNow().ToUnixTimeMilliseconds());
+        return window.Take(count, open, line.Turns, isAlone, time.GetUtcNow().ToUnixTimeMilliseconds());
     }
 
     private void Wait(int waitMs) => WaitMs = Math.Min(WaitMs, waitMs);

@@ -1,0 +1,23 @@
+using XCron.Daemon.Firing.Claiming;
+
+namespace XCron.Daemon.Tests.Firing.Claiming;
+
+internal sealed class TargetWindowTests
+{
+    [TestCase(true, 1, 128 + 8192)]
+    [TestCase(false, 1, 128 + 8)]
+    [TestCase(false, 500, 128 + 4000)]
+    public void For_a_fast_target_it_grows_if_it_is_alone_or_if_writes_are_slow(bool isAlone, int writeMs, int size)
+    {
+        var (window, taken) = (new TargetWindow(places: 64), 0);
+
+        for (var round = 0; round < 10; round++)
+        {
+            taken = window.Take(int.MaxValue, open: 0, turns: 0, isAlone, nowMs: 1);
+            for (var task = 0; task < taken; task++)
+                window.Returned(round == 0 ? writeMs : writeMs + 100);
+        }
+
+        Assert.That(taken, Is.EqualTo(size));
+    }
+}
