@@ -15,6 +15,7 @@ internal static class BystanderProfile
     private const string Usage = "usage: bystanders plain|jobs|hanging|followers|two [--tasks N] [--nodes N] "
         + "[--turns N] [--server PATH] [--against PATH]";
 
+    private const string JobOptions = """ "async":{"timeout":3600,"heartbeat":300},""";
     private const int Bystanders = 200;
     private const int StepMs = 10;
 
@@ -61,7 +62,7 @@ internal static class BystanderProfile
             var dueSeconds = Time.GetUtcNow().ToUnixTimeSeconds() + 5 + (tasks * (1L + servers.Length) / 200_000);
             var due = DateTimeOffset.FromUnixTimeSeconds(dueSeconds);
             var url = kind == "hanging" ? $"http://{hanging.LocalEndpoint}/" : receiver.Url;
-            var load = new TaskLoad(client, url) { Options = kind == "jobs" ? "\"async\":{\"timeout\":3600}," : "" };
+            var load = new TaskLoad(client, url) { Options = kind == "jobs" ? JobOptions : "" };
             await (kind == "followers"
                 ? CreateChainAsync(client, tasks, url, due)
                 : load.RunAsync(kind == "two" ? tasks / 2 : tasks, _ => dueSeconds));
