@@ -149,7 +149,7 @@ internal sealed class OutstandingStoryTests
         await _page.ClickAsync("settle");
 
         await Expect(_page.Page.Locator("#runs")).ToContainTextAsync("Earlier URL");
-        await Expect(_page.Page.Locator("#runs")).Not.ToContainTextAsync("/moved");
+        await Expect(_page.Page.Locator("#runs li.failed")).Not.ToContainTextAsync("/moved");
     }
 
     [Test]

@@ -15,9 +15,24 @@ internal sealed class TargetWindowTests
         {
             taken = window.Take(int.MaxValue, open: 0, turns: 0, isAlone, nowMs: 1);
             for (var task = 0; task < taken; task++)
-                window.Returned(round == 0 ? writeMs : writeMs + 100);
+                window.Returned(turnMs: 0, nowMs: round == 0 ? writeMs : writeMs + 100);
         }
 
         Assert.That(taken, Is.EqualTo(size));
+    }
+
+    [Test]
+    public void It_grows_when_the_disk_becomes_slow()
+    {
+        var (window, taken) = (new TargetWindow(places: 64), 0);
+        window.Returned(turnMs: 0, nowMs: 1);
+
+        for (var nowMs = 500; nowMs < 10_000; nowMs += 500)
+        {
+            taken = window.Take(int.MaxValue, open: 0, turns: 0, isAlone: false, nowMs);
+            window.Returned(nowMs, nowMs + 500);
+        }
+
+        Assert.That(taken, Is.EqualTo(128 + 4000));
     }
 }

@@ -18,9 +18,13 @@ internal sealed class TargetWindow(int places)
     /// <summary>For each millisecond that a write takes.</summary>
     private const int RunsPerMs = 8;
 
+    /// <summary>After this time the fastest write is forgotten, because the disk may have become slow.</summary>
+    private const int FastestForMs = 5000;
+
     private int _size = 2 * places;
     private bool _isFull;
     private long _fastestMs = MaxSize;
+    private long _fastestUntilMs;
 
     // The tasks that have returned from their claims since the last Take.
     private int _returned;
@@ -31,11 +35,12 @@ internal sealed class TargetWindow(int places)
     /// <summary>A full window opens again when this many are left, so that one command claims many runs.</summary>
     public int LowMark => _size / 2;
 
-    /// <summary>A task has returned from a claim that took this long.</summary>
-    public void Returned(long tookMs)
+    /// <summary>A task has returned from its claim. The times are those of the wheel.</summary>
+    public void Returned(long turnMs, long nowMs)
     {
         _returned++;
-        _fastestMs = Math.Clamp(tookMs, 0, _fastestMs);
+        if (nowMs - turnMs <= _fastestMs || nowMs > _fastestUntilMs)
+            (_fastestMs, _fastestUntilMs) = (nowMs - turnMs, nowMs + FastestForMs);
     }
 
     /// <summary>Returns how many tasks may have their turn now.</summary>

@@ -136,7 +136,7 @@ internal sealed class TaskAgenda
         if (!_claiming.Remove(id, out var claiming))
             return;
         claiming.Line.Key.Queue?.EndTurn(id);
-        claiming.Line.Window?.Returned(_wheelMs - claiming.TurnMs);
+        claiming.Line.Window?.Returned(claiming.TurnMs, _wheelMs);
         if (claiming.Lines == _lines)
             _lines.EndTurn(claiming.Line);
         if ((claiming.Latest ?? _tasks.Find(new TaskId(id))) is not { } record || !Owns(record.Id, record.Queue))

@@ -140,11 +140,17 @@ internal sealed class TurnOrder(
 
     private int AllowedByTarget(Line line, int count, bool isAlone)
     {
-        var open = attempts.OpenOf(line.Key.Target, wakeAt: (line.Window?.LowMark ?? options.MaxPerHost) - line.Turns);
+        var lowMark = line.Window?.LowMark ?? options.MaxPerHost;
+        var open = attempts.OpenOf(line.Key.Target, wakeAt: lowMark - line.Turns);
         if (line.Window is null && open + line.Turns + line.Due <= options.MaxPerHost)
             return count;
         var window = line.Window ??= new TargetWindow(options.MaxPerHost);
-        return window.Take(count, open, line.Turns, isAlone, time.GetUtcNow().ToUnixTimeMilliseconds());
+        count = window.Take(count, open, line.Turns, isAlone, time.GetUtcNow().ToUnixTimeMilliseconds());
+
+        // The window has shrunk, so the target must wake the loop at another number.
+        if (window.LowMark < lowMark)
+            Wait(0);
+        return count;
     }
 
     private void Wait(int waitMs) => WaitMs = Math.Min(WaitMs, waitMs);
