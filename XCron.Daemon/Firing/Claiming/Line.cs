@@ -28,7 +28,7 @@ internal sealed class Line(int number, LineKey key)
 
     public bool IsInRing { get; set; }
 
-    /// <summary>Null until the line has more due tasks than any target can take.</summary>
+    /// <summary>Null until its target has more runs than places.</summary>
     public TargetWindow? Window { get; set; }
 
     /// <summary>The entry of the first task. The line must not be empty.</summary>

@@ -15,7 +15,7 @@ internal sealed class TargetWindow(int places)
     private const int MaxSize = 8192;
     private const int Growth = 3;
 
-    /// <summary>For each millisecond that a write takes.</summary>
+    /// <summary>While other lines have tasks, the window may grow by this for each ms of a write.</summary>
     private const int RunsPerMs = 8;
 
     /// <summary>After this time the fastest write is forgotten, because the disk may have become slow.</summary>

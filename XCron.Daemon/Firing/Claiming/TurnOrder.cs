@@ -11,8 +11,8 @@ namespace XCron.Daemon.Firing.Claiming;
 /// Only for the thread of the timing loop.
 /// </summary>
 /// <remarks>
-/// No line starves: one that has got tasks goes behind those that have not. Long lines fill only half of the next
-/// command, so that a task of another line is always in it.
+/// No line starves, because a line goes to the back after its turn. Long lines fill only half of the next command,
+/// and leave the rest to short ones.
 /// </remarks>
 internal sealed class TurnOrder(
     ITaskReader tasks, OwnerSession self, AttemptInbox attempts, FiringOptions options, TimeProvider time)
