@@ -51,7 +51,8 @@ internal sealed class MixedWork(DaemonProcess node, CallbackReceiver receiver, C
     }
 
     /// <summary>Uses what 0.3 has added, in the cases for which later versions have other rules.</summary>
-    public async Task RunChainsAndJobsAsync()
+    /// <param name="idle">Never answers, and has no calls yet. Behind a busy target, nothing is skipped.</param>
+    public async Task RunChainsAndJobsAsync(CallbackReceiver idle)
     {
         await node.CallAsync("apply", $$"""
             {"set":"pay","tasks":[
@@ -78,7 +79,7 @@ internal sealed class MixedWork(DaemonProcess node, CallbackReceiver receiver, C
         await RunAsync("skipped");
         await WaitForHistoryAsync("skipped", "failed");
         await node.CallAsync("updateTask", $$"""
-            {"name":"skipped","format":"@every 1s","overlap":"skip","callback":{"url":"{{silent.Url}}"} }
+            {"name":"skipped","format":"@every 1s","overlap":"skip","callback":{"url":"{{idle.Url}}"} }
             """);
         await WaitForHistoryAsync("skipped", "skipped");
         await node.CallAsync("pauseTask", """{"name":"skipped"}""");

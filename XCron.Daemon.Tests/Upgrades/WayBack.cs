@@ -22,22 +22,23 @@ internal sealed class WayBack(Release old, DaemonGroup daemons, CallbackReceiver
     {
         await using var receiver = await CallbackReceiver.StartAsync();
         await using var silent = await CallbackReceiver.StartAsync();
+        await using var idle = await CallbackReceiver.StartAsync();
         await using var daemons = new DaemonGroup();
-        silent.Delay = TimeSpan.FromHours(1);
+        silent.Delay = idle.Delay = TimeSpan.FromHours(1);
         await daemons.StartThreeAsync(
             static _ => Options, (daemon, place) => daemon.Program = place == 0 ? daemon.Program : old.Program);
         await daemons[0].WaitForVersionAsync(old.Version);
-        await new WayBack(old, daemons, receiver).CheckAsync(new MixedWork(daemons[0], receiver, silent));
+        await new WayBack(old, daemons, receiver).CheckAsync(new MixedWork(daemons[0], receiver, silent), idle);
     }
 
-    private async Task CheckAsync(MixedWork work)
+    private async Task CheckAsync(MixedWork work, CallbackReceiver idle)
     {
         var empty = await StartEmptyAsync();
         await CreateSamplesAsync(empty);
         await work.LeaveRunsOpenAsync();
         await Upgraded.WriteSnapshotAsync();
         if (old.Version >= ClusterVersion.V03)
-            await work.RunChainsAndJobsAsync();
+            await work.RunChainsAndJobsAsync(idle);
 
         var export = await SaveFromAllAsync("export");
         await ImportAsync(empty, export);
