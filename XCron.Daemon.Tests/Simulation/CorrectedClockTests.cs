@@ -1,3 +1,6 @@
+using XCron.Daemon.Firing.Claiming;
+using XCron.Daemon.Tests.Firing;
+
 namespace XCron.Daemon.Tests.Simulation;
 
 /// <summary>The clock of a single node is wrong for long enough to be believed.</summary>
@@ -88,6 +91,24 @@ internal sealed class CorrectedClockTests
         cluster.GoOn(60_000);
 
         Assert.That(cluster.Served(task), Is.EqualTo(served).And.Length.AtLeast(55));
+    }
+
+    /// <summary>Its claims and those of the others take turns in the log, which looks like jumps of the time.</summary>
+    [Test]
+    public void A_clock_that_is_behind_those_of_the_others_leaves_no_gap()
+    {
+        var rightMs = 1000 * HourMs;
+        var gaps = new ClaimGaps(new ManualClock(rightMs));
+
+        for (var stepMs = 0; stepMs < 5000; stepMs += 1000)
+        {
+            gaps.NoteClaim(rightMs + stepMs);
+            gaps.NoteClaim(rightMs + stepMs - HourMs);
+        }
+
+        Assert.That(gaps.Contain(rightMs + 5000 - HourMs), Is.False);
+        gaps.NoteClaim(rightMs + HourMs);
+        Assert.That(gaps.Contain(rightMs + 5000), Is.True, "a clock that is ahead leaves one");
     }
 
     private static void Set(SimulatedCluster cluster, long aheadMs, bool isDown = false)

@@ -23,7 +23,8 @@ internal sealed class ClaimGaps(TimeProvider time)
         lock (_gate)
         {
             // A first claim that lies in the future is older than this process, whose own clock may be the wrong one.
-            if (!_hasSeenClaim && claimedMs - time.GetUtcNow().ToUnixTimeMilliseconds() >= LeastMs)
+            if (!_hasSeenClaim
+                && (claimedMs < _lastMs || claimedMs - time.GetUtcNow().ToUnixTimeMilliseconds() >= LeastMs))
                 _lastMs = claimedMs;
             _hasSeenClaim = true;
             Note(claimedMs);
@@ -35,6 +36,9 @@ internal sealed class ClaimGaps(TimeProvider time)
     {
         lock (_gate)
         {
+            // This clock is behind. The way from it to the next right claim would look like a jump.
+            if (_lastMs - unixMs >= LeastMs && !Contain(unixMs))
+                return;
             for (var index = _gaps.Count - 1; index >= 0; index--)
             {
                 var (fromMs, toMs) = _gaps[index];
@@ -62,6 +66,14 @@ internal sealed class ClaimGaps(TimeProvider time)
         // The last claim before the gap can be by a clock that was a little ahead of the corrected one.
         const long ToleranceMs = 2000;
         lock (_gate)
-            return _gaps.Exists(gap => gap.FromMs - ToleranceMs <= nowMs && nowMs < gap.ToMs);
+        {
+            foreach (var (fromMs, toMs) in _gaps)
+            {
+                if (fromMs - ToleranceMs <= nowMs && nowMs < toMs)
+                    return true;
+            }
+
+            return false;
+        }
     }
 }

@@ -115,7 +115,10 @@ internal sealed class DueRewind(
         var startMs = record.NextDueMs - ((((record.NextDueMs - nowMs) / intervalMs) + 1) * intervalMs);
         var due = DuePlanner.DueTimesOf(record, terms, calendar?.Schedule ?? _schedules.Find(terms, startMs));
         var (dueMs, delayMs) = DuePlanner.NextRunAfter(record, due, nowMs);
-        return dueMs == 0 || dueMs >= record.NextDueMs ? null : new UpdateTask
+
+        // A change of the calendar can also bring an earlier time. That is for the replan, which keeps missed times.
+        var plannedMs = (calendar?.AsReplanned(record, nowMs) ?? record).NextDueMs;
+        return dueMs == 0 || dueMs >= plannedMs ? null : new UpdateTask
         {
             TaskId = record.Id.Value,
             Revision = record.Revision,
