@@ -1,5 +1,7 @@
 using System.Net;
+using XCron.Daemon.Alerts;
 using XCron.Daemon.Contract;
+using XCron.Daemon.Tests.Firing;
 using XCron.Proto.Tasks;
 using static XCron.Daemon.Tests.Jobs.DebtWorld;
 
@@ -266,6 +268,24 @@ internal sealed class DebtTests : IDisposable
         await _world.RestartAsync(downSeconds: 3 * 86_400);
 
         Assert.That(await _world.OutstandingAsync(), Is.EqualTo(rows));
+    }
+
+    [Test]
+    public async Task A_change_of_the_task_during_the_watch_does_not_delay_it()
+    {
+        await _world.CreateAsync("job", Every10, $"{Watched}, \"paused\": true");
+        _world.Clock.Advance(16_000);
+        var proposals = 0;
+        _world.Proposer.NextFault = () =>
+        {
+            if (++proposals == 1)
+                Assert.That(_world.PostAsync("updateTask", """{"name": "job", "title": "t"}""").Result.Code, Is.Zero);
+            return MemoryProposer.Fault.None;
+        };
+
+        await new DebtWatch(_world.Tasks, _world.Proposer, _world.Self, _world.Clock).TurnAsync(CancellationToken.None);
+
+        Assert.That(await _world.OutstandingAsync(), Is.EqualTo("job 10 paused"));
     }
 
     [Test]

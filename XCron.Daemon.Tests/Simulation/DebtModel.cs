@@ -118,7 +118,8 @@ internal sealed class DebtModel(ExpectedTimes expected, DebtModel? predecessor)
         _coming = new(times.Where(time => time.PlainMs > _usedPlainMs && time.DueMs > usedMs));
         while (_coming.TryPeek(out var next) && next.DueMs <= step.ClockMs + AheadMs)
         {
-            if (_coming.Dequeue().DueMs > _start.EarliestMs || _schedule.Moves)
+            // A time from before the schedule can be one that an edit has kept.
+            if (_coming.Dequeue().DueMs > _start.EarliestMs || _schedule.Moves || Times.ContainsKey(next.DueMs))
                 AddDue(next.DueMs, step.AtMs);
         }
 
@@ -136,7 +137,7 @@ internal sealed class DebtModel(ExpectedTimes expected, DebtModel? predecessor)
     public void Show(long firstMs, long lastMs, bool isFromSchedule)
     {
         // The times that have moved to a run are used with it, wherever a later calendar puts them.
-        if (isFromSchedule && _schedule!.Moves && lastMs > UsedMs)
+        if (isFromSchedule && _schedule!.Moves && (lastMs > UsedMs || Times.GetValueOrDefault(lastMs)?.IsShown != true))
             _usedPlainMs = Math.Max(_usedPlainMs, _schedule.By(_calendar).FindLast(one => one.DueMs <= lastMs).PlainMs);
         if (isFromSchedule)
             UsedMs = Math.Max(UsedMs, lastMs);

@@ -29,14 +29,26 @@ internal sealed class DebtWatch(ITaskReader tasks, IReplica replica, OwnerSessio
         foreach (var ids in tasks.Debts.FindOver(time.GetUtcNow().ToUnixTimeMilliseconds()).Chunk(MaxTasks))
         {
             stopping.ThrowIfCancellationRequested();
+            if (!await TryWatchAsync(ids))
+                return;
+        }
+    }
+
+    /// <summary>Tries again at once, because a heartbeat each second could meet every turn.</summary>
+    private async Task<bool> TryWatchAsync(TaskId[] ids)
+    {
+        const int MaxTries = 3;
+        for (var tries = 1; ; tries++)
+        {
             var nowMs = time.GetUtcNow().ToUnixTimeMilliseconds();
             var command = new WatchDebts
             {
                 NowMs = nowMs,
                 Tasks = { ids.Select(tasks.Find).OfType<TaskRecord>().Select(task => Plan(task, nowMs)) },
             };
-            if (await replica.ProposeAsync(TaskCommands.EncodeWatch(command)) is not ProposeOutcome.Applied)
-                return;
+            var outcome = await replica.ProposeAsync(TaskCommands.EncodeWatch(command));
+            if (outcome is not ProposeOutcome.Applied { Result.Code: ResultCode.Changed } || tries == MaxTries)
+                return outcome is ProposeOutcome.Applied;
         }
     }
 

@@ -8,7 +8,7 @@ internal static class ResultCode
     /// <summary>ImportTasks: another task has this id.</summary>
     public const int IdTaken = 2;
 
-    /// <summary>ResumeTask, UpdateTask: the record has changed since the proposer read it. Read it again.</summary>
+    /// <summary>ResumeTask, UpdateTask, WatchDebts: the record has changed since it was read. Read it again.</summary>
     public const int Changed = 4;
 
     /// <summary>RunTask: the task has no owner at the moment, so no node can make the attempt.</summary>

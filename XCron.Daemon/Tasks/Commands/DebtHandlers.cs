@@ -9,22 +9,28 @@ namespace XCron.Daemon.Tasks.Commands;
 /// <summary>The commands that change only the ledger of a task.</summary>
 internal static class DebtHandlers
 {
+    /// <summary>The result is Changed if the times of a task were not named, because it had changed.</summary>
     public static ApplyResult Apply(StateTables tables, WatchDebts command)
     {
+        var code = ResultCode.Ok;
         foreach (var watch in command.Tasks)
         {
             if (tables.Tasks.Find(new TaskId(watch.TaskId)) is not { Ledger: { } ledger } record)
                 continue;
 
-            // A deadline holds whatever has happened since, so a busy task cannot keep the watch away.
-            if (record.Revision == watch.Revision && watch is { Owed: not null } or { NextOwedMs: not 0 })
+            var hasTimes = watch is { Owed: not null } or { NextOwedMs: not 0 };
+            if (hasTimes && record.Revision == watch.Revision)
                 ledger = DebtRules.Name(record, watch.Owed).Ledger! with { NextOwedMs = watch.NextOwedMs };
+            else if (hasTimes)
+                code = ResultCode.Changed;
+
+            // A deadline holds whatever has happened since.
             ledger = DebtRules.Mark(ledger, command.NowMs);
             if (!ReferenceEquals(ledger, record.Ledger))
                 tables.Change(record, record with { Revision = record.Revision + 1, Ledger = ledger });
         }
 
-        return new ApplyResult(ResultCode.Ok);
+        return new ApplyResult(code);
     }
 
     /// <summary>The data of the result is a DismissResult.</summary>

@@ -83,7 +83,10 @@ internal static class DebtRules
         var named = DebtPlanner.TimesOf(owed).ToHashSet();
         var debts = ledger.Debts.RemoveAll(debt => debt.State != DebtState.Dismissed && !ledger.IsOlder(debt)
             && IsUnused(task, debt) && !named.Contains(debt.ScheduledMs));
-        return Name(task with { Ledger = ledger with { Debts = debts, NextOwedMs = 0, ChangedMs = nowMs } }, owed);
+        task = Name(task with { Ledger = ledger with { Debts = debts, NextOwedMs = 0, ChangedMs = nowMs } }, owed);
+
+        // Otherwise an outstanding time that is replaced would look resolved until the next watch.
+        return task with { Ledger = Mark(task.Ledger!, nowMs) };
     }
 
     /// <summary>After the last of max_runs, later times that were named in a pause will never be due.</summary>
