@@ -36,8 +36,7 @@ switch (args)
         CrontabProfile.Run();
         break;
     case ["raft", .. var parts]:
-        await RaftProfile.RunAsync(parts);
-        break;
+        return await RaftProfile.RunAsync(parts);
     default:
         BenchmarkSwitcher.FromAssembly(typeof(BareEndpoint).Assembly).Run(args);
         break;

@@ -3,23 +3,23 @@ namespace bench.Raft;
 /// <summary>Runs several writers. Each makes its next proposal when the previous one is complete.</summary>
 internal static class ClosedLoop
 {
-    public const int Writers = 200;
     public const int EntryBytes = 250;
 
     // Latencies are counted in steps. A list of them would add 20 MB to the memory that is measured.
-    private const int Steps = 100_000;
-    private static readonly TimeSpan Step = TimeSpan.FromMicroseconds(10);
+    private const int Steps = 200_000;
+    private static readonly TimeSpan Step = TimeSpan.FromMicroseconds(5);
 
     // Wait until the JIT has optimized everything. After 3 s, it still used a third of the processor time.
     private static readonly TimeSpan WarmUp = TimeSpan.FromSeconds(12);
     private static readonly TimeSpan Measured = TimeSpan.FromSeconds(4);
 
+    /// <param name="count">The number of writers.</param>
     /// <param name="propose">Completes when the proposal is applied, and throws if it is not.</param>
-    public static async Task<Measurement> RunAsync(Func<ReadOnlyMemory<byte>, ValueTask> propose)
+    public static async Task<Measurement> RunAsync(int count, Func<ReadOnlyMemory<byte>, ValueTask> propose)
     {
         var start = TimeProvider.System.GetTimestamp();
         var counts = new int[Steps];
-        var writers = new Task[Writers];
+        var writers = new Task[count];
         for (var i = 0; i < writers.Length; i++)
             writers[i] = Task.Run(() => WriteAsync(propose, start, counts));
         await Task.Delay(WarmUp, TimeProvider.System);
@@ -31,7 +31,7 @@ internal static class ClosedLoop
         TimeSpan At(double share)
         {
             var faster = 0;
-            return Step * (1 + Array.FindIndex(counts, count => (faster += count) >= share * all));
+            return Step * (1 + Array.FindIndex(counts, inStep => (faster += inStep) >= share * all));
         }
     }
 

@@ -13,28 +13,31 @@ internal static class RaftProfile
 
     private static readonly int[] Batches = [1, 64, 512];
 
-    private static readonly Dictionary<string, Func<Task>> Parts = new()
+    // Each part gets the number of writers.
+    private static readonly Dictionary<string, Func<int, Task>> Parts = new()
     {
-        ["core"] = CoreAsync,
-        ["log"] = LogAsync,
+        ["core"] = static _ => CoreAsync(),
+        ["log"] = static _ => LogAsync(),
         ["nodes"] = NodesAsync,
-        ["one"] = () => AloneAsync(1),
-        ["three"] = () => AloneAsync(3),
-        ["restart"] = RestartAsync,
+        ["disk"] = DiskAsync,
+        ["one"] = static writers => AloneAsync(1, writers),
+        ["three"] = static writers => AloneAsync(3, writers),
+        ["restart"] = static _ => RestartAsync(),
     };
 
-    // The parts that run by default. Each of the others needs its own process.
+    // The parts that run by default. "one" and "three" need their own process.
     private static readonly string[] Usual = ["core", "log", "nodes", "restart"];
 
-    /// <param name="names">The parts to run; empty for the default ones.</param>
-    public static async Task RunAsync(string[] names)
+    /// <param name="arguments">The parts to run, or none for the default ones, and then the options.</param>
+    public static async Task<int> RunAsync(string[] arguments)
     {
+        string[] names = [.. arguments.TakeWhile(Parts.ContainsKey)];
+        var usage = $"usage: raft [{string.Join('|', Parts.Keys)}]... [--writers N]";
+        if (ProfileOptions.Read(arguments[names.Length..], usage, "--writers") is not { } options)
+            return 2;
         foreach (var name in names.Length == 0 ? Usual : names)
-        {
-            if (!Parts.TryGetValue(name, out var run))
-                throw new ArgumentException($"{name} must be one of {string.Join(", ", Parts.Keys)}.");
-            await run();
-        }
+            await Parts[name](Math.Max(1, options.Number("--writers", 200)));
+        return 0;
     }
 
     private static Task CoreAsync() => CompareAsync(
@@ -51,17 +54,23 @@ internal static class RaftProfile
             ("DotNext.Net.Cluster, committed and flushed", () => DotNextLog.AppendAsync(batch)),
         })]);
 
-    private static Task NodesAsync() => CompareAsync(
-        $"Nodes in one process, {ClosedLoop.Writers} writers, entries of {ClosedLoop.EntryBytes} bytes",
-        ("XCron.Raft, one node; on disk before the response", () => MeasureAsync(1)),
-        ("XCron.Raft, three nodes over gRPC; on two disks before the response", () => MeasureAsync(3)),
-        ("DotNext.Net.Cluster, one node; in memory, flushed later", () => RivalAsync(1)),
-        ("DotNext.Net.Cluster, three nodes over TCP; in memory, flushed later", () => RivalAsync(3)));
+    private static Task NodesAsync(int writers) => CompareAsync(
+        $"Nodes in one process, {writers} writers, entries of {ClosedLoop.EntryBytes} bytes",
+        ("XCron.Raft, one node; on disk before the response", () => MeasureAsync(1, writers)),
+        ("XCron.Raft, three nodes over gRPC; on two disks before the response", () => MeasureAsync(3, writers)),
+        ("DotNext.Net.Cluster, one node; in memory, flushed later", () => RivalAsync(1, writers)),
+        ("DotNext.Net.Cluster, three nodes over TCP; in memory, flushed later", () => RivalAsync(3, writers)));
+
+    private static Task DiskAsync(int writers) => CompareAsync(
+        $"Nodes in one process and the limit of their disk, {writers} writers",
+        ("the bare file, with a write and a sync for all writers", () => LogProfile.BareAsync(writers)),
+        ("XCron.Raft, one node", () => MeasureAsync(1, writers)),
+        ("XCron.Raft, three nodes over gRPC", () => MeasureAsync(3, writers)));
 
     /// <summary>Measures once, and also prints the highest memory use of the process.</summary>
-    private static async Task AloneAsync(int nodes)
+    private static async Task AloneAsync(int nodes, int writers)
     {
-        Console.WriteLine($"{Measurement.Columns}\n{await MeasureAsync(nodes)}");
+        Console.WriteLine($"{Measurement.Columns}\n{await MeasureAsync(nodes, writers)}");
         using var process = Process.GetCurrentProcess();
         Console.WriteLine($"at most {process.PeakWorkingSet64 >> 20} MB of memory");
     }
@@ -80,16 +89,16 @@ internal static class RaftProfile
         CultureInfo.InvariantCulture,
         $"{name,-76} | started {took.Started.TotalSeconds:N2} s, applied after {took.Applied.TotalSeconds:N2} s"));
 
-    private static async Task<Measurement> MeasureAsync(int nodes)
+    private static async Task<Measurement> MeasureAsync(int nodes, int writers)
     {
         await using var cluster = await NodeCluster.StartAsync(nodes);
-        return await ClosedLoop.RunAsync(cluster.ProposeAsync);
+        return await ClosedLoop.RunAsync(writers, cluster.ProposeAsync);
     }
 
-    private static async Task<Measurement> RivalAsync(int nodes)
+    private static async Task<Measurement> RivalAsync(int nodes, int writers)
     {
         await using var cluster = await DotNextCluster.StartAsync(nodes);
-        return await ClosedLoop.RunAsync(cluster.ProposeAsync);
+        return await ClosedLoop.RunAsync(writers, cluster.ProposeAsync);
     }
 
     private static async Task CompareAsync(string title, params (string Name, Func<Task<Measurement>> Run)[] lines)
