@@ -53,4 +53,68 @@ internal sealed class InboxTests
 
         Assert.That(inbox.TryPost(1), Is.False);
     }
+
+    [Test]
+    [CancelAfter(30_000)]
+    public async Task Posters_and_the_thread_work_in_turns_and_lose_no_job()
+    {
+        const int Jobs = 20_000;
+        var station = new SummingStation();
+        station.Start(static failure => Assert.Fail(failure.ToString()));
+
+        await Task.WhenAll(Enumerable.Range(0, 3).Select(_ => Task.Run(() =>
+        {
+            for (var job = 0; job < Jobs; job++)
+                Assert.That(station.Post(1));
+        })));
+        while (station.Sum < 3 * Jobs || !station.HasWorkedOnPoster)
+            await Task.Delay(1).ContinueWith(_ => station.Post(0), TaskScheduler.Default);
+        await station.StopAsync();
+
+        Assert.That((station.Sum, station.Overlaps), Is.EqualTo((3 * Jobs, 0)));
+    }
+
+    [Test]
+    [CancelAfter(30_000)]
+    public async Task A_failure_in_a_borrowed_turn_ends_the_station_and_not_the_poster()
+    {
+        var failed = new TaskCompletionSource<Exception>();
+        var station = new SummingStation { FailsOnPoster = true };
+        station.Start(failed.SetResult);
+
+        while (station.Post(0))
+            await Task.Delay(1);
+
+        Assert.That(await failed.Task, Is.TypeOf<InvalidOperationException>());
+    }
+
+    private sealed class SummingStation() : Station<int>("sums", 1 << 20, new LoopClock(TimeProvider.System))
+    {
+        private int _working;
+
+        public int Sum { get; private set; }
+
+        public int Overlaps { get; private set; }
+
+        public bool HasWorkedOnPoster { get; private set; }
+
+        public bool FailsOnPoster { get; init; }
+
+        /// <summary>So that the thread sometimes wakes during the turn of a poster.</summary>
+        public override int SleepMs => 2;
+
+        public bool Post(int job) => TryPostAndWork(job);
+
+        protected override void Work(List<int> batch)
+        {
+            var isOnPoster = Thread.CurrentThread.Name != "xcron-raft sums";
+            if (isOnPoster && FailsOnPoster)
+                throw new InvalidOperationException();
+            Overlaps += Interlocked.Increment(ref _working) - 1;
+            HasWorkedOnPoster |= isOnPoster;
+            Sum += batch.Sum();
+            Thread.Yield();
+            Interlocked.Decrement(ref _working);
+        }
+    }
 }

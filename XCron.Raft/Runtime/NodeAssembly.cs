@@ -74,7 +74,7 @@ internal sealed class NodeAssembly : IRaftTransportHost
             outcomes,
             trigger,
             mark => RestorePulledAsync(store, stateMachine, mark),
-            node.Tell,
+            node.Report,
             snapshot);
         keeper.TellApplier = applier.TryPost;
         var log = OpenLog(disk, identity, options, snapshot, applier.Replay, store.Damaged);
@@ -87,7 +87,7 @@ internal sealed class NodeAssembly : IRaftTransportHost
         {
             Log = log,
             Transport = transport,
-            Writer = new LogWriter(log, node.Tell, options.TimeProvider),
+            Writer = new LogWriter(log, node.Report, options.TimeProvider),
             Reader = new EntryReader(log, node.Tell),
             Applier = applier,
             Outcomes = outcomes,
@@ -117,6 +117,8 @@ internal sealed class NodeAssembly : IRaftTransportHost
     public SnapshotSource? OpenSnapshot(LogIndex index, Term entryTerm) => Parts.Keeper.Open(index, entryTerm);
 
     private bool Tell(NodeInput input) => Loop.TryPost(input);
+
+    private bool Report(NodeInput input) => Loop.TryReport(input);
 
     private RecoveredState Recover(
         WriteAheadLog log, Membership initial, SnapshotMark? snapshot, ImmutableArray<ProposalId> proposals)

@@ -45,7 +45,7 @@ internal sealed class NodeLoop : Station<NodeInput>
     private int _callers;
 
     public NodeLoop(RaftCore core, NodeParts parts, LoopClock clock, TimeSpan requestTimeout, ILogger logger)
-        : base("loop", Capacity)
+        : base("loop", Capacity, clock)
     {
         _core = core;
         _parts = parts;
@@ -86,7 +86,10 @@ internal sealed class NodeLoop : Station<NodeInput>
 
     /// <summary>For inputs from outside the node. False if the loop is overloaded or has ended.</summary>
     public bool TryPostFromOutside(NodeInput input) =>
-        TryPost(input, OutsideCapacity, isPatient: input is Proposal);
+        TryPostAndWork(input, OutsideCapacity, isPatient: input is Proposal);
+
+    /// <summary>For the reports of the writer and the applier, which every proposal needs.</summary>
+    public bool TryReport(NodeInput input) => TryPostAndWork(input);
 
     /// <summary>
     /// While the leader's disk is writing, collect proposals for up to <see cref="GatherMs"/>, because they would have

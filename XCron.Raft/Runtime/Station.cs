@@ -1,16 +1,25 @@
+using System.Runtime.ExceptionServices;
+
 namespace XCron.Raft.Runtime;
 
 /// <summary>
 /// A part of a node with its own state and its own thread. It processes posted jobs in batches. A simulation does not
 /// start the thread and calls <see cref="RunOnce"/> instead.
 /// </summary>
-internal abstract class Station<TJob>(string name, int capacity)
+/// <param name="name">For the thread.</param>
+/// <param name="capacity">How many jobs can wait.</param>
+/// <param name="clock">Needed for <see cref="TryPostAndWork"/>.</param>
+internal abstract class Station<TJob>(string name, int capacity, LoopClock? clock = null)
 {
     private readonly Inbox<TJob> _inbox = new(capacity);
     private readonly TaskCompletionSource _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private List<TJob> _batch = [];
     private volatile bool _stopping;
     private bool _started;
+
+    // Like the state of the station, these belong to whoever has the turn of the inbox.
+    private long _wakeAtMs;
+    private ExceptionDispatchInfo? _borrowerFailure;
 
     /// <summary>The number of waiting jobs.</summary>
     public int Waiting => _inbox.Count;
@@ -25,7 +34,32 @@ internal abstract class Station<TJob>(string name, int capacity)
     protected virtual int PatientToWake => 1;
 
     /// <summary>Posts a job only if fewer than this many are waiting.</summary>
-    protected bool TryPost(TJob job, int limit, bool isPatient = false) => _inbox.TryPost(job, limit, isPatient);
+    protected bool TryPost(TJob job, int limit) => _inbox.TryPost(job, limit);
+
+    /// <summary>
+    /// Posts a job. If that would wake the thread, the caller does one turn of its work instead, which is faster.
+    /// Only for a station that never waits, and for callers that hold no lock of the node.
+    /// </summary>
+    protected bool TryPostAndWork(TJob job, int limit = int.MaxValue, bool isPatient = false)
+    {
+        if (!_inbox.TryPostAndBorrow(job, limit, isPatient, out var hasTurn))
+            return false;
+        if (!hasTurn)
+            return true;
+
+        try
+        {
+            RunOnce();
+            _inbox.GiveBack(mustWake: WakeAtMs(SleepMs) < _wakeAtMs, PatientToWake);
+        }
+        catch (Exception failure)
+        {
+            _borrowerFailure = ExceptionDispatchInfo.Capture(failure);
+            _inbox.GiveBack(mustWake: true, 1);
+        }
+
+        return true;
+    }
 
     /// <summary>Works on all that waits.</summary>
     public void RunOnce()
@@ -58,6 +92,8 @@ internal abstract class Station<TJob>(string name, int capacity)
     /// <summary>The jobs that were not processed when the thread ended.</summary>
     protected void TakeRest(ref List<TJob> empty) => _inbox.Take(ref empty);
 
+    private long WakeAtMs(int sleepMs) => sleepMs < 0 || clock is null ? long.MaxValue : clock.NowMs + sleepMs;
+
     private void Run(Action<Exception> failed)
     {
         try
@@ -65,7 +101,10 @@ internal abstract class Station<TJob>(string name, int capacity)
             while (!_stopping)
             {
                 RunOnce();
-                _inbox.Wait(SleepMs, PatientToWake);
+                var sleepMs = SleepMs;
+                _wakeAtMs = WakeAtMs(sleepMs);
+                _inbox.Wait(sleepMs, PatientToWake);
+                _borrowerFailure?.Throw();
             }
         }
         catch (Exception failure)
@@ -77,96 +116,6 @@ internal abstract class Station<TJob>(string name, int capacity)
         {
             _ended.SetResult();
         }
-    }
-}
-
-/// <summary>
-/// A queue for many writers and one reader, which takes all items at once. So several items wake the reader only once.
-/// The size is limited.
-/// </summary>
-internal sealed class Inbox<T>(int capacity)
-{
-    // A Monitor, because the reader waits on it with a timeout. System.Threading.Lock does not support this.
-    private readonly object _gate = new();
-    private List<T> _waiting = [];
-    private bool _closed;
-    private bool _isDue; // the reader is to look now
-    private int _patientToWake = int.MaxValue; // lower only while the reader sleeps
-
-    // Written under the gate by writers and the reader. Read without it by callers of Count.
-    private volatile int _count;
-
-    /// <summary>The number of waiting items, which can be outdated immediately.</summary>
-    public int Count => _count;
-
-    /// <summary>Adds an item. False if the inbox is full or closed.</summary>
-    /// <param name="item">The item to add.</param>
-    /// <param name="limit">Reject the item if this many are already waiting.</param>
-    /// <param name="isPatient">Wake the reader only when it has as many items as it asked for.</param>
-    public bool TryPost(T item, int limit = int.MaxValue, bool isPatient = false)
-    {
-        lock (_gate)
-        {
-            if (_closed || _waiting.Count >= Math.Min(capacity, limit))
-                return false;
-
-            _waiting.Add(item);
-            _count = _waiting.Count;
-            if (!isPatient || _waiting.Count >= _patientToWake)
-                Rouse();
-            return true;
-        }
-    }
-
-    /// <summary>Takes all waiting items. The reader's list, which must be empty, is used for the next ones.</summary>
-    public void Take(ref List<T> empty)
-    {
-        lock (_gate)
-        {
-            (_waiting, empty) = (empty, _waiting);
-            _count = _waiting.Count;
-            _isDue = false;
-        }
-    }
-
-    /// <summary>Returns when an item is waiting, after a <see cref="Wake"/>, or after the timeout.</summary>
-    /// <param name="timeoutMs">-1: no limit.</param>
-    /// <param name="patientToWake">Fewer patient items do not end the wait.</param>
-    public void Wait(int timeoutMs, int patientToWake = 1)
-    {
-        lock (_gate)
-        {
-            if (_closed || _isDue || timeoutMs == 0 || _waiting.Count >= patientToWake)
-                return;
-
-            _patientToWake = patientToWake;
-            Monitor.Wait(_gate, timeoutMs);
-            _patientToWake = int.MaxValue;
-        }
-    }
-
-    /// <summary>Ends a wait without an item.</summary>
-    public void Wake()
-    {
-        lock (_gate)
-            Rouse();
-    }
-
-    /// <summary>Rejects new items. Waiting ones can still be taken.</summary>
-    public void Close()
-    {
-        lock (_gate)
-        {
-            _closed = true;
-            Rouse();
-        }
-    }
-
-    private void Rouse()
-    {
-        if (!_isDue)
-            Monitor.Pulse(_gate);
-        _isDue = true;
     }
 }
 
