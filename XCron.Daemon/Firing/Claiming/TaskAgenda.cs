@@ -102,7 +102,7 @@ internal sealed class TaskAgenda
         bool IsLost(long id) => !Owns(ShardId.Of(new TaskId(id)));
     }
 
-    /// <summary>Forgets all tasks but those that are being claimed.</summary>
+    /// <summary>Forgets all tasks but those that are being claimed. One by one, that would take seconds.</summary>
     [MemberNotNull(nameof(_wheel), nameof(_lines))]
     public void Clear()
     {

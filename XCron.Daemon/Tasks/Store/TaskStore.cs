@@ -107,6 +107,7 @@ internal sealed class TaskShard(ShardId shard, QueueTable queues)
     private readonly Lock _lock = new();
     private readonly PlaceIndex _places = new();
     private readonly FramePages _pages = new(queues);
+    private readonly ClaimedRecords _claimed = new();
 
     // Written under the lock, read without it.
     private int _count;
@@ -122,6 +123,8 @@ internal sealed class TaskShard(ShardId shard, QueueTable queues)
         // Read this under the lock, because the page can be reused soon.
         lock (_lock)
         {
+            if (_claimed.Find(id) is { } record)
+                return record;
             var place = _places.Find(id);
             return place == PlaceIndex.None ? null : _pages[place].ToRecord();
         }
@@ -165,6 +168,7 @@ internal sealed class TaskShard(ShardId shard, QueueTable queues)
         lock (_lock)
         {
             Keep(freezes);
+            _claimed.Put(record);
             var before = _places.Set(record.Id, _pages.Add(record), TaskFrame.EarliestRunOf(record));
             if (before != PlaceIndex.None)
                 Drop(before);
@@ -177,6 +181,7 @@ internal sealed class TaskShard(ShardId shard, QueueTable queues)
         lock (_lock)
         {
             Keep(freezes);
+            _claimed.Remove(id);
             var place = _places.Remove(id);
             if (place != PlaceIndex.None)
                 Drop(place);
