@@ -176,6 +176,19 @@ internal sealed class DebtTests : IDisposable
     }
 
     [Test]
+    public async Task With_only_latest_a_run_by_hand_in_a_pause_passes_the_debt_on()
+    {
+        await _world.CreateAsync("job", Every10, """ "done_within": 8, "only_latest": true, "paused": true """);
+        await _world.CreateAsync("next", "@after job", """ "paused": true """);
+        await _world.PassAsync(12);
+
+        await _world.OnJobAsync("runTask");
+        await _world.PassAsync(7);
+
+        Assert.That(await _world.OutstandingAsync(), Is.EqualTo("next 12 paused"));
+    }
+
+    [Test]
     public async Task A_dismissal_ends_one_time_also_before_its_deadline_and_changes_no_run()
     {
         await _world.CreateAsync("job", Every10, $"{Watched}, \"paused\": true, \"misfire\": \"fire_all\"");
@@ -275,17 +288,18 @@ internal sealed class DebtTests : IDisposable
     {
         await _world.CreateAsync("job", Every10, $"{Watched}, \"paused\": true");
         _world.Clock.Advance(16_000);
-        var proposals = 0;
+        var (proposals, change) = (0, Task.CompletedTask);
         _world.Proposer.NextFault = () =>
         {
             if (++proposals == 1)
-                Assert.That(_world.PostAsync("updateTask", """{"name": "job", "title": "t"}""").Result.Code, Is.Zero);
+                change = _world.PostAsync("updateTask", """{"name": "job", "title": "t"}""");
             return MemoryProposer.Fault.None;
         };
 
         await new DebtWatch(_world.Tasks, _world.Proposer, _world.Self, _world.Clock).TurnAsync(CancellationToken.None);
+        await change;
 
-        Assert.That(await _world.OutstandingAsync(), Is.EqualTo("job 10 paused"));
+        Assert.That((await _world.OutstandingAsync(), proposals), Is.EqualTo(("job 10 paused", 3)));
     }
 
     [Test]

@@ -183,6 +183,9 @@ internal sealed class DebtModel(ExpectedTimes expected, DebtModel? predecessor)
             return;
         Times.TryAdd(success.ScheduledMs, new DueTime(success.ScheduledMs));
         var time = Times[success.ScheduledMs];
+
+        // A follower that has forgotten its own success sends the run again.
+        time.HasSucceeded &= View!.Rows.Any(row => row.Status == RunStatus.Ok && row.ScheduledMs == time.Ms);
         var earliestMs = paid.Min(static debt => debt.Time.Deadline.EarliestMs);
         var latestMs = paid.Max(static debt => debt.Time.Deadline.LatestMs);
 

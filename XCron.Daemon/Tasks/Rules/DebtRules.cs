@@ -125,9 +125,22 @@ internal static class DebtRules
     }
 
     /// <summary>The deadline of the debt that a run pays, or 0 if it pays none.</summary>
-    public static long DeadlineOf(Ledger? ledger, FinishedRun run) => ledger is null || run.Status != RunStatus.Ok
-        ? 0
-        : ledger.Debts.LastOrDefault(debt => debt.State != DebtState.Dismissed && Pays(ledger, run, debt)).DeadlineMs;
+    /// <param name="ledger">Before the run is counted.</param>
+    /// <param name="run">A run that has ended.</param>
+    /// <param name="nextDueMs">That of the task.</param>
+    public static long DeadlineOf(Ledger? ledger, FinishedRun run, long nextDueMs)
+    {
+        if (ledger is null || run.Status != RunStatus.Ok)
+            return 0;
+        var paid = ledger.Debts.LastOrDefault(debt => debt.State != DebtState.Dismissed && Pays(ledger, run, debt));
+
+        // With only_latest, a run by hand also pays for a time that is held back, and so is not named yet.
+        var heldMs = Math.Max(nextDueMs, ledger.NextOwedMs);
+        return paid == default && ledger.Terms.OnlyLatest && nextDueMs != 0
+            && heldMs > ledger.SettledUntilMs && heldMs <= run.ScheduledMs
+            ? heldMs + ledger.Terms.WithinMs
+            : paid.DeadlineMs;
+    }
 
     /// <summary>Brings the ledger up to date with the runs that a rule has just ended.</summary>
     public static TaskRecord Carry(TaskRecord task)

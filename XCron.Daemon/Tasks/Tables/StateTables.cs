@@ -210,7 +210,7 @@ internal sealed class StateTables(StateObservers observers, TaskIdSequence ids) 
             Failures.RunEnded(before, run, Version);
             observers.RunEnded(before, run);
             if (!after.Followers.IsEmpty)
-                Chains.RunEnded(after.Id, run, hadFailed, DebtRules.DeadlineOf(owed, run));
+                Chains.RunEnded(after.Id, run, hadFailed, DebtRules.DeadlineOf(owed, run, after.NextDueMs));
         }
     }
 
