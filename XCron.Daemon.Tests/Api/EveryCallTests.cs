@@ -242,6 +242,7 @@ internal sealed class EveryCallTests
     {
         "type" or "max_runs" or "max_concurrent" => "1",
         "working_days" => "[1]",
+        "ok_status" => "[302]",
         "through" => "\"2040-12-31\"",
         "misfire" or "overlap" or "day_off" => "\"skip\"",
         "start_at" or "end_at" or "scheduled_time" => "\"1700000000\"",

@@ -13,7 +13,8 @@ internal sealed class OpenApiTests
 {
     private const string Task =
         "type! format! callback! callback.url! callback.method callback.body callback.headers callback.timeout name " +
-        "callback.text callback.expect calendar day_off working_days title set done_within only_latest " +
+        "callback.text callback.expect callback.ok_status " +
+        "calendar day_off working_days title set done_within only_latest " +
         "timezone retry retry.max_attempts retry.min_backoff retry.max_backoff misfire tags deadline overlap jitter " +
         "start_at end_at max_runs paused alert queue async async.timeout! async.heartbeat keep_runs if_exists";
 
@@ -153,7 +154,7 @@ internal sealed class OpenApiTests
             "testCallback",
             "post",
             "callback! callback.url! callback.method callback.body callback.headers callback.timeout callback.text " +
-            "callback.expect",
+            "callback.expect callback.ok_status name",
             [1003, 1005, 1041, 1051]),
     ];
 

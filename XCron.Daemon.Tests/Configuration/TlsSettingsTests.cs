@@ -58,6 +58,31 @@ internal sealed class TlsSettingsTests
     public void Half_of_them_is_an_error(string settings, string error, int line = 2) =>
         Assert.That(ErrorOf($"[tls]\n{settings}\n"), Is.EqualTo($"xcron.toml:{line}: {error}"));
 
+    [TestCase("origin = 'https://a.test/x'|name_prefix = ''|CERT", 2, "origin must be a scheme, a host")]
+    [TestCase("origin = 'https://a.test'|CERT", 1, "name_prefix must be the beginning of task names")]
+    [TestCase("origin = 'http://a.test'|name_prefix = ''|CERT", 4, "client_cert is never shown")]
+    [TestCase("FOR", 1, "token_url or client_cert must be given")]
+    [TestCase("FOR|client_cert = 'c-n.pem'", 4, "client_cert and client_key must both be given")]
+    [TestCase("FOR|CERT|scope = 'x'", 6, "scope must come with token_url")]
+    [TestCase("FOR|TOKEN", 4, "token_url must come with either client_secret_file or client_secret")]
+    [TestCase("FOR|TOKEN|client_secret_file = 'hunter2'", 6, "client_secret_file must name a file")]
+    [TestCase("FOR|TOKEN|client_secrets = 'hunter2'", 6, "client_secrets is not a setting; did you mean client_secret")]
+    [TestCase("FOR|CERT|[[callback.credentials]]|FOR|CERT", 7, "origin and name_prefix are those of an earlier")]
+    public void Wrong_credentials_are_named_with_their_line(string lines, int line, string error) => Assert.That(
+        ErrorOf(Credentials(lines)),
+        Does.StartWith($"xcron.toml:{line}: [[callback.credentials]] {error}").And.Not.Contains("hunter2"));
+
+    [Test]
+    public void Credentials_take_their_secret_from_a_file_as_an_editor_saves_it()
+    {
+        File.WriteAllText(PathOf("secret"), "\uFEFFhunter2\r\n");
+
+        var entry = _configuration.WithFile(Credentials("FOR|TOKEN|client_secret_file = 'secret'|CERT")).Options()
+            .Callback.Credentials.Single();
+
+        Assert.That((entry.Client!.ReadSecret(), entry.Files!.Value.Key), Is.EqualTo(("hunter2", PathOf("c-n.key"))));
+    }
+
     [Test]
     public void An_authority_for_targets_needs_no_client_certificate()
     {
@@ -135,6 +160,12 @@ internal sealed class TlsSettingsTests
     private string ErrorOf(string file) => _configuration.WithFile(file).Error();
 
     private string PathOf(string file) => Path.Combine(_configuration.WorkingDirectory, file);
+
+    private static string Credentials(string lines) => $"[[callback.credentials]]|{lines}|"
+        .Replace("FOR", "origin = 'https://a.test'|name_prefix = 'pay/'")
+        .Replace("CERT", "client_cert = 'c-n.pem'|client_key = 'c-n.key'")
+        .Replace("TOKEN", "token_url = 'https://login.test/token'|client_id = 'xcron'")
+        .Replace('|', '\n');
 
     private static string Peers(string certificate, string key, string authority) =>
         $"""

@@ -132,6 +132,27 @@ internal sealed class SecureTargetTests
         Assert.That(target.Caller, Is.EqualTo("CN=xcron"));
     }
 
+    [Test]
+    public async Task Only_the_tasks_of_an_entry_use_its_certificate(CancellationToken token)
+    {
+        var demands = TlsTarget.Showing(_authority.Issue("shop"));
+        demands.ClientCertificateRequired = true;
+        demands.RemoteCertificateValidationCallback = (_, shown, _, _) => shown is not null;
+        await using var target = new TlsTarget(demands);
+        var files = new CallbackTlsFiles(Authority: _authority.AuthorityPath);
+        var options = new SenderOptions { Tls = new CallbackTls(files, NullLoggerFactory.Instance, _clock) };
+        options.Accounts.Replace([new(new Uri(target.Url), "pay/") { Files = _authority.Issue("pay") }], options.Tls);
+        using var sender = new CallbackSender(
+            CallbackSender.CreateHandler(options, _clock, NullLogger.Instance), options, _clock, NullLogger.Instance);
+
+        var own = await SendAsync(sender, target.Url, "pay/a", token);
+        var caller = target.Caller;
+        var other = await SendAsync(sender, target.Url, "shop/a", token);
+
+        Assert.That((own.IsOk, caller, other.IsOk), Is.EqualTo((true, "CN=pay", false)), own.Error);
+        Assert.That(options.Tls.InUse.Select(static one => one.Certificate.Subject), Has.Member("CN=pay"));
+    }
+
     private CallbackSender Sender(string? authority = null, (string Certificate, string Key)? own = null)
     {
         var files = new CallbackTlsFiles(own?.Certificate, own?.Key, authority);
@@ -140,7 +161,11 @@ internal sealed class SecureTargetTests
             CallbackSender.CreateHandler(options, _clock, NullLogger.Instance), options, _clock, NullLogger.Instance);
     }
 
-    private static Task<CallbackAnswer> SendAsync(CallbackSender sender, string url, CancellationToken token)
+    private static Task<CallbackAnswer> SendAsync(CallbackSender sender, string url, CancellationToken token) =>
+        SendAsync(sender, url, "", token);
+
+    private static Task<CallbackAnswer> SendAsync(
+        CallbackSender sender, string url, string name, CancellationToken token)
     {
         var record = new TaskRecord
         {
@@ -152,7 +177,7 @@ internal sealed class SecureTargetTests
             Run = TestRuns.Claimed(1, 1_581_823_751_042, 1),
         };
         return sender.SendAsync(
-            record, Sample.OneShot(url), "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01",
-            static () => true, token);
+            record, new(Sample.OneShot(url)) { Name = name },
+            "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01", static () => true, token);
     }
 }

@@ -39,6 +39,8 @@ internal static class ChineseErrors
         ("the response is cut off, so expect cannot be checked", "响应被截断，无法检查 expect"),
         ("the response has a value that cannot be compared, so expect cannot be checked", "响应中有无法比较的值，无法检查 expect"),
         ("not started: * earlier runs are still waiting, because *", "未开始：任务已暂停或繁忙，之前的 {0} 次执行仍在等待"),
+        ("no token from *: #", "无法从 {0} 取得令牌：{1}"),
+        ("no response within the callback's timeout", "在回调的超时时间内没有响应"),
         ("TLS: #", "TLS：{0}"),
         ("the target requires a client certificate; see *", "对方要求客户端证书，见 {0}"),
         ("the target does not support any TLS version *", "对方不支持本机允许的任何 TLS 版本"),

@@ -1,5 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
+using System.Runtime.CompilerServices;
 using XCron.Daemon.Diagnostics;
 using XCron.Daemon.Tls;
 
@@ -23,12 +24,18 @@ internal sealed class CallbackConnector(
     /// Creates the HTTP handler for these connections. Idle connections are kept for their target, and there can be
     /// thousands of targets. Above the limit, connections are closed after each request to save file descriptors.
     /// </summary>
-    public HttpMessageHandler Bound(SocketsHttpHandler handler, int mostKept)
-    {
-        handler.ConnectCallback = ConnectAsync;
-        (handler.UseProxy, handler.Proxy) = (proxy is not null, proxy);
-        return new BoundHandler(handler, proxy, () => Volatile.Read(ref _open) > mostKept);
-    }
+    /// <param name="newHandler">Makes a pool of connections. Each <see cref="ServiceAccount"/> gets its own.</param>
+    /// <param name="mostKept">The limit for all pools together.</param>
+    public HttpMessageHandler Bound(Func<SocketsHttpHandler> newHandler, int mostKept) => new BoundHandler(
+        () =>
+        {
+            var handler = newHandler();
+            handler.ConnectCallback = ConnectAsync;
+            (handler.UseProxy, handler.Proxy) = (proxy is not null, proxy);
+            return handler;
+        },
+        proxy,
+        () => Volatile.Read(ref _open) > mostKept);
 
     /// <summary>For https with the handshake done.</summary>
     /// <exception cref="ShortageException">This machine has no free port or file descriptor.</exception>
@@ -40,12 +47,15 @@ internal sealed class CallbackConnector(
         var isEncrypted = target.Scheme == Uri.UriSchemeHttps;
         if (isEncrypted && !OpenSsl.IsThere)
             throw new ShortageException($"https needs {OpenSsl.Missing}");
+        var own = context.InitialRequestMessage.Options.TryGetValue(ServiceAccount.Option, out var account)
+            ? account.Tls.Value
+            : tls;
         try
         {
             var connection = proxy is not null && proxy.Serves(target)
                 ? await ConnectAsync(proxy, target, cancellationToken)
                 : await ConnectAsync(endPoint, rules.Allows, cancellationToken);
-            return isEncrypted ? await tls.SecureAsync(connection, endPoint.Host, cancellationToken) : connection;
+            return isEncrypted ? await own.SecureAsync(connection, endPoint.Host, cancellationToken) : connection;
         }
         catch (Exception failure) when (ShortageException.Behind(failure) is { } shortage)
         {
@@ -152,16 +162,22 @@ internal sealed class CallbackConnector(
         }
     }
 
-    private sealed class BoundHandler(HttpMessageHandler inner, CallbackProxy? proxy, Func<bool> areMany)
-        : DelegatingHandler(inner)
+    private sealed class BoundHandler(Func<HttpMessageHandler> newPool, CallbackProxy? proxy, Func<bool> areMany)
+        : DelegatingHandler(newPool())
     {
+        // The pool of an account that a reload has replaced closes its idle connections, and is then collected.
+        private readonly ConditionalWeakTable<ServiceAccount, HttpMessageInvoker> _pools = [];
+
         protected override Task<HttpResponseMessage> SendAsync(
             HttpRequestMessage request, CancellationToken cancellationToken)
         {
             if (areMany())
                 request.Headers.ConnectionClose = true;
             proxy?.Authorize(request);
-            return base.SendAsync(request, cancellationToken);
+            return request.Options.TryGetValue(ServiceAccount.Option, out var account)
+                ? _pools.GetOrAdd(account, static (_, make) => new HttpMessageInvoker(make()), newPool)
+                    .SendAsync(request, cancellationToken)
+                : base.SendAsync(request, cancellationToken);
         }
     }
 

@@ -1,5 +1,6 @@
 using System.Net;
 using XCron.Daemon.Diagnostics;
+using XCron.Daemon.Tasks.Encodings;
 using XCron.Daemon.Tasks.Store;
 using XCron.Proto.Tasks;
 
@@ -24,7 +25,7 @@ internal sealed class CallbackSender(
             new NameLookups(options.LookUp, time, logger),
             options.Tls,
             options.Proxy,
-            time).Bound(HandlerOf(options), options.MaxKeptConnections);
+            time).Bound(() => HandlerOf(options), options.MaxKeptConnections);
 
     private static SocketsHttpHandler HandlerOf(SenderOptions options) => new()
     {
@@ -85,9 +86,23 @@ internal sealed class CallbackSender(
         var started = time.GetTimestamp();
         try
         {
+            var account = definition is null ? null : options.Accounts.Find(definition.Url, definition.Name);
+            var token = account?.Tokens is null || HasAuthorization(definition!)
+                ? null
+                : await GetTokenAsync(account, attempt.Token, stopping);
+            if (token is { Token: null })
+            {
+                var waitMs = (long)token.RetryAfter.TotalMilliseconds;
+                return new CallbackAnswer { IsOk = false, Error = token.Error, RetryAfterMs = waitMs };
+            }
+
             using var request = build(time.GetUtcNow().ToUnixTimeMilliseconds());
-            var response = await _invoker.SendAsync(request, attempt.Token);
-            var answer = Judge(request, response);
+            if (token is not null)
+                definition = Authorize(request, definition!, token.Token);
+            var response = await SendAsync(request, account, attempt.Token);
+            if (token is not null && response.StatusCode == HttpStatusCode.Unauthorized)
+                account!.Tokens!.Drop(token);
+            var answer = Judge(request, response, definition);
             if (response.StatusCode == HttpStatusCode.Accepted && record?.Run!.Job is { IsRevoked: false })
             {
                 var leftMs = Math.Max(0, timeoutMs - (long)time.GetElapsedTime(started).TotalMilliseconds);
@@ -95,7 +110,10 @@ internal sealed class CallbackSender(
             }
 
             using (response)
-                return await ReadAsync(answer, response, definition, keepsText, attempt.Token, stopping);
+                answer = await ReadAsync(answer, response, definition, keepsText, attempt.Token, stopping);
+            return token is null
+                ? answer
+                : answer with { Text = FailureText.WithoutSecrets(answer.Text, token.Token.Split('=')) };
         }
         catch (OperationCanceledException) when (stopping.IsCancellationRequested)
         {
@@ -129,12 +147,51 @@ internal sealed class CallbackSender(
         }
     }
 
+    private Task<HttpResponseMessage> SendAsync(
+        HttpRequestMessage request, ServiceAccount? account, CancellationToken cancellationToken)
+    {
+        if (account is not null)
+            request.Options.Set(ServiceAccount.Option, account);
+        return _invoker.SendAsync(request, cancellationToken);
+    }
+
+    private async Task<TokenReply> GetTokenAsync(
+        ServiceAccount account, CancellationToken attempt, CancellationToken stopping)
+    {
+        try
+        {
+            return await account.Tokens!.GetAsync(AskAsync, time, attempt);
+        }
+        catch (OperationCanceledException) when (!stopping.IsCancellationRequested)
+        {
+            var error = TokenRequest.ErrorOf(account.Credentials.Client!, "no response within the callback's timeout");
+            return new TokenReply { Error = error };
+        }
+
+        Task<HttpResponseMessage> AskAsync(HttpRequestMessage request, CancellationToken limit)
+        {
+            request.Headers.TryAddWithoutValidation("User-Agent", options.UserAgent);
+            return SendAsync(request, account, limit);
+        }
+    }
+
+    private static bool HasAuthorization(TaskDefinition definition) => definition.Headers.Any(
+        static header => header.Name.Equals("Authorization", StringComparison.OrdinalIgnoreCase));
+
+    /// <summary>Returns the definition with the token among its headers, which errors do not quote.</summary>
+    private static TaskDefinition Authorize(HttpRequestMessage request, TaskDefinition definition, string token)
+    {
+        var header = new Header { Name = "Authorization", Value = $"Bearer {token}" };
+        request.Headers.TryAddWithoutValidation(header.Name, header.Value);
+        return new TaskDefinition(definition) { Headers = { header } };
+    }
+
     /// <summary>Reads the body, and returns what becomes of the answer that the status alone would mean.</summary>
     private static async ValueTask<CallbackAnswer> ReadAsync(
         CallbackAnswer answer, HttpResponseMessage response, TaskDefinition? definition, bool keepsText,
         CancellationToken attempt, CancellationToken stopping)
     {
-        var isExpecting = answer.IsOk && definition is { Expect.IsEmpty: false };
+        var isExpecting = response.IsSuccessStatusCode && definition is { Expect.IsEmpty: false };
         var keptBytes = isExpecting ? ResponseBody.MaxBytes
             : keepsText || !answer.IsOk ? ResponseBody.MaxShownBytes : 0;
         var body = await ResponseBody.ReadAsync(response, keptBytes, attempt);
@@ -172,10 +229,11 @@ internal sealed class CallbackSender(
         where T : Exception =>
         exception as T ?? (exception is null ? null : CauseOf<T>(exception.InnerException));
 
-    private CallbackAnswer Judge(HttpRequestMessage request, HttpResponseMessage response)
+    private CallbackAnswer Judge(HttpRequestMessage request, HttpResponseMessage response, TaskDefinition? definition)
     {
         var status = (int)response.StatusCode;
-        if (response.IsSuccessStatusCode)
+        if (response.IsSuccessStatusCode
+            || (definition is not null && OkStatuses.Contain(definition.OkStatus.Span, status)))
             return new CallbackAnswer { IsOk = true, HttpStatus = status };
         var mayAskToWait = response.StatusCode
             is HttpStatusCode.TooManyRequests or HttpStatusCode.ServiceUnavailable;

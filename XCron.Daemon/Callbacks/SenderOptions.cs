@@ -47,6 +47,8 @@ internal sealed class SenderOptions
         set => _signingSecrets = value;
     }
 
+    public ServiceAccounts Accounts { get; } = new();
+
     /// <summary>The User-Agent of callbacks: xcron/VERSION.</summary>
     public string UserAgent { get; init; } = $"xcron/{DaemonVersion.Number}";
 }

@@ -1,5 +1,6 @@
 using System.Net;
 using XCron.Daemon.Alerts;
+using XCron.Daemon.Callbacks;
 using XCron.Daemon.Diagnostics;
 using XCron.Daemon.Schedules;
 
@@ -27,7 +28,9 @@ internal static class ConfigurationLoader
     public static ConfigurationOutcome.Run Merge(ConfigurationOutcome.Run running, ConfigurationOutcome.Run newer)
     {
         var (values, old) = (running.Values.WithReloadableOf(newer.Values), running.Options);
-        var options = Bind(values, running.Environment, old.Peer.Self, old.DefaultTimezone, old.Tls);
+        var options = Bind(
+            values, running.Environment, old.Peer.Self, old.DefaultTimezone, old.Tls,
+            newer.Options.Callback.Credentials);
         return running with { Options = options, File = newer.File, Values = values };
     }
 
@@ -49,10 +52,10 @@ internal static class ConfigurationLoader
         if (contradiction is not null)
             errors.Add(contradiction);
         var file = changed ?? ConfigurationFile.Read(environment, commandLine.ConfPath);
-        var fileSettings = SettingsOf(file, errors);
+        var toml = SettingsOf(file, errors);
         var values = new ConfigurationValues { QuotesValues = changed is null };
         Setting[] settings =
-            [.. fileSettings, .. EnvironmentSettings.Read(environment.Environment), .. commandLine.Settings];
+            [.. toml?.Settings ?? [], .. EnvironmentSettings.Read(environment.Environment), .. commandLine.Settings];
         foreach (var setting in settings)
             values.Take(setting);
 
@@ -67,10 +70,11 @@ internal static class ConfigurationLoader
         var self = FindSelf(values, environment, errors);
         var zone = FindZone(values, environment, errors);
         var tls = TlsRules.Read(values, environment.WorkingDirectory, errors);
+        var credentials = CredentialsRules.Read(toml, environment, errors);
         if (errors.Count > 0)
             return new ConfigurationOutcome.Refused(errors);
 
-        var options = Bind(values, environment, self, zone, tls);
+        var options = Bind(values, environment, self, zone, tls, credentials);
         return recover is null
             ? new ConfigurationOutcome.Run(options, file, values, environment)
             : new ConfigurationOutcome.Recover(options, recover);
@@ -83,15 +87,15 @@ internal static class ConfigurationLoader
         _ => $"xcron {DaemonVersion.Full}\n",
     };
 
-    private static IReadOnlyList<Setting> SettingsOf(ConfigurationFile file, List<string> errors)
+    private static TomlSettings? SettingsOf(ConfigurationFile file, List<string> errors)
     {
         if (file.Error is not null)
             errors.Add(file.Error);
         if (file is not { Name: { } name, Error: null })
-            return [];
+            return null;
         var read = TomlSettings.Read(name, file.Text);
         errors.AddRange(read.Errors);
-        return read.Settings;
+        return read;
     }
 
     private static string FindSelf(ConfigurationValues values, ProcessEnvironment environment, List<string> errors)
@@ -145,7 +149,8 @@ internal static class ConfigurationLoader
         ProcessEnvironment environment,
         string self,
         Zone zone,
-        TlsSection tls) => new()
+        TlsSection tls,
+        IReadOnlyList<ServiceCredentials> credentials) => new()
     {
         Env = values.Get(ConfigurationKeys.Env),
         HttpPort = values.Get(ConfigurationKeys.HttpPort),
@@ -191,6 +196,7 @@ internal static class ConfigurationLoader
             Proxy = values.Get(ConfigurationKeys.Proxy),
             ProxyHosts = values.Get(ConfigurationKeys.ProxyHosts),
             SigningSecrets = values.Get(ConfigurationKeys.SigningSecrets),
+            Credentials = credentials,
         },
         Alerts = new AlertOptions
         {

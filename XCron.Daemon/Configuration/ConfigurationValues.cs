@@ -23,7 +23,9 @@ internal sealed class ConfigurationValues
     {
         if (ConfigurationKeys.Find(setting.Path) is not { } key)
         {
-            var meant = NearMiss.Find(setting.Path) is { } near
+            var meant = setting.Path.StartsWith(CredentialsRules.Table, StringComparison.Ordinal)
+                ? $"; credentials stand only in the file, each under [[{CredentialsRules.Table}]]."
+                : NearMiss.Find(setting.Path) is { } near
                 ? $"; did you mean {setting.Spell(near)}?"
                 : "; xcron_server --help lists them all.";
             _errors.Add($"{setting.Where}: {setting.Label} is not a setting{meant}");

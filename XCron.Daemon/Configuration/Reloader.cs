@@ -60,10 +60,13 @@ internal sealed class Reloader(ConfigurationOutcome.Run started)
     {
         var changed = ConfigurationKeys.All.Where(key => newer.Values.Differs(key, Current.Values))
             .ToLookup(static key => key.IsReloadable, static key => key.Label);
+        List<string> reloaded = [.. changed[true]];
+        if (!newer.Options.Callback.Credentials.SequenceEqual(Current.Options.Callback.Credentials))
+            reloaded.Add($"[[{CredentialsRules.Table}]]");
         Current = ConfigurationLoader.Merge(Current, newer);
         apply(Current.Options);
 
-        logger.Reloaded(changed.Contains(true) ? string.Join(", ", changed[true]) : "nothing");
+        logger.Reloaded(reloaded.Count > 0 ? string.Join(", ", reloaded) : "nothing");
         if (changed.Contains(false))
             logger.RestartNeeded(string.Join(", ", changed[false]));
         foreach (var key in ConfigurationKeys.All.Where(key => key.IsReloadable && newer.Values.IsOverridden(key)))

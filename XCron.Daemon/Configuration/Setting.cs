@@ -100,6 +100,9 @@ internal sealed class TomlSettings
 
     public IReadOnlyList<Setting> Settings => _settings;
 
+    /// <summary>Each [[callback.credentials]]. The paths of its settings are their bare names.</summary>
+    public List<(string Where, List<Setting> Settings)> Credentials { get; } = [];
+
     public IReadOnlyList<string> Errors => _errors;
 
     /// <param name="fileName">The name of the file in messages.</param>
@@ -137,10 +140,19 @@ internal sealed class TomlSettings
     private void Add(TableSyntaxBase table)
     {
         var path = PathOf(table.Name!);
+        if (path == CredentialsRules.Table)
+        {
+            if (table is not TableArraySyntax)
+                _errors.Add($"{At(table.Name!.Span)}: [{path}] must be written [[{path}]].");
+            Credentials.Add((At(table.Name!.Span), [.. table.Items.Select(pair =>
+                new Setting(PathOf(pair.Key!), ValueOf(pair.Value!), SettingOrigin.File, At(pair.Span)))]));
+            return;
+        }
+
         if (!ConfigurationKeys.Sections.Contains(path))
         {
-            var meant = NearMiss.Find(path, ConfigurationKeys.Sections) is { } section
-                ? $"did you mean [{section}]?"
+            var meant = NearMiss.Find(path, ConfigurationKeys.Sections) is { } section ? $"did you mean [{section}]?"
+                : path.Contains("credential", StringComparison.Ordinal) ? $"did you mean [[{CredentialsRules.Table}]]?"
                 : $"there are [{string.Join("], [", ConfigurationKeys.Sections)}].";
 
             // A list of one secret that has lost its key looks like a section with a name in quotes.

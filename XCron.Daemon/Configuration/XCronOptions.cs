@@ -134,6 +134,9 @@ internal sealed class CallbackSection
 
     /// <summary>The secrets for signing callbacks; empty for unsigned callbacks.</summary>
     public IReadOnlyList<SigningSecret> SigningSecrets { get; init; } = [];
+
+    /// <summary>Loading has checked their files.</summary>
+    public IReadOnlyList<ServiceCredentials> Credentials { get; init; } = [];
 }
 
 /// <summary>[auth]: who may use the API.</summary>

@@ -70,8 +70,13 @@ internal static class TaskFields
         Doc = "A 2xx response is a success only if its body is JSON and has these fields with these values.",
     };
 
+    public static readonly OkStatusField OkStatus = new("ok_status", OkStatusFieldNumber)
+    {
+        Doc = "Statuses that mean success beside 2xx. expect does not apply to them, and no redirect is followed.",
+    };
+
     public static readonly ObjectField Callback =
-        new("callback", "an object with at least url", Url, Method, Body, Text, Headers, Timeout, Expect)
+        new("callback", "an object with at least url", Url, Method, Body, Text, Headers, Timeout, Expect, OkStatus)
         {
             Doc = "The HTTP request that each run sends.",
             IsRequired = true,

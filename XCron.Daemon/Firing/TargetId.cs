@@ -1,3 +1,5 @@
+using System.Runtime.CompilerServices;
+using XCron.Daemon.Callbacks;
 using XCron.Daemon.Tasks.Encodings;
 
 namespace XCron.Daemon.Firing;
@@ -5,14 +7,22 @@ namespace XCron.Daemon.Firing;
 /// <summary>The host and port of a callback, as a 64-bit hash, so that a target needs no string.</summary>
 internal readonly record struct TargetId(ulong Hash)
 {
-    /// <summary>A damaged definition has a target too: its attempt is recorded as failed.</summary>
-    public static TargetId Of(ReadOnlySpan<byte> definition)
+    /// <summary>
+    /// The callbacks of an account are a target of their own, so that they hold up no others while they wait for a
+    /// token. A damaged definition has a target too: its attempt is recorded as failed.
+    /// </summary>
+    public static TargetId Of(ReadOnlySpan<byte> definition, ServiceAccounts accounts)
     {
         try
         {
-            return OfUrl(EncodedDefinition.Utf8UrlOf(definition));
+            var target = OfUrl(EncodedDefinition.Utf8UrlOf(definition));
+            return accounts.All.IsEmpty
+                || accounts.Find(EncodedDefinition.UrlOf(definition), EncodedDefinition.NameOf(definition))
+                    is not { } account
+                ? target
+                : new TargetId(target.Hash ^ (uint)RuntimeHelpers.GetHashCode(account));
         }
-        catch (InvalidDataException)
+        catch (Exception damage) when (damage is InvalidDataException or UriFormatException)
         {
             return OfUrl([]);
         }

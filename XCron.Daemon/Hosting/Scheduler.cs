@@ -59,6 +59,7 @@ internal sealed class Scheduler : IAsyncDisposable
             _raft, _state, around.Identity, around.Mark, around.Dialer, around.Peer, _time, _peersTrace);
         Session = new OwnerSession(around.Identity.Self, around.Incarnation);
         _firingOptions = PartOptions.Firing(options, around, () => _memory!.IsScarce || _raft.IsDiskFull);
+        _firingOptions.Sender.Accounts.Replace(options.Callback.Credentials, around.CallbackTls);
         var taskMemory = new TaskMemory.Limit(
             options.MaxTaskMemoryBytes > 0 ? options.MaxTaskMemoryBytes : MemoryShares.Tasks, options.Peer.Self);
 
@@ -138,6 +139,7 @@ internal sealed class Scheduler : IAsyncDisposable
     public void Reload(XCronOptions options)
     {
         _firingOptions.Sender.SigningSecrets = options.Callback.SigningSecrets;
+        _firingOptions.Sender.Accounts.Replace(options.Callback.Credentials, _around.CallbackTls);
         _alerts.Addresses = options.Alerts.To;
         ApiParts.Keys.Replace(options.Auth.ApiKeys);
     }

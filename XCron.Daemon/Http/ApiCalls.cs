@@ -407,7 +407,7 @@ internal static class ApiCalls
         {
             Binding = Pipeline.Post(
                 TestCallbackOperation.Fields,
-                static scope => new TestCallbackOperation(scope.Parts.Sender, scope.Validator)),
+                static scope => new TestCallbackOperation(scope.Parts.Sender, scope.Validator, scope.State.Guard)),
             ServesPrefix = true,
             ChangesNoTask = true,
             Codes = [ApiCode.BadUrl, ApiCode.TargetNotAllowed, ApiCode.TooLarge, ApiCode.Overloaded],

@@ -12,11 +12,16 @@ namespace XCron.Daemon.Tls;
 internal sealed class CallbackTls
 {
     private readonly RereadFiles<CallbackCredentials> _credentials;
+    private readonly Func<string, string, CallbackTls> _with;
+
+    // Replaced by a reload while the watch of the certificates reads it.
+    private volatile IReadOnlyList<(string Setting, Lazy<CallbackTls> Tls)> _partners = [];
 
     /// <exception cref="CertificateFileException">The files are wrong.</exception>
     public CallbackTls(CallbackTlsFiles files, ILoggerFactory loggers, TimeProvider time)
     {
         var logger = loggers.CreateLogger(TlsTrace.Category);
+        _with = (certificate, key) => new(files with { Certificate = certificate, Key = key }, loggers, time);
         string?[] paths = [files.Certificate, files.Key, files.Authority];
         _credentials = new RereadFiles<CallbackCredentials>(
             [.. paths.OfType<string>()],
@@ -30,7 +35,19 @@ internal sealed class CallbackTls
     [
         .. (_credentials.Current.Own?.Shown ?? []).Select(static each => ("callback.client_cert", each)),
         .. (_credentials.Current.Authority?.Certificates ?? []).Select(static each => ("callback.ca", each)),
+        .. _partners.SelectMany(static partner => OwnOf(partner.Tls).Select(each => (partner.Setting, each))),
     ];
+
+    /// <summary>Those that were made by <see cref="With"/>, and whose certificates are in use too.</summary>
+    public IReadOnlyList<(string Setting, Lazy<CallbackTls> Tls)> Partners
+    {
+        get => _partners;
+        set => _partners = value;
+    }
+
+    /// <summary>The same with another client certificate.</summary>
+    /// <exception cref="CertificateFileException">The files are wrong.</exception>
+    public CallbackTls With(string certificate, string key) => _with(certificate, key);
 
     /// <summary>
     /// Performs the TLS handshake with a receiver. The returned stream owns the connection. After a failure, the
@@ -69,6 +86,19 @@ internal sealed class CallbackTls
             if (failure is IOException { InnerException: null })
                 throw new AuthenticationException("the target closed the connection during the handshake");
             throw;
+        }
+    }
+
+    private static IEnumerable<X509Certificate2> OwnOf(Lazy<CallbackTls> tls)
+    {
+        try
+        {
+            return tls.Value._credentials.Current.Own!.Shown;
+        }
+        catch (Exception unread) when (unread is IOException or UnauthorizedAccessException)
+        {
+            // The callbacks that need these files fail with the reason.
+            return [];
         }
     }
 }

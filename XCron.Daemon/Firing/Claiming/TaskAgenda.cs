@@ -248,7 +248,7 @@ internal sealed class TaskAgenda
     private bool Enter(long id, ReadOnlySpan<byte> definition, TaskQueue? queue, bool needsPlace, long dueMs)
     {
         const int LinesWithoutMemory = 1024;
-        var target = queue is { Limits.AreNone: false } ? default : TargetId.Of(definition);
+        var target = queue is { Limits.AreNone: false } ? default : _order.TargetOf(definition);
         var key = new LineKey(queue is null ? null : _order.Of(queue), target, needsPlace);
         if (_lines.TryAdd(id, key, _clock.OfWall(dueMs), Math.Max(LinesWithoutMemory, _maxDue / 2)))
             return true;

@@ -38,6 +38,8 @@ internal sealed class TurnOrder(
 
     public void Gained(ShardId shard) => _since[shard.Value] = time.GetTimestamp();
 
+    public TargetId TargetOf(ReadOnlySpan<byte> definition) => TargetId.Of(definition, attempts.Accounts);
+
     public QueueTurns Of(TaskQueue queue)
     {
         if (!_queues.TryGetValue(queue.Name, out var turns))

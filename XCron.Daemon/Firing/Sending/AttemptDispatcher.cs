@@ -166,7 +166,7 @@ internal sealed class AttemptDispatcher(
     {
         // An attempt holds its definition, and the connection needs buffers to send it.
         var extraPlaces = 2L * definition.Length * options.MaxConcurrent / options.MaxConcurrentBytes;
-        var target = TargetId.Of(definition);
+        var target = TargetId.Of(definition, inbox.Accounts);
         lock (_gate)
             _places.Add(target, ticket with { ExtraPlaces = ushort.CreateSaturating(extraPlaces) });
     }

@@ -1,5 +1,6 @@
 using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
+using XCron.Daemon.Callbacks;
 using XCron.Daemon.Tasks.Runs;
 using XCron.Daemon.Tasks.Store;
 using XCron.Daemon.Timing;
@@ -27,6 +28,8 @@ internal sealed class AttemptInbox(TimeProvider time)
     /// <summary>Called when a target has come down to the number that was given to <see cref="OpenOf"/>.</summary>
     public Action TargetHasRoom { get; init; } = static () => { };
 
+    public ServiceAccounts Accounts { get; init; } = new();
+
     /// <summary>The attempts that are waiting, in progress, or have an unrecorded result.</summary>
     public int OpenCount
     {
@@ -40,7 +43,7 @@ internal sealed class AttemptInbox(TimeProvider time)
     /// <summary>Adds the open attempt of a run, unless it is already known.</summary>
     public void Offer(TaskRecord record, OpenRun run)
     {
-        var target = TargetId.Of(record.Definition);
+        var target = TargetId.Of(record.Definition, Accounts);
         lock (_gate)
         {
             var key = new RunKey(record.Id.Value, run.Sequence);

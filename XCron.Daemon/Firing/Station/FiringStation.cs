@@ -76,7 +76,7 @@ internal sealed class FiringStation : IStateObserver, IDisposable, IAsyncDisposa
         _aborting = new CancellationTokenSource(Timeout.InfiniteTimeSpan, time);
         var seeds = new Random(seed);
         _timingInbox = new TimingInbox(self);
-        _attempts = new AttemptInbox(time) { TargetHasRoom = _timingInbox.Nudge };
+        _attempts = new AttemptInbox(time) { TargetHasRoom = _timingInbox.Nudge, Accounts = options.Sender.Accounts };
         _rewind = new DueRewind(tasks, replica, maySend, self, time, logger);
         Timing = new TimingLoop(tasks, self, options, _timingInbox, _due, _attempts, time, logger)
         {

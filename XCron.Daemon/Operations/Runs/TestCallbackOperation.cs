@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Runtime.CompilerServices;
+using System.Text;
 using XCron.Daemon.Contract;
 using XCron.Daemon.Definitions;
 using XCron.Daemon.Json;
@@ -9,14 +10,17 @@ using XCron.Proto.Tasks;
 namespace XCron.Daemon.Operations.Runs;
 
 /// <summary>POST /xcron/testCallback: sends a callback once from this node. Nothing is stored.</summary>
-internal sealed class TestCallbackOperation(TestSender sender, TaskValidator validator)
+internal sealed class TestCallbackOperation(TestSender sender, TaskValidator validator, PrefixGuard? guard)
     : IBodyOperation<TaskDefinition, CallbackTestResponse>
 {
     private const int MostAtOnce = 8;
     private const long LongestMs = 30_000;
+    private const string NameDoc = "The callback is sent as if a task had this name, and so with its credentials.";
 
     private static readonly ObjectReader<StrongBox<TaskDraft>> Reader =
-        new ObjectReader<StrongBox<TaskDraft>>().Add(TaskFields.Callback.Describe(FieldUse.Create), ReadCallback);
+        new ObjectReader<StrongBox<TaskDraft>>()
+            .Add(TaskFields.Callback.Describe(FieldUse.Create), ReadCallback)
+            .Add(TaskFields.Name.Describe(FieldUse.Create) with { Doc = NameDoc }, ReadName);
 
     private static readonly ApiError TooMany = new(
         ApiCode.Overloaded,
@@ -32,6 +36,11 @@ internal sealed class TestCallbackOperation(TestSender sender, TaskValidator val
         var box = new StrongBox<TaskDraft>(new TaskDraft());
         ref var task = ref box.Value;
         var error = Reader.ReadDocument(body, box) ?? validator.CompleteRest(ref task);
+
+        // Without a name, a team would get the credentials of unnamed tasks, which it cannot have.
+        if (guard is not null && !task.IsSet(TaskFields.Name))
+            task.Set(TaskFields.Name, Encoding.UTF8.GetBytes(guard.Prefix.Text));
+        error ??= guard?.RefuseName(TaskFields.Name.Name, task.Text(TaskFields.Name));
         task.Set(TaskFields.Timeout, Math.Min(task.Number(TaskFields.Timeout), LongestMs));
         request = error is null ? EncodedDefinition.Decode(task.Encode()) : null;
         return error;
@@ -57,6 +66,9 @@ internal sealed class TestCallbackOperation(TestSender sender, TaskValidator val
         TaskFields.Callback.Read(ref json, ref task.Value);
         return json.Error is null;
     }
+
+    private static bool ReadName(ref StrictJson json, FieldTable table, int field, StrongBox<TaskDraft> task) =>
+        TaskFields.Name.Read(ref json, ref task.Value);
 }
 
 /// <summary>The result of a test callback.</summary>

@@ -102,7 +102,8 @@ export function open(id) {
     tried = { status: 'running' };
     redraw();
     try {
-      tried = await post('testCallback', { callback: requestOf(form.values, stored).callback ?? {} });
+      const { name, callback = {} } = requestOf(form.values, stored);
+      tried = await post('testCallback', { name, callback });
     } catch (failure) {
       tried = { status: 'failed', error: /** @type {Error} */ (failure).message };
     }
@@ -137,7 +138,7 @@ export function open(id) {
             may.names && text.limited(may.names)),
           input(form, 'title')),
         applies('done_within', withFormat(form.values)) && drawWatch(form, Boolean(saved.done_within)),
-        drawSuccess(form, Boolean(saved.expect || saved.job_timeout)),
+        drawSuccess(form, Boolean(saved.expect || saved.ok_status || saved.job_timeout)),
         drawOptions(form, queues.data?.queues ?? [], !id),
         h('div', { key: 'buttons', class: 'buttons' },
           h('button', { class: 'primary' }, id ? text.action.save : words.create),
@@ -174,6 +175,7 @@ const drawSuccess = (form, isInUse) => h('details', { key: 'success', open: isIn
   h('div', { class: 'options' },
     input(form, 'job_timeout', Seconds),
     input(form, 'heartbeat', Seconds),
+    input(form, 'ok_status', { placeholder: '302, 409' }),
     textArea(form, 'expect', { class: 'code-input', rows: 2 })));
 
 /** @param {Form} form @param {Queue[]} queues @param {boolean} isNew */

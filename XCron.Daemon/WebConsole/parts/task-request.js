@@ -80,6 +80,7 @@ const Fields = {
   headers: { kind: pairs, within: 'callback' },
   timeout: { kind: amount, within: 'callback', usual: '30' },
   expect: { kind: exactJson, within: 'callback' },
+  ok_status: { kind: numbers, within: 'callback' },
   job_timeout: { kind: amount, within: 'async', as: 'timeout' },
   heartbeat: { kind: amount, within: 'async' },
   max_attempts: { kind: amount, within: 'retry', usual: '5' },

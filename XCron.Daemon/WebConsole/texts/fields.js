@@ -15,6 +15,7 @@ const english = {
   url: { label: 'URL to call' },
   body: { label: 'Body', hint: 'A JSON object or array, sent exactly as written' },
   text: { label: 'Body', hint: 'Sent exactly as written. For a form or XML, set the header Content-Type' },
+  ok_status: { label: 'Other statuses of success' },
   expect: { label: 'Expected response', hint: 'Such as {"code": 0}. A response without these values is a failure' },
   job_timeout: {
     label: 'Time limit of a long job', hint: 'Seconds. The service responds with 202 and reports the outcome later',
@@ -63,6 +64,7 @@ const chinese = {
   url: { label: '要调用的 URL' },
   body: { label: '请求体', hint: 'JSON 对象或数组，按原样发送' },
   text: { label: '请求体', hint: '按原样发送。表单或 XML 请设置请求头 Content-Type' },
+  ok_status: { label: '其他表示成功的状态码' },
   expect: { label: '预期的响应', hint: '例如 {"code": 0}。响应中没有这些值就算失败' },
   job_timeout: { label: '长任务的时限', hint: '秒。服务先返回 202，之后再上报结果' },
   heartbeat: { label: '心跳的最长间隔', hint: '秒。超过这么久没有上报，这次尝试就算失败' },
