@@ -74,6 +74,7 @@ internal static class TaskSamples
     [
         .. Of02.Concat(Of03).Select(static (fields, index) =>
             new TaskSample($"sample-{index}", index < Of02.Length ? ClusterVersion.V02 : ClusterVersion.V03, fields)),
+        new("sample-of-04", ClusterVersion.V04, """ "callback":{"ok_status":[302]} """),
     ];
 
     private static IEnumerable<string> Once(params string[] formats) =>

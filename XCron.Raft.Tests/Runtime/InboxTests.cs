@@ -56,7 +56,7 @@ internal sealed class InboxTests
 
     [Test]
     [CancelAfter(30_000)]
-    public async Task Posters_and_the_thread_work_in_turns_and_lose_no_job()
+    public async Task Posters_and_the_thread_work_in_turns_and_lose_no_job(CancellationToken token)
     {
         const int Jobs = 20_000;
         var station = new SummingStation();
@@ -66,9 +66,13 @@ internal sealed class InboxTests
         {
             for (var job = 0; job < Jobs; job++)
                 Assert.That(station.Post(1));
-        })));
+        }, token)));
         while (station.Sum < 3 * Jobs || !station.HasWorkedOnPoster)
-            await Task.Delay(1).ContinueWith(_ => station.Post(0), TaskScheduler.Default);
+        {
+            await Task.Delay(TimeSpan.FromMilliseconds(1), TimeProvider.System, token);
+            station.Post(0);
+        }
+
         await station.StopAsync();
 
         Assert.That((station.Sum, station.Overlaps), Is.EqualTo((3 * Jobs, 0)));
@@ -76,14 +80,14 @@ internal sealed class InboxTests
 
     [Test]
     [CancelAfter(30_000)]
-    public async Task A_failure_in_a_borrowed_turn_ends_the_station_and_not_the_poster()
+    public async Task A_failure_in_a_borrowed_turn_ends_the_station_and_not_the_poster(CancellationToken token)
     {
         var failed = new TaskCompletionSource<Exception>();
         var station = new SummingStation { FailsOnPoster = true };
         station.Start(failed.SetResult);
 
         while (station.Post(0))
-            await Task.Delay(1);
+            await Task.Delay(TimeSpan.FromMilliseconds(1), TimeProvider.System, token);
 
         Assert.That(await failed.Task, Is.TypeOf<InvalidOperationException>());
     }

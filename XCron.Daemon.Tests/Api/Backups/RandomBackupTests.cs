@@ -211,6 +211,7 @@ internal sealed class RandomBackupTests
         }
 
         task.KeepRuns = Any(0, 0, 1, 30);
+        task.OkStatus = Any(ByteString.Empty, ByteString.CopyFrom(0, 109, 199));
         (task.AsyncTimeoutMs, task.AsyncHeartbeatMs) = Any((0, 0), (0, 0), (1000, 0), (60_000, 1000));
         return task.ToByteString();
     }
