@@ -118,7 +118,10 @@ internal sealed class DueRewind(
 
         // A change of the calendar can also bring an earlier time. That is for the replan, which keeps missed times.
         var plannedMs = (calendar?.AsReplanned(record, nowMs) ?? record).NextDueMs;
-        return dueMs == 0 || dueMs >= plannedMs ? null : new UpdateTask
+
+        // A clock that is a few seconds behind must not give a new interval a run at its start.
+        var laterMs = DuePlanner.NextRunAfter(record, due, nowMs + ClaimGaps.LeastMs).DueMs;
+        return laterMs == 0 || laterMs >= plannedMs ? null : new UpdateTask
         {
             TaskId = record.Id.Value,
             Revision = record.Revision,
