@@ -2,7 +2,7 @@ namespace XCron.Daemon.Callbacks;
 
 /// <summary>The token of one OAuth client, which all its callbacks on this node share. Thread-safe.</summary>
 /// <remarks>
-/// Nothing is stored, so a crash only costs a request. At most one request is in progress. By the last reply, a caller
+/// Nothing is stored, so a crash only costs a request. At most one request is in progress. A caller
 /// <list type="bullet">
 /// <item>gets a <em>fresh</em> token;</item>
 /// <item>gets an <em>ageing</em> token, and starts the request for the next one, whose failure does no harm yet;</item>
@@ -18,7 +18,7 @@ internal sealed class AccessTokens(OAuthClient client)
     private static readonly TimeSpan Pause = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan MaxPause = TimeSpan.FromMinutes(1);
 
-    /// <summary>A token is not sent in the last tenth of its life, or at most in this time.</summary>
+    /// <summary>A token is not sent in the last tenth of its life. That margin is at most this long.</summary>
     private static readonly TimeSpan MaxMargin = TimeSpan.FromSeconds(30);
 
     private readonly Lock _gate = new();
@@ -60,7 +60,7 @@ internal sealed class AccessTokens(OAuthClient client)
 
     private async Task<TokenReply> FetchAsync(TokenRequest.Send send, TimeSpan pause, TimeProvider time)
     {
-        // The check of the attempt that came first would take this request for its callback.
+        // This request has inherited the last check of an attempt, but is not its callback.
         CallbackStream.CheckBeforeFirstByte(static () => true);
         if (pause > TimeSpan.Zero)
             await Task.Delay(pause, time);

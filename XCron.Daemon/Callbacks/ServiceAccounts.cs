@@ -12,7 +12,7 @@ internal sealed class ServiceAccounts
 
     /// <summary>An entry that has not changed keeps its token and its connections. For one thread at a time.</summary>
     /// <param name="entries">All credentials.</param>
-    /// <param name="tls">That of callbacks without a certificate of their own.</param>
+    /// <param name="tls">The node's TLS settings, to which an entry can add its own certificate.</param>
     public void Replace(IEnumerable<ServiceCredentials> entries, CallbackTls tls)
     {
         ServiceAccount[] all =

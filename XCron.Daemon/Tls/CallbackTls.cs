@@ -38,7 +38,7 @@ internal sealed class CallbackTls
         .. _partners.SelectMany(static partner => OwnOf(partner.Tls).Select(each => (partner.Setting, each))),
     ];
 
-    /// <summary>Those that were made by <see cref="With"/>, and whose certificates are in use too.</summary>
+    /// <summary>The certificates of credentials, so that <see cref="InUse"/> lists them too.</summary>
     public IReadOnlyList<(string Setting, Lazy<CallbackTls> Tls)> Partners
     {
         get => _partners;

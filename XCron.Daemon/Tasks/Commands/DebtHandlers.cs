@@ -9,7 +9,7 @@ namespace XCron.Daemon.Tasks.Commands;
 /// <summary>The commands that change only the ledger of a task.</summary>
 internal static class DebtHandlers
 {
-    /// <summary>The result is Changed if the times of a task were not named, because it had changed.</summary>
+    /// <summary>Returns Changed if a task has changed since it was read. Its times are then not named.</summary>
     public static ApplyResult Apply(StateTables tables, WatchDebts command)
     {
         var code = ResultCode.Ok;

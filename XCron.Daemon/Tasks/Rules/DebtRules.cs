@@ -127,7 +127,7 @@ internal static class DebtRules
     /// <summary>The deadline of the debt that a run pays, or 0 if it pays none.</summary>
     /// <param name="ledger">Before the run is counted.</param>
     /// <param name="run">A run that has ended.</param>
-    /// <param name="nextDueMs">That of the task.</param>
+    /// <param name="nextDueMs">The next due time of the task.</param>
     public static long DeadlineOf(Ledger? ledger, FinishedRun run, long nextDueMs)
     {
         if (ledger is null || run.Status != RunStatus.Ok)
