@@ -1,6 +1,7 @@
 using System.Runtime.CompilerServices;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
+using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Mvc;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
@@ -44,6 +45,15 @@ internal sealed class TestingTests : IDisposable
             return XCronOutcome.GiveUp($"closed on {run.ScheduledTime.Year}");
         }).AsLongJob();
         jobs.MapPost("/export", ExportAsync).AsLongJob();
+        jobs.MapPost("/export-later", (CancellationToken stop) => Task.FromResult(ExportAsync(stop))).AsLongJob();
+        jobs.MapPost("/export-result", (CancellationToken stop) => Results.Ok(new { Rows = ExportAsync(stop) }))
+            .AsLongJob();
+        jobs.MapPost("/count/{count}", async (int count, CancellationToken stop) =>
+        {
+            await _stop.CancelAsync();
+            await Task.Delay(Hour, TimeProvider.System, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            return Enumerable.Range(0, count).ToArray();
+        }).AsLongJob();
         await _application.StartAsync();
         _http = new HttpClient { BaseAddress = new Uri(_application.Urls.Single()) };
     }
@@ -94,14 +104,26 @@ internal sealed class TestingTests : IDisposable
         Assert.That(again.Message, Is.EqualTo("closed on 1971"));
     }
 
-    [Test]
-    public async Task A_job_that_is_stopped_while_it_yields_its_result_has_not_succeeded()
+    [TestCase("/jobs/export")]
+    [TestCase("/jobs/export-later")]
+    [TestCase("/jobs/export-result")]
+    public async Task A_job_that_is_stopped_while_it_yields_its_result_has_not_succeeded(string path)
     {
-        var task = XCronTask.Cron("export", "0 1 * * *", "/jobs/export", options: new() { JobTimeout = Hour });
+        var task = XCronTask.Cron("export", "0 1 * * *", path, options: new() { JobTimeout = Hour });
 
         var result = await Caller.CallAsync(_http, task, new() { Stop = _stop.Token });
 
         Assert.That((result.IsOk, result.MayRetry), Is.EqualTo((false, true)));
+    }
+
+    [Test]
+    public async Task A_job_that_finishes_in_spite_of_a_stop_has_succeeded([Values(0, 100_000)] int items)
+    {
+        var task = XCronTask.Cron("count", "0 1 * * *", $"/jobs/count/{items}", options: new() { JobTimeout = Hour });
+
+        var result = await Caller.CallAsync(_http, task, new() { Stop = _stop.Token });
+
+        Assert.That(result.IsOk);
     }
 
     [Test]

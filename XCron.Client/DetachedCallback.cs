@@ -1,6 +1,6 @@
 using System.Globalization;
-using System.Reflection;
 using System.Text;
+using System.Text.Json;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 using Microsoft.AspNetCore.Routing;
@@ -63,7 +63,7 @@ internal sealed class DetachedCallback : IHttpRequestBodyDetectionFeature
         await _responded.Task;
         stop.ThrowIfCancellationRequested();
         await using var scope = scopes.CreateAsyncScope();
-        using var body = new MemoryStream();
+        using var body = new WholeBody();
         (_context.RequestServices, _context.RequestAborted) = (scope.ServiceProvider, stop);
         scope.ServiceProvider.GetService<IHttpContextAccessor>()?.HttpContext = _context;
         var response = _context.Response;
@@ -72,13 +72,34 @@ internal sealed class DetachedCallback : IHttpRequestBodyDetectionFeature
         await _handler(_context);
         await response.CompleteAsync();
 
-        // A handler that returns an IAsyncEnumerable works while ASP.NET writes its result, and ASP.NET swallows the
-        // cancellation.
-        if (_context.GetEndpoint()?.Metadata.GetMetadata<MethodInfo>()?.ReturnType is { IsGenericType: true } result
-            && result.GetGenericTypeDefinition() == typeof(IAsyncEnumerable<>))
-            stop.ThrowIfCancellationRequested();
+        // A result with an IAsyncEnumerable still works while ASP.NET writes it, and ASP.NET swallows a cancellation.
+        if (stop.IsCancellationRequested && response.ContentType?.Contains("json") == true && !body.IsJson())
+            throw new OperationCanceledException(stop);
 
         return JobOutcome.Of(
             response.StatusCode, response.Headers["X-Xcron-No-Retry"], Encoding.UTF8.GetString(body.ToArray()));
+    }
+
+    /// <summary>Ignores cancellations, so a result ends early only if the handler's own code does.</summary>
+    private sealed class WholeBody : MemoryStream
+    {
+        public override ValueTask WriteAsync(ReadOnlyMemory<byte> buffer, CancellationToken cancellationToken) =>
+            base.WriteAsync(buffer, CancellationToken.None);
+
+        public override Task FlushAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+        public bool IsJson()
+        {
+            var options = new JsonReaderOptions { MaxDepth = int.MaxValue };
+            var reader = new Utf8JsonReader(GetBuffer().AsSpan(0, (int)Length), options);
+            try
+            {
+                return reader.Read() && reader.TrySkip();
+            }
+            catch (JsonException)
+            {
+                return false;
+            }
+        }
     }
 }
