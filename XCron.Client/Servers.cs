@@ -155,7 +155,7 @@ internal sealed class Servers(IHttpClientFactory clients, XCronOptions options, 
         }
         catch (HttpRequestException failure)
         {
-            throw new XCronException($"{url}: {failure.Message}", failure) { IsPassing = true };
+            throw new XCronException($"{url}: {failure.GetBaseException().Message}", failure) { IsPassing = true };
         }
         catch (OperationCanceledException late) when (!cancellationToken.IsCancellationRequested)
         {
