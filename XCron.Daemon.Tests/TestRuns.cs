@@ -1,5 +1,6 @@
 using XCron.Daemon.Tasks;
 using XCron.Daemon.Tasks.Runs;
+using XCron.Daemon.Tasks.Store;
 using XCron.Raft;
 
 namespace XCron.Daemon.Tests;
@@ -23,5 +24,11 @@ internal static class TestRuns
         ScheduledMs = scheduledMs,
         Attempt = attempt,
         RetryAtMs = retryAtMs,
+    };
+
+    /// <summary>Task 7, without a definition.</summary>
+    public static TaskRecord TaskWith(OpenRun run) => new()
+    {
+        Id = new TaskId(7), CreateTimeMs = 1, Definition = [], Revision = 1, Phase = TaskPhase.Scheduled, Run = run,
     };
 }

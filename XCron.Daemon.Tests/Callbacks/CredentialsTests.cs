@@ -5,8 +5,6 @@ using Google.Protobuf;
 using Microsoft.Extensions.Logging.Abstractions;
 using XCron.Daemon.Callbacks;
 using XCron.Daemon.Firing;
-using XCron.Daemon.Tasks;
-using XCron.Daemon.Tasks.Store;
 using XCron.Daemon.Tests.Cluster;
 using XCron.Daemon.Tests.Firing;
 using XCron.Proto.Tasks;
@@ -180,15 +178,7 @@ internal sealed class CredentialsTests : IDisposable
     private Task<CallbackAnswer> SendAsync(
         string url = Service, string name = "pay/a", Action<TaskDefinition>? change = null)
     {
-        var record = new TaskRecord
-        {
-            Id = new TaskId(7),
-            CreateTimeMs = 1,
-            Definition = [],
-            Revision = 1,
-            Phase = TaskPhase.Scheduled,
-            Run = TestRuns.Claimed(1, 1, 1),
-        };
+        var record = TestRuns.TaskWith(TestRuns.Claimed(1, 1, 1));
         var definition = new TaskDefinition { Url = url, Name = name, TimeoutMs = 20_000 };
         change?.Invoke(definition);
         return _sender.SendAsync(record, definition, "00-1-2-01", static () => true, CancellationToken.None);

@@ -4,9 +4,6 @@ using System.Text;
 using Google.Protobuf;
 using Microsoft.Extensions.Logging.Abstractions;
 using XCron.Daemon.Callbacks;
-using XCron.Daemon.Tasks;
-using XCron.Daemon.Tasks.Runs;
-using XCron.Daemon.Tasks.Store;
 using XCron.Daemon.Tests.Firing;
 using XCron.Proto.Tasks;
 
@@ -184,15 +181,7 @@ internal sealed class ExpectedResponseTests
         var definition = Sample.OneShot(target.Url);
         definition.Expect = ByteString.CopyFromUtf8(expect);
         definition.Headers.Add(new Header { Name = "X-Key", Value = "token-of-a-header" });
-        var record = new TaskRecord
-        {
-            Id = new TaskId(7),
-            CreateTimeMs = 1,
-            Definition = [],
-            Revision = 1,
-            Phase = TaskPhase.Scheduled,
-            Run = new OpenRun { State = RunState.Claimed, Sequence = 1, ScheduledMs = 1, Attempt = 1 },
-        };
+        var record = TestRuns.TaskWith(TestRuns.Claimed(1, 1, 1));
 
         var serving = target.ServeAsync(2, respond, token);
         var answer = await sender.SendAsync(record, definition, "00-1-2-01", static () => true, token);

@@ -3,9 +3,7 @@ using System.Net;
 using Google.Protobuf;
 using Microsoft.Extensions.Logging.Abstractions;
 using XCron.Daemon.Callbacks;
-using XCron.Daemon.Tasks;
 using XCron.Daemon.Tasks.Runs;
-using XCron.Daemon.Tasks.Store;
 using XCron.Daemon.Tests.Firing;
 using XCron.Daemon.Tests.Jobs;
 
@@ -172,15 +170,7 @@ internal sealed class OpenResponseTests
     {
         var definition = Sample.OneShot("http://shop.test/");
         (definition.TimeoutMs, definition.Expect) = (TimeoutMs, ByteString.CopyFromUtf8(expect));
-        var record = new TaskRecord
-        {
-            Id = new TaskId(7),
-            CreateTimeMs = 1,
-            Definition = [],
-            Revision = 1,
-            Phase = TaskPhase.Scheduled,
-            Run = TestRuns.Claimed(1, 1, 1) with { Job = job },
-        };
+        var record = TestRuns.TaskWith(TestRuns.Claimed(1, 1, 1) with { Job = job });
         return sender.SendAsync(record, definition, "00-1-2-01", static () => true, stopping);
     }
 }

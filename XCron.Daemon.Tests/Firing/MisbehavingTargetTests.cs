@@ -6,8 +6,6 @@ using System.Security.Cryptography.X509Certificates;
 using System.Text;
 using Microsoft.Extensions.Logging.Abstractions;
 using XCron.Daemon.Callbacks;
-using XCron.Daemon.Tasks;
-using XCron.Daemon.Tasks.Store;
 
 namespace XCron.Daemon.Tests.Firing;
 
@@ -359,15 +357,7 @@ internal sealed class MisbehavingTargetTests
         var definition = Sample.OneShot(url);
         definition.Method = method;
         definition.TimeoutMs = timeoutMs;
-        var record = new TaskRecord
-        {
-            Id = new TaskId(7),
-            CreateTimeMs = 1,
-            Definition = [],
-            Revision = 1,
-            Phase = TaskPhase.Scheduled,
-            Run = TestRuns.Claimed(1, 1_581_823_751_042, 1),
-        };
+        var record = TestRuns.TaskWith(TestRuns.Claimed(1, 1_581_823_751_042, 1));
         return _sender.SendAsync(record, definition, "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01",
             static () => true, token);
     }

@@ -1,7 +1,5 @@
 using Microsoft.Extensions.Logging.Abstractions;
 using XCron.Daemon.Callbacks;
-using XCron.Daemon.Tasks;
-using XCron.Daemon.Tasks.Store;
 using XCron.Daemon.Tests.Tls;
 using XCron.Daemon.Tls;
 
@@ -167,15 +165,7 @@ internal sealed class SecureTargetTests
     private static Task<CallbackAnswer> SendAsync(
         CallbackSender sender, string url, string name, CancellationToken token)
     {
-        var record = new TaskRecord
-        {
-            Id = new TaskId(7),
-            CreateTimeMs = 1,
-            Definition = [],
-            Revision = 1,
-            Phase = TaskPhase.Scheduled,
-            Run = TestRuns.Claimed(1, 1_581_823_751_042, 1),
-        };
+        var record = TestRuns.TaskWith(TestRuns.Claimed(1, 1_581_823_751_042, 1));
         return sender.SendAsync(
             record, new(Sample.OneShot(url)) { Name = name },
             "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01", static () => true, token);
