@@ -87,7 +87,6 @@ internal sealed class SchedulerStateTests
         const int Count = 100_000;
         const int MaxBytes = 400;
         var state = new SchedulerState();
-        var before = GC.GetTotalMemory(forceFullCollection: true);
 
         var definitionBytes = 0L;
         for (var i = 1; i <= Count; i++)
@@ -97,8 +96,7 @@ internal sealed class SchedulerStateTests
             Apply(state, i, PutCommand(i, definition));
         }
 
-        var bytes = (GC.GetTotalMemory(forceFullCollection: true) - before - definitionBytes) / Count;
-        GC.KeepAlive(state);
+        var bytes = (ReachableBytes.From(state) - definitionBytes) / Count;
         TestContext.Out.WriteLine($"{bytes} bytes a task beyond its definition");
         Assert.That(bytes, Is.LessThanOrEqualTo(MaxBytes));
     }

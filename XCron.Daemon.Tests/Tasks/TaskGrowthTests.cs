@@ -14,7 +14,6 @@ using XCron.Raft;
 namespace XCron.Daemon.Tests.Tasks;
 
 /// <summary>What is counted for a task when it is created against what it takes after its runs.</summary>
-[NonParallelizable]
 internal sealed class TaskGrowthTests
 {
     private const int Count = 20_000;
@@ -26,7 +25,6 @@ internal sealed class TaskGrowthTests
     [TestCase(true, EncodedDefinition.DefaultKeptRuns)]
     public void Tasks_never_take_more_than_is_counted_for_them_however_often_they_run(bool isPeriodic, int runs)
     {
-        var before = GC.GetTotalMemory(forceFullCollection: true);
         var log = new SchedulerState();
         using var inbox = new TimingInbox(Self);
         var loop = new TimingLoop(
@@ -44,13 +42,12 @@ internal sealed class TaskGrowthTests
         for (var id = 1; id <= Count; id++)
             Run(log, new TaskId((long)id << 22), isPeriodic, runs);
 
-        var taken = GC.GetTotalMemory(forceFullCollection: true) - before;
+        var taken = ReachableBytes.From(loop);
 
         Assert.That(log.TaskBytes, Is.LessThanOrEqualTo(counted));
         Assert.That(taken, Is.LessThanOrEqualTo(counted));
         if (!isPeriodic || runs == EncodedDefinition.DefaultKeptRuns)
             Assert.That(taken, Is.GreaterThan(counted / 3), "not much more is counted than it can take");
-        GC.KeepAlive(loop);
     }
 
     private static void Create(SchedulerState log, TaskId id, bool isPeriodic)

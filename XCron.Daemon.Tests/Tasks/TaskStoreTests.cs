@@ -8,6 +8,7 @@ using XCron.Proto.Tasks;
 namespace XCron.Daemon.Tests.Tasks;
 
 /// <summary>The store against a sorted dictionary, while pages are cleared and frozen copies are held.</summary>
+[NonParallelizable]
 internal sealed class TaskStoreTests
 {
     private const int Steps = 30_000;
@@ -107,15 +108,13 @@ internal sealed class TaskStoreTests
     {
         const int Count = 300_000;
         var random = new Random(1);
-        var before = GC.GetTotalMemory(forceFullCollection: true);
         var store = new TaskStore();
         for (var id = 1; id <= Count; id++)
             store.Put(Make(random, new TaskId((long)id << 20), id));
 
-        var taken = GC.GetTotalMemory(forceFullCollection: true) - before;
+        var taken = ReachableBytes.From(store);
 
         Assert.That(store.Bytes, Is.InRange(taken * 0.95, taken * 1.05));
-        GC.KeepAlive(store);
     }
 
     [Test]
