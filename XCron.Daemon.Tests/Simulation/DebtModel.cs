@@ -146,7 +146,7 @@ internal sealed class DebtModel(ExpectedTimes expected, DebtModel? predecessor)
     public void Show(long firstMs, long lastMs, bool isFromSchedule)
     {
         // The times that have moved to a run are used with it, wherever a later calendar puts them.
-        if (isFromSchedule && _schedule!.Moves && (lastMs > UsedMs || Times.GetValueOrDefault(lastMs)?.IsShown != true))
+        if (isFromSchedule && _schedule!.Moves)
             _usedPlainMs = Math.Max(_usedPlainMs, _schedule.By(_calendar).FindLast(one => one.DueMs <= lastMs).PlainMs);
         if (isFromSchedule)
             UsedMs = Math.Max(UsedMs, lastMs);

@@ -41,6 +41,7 @@ internal sealed class SchedulerSimulationTests
     [TestCase(1, 1)]
     [TestCase(2, 4, Category = "Slow")]
     [TestCase(1333, 1, Category = "Slow", Description = "a dismissal with only_latest after a clock was ahead")]
+    [TestCase(1539, 1, Category = "Slow", Description = "a moved time whose calendar changes again and again")]
     [TestCase(2182, 1, Category = "Slow", Description = "an interval whose calendar had no working day left")]
     public void Every_due_time_has_succeeded_was_dismissed_or_is_outstanding(int firstSeed, int seeds)
     {
