@@ -117,7 +117,8 @@ internal sealed class SettlementStoryTests
             $$"""
             {"type":1,"format":"@delay 10s","paused":true,"keep_runs":50,"start_at":"4000000000.123",
              "tags":{" a ":" b "},"async":{"timeout":600,"heartbeat":30},
-             "callback":{"url":"{{_receiver.Url}}",{{body}},"expect":{"id":12345678901234567890} } }
+             "callback":{"url":"{{_receiver.Url}}",{{body}},"expect":{"id":12345678901234567890},
+              "ok_status":[302,409]} }
             """);
         var id = IdIn(created);
         var before = await DefinitionOfAsync(id);
