@@ -6,6 +6,10 @@ using XCron.Daemon.Tests.WebConsole;
 
 [assembly: XCron.Raft.Tests.ShortFailures]
 
+// Classes run side by side, on more threads than there are processors, because tests of real processes mostly wait.
+[assembly: Parallelizable(ParallelScope.Fixtures)]
+[assembly: LevelOfParallelism(4)]
+
 namespace XCron.Daemon.Tests;
 
 /// <summary>The tests' own commands, which run for longer than a test may.</summary>

@@ -5,6 +5,7 @@ using XCron.Daemon.Http;
 
 namespace XCron.Daemon.Tests.Api;
 
+[NonParallelizable]
 internal sealed class HotPathTests
 {
     /// <summary>What an array of bytes has beside its bytes, rounded up.</summary>

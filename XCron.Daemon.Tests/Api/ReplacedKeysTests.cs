@@ -9,6 +9,7 @@ using XCron.Daemon.Tests.Cluster;
 namespace XCron.Daemon.Tests.Api;
 
 [CancelAfter(20_000)]
+[NonParallelizable]
 internal sealed class ReplacedKeysTests
 {
     [Test]

@@ -5,6 +5,7 @@ namespace XCron.Daemon.Tests.Api;
 
 /// <summary>Where there is no memory for more tasks, what adds any or makes one larger is refused, and nothing else.
 /// </summary>
+[NonParallelizable]
 internal sealed class ShortOfMemoryTests
 {
     private const string Create =
@@ -57,7 +58,6 @@ internal sealed class ShortOfMemoryTests
     }
 
     [Test]
-    [NonParallelizable]
     public async Task While_clients_use_all_their_memory_a_long_list_is_refused_but_created_tasks_are_confirmed()
     {
         const long All = long.MaxValue / 2;

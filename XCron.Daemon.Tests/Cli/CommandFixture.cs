@@ -9,7 +9,6 @@ namespace XCron.Daemon.Tests.Cli;
 /// One real node with API keys for all tests of a class. Its service fails for the path /fail, and accepts a long job
 /// for /job. The local zone of the shell is 8 hours ahead of UTC.
 /// </summary>
-[Parallelizable]
 internal abstract class CommandFixture
 {
     protected const string Key = "the-key-of-the-operators-0123456789";

@@ -1,13 +1,6 @@
-// More than there are processors: tests of real processes mostly wait.
-[assembly: LevelOfParallelism(4)]
-
 namespace XCron.Daemon.Tests.EndToEnd;
 
-/// <summary>
-/// A target and real daemons on loopback, for each test anew. Such tests mostly wait, so they run side by side; those
-/// that count milliseconds run alone, or only beside the others of their class (ParallelScope.Children).
-/// </summary>
-[Parallelizable]
+/// <summary>A target and real daemons on loopback, for each test anew.</summary>
 internal abstract class DaemonFixture
 {
     protected CallbackReceiver Receiver { get; private set; } = null!;

@@ -7,7 +7,7 @@ namespace XCron.Daemon.Tests.EndToEnd;
 /// longer than its shards stay with it, or is left alone because the others do.
 /// </summary>
 [Category("EndToEnd")]
-[Parallelizable(ParallelScope.Children)]
+[Parallelizable(ParallelScope.None | ParallelScope.Children)]
 [FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
 [Category("Slow")]
 internal sealed class LostProcessTests : ThreeDaemons

@@ -4,7 +4,7 @@ namespace XCron.Daemon.Tests.EndToEnd;
 
 /// <summary>Queues of a real cluster, as the service behind them sees it.</summary>
 [Category("EndToEnd")]
-[Parallelizable(ParallelScope.Children)]
+[Parallelizable(ParallelScope.None | ParallelScope.Children)]
 [FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
 [Category("Slow")]
 internal sealed class QueueTests : DaemonFixture

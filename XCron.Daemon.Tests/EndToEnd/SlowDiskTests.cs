@@ -4,7 +4,7 @@ namespace XCron.Daemon.Tests.EndToEnd;
 
 /// <summary>Real daemons whose every fsync takes long: runs are late by about that, none is lost or doubled.</summary>
 [Category("EndToEnd")]
-[Parallelizable(ParallelScope.Children)]
+[Parallelizable(ParallelScope.None | ParallelScope.Children)]
 [FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
 [Category("Slow")]
 internal sealed class SlowDiskTests : DaemonFixture

@@ -8,6 +8,7 @@ namespace XCron.Daemon.Tests.EndToEnd;
 
 /// <summary>What no well-behaved client sends: each request is answered by an envelope that says why.</summary>
 [Category("EndToEnd")]
+[NonParallelizable]
 internal sealed class UnfriendlyClientTests
 {
     private const string Create = "POST /xcron/createTask HTTP/1.1\r\nHost: x\r\n";

@@ -1,7 +1,6 @@
 namespace XCron.Daemon.Tests.Firing;
 
 /// <summary>Two sessions and the real state machine, while commands fail, states lag and shards move about.</summary>
-[Parallelizable]
 internal sealed class FiringCircleTests
 {
     [Test]

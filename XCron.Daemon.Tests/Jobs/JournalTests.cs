@@ -9,7 +9,6 @@ namespace XCron.Daemon.Tests.Jobs;
 
 /// <summary>The journal, and the features that it meets.</summary>
 [FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
-[Parallelizable]
 internal sealed class JournalTests : IDisposable
 {
     private const string Failing = """ "done_within": 1, "retry": {"max_attempts": 1} """;

@@ -3,7 +3,6 @@ using XCron.Daemon.Schedules;
 namespace XCron.Daemon.Tests.Schedules;
 
 /// <summary>Every occurrence of many expressions, against <see cref="NaiveCron"/>.</summary>
-[Parallelizable]
 internal sealed class CrontabBruteForceTests
 {
     private static readonly string[] Expressions =

@@ -1,7 +1,6 @@
 namespace XCron.Daemon.Tests.Simulation;
 
 /// <summary>Whole schedulers whose tasks fail while nodes die, most often the one that tells people.</summary>
-[Parallelizable]
 internal sealed class AlertSimulationTests
 {
     private const int Tasks = 60;

@@ -4,7 +4,6 @@ namespace XCron.Daemon.Tests.Simulation;
 /// Faults.txt 7: messages take up to half a second and a third of them is lost, or one direction of a line is dead. No
 /// term follows the other, and every run is sent.
 /// </summary>
-[Parallelizable]
 internal sealed class BadNetworkTests
 {
     private const int OneShots = 120;

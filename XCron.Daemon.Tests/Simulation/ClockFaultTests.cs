@@ -5,7 +5,6 @@ namespace XCron.Daemon.Tests.Simulation;
 /// leader's by two seconds. Nothing is earlier than by that clock's own error, nothing is sent twice, nobody stands for
 /// election and nothing stands still.
 /// </summary>
-[Parallelizable]
 internal sealed class ClockFaultTests
 {
     private const long HourMs = 3_600_000;

@@ -4,7 +4,6 @@ using XCron.Daemon.Tests.Firing;
 namespace XCron.Daemon.Tests.Simulation;
 
 /// <summary>The clock of a single node is wrong for long enough to be believed.</summary>
-[Parallelizable]
 internal sealed class CorrectedClockTests
 {
     private const long HourMs = 3_600_000;

@@ -7,7 +7,6 @@ namespace XCron.Daemon.Tests.Simulation;
 /// comes twice, while the leader changes within that hour, again and again. By the naive cron each due time is served
 /// once and no other is.
 /// </summary>
-[Parallelizable]
 [Category("Slow")]
 internal sealed class DaylightSavingFailoverTests
 {

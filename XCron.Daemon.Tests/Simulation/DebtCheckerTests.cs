@@ -12,7 +12,6 @@ namespace XCron.Daemon.Tests.Simulation;
 /// fails twice, is paused over two due times, and then has one time retried and one dismissed.
 /// </summary>
 [FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
-[Parallelizable]
 internal sealed class DebtCheckerTests
 {
     private const string First = "pay";

@@ -4,7 +4,6 @@ namespace XCron.Daemon.Tests.Simulation;
 /// Faults.txt 17: ten thousand orders, each paid, and its task so deleted, within 5 ms of the due time, on whatever
 /// node; quietly, and with the leader killed in the midst of it.
 /// </summary>
-[Parallelizable]
 [Category("Slow")]
 internal sealed class DeleteRaceTests
 {

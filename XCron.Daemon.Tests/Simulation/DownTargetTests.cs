@@ -14,7 +14,6 @@ namespace XCron.Daemon.Tests.Simulation;
 /// others are served as if it were not there, nothing piles up, and each run ends as its options say.
 /// </summary>
 [FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
-[Parallelizable]
 internal sealed class DownTargetTests : IDisposable
 {
     private const int Patient = 8000;

@@ -5,7 +5,6 @@ namespace XCron.Daemon.Tests.Simulation;
 /// an empty disk and gets a snapshot. Nothing is lost or sent twice, and no create waits for an election.
 /// </summary>
 [FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
-[Parallelizable]
 [Category("Slow")]
 internal sealed class GrowingUnderLoadTests
 {

@@ -4,7 +4,6 @@ using XCron.Proto.Tasks;
 namespace XCron.Daemon.Tests.Simulation;
 
 /// <summary>The checker must be able to fail: each broken promise is shown to it.</summary>
-[Parallelizable]
 internal sealed class HistoryCheckerTests
 {
     private const long Minute = MadeHistory.MinuteMs;

@@ -6,7 +6,6 @@ namespace XCron.Daemon.Tests.Simulation;
 /// Three schedulers, and to one of them, which owns its share, the log does not come any more: it is heard, and hears
 /// who leads, and its claims get through; but of what it is granted it learns nothing.
 /// </summary>
-[Parallelizable]
 internal sealed class LaggingOwnerTests
 {
     private const int Tasks = 120;

@@ -6,7 +6,6 @@ namespace XCron.Daemon.Tests.Simulation;
 /// Faults.txt 1 to 3: the leader, which owns its share of the tasks, dies about the moment at which they are due:
 /// before it has claimed them, between claim and call, and between call and record.
 /// </summary>
-[Parallelizable]
 internal sealed class LeaderKillTests
 {
     private const int DelayMs = 20;

@@ -9,7 +9,6 @@ namespace XCron.Daemon.Tests.Simulation;
 
 /// <summary>Bursts for fast, slow and hanging targets, with and without queues, in virtual time.</summary>
 [FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
-[Parallelizable]
 internal sealed class LineFairnessTests : IDisposable
 {
     private const int Hangs = -1;

@@ -6,7 +6,6 @@ namespace XCron.Daemon.Tests.Simulation;
 /// Faults.txt 4 and 5: a leader that stands still for 10 s, or hears nobody, while attempts that it was granted wait
 /// for a place at a slow target, so that it has something to send all the while; and all is served by the others.
 /// </summary>
-[Parallelizable]
 internal sealed class LostLeaderTests
 {
     private const int Tasks = 900;

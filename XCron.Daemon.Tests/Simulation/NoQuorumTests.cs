@@ -4,7 +4,6 @@ namespace XCron.Daemon.Tests.Simulation;
 /// Faults.txt 6: three schedulers that hear nobody for five minutes. Nothing is sent meanwhile, nothing promised; then
 /// every one-shot runs, each crontab line as its misfire rule says, and nothing twice.
 /// </summary>
-[Parallelizable]
 [Category("Slow")]
 internal sealed class NoQuorumTests
 {

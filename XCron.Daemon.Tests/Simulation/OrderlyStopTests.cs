@@ -4,7 +4,6 @@ namespace XCron.Daemon.Tests.Simulation;
 /// Three schedulers, of which one is stopped in order, or removed, while the log comes to it late, by more than a look
 /// of the leader's: what it was granted just before its shards went it learns when they are another's.
 /// </summary>
-[Parallelizable]
 internal sealed class OrderlyStopTests
 {
     private const int Tasks = 400;

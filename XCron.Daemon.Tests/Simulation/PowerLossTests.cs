@@ -4,7 +4,6 @@ namespace XCron.Daemon.Tests.Simulation;
 /// Faults.txt 8: every node loses its power, and what was not synced, at each millisecond of a burst of creates and
 /// deletes. What was acknowledged has happened.
 /// </summary>
-[Parallelizable]
 [Category("Slow")]
 internal sealed class PowerLossTests
 {

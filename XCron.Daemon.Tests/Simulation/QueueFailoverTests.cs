@@ -6,7 +6,6 @@ namespace XCron.Daemon.Tests.Simulation;
 /// Whole schedulers with a queue, of which nodes are killed, cut off and paused in turn: no limit is exceeded, and no
 /// run is held for ever.
 /// </summary>
-[Parallelizable]
 internal sealed class QueueFailoverTests
 {
     private const int Runs = 600;

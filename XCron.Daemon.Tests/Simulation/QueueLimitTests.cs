@@ -15,7 +15,6 @@ namespace XCron.Daemon.Tests.Simulation;
 /// Firing as a node has it, in virtual time: what a queue lets through, and that it delays nobody else.
 /// </summary>
 [FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
-[Parallelizable]
 internal sealed class QueueLimitTests : IDisposable
 {
     private const string Queued = "http://queued.test/";

@@ -4,7 +4,6 @@ namespace XCron.Daemon.Tests.Simulation;
 /// Faults.txt 18: a client creates a task under a name, hears nothing because the leader dies, at whatever millisecond,
 /// and asks again elsewhere, and once more, until it is answered.
 /// </summary>
-[Parallelizable]
 [Category("Slow")]
 internal sealed class RepeatedCreateFailoverTests
 {

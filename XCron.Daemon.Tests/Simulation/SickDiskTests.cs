@@ -4,7 +4,6 @@ namespace XCron.Daemon.Tests.Simulation;
 /// Faults.txt 9 and 10: the leader's disk is full, or every sync on it, or on all, takes up to two seconds. What is
 /// acknowledged stays; what cannot be is refused by a code; when the disk is well again all goes on.
 /// </summary>
-[Parallelizable]
 internal sealed class SickDiskTests
 {
     private const int OneShots = 90;

@@ -7,7 +7,6 @@ namespace XCron.Daemon.Tests.Simulation;
 /// its disk in turn, by kill -9 or by a loss of power. Whatever was written, renamed or cut by then, its state is in
 /// the end that of the nodes that have applied every entry.
 /// </summary>
-[Parallelizable]
 [Category("Slow")]
 internal sealed class SnapshotCrashTests
 {

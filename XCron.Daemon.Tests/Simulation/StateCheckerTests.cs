@@ -5,6 +5,7 @@ namespace XCron.Daemon.Tests.Simulation;
 
 /// <summary>The checks of memory must be able to fail, and must measure what the runtime allocates.</summary>
 [FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
+[NonParallelizable]
 internal sealed class StateCheckerTests
 {
     private const long LimitBytes = 1_000_000;

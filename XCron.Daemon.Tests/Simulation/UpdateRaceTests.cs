@@ -4,7 +4,6 @@ namespace XCron.Daemon.Tests.Simulation;
 /// A payment is postponed, or its amount is changed, within milliseconds of its due time, on whatever node; quietly,
 /// and with the leader killed in the midst of it.
 /// </summary>
-[Parallelizable]
 [Category("Slow")]
 internal sealed class UpdateRaceTests
 {

@@ -8,6 +8,7 @@ using static XCron.Daemon.Tests.Tasks.StateFixture;
 namespace XCron.Daemon.Tests.Tasks;
 
 [FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
+[NonParallelizable]
 internal sealed class CreateTasksHandlerTests
 {
     private readonly StateFixture _fixture = new();

@@ -8,7 +8,6 @@ using XCron.Raft;
 namespace XCron.Daemon.Tests.Tasks;
 
 /// <summary>The state under random logs: equal logs, equal bytes, whatever happens between.</summary>
-[Parallelizable]
 internal sealed class RandomCommandTests
 {
     private const int CommandCount = 4000;

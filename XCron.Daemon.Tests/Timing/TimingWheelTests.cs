@@ -2,6 +2,7 @@ using XCron.Daemon.Timing;
 
 namespace XCron.Daemon.Tests.Timing;
 
+[NonParallelizable]
 internal sealed class TimingWheelTests
 {
     private const long Start = 1_760_000_000_000;

@@ -4,6 +4,7 @@ namespace XCron.Daemon.Tests.WebConsole;
 
 /// <summary>The one Chromium that all tests of this folder share. Where there is none they are skipped.</summary>
 [SetUpFixture]
+[Parallelizable(ParallelScope.Self | ParallelScope.Fixtures)]
 internal sealed class Browser
 {
     /// <summary>Names the browser's program where it is not on the PATH.</summary>

@@ -4,7 +4,6 @@ namespace XCron.Daemon.Tests.WebConsole;
 
 [Category("EndToEnd")]
 [Category("Slow")]
-[Parallelizable]
 internal sealed class BulkActionTests
 {
     [Test]

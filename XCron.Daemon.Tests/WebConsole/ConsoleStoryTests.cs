@@ -8,7 +8,6 @@ namespace XCron.Daemon.Tests.WebConsole;
 
 /// <summary>What a person does with the console, without reading anything first, on one node and on three.</summary>
 [Category("EndToEnd")]
-[Parallelizable]
 [TestFixture(1)]
 [TestFixture(3)]
 [Category("Slow")]

@@ -9,7 +9,6 @@ namespace XCron.Daemon.Tests.WebConsole;
 /// <summary>What the person on call does when scheduled times have not succeeded. Each test has its own node.</summary>
 [Category("EndToEnd")]
 [Category("Slow")]
-[Parallelizable]
 internal sealed class OutstandingStoryTests
 {
     private const string EverySecond = "* * * * * *";

@@ -11,7 +11,6 @@ namespace XCron.Daemon.Tests.WebConsole;
 /// <summary>Who did what in the console, and who is let in.</summary>
 [Category("EndToEnd")]
 [Category("Slow")]
-[Parallelizable]
 internal sealed class PeopleStoryTests
 {
     private const string Key = "admin-key-0123456789abcdef";

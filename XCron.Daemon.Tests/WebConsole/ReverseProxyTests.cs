@@ -7,7 +7,6 @@ namespace XCron.Daemon.Tests.WebConsole;
 
 /// <summary>The console and the API behind a real nginx.</summary>
 [Category("EndToEnd")]
-[Parallelizable]
 [Category("Slow")]
 internal sealed class ReverseProxyTests : DaemonFixture
 {

@@ -9,7 +9,6 @@ namespace XCron.Daemon.Tests.WebConsole;
 
 /// <summary>What a payments team does with the console: long jobs, chains, repetitions and calendars.</summary>
 [Category("EndToEnd")]
-[Parallelizable]
 internal sealed class SettlementStoryTests
 {
     private DaemonGroup _daemons = null!;

@@ -7,7 +7,6 @@ namespace XCron.Daemon.Tests.WebConsole;
 
 /// <summary>Live data moves nothing that one is about to press, and loses no click and no input.</summary>
 [Category("EndToEnd")]
-[Parallelizable]
 [Category("Slow")]
 internal sealed class StillnessTests
 {

@@ -9,7 +9,6 @@ namespace XCron.Daemon.Tests.WebConsole;
 /// <summary>The console with a key that has a prefix. A refused call would be an error, which fails the test.</summary>
 [Category("EndToEnd")]
 [Category("Slow")]
-[Parallelizable]
 internal sealed class TeamConsoleTests
 {
     private const string TeamKey = "team-key-0123456789abcdef";

@@ -4,6 +4,7 @@ using XCron.Daemon.Input;
 
 namespace XCron.Daemon.Tests.Api.Backups;
 
+[NonParallelizable]
 internal sealed class LineReaderTests
 {
     private const int MaxLineBytes = 20_000;
@@ -45,7 +46,6 @@ internal sealed class LineReaderTests
         Assert.That(await ReadAsync(new MemoryStream(Encoding.UTF8.GetBytes(text))), Is.EqualTo(expected));
 
     [Test]
-    [NonParallelizable]
     public void A_long_line_is_refused_while_clients_use_all_their_memory()
     {
         ClientMemory.Hold(ClientMemory.Most);

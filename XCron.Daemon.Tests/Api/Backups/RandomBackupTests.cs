@@ -11,7 +11,6 @@ using XCron.Raft;
 namespace XCron.Daemon.Tests.Api.Backups;
 
 /// <summary>Every state that random commands reach is backed up and restored, and the two states are equal.</summary>
-[Parallelizable]
 [Category("Slow")]
 internal sealed class RandomBackupTests
 {

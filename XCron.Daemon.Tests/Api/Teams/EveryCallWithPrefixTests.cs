@@ -11,7 +11,6 @@ namespace XCron.Daemon.Tests.Api.Teams;
 /// To a key with a prefix, other tasks do not exist. So each request gets the same response from a cluster with other
 /// tasks as from one without them, and leaves them as they were. A new call fails here until it is listed.
 /// </summary>
-[Parallelizable]
 internal sealed class EveryCallWithPrefixTests
 {
     private const string Replace = ",\"if_exists\":\"replace\"";

@@ -4,7 +4,6 @@ using XCron.Daemon.Tests.EndToEnd;
 namespace XCron.Daemon.Tests.Cli.Files;
 
 /// <summary>One real node for all tests of a class, and a folder for the files of each test.</summary>
-[Parallelizable]
 internal abstract class SharedNode
 {
     private DirectoryInfo _folder = null!;

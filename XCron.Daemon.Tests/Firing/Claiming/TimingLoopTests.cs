@@ -11,6 +11,7 @@ using XCron.Raft;
 
 namespace XCron.Daemon.Tests.Firing.Claiming;
 
+[NonParallelizable]
 internal sealed class TimingLoopTests
 {
     private const long StartMs = 1_700_000_000_000;
