@@ -15,6 +15,7 @@ internal sealed partial class CheapReceiver : IDisposable
     private const int StopWithinMs = 100;
     private const int Readable = 1; // EPOLLIN
     private const int Add = 1; // EPOLL_CTL_ADD
+    private const int Delete = 2; // EPOLL_CTL_DEL
     private const int NoSignal = 0x4000; // MSG_NOSIGNAL
 
     // A struct epoll_event has the events first and 8 bytes of data last. Only x64 has no padding in between.
@@ -113,6 +114,8 @@ internal sealed partial class CheapReceiver : IDisposable
         var read = (int)Receive(descriptor, room, room.Length, 0);
         if (read <= 0)
         {
+            // Closing is not enough: a process that is being started has a copy of the socket, which keeps it watched.
+            _ = EpollControl(_poll, Delete, descriptor, []);
             _connections.Remove(descriptor);
             connection.Socket.Dispose();
             return;
