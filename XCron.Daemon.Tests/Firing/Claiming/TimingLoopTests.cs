@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using Microsoft.Extensions.Logging.Abstractions;
 using XCron.Daemon.Firing;
 using XCron.Daemon.Firing.Claiming;
@@ -11,7 +10,6 @@ using XCron.Raft;
 
 namespace XCron.Daemon.Tests.Firing.Claiming;
 
-[NonParallelizable]
 internal sealed class TimingLoopTests
 {
     private const long StartMs = 1_700_000_000_000;
@@ -365,12 +363,9 @@ internal sealed class TimingLoopTests
     }
 
     [Test]
-    public void Reading_a_shard_takes_less_time_than_creating_its_tasks_however_many_they_are()
+    public void A_large_shard_is_read_once_and_a_few_thousand_tasks_in_each_turn()
     {
         const int Count = 100_000;
-        _log.AssignAll(Self);
-        Turn();
-        var started = Stopwatch.GetTimestamp();
         for (var (id, created) = (1L, 0); created < Count; id++)
         {
             if (ShardId.Of(new TaskId(id)).Value != 7)
@@ -379,15 +374,15 @@ internal sealed class TimingLoopTests
             created++;
         }
 
-        var creating = Stopwatch.GetElapsedTime(started);
-        started = Stopwatch.GetTimestamp();
-        Turn();
-        var reading = Stopwatch.GetElapsedTime(started);
+        _log.AssignAll(Self);
+        List<int> armedInTurn = [];
+        for (var before = 0; _loop.RunOnce() == 0; before = _loop.ArmedCount)
+            armedInTurn.Add(_loop.ArmedCount - before);
 
         using (Assert.EnterMultipleScope())
         {
             Assert.That(_loop.ArmedCount, Is.EqualTo(Count));
-            Assert.That(reading, Is.LessThan(creating));
+            Assert.That(armedInTurn, Is.Not.Empty.And.All.InRange(4096, 8192));
         }
     }
 
