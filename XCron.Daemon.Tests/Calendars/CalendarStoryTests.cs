@@ -394,16 +394,35 @@ internal sealed class CalendarStoryTests : IDisposable
         await SetAsync(off: "01-15");
         await CreateAsync("0 9 * * *", more);
         await _world.RestartAsync(downSeconds: 100 * 3600);
-        var owner = _world.Tasks.Ownership.Of(_world.Tasks.FindByName("pay")!);
-        var rewind = new DueRewind(
-            _world.Tasks, _world.Replica, static () => true, owner, new ManualClock(JobWorld.StartMs),
-            NullLogger.Instance);
 
-        rewind.ClockSetBack(_world.Clock.NowMs);
-        await rewind.RunOnceAsync(CancellationToken.None);
+        await RewindAsync(fromMs: _world.Clock.NowMs, toMs: JobWorld.StartMs);
 
         Assert.That(await NextAsync(), Is.EqualTo(next));
         Assert.That(_world.Tasks.Calendars.IsOutdated(_world.Tasks.FindByName("pay")!), Is.False);
+    }
+
+    [Test]
+    public async Task A_corrected_clock_does_not_drop_a_time_that_a_new_calendar_has_just_added()
+    {
+        await CreateAsync("0 9 * * *");
+        await GoToAsync("01-16 08");
+        await _world.PostAsync("setCalendar", CalendarOf(off: "", on: "01-16 01-17"));
+        _world.Clock.Advance(2 * HourMs);
+
+        await RewindAsync(fromMs: _world.Clock.NowMs + HourMs, toMs: _world.Clock.NowMs);
+        await GoToAsync("01-17 12");
+
+        Assert.That(Runs(), Is.EqualTo("01-15 09, 01-16 09, 01-17 09"));
+    }
+
+    [Test]
+    public async Task A_clock_that_is_seconds_behind_gives_a_new_interval_no_run_at_its_start()
+    {
+        await _world.CreateAsync("pay", "@every 1h");
+
+        await RewindAsync(fromMs: JobWorld.StartMs + HourMs, toMs: JobWorld.StartMs - 3000);
+
+        Assert.That(await NextAsync(), Is.EqualTo("01-15 09"));
     }
 
     [Test]
@@ -458,6 +477,15 @@ internal sealed class CalendarStoryTests : IDisposable
             _world.Clock.Advance(HourMs - (_world.Clock.NowMs % HourMs));
             await _world.StepAsync();
         }
+    }
+
+    /// <summary>Does what the owner does after its clock was ahead and is corrected.</summary>
+    private async Task RewindAsync(long fromMs, long toMs)
+    {
+        var rewind = new DueRewind(
+            _world.Tasks, _world.Replica, static () => true, _world.Self, new ManualClock(toMs), NullLogger.Instance);
+        rewind.ClockSetBack(fromMs);
+        await rewind.RunOnceAsync(CancellationToken.None);
     }
 
     private string Runs() => string.Join(", ", _world.Calls.Select(static call => TextOf(call.Time)));

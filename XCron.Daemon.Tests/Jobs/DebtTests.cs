@@ -319,6 +319,38 @@ internal sealed class DebtTests : IDisposable
     }
 
     [Test]
+    public async Task A_time_that_a_calendar_moves_is_outstanding_before_the_next_watch()
+    {
+        await _world.DoAsync("setCalendar", """{"name": "cn"}""");
+        await _world.CreateAsync(
+            "job",
+            "1 8 15 * *",
+            $$""" {{Watched}}, "paused": true, "timezone": "UTC", "calendar": "cn", "day_off": "next" """);
+        await _world.RestartAsync(downSeconds: 4 * 86_400);
+        Assert.That(await _world.OutstandingAsync(), Is.EqualTo("job 60 paused"));
+
+        await _world.PostAsync("setCalendar", """{"name": "cn", "off": ["2027-01-15"]}""");
+        await _world.StepWithoutWatchAsync();
+
+        Assert.That(await _world.OutstandingAsync(), Is.EqualTo("job 259260 paused"));
+    }
+
+    [Test]
+    public async Task With_fire_all_only_the_last_missed_time_is_retried_and_the_others_stay_outstanding()
+    {
+        await _world.CreateAsync("job", Every10, """ "done_within": 5, "misfire": "fire_all" """);
+        _world.IsReachable = false;
+        await _world.RestartAsync(downSeconds: 30);
+        await _world.PassAsync(2);
+
+        _world.IsReachable = true;
+        await _world.PassAsync(7);
+
+        Assert.That(await _world.RowsAsync(), Is.EqualTo("10 failed, 20 failed, 30 ok"));
+        Assert.That(await _world.OutstandingAsync(), Is.EqualTo("job 10 failed, job 20 failed"));
+    }
+
+    [Test]
     public async Task A_change_of_the_task_during_the_watch_does_not_delay_it()
     {
         await _world.CreateAsync("job", Every10, $"{Watched}, \"paused\": true");

@@ -124,9 +124,11 @@ internal sealed class JobWorld : IDisposable
 
     public List<Call> CallsOf(string name) => Calls.FindAll(call => call.Task == name);
 
+    public Task StepWithoutWatchAsync() => _node.FollowAndStepAsync(6);
+
     public async Task StepAsync()
     {
-        await _node.FollowAndStepAsync(6);
+        await StepWithoutWatchAsync();
         await new DebtWatch(_replica.Tasks, _proposer, _node.Self, Clock).TurnAsync(CancellationToken.None);
         _replica.Follow();
     }
