@@ -228,6 +228,30 @@ internal sealed class ManagementTests
     }
 
     [Test]
+    public async Task The_note_of_a_client_reaches_the_journal_unless_the_call_has_its_own()
+    {
+        var noted = Client.WithNote("moved");
+        await noted.SetCalendarAsync(new XCronCalendar { Name = "noted/days" });
+        await noted.DeleteCalendarAsync("noted/days");
+        await noted.ScheduleCronAsync("noted/task", Yearly, "/a", options: new() { MaxAttempts = 100 });
+        await noted.CancelRunAsync((await noted.RunAsync("noted/task")).RunId);
+        await noted.PauseAsync("noted/task", note: "its own");
+        await Client.ResumeAsync("noted/task");
+        await noted.DeleteAsync("noted/task");
+
+        using var http = new HttpClient { BaseAddress = new Uri(_server.HttpAddress) };
+        var journal = await http.GetStringAsync(new Uri("/xcron/listChanges?name_prefix=noted/", UriKind.Relative));
+
+        Assert.That(
+            JsonNode.Parse(journal)!["data"]!["changes"]!.AsArray().Reverse()
+                .Select(static change => $"{change!["action"]}: {change["note"]}"),
+            Is.EqualTo([
+                "create: moved", "delete: moved", "create: moved", "run: moved", "cancel: moved", "pause: its own",
+                "resume: ", "delete: moved",
+            ]));
+    }
+
+    [Test]
     public async Task A_queue_keeps_its_pause_and_a_misspelt_one_is_not_created()
     {
         var queue = new XCronQueue { Name = "bank", MaxPerSecond = 0.5 };

@@ -10,6 +10,12 @@ namespace XCron.Client;
 /// </remarks>
 public interface IXCronClient
 {
+    /// <summary>
+    /// Returns a client whose changes carry this note, unless a call has its own. Use it for the calls that take no
+    /// <c>note</c>, such as <see cref="DeleteAsync"/>. This client stays as it is.
+    /// </summary>
+    IXCronClient WithNote(string? note);
+
     /// <summary>Calls <paramref name="path"/> once, at the given time, rounded up to a full second.</summary>
     /// <param name="name">A unique name, such as <c>order/1001/cancel</c>, with 1 to 128 characters of
     /// <c>A-Za-z0-9._:/-</c>. If the same task already exists under this name, nothing changes. If a different one

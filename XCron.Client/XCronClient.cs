@@ -18,13 +18,18 @@ public sealed class XCronClient : IXCronClient
     private readonly Servers _servers;
     private readonly TaskFields _fields;
     private readonly TaskCreation _creation;
+    private readonly string? _note;
 
-    internal XCronClient(Servers servers, TaskFields fields)
+    internal XCronClient(Servers servers, TaskFields fields, string? note = null)
     {
         _servers = servers;
         _fields = fields;
         _creation = new TaskCreation(servers, fields);
+        _note = note;
     }
+
+    /// <inheritdoc/>
+    public IXCronClient WithNote(string? note) => new XCronClient(_servers, _fields, note);
 
     /// <inheritdoc/>
     public Task<string> ScheduleAtAsync(
@@ -61,7 +66,7 @@ public sealed class XCronClient : IXCronClient
         XCronTask task, string? note = null, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(task);
-        return _creation.CreateAsync(task, kept: [], note, cancellationToken);
+        return _creation.CreateAsync(task, kept: [], note ?? _note, cancellationToken);
     }
 
     /// <inheritdoc/>
@@ -69,7 +74,7 @@ public sealed class XCronClient : IXCronClient
         IEnumerable<XCronTask> tasks, string? note = null, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(tasks);
-        return _creation.CreateManyAsync(tasks, note, cancellationToken);
+        return _creation.CreateManyAsync(tasks, note ?? _note, cancellationToken);
     }
 
     /// <inheritdoc/>
@@ -164,18 +169,18 @@ public sealed class XCronClient : IXCronClient
         string? note = null,
         CancellationToken cancellationToken = default)
     {
-        var request = Named(name).With("scheduled_time", ApiValues.TextOf(scheduledTime)).With("note", note);
+        var request = Named(name).With("scheduled_time", ApiValues.TextOf(scheduledTime));
         return XCronStarted.Read(
-            await _servers.CallAsync("runTask", request, isRepeatable: scheduledTime is not null, cancellationToken));
+            await PostAsync("runTask", request, note, isRepeatable: scheduledTime is not null, cancellationToken));
     }
 
     /// <inheritdoc/>
     public async Task<XCronStarted> RetryRunAsync(
         string runId, int? attempt = null, string? note = null, CancellationToken cancellationToken = default)
     {
-        var request = new JsonObject { ["run_id"] = runId }.With("attempt", attempt).With("note", note);
+        var request = new JsonObject { ["run_id"] = runId }.With("attempt", attempt);
         return XCronStarted.Read(
-            await _servers.CallAsync("retryRun", request, isRepeatable: attempt is not null, cancellationToken));
+            await PostAsync("retryRun", request, note, isRepeatable: attempt is not null, cancellationToken));
     }
 
     /// <inheritdoc/>
@@ -189,7 +194,7 @@ public sealed class XCronClient : IXCronClient
 
     /// <inheritdoc/>
     public Task CancelRunAsync(string runId, CancellationToken cancellationToken = default) =>
-        _servers.CallAsync("cancelRun", new JsonObject { ["run_id"] = runId }, isRepeatable: false, cancellationToken);
+        PostAsync("cancelRun", new() { ["run_id"] = runId }, note: null, isRepeatable: false, cancellationToken);
 
     /// <inheritdoc/>
     public async Task<XCronDismissed> DismissAsync(
@@ -257,11 +262,15 @@ public sealed class XCronClient : IXCronClient
     private static JsonObject Named(string name) => new() { ["name"] = name };
 
     private async Task<string> IdOfAsync(XCronTask task, CancellationToken cancellationToken) =>
-        (await _creation.CreateAsync(task, KeptByScheduleCron, note: null, cancellationToken)).TaskId!;
+        (await _creation.CreateAsync(task, KeptByScheduleCron, _note, cancellationToken)).TaskId!;
 
     private Task<JsonElement> PostAsync(
         string call, JsonObject request, string? note, CancellationToken cancellationToken) =>
-        _servers.CallAsync(call, request.With("note", note), isRepeatable: true, cancellationToken);
+        PostAsync(call, request, note, isRepeatable: true, cancellationToken);
+
+    private Task<JsonElement> PostAsync(
+        string call, JsonObject request, string? note, bool isRepeatable, CancellationToken cancellationToken) =>
+        _servers.CallAsync(call, request.With("note", note ?? _note), isRepeatable, cancellationToken);
 
     private async IAsyncEnumerable<JsonElement> PagesAsync(
         string call, JsonObject filter, [EnumeratorCancellation] CancellationToken cancellationToken)

@@ -52,6 +52,9 @@ public sealed class FakeXCronClient : IXCronClient
     /// <summary>While it is set, every call throws it and changes nothing.</summary>
     public XCronException? Failure { get; set; }
 
+    /// <summary>Returns this fake, which keeps no notes.</summary>
+    public IXCronClient WithNote(string? note) => this;
+
     /// <inheritdoc/>
     public async Task<string> ScheduleAtAsync(
         string name,
