@@ -13,6 +13,7 @@ import java.net.HttpURLConnection;
 import java.net.URI;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
+import java.nio.file.Paths;
 import java.sql.Connection;
 import java.sql.DriverManager;
 import java.sql.ResultSet;
@@ -70,21 +71,15 @@ public class GuidesTest extends PageFixture {
 
     @Test
     public void theSettlementBooksEachBatchOnceThroughAKilledWorkerAndARepetition() throws Exception {
-        prepare("settlement", "Settlement.java");
-        write("settlement.toml", blocksOf("../../docs/guides/settlement.md", "toml").get(0));
+        prepareSettlement();
         query("WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < " + 2 * MERCHANTS + ")"
             + " INSERT INTO payments SELECT i, i % " + MERCHANTS + ", 1000, '2026-05-29', NULL FROM n");
-        List<String> apply = new ArrayList<>(nodes.program);
-        apply.addAll(Arrays.asList("apply", "settlement.toml", "--yes", "--url", nodes.urls.get(0)));
-        assertEquals(0, start(apply, environment).waitFor());
 
-        // The test does not wait a minute for the silence, and the real schedule must not come between its runs.
+        // The test does not wait a minute for the silence.
         ObjectNode faster = ApiValues.object().put("name", "pay/nightly");
         faster.putObject("async").put("heartbeat", 3);
         faster.putObject("retry").put("min_backoff", 0.5).put("max_backoff", 1);
         new Servers(nodes.options().build()).call("updateTask", faster, true);
-        xcron.pause("pay/nightly");
-        xcron.pause("pay/monthly");
 
         // The worker's 101st batch takes until it is killed.
         query("CREATE TRIGGER slow BEFORE INSERT ON ledger WHEN (SELECT COUNT(*) FROM ledger) = 100 BEGIN"
@@ -107,11 +102,25 @@ public class GuidesTest extends PageFixture {
     }
 
     @Test
+    public void theNextNightLeavesOutWhatWasMarkedForAPaymentByHand() throws Exception {
+        prepareSettlement();
+        query("INSERT INTO payments VALUES (1, 7, 100, '2026-06-01', NULL), (2, 7, 20, '2026-06-02', NULL)");
+        byte[] page = Files.readAllBytes(Paths.get("../../docs/guides/settlement.md"));
+        query(new String(page, StandardCharsets.UTF_8).replaceFirst("(?s).*`(UPDATE payments [^`]+)`.*", "$1"));
+        serve("Settlement.java", "/nightly");
+
+        XCronStarted next = xcron.run("pay/nightly", OffsetDateTime.parse("2026-06-03T01:00:00+08:00").toInstant());
+
+        assertEquals("ok payout for 2026-06-03: 20 cents", ended("pay/nightly", next));
+        assertEquals("ok 2026-06-03: 20 cents paid, 20 booked", ended("pay/reconcile", null));
+    }
+
+    @Test
     public void theNewestPriceWinsAndTheFileCanBeScheduledAgain() throws Exception {
         prepare("prices", "Prices.java");
         query("INSERT INTO items (id, cents) VALUES (42, 1), (43, 1)");
         String file = blocksOf("../../docs/guides/prices.md", "csv").get(0).replace("2030", "2130");
-        write("prices.csv", "\uFEFF" + file.replace("4900", "490").replace("\n", "\r\n"));
+        write("prices.csv", "\uFEFF" + file.replace("4900", "490").replace("\n", "\r\n").replace(',', ';'));
         assertEquals(0, launch("Prices.java", "prices.csv").waitFor());
         write("prices.csv", file + "44,5,2001-01-01T00:00:00Z\n");
         assertEquals(1, launch("Prices.java", "prices.csv").waitFor());
@@ -127,6 +136,19 @@ public class GuidesTest extends PageFixture {
         }
 
         assertEquals("1990,4900", query("SELECT GROUP_CONCAT(cents) FROM items"));
+    }
+
+    @Test
+    public void aWrongLineOfPricesIsNamedAndNothingIsScheduled() throws Exception {
+        prepare("prices", "Prices.java");
+
+        for (String wrong : Arrays.asList("43,-990", "42,1990")) {
+            write("prices.csv", "42,990,2130-11-11T08:00:00+08:00\n" + wrong + ",2130-11-11T00:00:00Z\n");
+            assertEquals(1, launch("Prices.java", "prices.csv").waitFor());
+            assertTrue(output(), output().contains("line 2: " + (wrong.contains("-") ? "expected" : "an earlier")));
+        }
+
+        assertEquals(0, xcron.list(XCronTaskFilter.builder().build()).count());
     }
 
     @Test
@@ -146,6 +168,18 @@ public class GuidesTest extends PageFixture {
         assertEquals("refund", post("/orders?paid=" + late));
         assertEquals(Optional.empty(), xcron.query("order/" + punctual + "/cancel"));
         assertEquals(late, query("SELECT GROUP_CONCAT(id) FROM orders WHERE status <> 'paid'"));
+    }
+
+    private void prepareSettlement() throws Exception {
+        prepare("settlement", "Settlement.java");
+        write("settlement.toml", blocksOf("../../docs/guides/settlement.md", "toml").get(0));
+        List<String> apply = new ArrayList<>(nodes.program);
+        apply.addAll(Arrays.asList("apply", "settlement.toml", "--yes", "--url", nodes.urls.get(0)));
+        assertEquals(0, start(apply, environment).waitFor());
+
+        // The real schedule must not come between the runs of a test.
+        xcron.pause("pay/nightly");
+        xcron.pause("pay/monthly");
     }
 
     private void prepare(String guide, String program) throws Exception {
