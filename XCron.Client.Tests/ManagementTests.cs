@@ -239,11 +239,10 @@ internal sealed class ManagementTests
         await Client.ResumeAsync("noted/task");
         await noted.DeleteAsync("noted/task");
 
-        using var http = new HttpClient { BaseAddress = new Uri(_server.HttpAddress) };
-        var journal = await http.GetStringAsync(new Uri("/xcron/listChanges?name_prefix=noted/", UriKind.Relative));
+        var journal = await _server.GetAsync("/xcron/listChanges?name_prefix=noted/");
 
         Assert.That(
-            JsonNode.Parse(journal)!["data"]!["changes"]!.AsArray().Reverse()
+            JsonObject.Create(journal)!["data"]!["changes"]!.AsArray().Reverse()
                 .Select(static change => $"{change!["action"]}: {change["note"]}"),
             Is.EqualTo([
                 "create: moved", "delete: moved", "create: moved", "run: moved", "cancel: moved", "pause: its own",

@@ -12,7 +12,7 @@ public interface IXCronClient
 {
     /// <summary>
     /// Returns a client whose changes carry this note, unless a call has its own. Use it for the calls that take no
-    /// <c>note</c>, such as <see cref="DeleteAsync"/>. This client stays as it is.
+    /// <c>note</c>, such as <see cref="DeleteAsync"/>. The original client does not get the note.
     /// </summary>
     IXCronClient WithNote(string? note);
 

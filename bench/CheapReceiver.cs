@@ -114,7 +114,7 @@ internal sealed partial class CheapReceiver : IDisposable
         var read = (int)Receive(descriptor, room, room.Length, 0);
         if (read <= 0)
         {
-            // Closing is not enough: a process that is being started has a copy of the socket, which keeps it watched.
+            // epoll watches a socket until all its copies are closed, and a child process has a copy while it starts.
             _ = EpollControl(_poll, Delete, descriptor, []);
             _connections.Remove(descriptor);
             connection.Socket.Dispose();

@@ -479,7 +479,7 @@ internal sealed class CalendarStoryTests : IDisposable
         }
     }
 
-    /// <summary>Does what the owner does after its clock was ahead and is corrected.</summary>
+    /// <summary>Moves due times back, as the owner does when its clock is corrected.</summary>
     private async Task RewindAsync(long fromMs, long toMs)
     {
         var rewind = new DueRewind(

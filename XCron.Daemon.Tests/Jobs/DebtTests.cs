@@ -302,11 +302,7 @@ internal sealed class DebtTests : IDisposable
     [TestCase("next", "job 259260 paused")]
     public async Task A_change_of_the_calendar_moves_a_debt_whose_run_has_not_begun(string dayOff, string rows)
     {
-        await _world.DoAsync("setCalendar", """{"name": "cn"}""");
-        await _world.CreateAsync(
-            "job",
-            "1 8 15 * *",
-            $$""" {{Watched}}, "paused": true, "timezone": "UTC", "calendar": "cn", "day_off": "{{dayOff}}" """);
+        await CreatePausedForThe15thAsync(dayOff);
         await _world.PassAsync(66);
         Assert.That(await _world.OutstandingAsync(), Is.EqualTo("job 60 paused"));
 
@@ -321,11 +317,7 @@ internal sealed class DebtTests : IDisposable
     [Test]
     public async Task A_time_that_a_calendar_moves_is_outstanding_before_the_next_watch()
     {
-        await _world.DoAsync("setCalendar", """{"name": "cn"}""");
-        await _world.CreateAsync(
-            "job",
-            "1 8 15 * *",
-            $$""" {{Watched}}, "paused": true, "timezone": "UTC", "calendar": "cn", "day_off": "next" """);
+        await CreatePausedForThe15thAsync("next");
         await _world.RestartAsync(downSeconds: 4 * 86_400);
         Assert.That(await _world.OutstandingAsync(), Is.EqualTo("job 60 paused"));
 
@@ -528,5 +520,14 @@ internal sealed class DebtTests : IDisposable
         _world.Respond = JobWorld.Always(HttpStatusCode.InternalServerError);
         await _world.CreateAsync("job", Every10, options);
         await _world.PassAsync(seconds);
+    }
+
+    private async Task CreatePausedForThe15thAsync(string dayOff)
+    {
+        await _world.DoAsync("setCalendar", """{"name": "cn"}""");
+        await _world.CreateAsync(
+            "job",
+            "1 8 15 * *",
+            $$""" {{Watched}}, "paused": true, "timezone": "UTC", "calendar": "cn", "day_off": "{{dayOff}}" """);
     }
 }

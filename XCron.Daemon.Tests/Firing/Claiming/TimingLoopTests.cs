@@ -363,7 +363,7 @@ internal sealed class TimingLoopTests
     }
 
     [Test]
-    public void A_large_shard_is_read_once_and_a_few_thousand_tasks_in_each_turn()
+    public void A_large_shard_is_read_once_in_turns_of_a_few_thousand_tasks()
     {
         const int Count = 100_000;
         for (var (id, created) = (1L, 0); created < Count; id++)
