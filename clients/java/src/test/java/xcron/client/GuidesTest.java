@@ -13,7 +13,6 @@ import java.net.HttpURLConnection;
 import java.net.URI;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
-import java.nio.file.Paths;
 import java.sql.Connection;
 import java.sql.DriverManager;
 import java.sql.ResultSet;
@@ -105,8 +104,7 @@ public class GuidesTest extends PageFixture {
     public void theNextNightLeavesOutWhatWasMarkedForAPaymentByHand() throws Exception {
         prepareSettlement();
         query("INSERT INTO payments VALUES (1, 7, 100, '2026-06-01', NULL), (2, 7, 20, '2026-06-02', NULL)");
-        byte[] page = Files.readAllBytes(Paths.get("../../docs/guides/settlement.md"));
-        query(new String(page, StandardCharsets.UTF_8).replaceFirst("(?s).*`(UPDATE payments [^`]+)`.*", "$1"));
+        query(blocksOf("../../docs/guides/settlement.md", "sql").get(1));
         serve("Settlement.java", "/nightly");
 
         XCronStarted next = xcron.run("pay/nightly", OffsetDateTime.parse("2026-06-03T01:00:00+08:00").toInstant());
