@@ -4,10 +4,11 @@ namespace XCron.Daemon.Tests.EndToEnd;
 
 /// <summary>
 /// Other languages: what public tools make of the OpenAPI document compiles, and creates, queries and deletes a task on
-/// a real node. The tools are those that .ci/run installs into artifacts/tools. Without its tool a test is skipped.
+/// a real node. The tools are those that .ci/release installs into artifacts/tools. Without its tool a test is skipped.
 /// </summary>
 [Category("EndToEnd")]
 [Category("Slow")]
+[Category("Release")]
 internal sealed class GeneratedClientTests : DaemonFixture
 {
     private const string CSharpProject = """
@@ -119,7 +120,7 @@ internal sealed class GeneratedClientTests : DaemonFixture
     {
         var path = Path.Combine(Tools, name);
         if (!File.Exists(path))
-            Assert.Ignore($"there is no {path}; .ci/run installs it (install_generators)");
+            Assert.Ignore($"there is no {path}; .ci/release installs it (install_generators)");
         return path;
     }
 

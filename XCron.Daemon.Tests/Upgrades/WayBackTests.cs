@@ -7,7 +7,7 @@ namespace XCron.Daemon.Tests.Upgrades;
 [NonParallelizable]
 internal sealed class WayBackTests
 {
-    [TestCase(ClusterVersion.V02, "XCRON_TEST_SERVER_02")]
+    [TestCase(ClusterVersion.V02, "XCRON_TEST_SERVER_02", Category = "Release")]
     [TestCase(ClusterVersion.V03, "XCRON_TEST_SERVER_03")]
     [Parallelizable(ParallelScope.Children)]
     public async Task A_release_can_use_all_that_a_new_node_wrote_before_the_switch(
@@ -15,7 +15,7 @@ internal sealed class WayBackTests
     {
         var server = Environment.GetEnvironmentVariable(variable);
         if (string.IsNullOrEmpty(server))
-            Assert.Ignore($"needs a server of xcron {version.Name()} in {variable}; .ci/run builds one from git");
+            Assert.Ignore($"needs a server of xcron {version.Name()} in {variable}; .ci/released-server builds one");
         var old = await Release.OfServerAsync(server);
         Assert.That(old.Version, Is.EqualTo(version), variable);
 
