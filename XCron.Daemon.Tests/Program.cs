@@ -30,6 +30,9 @@ internal static class Program
             case ["record"] or ["record", _]:
                 await RecordCommand.RunAsync(args.ElementAtOrDefault(1));
                 return 0;
+            case ["record-logs", var name, var server]:
+                await RecordLogsCommand.RunAsync(name, server);
+                return 0;
             case ["upgrade", var oldServer]:
                 await UpgradeCommand.RunAsync(await Release.OfServerAsync(oldServer));
                 return 0;
@@ -39,6 +42,7 @@ internal static class Program
                 await Console.Error.WriteLineAsync(FuzzCommand.Usage);
                 await Console.Error.WriteLineAsync(ScreenshotCommand.Usage);
                 await Console.Error.WriteLineAsync(RecordCommand.Usage);
+                await Console.Error.WriteLineAsync(RecordLogsCommand.Usage);
                 await Console.Error.WriteLineAsync(UpgradeCommand.Usage);
                 return 2;
         }

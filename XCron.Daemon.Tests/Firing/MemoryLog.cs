@@ -10,10 +10,13 @@ using XCron.Raft;
 namespace XCron.Daemon.Tests.Firing;
 
 /// <summary>The real state machine behind a log of one: what is applied is applied at once.</summary>
-internal sealed class MemoryLog
+internal sealed class MemoryLog(ClusterVersion version = ClusterVersions.Newest)
 {
-    private readonly SchedulerState _state = new();
+    private readonly SchedulerState _state = new(version: version);
     private readonly List<LogEntry> _entries = [];
+
+    /// <summary>The version before the first command.</summary>
+    public ClusterVersion FirstVersion => version;
 
     public ITaskReader Tasks => _state;
 

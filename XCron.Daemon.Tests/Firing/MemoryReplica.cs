@@ -7,7 +7,7 @@ namespace XCron.Daemon.Tests.Firing;
 /// <summary>A node's own state, which follows the log as far and as fast as a test lets it.</summary>
 internal sealed class MemoryReplica(MemoryLog log)
 {
-    private readonly SchedulerState _state = new();
+    private readonly SchedulerState _state = new(version: log.FirstVersion);
     private int _applied;
 
     public ITaskReader Tasks => _state;

@@ -1,5 +1,6 @@
 using System.Net;
 using System.Text.Json;
+using Google.Protobuf;
 using XCron.Daemon.Alerts;
 using XCron.Daemon.Callbacks;
 using XCron.Daemon.Http;
@@ -10,6 +11,7 @@ using XCron.Daemon.Tasks.Machine;
 using XCron.Daemon.Tasks.Tables;
 using XCron.Daemon.Tests.Api;
 using XCron.Daemon.Tests.Firing;
+using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Tests.Jobs;
 
@@ -21,7 +23,7 @@ internal sealed class JobWorld : IDisposable
     /// <summary>A full minute.</summary>
     public const long StartMs = 1_800_000_000_000;
 
-    private readonly MemoryLog _log = new();
+    private readonly MemoryLog _log;
     private readonly MemoryReplica _replica;
     private readonly MemoryProposer _proposer;
     private readonly RecentRuns _runs;
@@ -29,8 +31,9 @@ internal sealed class JobWorld : IDisposable
     private SteppedNode _node;
     private ulong _nodes;
 
-    public JobWorld()
+    public JobWorld(ClusterVersion version = ClusterVersions.Newest)
     {
+        _log = new MemoryLog(version);
         _replica = new MemoryReplica(_log);
         _proposer = new MemoryProposer(_log, _replica);
         _runs = new RecentRuns(_replica.Tasks) { Time = Clock };
@@ -38,7 +41,13 @@ internal sealed class JobWorld : IDisposable
         var parts = new ApiHost().Parts;
         _api = new ApiEndpoints(parts with
         {
-            State = parts.State with { Replica = _proposer, Tasks = _replica.Tasks, Time = Clock },
+            State = parts.State with
+            {
+                Replica = new VersionGuard(_proposer, _replica.Tasks, RaiseAsync),
+                RaiseVersion = RaiseAsync,
+                Tasks = _replica.Tasks,
+                Time = Clock,
+            },
             Runs = _runs,
             Observers = parts.Observers with
             {
@@ -62,6 +71,8 @@ internal sealed class JobWorld : IDisposable
 
     /// <summary>The session that owns all shards.</summary>
     public OwnerSession Self => _node.Self;
+
+    public MemoryLog Log => _log;
 
     public int LogLength => _log.Entries.Count;
 
@@ -176,6 +187,9 @@ internal sealed class JobWorld : IDisposable
         return System.Text.Encoding.UTF8.GetString(((MemoryStream)context.Response.Body).ToArray());
     }
 
+    public async Task RaiseToAsync(ClusterVersion version) => await _proposer.ProposeAsync(
+        new TaskCommand { Raise = new RaiseVersion { Version = (uint)version } }.ToByteArray());
+
     public void Dispose() => _node.Dispose();
 
     private static JsonElement DataOf(ApiAnswer answer)
@@ -190,6 +204,9 @@ internal sealed class JobWorld : IDisposable
         await _api.HandleAsync(context);
         return await ApiHost.ReadAsync(context);
     }
+
+    private Task<MemberOutcome> RaiseAsync(CancellationToken cancellationToken) => Task.FromResult<MemberOutcome>(
+        Tasks.Version == ClusterVersions.Newest ? new MemberOutcome.Done() : new MemberOutcome.Refused("one is old"));
 
     private SteppedNode StartNode()
     {

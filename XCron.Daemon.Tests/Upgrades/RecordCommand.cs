@@ -37,6 +37,7 @@ internal static class RecordCommand
         };
         await using var daemons = new DaemonGroup();
         var daemon = await daemons.StartOneAsync(UpgradeSteps.SmallLog);
+        await File.WriteAllLinesAsync(Path.Combine(Folder, $"names-{version}.txt"), await PublicNames.OfAsync(daemon));
         await FillAsync(daemon, receiver);
         var (tasks, backup) = (await daemon.SaveAsync("export"), await daemon.SaveAsync("backup"));
         await daemon.StopAsync(TimeSpan.FromSeconds(60));

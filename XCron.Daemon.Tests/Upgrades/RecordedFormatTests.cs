@@ -82,6 +82,19 @@ internal sealed class RecordedFormatTests : DaemonFixture
     }
 
     [Test]
+    [Category("Slow")]
+    public async Task Every_released_route_field_setting_and_flag_is_still_there()
+    {
+        var released = Files("names-*.txt")
+            .SelectMany(file => File.ReadLines(Path.Combine(RecordCommand.Folder, file)));
+
+        var names = await PublicNames.OfAsync(await Daemons.StartOneAsync());
+
+        Assert.That(released, Is.Not.Empty);
+        Assert.That(released.Except(names), Is.Empty);
+    }
+
+    [Test]
     public async Task Data_of_an_unreleased_build_is_refused_with_the_way_out_and_its_export_is_taken_over()
     {
         var former = await OpenAsync(Unreleased);

@@ -14,6 +14,7 @@ internal sealed class ReleasedFields(string recording, int counters)
 {
     private static readonly ReleasedFields V02 = new("0.2.0-9b1b0a4", counters: 13);
     private static readonly ReleasedFields V03 = new("0.3.0-11f92c8", counters: 14);
+    private static readonly ReleasedFields V04 = new("0.4.0", counters: 14);
 
     // Each message was recorded with every field set, and each enum with its last value.
     private readonly ILookup<string, JsonObject> _recorded = File
@@ -25,6 +26,7 @@ internal sealed class ReleasedFields(string recording, int counters)
     {
         ClusterVersion.V02 => V02,
         ClusterVersion.V03 => V03,
+        ClusterVersion.V04 => V04,
         _ => throw new ArgumentOutOfRangeException(nameof(version), version, "This version is not released."),
     };
 
@@ -46,6 +48,23 @@ internal sealed class ReleasedFields(string recording, int counters)
         }
 
         return unknown;
+    }
+
+    /// <summary>Clears the fields that the release does not have, also in definitions of tasks.</summary>
+    public IMessage RemoveUnknown(IMessage message)
+    {
+        foreach (var field in message.Descriptor.Fields.InFieldNumberOrder())
+        {
+            var value = field.Accessor.GetValue(message);
+            if (!Has(field) && IsSet(field, message, value))
+                field.Accessor.Clear(message);
+            else if (value is ByteString bytes && field.Name == "definition")
+                field.Accessor.SetValue(message, RemoveUnknown(TaskDefinition.Parser.ParseFrom(bytes)).ToByteString());
+            foreach (var inner in (value as IList ?? new[] { value }).OfType<IMessage>())
+                RemoveUnknown(inner);
+        }
+
+        return message;
     }
 
     private static ReadOnlySpan<byte> FirstOf(ReadOnlySpan<byte> frames) =>

@@ -1,0 +1,72 @@
+using System.Diagnostics;
+using System.Text.Json;
+using System.Text.RegularExpressions;
+using XCron.Daemon.Tests.EndToEnd;
+
+namespace XCron.Daemon.Tests.Upgrades;
+
+/// <summary>What programs can use of a server: routes, fields and their values, settings, commands and flags.</summary>
+internal static partial class PublicNames
+{
+    public static async Task<SortedSet<string>> OfAsync(DaemonProcess daemon)
+    {
+        var names = new SortedSet<string>(StringComparer.Ordinal);
+        Collect(await daemon.GetAsync("/openapi/v1.json"), "api", names);
+        var help = await PrintAsync([.. daemon.Program, "--help"]);
+        names.UnionWith(Flag().Matches(help).Select(static flag => $"server {flag}"));
+        await CollectAsync(daemon.Program, [], names);
+        return names;
+    }
+
+    /// <summary>Adds each name in the OpenAPI document, with the names above it.</summary>
+    private static void Collect(JsonElement value, string path, SortedSet<string> names)
+    {
+        foreach (var item in value.ValueKind == JsonValueKind.Array ? value.EnumerateArray().ToArray() : [])
+            Collect(item, path, names);
+        foreach (var field in value.ValueKind == JsonValueKind.Object ? value.EnumerateObject().ToArray() : [])
+        {
+            switch (field.Name)
+            {
+                case "paths" or "schemas" or "properties":
+                    foreach (var named in field.Value.EnumerateObject())
+                    {
+                        names.Add($"{path} {named.Name}");
+                        Collect(named.Value, $"{path} {named.Name}", names);
+                    }
+
+                    break;
+                case "enum":
+                    names.UnionWith(field.Value.EnumerateArray().Select(word => $"{path} = {word.GetRawText()}"));
+                    break;
+                case "in":
+                    names.Add($"{path} {field.Value} {value.GetProperty("name")}");
+                    break;
+                default:
+                    Collect(field.Value, field.Name == "responses" ? $"{path} response" : path, names);
+                    break;
+            }
+        }
+    }
+
+    private static async Task CollectAsync(string[] program, string[] command, SortedSet<string> names)
+    {
+        var help = await PrintAsync([.. program, "help", .. command]);
+        var words = string.Join(' ', ["xcron", .. command]);
+        names.UnionWith(Flag().Matches(help).Select(flag => $"{words} {flag}").Append(words));
+        foreach (var inner in Command().Matches(help).Where(static inner => inner.Value != "xcron"))
+            await CollectAsync(program, [.. command, inner.Value], names);
+    }
+
+    private static async Task<string> PrintAsync(string[] words)
+    {
+        using var process = Process.Start(
+            new ProcessStartInfo(words[0], words[1..]) { RedirectStandardOutput = true })!;
+        return await process.StandardOutput.ReadToEndAsync();
+    }
+
+    [GeneratedRegex(@"(?<=^  (recover |-\w, )?)--?[a-z][\w.-]*", RegexOptions.Multiline)]
+    private static partial Regex Flag();
+
+    [GeneratedRegex("(?<=^  )[a-z]+(?=  )", RegexOptions.Multiline)]
+    private static partial Regex Command();
+}
