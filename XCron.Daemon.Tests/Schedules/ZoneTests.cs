@@ -79,6 +79,34 @@ internal sealed class ZoneTests
     }
 
     [Test]
+    public void UTC_and_fixed_offsets_ignore_their_files()
+    {
+        var names = BuiltInZones.Names.Where(name => BuiltInZones.CurrentName(name) is ['E', 't', 'c', '/', ..]);
+        foreach (var name in names.Append("UTC"))
+        {
+            Write(name, FileOf("IST-5:30"));
+
+            var zone = Zone.Open(name, _directory.FullName)!;
+
+            Assert.That(
+                (zone.Timezone, zone.Reload(), zone.Clock.At(July2027).Offset),
+                Is.EqualTo((name, false, BuiltInZones.ClockOf(name).At(July2027).Offset)));
+        }
+    }
+
+    [Test]
+    public void A_machine_has_the_zone_that_is_mounted_over_UTC(
+        [Values("Asia/Shanghai", "Asia/Tokyo", "Europe/London", "America/New_York", "Etc/UTC")] string name)
+    {
+        var source = Path.Combine(MachineZones, name);
+        if (!File.Exists(source))
+            Assert.Ignore($"{source} is missing");
+        Write("Etc/UTC", File.ReadAllBytes(source));
+
+        Assert.That(Zone.Open("Etc/UTC", _directory.FullName)!.NameOnMachine(), Is.EqualTo(name));
+    }
+
+    [Test]
     public void A_schedule_follows_a_new_file_but_not_a_damaged_one()
     {
         var zone = Zone.Open("Asia/Tokyo", _directory.FullName)!;

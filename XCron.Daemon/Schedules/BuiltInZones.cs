@@ -11,6 +11,9 @@ internal static class BuiltInZones
 {
     public static IEnumerable<string> Names => Source.GetIds().Order(StringComparer.Ordinal);
 
+    /// <summary>A time in each week of the years in which rules must agree, in Unix seconds.</summary>
+    public static IEnumerable<long> PresentWeeks => Weeks(2025, 2035);
+
     private static TzdbDateTimeZoneSource Source => TzdbDateTimeZoneSource.Default;
 
     /// <summary>Returns today's name of a zone, such as Asia/Kolkata for Asia/Calcutta; null if unknown.</summary>
@@ -26,4 +29,19 @@ internal static class BuiltInZones
         var zone = Source.ForId(timezone);
         return new ZoneClock(unixSeconds => zone.GetUtcOffset(Instant.FromUnixTimeSeconds(unixSeconds)).Seconds);
     }
+
+    /// <summary>Of the zones with these rules today, returns the one with the most similar past, or null.</summary>
+    public static string? NameOf(ZoneFile rules)
+    {
+        return Names.Where(static name => CurrentName(name) == name).Select(Source.ForId)
+            .Where(zone => PresentWeeks.All(time => Agrees(zone, time)))
+            .MaxBy(zone => Weeks(1910, 2025).Count(time => Agrees(zone, time)))?.Id;
+
+        bool Agrees(DateTimeZone zone, long time) =>
+            zone.GetUtcOffset(Instant.FromUnixTimeSeconds(time)).Seconds == rules.OffsetAt(time);
+    }
+
+    private static IEnumerable<long> Weeks(int firstYear, int endYear) =>
+        from week in Enumerable.Range(0, (endYear - firstYear) * 52)
+        select (Instant.FromUtc(firstYear, 1, 1, 0, 0) + Duration.FromDays(week * 7)).ToUnixTimeSeconds();
 }

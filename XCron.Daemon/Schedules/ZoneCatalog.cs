@@ -42,6 +42,10 @@ internal static partial class ZoneCatalog
         return TryFind(name, out var zone) ? zone : null;
     }
 
+    /// <summary>Returns the machine's zone, given .NET's name for it; null if there is none.</summary>
+    public static Zone? FindOfMachine(string name) =>
+        FindConfigured(name)?.NameOnMachine() is { } actual ? FindConfigured(actual) : null;
+
     /// <summary>Returns the zone that was probably meant; null if no name is similar.</summary>
     public static string? FindNear(string timezone)
     {
