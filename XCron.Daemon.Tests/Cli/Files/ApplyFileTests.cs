@@ -146,6 +146,28 @@ internal sealed class ApplyFileTests
         Assert.That(texts.Select(ErrorsOf), Has.All.Not.Empty);
     }
 
+    [TestCase("Bearer $JOB_KEY", "write ${JOB_KEY}")]
+    [TestCase("Bearer $hunter2", "write ${name}")]
+    [TestCase("http://www$HOST/", "write ${HOST}")]
+    [TestCase("$env:JOB_KEY", "write ${JOB_KEY}")]
+    [TestCase("%JOB_KEY%", "write ${JOB_KEY}")]
+    [TestCase("/?day=$(date +%F)", "X-Xcron-Scheduled-Time")]
+    [TestCase("`date +%F`", "X-Xcron-Scheduled-Time")]
+    [TestCase("$(echo hunter2)", "write ${NAME}")]
+    public void What_a_shell_would_replace_gets_a_warning(string text, string advice) => Assert.That(
+        Read($"[[tasks]]\ncallback.body.a = ['{text}']").Warnings.Single().In("f"),
+        Does.StartWith("f:2: task #1: callback.body.a has").And.EndWith(advice).And.Not.Contain("hunter2"));
+
+    [Test]
+    public void Other_dollar_signs_get_no_warning() => Assert.That(
+        Read("a = '${HOST} $${HOST} $5 ?$filter=%E4%BDA%20 query($id) $.a pa$SWORD `code`'").Warnings, Is.Empty);
+
+    [TestCase("off = [2030-01-01]", 1)]
+    [TestCase("off = [2030-01-01]\nthrough = 2030-12-31", 0)]
+    [TestCase("off = []", 0)]
+    public void Dates_of_a_calendar_without_an_end_get_a_warning(string fields, int warnings) =>
+        Assert.That(Read($"[[calendars]]\n{fields}").Warnings, Has.Count.EqualTo(warnings));
+
     [Test]
     public void An_empty_variable_gets_one_warning()
     {

@@ -102,6 +102,11 @@ internal sealed partial class ApplyFile
         return index < 0 || (index > 0 && items[index - 1].Line == items[index].Line) ? null : items[index].Name;
     }
 
+    private static bool LacksEnd(FileValue.Table calendar) =>
+        calendar["through"] is not FileValue.Text && calendar["holiday_cn"] is null
+        && (calendar["off"] is FileValue.Array { Items: not [] }
+            || calendar["on"] is FileValue.Array { Items: not [] });
+
     private static int IndexOf(Match item) => int.Parse(item.Groups["index"].Value, CultureInfo.InvariantCulture);
 
     [GeneratedRegex(@"(?<= )(?<kind>task|queue|calendar)s\[(?<index>[0-9]{1,9})\]")]
@@ -130,6 +135,8 @@ internal sealed partial class ApplyFile
         foreach (var (index, item) in ItemsOf(kind).Index())
         {
             _item = Name(kind, index);
+            if (kind == "calendar" && item is FileValue.Table calendar && LacksEnd(calendar))
+                Warnings.Add(new(item.Line, "has no through, so no alert comes when its dates run out", _item));
             Write(json.Append(index == 0 ? "" : ","), item, "", depth: 0);
         }
 
@@ -170,6 +177,8 @@ internal sealed partial class ApplyFile
                 json.Append("{}");
                 break;
             case FileValue.Text text:
+                foreach (var warning in ShellSyntax.WarningsOf(text.Value, _environment))
+                    Warnings.Add(new(text.Line, $"{path} {warning}", _item));
                 json.Append(depth == 2 && IsBody(path)
                     ? EmbeddedJson(text, path)
                     : FileValue.Quote(Variables.Replace(text.Value, name => ValueOf(name, text, path))));
