@@ -184,6 +184,25 @@ internal sealed class SettlementStoryTests
         Assert.That(await _page.FindBarriersAsync(), Is.Empty);
     }
 
+    [Test]
+    [Category("Slow")]
+    public async Task A_list_gives_a_calendar_its_end_and_trading_days_are_refused()
+    {
+        var weekdays = from day in Enumerable.Range(1, 31) where day % 7 < 5 select $"2097-10-{day}";
+        var (files, end) = (_page.Page.GetByLabel("Load days from files"), _page.Page.GetByLabel("Known through"));
+        await _page.GoToAsync("/calendars");
+        await _page.ClickAsync("New calendar");
+
+        await files.SetInputFilesAsync(FileOf("open.txt", string.Join('\n', weekdays)));
+        await _page.SeesAsync("open.txt looks like trading days");
+        await files.SetInputFilesAsync(FileOf("year.txt", "2097-12-25"));
+        await Expect(end).ToHaveValueAsync("2097-12-31");
+        await files.SetInputFilesAsync(FileOf("single.txt", "2098-12-24"));
+        await _page.SeesAsync("Days after the end do not count");
+        await files.SetInputFilesAsync(FileOf("next.txt", "2098-01-01"));
+        await Expect(end).ToHaveValueAsync("2098-01-01");
+    }
+
     private static FilePayload FileOf(string name, string text) =>
         new() { Name = name, MimeType = "text/plain", Buffer = System.Text.Encoding.UTF8.GetBytes(text) };
 

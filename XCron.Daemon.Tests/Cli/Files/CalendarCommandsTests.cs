@@ -6,6 +6,8 @@ namespace XCron.Daemon.Tests.Cli.Files;
 [Category("EndToEnd")]
 internal sealed class CalendarCommandsTests : SharedNode
 {
+    private const string Ends2090 = ", \"through\": \"2090-12-31\"";
+
     private const string Year2090 = """
         {"year": 2090, "days": [{"date": "2090-10-02", "isOffDay": true}, {"date": "2090-10-03", "isOffDay": true},
           {"date": "2090-10-07", "isOffDay": false}, {"date": "2090-12-30", "isOffDay": true}]}
@@ -111,6 +113,79 @@ internal sealed class CalendarCommandsTests : SharedNode
         }
     }
 
+    [TestCase("", "2090-12-25", "", "2090-12-31", "ends on 2090-12-31")]
+    [TestCase("", "2090-12-25\n2091-01-01", "", "2091-01-01", "ends on 2091-01-01")]
+    [TestCase(Ends2090, "2091-01-01", "", "2091-01-01", "ends on 2091-01-01")]
+    [TestCase(Ends2090, "2091-04-06\n2091-05-01\n2091-10-01", "", "2091-12-31", "ends on 2091-12-31")]
+    [TestCase(Ends2090, "2090-05-01", "", "2090-12-31", null)]
+    [TestCase(Ends2090, "2090-05-01", "--replace", "2090-05-01", "ends on 2090-05-01")]
+    [TestCase(", \"off\": [\"2091-12-25\"]", "2090-05-01", "", "2091-12-31", "ends on 2091-12-31")]
+    [TestCase("", "2090-12-25", "--through=2091-12-31", "2091-12-31", "reach only 2090-12-25")]
+    [TestCase("", "2090-12-25\n2091-01-01", "--through=2091-12-31", "2091-12-31", "reach only 2091-01-01")]
+    [TestCase("", "2090-05-01\n2150-01-01", "--through=2090-12-31", "2090-12-31", null)]
+    [TestCase("", """{"year": 2092, "days": []}""", "", null, "has no end")]
+    public async Task A_load_says_where_the_calendar_ends(
+        string stored, string file, string options, string? through, string? message)
+    {
+        var loaded = await LoadAsync(stored, file, options);
+
+        using (Assert.EnterMultipleScope())
+        {
+            Assert.That(loaded.Errors, message is null ? Does.Not.Contain("--through") : Does.Contain(message));
+            Assert.That(loaded.Json.GetProperty("through").GetString(), Is.EqualTo(through));
+        }
+    }
+
+    [Test]
+    public async Task Trading_days_cover_only_the_time_from_their_first_row_to_their_last()
+    {
+        var loaded = await LoadAsync(Ends2090, $"trade_date\n{DaysFileTests.Weekdays(new(2091, 1, 3), 200)}", "");
+
+        using (Assert.EnterMultipleScope())
+        {
+            Assert.That(loaded.Errors, Does.Contain("no table covers 2091-01-01 to 2091-01-02"));
+            Assert.That(loaded.Json.GetProperty("through").GetString(), Is.EqualTo("2091-10-09"));
+        }
+    }
+
+    [TestCase(Ends2090, "2091-12-24", "", "--through 2091-12-24")]
+    [TestCase("", "2060-01-01\n2090-01-01", "", "--from and --through")]
+    [TestCase(", \"off\": [\"2060-01-01\"]", "2090-01-01", "", "--replace")]
+    [TestCase("", "1955-01-01", "", "--from leaves out")]
+    [TestCase("", "2090-01-01", "--through=2089-12-31", "leave no dates")]
+    [TestCase("", "2090-01-01", "--from=2090-01-01 --through=2089-12-31", "must not be after --through")]
+    [TestCase("", "2090-01-01", "--encoding=ansi", "such as gbk")]
+    public async Task A_refusal_names_the_option_that_helps(string stored, string file, string options, string advice)
+    {
+        var refused = await LoadAsync(stored, file, options);
+
+        using (Assert.EnterMultipleScope())
+        {
+            Assert.That(refused.Exit, Is.EqualTo(ExitCode.Usage));
+            Assert.That(refused.Errors, Does.Contain(advice));
+        }
+    }
+
+    [TestCase("big5", "日期,備註\r\n2090/10/7,補行上班")]
+    [TestCase("gbk", "BEGIN:VCALENDAR\nBEGIN:VEVENT\nDTSTART:20901007\nSUMMARY:\n 补班\nEND:VEVENT\nEND:VCALENDAR")]
+    public async Task Another_encoding_is_read_only_by_its_right_name(string name, string text)
+    {
+        var path = Path.Combine(Folder, "days");
+        await File.WriteAllBytesAsync(path, CodePagesEncodingProvider.Instance.GetEncoding(name)!.GetBytes(text));
+        string[] load = ["calendar", "load", "legacy", path, Save("utf8", "2090-10-14 补班"), "--dry-run"];
+
+        var unnamed = await Shell.RunAsync(load);
+        var wrong = await Shell.RunAsync([.. load, "--encoding", "cp1252"]);
+        var read = await SucceedAsync(Shell, [.. load, "--encoding", name]);
+
+        using (Assert.EnterMultipleScope())
+        {
+            Assert.That(unnamed.Errors, Does.Contain("name it with --encoding"));
+            Assert.That(wrong.Errors, Does.Contain($"give --encoding {name}"));
+            Assert.That(read.Output, Does.Contain("+ on 2090-10-07").And.Contain("+ on 2090-10-14"));
+        }
+    }
+
     [Test]
     public async Task A_calendar_is_deleted_only_without_tasks()
     {
@@ -130,5 +205,13 @@ internal sealed class CalendarCommandsTests : SharedNode
             Assert.That(inUse.Errors, Does.Contain("is in use").And.Contain("payroll"));
             Assert.That((await CallAsync("listCalendars")).ToString(), Does.Not.Contain("\"name\":\"used\""));
         }
+    }
+
+    /// <summary>Loads a file into a calendar that has the stored fields.</summary>
+    private async Task<CommandOutcome> LoadAsync(string stored, string file, string options)
+    {
+        await CallAsync("setCalendar", $$"""{"name": "end"{{stored}} }""");
+        return await (Shell with { Input = file })
+            .RunAsync($"calendar load end - --yes --json {options}".Trim().Split(' '));
     }
 }

@@ -57,6 +57,9 @@ internal sealed class DaysFileTests
     [TestCase("2026-10-01..2062-10-07", "f:1: 2026-10-01 to 2062-10-07 is no range")]
     [TestCase("2026-10-01\n2026-10-01 on", "f:2: 2026-10-01 is listed as a day off and as a working day")]
     [TestCase("0226-10-01", "f:1: 0226-10-01 must be from 1970")]
+    [TestCase("date,updated\n1/2/2030,12/25/2029", "f:2: \"1/2/2030\" is not a date")]
+    [TestCase("1/2/2030 # since 12/25/2029", "f:1: \"1/2/2030\" is not a date")]
+    [TestCase("date,name\n12/25/2030,\"a b\n12/26/2030,\"cd\"", "f:2: has a quote that is not closed")]
     [TestCase("# nothing", "f: has no dates")]
     [TestCase("date,is_open\n2026-10-01,0\n2026-10-02,", "f:3: is_open is \"\"; must be 1 or 0")]
     [TestCase("date,type\n2026-10-01,2", "f:2: type is \"2\", which xcron cannot interpret")]
@@ -126,10 +129,61 @@ internal sealed class DaysFileTests
         Assert.That(Describe(file), Does.StartWith("f:1: has a row for every day"));
     }
 
+    [TestCase("date,name\n1/2/2030,Ours\n12/25/2030 0:00,Christmas", "01-02 12-25")]
+    [TestCase("01-02-2030\n25-12-2030 on", "02-01 12-25+")]
+    [TestCase("start;end\n12/3/2030;13/3/2030", "03-12 03-13")]
+    [TestCase("12/24/2030-12/25/2030\n2030-10-01-2030-10-02", "10-01 10-02 12-24 12-25")]
+    public void One_date_shows_the_order_of_day_and_month(string text, string days) =>
+        Assert.That(Describe(new DaysFile(text)), Is.EqualTo(days));
+
+    [Test]
+    public void Dates_in_both_orders_are_refused() =>
+        Assert.That(new DaysFile("date\n12/25/2030\n26/12/2030").Errors, Has.Count.EqualTo(2));
+
+    [TestCase("date", 65, "", true)]
+    [TestCase("", 20, "", true)]
+    [TestCase("date,exchange\n2020-01-02,SSE", 65, ",SSE", true)]
+    [TestCase("date", 65, ",off", false)]
+    [TestCase("trade_date", 65, "", false)]
+    [TestCase("date", 10, "", false)]
+    public void Weekdays_in_a_row_must_say_what_they_are(string header, int count, string words, bool isRefused)
+    {
+        var file = new DaysFile($"{header}\n{Weekdays(new(2030, 1, 2), count, words)}");
+
+        Assert.That(file.Errors.SingleOrDefault()?.Message, isRefused ? Does.Contain("header trade_date") : Is.Null);
+    }
+
+    [Test]
+    public void A_cut_keeps_the_days_off_at_its_edges()
+    {
+        var text = $"trade_date\n{Weekdays(new(2029, 12, 3), 21)}\n2030-01-02\n2030-01-04";
+
+        Assert.That(Describe(new(text, new(2030, 1, 1), new(2030, 1, 3))), Is.EqualTo("01-01 01-02+ 01-03"));
+    }
+
+    [Test]
+    public void Lines_outside_the_wanted_dates_are_not_refused([Values("", "date,name")] string header)
+    {
+        var text = $"{header}\n1955-01-01\n2029-12-24,half day\n2030-12-25\n9999-12-31";
+
+        Assert.That(Describe(new(text, new(2030, 1, 1), new(2030, 12, 31))), Is.EqualTo("12-25"));
+    }
+
+    [Test]
+    public void A_line_that_may_reach_the_wanted_dates_is_still_refused(
+        [Values("2029-12-24 to Jan 7", "Working days since 2020-01-01")] string line) =>
+        Assert.That(new DaysFile($"{line}\n2030-12-25", new(2030, 1, 1)).Errors.Single().Line, Is.EqualTo(1));
+
+    [TestCase("date,type\n2026-10-01,State Holiday", "f:2: rows with \"State Holiday\" count as days off")]
     [TestCase("2026-10-10 # 补班", "f:1: is a day off")]
     [TestCase("2026-10-01 2026-10-07", "f:1: is read as two days")]
     public void A_line_that_may_be_a_slip_gets_a_warning(string line, string warning) =>
         Assert.That(new DaysFile(line).Warnings.Single().In("f"), Does.StartWith(warning));
+
+    internal static string Weekdays(DateOnly first, int count, string words = "") => string.Join(
+        '\n',
+        new DaySpan(first, first.AddYears(1)).Dates.Where(date => !new DaySpan(date).IsWeekend).Take(count)
+            .Select(date => $"{date:O}{words}"));
 
     /// <summary>Such as "10-01 10-10+", where + is a working day. Errors take the place of the days.</summary>
     internal static string Describe(DaysFile file, string format = "MM-dd") => string.Join(' ', file.Errors.Count > 0

@@ -7,6 +7,7 @@ namespace XCron.Daemon.Tests.Cli.Files;
 internal sealed class IcsFileTests
 {
     private const string Christmas = "DTSTART;VALUE=DATE:20301225";
+    private const string Uid = "UID:0123456789abcdef0123456789abcdef-2030";
 
     [TestCase($"{Christmas}|DTEND;VALUE=DATE:20301227", "12-25 12-26")]
     [TestCase(Christmas, "12-25")]
@@ -65,6 +66,49 @@ internal sealed class IcsFileTests
     [TestCase($"{Christmas}|BEGIN:VALARM", "f:6: END is \"VEVENT\"; must be VALARM")]
     public void What_is_not_understood_is_refused_by_its_line(string events, string error) =>
         Assert.That(new DaysFile(Calendar(events)).Errors.Single().In("f"), Does.StartWith(error));
+
+    [TestCase("Local Observance - A saint.", "Saint", "", "observances")]
+    [TestCase("Observance\\, Christian: A saint.", "Saint", "", "observances")]
+    [TestCase("State Holiday - A public holiday there.", "Founders", "", "only in some regions")]
+    [TestCase("Local Bank Holiday -", "Day off for Founders", "", "only in some regions")]
+    [TestCase("Common local holiday - A feast.", "Feast (BW\\, BY)", "", "only in some regions")]
+    [TestCase($"Statutory Holiday|{Uid}-qc", "Feast (Quebec)", "", "only in some regions")]
+    [TestCase($"|{Uid}-12-28-Feast@gov.uk", "Feast (substitute day)", " 12-28", null)]
+    [TestCase("Restricted Holiday - A feast.", "Feast", "", "optional")]
+    [TestCase("Part Day Holiday - From seven.", "Feast", "", "part of the day")]
+    [TestCase("Common Local Holiday - A feast.", "Feast (ENG\\, WAL\\, NIR)", " 12-28", "count as days off")]
+    [TestCase("Common local holiday - A feast.", "Feast (All except TI)", " 12-28", "count as days off")]
+    [TestCase("Government Holiday - A feast.", "Feast", " 12-28", "count as days off")]
+    [TestCase("National holiday - Once a half day and an observance", "Feast", " 12-28", null)]
+    [TestCase("State Holiday - A feast.", "off Feast", " 12-28", null)]
+    [TestCase("Working Day on Weekend - For a bridge.", "Feast", " 12-28+", null)]
+    public void The_label_in_a_description_decides(string description, string title, string day, string? warning)
+    {
+        var file = new DaysFile(Calendar($"{Christmas}||DTSTART:20301228|SUMMARY:{title}|DESCRIPTION:{description}"));
+
+        using (Assert.EnterMultipleScope())
+        {
+            Assert.That(DaysFileTests.Describe(file), Is.EqualTo($"12-25{day}"));
+            Assert.That(file.Warnings.SingleOrDefault()?.Message, warning is null ? Is.Null : Does.Contain(warning));
+        }
+    }
+
+    [Test]
+    public void Events_outside_the_wanted_dates_are_not_refused()
+    {
+        var text = Calendar(
+            $"DTSTART:20291031|SUMMARY:Halloween||{Christmas}||DTSTART:20310101T090000||DTSTART:20600101");
+
+        Assert.That(DaysFileTests.Describe(new(text, new(2030, 1, 1), new(2030, 12, 31))), Is.EqualTo("12-25"));
+    }
+
+    [Test]
+    public void Rules_that_outlast_the_listed_holidays_get_a_warning()
+    {
+        var text = Calendar($"{Christmas}|RRULE:FREQ=YEARLY||DTSTART:20300419||DTSTART:20310411");
+
+        Assert.That(new DaysFile(text, null, new(2032, 12, 31)).Warnings.Single().Message, Does.Contain("after 2031"));
+    }
 
     [Test]
     public void A_file_that_is_cut_off_is_refused() => Assert.That(

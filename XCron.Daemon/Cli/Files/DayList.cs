@@ -24,12 +24,13 @@ internal static partial class DayList
             var parts = line.Split('#', 2);
             if (ReadLine(parts[0], namesComeFirst, out var entries) is { } error)
             {
-                file.Refuse(index + 1, error);
+                if (!IsCutOff(parts[0], file))
+                    file.Refuse(index + 1, error);
                 continue;
             }
 
             foreach (var entry in entries)
-                file.Add(index + 1, entry.Days, isOff: entry.Mark != DayMark.Working);
+                file.Add(index + 1, entry.Days, entry.Mark);
             if (MayBeRange(entries) && !entries[0].Words.Contains('"'))
                 file.Warn(index + 1, "is read as two days; for the days between them too, write .. between the dates");
             if (parts is [_, var remark] && entries is [{ Mark: DayMark.None }] && DayWords.IsWorkingMark(remark))
@@ -38,6 +39,11 @@ internal static partial class DayList
     }
 
     private static bool HasWords(string text) => text.Any(char.IsLetterOrDigit);
+
+    /// <summary>Whether the line is about unwanted days, and only their mark is in doubt.</summary>
+    private static bool IsCutOff(string line, DaysFile file) =>
+        WrittenDates.Find(line, out var found) is null && found is [var only] && !file.Wants(only.Days)
+        && DayWords.MarkOf(line[only.End..], only.Days) is DayMark.PartOfDay or DayMark.Unclear;
 
     private static bool MayBeRange(List<Entry> entries) =>
         entries is [{ Days.Count: 1 } first, { Days.Count: 1 } last] && !HasWords(first.Words)
@@ -51,7 +57,7 @@ internal static partial class DayList
         if (WrittenDates.Find(line, out var found) is { } error)
             return error;
         if (found.Count == 0)
-            return HasWords(line) ? $"{WrittenDates.NoDate(line)}; begin a remark with #" : null;
+            return HasWords(line) ? WrittenDates.NoDateOrRemark(line) : null;
 
         foreach (var (index, (days, _, end)) in found.Index())
         {

@@ -20,7 +20,7 @@ internal sealed class DayTable
 
     private DayTable(DayColumn[] columns, DaysFile file) => (_columns, _file) = (columns, file);
 
-    /// <summary>Returns false, and adds nothing, if the lines are no table.</summary>
+    /// <summary>Returns false, and adds nothing, if the lines have no header.</summary>
     /// <param name="lines">After <see cref="WrittenDates.Plain"/>.</param>
     /// <param name="file">Gets the days and the problems.</param>
     public static bool TryRead(string[] lines, DaysFile file)
@@ -39,18 +39,22 @@ internal sealed class DayTable
             // "Public holidays" is a title, although its second word could name a column.
             if (separator == ' ' && columns.Length > 1 && !columns[0].IsDate && !columns.Any(static one => one.IsFlag))
                 continue;
+
+            // A header of one word does not show the separator.
+            if (columns.Length == 1 && lines.Skip(index + 1).FirstOrDefault(WrittenDates.HasDate) is { } first)
+                separator = TableRow.SeparatorOf(first.Trim().Split(' ')[0]);
             var table = new DayTable(columns, file);
             table.SkipTitles(lines[..index]);
-            table.Read(index + 1, TableRow.Read(lines, index + 1, separator).Where(row =>
-                !row.Cells.SequenceEqual(header.Cells)));
+            table.Read(index + 1, [.. TableRow.Read(lines, index + 1, separator).Where(row =>
+                !row.Cells.SequenceEqual(header.Cells))]);
             return true;
         }
 
-        return TryReadWithoutHeader(lines, file);
+        return false;
     }
 
     /// <summary>1 can mean open or holiday. A table that has every day shows which, by its weekends.</summary>
-    private static bool TryReadWithoutHeader(string[] lines, DaysFile file)
+    public static bool TryReadWithoutHeader(string[] lines, DaysFile file)
     {
         var separator = TableRow.SeparatorOf(Array.Find(lines, WrittenDates.HasDate) ?? "");
         TableRow[] rows = [.. TableRow.Read(lines, 0, separator)];
@@ -99,7 +103,7 @@ internal sealed class DayTable
         }
     }
 
-    private void Read(int headerLine, IEnumerable<TableRow> rows)
+    private void Read(int headerLine, TableRow[] rows)
     {
         if (Array.FindAll(_columns, static one => one.IsDate) is not [var date] || With(ColumnRole.End).Length > 1)
         {
@@ -107,9 +111,11 @@ internal sealed class DayTable
             return;
         }
 
+        var order = new DateOrder(
+            from one in With(ColumnRole.End).Append(date) from row in rows select row[one.Index]);
         foreach (var row in rows)
         {
-            if (ReadDays(row, date) is { } error)
+            if (ReadDays(row, date, order) is { } error)
                 _file.Refuse(row.Line, error);
         }
 
@@ -125,7 +131,7 @@ internal sealed class DayTable
         foreach (var (row, days) in _rows)
         {
             var error = flags.Length > 0 ? AddByFlags(row, days, flags, onlyHolidays) : AddByWords(row, days, date);
-            if (error is not null)
+            if (error is not null && _file.Wants(days))
                 _file.Refuse(row.Line, error);
         }
 
@@ -136,17 +142,44 @@ internal sealed class DayTable
             _file.Refuse(headerLine, "has a row for every day, but no column such as is_open or is_holiday");
         if (_file.HasUsualDays && onlyHolidays.Length == 0)
             CloseGaps();
+        if (_file.HasUsualDays)
+            NoteCoveredDays();
+        else
+            WarnOfKinds();
     }
 
-    private string? ReadDays(TableRow row, DayColumn date)
+    private void NoteCoveredDays()
+    {
+        if (_rows.Count == 0)
+            return;
+        var all = new DaySpan(_rows.Min(static row => row.Days.First), _rows.Max(static row => row.Days.Last));
+        if (all.Count >= MinDaysForPattern && _rows.Count * 2 >= all.Count)
+            _file.Covered = all;
+    }
+
+    /// <summary>Unlike a feed, a table often has only the rows that its owner has chosen. So they count.</summary>
+    private void WarnOfKinds()
+    {
+        var doubtful =
+            from row in _rows
+            where _file.Wants(row.Days)
+            from cell in row.Row.Cells
+            where DayKinds.Of(cell) is not (DayKind.Unknown or DayKind.Public or DayKind.Working)
+            select (row.Row.Line, Label: cell);
+        foreach (var (line, label) in doubtful.DistinctBy(static row => row.Label))
+            _file.Warn(line, $"rows with {Shown.Text(label)} count as days off; remove those on which you work");
+    }
+
+    private string? ReadDays(TableRow row, DayColumn date, DateOrder order)
     {
         if (row.IsOpen)
             return "has a quote that is not closed in its row";
         if (row.Cells.Skip(_columns.Length).Any(WrittenDates.HasDate))
             return "has a date in a column that the header lacks";
-        if (WrittenDates.Only(row[date.Index]) is not { } days)
-            return $"{WrittenDates.NoDate(row[date.Index])}; begin a remark with #";
-        if (With(ColumnRole.End) is [var end] && row[end.Index] is not "" and var text)
+        var start = order.Rewrite(row[date.Index]);
+        if (WrittenDates.Only(start) is not { } days)
+            return WrittenDates.NoDateOrRemark(start);
+        if (With(ColumnRole.End) is [var end] && order.Rewrite(row[end.Index]) is not "" and var text)
         {
             if (WrittenDates.Only(text) is not { } last)
                 return WrittenDates.NoDate(text);
@@ -183,7 +216,7 @@ internal sealed class DayTable
         if (isOff is null && marks.Contains(DayMark.Working))
             isOff = false;
         if (isOff is not null)
-            _file.Add(row.Line, days, isOff.Value);
+            _file.Add(row.Line, days, isOff.Value ? DayMark.Off : DayMark.Working);
         return null;
     }
 
@@ -215,7 +248,7 @@ internal sealed class DayTable
         if (marks.Contains(DayMark.Off) && marks.Contains(DayMark.Working))
             return "is marked as a day off and as a working day; must be one of them";
         var works = marks.Contains(DayMark.Working) || date.Role == ColumnRole.TradingDate;
-        _file.Add(row.Line, days, isOff: marks.Contains(DayMark.Off) || !works);
+        _file.Add(row.Line, days, marks.Contains(DayMark.Off) ? DayMark.Off : works ? DayMark.Working : DayMark.None);
         return null;
     }
 

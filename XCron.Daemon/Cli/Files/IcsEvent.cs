@@ -25,6 +25,8 @@ internal sealed partial class IcsEvent(IcsComponent source, DateTimeZone? zone)
     /// <summary>Whether DTEND is a date that repeats DTSTART, which some programs write for one day.</summary>
     public bool EndsAtItsStart => source["DTEND"] is { Value.Length: 8 } end && end.Value == source["DTSTART"]?.Value;
 
+    public bool Repeats => (source["RRULE"] ?? source["RDATE"]) is not null;
+
     /// <summary>Finds a zone by its name at IANA or in Windows.</summary>
     public static DateTimeZone? ZoneOf(string name) => DateTimeZoneProviders.Tzdb.GetZoneOrNull(
         TzdbDateTimeZoneSource.Default.WindowsToTzdbIds.GetValueOrDefault(name, name));
@@ -91,7 +93,7 @@ internal sealed partial class IcsEvent(IcsComponent source, DateTimeZone? zone)
         DateOnly? until = rule?.Until is { } written ? ReadUntil(text, written) : null;
         var (last, limit) = (new[] { until, through }.Min(), first.AddYears(IcsRule.MaxYears));
         if (last > limit)
-            Error ??= text.Refuse($"must end within {IcsRule.MaxYears} years of DTSTART");
+            Error ??= text.Refuse($"must end within {IcsRule.MaxYears} years of DTSTART; --through ends it earlier");
         return Error is null ? rule!.Dates(first, last ?? limit) : [];
     }
 

@@ -19,7 +19,8 @@ internal sealed partial class IcsFile
 
     // By UID: the dates of a repeated event that other events replace.
     private readonly ILookup<string?, DateOnly> _replaced;
-    private readonly List<(string Reason, IcsComponent Event)> _leftOut = [];
+    private readonly List<(string Remark, IcsComponent Event)> _remarks = [];
+    private readonly SortedSet<int> _yearsOfSingleEvents = [];
 
     // Apple's calendar for China also has festivals and solar terms, and marks the days that are free.
     private readonly bool _marksDaysOff;
@@ -47,9 +48,7 @@ internal sealed partial class IcsFile
 
         foreach (var calendar in root.Children)
         {
-            if (calendar.Children.Count > MaxEvents)
-                file.Refuse(calendar.Line, $"has {calendar.Children.Count} events; must have at most {MaxEvents}");
-            else if (calendar["METHOD"] is { } method && method.Is("CANCEL"))
+            if (calendar["METHOD"] is { } method && method.Is("CANCEL"))
                 file.Refuse(method.Line, "METHOD is CANCEL; must be a calendar that publishes days");
             else
                 new IcsFile(calendar, file).AddEvents();
@@ -64,19 +63,35 @@ internal sealed partial class IcsFile
     private static int SequenceOf(IcsComponent source) =>
         int.TryParse(source["SEQUENCE"]?.Value, CultureInfo.InvariantCulture, out var sequence) ? sequence : 0;
 
-    /// <summary>The categories, and the first line of the description, where Google has the kind of day.</summary>
-    private static string[] KindsOf(IcsComponent source) =>
-    [
-        .. source.All("CATEGORIES").SelectMany(static list => list.Text.Split(',', StringSplitOptions.TrimEntries)),
-        source["DESCRIPTION"]?.Text.Split('\n')[0] ?? "",
-    ];
+    /// <summary>
+    /// The categories, and the first line of the description. Google has the kind of day there, and Thunderbird has it
+    /// before a dash. What follows a known kind is prose, which can mention any other kind.
+    /// </summary>
+    private static string[] KindsOf(IcsComponent source)
+    {
+        var line = source["DESCRIPTION"]?.Text.Split('\n')[0] ?? "";
+        var labels = Label().Match(line).Value.Split(',', StringSplitOptions.TrimEntries);
+        return
+        [
+            .. source.All("CATEGORIES").SelectMany(static all => all.Text.Split(',', StringSplitOptions.TrimEntries)),
+            .. DayKinds.Of(labels) == DayKind.Unknown ? [line] : labels,
+        ];
+    }
+
+    private static bool IsRegional(IcsComponent source, DayKind kind) =>
+        kind is DayKind.Regional or DayKind.CommonRegional || Regional().IsMatch(TitleOf(source))
+        || (RegionalUid().IsMatch(source["UID"]?.Value ?? "") && TitleOf(source).EndsWith(')'));
+
+    private static bool IsInMostRegions(string title, DayKind kind) => kind != DayKind.Regional
+        && (MostRegions().IsMatch(title) || (kind == DayKind.CommonRegional && !title.EndsWith(')')));
 
     private static DayMark MarkOf(IcsComponent source, DaySpan days) => source[AppleMark]?.Value switch
     {
         "WORK-HOLIDAY" => DayMark.Off,
         "ALTERNATE-WORKDAY" => DayMark.Working,
-        _ when KindsOf(source).Any(DayWords.IsWorkingMark) => DayMark.Working,
-        _ => DayWords.MarkOf(TitleOf(source), days),
+        _ when KindsOf(source).Any(static kind => DayWords.IsWorkingMark(kind) || DayKinds.Of(kind) == DayKind.Working)
+            => DayMark.Working,
+        _ => DayWords.MarkOf(MostRegions().Replace(TitleOf(source), "("), days),
     };
 
     private static FileProblem? RefuseMeaning(IcsComponent source, DayMark mark, bool isWhole)
@@ -100,8 +115,16 @@ internal sealed partial class IcsFile
     [GeneratedRegex(@"[(\[【]休[)\]】]")]
     private static partial Regex OffInBrackets();
 
-    [GeneratedRegex(@"^(.* )?observances?$|^(season|节气|纪念日)$|\(observance\)", WrittenDates.AnyCase)]
-    private static partial Regex Observance();
+    [GeneratedRegex(@"^.{1,50}?(?= -( |$)|[:.;] | \(|$)")]
+    private static partial Regex Label();
+
+    /// <summary>Thunderbird's UID ends with the regions in the title, or with "all". GOV.UK's begins alike.</summary>
+    [GeneratedRegex("^[0-9a-f]{32}-[0-9]{4}-(?!all$)[^@]+$")]
+    private static partial Regex RegionalUid();
+
+    /// <summary>Most of the United Kingdom lives in England.</summary>
+    [GeneratedRegex(@"\((all except|most regions|eng|england)\b", WrittenDates.AnyCase)]
+    private static partial Regex MostRegions();
 
     /// <summary>In every language, Google's second line says where in its settings observances can be hidden.</summary>
     [GeneratedRegex(@"\A.{1,40}\n.{0,200}Google.{0,200}>")]
@@ -110,7 +133,7 @@ internal sealed partial class IcsFile
     [GeneratedRegex(@"\(regional holiday\)|\(regionaler Feiertag\)", WrittenDates.AnyCase)]
     private static partial Regex Regional();
 
-    [GeneratedRegex("half[- ]day|半[天日]", WrittenDates.AnyCase)]
+    [GeneratedRegex("(half|part)[- ]day|半[天日]", WrittenDates.AnyCase)]
     private static partial Regex HalfDay();
 
     [GeneratedRegex(
@@ -124,18 +147,30 @@ internal sealed partial class IcsFile
 
     private void AddEvents()
     {
+        if (_events.Count(one => Wants(one.Dates)) is > MaxEvents and var count)
+        {
+            _file.Refuse(0, $"has {count} events; must have at most {MaxEvents}, so cut it with --from and --through");
+            return;
+        }
+
         foreach (var (source, dates) in _events)
         {
-            if ((Add(source, dates) ?? dates.Error) is { } error)
+            if ((Add(source, dates) ?? dates.Error) is { } error && Wants(dates))
                 _file.Refuse(error.Line, error.Message);
         }
 
-        foreach (var events in _leftOut.GroupBy(static one => one.Reason, static one => one.Event))
+        // No rule gives Easter, so a feed lists it for some years, while Christmas repeats for ever.
+        if (_yearsOfSingleEvents is { Count: > 1, Max: var year }
+            && _file.Days.Keys.Any(date => date.Year > year && date.Month > 1 && _file.Wants(new(date))))
+            _file.Warn(0, $"has only repeated events after {year}; if holidays are missing, end it with --through");
+
+        var wanted = _events.Where(one => Wants(one.Dates)).Select(static one => one.Source).ToHashSet();
+        foreach (var events in from one in _remarks where wanted.Contains(one.Event) group one.Event by one.Remark)
         {
             string[] titles = [.. events.DistinctBy(TitleOf).Select(static one => $"{TitleOf(one)} (line {one.Line})")];
             var named = string.Join(", ", titles.Take(MaxNamed))
                 + (titles.Length > MaxNamed ? $" and {titles.Length - MaxNamed} more" : "");
-            _file.Warn(0, $"has events that are left out, because {events.Key}: {named}");
+            _file.Warn(0, $"has events that {events.Key}: {named}");
         }
 
         if (_events.Any(static one => one.Dates.EndsAtItsStart)
@@ -143,6 +178,9 @@ internal sealed partial class IcsFile
                 is { } other)
             _file.Warn(other.Line, "DTEND is read as the day after the event, but other events end at their DTSTART");
     }
+
+    private bool Wants(IcsEvent dates) =>
+        _file.Wants(dates.ReadFirst().Days) || dates.Repeats || dates.Error is not null;
 
     /// <summary>Returns what is wrong with the meaning of the event, or null.</summary>
     private FileProblem? Add(IcsComponent source, IcsEvent dates)
@@ -156,17 +194,24 @@ internal sealed partial class IcsFile
         var (days, isWhole) = dates.ReadFirst();
         if (dates.Error is not null)
             return null;
-        var mark = MarkOf(source, days);
-        if (mark != DayMark.Working && WhyNotFree(source, mark) is { } reason)
+        var (mark, kind) = (MarkOf(source, days), DayKinds.Of(KindsOf(source)));
+        if (mark != DayMark.Working && WhyNotFree(source, mark, kind) is { } reason)
             return LeaveOut(source, reason);
         if (RefuseMeaning(source, mark, isWhole || (mark == DayMark.Working && days.Count == 1)) is { } refusal)
             return refusal;
 
-        var starts = dates.ReadStarts(days.First, _file.LastWanted).Except(key.Date is null ? _replaced[key.Uid] : []);
+        if (mark == DayMark.None && (kind == DayKind.Sector || IsRegional(source, kind)))
+            _remarks.Add(("count as days off, although some regions or employers work", source));
+        if (!dates.Repeats && key.Date is null)
+            _yearsOfSingleEvents.Add(days.First.Year);
+
+        // A rule runs to the end of the year, to show that the file reaches that year.
+        DateOnly? end = _file.LastWanted is { } through ? new(through.Year, 12, 31) : null;
+        var starts = dates.ReadStarts(days.First, end).Except(key.Date is null ? _replaced[key.Uid] : []);
         foreach (var start in starts.TakeWhile(_ => dates.Error is null))
         {
             var last = DateOnly.FromDayNumber(start.DayNumber + days.Count - 1);
-            if (!_file.Add(source["DTSTART"]!.Line, new(start, last), isOff: mark != DayMark.Working))
+            if (!_file.Add(source["DTSTART"]!.Line, new(start, last), mark))
                 break;
         }
 
@@ -175,19 +220,24 @@ internal sealed partial class IcsFile
 
     private FileProblem? LeaveOut(IcsComponent source, string reason)
     {
-        _leftOut.Add((reason, source));
+        _remarks.Add(($"are left out, because {reason}", source));
         return null;
     }
 
-    private string? WhyNotFree(IcsComponent source, DayMark mark)
+    private string? WhyNotFree(IcsComponent source, DayMark mark, DayKind kind)
     {
         var (title, kinds) = (TitleOf(source), KindsOf(source));
-        var isObservance = kinds.Append(title).Any(Observance().IsMatch)
+        var isObservance = kind == DayKind.Observance || DayKinds.Of(title) == DayKind.Observance
+            || title.Contains("(observance)", StringComparison.OrdinalIgnoreCase)
             || GoogleObservance().IsMatch(source["DESCRIPTION"]?.Text ?? "");
-        return mark == DayMark.Off ? null
+
+        // "Day off for St Andrew's Day" is a feed's name for a substitute day, and not the user's mark.
+        return mark == DayMark.Off && !title.StartsWith("Day off for ", StringComparison.OrdinalIgnoreCase) ? null
             : isObservance ? "they are observances"
             : mark == DayMark.PartOfDay || kinds.Any(HalfDay().IsMatch) ? "only a part of the day is free"
-            : Regional().IsMatch(title) ? "they are free only in some regions"
+            : kind == DayKind.Optional ? "they are optional"
+            : IsRegional(source, kind) && !IsInMostRegions(title, kind)
+                ? "they are free only in some regions (load yours as a list)"
             : _marksDaysOff && mark == DayMark.None ? "the file marks its days off, but not these"
             : null;
     }

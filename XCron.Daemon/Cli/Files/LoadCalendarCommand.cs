@@ -2,9 +2,11 @@ using System.CommandLine;
 using System.Globalization;
 using System.Text;
 using System.Text.Json.Nodes;
+using System.Text.Unicode;
 using XCron.Daemon.Cli.Output;
 using XCron.Daemon.Contract;
 using XCron.Daemon.Definitions;
+using XCron.Daemon.Schedules;
 
 namespace XCron.Daemon.Cli.Files;
 
@@ -26,14 +28,17 @@ internal static class LoadCalendarCommand
         Options.Text("--from", "DATE", "Leave out the earlier dates of the files");
 
     private static readonly Option<string> Through =
-        Options.Text("--through", "DATE", "The last date that the calendar covers");
+        Options.Text("--through", "DATE", "End the calendar here, and leave out the later dates of the files");
+
+    private static readonly Option<string> EncodingName =
+        Options.Text("--encoding", "NAME", "For files that are not in UTF-8 or UTF-16, such as gbk or big5");
 
     private static readonly Option<bool> Replace =
         Options.Switch("--replace", "Drop the dates that the calendar has so far");
 
     public static readonly CliCommand Command = new("load", "Add the days of files to a calendar", RunAsync)
     {
-        Takes = [Name, FileNames, Weekdays, From, Through, Replace],
+        Takes = [Name, FileNames, Weekdays, From, Through, EncodingName, Replace],
         Remarks = "A list has days off, such as 2026-10-01. \"2026-10-10 on\" is an extra working day, and # begins a "
             + "remark. A table has a header such as date,is_open. Lists and tables win over ICS and holiday-cn. It "
             + "asks before it changes an existing calendar.",
@@ -75,20 +80,30 @@ internal static class LoadCalendarCommand
         List<DaysFile> files = [];
         List<string> errors = [];
         var (from, through) = (DateOf(cli, From), DateOf(cli, Through));
+        if (from > through)
+            throw CommandException.Usage($"--from is {from:O}; must not be after --through ({through:O})");
+        var legacy = new LegacyEncoding(cli.Get(EncodingName));
         foreach (var path in cli.Get(FileNames)!)
         {
             var bytes = await TextFile.ReadBytesAsync(path, cli);
-            IcsComponent.MendFolds(bytes);
-            var file = new DaysFile(TextFile.Decode(path, bytes), from, through);
+            byte[] mended = [.. bytes];
+            IcsComponent.MendFolds(mended);
+            var text = TextFile.Decode(path, Utf8.IsValid(mended) ? mended : bytes, legacy);
+            var file = new DaysFile(text, from, through);
             files.Add(file);
             errors.AddRange(file.Errors.OrderBy(static error => error.Line).Select(error => error.In(path)));
             foreach (var warning in file.Warnings)
                 cli.Terminal.Warn(warning.Line == 0 ? $"{path} {warning.Message}" : warning.In(path));
         }
 
-        return errors.Count == 0
-            ? [.. files.OrderBy(static file => (file.Format, file.Through))]
-            : throw FileProblem.Report(cli.Terminal, errors);
+        if (errors.Count > 0)
+            throw FileProblem.Report(cli.Terminal, errors);
+        if (files.TrueForAll(static file => file is { Days.Count: 0, Listed: not null }))
+            throw CommandException.Usage("--from and --through leave no dates; nothing was changed");
+        return
+        [
+            .. files.OrderBy(static file => (file.Format, file.Format == DaysFormat.HolidayCn ? file.Through : null)),
+        ];
     }
 
     private static DateOnly? DateOf(Invocation cli, Option<string> option) => cli.Get(option) switch
@@ -107,6 +122,7 @@ internal static class LoadCalendarCommand
         var kept = cli.Get(Replace) ? null : stored;
         var isOff = (kept?.Off ?? []).Select(static date => (date, true))
             .Concat((kept?.On ?? []).Select(static date => (date, false))).ToDictionary();
+        DateOnly[] keptDates = [.. isOff.Keys.Select(DateRanges.Parse)];
         var weekdays = cli.Get(Weekdays)?.Split(',', StringSplitOptions.TrimEntries) ?? stored?.Weekdays;
         var usual = (weekdays ?? CalendarJson.WeekdaysOf(new CalendarJson().Calendar))
             .ToHashSet(StringComparer.OrdinalIgnoreCase);
@@ -121,16 +137,28 @@ internal static class LoadCalendarCommand
             }
         }
 
-        var through = files.Select(static file => file.Through is { } end ? CalendarJson.TextOf(end) : null)
-            .Append(kept?.Through).Max(StringComparer.Ordinal);
+        CheckYears([.. isOff.Keys.Select(DateRanges.Parse).Order()], keptDates);
+        DateOnly? keptEnd = kept?.Through is { } text ? DateRanges.Parse(text) : null;
+        var through = new CalendarEnd(files, keptDates, keptEnd, cli.Terminal).Decide(DateOf(cli, Through));
         return new JsonObject
         {
             ["name"] = cli.Get(Name),
             ["weekdays"] = weekdays is null ? null : ArrayOf(weekdays),
             ["off"] = ArrayOf(isOff.Keys.Where(date => isOff[date])),
             ["on"] = ArrayOf(isOff.Keys.Where(date => !isOff[date])),
-            ["through"] = cli.Get(Through) ?? through,
+            ["through"] = through is { } end ? CalendarJson.TextOf(end) : null,
         };
+    }
+
+    /// <summary>A node refuses this too, but it does not know the options that help.</summary>
+    private static void CheckYears(DateOnly[] dates, DateOnly[] keptDates)
+    {
+        if (dates is not [var first, .., var last] || last.Year - first.Year < WorkCalendar.MaxYears)
+            return;
+        throw CommandException.Usage(
+            $"the dates go from {first:O} to {last:O}; must be within {WorkCalendar.MaxYears} calendar years, so cut "
+            + "the files with --from and --through"
+            + (keptDates.Contains(first) || keptDates.Contains(last) ? ", or drop the old dates with --replace" : ""));
     }
 
     private static Task<ApiReply<CalendarResponse>> SetAsync(Invocation cli, JsonObject request, bool isDryRun)

@@ -49,7 +49,7 @@ internal static class TextFile
         }
     }
 
-    public static string Decode(string path, byte[] bytes)
+    public static string Decode(string path, byte[] bytes, LegacyEncoding? legacy = null)
     {
         var heldBytes = 0L;
         var error = BodyDecoding.Decode(ref bytes, "", MaxBytes, ref heldBytes);
@@ -59,11 +59,16 @@ internal static class TextFile
         if (error is not null || bytes.Contains((byte)0))
             throw CommandException.Usage($"{path}: is not text; must be saved as UTF-8 or UTF-16");
         if (Utf8.IsValid(bytes))
-            return Encoding.UTF8.GetString(bytes).Replace("\r\n", "\n", StringComparison.Ordinal).Replace('\r', '\n');
+            return WithPlainLineEnds(Encoding.UTF8.GetString(bytes));
 
         // GBK and Windows-1252 cannot be told apart, so guessing could change a title or a body.
         Utf8.ToUtf16(bytes, new char[bytes.Length], out var valid, out _, replaceInvalidSequences: false);
         var line = bytes.AsSpan(0, valid).Count((byte)'\n') + 1;
-        throw CommandException.Usage($"{path}:{line}: has another encoding, such as GBK; must be saved as UTF-8");
+        return legacy is null
+            ? throw CommandException.Usage($"{path}:{line}: has another encoding, such as GBK; must be saved as UTF-8")
+            : WithPlainLineEnds(legacy.Decode($"{path}:{line}", bytes));
     }
+
+    private static string WithPlainLineEnds(string text) =>
+        text.Replace("\r\n", "\n", StringComparison.Ordinal).Replace('\r', '\n');
 }

@@ -42,7 +42,7 @@ internal static partial class WrittenDates
             _ => char.GetUnicodeCategory(sign) == UnicodeCategory.SpaceSeparator ? ' ' : sign,
         });
 
-    public static bool HasDate(string text) => Date().IsMatch(text);
+    public static bool HasDate(string text) => Date().IsMatch(text) || DateOrder.IsNeededFor(text);
 
     /// <summary>The days of a text that has one date or range, and no other number.</summary>
     public static DaySpan? Only(string text) =>
@@ -72,8 +72,14 @@ internal static partial class WrittenDates
     }
 
     public static string NoDate(string text) => Undecided().Match(text) is { Success: true } date
-        ? $"{Shown.Text(date.Value)} is not a date such as 2026-10-01; write the year first, with four digits"
+        ? $"{Shown.Text(date.Value)} is not a date such as 2026-10-01"
+            + (DateOrder.IsNeededFor(text) ? ", and the other dates do not settle which number is the month" : "")
+            + "; write the year first, with four digits"
         : $"{Shown.Text(text.Trim())} is not a date such as 2026-10-01";
+
+    /// <summary>For a line that may be no date at all.</summary>
+    public static string NoDateOrRemark(string text) =>
+        Undecided().IsMatch(text) ? NoDate(text) : $"{NoDate(text)}; begin a remark with #";
 
     /// <summary>The end of a range can leave out the year and the month of its beginning.</summary>
     private static DateOnly? DateOf(Match date, DateOnly beginning)

@@ -62,6 +62,7 @@ export class Draft {
    */
   async load(files) {
     const read = await Promise.all(files.map(readDays));
+    const before = this.request;
     read.sort((one, other) => (one.through ?? 'list').localeCompare(other.through ?? 'list'));
     for (const { days, through } of read) {
       for (const [date, list] of days) {
@@ -70,6 +71,21 @@ export class Draft {
       }
       if (days.length > 0 && through && through > (this.request.through ?? '')) this.settings.through = through;
     }
+    const loaded = read.flatMap(({ days }) => days.map(([date]) => date));
+    this.#extend(before.through ? loaded : [...loaded, ...before.off, ...before.on]);
     return read;
+  }
+
+  /** Moves the end so that dates count, by the rules of CalendarEnd.cs. @param {string[]} dates */
+  #extend(dates) {
+    const end = this.request.through ?? '';
+    const later = dates.filter(date => date > end).sort();
+    const last = later.at(-1);
+    if (!last) return;
+
+    // Single days of a later year must not put off the alert. The page says that they do not count yet.
+    const months = new Set(later.map(date => date.slice(5, 7)));
+    if (parseInt(last) > parseInt(end) && later[0] > addDays(end, 31) && months.size < 3) return;
+    this.settings.through = last.slice(5) >= '10' ? `${last.slice(0, 4)}-12-31` : last;
   }
 }

@@ -36,7 +36,17 @@ export async function readDays(file) {
   if (!Dates.test(content)) throw new Error(words.unknownFile(name));
   content.split(/\r\n?|\n/).forEach((line, index) => readLine(`${name}:${index + 1}`, line.split('#')[0], days));
   if (days.size === 0) throw new Error(words.unknownFile(name));
+  const daysOff = [...days.keys()].filter(date => days.get(date) === 'off').sort();
+  if (skipWeekends(daysOff) && !/\d[\s,;"]+(off\b|休)/i.test(content)) throw new Error(words.tradingDays(name));
   return { name, days: [...days] };
+}
+
+/** Whether sorted dates are most days of their time, but almost never a certain weekday. @param {string[]} dates */
+function skipWeekends(dates) {
+  const { length } = dates;
+  const weekdays = dates.map(date => new Date(date).getUTCDay());
+  return length >= 20 && length * 2 > (Date.parse(dates[length - 1]) - Date.parse(dates[0])) / 86_400_000 + 1
+    && [0, 1, 2, 3, 4, 5, 6].some(day => weekdays.filter(other => other === day).length * 20 <= length);
 }
 
 /** In GBK, the mark of a working day would be lost. @param {File} file */

@@ -10,12 +10,15 @@ const english = {
   through: 'Known through',
   load: 'Load days from files',
   files: 'Files of holiday-cn, or days off as 2026-10-01. Add “on” after a working day',
-  loaded: (count = '') => `Loaded ${count} days. Check them, then save.`,
+  loaded: (count = '') => `Loaded ${count} days. Check them and the end, then save.`,
   noDate: (place = '', entry = '') => `${place}: ${entry} has no date such as 2026-10-01`,
   unclear: (place = '', entry = '') => `${place}: ${entry} is not clearly a day off or a working day. `
     + 'Write “on” or “off” after each date. “xcron calendar load” also reads tables and ranges.',
   both: (place = '', date = '') => `${place}: ${date} is listed as a day off and as a working day`,
-  notText: (file = '') => `${file} must be text in UTF-8 or UTF-16, of at most 1 MiB`,
+  notText: (file = '') => `${file} must be text in UTF-8 or UTF-16, of at most 1 MiB. `
+    + '“xcron calendar load --encoding” also reads GBK and Big5.',
+  tradingDays: (file = '') => `${file} looks like trading days. Add the header trade_date, and use `
+    + '“xcron calendar load”. If they are days off, write “off” after each date.',
   unknownFile: (file = '') => `${file} is neither a file of holiday-cn nor a list of dates. `
     + '“xcron calendar load” also reads tables and ICS files.',
   unpublished: (file = '') => `${file} has no days: its year is not published yet`,
@@ -61,12 +64,13 @@ const chinese = {
   through: '有效期至',
   load: '从文件导入',
   files: 'holiday-cn 的文件，或形如 2026-10-01 的休息日列表。上班的日期后加“班”',
-  loaded: count => `已导入 ${count} 天，请核对后保存。`,
+  loaded: count => `已导入 ${count} 天，请核对日期和有效期后保存。`,
   noDate: (place, entry) => `${place}：${entry} 中没有形如 2026-10-01 的日期`,
   unclear: (place, entry) => `${place}：无法确定 ${entry} 是休息日还是工作日。`
     + '请在每个日期后写“班”或“休”。表格和日期范围请用“xcron calendar load”导入。',
   both: (place, date) => `${place}：${date} 既是休息日又是工作日`,
-  notText: file => `${file} 必须是 UTF-8 或 UTF-16 的文本，且不超过 1 MiB`,
+  notText: file => `${file} 必须是 UTF-8 或 UTF-16 的文本，且不超过 1 MiB。GBK 和 Big5 请用“xcron calendar load --encoding”导入。`,
+  tradingDays: file => `${file} 像是交易日列表。请加上表头 trade_date，用“xcron calendar load”导入。如果是休息日，请在每个日期后写“休”。`,
   unknownFile: file => `${file} 既不是 holiday-cn 的文件，也不是日期列表。表格和 ICS 文件请用“xcron calendar load”导入。`,
   unpublished: file => `${file} 中没有日期：这一年的安排尚未公布`,
   working: '工作日',
