@@ -100,7 +100,8 @@ internal sealed class Servers(IHttpClientFactory clients, XCronOptions options, 
         failure.Code == Overloaded || failure.Reason is "not_written" or "disk_full"
         || failure.InnerException is HttpRequestException
         {
-            HttpRequestError: HttpRequestError.NameResolutionError or HttpRequestError.ConnectionError,
+            HttpRequestError: HttpRequestError.NameResolutionError or HttpRequestError.ConnectionError
+                or HttpRequestError.SecureConnectionError or HttpRequestError.ProxyTunnelError,
         };
 
     private async Task<JsonElement> InsistAsync(

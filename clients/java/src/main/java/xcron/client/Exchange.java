@@ -106,6 +106,8 @@ final class Exchange {
                 connection.setRequestProperty("Authorization", "Bearer " + options.apiKey);
             }
             if (body != null) {
+                // connect() checks whether the server has closed a kept connection only if it knows of the POST.
+                connection.setRequestMethod("POST");
                 connection.setDoOutput(true);
                 connection.setRequestProperty("Content-Type", "application/json");
 

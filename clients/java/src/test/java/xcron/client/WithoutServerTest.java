@@ -97,6 +97,24 @@ public class WithoutServerTest {
     }
 
     @Test
+    public void aKeptConnectionToAStoppedNodeLeadsToTheNextServer() throws Exception {
+        AtomicInteger requests = new AtomicInteger();
+        PlayedServer.Responder node =
+            request -> "{\"code\":0,\"data\":{\"run_id\":\"7-" + requests.incrementAndGet() + "\"}}";
+        try (PlayedServer second = new PlayedServer(node)) {
+            XCronClient client;
+            try (PlayedServer first = new PlayedServer(node)) {
+                client = XCronClient.create(XCronOptions.servers(first.url(), second.url()).build());
+                client.run("a");
+            }
+
+            client.run("a");
+
+            assertEquals(2, requests.get());
+        }
+    }
+
+    @Test
     public void aPageOfAProxyLeadsToTheNextServer() throws Exception {
         try (PlayedServer proxy = new PlayedServer(request -> "{\"code\":0,\"message\":\"ok\"}");
             PlayedServer node = new PlayedServer(request -> "{\"code\":0,\"data\":{\"task_id\":\"7\"}}")) {
