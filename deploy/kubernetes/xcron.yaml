@@ -10,6 +10,7 @@
 # The file can also have signing_secrets, alert addresses and credentials. To change any of them, change the secret:
 #   kubectl patch secret xcron -p "{\"data\": {\"xcron.toml\": \"$(base64 < secrets.toml | tr -d '\n')\"}}"
 # Kubernetes updates the file in the pods, usually within two minutes, and the nodes read it without a restart.
+# Each further key of the secret becomes a file in /etc/xcron, for a client_secret_file or a certificate.
 apiVersion: v1
 kind: Service
 metadata:
@@ -115,12 +116,11 @@ spec:
             # The whole folder: Kubernetes never updates a file that is mounted with subPath.
             - {name: configuration, mountPath: /etc/xcron, readOnly: true}
       volumes:
-        # Not optional, so that a missing file stops a pod and does not open its API.
+        # All keys of the secret. XCRON_CONF names xcron.toml, so a pod without it stops and does not open its API.
         - name: configuration
           secret:
             secretName: xcron
             defaultMode: 0440
-            items: [{key: xcron.toml, path: xcron.toml}]
   volumeClaimTemplates:
     - metadata:
         name: data
