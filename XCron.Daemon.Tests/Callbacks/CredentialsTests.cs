@@ -17,6 +17,7 @@ namespace XCron.Daemon.Tests.Callbacks;
 internal sealed class CredentialsTests : IDisposable
 {
     private const string Service = "https://billing.test/settle";
+    private const string Other = "https://billing.test/other";
     private const string Secret = "s3cr3t+/ :=";
 
     private static readonly ServiceCredentials Pay = new(new Uri("https://billing.test"), "pay/")
@@ -30,7 +31,8 @@ internal sealed class CredentialsTests : IDisposable
     private readonly ConcurrentQueue<string> _asked = new();
     private readonly ConcurrentQueue<string> _shown = new();
     private Func<string, CancellationToken, Task<(int Status, string Body)>> _grant;
-    private HttpStatusCode _status = HttpStatusCode.OK;
+    private Func<string, string, int> _status = static (_, _) => 200;
+    private string _life = "\"100\"";
 
     public CredentialsTests()
     {
@@ -100,7 +102,7 @@ internal sealed class CredentialsTests : IDisposable
     [Test]
     public async Task A_401_drops_the_token_and_the_response_does_not_show_it()
     {
-        _status = HttpStatusCode.Unauthorized;
+        _status = static (_, _) => 401;
         var refused = await SendAsync();
         var next = SendAsync();
         await _time.TimerOf(TimeSpan.FromSeconds(1));
@@ -109,6 +111,103 @@ internal sealed class CredentialsTests : IDisposable
 
         Assert.That((refused.Error, refused.Text), Is.EqualTo(("HTTP 401", "you sent Bearer ***")));
         Assert.That(_shown, Is.EqualTo(["Bearer token-number-1", "Bearer token-number-2"]));
+    }
+
+    [Test]
+    public async Task A_path_that_refuses_all_tokens_costs_few_and_a_revoked_one_is_still_replaced_at_once(
+        [Values(401, 403)] int refusal, [Values] bool isAlwaysNew)
+    {
+        var revoked = "";
+        _life = "86400";
+        _status = (url, header) => header == revoked ? 401
+            : url.StartsWith(Service, StringComparison.Ordinal) ? 200 : refusal;
+        for (var step = 0; step < 360; step++)
+        {
+            await SendAfterAsync(5, isAlwaysNew ? $"{Other}/x{step}" : Other);
+            await SendAfterAsync(5, $"{Service}/{step}");
+        }
+
+        var tokensInAnHour = _asked.Count;
+        revoked = _shown.Last();
+        CallbackAnswer[] answers = [await SendAfterAsync(1, $"{Service}/777"), await SendAfterAsync(1)];
+
+        Assert.That((tokensInAnHour, answers[0].HttpStatus, answers[1].HttpStatus), Is.EqualTo((11, 401, 200)));
+    }
+
+    [Test]
+    public async Task A_path_that_refuses_every_other_call_costs_a_token_a_minute()
+    {
+        _life = "86400";
+        _status = (_, _) => _shown.Count % 2 == 0 ? 401 : 200;
+
+        for (var step = 0; step < 600; step++)
+            await SendAfterAsync(1);
+
+        Assert.That(_asked, Has.Count.InRange(10, 17));
+    }
+
+    [TestCase(1, 1)]
+    [TestCase(2, 10)]
+    [TestCase(200, 900)]
+    public async Task A_permission_that_is_granted_after_a_403_takes_effect(int refusals, int seconds)
+    {
+        _life = "86400";
+        _status = static (_, _) => 403;
+        for (var step = 0; step < refusals; step++)
+            await SendAfterAsync(60);
+
+        var old = _shown.Last();
+        _status = (_, header) => header == old ? 403 : 200;
+
+        Assert.That((await SendAfterAsync(seconds)).Error, Is.Empty);
+    }
+
+    [Test]
+    public async Task Other_paths_keep_a_refused_token_while_the_token_server_fails()
+    {
+        _status = static (url, _) => url == Other ? 401 : 200;
+        await SendAsync();
+        await SendAsync(Other);
+        var failed = new TaskCompletionSource<(int, string)>();
+        _grant = (_, _) => failed.Task;
+
+        var (refused, unknown) = (SendAfterAsync(1, Other), SendAsync($"{Service}/new"));
+        var known = await SendAsync();
+        failed.SetResult((500, ""));
+
+        Assert.That(
+            (known.Error, (await unknown).Error, (await refused).Error),
+            Is.EqualTo(("", "", "no token from login.test: HTTP 500")));
+    }
+
+    [Test]
+    public async Task Dropping_the_tokens_ends_the_backoff()
+    {
+        _status = static (_, _) => 403;
+        for (var step = 0; step < 3; step++)
+            await SendAfterAsync(1);
+
+        _options.Accounts.DropTokens();
+        await SendAsync();
+
+        Assert.That(string.Concat(_shown.Select(static header => header[^1])), Is.EqualTo("1223"));
+    }
+
+    [TestCase("0", "123")]
+    [TestCase("\"0\"", "123")]
+    [TestCase("-1e99", "123")]
+    [TestCase("0.5", "123")]
+    [TestCase("null", "112")]
+    [TestCase("\"NaN\"", "112")]
+    [TestCase("1e999", "111")]
+    public async Task A_token_is_kept_no_longer_than_its_server_says(string life, string tokens)
+    {
+        _life = life;
+
+        foreach (var seconds in (int[])[0, 1, 300])
+            await SendAfterAsync(seconds);
+
+        Assert.That(string.Concat(_shown.Select(static header => header[^1])), Is.EqualTo(tokens));
     }
 
     [TestCase(500, "<html>", "HTTP 500")]
@@ -173,7 +272,13 @@ internal sealed class CredentialsTests : IDisposable
 
     public void Dispose() => _sender.Dispose();
 
-    private string Token() => $$"""{"access_token": "token-number-{{_asked.Count}}", "expires_in": "100"}""";
+    private string Token() => $$"""{"access_token": "token-number-{{_asked.Count}}", "expires_in": {{_life}} }""";
+
+    private Task<CallbackAnswer> SendAfterAsync(int seconds, string url = Service)
+    {
+        _time.Advance(TimeSpan.FromSeconds(seconds));
+        return SendAsync(url);
+    }
 
     private Task<CallbackAnswer> SendAsync(
         string url = Service, string name = "pay/a", Action<TaskDefinition>? change = null)
@@ -190,7 +295,8 @@ internal sealed class CredentialsTests : IDisposable
         if (request.RequestUri!.Host != "login.test")
         {
             _shown.Enqueue(header);
-            return new HttpResponseMessage(_status) { Content = new StringContent($"you sent {header}") };
+            var verdict = (HttpStatusCode)_status($"{request.RequestUri}", header);
+            return new HttpResponseMessage(verdict) { Content = new StringContent($"you sent {header}") };
         }
 
         var asked = $"{header} {await request.Content!.ReadAsStringAsync(cancellationToken)}";

@@ -3,6 +3,7 @@ using System.Net;
 using Google.Protobuf;
 using Microsoft.Extensions.Logging.Abstractions;
 using XCron.Daemon.Callbacks;
+using XCron.Daemon.Tasks.Encodings;
 using XCron.Daemon.Tasks.Runs;
 using XCron.Daemon.Tests.Firing;
 using XCron.Daemon.Tests.Jobs;
@@ -45,6 +46,7 @@ internal sealed class OpenResponseTests
     }
 
     [TestCase(200, "", true, false)]
+    [TestCase(409, "{}", true, false)]
     [TestCase(500, "", false, false)]
     [TestCase(200, "{}", false, true)]
     public async Task At_the_timeout_xcron_hangs_up_and_says_so(
@@ -76,6 +78,20 @@ internal sealed class OpenResponseTests
 
         var answer = await sending;
         Assert.That((answer.IsOk, answer.Error, answer.IsCutOff), Is.EqualTo((false, error, error.Length == 0)));
+    }
+
+    [Test]
+    public async Task A_status_in_ok_status_decides_even_if_its_response_does_not_end(
+        [Values(302, 409)] int status, [Values("", "{}")] string expect, [Values] bool stops, CancellationToken token)
+    {
+        using var sender = Sender(status);
+        using var stop = CancellationTokenSource.CreateLinkedTokenSource(token);
+        var sending = SendAsync(sender, expect, job: null, stop.Token);
+        await PrintAsync(1, token);
+
+        await (stops ? stop.CancelAsync() : _script.Writer.CompleteAsync(new IOException("reset")).AsTask());
+
+        Assert.That(await sending, Is.EqualTo(new CallbackAnswer { IsOk = true, HttpStatus = status }));
     }
 
     [Test]
@@ -170,6 +186,7 @@ internal sealed class OpenResponseTests
     {
         var definition = Sample.OneShot("http://shop.test/");
         (definition.TimeoutMs, definition.Expect) = (TimeoutMs, ByteString.CopyFromUtf8(expect));
+        definition.OkStatus = ByteString.CopyFrom(302 - OkStatuses.First, 409 - OkStatuses.First);
         var record = TestRuns.TaskWith(TestRuns.Claimed(1, 1, 1) with { Job = job });
         return sender.SendAsync(record, definition, "00-1-2-01", static () => true, stopping);
     }

@@ -1,3 +1,5 @@
+using System.Net;
+
 namespace XCron.Daemon.Callbacks;
 
 /// <summary>The token of one OAuth client, which all its callbacks on this node share. Thread-safe.</summary>
@@ -23,6 +25,7 @@ internal sealed class AccessTokens(OAuthClient client)
 
     private readonly Lock _gate = new();
     private readonly TokenRequest _request = new(client);
+    private readonly TokenRefusals _refusals = new();
     private TokenReply? _granted;
     private long _askedAt;
     private TokenReply? _last;
@@ -30,33 +33,56 @@ internal sealed class AccessTokens(OAuthClient client)
     private Task<TokenReply>? _fetch;
 
     /// <summary>Returns a token, or why there is none. Cancelling ends only the wait of this caller.</summary>
+    /// <param name="url">Where the token will be sent.</param>
     /// <param name="send">Sends a request to the token server.</param>
     /// <param name="time">The clock.</param>
     /// <param name="cancellationToken">Ends the wait.</param>
-    public Task<TokenReply> GetAsync(TokenRequest.Send send, TimeProvider time, CancellationToken cancellationToken)
+    public async Task<TokenReply> GetAsync(
+        string url, TokenRequest.Send send, TimeProvider time, CancellationToken cancellationToken)
+    {
+        Task<TokenReply> fetch;
+        lock (_gate)
+        {
+            var age = time.GetElapsedTime(_askedAt);
+            var usable = UsableFor(url, age);
+            var pause = _last is null ? TimeSpan.Zero : PauseAfter(_last) - time.GetElapsedTime(_repliedAt);
+            if (usable is null && _last is { Token: null } && pause > TimeSpan.Zero)
+                return _last with { RetryAfter = _last.RetryAfter > Pause ? pause : TimeSpan.Zero };
+            if (usable is null
+                || (pause <= TimeSpan.Zero && (age >= usable.Life * RenewedAfter || _refusals.WantsNewToken(url, age))))
+                _fetch ??= Task.Run(() => FetchAsync(send, pause, time), CancellationToken.None);
+            if (usable is not null)
+                return usable;
+            fetch = _fetch!;
+        }
+
+        var reply = await fetch.WaitAsync(cancellationToken);
+        lock (_gate)
+            return reply.Token is null ? UsableFor(url, time.GetElapsedTime(_askedAt)) ?? reply : reply;
+    }
+
+    /// <summary>Notes how a URL has responded to a token. That says nothing about a newer token.</summary>
+    public void Note(TokenReply sent, string url, HttpStatusCode status, TimeProvider time)
     {
         lock (_gate)
         {
-            var (age, life) = (time.GetElapsedTime(_askedAt), _granted?.Life ?? TimeSpan.Zero);
-            var isUsable = _granted is not null && age < life - (life / 10 < MaxMargin ? life / 10 : MaxMargin);
-            var pause = _last is null ? TimeSpan.Zero : PauseAfter(_last) - time.GetElapsedTime(_repliedAt);
-            if (!isUsable && _last is { Token: null } && pause > TimeSpan.Zero)
-                return Task.FromResult(_last with { RetryAfter = _last.RetryAfter > Pause ? pause : TimeSpan.Zero });
-            if (_fetch is null && (!isUsable || (age >= life * RenewedAfter && pause <= TimeSpan.Zero)))
-                _fetch = Task.Run(() => FetchAsync(send, pause, time), CancellationToken.None);
-            return isUsable ? Task.FromResult(_granted!) : _fetch!.WaitAsync(cancellationToken);
+            if (ReferenceEquals(_granted, sent))
+                _refusals.Note(url, status, time.GetElapsedTime(_askedAt));
         }
-    }
-
-    /// <summary>A service has refused this token. If there is a newer one, it stays.</summary>
-    public void Drop(TokenReply refused)
-    {
-        lock (_gate)
-            _granted = ReferenceEquals(_granted, refused) ? null : _granted;
     }
 
     private static TimeSpan PauseAfter(TokenReply reply) =>
         reply.RetryAfter < Pause ? Pause : reply.RetryAfter < MaxPause ? reply.RetryAfter : MaxPause;
+
+    private TokenReply? UsableFor(string url, TimeSpan age)
+    {
+        if (_granted is not { Life: var life } || age >= life - (life / 10 < MaxMargin ? life / 10 : MaxMargin))
+            return null;
+
+        // While the server fails, a doubtful token is better than none. After a 401, the server's error says more.
+        var isLastResort = _last is { Token: null } && _refusals.LastStatusOf(url) != HttpStatusCode.Unauthorized;
+        return isLastResort || !_refusals.WantsNewToken(url, age) ? _granted : null;
+    }
 
     private async Task<TokenReply> FetchAsync(TokenRequest.Send send, TimeSpan pause, TimeProvider time)
     {
@@ -70,7 +96,10 @@ internal sealed class AccessTokens(OAuthClient client)
         {
             (_last, _repliedAt, _fetch) = (reply, time.GetTimestamp(), null);
             if (reply.Token is not null)
+            {
                 (_granted, _askedAt) = (reply, askedAt);
+                _refusals.NoteNewToken();
+            }
         }
 
         return reply;

@@ -89,7 +89,7 @@ internal sealed class CallbackSender(
             var account = definition is null ? null : options.Accounts.Find(definition.Url, definition.Name);
             var token = account?.Tokens is null || HasAuthorization(definition!)
                 ? null
-                : await GetTokenAsync(account, attempt.Token, stopping);
+                : await GetTokenAsync(account, definition!.Url, attempt.Token, stopping);
             if (token is { Token: null })
             {
                 var waitMs = (long)token.RetryAfter.TotalMilliseconds;
@@ -100,8 +100,8 @@ internal sealed class CallbackSender(
             if (token is not null)
                 definition = Authorize(request, definition!, token.Token);
             var response = await SendAsync(request, account, attempt.Token);
-            if (token is not null && response.StatusCode == HttpStatusCode.Unauthorized)
-                account!.Tokens!.Drop(token);
+            if (token is not null)
+                account!.Tokens!.Note(token, definition!.Url, response.StatusCode, time);
             var answer = Judge(request, response, definition);
             if (response.StatusCode == HttpStatusCode.Accepted && record?.Run!.Job is { IsRevoked: false })
             {
@@ -156,11 +156,11 @@ internal sealed class CallbackSender(
     }
 
     private async Task<TokenReply> GetTokenAsync(
-        ServiceAccount account, CancellationToken attempt, CancellationToken stopping)
+        ServiceAccount account, string url, CancellationToken attempt, CancellationToken stopping)
     {
         try
         {
-            return await account.Tokens!.GetAsync(AskAsync, time, attempt);
+            return await account.Tokens!.GetAsync(url, AskAsync, time, attempt);
         }
         catch (OperationCanceledException) when (!stopping.IsCancellationRequested)
         {
@@ -205,9 +205,9 @@ internal sealed class CallbackSender(
             if (!answer.IsOk && IsNoRetry(response))
                 answer = answer with { IsFinal = true };
         }
-        else if (answer.IsOk && definition is not null && (isStopped || body.End == ResponseEnd.Broken))
+        else if (response.IsSuccessStatusCode && definition is not null && (isStopped || body.End == ResponseEnd.Broken))
         {
-            // Only for callbacks. An alert has arrived once its status says so.
+            // A script can send 2xx before it works. For an alert, and for ok_status, the status says everything.
             var cause = isStopped ? "the node stopped" : "the connection broke";
             answer = answer.InDoubt($"{cause} before the end of the response");
         }

@@ -28,6 +28,13 @@ internal sealed class ServiceAccounts
         ];
     }
 
+    /// <summary>The next callback of each entry gets a new token, whatever was refused or requested before.</summary>
+    public void DropTokens()
+    {
+        foreach (var account in _all)
+            account.DropToken();
+    }
+
     /// <summary>The account of a task, or null.</summary>
     public ServiceAccount? Find(string url, string name)
     {
@@ -48,13 +55,20 @@ internal sealed class ServiceAccount(ServiceCredentials credentials, CallbackTls
     /// <summary>A request with this option uses only the connections of that account.</summary>
     public static readonly HttpRequestOptionsKey<ServiceAccount> Option = new(nameof(ServiceAccount));
 
+    // Replaced on SIGHUP while attempts read it.
+    private volatile AccessTokens? _tokens = TokensOf(credentials.Client);
+
     public ServiceCredentials Credentials => credentials;
 
     /// <summary>Null if it has only a certificate.</summary>
-    public AccessTokens? Tokens { get; } = credentials.Client is null ? null : new AccessTokens(credentials.Client);
+    public AccessTokens? Tokens => _tokens;
 
     /// <summary>Reads the files when they are first needed. If they are wrong then, only that use fails.</summary>
     public Lazy<CallbackTls> Tls { get; } = new(
         () => credentials.Files is { } files ? tls.With(files.Certificate, files.Key) : tls,
         LazyThreadSafetyMode.PublicationOnly);
+
+    public void DropToken() => _tokens = TokensOf(Credentials.Client);
+
+    private static AccessTokens? TokensOf(OAuthClient? client) => client is null ? null : new AccessTokens(client);
 }

@@ -103,13 +103,14 @@ internal sealed class TokenRequest(OAuthClient client)
         if (token.Length is 0 or > MaxTokenCharacters || token.AsSpan().ContainsAnyExceptInRange('!', '~'))
             return Failed("its access_token cannot stand in a header");
 
-        // Some servers write the number as a text.
+        // Some servers write the number as a text. A token without any life serves only those who wait for it.
         var hasLife = double.TryParse(
-            fields.GetValueOrDefault("expires_in"), CultureInfo.InvariantCulture, out var seconds) && seconds > 0;
+            fields.GetValueOrDefault("expires_in"), CultureInfo.InvariantCulture, out var seconds)
+            && !double.IsNaN(seconds);
         return new TokenReply
         {
             Token = token,
-            Life = hasLife ? TimeSpan.FromSeconds(Math.Min(seconds, MaxLife.TotalSeconds)) : UsualLife,
+            Life = hasLife ? TimeSpan.FromSeconds(Math.Clamp(seconds, 0, MaxLife.TotalSeconds)) : UsualLife,
         };
     }
 
