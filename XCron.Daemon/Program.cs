@@ -6,6 +6,7 @@ using XCron.Daemon.Hosting;
 if (CliProgram.Handles(args))
     return await CliProgram.RunInThisProcessAsync(args);
 
+ConfigurationWatch.SurviveHangUp();
 switch (ConfigurationLoader.Load(ProcessEnvironment.OfThisProcess(args)))
 {
     case ConfigurationOutcome.Print print:

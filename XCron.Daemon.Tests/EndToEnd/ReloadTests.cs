@@ -58,6 +58,21 @@ internal sealed class ReloadTests : DaemonFixture
     }
 
     [Test]
+    public async Task SIGHUP_does_not_end_a_node_that_still_reads_its_configuration()
+    {
+        await RunAsync("mkfifo xcron.toml");
+        _node = Daemons.Add("--conf", Conf);
+        _node.Start();
+
+        // The pipe opens when the node reads it, and the node goes on when it is closed.
+        await RunAsync($"kill -HUP {_node.ProcessId} > xcron.toml").WaitAsync(Eventually.Limit);
+
+        await _node.WaitUntilReadyAsync();
+        await _node.SignalAsync("HUP");
+        await LoggedAsync("Changed: nothing");
+    }
+
+    [Test]
     public async Task A_first_secret_signs_and_a_first_address_hears_of_an_open_incident_and_a_wrong_file_shows()
     {
         const string Secret = "whsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw";

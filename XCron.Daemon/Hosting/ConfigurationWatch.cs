@@ -11,7 +11,6 @@ namespace XCron.Daemon.Hosting;
 internal sealed partial class ConfigurationWatch : IDisposable
 {
     private const int HangUp = 1;
-    private const nint DefaultAction = 0;
 
     /// <summary>A change is applied at the second look that finds it.</summary>
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(2);
@@ -27,8 +26,6 @@ internal sealed partial class ConfigurationWatch : IDisposable
         if (OperatingSystem.IsWindows())
             return;
 
-        // .NET does not handle a signal that the process has inherited as ignored, as it does from nohup.
-        SetSignalAction(HangUp, DefaultAction);
         _signal = PosixSignalRegistration.Create(PosixSignal.SIGHUP, signal =>
         {
             signal.Cancel = true;
@@ -38,6 +35,20 @@ internal sealed partial class ConfigurationWatch : IDisposable
     }
 
     public Reloader Reloader { get; }
+
+    /// <summary>
+    /// Makes SIGHUP harmless before and after the life of the watch. Call this first in the process. The handler is a
+    /// C function without effect, because .NET does not handle a signal that is ignored, as it is under nohup.
+    /// </summary>
+    public static void SurviveHangUp()
+    {
+        if (OperatingSystem.IsWindows())
+            return;
+
+        // Without the function, the handler is 0, which is the default action.
+        _ = NativeLibrary.TryGetExport(NativeLibrary.GetMainProgramHandle(), "getpid", out var handler);
+        SetSignalAction(HangUp, handler);
+    }
 
     /// <summary>Applies changes until <paramref name="serve"/> has ended, and returns its result.</summary>
     public async Task<T> WatchWhileAsync<T>(Func<Task<T>> serve, Action<XCronOptions> apply, ILogger logger)
