@@ -6,6 +6,22 @@ namespace XCron.Daemon.Tests.Firing;
 internal sealed class CommandWindowTests
 {
     [Test]
+    public async Task A_slow_command_that_throws_is_reported_although_no_other_follows()
+    {
+        var (clock, command, reported) = (new ManualClock(0), new TaskCompletionSource(), new List<Exception>());
+        var window = new CommandWindow(clock, new Random(1));
+        window.FailedLate += reported.Add;
+        var adding = window.AddAsync(command.Task);
+        clock.Advance(100);
+        await adding;
+
+        command.SetException(new InvalidOperationException());
+
+        await Assert.ThatAsync(window.EndAsync, Throws.InvalidOperationException);
+        Assert.That(reported, Has.Count.EqualTo(1));
+    }
+
+    [Test]
     public void After_a_slow_command_the_window_shrinks_to_one_again()
     {
         var (clock, context) = (new ManualClock(0), new ProcessContext());

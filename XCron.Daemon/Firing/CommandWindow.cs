@@ -19,6 +19,9 @@ internal sealed class CommandWindow(TimeProvider time, Random random)
 
     private readonly List<Task> _underWay = [];
 
+    /// <summary>A command has thrown after its loop went on. The loop may be idle, and would not notice.</summary>
+    public event Action<Exception>? FailedLate;
+
     /// <summary>How long to wait after a command that was not applied.</summary>
     public Backoff Backoff { get; } = new(LeastBackoff, MostBackoff, random);
 
@@ -30,6 +33,8 @@ internal sealed class CommandWindow(TimeProvider time, Random random)
         // Wait for this command, not for any. Otherwise each one that ends is replaced, and the window never shrinks.
         await Task.WhenAny(
             _underWay.Count < Most ? [command, Task.Delay(Patience, time, CancellationToken.None)] : _underWay);
+        if (!command.IsCompleted)
+            _underWay[^1] = WatchAsync(command);
         foreach (var ended in _underWay.FindAll(static task => task.IsCompleted))
         {
             _underWay.Remove(ended);
@@ -39,4 +44,17 @@ internal sealed class CommandWindow(TimeProvider time, Random random)
 
     /// <summary>Waits for all commands, which end within the request timeout.</summary>
     public Task EndAsync() => Task.WhenAll(_underWay);
+
+    private async Task WatchAsync(Task command)
+    {
+        try
+        {
+            await command;
+        }
+        catch (Exception failure)
+        {
+            FailedLate?.Invoke(failure);
+            throw;
+        }
+    }
 }

@@ -97,7 +97,7 @@ internal sealed class RaftAccess(NodeId self, TimeSpan requestTimeout, TimeProvi
     /// <summary>
     /// Raises <see cref="Changed"/> for every change of the leader and the members, until the node stops.
     /// </summary>
-    public Task WatchAsync(CancellationToken stopping) => Task.WhenAll(
+    public Task WatchAsync(CancellationToken stopping) => FirstFailure.OfAsync(
         PassOnAsync(Node.WatchLeadershipAsync(stopping)), PassOnAsync(Node.WatchMembershipAsync(stopping)));
 
     private RaftNode Node => _node ?? throw new InvalidOperationException("The node has not started.");

@@ -56,6 +56,8 @@ internal sealed class ClaimBatcher(
     // The claims in commands that are in progress. Interlocked: the commands end on other threads.
     private int _proposed;
 
+    public CommandWindow UnderWay => _underWay;
+
     /// <summary>How many attempts would start at once if they were granted now, even if all go to one host.</summary>
     public Func<int> FreePlaces { get; init; } = static () => 0;
 

@@ -46,6 +46,8 @@ internal sealed class ResultBatcher(
     // Guarded by _gate. Exists while attempts wait for room, and completes when results have been recorded.
     private TaskCompletionSource? _room;
 
+    public CommandWindow UnderWay => _underWay;
+
     /// <summary>How many due runs are not claimed yet.</summary>
     public Func<int> Overdue { get; init; } = static () => 0;
 

@@ -181,6 +181,8 @@ internal sealed class FiringStation : IStateObserver, IDisposable, IAsyncDisposa
     {
         _logger.Started(_self.Node, _self.Incarnation);
         _isStarted = true;
+        Claims.UnderWay.FailedLate += failure => Fail("claims", failure);
+        Results.UnderWay.FailedLate += failure => Fail("results", failure);
         _resultsRunning = _start(() => GuardAsync("results", () => Results.RunAsync(_aborting.Token)));
         _rewindRunning = _start(() => GuardAsync("rewind", () => _rewind.RunAsync(_stopping.Token)));
         _dispatcherRunning = _start(() => GuardAsync("attempts", () => Dispatcher.RunAsync(_stopping.Token)));
