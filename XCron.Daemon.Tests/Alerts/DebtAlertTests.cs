@@ -145,9 +145,9 @@ internal sealed class DebtAlertTests : IDisposable
     public async Task The_heartbeat_comes_at_once_and_each_minute_while_the_cluster_can_write()
     {
         List<long> seconds = [];
+        var options = new AlertOptions { HeartbeatUrl = "https://watch.test/ping" };
         var heartbeat = new Heartbeat(
-            new Uri("https://watch.test/ping"), _world.Tasks, _world.Proposer, _world.Self, Send, _world.Clock,
-            NullLogger.Instance);
+            options, _world.Tasks, _world.Proposer, _world.Self, Send, _world.Clock, NullLogger.Instance);
 
         for (var second = 0; second < 330; second++)
         {
@@ -158,6 +158,15 @@ internal sealed class DebtAlertTests : IDisposable
         }
 
         Assert.That(seconds, Is.EqualTo([0, 60, 250, 260, 320]));
+
+        foreach (var url in (string[])["https://other.test/ping", ""])
+        {
+            options.Reload(new AlertOptions { HeartbeatUrl = url });
+            await heartbeat.TurnAsync(CancellationToken.None);
+            _world.Clock.Advance(60_000);
+        }
+
+        Assert.That(seconds[5..], Is.EqualTo([330]), "a new URL at once, and an empty one never");
 
         Task<CallbackAnswer> Send(Notice notice, CancellationToken stopping)
         {

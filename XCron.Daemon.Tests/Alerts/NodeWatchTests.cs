@@ -125,6 +125,34 @@ internal sealed class NodeWatchTests
     }
 
     [Test]
+    [CancelAfter(30_000)]
+    public async Task A_watch_goes_on_after_an_exception_and_logs_it_once(CancellationToken cancellationToken)
+    {
+        using var stopping = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        var (turns, said) = (0, new List<string>());
+        var figures = new NodeFigures
+        {
+            OldestOverdueMs = Fail, FreeDiskShare = static () => null, Members = () => _members,
+        };
+        var station = new AlertStation(
+            _log.Tasks, new MemoryProposer(_log), Self, new AlertOptions { To = [Address] }, figures,
+            static (_, _) => Task.FromResult(new CallbackAnswer { IsOk = true }), TimeProvider.System,
+            new Listener<AlertStation>(said));
+
+        await station.RunAsync(TimeSpan.FromMilliseconds(1), stopping.Token);
+
+        Assert.That(turns, Is.EqualTo(3));
+        Assert.That(said.Single(), Does.StartWith("Watching the nodes failed"));
+
+        long Fail()
+        {
+            if (++turns == 3)
+                stopping.Cancel();
+            throw new InvalidOperationException();
+        }
+    }
+
+    [Test]
     public async Task An_address_gets_at_most_ten_test_messages_a_minute()
     {
         var figures = new NodeFigures

@@ -47,6 +47,21 @@ internal sealed class ReloaderTests : IDisposable
     }
 
     [Test]
+    public void Alert_settings_change_without_a_restart_unless_they_are_overridden()
+    {
+        Start("", "--alerts.remind_after", "9");
+        var alerts = _reloader.Current.Options.Alerts;
+
+        Change("[alerts]\nheartbeat_url = 'https://a.test/'\nlate_after = 5\nremind_after = 7\nlanguage = 'zh'");
+        alerts.Reload(_applied.Single().Alerts);
+
+        Assert.That(
+            (alerts.HeartbeatUrl, alerts.LateAfter.Seconds, alerts.RemindAfter.Seconds, $"{alerts.Language}"),
+            Is.EqualTo(("https://a.test/", 5, 9, "Chinese")));
+        Assert.That(_log[1..].Single(), Does.StartWith("[alerts] remind_after in the file has no effect"));
+    }
+
+    [Test]
     public void A_changed_link_to_an_older_folder_is_a_change()
     {
         string At(string name) => Path.Combine(_files.WorkingDirectory, name);

@@ -1,4 +1,5 @@
 using XCron.Daemon.Callbacks;
+using XCron.Daemon.Diagnostics;
 using XCron.Daemon.Tasks;
 using XCron.Daemon.Tasks.Tables;
 
@@ -22,7 +23,7 @@ internal sealed class AlertStation
     private readonly CalendarWatch _calendars;
     private readonly DebtWatch _debts;
     private readonly Reminders _reminders;
-    private readonly Heartbeat? _heartbeat;
+    private readonly Heartbeat _heartbeat;
     private readonly Func<AlertAddress, Notifier> _notifierOf;
     private readonly Lock _testsLock = new();
     private readonly Dictionary<AlertAddress, Queue<long>> _tests = [];
@@ -54,47 +55,39 @@ internal sealed class AlertStation
         _calendars = new CalendarWatch(tasks, replica, self, options, time);
         _debts = new DebtWatch(tasks, replica, self, time);
         _reminders = new Reminders(tasks, replica, self, options, time);
-        _heartbeat = options.HeartbeatUrl.Length == 0
-            ? null
-            : new Heartbeat(new Uri(options.HeartbeatUrl), tasks, replica, self, send, time, logger);
+        _heartbeat = new Heartbeat(options, tasks, replica, self, send, time, logger);
         _notifierOf = to => new Notifier(
             to, tasks, replica, self, options, (message, id, stop) => NotifyAsync(to, message, id, stop), time, logger);
     }
 
-    /// <summary>
-    /// Can be replaced at any time. A removed address gets no further message, and the notifier of a new one starts
-    /// within a turn.
-    /// </summary>
-    public IReadOnlyList<AlertAddress> Addresses
-    {
-        get => _options.To;
-        set
-        {
-            _options.To = value;
-            lock (_testsLock)
-            {
-                foreach (var removed in _tests.Keys.Except(value).ToArray())
-                    _tests.Remove(removed);
-            }
-        }
-    }
+    public IReadOnlyList<AlertAddress> Addresses => _options.To;
 
     /// <summary>The messages of this process: how many arrived, and how many did not.</summary>
     public IEnumerable<(string Status, long Count)> Sent =>
         [("ok", Interlocked.Read(ref _arrived)), ("failed", Interlocked.Read(ref _failed))];
 
-    /// <summary>Runs until it is stopped. A bug in alerts is logged and does not stop the node.</summary>
+    /// <summary>
+    /// Takes the reloadable settings. A removed address gets no further message, and the notifier of a new one starts
+    /// within a turn.
+    /// </summary>
+    public void Reload(AlertOptions newer)
+    {
+        _options.Reload(newer);
+        lock (_testsLock)
+        {
+            foreach (var removed in _tests.Keys.Except(newer.To).ToArray())
+                _tests.Remove(removed);
+        }
+    }
+
+    /// <summary>Runs until it is stopped. A bug in alerts is logged, and stops neither a loop nor the node.</summary>
     public Task RunAsync(TimeSpan interval, CancellationToken stopping) => Task.WhenAll(
-    [
-        GuardAsync(() => RepeatAsync(_watch.TurnAsync, interval, stopping), stopping),
-        GuardAsync(() => RepeatAsync(_calendars.TurnAsync, interval, stopping), stopping),
-        GuardAsync(() => RepeatAsync(() => _debts.TurnAsync(stopping), interval, stopping), stopping),
-        GuardAsync(() => RepeatAsync(_reminders.TurnAsync, interval, stopping), stopping),
-        _heartbeat is null
-            ? Task.CompletedTask
-            : GuardAsync(() => RepeatAsync(() => _heartbeat.TurnAsync(stopping), interval, stopping), stopping),
-        GuardAsync(() => RunNotifiersAsync(interval, stopping), stopping),
-    ]);
+        Guard("Watching the nodes").RepeatAsync(_watch.TurnAsync, interval, stopping),
+        Guard("Watching the calendars").RepeatAsync(_calendars.TurnAsync, interval, stopping),
+        Guard("Watching done_within").RepeatAsync(() => _debts.TurnAsync(stopping), interval, stopping),
+        Guard("Reminding of incidents").RepeatAsync(_reminders.TurnAsync, interval, stopping),
+        Guard("Requesting heartbeat_url").RepeatAsync(() => _heartbeat.TurnAsync(stopping), interval, stopping),
+        RunNotifiersAsync(interval, stopping));
 
     /// <summary>Sends a test message from this node, without retries.</summary>
     /// <returns>The result, or null if there were too many test messages to this address.</returns>
@@ -110,15 +103,10 @@ internal sealed class AlertStation
     private async Task RunNotifiersAsync(TimeSpan interval, CancellationToken stopping)
     {
         Dictionary<AlertAddress, (CancellationTokenSource Ending, Task Loop)> running = [];
-        try
-        {
-            await FollowAsync(Addresses);
-            await RepeatAsync(() => FollowAsync(Addresses), interval, stopping);
-        }
-        finally
-        {
-            await FollowAsync([]);
-        }
+        var guard = Guard("Following the alert addresses");
+        guard.Run(() => StartNew(Addresses));
+        await guard.RepeatAsync(() => FollowAsync(Addresses), interval, stopping);
+        await FollowAsync([]);
 
         async Task FollowAsync(IReadOnlyList<AlertAddress> addresses)
         {
@@ -131,11 +119,16 @@ internal sealed class AlertStation
                 running.Remove(to);
             }
 
+            StartNew(addresses);
+        }
+
+        void StartNew(IReadOnlyList<AlertAddress> addresses)
+        {
             foreach (var to in addresses.Where(to => !running.ContainsKey(to)))
             {
                 var (notifier, ending) = (_notifierOf(to), CancellationTokenSource.CreateLinkedTokenSource(stopping));
                 var stop = ending.Token;
-                var loop = GuardAsync(() => RepeatAsync(() => notifier.TurnAsync(stop), interval, stop), stop);
+                var loop = Guard("Sending alerts").RepeatAsync(() => notifier.TurnAsync(stop), interval, stop);
                 running[to] = (ending, loop);
             }
         }
@@ -172,28 +165,7 @@ internal sealed class AlertStation
         }
     }
 
-    private async Task RepeatAsync(Func<Task> turn, TimeSpan interval, CancellationToken stopping)
-    {
-        using var timer = new PeriodicTimer(interval, _time);
-        while (await timer.WaitForNextTickAsync(stopping))
-            await turn();
-    }
-
-    private async Task GuardAsync(Func<Task> run, CancellationToken stopping)
-    {
-        try
-        {
-            await run();
-        }
-        catch (OperationCanceledException) when (stopping.IsCancellationRequested)
-        {
-            // The usual end.
-        }
-        catch (Exception defect)
-        {
-            _logger.AlertsEnded(defect);
-        }
-    }
+    private TurnGuard Guard(string job) => new(job, _time, _logger);
 }
 
 /// <summary>The log messages of alerts. Event ids 3100 to 3199.</summary>
@@ -202,9 +174,6 @@ internal static partial class AlertTrace
     [LoggerMessage(3100, LogLevel.Warning,
         "The alert to {Address} was not delivered ({Error}). xcron tries again in {Seconds} s.")]
     public static partial void AlertFailed(this ILogger logger, string address, string error, double seconds);
-
-    [LoggerMessage(3101, LogLevel.Error, "Alerts have stopped because of a bug in xcron. Restart this node.")]
-    public static partial void AlertsEnded(this ILogger logger, Exception defect);
 
     [LoggerMessage(3102, LogLevel.Warning,
         "The cluster no longer sends alerts: it is this node's turn to send them, and its [alerts] to is empty.")]

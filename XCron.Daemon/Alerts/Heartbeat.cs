@@ -11,7 +11,7 @@ namespace XCron.Daemon.Alerts;
 /// node that sends the alerts does this.
 /// </summary>
 internal sealed class Heartbeat(
-    Uri url,
+    AlertOptions options,
     ITaskReader tasks,
     IReplica replica,
     OwnerSession self,
@@ -25,12 +25,16 @@ internal sealed class Heartbeat(
     public static readonly TimeSpan AgainAfter = TimeSpan.FromSeconds(10);
 
     private (long Since, TimeSpan Wait)? _last;
+    private string _url = "";
     private bool _isFailing;
 
     /// <summary>Call this about once a second, from one thread at a time.</summary>
     public async Task TurnAsync(CancellationToken stopping)
     {
-        if (tasks.Ownership.Of(Notifier.Shard) != self)
+        // A new URL is requested at once.
+        if (options.HeartbeatUrl != _url)
+            (_url, _last, _isFailing) = (options.HeartbeatUrl, null, false);
+        if (_url.Length == 0 || tasks.Ownership.Of(Notifier.Shard) != self)
         {
             _last = null;
             return;
@@ -41,7 +45,7 @@ internal sealed class Heartbeat(
             || await replica.ProposeAsync(TaskCommands.EncodeProbe()) is not ProposeOutcome.Applied)
             return;
 
-        var answer = await send(new Notice(url, default, "heartbeat"), stopping);
+        var answer = await send(new Notice(new Uri(_url), default, "heartbeat"), stopping);
         _last = (start, answer.IsOk ? Interval : AgainAfter);
 
         // A redirect can repeat the secret of the URL, so only its status is logged.

@@ -195,11 +195,17 @@ internal static class ConfigurationKeys
     };
 
     public static readonly TypedKey<TimeSpan> LateAfter = new("alerts.late_after", Defaults.Alerts.LateAfter,
-        ValueKinds.Seconds(1, 86_400), "After how many seconds a due run that has not started counts as late.");
+        ValueKinds.Seconds(1, 86_400), "After how many seconds a due run that has not started counts as late.")
+    {
+        IsReloadable = true,
+    };
 
     public static readonly TypedKey<TimeSpan> RemindAfter = new("alerts.remind_after", Defaults.Alerts.RemindAfter,
         ValueKinds.Seconds(0, 31 * 86_400),
-        "After how many seconds an incident that is still open is sent again. 0: never.");
+        "After how many seconds an incident that is still open is sent again. 0: never.")
+    {
+        IsReloadable = true,
+    };
 
     public static readonly TypedKey<string> HeartbeatUrl = new("alerts.heartbeat_url", Defaults.Alerts.HeartbeatUrl,
         ValueKinds.OptionalUrl(),
@@ -207,6 +213,7 @@ internal static class ConfigurationKeys
         + "or Uptime Kuma can tell you when xcron is gone. Use the same URL on every node. Empty: no requests.")
     {
         IsSecret = true,
+        IsReloadable = true,
     };
 
     public static readonly TypedKey<string> ConsoleUrl = new("alerts.console_url", Defaults.Alerts.ConsoleUrl,
@@ -214,7 +221,10 @@ internal static class ConfigurationKeys
         "The URL of the console, for links in messages. Empty: no links.");
 
     public static readonly TypedKey<Language> AlertLanguage = new("alerts.language", Defaults.Alerts.Language,
-        ValueKinds.LanguageCode(), "The language of messages: \"en\" for English or \"zh\" for Chinese.");
+        ValueKinds.LanguageCode(), "The language of messages: \"en\" for English or \"zh\" for Chinese.")
+    {
+        IsReloadable = true,
+    };
 
     public static readonly TypedKey<IReadOnlyList<ApiKeyHash>> ApiKeys = new("auth.api_keys", Defaults.Auth.ApiKeys,
         ValueKinds.ApiKeys(),

@@ -7,8 +7,7 @@ namespace XCron.Daemon.Configuration;
 internal static class ConfigurationText
 {
     private const int Columns = 118;
-    private const string Reloads =
-        "A change in the file applies within 10 s without a restart, unless it makes the list empty. ";
+    private const string Reloads = "A change in the file applies within 10 s without a restart";
 
     public static string Help()
     {
@@ -89,7 +88,10 @@ internal static class ConfigurationText
     }
 
     private static string DocOf(ConfigurationKey key) =>
-        $"{key.Doc} {(key.IsReloadable ? Reloads : "")}Allowed: {key.Expectation}.";
+        $"{key.Doc} {(key.IsReloadable ? ReloadOf(key) : "")}Allowed: {key.Expectation}.";
+
+    private static string ReloadOf(ConfigurationKey key) =>
+        key.DefaultToml.StartsWith('[') ? $"{Reloads}, unless it makes the list empty. " : $"{Reloads}. ";
 
     private static void AppendWrapped(StringBuilder text, string indent, string sentences)
     {

@@ -34,7 +34,7 @@ internal sealed class ConfigurationValues
 
         var reading = key.Read(setting.Value);
         if (reading.Requirement is null)
-            _written[key] = new(reading.Value, $"{setting.Value}", setting.Where, Overrides: HasItems(key));
+            _written[key] = new(reading.Value, $"{setting.Value}", setting.Where, Overrides: !IsDefault(key));
         else if (key.IsSecret || !QuotesValues)
             _errors.Add($"{setting.Where}: {key.Label} must be {key.Expectation}.");
         else
@@ -64,7 +64,7 @@ internal sealed class ConfigurationValues
     /// <summary>Whether the key is written, as a list that is not empty.</summary>
     public bool HasItems(ConfigurationKey key) => _written.GetValueOrDefault(key)?.Value is ICollection { Count: > 0 };
 
-    /// <summary>Whether the key has items that do not count, because a stronger source has the key too.</summary>
+    /// <summary>Whether the key has a value that does not count, because a stronger source has the key too.</summary>
     public bool IsOverridden(ConfigurationKey key) => _written.GetValueOrDefault(key) is { Overrides: true };
 
     /// <summary>Compares the values as they were written, because parsed secrets do not show all of theirs.</summary>
@@ -81,6 +81,8 @@ internal sealed class ConfigurationValues
 
         return merged;
     }
+
+    private bool IsDefault(ConfigurationKey key) => TextOf(key) == key.DefaultToml;
 
     private string TextOf(ConfigurationKey key) => _written.GetValueOrDefault(key)?.Text ?? key.DefaultToml;
 

@@ -43,9 +43,11 @@ internal static partial class DaemonTrace
     [LoggerMessage(108, LogLevel.Critical, "The Raft node failed. The process stops")]
     public static partial void NodeFailed(this ILogger logger, Exception exception);
 
-    [LoggerMessage(110, LogLevel.Warning,
-        "The CPU, memory and disk figures of this machine can no longer be read. They are left out")]
-    public static partial void MachineFiguresLost(this ILogger logger, Exception exception);
+    [LoggerMessage(171, LogLevel.Warning, "{Path} cannot be written, so the next start takes longer: {Why}")]
+    public static partial void AddressNotNoted(this ILogger logger, string path, string why);
+
+    [LoggerMessage(172, LogLevel.Error, "{Job} failed because of a bug in xcron. The node keeps trying")]
+    public static partial void TurnFailed(this ILogger logger, string job, Exception exception);
 
     [LoggerMessage(111, LogLevel.Warning,
         "Traces, metrics or logs could not be sent to the OpenTelemetry collector: {Reason}")]

@@ -183,23 +183,22 @@ internal sealed class MachineSampler : IAsyncDisposable
 
     private async Task RunAsync(CancellationToken cancellationToken)
     {
+        var guard = new TurnGuard("Reading the figures of the machine", _time, _logger);
         try
         {
             while (true)
             {
                 await Task.Delay(_interval, _time, cancellationToken);
-                _latest = _reader.Read();
+
+                // After a failure, old figures would look like an idle machine.
+                var figures = new MachineFigures();
+                guard.Run(() => figures = _reader.Read());
+                _latest = figures;
             }
         }
         catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)
         {
             // Stopped by its owner.
-        }
-        catch (Exception exception)
-        {
-            // Old figures would look like an idle machine.
-            _latest = new MachineFigures();
-            _logger.MachineFiguresLost(exception);
         }
     }
 }

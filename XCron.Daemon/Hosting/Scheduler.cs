@@ -140,7 +140,7 @@ internal sealed class Scheduler : IAsyncDisposable
     {
         _firingOptions.Sender.SigningSecrets = options.Callback.SigningSecrets;
         _firingOptions.Sender.Accounts.Replace(options.Callback.Credentials, _around.CallbackTls);
-        _alerts.Addresses = options.Alerts.To;
+        _alerts.Reload(options.Alerts);
         ApiParts.Keys.Replace(options.Auth.ApiKeys);
     }
 
