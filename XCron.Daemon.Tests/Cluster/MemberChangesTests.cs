@@ -198,6 +198,19 @@ internal sealed class MemberChangesTests
         Assert.That(_raft.Asked.Single(), Is.EqualTo("add 3 at x:1"));
     }
 
+    [TestCase(1ul, "a:1")]
+    [TestCase(3ul, "c:1")]
+    public async Task A_seat_does_not_move_while_its_node_answers(ulong id, string old)
+    {
+        _dialer.Identities.Add("x:1", new PeerIdentity(new NodeId(id), "x:1", []).Reply);
+        _dialer.Identities.Add(old, new PeerIdentity(new NodeId(id), old, []).Reply);
+
+        var reply = await _changes.AnswerAsync(TakeIn(id, "x:1"), CancellationToken.None);
+
+        Assert.That(reply.Message, Does.Contain($"still answers at {old}"));
+        Assert.That(_raft.Asked, Is.Empty);
+    }
+
     [Test]
     public async Task A_member_that_does_not_answer_where_it_says_it_is_stays_where_it_was(
         CancellationToken cancellationToken)

@@ -1,3 +1,4 @@
+using Microsoft.Extensions.Logging.Abstractions;
 using XCron.Daemon.Diagnostics;
 using XCron.Daemon.Tasks.Tables;
 using XCron.Daemon.Tests.Firing;
@@ -11,8 +12,11 @@ internal sealed class RateSamplerTests : IAsyncDisposable
     private readonly RateSampler _sampler;
     private StateCounters _counters = new() { Created = 1000 };
     private bool _isUpToDate = true;
+    private bool _isBroken;
 
-    public RateSamplerTests() => _sampler = new RateSampler(() => _counters, () => _isUpToDate, _clock);
+    public RateSamplerTests() => _sampler = new RateSampler(
+        () => _isBroken ? throw new InvalidOperationException() : _counters, () => _isUpToDate, _clock,
+        NullLogger.Instance);
 
     public ValueTask DisposeAsync() => _sampler.DisposeAsync();
 
@@ -45,6 +49,19 @@ internal sealed class RateSamplerTests : IAsyncDisposable
 
         Assert.That(rates!.Seconds, Is.InRange(60, 65));
         Assert.That(rates.Created, Is.Zero);
+    }
+
+    [Test]
+    public async Task Readings_go_on_after_one_has_failed()
+    {
+        _sampler.Start();
+        _isBroken = true;
+        await PassAsync(1);
+
+        _isBroken = false;
+        await PassAsync(14);
+
+        Assert.That(_sampler.Read()!.Seconds, Is.InRange(60, 65));
     }
 
     [Test]

@@ -83,6 +83,20 @@ internal sealed class ClusterPeerServiceTests
     }
 
     [Test]
+    public void A_connect_timeout_with_TLS_and_a_wrong_port_are_failed_calls(CancellationToken cancellationToken)
+    {
+        using var channels = new PeerChannels(TimeSpan.FromMilliseconds(20), static async (_, connecting) =>
+            await new TaskCompletionSource<Stream>().Task.WaitAsync(connecting));
+
+        foreach (var address in (string[])[_address, "127.0.0.1:99999"])
+        {
+            Assert.That(
+                async () => await channels.ChangeMembersAsync(address, new MemberRequest(), cancellationToken),
+                Throws.TypeOf<PeerCallException>());
+        }
+    }
+
+    [Test]
     public async Task A_peer_that_is_down_is_a_failed_call_and_no_refusal(CancellationToken cancellationToken)
     {
         var identify = new IdentifyRequest { SharedSecret = "s3cret" };

@@ -28,6 +28,27 @@ internal sealed class MovedClusterTests : DaemonFixture
     }
 
     [Test]
+    public async Task A_copy_does_not_take_the_seat_of_a_node_that_is_down_and_stops_when_the_node_is_back()
+    {
+        await Daemons.StartThreeAsync();
+        var (original, ports) = (Daemons[0], Ports.Free());
+        var self = $"127.0.0.1:{ports.Peer}";
+        var copy = Daemons.AddAt(ports, "--peer.peer_hosts", self, "--peer.self", self);
+        await original.KillAsync();
+        foreach (var file in Directory.GetFiles(original.Directory))
+            File.Copy(file, Path.Combine(copy.Directory, Path.GetFileName(file)));
+
+        copy.Start();
+        await Eventually.HoldsAsync(() => Task.FromResult(copy.Output.Contains("may be a copy")), () => copy.Output);
+        original.Start();
+
+        Assert.That(await copy.WaitForExitAsync(Eventually.Limit), Is.EqualTo(1));
+        Assert.That(copy.Output, Does.Contain($"still answers at {original.Address}"));
+        await original.WaitUntilReadyAsync();
+        await original.UntilMembersAsync(members => members.All(member => member.IsUp && member.Host != self));
+    }
+
+    [Test]
     public async Task One_node_that_moves_tells_the_others()
     {
         await Daemons.StartThreeAsync();

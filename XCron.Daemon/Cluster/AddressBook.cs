@@ -9,6 +9,9 @@ namespace XCron.Daemon.Cluster;
 /// </summary>
 internal sealed class AddressBook
 {
+    /// <summary>Stands for a member that has left its address and is not found yet. No one can listen here.</summary>
+    public const string Nowhere = "127.0.0.1:0";
+
     // Replaced as a whole under _gate, read without it.
     private volatile ImmutableDictionary<(NodeId Id, string Address), string> _found =
         ImmutableDictionary<(NodeId Id, string Address), string>.Empty;
@@ -28,6 +31,17 @@ internal sealed class AddressBook
         }
 
         return address;
+    }
+
+    /// <summary>Whether all members have left their addresses in the log. Set before the node starts.</summary>
+    public bool HaveAllMoved { get; private set; }
+
+    /// <summary>Keeps this node away from the old addresses, where the originals of copies may start again.</summary>
+    public void AllMoved(Membership membership)
+    {
+        HaveAllMoved = true;
+        foreach (var member in membership.Members)
+            Found(member, Nowhere, membership);
     }
 
     /// <summary>Records where a member answers, and removes void entries. Returns whether the address is new.</summary>

@@ -177,10 +177,21 @@ internal sealed class MemberSearch(
         if (!isAnybodyMissing)
             return;
 
+        // What was found elsewhere may have been a copy.
+        foreach (var member in membership.Members.Where(member => addresses.Of(member) != member.Address))
+        {
+            if (await StillAnswersAsync(member, cancellationToken))
+                addresses.Found(member, member.Address, membership);
+        }
+
         var strange = hosts.Where(
             host => host != options.Address && membership.Members.All(member => member.Address != host));
         await Task.WhenAll(strange.Select(host => AskAsync(host, membership, cancellationToken)));
     }
+
+    private async Task<bool> StillAnswersAsync(Member member, CancellationToken cancellationToken) =>
+        !addresses.HaveAllMoved
+        && await dialer.StillAnswersAsync(member, raft.Self, options, timeProvider, cancellationToken);
 
     private async Task AskAsync(string host, Membership membership, CancellationToken cancellationToken)
     {
@@ -189,6 +200,7 @@ internal sealed class MemberSearch(
             var reply = await dialer.ProbeAsync(host, raft.Self, options, timeProvider, cancellationToken);
             var isOurs = reply.ClusterId.Length == 16 && new Guid(reply.ClusterId.Span) == membership.ClusterId;
             if (isOurs && membership.Find(new NodeId(reply.NodeId)) is { } member && member.Id != raft.Self
+                && addresses.Of(member) != host && !await StillAnswersAsync(member, cancellationToken)
                 && addresses.Found(member, host, membership))
             {
                 trace.MemberFound(member.Id, member.Address, host);

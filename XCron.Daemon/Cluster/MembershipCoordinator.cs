@@ -139,10 +139,19 @@ internal sealed class MembershipCoordinator(
 
     /// <summary>
     /// Changes a member's address, but only if the member answers there. Otherwise, a wrongly detected address could
-    /// replace one that works. The leader does not need to check its own address.
+    /// replace one that works. The leader does not need to check its own new address.
     /// </summary>
-    private async Task<MemberReply> MoveAsync(Member moved, CancellationToken cancellationToken)
+    private async Task<MemberReply> MoveAsync(Member known, Member moved, CancellationToken cancellationToken)
     {
+        // Half of the request's time is left for the change, even if the old machine is gone and nothing answers.
+        var half = options.RequestTimeout / 2;
+        var quick = half < options.ConnectTimeout ? options with { ConnectTimeout = half } : options;
+        if (await dialer.StillAnswersAsync(known, raft.Self, quick, timeProvider, cancellationToken))
+        {
+            return MemberReplies.Refused(
+                $"node {known.Id} still answers at {known.Address}, so {moved.Address} runs a copy of its directory");
+        }
+
         if (moved.Id != raft.Self)
         {
             var (node, unheard) = await AskWhoAsync(moved.Address, cancellationToken);
@@ -164,7 +173,7 @@ internal sealed class MembershipCoordinator(
             return MemberReplies.Done;
 
         if (known is not null)
-            return await MoveAsync(learner, cancellationToken);
+            return await MoveAsync(known, learner, cancellationToken);
         if (await RefuseOldAsync(host, version, cancellationToken) is { } refusal)
             return refusal;
 

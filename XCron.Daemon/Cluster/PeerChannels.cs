@@ -23,50 +23,44 @@ internal sealed class PeerChannels(
     // One entry for each address in a membership, in the configuration or in an addPeer request.
     private readonly ConcurrentDictionary<string, Lazy<GrpcChannel>> _channels = new(StringComparer.Ordinal);
 
-    public async Task<IdentifyReply> IdentifyAsync(
-        string address, IdentifyRequest request, CancellationToken cancellationToken)
-    {
-        try
-        {
-            return await ClientOf(address).IdentifyAsync(request, cancellationToken: cancellationToken);
-        }
-        catch (RpcException failure)
-        {
-            throw PeerCallException.Of(address, failure);
-        }
-    }
+    public Task<IdentifyReply> IdentifyAsync(
+        string address, IdentifyRequest request, CancellationToken cancellationToken) =>
+        CallAsync(address, call => ClientOf(address).IdentifyAsync(request, call), cancellationToken);
 
-    public async Task<MemberReply> ChangeMembersAsync(
-        string address, MemberRequest request, CancellationToken cancellationToken)
-    {
-        try
-        {
-            return await ClientAt(address).ChangeMembersAsync(request, cancellationToken: cancellationToken);
-        }
-        catch (RpcException failure)
-        {
-            throw PeerCallException.Of(address, failure);
-        }
-    }
+    public Task<MemberReply> ChangeMembersAsync(
+        string address, MemberRequest request, CancellationToken cancellationToken) =>
+        CallAsync(address, call => ClientAt(address).ChangeMembersAsync(request, call), cancellationToken);
 
-    public async Task<StatusReply> StatusAsync(
-        string address, StatusRequest request, CancellationToken cancellationToken)
-    {
-        try
-        {
-            return await ClientAt(address).StatusAsync(request, cancellationToken: cancellationToken);
-        }
-        catch (RpcException failure)
-        {
-            throw PeerCallException.Of(address, failure);
-        }
-    }
+    public Task<StatusReply> StatusAsync(string address, StatusRequest request, CancellationToken cancellationToken) =>
+        CallAsync(address, call => ClientAt(address).StatusAsync(request, call), cancellationToken);
 
     public void Dispose()
     {
-        foreach (var channel in _channels.Values)
+        foreach (var channel in _channels.Values.Where(static channel => channel.IsValueCreated))
             channel.Value.Dispose();
         _channels.Clear();
+    }
+
+    private static async Task<T> CallAsync<T>(
+        string address, Func<CallOptions, AsyncUnaryCall<T>> start, CancellationToken cancellationToken)
+    {
+        try
+        {
+            return await start(new CallOptions(cancellationToken: cancellationToken));
+        }
+        catch (RpcException failure)
+        {
+            throw PeerCallException.Of(address, failure);
+        }
+        catch (OperationCanceledException failure) when (!cancellationToken.IsCancellationRequested)
+        {
+            // This is how gRPC reports the connect timeout, and a call that the peer has cancelled.
+            throw new PeerCallException($"{address}: no answer", refused: false, failure);
+        }
+        catch (UriFormatException failure)
+        {
+            throw new PeerCallException($"{address}: {failure.Message}", refused: false, failure);
+        }
     }
 
     /// <summary>
@@ -133,6 +127,15 @@ internal static class PeerProbe
         };
         return await dialer.IdentifyAsync(address, request, either.Token);
     }
+
+    /// <summary>
+    /// Whether a member still runs at its address in the log. Then a node with its id at another address is a copy.
+    /// </summary>
+    public static async Task<bool> StillAnswersAsync(
+        this IPeerDialer dialer, Member member, NodeId self, PeerOptions options, TimeProvider time,
+        CancellationToken cancellationToken) =>
+        await dialer.TryProbeAsync(member.Address, self, options, time, cancellationToken) is { } node
+        && node.NodeId == member.Id.Value && node.Address == member.Address;
 
     /// <summary>Returns null if there was no answer, for whatever reason.</summary>
     public static async Task<IdentifyReply?> TryProbeAsync(

@@ -22,6 +22,9 @@ internal sealed class PeerIdentity(NodeId self, string address, IReadOnlyList<st
 
     public IReadOnlyList<string> PeerHosts => peerHosts;
 
+    /// <summary>Identifies this process among those of its node.</summary>
+    public ulong Incarnation { get; init; }
+
     /// <summary>
     /// The configuration of the cluster that this node was told to join; null if it formed a cluster or has none.
     /// </summary>
@@ -54,7 +57,7 @@ internal sealed class PeerIdentity(NodeId self, string address, IReadOnlyList<st
     {
         var reply = new IdentifyReply
         {
-            NodeId = self.Value, Address = address, Version = (uint)ClusterVersions.Newest,
+            NodeId = self.Value, Address = address, Version = (uint)ClusterVersions.Newest, Incarnation = Incarnation,
         };
         reply.PeerHosts.AddRange(peerHosts);
         if (_initial is { } initial)

@@ -1,7 +1,7 @@
 namespace XCron.Daemon.Cluster;
 
 /// <summary>Options for communication with the other daemons.</summary>
-internal sealed class PeerOptions
+internal sealed record PeerOptions
 {
     /// <summary>The address at which peers reach this node, "host:port", spelled as in peer_hosts.</summary>
     public required string Address { get; init; }

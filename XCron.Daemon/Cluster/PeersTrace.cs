@@ -65,6 +65,9 @@ internal sealed partial class PeersTrace(ILogger<PeersTrace> logger)
         "This node has moved from {Known} to {Address}. It asks the leader to change its address.")]
     public partial void OwnAddressChanged(string address, string known);
 
+    [LoggerMessage(4052, LogLevel.Warning, "This node was at {Known}, and does not start at {Address} yet: {Why}.")]
+    public partial void MoveWaits(string known, string address, string why);
+
     [LoggerMessage(4040, LogLevel.Information, "Node {Id} at {Address} has caught up and is now a voting member.")]
     public partial void LearnerPromoted(NodeId id, string address);
 

@@ -7,8 +7,8 @@ namespace XCron.Daemon.Diagnostics;
 /// Keeps the counters of the last minute to calculate rates per second. It starts again after the node had to catch up,
 /// because the node then applies entries of earlier times.
 /// </summary>
-internal sealed class RateSampler(Func<StateCounters> counters, Func<bool> isUpToDate, TimeProvider time)
-    : IAsyncDisposable
+internal sealed class RateSampler(
+    Func<StateCounters> counters, Func<bool> isUpToDate, TimeProvider time, ILogger logger) : IAsyncDisposable
 {
     public static readonly TimeSpan Interval = TimeSpan.FromSeconds(5);
 
@@ -70,12 +70,13 @@ internal sealed class RateSampler(Func<StateCounters> counters, Func<bool> isUpT
 
     private async Task RunAsync(CancellationToken cancellationToken)
     {
+        var guard = new TurnGuard("Measuring the rates", time, logger);
         try
         {
             while (true)
             {
                 await Task.Delay(Interval, time, cancellationToken);
-                Take();
+                guard.Run(Take);
             }
         }
         catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)

@@ -62,7 +62,7 @@ internal static class Daemon
             if (RaftDirectory.Upgrade(options.RaftDir, new TaskConverter()) is { } folder)
                 logger.DataConverted(Path.Combine(options.RaftDir, folder));
             var tls = app.Services.GetRequiredService<TlsStation>();
-            await using (var host = new SchedulerHost(options, RaftDirectory.Open(options.RaftDir), loggers, tls))
+            await using (var host = new SchedulerHost(options, loggers, tls))
             {
                 var scheduler = host.Scheduler;
                 logger.Starting(

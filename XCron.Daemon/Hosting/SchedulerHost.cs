@@ -20,6 +20,8 @@ internal sealed class SchedulerHost : IAsyncDisposable
 
     private readonly XCronOptions _options;
     private readonly RaftDirectory _directory;
+    private readonly AddressMark _addressMark;
+    private readonly Membership? _storedMembers;
     private readonly Surroundings _around;
     private readonly ILogger _logger;
     private readonly RaftAccess _raft;
@@ -32,15 +34,19 @@ internal sealed class SchedulerHost : IAsyncDisposable
     private RaftNode? _node;
     private Task[] _loops = [];
 
-    public SchedulerHost(XCronOptions options, RaftDirectory directory, ILoggerFactory loggers, TlsStation tls)
+    public SchedulerHost(XCronOptions options, ILoggerFactory loggers, TlsStation tls)
     {
         var (clock, peer, addresses) = (TimeProvider.System, PartOptions.Peer(options), new AddressBook());
-        (_options, _directory, _logger) = (options, directory, loggers.CreateLogger(DaemonTrace.Category));
+        (_options, _logger) = (options, loggers.CreateLogger(DaemonTrace.Category));
+        _addressMark = new AddressMark(options.RaftDir, options.Peer.Self, _logger);
+        _storedMembers = _addressMark.ReadMembersUnlessSet();
+        var directory = _directory = RaftDirectory.Open(options.RaftDir);
+        var incarnation = NewIncarnation();
         _raft = new RaftAccess(directory.NodeId, options.RequestTimeout, clock);
         _channels = new PeerChannels(peer.ConnectTimeout, tls.Peer is { } ours ? ours.ConnectAsync : null, addresses);
         _machine = new MachineSampler(new MachineReader(options.RaftDir), clock, SampleInterval, _logger);
         _rates = new RateSampler(
-            () => Scheduler!.State.Counters, () => Scheduler!.Readiness.ReasonNotReady() is null, clock);
+            () => Scheduler!.State.Counters, () => Scheduler!.Readiness.ReasonNotReady() is null, clock, _logger);
         _firingMeters = new FiringMeters(_metrics);
         _metrics.ObserveCertificates(tls.SecondsLeft);
         _around = new Surroundings
@@ -50,13 +56,14 @@ internal sealed class SchedulerHost : IAsyncDisposable
             {
                 InitialMembership = directory.HasJoined ? null : directory.InitialMembership,
                 Told = directory.HasJoined ? directory.InitialMembership : null,
+                Incarnation = incarnation,
             },
             Mark = new AdmissionMark(options.RaftDir, _logger),
             Dialer = _channels,
             Peer = peer,
             Addresses = addresses,
             Clock = clock,
-            Incarnation = NewIncarnation(),
+            Incarnation = incarnation,
             Random = new Random(Guid.NewGuid().GetHashCode()),
             CallbackTls = tls.Callback,
             Loggers = loggers,
@@ -100,8 +107,13 @@ internal sealed class SchedulerHost : IAsyncDisposable
         _machine.Start();
         _rates.Start();
         var formed = _directory.InitialMembership;
+        var trace = new PeersTrace(_around.Loggers.CreateLogger<PeersTrace>());
+        var seat = new SeatCheck(_around.Identity, _channels, _around.Addresses, _around.Peer, _around.Clock, trace);
         if (formed is null)
-            await JoinClusterAsync(cancellationToken);
+            await JoinClusterAsync(trace, cancellationToken);
+        else
+            await seat.WaitAsync(_storedMembers, why => Scheduler.Readiness.Stage = why, cancellationToken);
+        Scheduler.Readiness.Stage = "starting";
         var logger = _around.Loggers.CreateLogger(RaftCategory);
         _node = await RaftNode.StartAsync(
             _directory, PartOptions.Raft(_options), Scheduler.State, Transport, logger, cancellationToken);
@@ -114,6 +126,7 @@ internal sealed class SchedulerHost : IAsyncDisposable
         [
             .. Scheduler.Start(_stopping.Token),
             _raft.WatchAsync(_stopping.Token),
+            ConfirmSeatAsync(seat),
             zones.RunAsync(_stopping.Token),
             Scheduler.Readiness.ReportAsync(_logger, _stopping.Token),
         ];
@@ -150,10 +163,15 @@ internal sealed class SchedulerHost : IAsyncDisposable
         _stopping.Dispose();
     }
 
-    private async Task JoinClusterAsync(CancellationToken cancellationToken)
+    private async Task ConfirmSeatAsync(SeatCheck seat)
+    {
+        await seat.WatchAsync(_raft, _stopping.Token);
+        _addressMark.Set();
+    }
+
+    private async Task JoinClusterAsync(PeersTrace trace, CancellationToken cancellationToken)
     {
         var (identity, peer, readiness) = (_around.Identity, _around.Peer, Scheduler.Readiness);
-        var trace = new PeersTrace(_around.Loggers.CreateLogger<PeersTrace>());
         Membership membership;
         if (peer.Join.Count > 0)
         {
@@ -183,8 +201,6 @@ internal sealed class SchedulerHost : IAsyncDisposable
             _directory.Form(membership);
             identity.InitialMembership = membership;
         }
-
-        readiness.Stage = "starting";
     }
 
     /// <param name="formed">The first membership, if this node already had one when the process started.</param>
