@@ -35,6 +35,10 @@ internal sealed class InMemoryMembers(NodeId self, Membership membership) : IMem
 
     public TimeSpan? SilentFor(NodeId id) => Silent.GetValueOrDefault(id);
 
+    public LogIndex LastIndex { get; set; }
+
+    public LogIndex? LastIndexOf(NodeId id) => LastIndex;
+
     public void Become(params Member[] members)
     {
         Membership = new Membership(Membership.ClusterId, members);

@@ -198,6 +198,18 @@ internal sealed class MemberChangesTests
         Assert.That(_raft.Asked.Single(), Is.EqualTo("add 3 at x:1"));
     }
 
+    [TestCase(8, MemberReply.Types.Status.Refused)]
+    [TestCase(9, MemberReply.Types.Status.Done)]
+    [TestCase(0, MemberReply.Types.Status.Done)]
+    public async Task A_seat_does_not_move_to_an_old_copy(long lastIndex, MemberReply.Types.Status status)
+    {
+        _dialer.Identities.Add("x:1", new PeerIdentity(new NodeId(3), "x:1", []).Reply);
+        var request = TakeIn(3, "x:1");
+        (_raft.LastIndex, request.LastIndex) = (new LogIndex(9), lastIndex);
+
+        Assert.That((await _changes.AnswerAsync(request, CancellationToken.None)).Status, Is.EqualTo(status));
+    }
+
     [TestCase(1ul, "a:1")]
     [TestCase(3ul, "c:1")]
     public async Task A_seat_does_not_move_while_its_node_answers(ulong id, string old)

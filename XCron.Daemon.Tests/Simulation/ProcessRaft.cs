@@ -91,6 +91,8 @@ internal sealed class ProcessRaft(ProcessClock clock, SimulatedTimeouts timeouts
 
     public TimeSpan? SilentFor(NodeId id) => PeerOf(id)?.SinceContact;
 
+    public LogIndex? LastIndexOf(NodeId id) => id == Self ? Status?.LastIndex : PeerOf(id)?.Match;
+
     public Task<ChangeOutcome> AddLearnerAsync(Member member, CancellationToken cancellationToken) =>
         ChangeAsync(new MemberEdit.AddLearner(member), cancellationToken);
 

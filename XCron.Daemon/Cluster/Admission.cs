@@ -124,6 +124,7 @@ internal sealed class Admission(
         Host = options.Address,
         NodeId = raft.Self.Value,
         Epoch = raft.Epoch,
+        LastIndex = raft.Leader == NodeId.None ? raft.LastIndexOf(raft.Self)?.Value ?? 0 : 0,
         Version = (uint)ClusterVersions.Newest,
         ClusterId = UnsafeByteOperations.UnsafeWrap(raft.Membership.ClusterId.ToByteArray()),
     };

@@ -50,6 +50,9 @@ internal interface IMemberAccess : IRaftAccess
     /// <summary>While this node leads: how long a peer has been silent; null if the node is not a peer.</summary>
     TimeSpan? SilentFor(NodeId id);
 
+    /// <summary>This node's last entry, or the last that a peer has acknowledged to it. Null if unknown.</summary>
+    LogIndex? LastIndexOf(NodeId id);
+
     Task<ChangeOutcome> AddLearnerAsync(Member member, CancellationToken cancellationToken);
 
     Task<ChangeOutcome> ReplaceAsync(NodeId old, Member replacement, CancellationToken cancellationToken);

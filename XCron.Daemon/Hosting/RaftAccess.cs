@@ -61,6 +61,8 @@ internal sealed class RaftAccess(NodeId self, TimeSpan requestTimeout, TimeProvi
 
     public TimeSpan? SilentFor(NodeId id) => PeerOf(id)?.SinceContact;
 
+    public LogIndex? LastIndexOf(NodeId id) => id == Self ? Status?.LastIndex : PeerOf(id)?.Match;
+
     public Task<ChangeOutcome> AddLearnerAsync(Member member, CancellationToken cancellationToken) =>
         Node.AddLearnerAsync(member, cancellationToken: cancellationToken);
 
