@@ -2,6 +2,10 @@ using System.Diagnostics;
 using System.Net;
 using System.Text;
 using System.Text.RegularExpressions;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Hosting;
+using Microsoft.AspNetCore.Http;
+using Microsoft.Extensions.Logging;
 using XCron.Daemon.Callbacks;
 using XCron.Daemon.Http;
 using XCron.Daemon.Tests.Cli;
@@ -101,6 +105,36 @@ internal sealed class ReloadTests : DaemonFixture
         Assert.That((alert.Path, alert.Headers["webhook-signature"]), Is.EqualTo(("/hook", signature)));
         Assert.That(alert.Body, Does.Contain("pay/a"));
         Assert.That(metrics, Does.Match(@"(?m)^xcron_config_last_reload_successful(\{.*\})? 0"));
+    }
+
+    [Test]
+    public async Task SIGHUP_drops_the_tokens()
+    {
+        var builder = WebApplication.CreateSlimBuilder();
+        builder.Logging.ClearProviders();
+        builder.WebHost.UseUrls("http://127.0.0.1:0");
+        await using var login = builder.Build();
+        var tokens = 0;
+        login.Run(context => context.Response.WriteAsync($$"""{"access_token": "t{{++tokens}}"}"""));
+        await login.StartAsync();
+        await StartAsync($"""
+            [[callback.credentials]]
+            origin = "{Receiver.Url}"
+            name_prefix = ""
+            token_url = "{login.Urls.Single()}"
+            client_id = "xcron"
+            client_secret = "secret"
+            """);
+        var call = $$"""{"callback": {"url": "{{Receiver.Url}}/a"} }""";
+        await _node.PostAsync("/xcron/testCallback", call);
+        await _node.PostAsync("/xcron/testCallback", call);
+
+        await _node.SignalAsync("HUP");
+        await LoggedAsync("Changed: nothing");
+        await _node.PostAsync("/xcron/testCallback", call);
+
+        var sent = (await Receiver.WaitForAsync(3)).Select(static one => one.Headers["Authorization"]);
+        Assert.That(sent, Is.EqualTo(["Bearer t1", "Bearer t1", "Bearer t2"]));
     }
 
     /// <summary>The first or the last block of the document that has this text.</summary>

@@ -51,10 +51,11 @@ internal sealed partial class ConfigurationWatch : IDisposable
     }
 
     /// <summary>Applies changes until <paramref name="serve"/> has ended, and returns its result.</summary>
-    public async Task<T> WatchWhileAsync<T>(Func<Task<T>> serve, Action<XCronOptions> apply, ILogger logger)
+    public async Task<T> WatchWhileAsync<T>(
+        Func<Task<T>> serve, Action<XCronOptions> apply, Action onSignal, ILogger logger)
     {
         using var served = new CancellationTokenSource();
-        var watching = RunAsync(apply, logger, served.Token);
+        var watching = RunAsync(apply, onSignal, logger, served.Token);
         try
         {
             return await serve();
@@ -72,13 +73,16 @@ internal sealed partial class ConfigurationWatch : IDisposable
         _asked.Dispose();
     }
 
-    private async Task RunAsync(Action<XCronOptions> apply, ILogger logger, CancellationToken stopping)
+    private async Task RunAsync(Action<XCronOptions> apply, Action onSignal, ILogger logger, CancellationToken stopping)
     {
         while (!stopping.IsCancellationRequested)
         {
             try
             {
-                Reloader.Look(isAsked: await _asked.WaitAsync(Interval, stopping), apply, logger);
+                var isAsked = await _asked.WaitAsync(Interval, stopping);
+                if (isAsked)
+                    onSignal();
+                Reloader.Look(isAsked, apply, logger);
             }
             catch (OperationCanceledException) when (stopping.IsCancellationRequested)
             {

@@ -71,7 +71,7 @@ internal static class Daemon
                 TelemetryExport.Start(app.Services);
                 DaemonHost.Map(app, options, scheduler.Api, scheduler.Cluster, host.Transport, scheduler.Readiness);
                 exitCode = await watch.WatchWhileAsync(
-                    () => ServeAsync(app, host, options, logger), scheduler.Reload, logger);
+                    () => ServeAsync(app, host, options, logger), scheduler.Reload, scheduler.DropTokens, logger);
                 if (exitCode is not null || !host.MayLeave)
                     return exitCode;
             }

@@ -132,6 +132,8 @@ internal sealed class Scheduler : IAsyncDisposable
         MeterWiring.Observe(metrics, _state, _alerts);
     }
 
+    public void DropTokens() => _firingOptions.Sender.Accounts.DropTokens();
+
     /// <summary>
     /// Gives each setting with <see cref="ConfigurationKey.IsReloadable"/> to the part that owns it. Call this from one
     /// thread at a time.
