@@ -133,7 +133,7 @@ internal static class ConfigurationLoader
 
         // .NET knows the zone in TZ only if the machine has its file.
         if ((ZoneCatalog.FindConfigured(isLocal ? variable.TrimStart(':') : name)
-            ?? ZoneCatalog.FindConfigured(environment.LocalZone.Id)) is { } zone)
+            ?? ZoneCatalog.FindOfMachine(environment.LocalZone.Id)) is { } zone)
         {
             return zone;
         }

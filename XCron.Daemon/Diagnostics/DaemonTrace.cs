@@ -197,6 +197,11 @@ internal static partial class DaemonTrace
     [LoggerMessage(170, LogLevel.Information, "The file of the time zone {Zone} has changed; its new rules apply")]
     public static partial void ZoneChanged(this ILogger logger, string zone);
 
+    [LoggerMessage(173, LogLevel.Warning,
+        "This machine's file for UTC has the rules of {Zone}. Tasks with the timezone UTC or Etc/UTC run in real UTC; "
+        + "xcron 0.4 used the file. Give them another timezone if they should keep their hours")]
+    public static partial void UtcFileReplaced(this ILogger logger, string zone);
+
     [LoggerMessage(125, LogLevel.Warning,
         "{Path} could not be written: {Why}. It records that the cluster has added this node. Trying again")]
     public static partial void AdmissionNotNoted(this ILogger logger, string path, string why);

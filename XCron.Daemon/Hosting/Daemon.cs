@@ -5,6 +5,7 @@ using XCron.Daemon.Cluster;
 using XCron.Daemon.Compatibility.Version01;
 using XCron.Daemon.Configuration;
 using XCron.Daemon.Diagnostics;
+using XCron.Daemon.Schedules;
 using XCron.Daemon.Tls;
 using XCron.Raft;
 
@@ -116,6 +117,8 @@ internal static class Daemon
             logger.ApiIsOpen(options.Auth.Open ? "everyone" : "clients in private networks and on this machine");
         if (options.IsMeantForMany && !options.IsPeerPortGuarded)
             logger.PeersAreOpen();
+        if (ZoneCatalog.FindOfMachine("Etc/UTC") is { Timezone: not "Etc/UTC" and var mounted })
+            logger.UtcFileReplaced(mounted);
     }
 
     /// <summary>Returns the exit code, or null if the node has stopped in order to leave its cluster.</summary>
