@@ -20,11 +20,13 @@ public interface IRaftTransport : IAsyncDisposable
 
     /// <summary>
     /// Sends or drops the message, and never blocks. Messages to the same peer on the same lane keep their order.
+    /// A request needs the receiver's address. An answer needs none, because it returns the way the request came.
     /// </summary>
     internal void Send(Message message);
 
     /// <summary>
-    /// Downloads a peer's snapshot into the sink, starting at an offset, until it is complete or fails.
+    /// Downloads a peer's snapshot into the sink, starting at an offset, until it is complete or fails. It is enough
+    /// that one of the two nodes has the address of the other.
     /// </summary>
     internal void FetchSnapshot(
         NodeId from,

@@ -6,7 +6,28 @@ namespace XCron.Raft;
 /// <param name="Id">The id of the node.</param>
 /// <param name="Address">The address at which the other nodes reach it, as "host:port".</param>
 /// <param name="Suffrage">Whether it votes.</param>
-public sealed record Member(NodeId Id, string Address, Suffrage Suffrage = Suffrage.Voter);
+public sealed record Member(NodeId Id, string Address, Suffrage Suffrage = Suffrage.Voter)
+{
+    // The longest DNS name with its final dot, a colon and a port.
+    private const int MaxAddressLength = 260;
+
+    /// <summary>For members that a caller names. Members in a log are not checked, so that every log opens.</summary>
+    internal void ThrowIfInvalid(string parameter)
+    {
+        if (Id == NodeId.None)
+            throw new ArgumentException("The id of a member must not be 0.", parameter);
+        if (Address is not { Length: > 0 and <= MaxAddressLength })
+            throw new ArgumentException($"The address of {Id} needs 1 to {MaxAddressLength} characters.", parameter);
+        if (Address.Any(static letter => char.IsWhiteSpace(letter) || char.IsControl(letter))
+            || !Uri.TryCreate($"http://{Address}", UriKind.Absolute, out var uri)
+            || uri is not { Port: > 0, UserInfo: "", PathAndQuery: "/", Fragment: "" }
+            || Address.EndsWith(':'))
+        {
+            throw new ArgumentException(
+                $"The address of {Id} is \"{Address}\"; must be host:port, with a port from 1 to 65535.", parameter);
+        }
+    }
+}
 
 /// <summary>Whether a member takes part in decisions.</summary>
 public enum Suffrage : byte

@@ -93,6 +93,13 @@ public sealed class RaftDirectory : IDisposable
         if (!initial.IsVoter(NodeId))
             throw new ArgumentException($"This node, {NodeId}, is not a voter in {initial}.", nameof(initial));
 
+        // A node that stays alone needs no address.
+        if (initial.Members.Length > 1)
+        {
+            foreach (var member in initial.Members)
+                member.ThrowIfInvalid(nameof(initial));
+        }
+
         Bind(initial);
     }
 

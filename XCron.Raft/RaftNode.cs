@@ -174,10 +174,12 @@ public sealed class RaftNode : IAsyncDisposable
     /// ignored.</param>
     /// <param name="expected">Refused unless the current configuration is at this index. Null: no check.</param>
     /// <param name="cancellationToken">Cancels the wait, not the change.</param>
+    /// <exception cref="ArgumentException">The id or the address of a new member is invalid.</exception>
     public Task<ChangeOutcome> AddLearnerAsync(
         Member member, LogIndex? expected = null, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(member);
+        member.ThrowIfInvalid(nameof(member));
         return ChangeAsync(new MemberEdit.AddLearner(member), expected, cancellationToken);
     }
 
@@ -207,11 +209,13 @@ public sealed class RaftNode : IAsyncDisposable
     /// <param name="replacement">The new member. It can be a voter only if it is a learner that has caught up.</param>
     /// <param name="expected">Refused unless the current configuration is at this index. Null: no check.</param>
     /// <param name="cancellationToken">Cancels the wait, not the change.</param>
+    /// <exception cref="ArgumentException">The id or the address of a new member is invalid.</exception>
     public Task<ChangeOutcome> ReplaceAsync(
         NodeId old, Member replacement, LogIndex? expected = null, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(replacement);
         ThrowIfLeaving(replacement);
+        replacement.ThrowIfInvalid(nameof(replacement));
         return ChangeAsync(new MemberEdit.Replace(old, replacement), expected, cancellationToken);
     }
 
@@ -222,6 +226,7 @@ public sealed class RaftNode : IAsyncDisposable
     /// <param name="target">The new membership, with the same cluster id and without leaving members.</param>
     /// <param name="expected">Refused unless the current configuration is at this index, so a retry is safe.</param>
     /// <param name="cancellationToken">Cancels the wait, not the change.</param>
+    /// <exception cref="ArgumentException">The id or the address of a new member is invalid.</exception>
     public Task<ChangeOutcome> ChangeMembersAsync(
         Membership target, LogIndex expected, CancellationToken cancellationToken = default)
     {
@@ -231,7 +236,12 @@ public sealed class RaftNode : IAsyncDisposable
         if (!target.Outgoing.IsEmpty)
             throw new ArgumentException("The target is itself an intermediate membership.", nameof(target));
         foreach (var member in target.Members)
+        {
             ThrowIfLeaving(member);
+            if (Status.Membership.Find(member.Id) is not { } known || known.Address != member.Address)
+                member.ThrowIfInvalid(nameof(target));
+        }
+
         return ChangeAsync(new MemberEdit.Become(target), expected, cancellationToken);
     }
 

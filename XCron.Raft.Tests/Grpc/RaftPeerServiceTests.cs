@@ -12,7 +12,7 @@ internal sealed class RaftPeerServiceTests
     public void A_stream_that_comes_while_the_node_stops_is_refused_as_unavailable()
     {
         var service = new RaftPeerService(
-            () => null, new InboundStreams(), new PeerProcesses(static _ => { }), new GrpcTransportOptions(),
+            () => null, new InboundStreams(), new PeerProcesses(static _ => { }), null!, new GrpcTransportOptions(),
             NullLogger.Instance, new CancellationToken(canceled: true));
 
         var refusal = Assert.ThrowsAsync<RpcException>(

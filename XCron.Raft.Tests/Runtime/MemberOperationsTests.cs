@@ -30,6 +30,39 @@ internal sealed class MemberOperationsTests
     }
 
     [Test]
+    public async Task An_invalid_member_is_the_callers_mistake_and_never_reaches_the_log()
+    {
+        await _node.ReadBarrierAsync();
+        var before = _node.Status.Membership;
+        string[] addresses =
+        [
+            "127.0.0.1:99999", "127.0.0.1:0", "127.0.0.1:-1", "127.0.0.1:x", "127.0.0.1:", ":1", "", null!, "a b:1",
+            "::1:9", "[::1:9", "http://127.0.0.1:1", "127.0.0.1:1/a", "me@127.0.0.1:1", "127.0.0.1:1\n",
+            new('a', 70_000),
+        ];
+        using var fresh = RaftDirectory.Open(Path.Combine(_path.FullName, "fresh"));
+
+        var members = addresses.Select(address => Learner with { Address = address });
+        foreach (var bad in members.Append(Learner with { Id = NodeId.None }))
+        {
+            var target = new Membership(before.ClusterId, [.. before.Members, bad, Learner with { Id = fresh.NodeId }]);
+            Assert.That(() => _node.AddLearnerAsync(bad), Throws.ArgumentException, bad.Address);
+            Assert.That(() => _node.ReplaceAsync(_node.Id, bad), Throws.ArgumentException);
+            Assert.That(() => _node.ChangeMembersAsync(target, new LogIndex(1)), Throws.ArgumentException);
+            Assert.That(() => fresh.Form(target), Throws.ArgumentException);
+        }
+
+        Assert.That(await _node.ReadBarrierAsync());
+        Assert.That(_node.Status.Membership.Members, Is.EqualTo(before.Members));
+    }
+
+    [TestCase("node_1.xcron-peers.svc.:65535")]
+    [TestCase("[fe80::1%2]:1")]
+    [TestCase("default-port")]
+    public void An_unusual_address_is_valid(string address) =>
+        Assert.That(() => new Member(Learner.Id, address).ThrowIfInvalid("member"), Throws.Nothing);
+
+    [Test]
     public async Task Several_members_are_added_by_one_change()
     {
         await _node.ReadBarrierAsync();

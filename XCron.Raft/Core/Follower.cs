@@ -65,6 +65,7 @@ internal sealed class Follower(RaftCore core) : Role
                     Commit = core.Log.Commit,
                     Disk = core.Disk,
                     IsHeldUp = !core.Log.HasRoom,
+                    IsApplyStalled = core.IsApplyStalled,
                 });
                 break;
             case Message.TimeoutNow order:

@@ -157,6 +157,7 @@ internal sealed class Leader : Role
                 peer.AckedRound = Math.Max(peer.AckedRound, response.Round);
                 peer.KnownCommit = LogIndex.Max(peer.KnownCommit, response.Commit);
                 (peer.Disk, peer.IsHeldUp) = (response.Disk, response.IsHeldUp);
+                peer.IsApplyStalled = response.IsApplyStalled;
                 _replication.HeartbeatAnswered(peer, nowMs);
                 RepeatRefusals(peer, nowMs);
                 _reads.Confirm();

@@ -2,11 +2,11 @@ namespace XCron.Raft.Core;
 
 /// <summary>
 /// Hands the leadership over to another node: on request (thesis §3.10), because this node was removed (§4.2.2), or
-/// because its disk has a problem. Exists for one leadership.
+/// because its disk or state machine has a problem. Exists for one leadership.
 /// </summary>
 internal sealed class LeadershipHandover(RaftCore core, PeerSet peers)
 {
-    private readonly DiskResignation _disk = new(core, peers);
+    private readonly Resignation _resignation = new(core, peers);
     private LeadershipTransfer? _transfer;
 
     /// <summary>
@@ -56,7 +56,7 @@ internal sealed class LeadershipHandover(RaftCore core, PeerSet peers)
     public void Look(long nowMs)
     {
         ResignIfRemoved(nowMs);
-        ResignIfDiskFails(nowMs);
+        ResignIfUnwell(nowMs);
         OrderCampaign(nowMs);
     }
 
@@ -74,9 +74,9 @@ internal sealed class LeadershipHandover(RaftCore core, PeerSet peers)
             Begin(successor, nowMs, stepsDown: true);
     }
 
-    private void ResignIfDiskFails(long nowMs)
+    private void ResignIfUnwell(long nowMs)
     {
-        if (_disk.MustStepDown(nowMs))
+        if (_resignation.MustStepDown(nowMs))
         {
             _transfer = null;
             core.BecomeFollower(core.Term, NodeId.None, nowMs);
@@ -84,13 +84,13 @@ internal sealed class LeadershipHandover(RaftCore core, PeerSet peers)
         }
 
         // Entries that are not on this disk can be committed with the disks of the others.
-        var successor = _transfer is null && _disk.WantsHandOver(nowMs)
-            ? peers.BestSuccessor(nowMs, needsDisk: true)
+        var successor = _transfer is null && _resignation.WantsHandOver(nowMs)
+            ? peers.BestSuccessor(nowMs, mustBeWell: true)
             : NodeId.None;
         if (successor == NodeId.None)
             return;
 
-        _disk.HandOverBegan(nowMs);
+        _resignation.HandOverBegan(nowMs);
         Begin(successor, nowMs, stepsDown: false);
     }
 
@@ -142,28 +142,30 @@ internal sealed class LeadershipTransfer(NodeId target, long deadlineMs, bool st
 }
 
 /// <summary>
-/// Decides when a leader with a disk problem hands over. Heartbeats do not need the disk, so the leader would otherwise
-/// stay in office forever, while all its proposals wait for a disk that may be dead. Exists for one leadership.
+/// Decides when a leader hands over because of its disk or its state machine. Heartbeats need neither, so the leader
+/// would otherwise stay in office forever, while all its proposals wait. Exists for one leadership.
 /// </summary>
-internal sealed class DiskResignation(RaftCore core, PeerSet peers)
+internal sealed class Resignation(RaftCore core, PeerSet peers)
 {
     // Proposals are rejected during a transfer. So with a full disk, the leader tries it only from time to time.
     private const int RetryTimeouts = 10;
 
     private DiskHealth _health = DiskHealth.Well;
     private long _sinceMs;
+    private long? _applyStalledSinceMs;
     private long _nextHandOverMs = long.MinValue;
 
     /// <summary>No successor was found within the time of a transfer.</summary>
     public bool MustStepDown(long nowMs) => Look(nowMs) == DiskHealth.Stalled && HasLasted(nowMs);
 
     /// <summary>
-    /// If the disk hangs, this took an election timeout to notice. If it is low or full, wait for the same time.
+    /// If the disk hangs, this took an election timeout to notice. If it is low or full, wait for the same time. So
+    /// does a hanging state machine: if a command hangs on every node, the followers have reported that by then.
     /// </summary>
     public bool WantsHandOver(long nowMs) => nowMs >= _nextHandOverMs && Look(nowMs) switch
     {
         DiskHealth.Stalled => true,
-        DiskHealth.Well => false,
+        DiskHealth.Well => nowMs - _applyStalledSinceMs >= core.Options.ElectionTimeoutMs,
         _ => HasLasted(nowMs),
     };
 
@@ -172,6 +174,8 @@ internal sealed class DiskResignation(RaftCore core, PeerSet peers)
 
     private DiskHealth Look(long nowMs)
     {
+        _applyStalledSinceMs = core.IsApplyStalled ? _applyStalledSinceMs ?? nowMs : null;
+
         // If too many disks hang, or if there is only one voter, no other node could lead. So wait for the disk.
         var isWaiting = core.Disk == DiskHealth.Stalled && !peers.CanWriteWithoutLeader;
         var health = isWaiting ? DiskHealth.Well : core.Disk;

@@ -137,6 +137,9 @@ internal abstract record Message
         /// <summary>Its state machine is so far behind that it accepts no entries at the moment.</summary>
         public bool IsHeldUp { get; init; }
 
+        /// <summary>Its state machine hangs, so it is a poor successor.</summary>
+        public bool IsApplyStalled { get; init; }
+
         /// <summary>The leader does not hand over to a node with a disk problem.</summary>
         public DiskHealth Disk { get; init; }
     }

@@ -70,6 +70,9 @@ internal sealed class PeerProgress(NodeId id, LogIndex next, long nowMs)
     /// <summary>Whether it accepts no entries at the moment.</summary>
     public bool IsHeldUp { get; set; }
 
+    /// <summary>Whether its state machine hangs, as of its last answer.</summary>
+    public bool IsApplyStalled { get; set; }
+
     /// <summary>The state of its disk, as of its last answer.</summary>
     public DiskHealth Disk { get; set; }
 

@@ -81,15 +81,16 @@ internal sealed class PeerSet(RaftCore core)
         && core.Log.LastIndex - peer.Match <= core.Options.MaxPromotionLag;
 
     /// <summary>
-    /// The voter that is most up to date. Voters with a healthy disk are preferred. <see cref="NodeId.None"/> if no
-    /// voter has been heard recently.
+    /// The voter that is most up to date. Voters with a healthy disk and state machine are preferred.
+    /// <see cref="NodeId.None"/> if no voter has been heard recently.
     /// </summary>
-    public NodeId BestSuccessor(long nowMs, bool needsDisk = false)
+    public NodeId BestSuccessor(long nowMs, bool mustBeWell = false)
     {
         PeerProgress? best = null;
         foreach (var voter in core.Membership.Voters)
         {
-            if (Heard(voter, nowMs) is { } peer && (!needsDisk || peer.Disk == DiskHealth.Well)
+            if (Heard(voter, nowMs) is { } peer
+                && (!mustBeWell || peer is { Disk: DiskHealth.Well, IsApplyStalled: false })
                 && (best is null || NeedOf(peer).CompareTo(NeedOf(best)) < 0))
                 best = peer;
         }
@@ -103,5 +104,6 @@ internal sealed class PeerSet(RaftCore core)
             ? peer
             : null;
 
-    private static (DiskHealth Disk, long Behind) NeedOf(PeerProgress peer) => (peer.Disk, -peer.Match.Value);
+    private static (DiskHealth Disk, bool Hangs, long Behind) NeedOf(PeerProgress peer) =>
+        (peer.Disk, peer.IsApplyStalled, -peer.Match.Value);
 }

@@ -73,6 +73,12 @@ internal sealed class RaftCore
     /// <summary>The last reported state of this node's disk.</summary>
     public DiskHealth Disk { get; private set; }
 
+    /// <summary>
+    /// Whether the state machine hangs. Such a node still starts elections, because it may have the longest log. If it
+    /// wins, it hands over.
+    /// </summary>
+    public bool IsApplyStalled { get; set; }
+
     /// <summary>When to call <see cref="Tick"/> next if there is no other input.</summary>
     public long NextDeadlineMs => Role.DeadlineMs;
 

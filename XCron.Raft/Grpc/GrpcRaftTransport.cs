@@ -15,12 +15,13 @@ namespace XCron.Raft.Grpc;
 public sealed class GrpcRaftTransport : IRaftTransport
 {
     // Longer than a leader continues to tell a removed node about its removal.
-    private static readonly TimeSpan Farewell = TimeSpan.FromSeconds(30);
+    internal static readonly TimeSpan Farewell = TimeSpan.FromSeconds(30);
 
     private readonly GrpcTransportOptions _options;
     private readonly ILogger _logger;
     private readonly InboundStreams _inbound = new();
     private readonly PeerProcesses _processes;
+    private readonly SnapshotTransfers _transfers;
     private readonly CancellationTokenSource _stopping = new();
     private readonly BackgroundTasks _tasks = new();
     private readonly Lock _peersGate = new();
@@ -31,6 +32,9 @@ public sealed class GrpcRaftTransport : IRaftTransport
     // Guarded by the gate.
     private readonly HashSet<PeerLane> _departing = [];
     private HashSet<NodeId> _peers = [];
+
+    // The last node without an address that was logged. Used only by the node's loop.
+    private NodeId _lastUnknown;
 
     // Null before the node starts and after it has stopped. Written by the node, read by the service.
     private volatile IRaftTransportHost? _host;
@@ -43,7 +47,9 @@ public sealed class GrpcRaftTransport : IRaftTransport
         _options = options;
         _logger = logger ?? NullLogger.Instance;
         _processes = new PeerProcesses(OnExited);
-        var service = new RaftPeerService(() => _host, _inbound, _processes, options, _logger, _stopping.Token);
+        _transfers = new SnapshotTransfers(_inbound, options, _logger, _stopping.Token);
+        var service = new RaftPeerService(
+            () => _host, _inbound, _processes, _transfers, options, _logger, _stopping.Token);
         Service = RaftPeer.BindService(service);
     }
 
@@ -81,6 +87,8 @@ public sealed class GrpcRaftTransport : IRaftTransport
             _inbound.Send(message);
         else if (_lanes.TryGetValue((message.To, Route.LaneOf(message)), out var lane))
             lane.Send(message);
+        else
+            DropForUnknown(message.To);
     }
 
     void IRaftTransport.FetchSnapshot(
@@ -100,8 +108,8 @@ public sealed class GrpcRaftTransport : IRaftTransport
             EntryTerm = entryTerm.Value,
             Offset = offset,
         };
-        var client = _lanes.TryGetValue((from, Lane.Replicate), out var lane) ? lane.Client : null;
-        _tasks.Run(() => FetchAsync(client, request, sink, cancellationToken));
+        var lane = _lanes.GetValueOrDefault((from, Lane.Replicate));
+        _tasks.Run(() => _transfers.FetchAsync(lane, request, sink, cancellationToken));
     }
 
     /// <summary>Ends all streams. The node calls this. Further calls do nothing.</summary>
@@ -118,6 +126,14 @@ public sealed class GrpcRaftTransport : IRaftTransport
         await _tasks.EndAsync().ConfigureAwait(false);
     }
 
+    private void DropForUnknown(NodeId peer)
+    {
+        RaftMetrics.MessagesDropped.Add(1);
+        if (_lastUnknown != peer)
+            RaftTrace.PeerUnknown(_logger, peer);
+        _lastUnknown = peer;
+    }
+
     private void OnExited(NodeId peer)
     {
         RaftTrace.PeerExited(_logger, peer);
@@ -132,7 +148,10 @@ public sealed class GrpcRaftTransport : IRaftTransport
         // The node has a new address, so close the connection to the old one.
         if (known is not null)
             _tasks.Run(() => known.DisposeAsync().AsTask());
-        _lanes[(peer.Id, lane)] = new PeerLane(peer, lane, host, _processes, _options, _logger);
+        _lanes[(peer.Id, lane)] = new PeerLane(peer, lane, host, _processes, Push, _options, _logger);
+
+        void Push(RaftPeer.RaftPeerClient client, FetchSnapshotRequest request) =>
+            _tasks.Run(() => _transfers.PushAsync(host, client, request));
     }
 
     private async Task EndLaterAsync((NodeId Peer, Lane Lane) key, PeerLane lane)
@@ -151,41 +170,5 @@ public sealed class GrpcRaftTransport : IRaftTransport
         }
 
         await lane.DisposeAsync().ConfigureAwait(false);
-    }
-
-    private async Task FetchAsync(
-        RaftPeer.RaftPeerClient? client,
-        FetchSnapshotRequest request,
-        ISnapshotSink sink,
-        CancellationToken cancellationToken)
-    {
-        // There is no timeout for the whole transfer, only for pauses. A large snapshot can take as long as it needs.
-        var idleLimit = _options.SnapshotIdleTimeout;
-        using var idle = new CancellationTokenSource(idleLimit, _options.TimeProvider);
-        using var ending =
-            CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, _stopping.Token, idle.Token);
-        try
-        {
-            if (client is null)
-                return;
-
-            using var call = client.FetchSnapshot(request, cancellationToken: ending.Token);
-            while (await call.ResponseStream.MoveNext(ending.Token).ConfigureAwait(false))
-            {
-                idle.CancelAfter(idleLimit);
-                var chunk = call.ResponseStream.Current;
-                if (!sink.Chunk(chunk.Offset, chunk.TotalBytes, chunk.Content.Span))
-                    return;
-            }
-        }
-        catch (Exception failure) when (failure is RpcException or OperationCanceledException or IOException
-            or HttpRequestException or ObjectDisposedException)
-        {
-            RaftTrace.SnapshotPullFailed(_logger, request.Index, failure);
-        }
-        finally
-        {
-            sink.Ended();
-        }
     }
 }

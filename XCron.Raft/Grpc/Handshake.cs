@@ -27,6 +27,7 @@ internal static class Handshake
         SharedSecret = secret,
         Epoch = host.Epoch,
         Process = host.ProcessTag,
+        PushesSnapshots = true,
     };
 
     public static Envelope EnvelopeOf(IRaftTransportHost host, NodeId peer, string secret) => new()

@@ -19,7 +19,7 @@ internal static class Route
 {
     public static Lane LaneOf(Message message) => message is
         Message.AppendRequest or Message.AppendResponse or Message.SnapshotOffer
-        or Message.ProposeRequest or Message.ProposeRefusal
+        or Message.ProposeRequest or Message.ProposeRefusal or SnapshotWanted
             ? Lane.Replicate
             : Lane.Control;
 

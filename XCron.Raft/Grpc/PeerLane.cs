@@ -20,13 +20,15 @@ internal sealed class PeerLane : IAsyncDisposable
     private readonly Lane _lane;
     private readonly IRaftTransportHost _host;
     private readonly PeerProcesses _processes;
+    private readonly Action<RaftPeer.RaftPeerClient, FetchSnapshotRequest> _push;
     private readonly GrpcTransportOptions _options;
     private readonly ILogger _logger;
     private readonly CancellationTokenSource _stopping = new();
     private readonly Task _running;
 
-    // Replaced by the running task if the peer has a new address. Read by transfers of snapshots.
-    private volatile Connection _connection;
+    // Set by the running task for each valid address of the peer. Read by transfers of snapshots.
+    private volatile Connection? _connection;
+    private string _location;
 
     // Null while there is no connection. Messages are then dropped. Written by the running task, read by senders.
     private volatile Channel<Message>? _outbox;
@@ -38,6 +40,7 @@ internal sealed class PeerLane : IAsyncDisposable
         Lane lane,
         IRaftTransportHost host,
         PeerProcesses processes,
+        Action<RaftPeer.RaftPeerClient, FetchSnapshotRequest> push,
         GrpcTransportOptions options,
         ILogger logger)
     {
@@ -45,18 +48,18 @@ internal sealed class PeerLane : IAsyncDisposable
         _lane = lane;
         _host = host;
         _processes = processes;
+        _push = push;
         _options = options;
         _logger = logger;
-        _connection = Connection.To(Location, options);
+        _location = peer.Address;
         _running = Task.Run(RunAsync);
     }
 
-    public RaftPeer.RaftPeerClient Client => _connection.Client;
+    /// <summary>Null while the peer does not answer at its address.</summary>
+    public RaftPeer.RaftPeerClient? Client => _outbox is null ? null : _connection?.Client;
 
     /// <summary>The address according to the membership.</summary>
     public string Address => _peer.Address;
-
-    private string Location => _options.Locate?.Invoke(_peer) ?? _peer.Address;
 
     public void Send(Message message) => _outbox?.Writer.TryWrite(message);
 
@@ -64,7 +67,7 @@ internal sealed class PeerLane : IAsyncDisposable
     {
         await _stopping.CancelAsync().ConfigureAwait(false);
         await _running.ConfigureAwait(false);
-        _connection.Channel.Dispose();
+        _connection?.Channel.Dispose();
         _stopping.Dispose();
     }
 
@@ -75,16 +78,15 @@ internal sealed class PeerLane : IAsyncDisposable
         while (!stop.IsCancellationRequested)
         {
             var wait = backoff;
-            Relocate();
             try
             {
-                await ConnectAndServeAsync(stop).ConfigureAwait(false);
+                await ConnectAndServeAsync(Locate().Client, stop).ConfigureAwait(false);
                 wait = RedialAfter();
                 Say("the stream ended");
             }
             catch (RpcException failure) when (Handshake.IsPermanent(failure) && !stop.IsCancellationRequested)
             {
-                RaftTrace.PeerRefuses(_logger, _peer.Id, _connection.Address, failure.Status.Detail);
+                RaftTrace.PeerRefuses(_logger, _peer.Id, _location, failure.Status.Detail);
                 if (Handshake.NewerEpochOf(failure) is { } newer && newer > _host.Epoch)
                     _host.Superseded(newer);
                 wait = RefusedRetry;
@@ -124,32 +126,35 @@ internal sealed class PeerLane : IAsyncDisposable
         return lasted < _options.MinBackoff ? _options.MinBackoff : TimeSpan.Zero;
     }
 
-    private void Relocate()
+    /// <summary>An invalid address, which a log can contain, fails like any other attempt to connect.</summary>
+    private Connection Locate()
     {
         var former = _connection;
-        if (Location is var location && location == former.Address)
-            return;
+        _location = _options.Locate?.Invoke(_peer) ?? _peer.Address;
+        if (former is not null && former.Address == _location)
+            return former;
 
-        _connection = Connection.To(location, _options);
-        former.Channel.Dispose();
+        _connection = null;
+        former?.Channel.Dispose();
+        return _connection = Connection.To(_location, _options);
     }
 
-    private async Task ConnectAndServeAsync(CancellationToken stop)
+    private async Task ConnectAndServeAsync(RaftPeer.RaftPeerClient client, CancellationToken stop)
     {
         using var ending = CancellationTokenSource.CreateLinkedTokenSource(stop);
         using var call = _lane == Lane.Replicate
-            ? _connection.Client.Replicate(cancellationToken: ending.Token)
-            : _connection.Client.Control(cancellationToken: ending.Token);
+            ? client.Replicate(cancellationToken: ending.Token)
+            : client.Control(cancellationToken: ending.Token);
         var outbox = MessageQueue.Create();
         var process = await ShakeHandsAsync(call, ending).ConfigureAwait(false);
         _processes.Reached(_peer.Id, process);
         _outbox = outbox;
         _connectedAt = _options.TimeProvider.GetTimestamp();
         _saidWhyNot = false;
-        RaftTrace.PeerConnected(_logger, _peer.Id, _connection.Address, _lane.ToString());
+        RaftTrace.PeerConnected(_logger, _peer.Id, _location, _lane.ToString());
 
         var writing = WriteAsync(call.RequestStream, outbox.Reader, ending.Token);
-        var reading = ReadAsync(call.ResponseStream, ending.Token);
+        var reading = ReadAsync(client, call.ResponseStream, ending.Token);
         var first = await Task.WhenAny(writing, reading).ConfigureAwait(false);
         await ending.CancelAsync().ConfigureAwait(false);
         await Task.WhenAll(writing, reading).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
@@ -193,18 +198,21 @@ internal sealed class PeerLane : IAsyncDisposable
         }
     }
 
-    private async Task ReadAsync(IAsyncStreamReader<Envelope> stream, CancellationToken ending)
+    private async Task ReadAsync(
+        RaftPeer.RaftPeerClient client, IAsyncStreamReader<Envelope> stream, CancellationToken ending)
     {
         while (await stream.MoveNext(ending).ConfigureAwait(false))
         {
-            if (WireCodec.Decode(stream.Current) is { } message && message.From == _peer.Id)
+            if (stream.Current.SnapshotWanted is { } wanted)
+                _push(client, wanted);
+            else if (WireCodec.Decode(stream.Current) is { } message && message.From == _peer.Id)
                 _host.Deliver(message);
         }
     }
 
     private string ReasonOf(Exception failure) => failure switch
     {
-        _ when _outbox is null && _connection.Dialer.NameProblem is { } problem => problem,
+        _ when _outbox is null && _connection?.Dialer.NameProblem is { } problem => problem,
         RpcException { StatusCode: StatusCode.Cancelled } or OperationCanceledException when _outbox is null =>
             $"no answer within {_options.ConnectTimeout.TotalMilliseconds:0} ms",
         RpcException { Status.Detail: { Length: > 0 } detail } => detail,
@@ -214,7 +222,7 @@ internal sealed class PeerLane : IAsyncDisposable
     private void Say(string reason)
     {
         if (!_saidWhyNot && !_stopping.IsCancellationRequested)
-            RaftTrace.PeerLost(_logger, _peer.Id, _connection.Address, _lane.ToString(), reason);
+            RaftTrace.PeerLost(_logger, _peer.Id, _location, _lane.ToString(), reason);
         _saidWhyNot = true;
     }
 

@@ -15,6 +15,7 @@ internal sealed class RaftPeerService(
     Func<IRaftTransportHost?> hostOrNone,
     InboundStreams inbound,
     PeerProcesses processes,
+    SnapshotTransfers transfers,
     GrpcTransportOptions options,
     ILogger logger,
     CancellationToken stopping)
@@ -45,6 +46,17 @@ internal sealed class RaftPeerService(
         await _snapshots.SendAsync(snapshot, request.Offset, responseStream, ending.Token).ConfigureAwait(false);
     }
 
+    public override async Task<PushSnapshotResponse> PushSnapshot(
+        IAsyncStreamReader<SnapshotChunk> requestStream, ServerCallContext context)
+    {
+        using var ending = CancellationTokenSource.CreateLinkedTokenSource(context.CancellationToken, stopping);
+        var first = await requestStream.MoveNext(ending.Token).ConfigureAwait(false) ? requestStream.Current : null;
+        var request = first?.Answers ?? new FetchSnapshotRequest();
+        Admit(request.Hello, new NodeId(request.From), context);
+        await transfers.ReceiveAsync(request, requestStream).ConfigureAwait(false);
+        return new PushSnapshotResponse();
+    }
+
     private async Task ServeAsync(
         Lane lane,
         IAsyncStreamReader<Envelope> requests,
@@ -69,7 +81,7 @@ internal sealed class RaftPeerService(
         if (!processes.TryAdmit(peer, first.Hello.Process))
             throw TwoProcesses(peer);
 
-        var outbox = inbound.Open(peer, lane);
+        var outbox = inbound.Open(peer, lane, first.Hello.PushesSnapshots);
         try
         {
             var hello = Handshake.EnvelopeOf(host, peer, options.SharedSecret);
@@ -127,7 +139,10 @@ internal sealed class RaftPeerService(
         CancellationToken ending)
     {
         await foreach (var message in outbox.ReadAllAsync(ending).ConfigureAwait(false))
-            await answers.WriteAsync(WireCodec.Encode(message), ending).ConfigureAwait(false);
+        {
+            var envelope = message is SnapshotWanted wanted ? wanted.Encode() : WireCodec.Encode(message);
+            await answers.WriteAsync(envelope, ending).ConfigureAwait(false);
+        }
     }
 }
 
@@ -136,12 +151,13 @@ internal sealed class RaftPeerService(
 /// </summary>
 internal sealed class InboundStreams
 {
-    private readonly ConcurrentDictionary<(NodeId Peer, Lane Lane), Channel<Message>> _outboxes = new();
+    private readonly ConcurrentDictionary<(NodeId Peer, Lane Lane), Outbox> _outboxes = new();
 
     /// <summary>Registers a stream. An older stream of the same peer and lane no longer gets answers.</summary>
-    public ChannelReader<Message> Open(NodeId peer, Lane lane)
+    public ChannelReader<Message> Open(NodeId peer, Lane lane, bool pushesSnapshots)
     {
-        var outbox = MessageQueue.Create();
+        var queue = MessageQueue.Create();
+        var outbox = new Outbox(queue.Reader, queue.Writer, pushesSnapshots);
         _outboxes.AddOrUpdate((peer, lane), outbox, (_, older) =>
         {
             older.Writer.TryComplete();
@@ -156,6 +172,10 @@ internal sealed class InboundStreams
             _outboxes.TryRemove(KeyValuePair.Create((peer, lane), current));
     }
 
+    /// <summary>Whether the peer has a stream open on which it understands <see cref="SnapshotWanted"/>.</summary>
+    public bool PushesSnapshots(NodeId peer) =>
+        _outboxes.TryGetValue((peer, Lane.Replicate), out var outbox) && outbox.PushesSnapshots;
+
     public void Send(Message message)
     {
         if (_outboxes.TryGetValue((message.To, Route.LaneOf(message)), out var outbox))
@@ -167,6 +187,8 @@ internal sealed class InboundStreams
         foreach (var outbox in _outboxes.Values)
             outbox.Writer.TryComplete();
     }
+
+    private sealed record Outbox(ChannelReader<Message> Reader, ChannelWriter<Message> Writer, bool PushesSnapshots);
 }
 
 /// <summary>
@@ -183,7 +205,7 @@ internal sealed class SnapshotSender(GrpcTransportOptions options)
     public async Task SendAsync(
         SnapshotSource snapshot,
         long offset,
-        IServerStreamWriter<SnapshotChunk> destination,
+        IAsyncStreamWriter<SnapshotChunk> destination,
         CancellationToken cancellationToken)
     {
         using var idle = new CancellationTokenSource(Timeout.InfiniteTimeSpan, options.TimeProvider);

@@ -46,6 +46,7 @@ internal static class WireCodec
                         Commit = response.Commit.Value,
                         Disk = (uint)response.Disk,
                         HeldUp = response.IsHeldUp,
+                        ApplyStalled = response.IsApplyStalled,
                     };
                 break;
             case Message.VoteRequest request:
@@ -154,6 +155,7 @@ internal static class WireCodec
                     Commit = new LogIndex(body.Commit),
                     Disk = (DiskHealth)body.Disk,
                     IsHeldUp = body.HeldUp,
+                    IsApplyStalled = body.ApplyStalled,
                 },
             Envelope.BodyOneofCase.VoteRequest when envelope.VoteRequest is var body =>
                 new Message.VoteRequest

@@ -38,6 +38,7 @@ internal sealed class NodeLoop : Station<NodeInput>
     private readonly long _requestTimeoutMs;
     private Membership _membership;
     private readonly DiskWatch _disk;
+    private readonly ApplyWatch _apply;
     private long _durableSequence;
     private bool _isDiskBehind;
 
@@ -55,6 +56,7 @@ internal sealed class NodeLoop : Station<NodeInput>
         _membership = core.Membership;
         _changes = new OpenChanges(core, _requestTimeoutMs);
         _disk = new DiskWatch(core.Options.ElectionTimeoutMs);
+        _apply = new ApplyWatch(core.Options.ElectionTimeoutMs);
         Leadership = new ChangeLog<LeadershipChange>(new LeadershipChange(core.Role.Kind, core.Term, core.Leader));
         Memberships = new ChangeLog<Membership>(core.Membership);
         Status = new StatusBoard(core, parts);
@@ -113,6 +115,7 @@ internal sealed class NodeLoop : Station<NodeInput>
         foreach (var input in batch)
             Take(input, nowMs);
         FollowDisk(nowMs);
+        FollowApplier(nowMs);
         ProposeGathered(nowMs);
 
         _effects.Clear();
@@ -357,6 +360,19 @@ internal sealed class NodeLoop : Station<NodeInput>
         RaftTrace.RoleChanged(_logger, Status.Self, changed.Role, changed.Term.Value, changed.Leader);
         Leadership.Add(new LeadershipChange(changed.Role, changed.Term, changed.Leader));
         Status.MustRefresh();
+    }
+
+    private void FollowApplier(long nowMs)
+    {
+        var isStalled = _apply.IsStalled(_core.Log.Commit, _core.Log.Applied, nowMs);
+        if (isStalled == _core.IsApplyStalled)
+            return;
+
+        _core.IsApplyStalled = isStalled;
+        if (isStalled)
+            RaftTrace.ApplyStalled(_logger, _core.Log.Applied.Value);
+        else
+            RaftTrace.ApplyResumed(_logger);
     }
 
     private void FollowDisk(long nowMs)

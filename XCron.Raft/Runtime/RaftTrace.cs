@@ -110,6 +110,27 @@ internal static partial class RaftTrace
         "{File} is unreadable at byte {Offset}, because of a power failure or damage. Without it, this start cannot "
         + "tell whether the end of the log is damaged or was never complete")]
     public static partial void WatermarkUnreadable(ILogger logger, string file, int offset);
+
+    [LoggerMessage(42, LogLevel.Warning,
+        "Cannot load the snapshot at index {Index}: this node has no connection to the leader {Leader}. If this lasts, "
+        + "the leader has joined or moved while this node was down, and is older than 0.5. Upgrade the leader, or "
+        + "transfer the leadership")]
+    public static partial void SnapshotOutOfReach(ILogger logger, long index, NodeId leader);
+
+    [LoggerMessage(43, LogLevel.Warning, "Sending the snapshot at index {Index} to {Peer} failed: {Reason}")]
+    public static partial void SnapshotPushFailed(ILogger logger, long index, NodeId peer, string reason);
+
+    [LoggerMessage(44, LogLevel.Warning,
+        "Requests to {Peer} are dropped, because it is not in the membership that this node has so far")]
+    public static partial void PeerUnknown(ILogger logger, NodeId peer);
+
+    [LoggerMessage(45, LogLevel.Warning,
+        "The state machine makes no progress after index {Index}. If this node leads, it hands over to a voter whose "
+        + "state machine works")]
+    public static partial void ApplyStalled(ILogger logger, long index);
+
+    [LoggerMessage(46, LogLevel.Information, "The state machine makes progress again")]
+    public static partial void ApplyResumed(ILogger logger);
 }
 
 /// <summary>The metrics of this library. The name of the meter is "XCron.Raft".</summary>
@@ -139,5 +160,5 @@ internal static class RaftMetrics
         "xcron.raft.proposals.rejected", "{proposal}", "Proposals that were rejected before they were appended.");
 
     public static readonly Counter<long> MessagesDropped = Meter.CreateCounter<long>(
-        "xcron.raft.messages.dropped", "{message}", "Messages that were dropped because a queue was full.");
+        "xcron.raft.messages.dropped", "{message}", "Messages dropped because of a full queue or an unknown address.");
 }
