@@ -47,6 +47,15 @@ internal enum FaultKind
     /// <summary>Killed, and started again with an empty directory.</summary>
     Wipe,
 
+    /// <summary>SIGTERM, and started again at a new address.</summary>
+    Move,
+
+    /// <summary>Removed from the cluster, and joined again as a new node at a new address.</summary>
+    Rejoin,
+
+    /// <summary>Killed, and down while a new node joins, becomes the leader and takes snapshots.</summary>
+    Absence,
+
     /// <summary>Dozens of tasks call a target whose chain is incomplete.</summary>
     BadTarget,
 

@@ -188,13 +188,9 @@ internal sealed class FaultActions(SoakCluster cluster, SoakApi api, FaultLog lo
         var end = log.Begin(FaultKind.Wipe, index, $"{downSeconds:0.0} s");
         var node = cluster.Nodes[index];
         await node.KillAsync();
-        var content = new DirectoryInfo(node.DataFolder);
-        foreach (var entry in content.EnumerateFileSystemInfos())
-            entry.Delete();
+        node.Wipe();
         await SoakTime.Delay(downSeconds, stop);
-        Start(index);
-        await ReadyAsync(index, stop);
-        await UntilAsync(() => WhyNoVoterAsync(index, stop), $"node{index}, wiped,", stop);
+        await StartVoterAsync(index, stop);
         end();
     }
 
@@ -212,6 +208,14 @@ internal sealed class FaultActions(SoakCluster cluster, SoakApi api, FaultLog lo
         end();
     }
 
+    /// <summary>Returns when the node is ready, and a voter at its present address.</summary>
+    public async Task StartVoterAsync(int index, CancellationToken stop)
+    {
+        Start(index);
+        await ReadyAsync(index, stop);
+        await UntilAsync(() => WhyNoVoterAsync(index, stop), $"node{index}", stop);
+    }
+
     public async Task AllReadyAsync(CancellationToken stop)
     {
         for (var i = 0; i < Nodes; i++)
@@ -225,38 +229,54 @@ internal sealed class FaultActions(SoakCluster cluster, SoakApi api, FaultLog lo
         if (answer.Ending != Ending.Done)
             return null;
         var at = Array.IndexOf(cluster.Addresses, answer.Data.GetProperty("leader").GetString());
-        return at < 0 ? null : at;
+        return at < 0 || at >= Nodes ? null : at;
     }
 
     /// <summary>SIGTERM. What its end cuts off is sent again: the window is that of the end, and of nothing else.
     /// </summary>
-    private async Task EndAsync(int index)
+    public async Task EndAsync(int index)
     {
         var askedMs = SoakTime.NowMs;
-        var code = await cluster.Nodes[index].StopAsync();
+        var code = await cluster.All[index].StopAsync();
         if (code is not 0)
         {
             throw new SoakFinding(
                 $"node{index} was asked to end and " + (code is null ? "did not" : $"ended with {code}"));
         }
 
-        if (cluster.Nodes[index].WasCutOff)
+        if (cluster.All[index].WasCutOff)
             log.Add(new FaultWindow(FaultKind.CutOff, index, askedMs, SoakTime.NowMs));
     }
 
-    private void Start(int index) => cluster.Nodes[index].Start(withClock: _random.Next(3) == 0);
+    public async Task UntilAsync(Func<Task<string?>> why, string who, CancellationToken stop)
+    {
+        var startMs = SoakTime.NowMs;
+        while (await why() is { } reason)
+        {
+            if (SoakTime.NowMs - startMs > ReadyLimitSeconds * 1000)
+            {
+                throw new SoakFinding(
+                    $"{who} was not ready after {ReadyLimitSeconds} s: {reason.Trim()}; {await ViewsAsync(stop)}");
+            }
+
+            await SoakTime.Delay(0.1, stop);
+        }
+    }
+
+    private void Start(int index) => cluster.All[index].Start(withClock: _random.Next(3) == 0);
 
     private int AnyPort() => cluster.Nodes[_random.Next(Nodes)].Ports.Http;
 
     private Task ReadyAsync(int index, CancellationToken stop)
     {
-        var port = cluster.Nodes[index].Ports.Monitor;
+        var port = cluster.All[index].Ports.Monitor;
         return UntilAsync(() => api.WhyNotReadyAsync(port, stop), $"node{index}", stop);
     }
 
     private async Task<string?> WhyNoVoterAsync(int index, CancellationToken stop)
     {
-        var answer = await api.GetAsync(cluster.Nodes[(index + 1) % Nodes].Ports.Http, "/xcron/cluster", stop);
+        var other = cluster.All.First(node => node.Index != index && node.ProcessId != 0);
+        var answer = await api.GetAsync(other.Ports.Http, "/xcron/cluster", stop);
         if (answer.Ending != Ending.Done)
             return answer.ToString();
         var members = answer.Data.GetProperty("members").EnumerateArray()
@@ -275,21 +295,6 @@ internal sealed class FaultActions(SoakCluster cluster, SoakApi api, FaultLog lo
         }
 
         return string.Join("; ", views);
-    }
-
-    private async Task UntilAsync(Func<Task<string?>> why, string who, CancellationToken stop)
-    {
-        var startMs = SoakTime.NowMs;
-        while (await why() is { } reason)
-        {
-            if (SoakTime.NowMs - startMs > ReadyLimitSeconds * 1000)
-            {
-                throw new SoakFinding(
-                    $"{who} was not ready after {ReadyLimitSeconds} s: {reason.Trim()}; {await ViewsAsync(stop)}");
-            }
-
-            await SoakTime.Delay(0.1, stop);
-        }
     }
 }
 

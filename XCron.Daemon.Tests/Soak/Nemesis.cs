@@ -14,18 +14,21 @@ internal sealed class Nemesis
         (FaultKind.Kill, 4), (FaultKind.Pause, 4), (FaultKind.Cut, 4), (FaultKind.Stop, 2), (FaultKind.Slow, 2),
         (FaultKind.DiskFull, 2), (FaultKind.SlowDisk, 2), (FaultKind.Skew, 2), (FaultKind.Transfer, 2),
         (FaultKind.Roll, 1), (FaultKind.KillAll, 1), (FaultKind.Wipe, 1), (FaultKind.BadTarget, 2),
-        (FaultKind.NoFiles, 2), (FaultKind.MemoryFull, 1),
+        (FaultKind.NoFiles, 2), (FaultKind.MemoryFull, 1), (FaultKind.Move, 2), (FaultKind.Rejoin, 2),
+        (FaultKind.Absence, 2),
     ];
 
     private readonly FaultActions _actions;
+    private readonly MemberActions _members;
     private readonly Random _random;
 
     // Each kind as often as it weighs.
     private readonly FaultKind[] _kinds;
 
-    public Nemesis(FaultActions actions, IEnumerable<FaultKind> leftOut, int seed)
+    public Nemesis(FaultActions actions, MemberActions members, IEnumerable<FaultKind> leftOut, int seed)
     {
         _actions = actions;
+        _members = members;
         _random = new Random(seed);
         var without = leftOut.ToHashSet();
         _kinds = [.. Weights.Where(weight => !without.Contains(weight.Kind))
@@ -45,6 +48,7 @@ internal sealed class Nemesis
             if (SoakTime.NowMs >= endMs)
                 return;
             await DoAsync(stop);
+            await _members.AllCaughtUpAsync(stop);
         }
     }
 
@@ -71,10 +75,11 @@ internal sealed class Nemesis
 
     /// <summary>
     /// A node that was wiped has forgotten what it acknowledged: another loss meanwhile may be one of a majority. The
-    /// others are of all nodes, or have no length.
+    /// others are of all nodes, change the members, or have no length.
     /// </summary>
     private static bool IsAlone(FaultKind kind) =>
-        kind is FaultKind.Wipe or FaultKind.KillAll or FaultKind.Roll or FaultKind.Transfer;
+        kind is FaultKind.Wipe or FaultKind.KillAll or FaultKind.Roll or FaultKind.Transfer
+            or FaultKind.Move or FaultKind.Rejoin or FaultKind.Absence;
 
     private Task DoAsync(FaultKind kind, int node, CancellationToken stop) => kind switch
     {
@@ -93,6 +98,9 @@ internal sealed class Nemesis
         FaultKind.Skew => _actions.SkewAsync(node, DrawSkewMs(), Seconds(3, 20), stop),
         FaultKind.Transfer => _actions.TransferAsync(node, stop),
         FaultKind.Wipe => _actions.WipeAsync(node, Seconds(0, 3), stop),
+        FaultKind.Move => _members.MoveAsync(node, missesSnapshots: _random.Next(2) == 0, stop),
+        FaultKind.Rejoin => _members.RejoinAsync(node, stop),
+        FaultKind.Absence => _members.KeepAwayAsync(node, isNeeded: _random.Next(2) == 0, stop),
         FaultKind.BadTarget => _actions.CallBadTargetAsync(node, Seconds(5, 15), stop),
         _ => throw new ArgumentOutOfRangeException(nameof(kind), kind, "is not for a nemesis to do"),
     };

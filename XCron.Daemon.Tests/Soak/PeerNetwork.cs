@@ -5,6 +5,7 @@ internal sealed class PeerNetwork : IAsyncDisposable
 {
     private readonly PeerLink[,] _links;
     private readonly PeerProxy[] _proxies;
+    private readonly Func<int, int, PeerProxy> _newProxy;
 
     /// <param name="peerPorts">The ports the nodes listen on.</param>
     /// <param name="proxyPorts">Those that their peers are told.</param>
@@ -20,9 +21,15 @@ internal sealed class PeerNetwork : IAsyncDisposable
                 _links[from, to] = new PeerLink();
         }
 
-        _proxies = new PeerProxy[count];
-        for (var i = 0; i < count; i++)
-            _proxies[i] = new PeerProxy(i, proxyPorts[i], peerPorts[i], processes, Link, seed + i);
+        _newProxy = (node, port) => new PeerProxy(node, port, peerPorts[node], processes, Link, seed + node);
+        _proxies = [.. proxyPorts.Select((port, node) => _newProxy(node, port))];
+    }
+
+    public async Task MoveAsync(int node, int port)
+    {
+        var former = _proxies[node];
+        _proxies[node] = _newProxy(node, port);
+        await former.DisposeAsync();
     }
 
     public PeerLink Link(int from, int to) => _links[from, to];

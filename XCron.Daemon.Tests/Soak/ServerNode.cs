@@ -59,6 +59,9 @@ internal sealed class ServerNode : IAsyncDisposable
     /// <summary>Where its next process sends alerts; empty: nowhere.</summary>
     public string AlertsTo { get; set; } = "";
 
+    /// <summary>Whether its next process is configured with <c>join</c> in place of <c>peer_hosts</c>.</summary>
+    public bool Joins { get; set; }
+
     /// <summary>0: none runs.</summary>
     public int ProcessId => _processId;
 
@@ -107,6 +110,12 @@ internal sealed class ServerNode : IAsyncDisposable
         _process = process;
         _processId = process.Id;
         Keep($"--- process {process.Id}{(IsClockOurs ? ", with a clock of ours" : "")}");
+    }
+
+    public void Wipe()
+    {
+        foreach (var entry in new DirectoryInfo(DataFolder).EnumerateFileSystemInfos())
+            entry.Delete();
     }
 
     /// <summary>kill -9; also one that is paused.</summary>

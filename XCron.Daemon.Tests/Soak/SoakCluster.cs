@@ -7,7 +7,7 @@ internal sealed class SoakCluster : IAsyncDisposable
 {
     public static readonly TimeSpan Retention = TimeSpan.FromMinutes(5);
 
-    private const int Count = 3;
+    public const int Count = 3;
 
     private readonly SmallDisk?[] _disks = new SmallDisk?[Count];
     private readonly PeerNetwork _network;
@@ -16,23 +16,29 @@ internal sealed class SoakCluster : IAsyncDisposable
 
     public SoakCluster(string server, string folder, int seed)
     {
-        var ports = FreePorts.Take(Count * 4);
-        var proxies = ports[..Count];
+        var proxies = FreePorts.Take(Count + 1);
         var command = ServerCommand.For(server, Array.ConvertAll(proxies, port => $"127.0.0.1:{port}"));
-        Nodes = new ServerNode[Count];
-        for (var i = 0; i < Count; i++)
+        All = new ServerNode[proxies.Length];
+        for (var i = 0; i < All.Length; i++)
         {
-            var own = new Ports(ports[Count + i], ports[Count * 2 + i], ports[Count * 3 + i]);
-            Nodes[i] = new ServerNode(i, own, folder, command);
+            var ports = FreePorts.Take(3);
+            All[i] = new ServerNode(i, new Ports(ports[0], ports[1], ports[2]), folder, command);
         }
 
+        Nodes = All[..Count];
         Addresses = command.Peers;
         _network = new PeerNetwork(
-            Array.ConvertAll(Nodes, node => node.Ports.Peer), proxies,
-            () => Array.ConvertAll(Nodes, node => node.ProcessId), seed);
+            Array.ConvertAll(All, node => node.Ports.Peer), proxies,
+            () => Array.ConvertAll(All, node => node.ProcessId), seed);
     }
 
+    /// <summary>The members between two faults.</summary>
     public ServerNode[] Nodes { get; }
+
+    /// <summary>A member only during a fault.</summary>
+    public ServerNode Spare => All[Count];
+
+    public ServerNode[] All { get; }
 
     /// <summary>By which the nodes know each other.</summary>
     public string[] Addresses { get; }
@@ -62,6 +68,14 @@ internal sealed class SoakCluster : IAsyncDisposable
         }
     }
 
+    /// <summary>Gives a stopped node a new address. Nothing listens at the old one any more.</summary>
+    public Task MoveAsync(int node)
+    {
+        var port = FreePorts.Take(1)[0];
+        Addresses[node] = $"127.0.0.1:{port}";
+        return _network.MoveAsync(node, port);
+    }
+
     public void FillDisk(int node)
     {
         _disks[node]!.Fill();
@@ -77,13 +91,13 @@ internal sealed class SoakCluster : IAsyncDisposable
     /// <summary>Every server is ended; nothing else is touched.</summary>
     public async Task EndAsync()
     {
-        foreach (var node in Nodes)
+        foreach (var node in All)
             await node.KillAsync();
     }
 
     public async ValueTask DisposeAsync()
     {
-        foreach (var node in Nodes)
+        foreach (var node in All)
             await node.DisposeAsync();
         await _network.DisposeAsync();
         foreach (var disk in _disks)

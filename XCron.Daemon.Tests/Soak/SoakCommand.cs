@@ -88,7 +88,7 @@ internal static class SoakCommand
     /// <summary>The small disks are gone with the soak: what is on them is copied beside the servers' output.</summary>
     private static void KeepEvidence(SoakCluster cluster, DirectoryInfo folder)
     {
-        foreach (var node in cluster.Nodes)
+        foreach (var node in cluster.All)
         {
             var kept = Directory.CreateDirectory(Path.Combine(folder.FullName, $"evidence{node.Index}"));
             foreach (var file in new DirectoryInfo(node.DataFolder).EnumerateFiles().Where(file => file.Name != "lock"))
@@ -129,6 +129,7 @@ internal static class SoakCommand
             var actions = new FaultActions(_cluster, api, _faults, _options.Seed);
             var workload = new SoakWorkload(api, _cluster, _stories, _history, receiver.Url, _options.Seed);
             var watch = new SoakWatch(_cluster, workload, _stories, _faults, _options.Seed);
+            _cluster.Spare.AlertsTo = receiver.Url + SoakAlerts.HookPath;
             foreach (var node in _cluster.Nodes)
             {
                 node.AlertsTo = receiver.Url + SoakAlerts.HookPath;
@@ -143,7 +144,7 @@ internal static class SoakCommand
             var queueing = _queue.RunAsync(api, _cluster, receiver.Url, howLong, stop);
             var chaining = jobs.RunAsync(receiver.Url, howLong);
             var owing = debts.RunAsync(receiver.Url, howLong);
-            await SoakAsync(actions, workload, watch, stop);
+            await SoakAsync(actions, new MemberActions(_cluster, api, _faults, actions), workload, watch, stop);
 
             // The queue, the chains and the alerts go on until the end, which can be an hour away.
             foreach (var finding in _findings)
@@ -160,11 +161,12 @@ internal static class SoakCommand
         }
 
         private async Task SoakAsync(
-            FaultActions actions, SoakWorkload workload, SoakWatch watch, CancellationToken stop)
+            FaultActions actions, MemberActions members, SoakWorkload workload, SoakWatch watch,
+            CancellationToken stop)
         {
             var howLong = TimeSpan.FromMinutes(_options.Minutes);
             using var over = CancellationTokenSource.CreateLinkedTokenSource(stop);
-            var nemesis = new Nemesis(actions, LeftOut(), _options.Seed);
+            var nemesis = new Nemesis(actions, members, LeftOut(), _options.Seed);
             var creating = workload.RunAsync(_options.Rate, howLong, over.Token);
             var harming = nemesis.RunAsync(howLong, over.Token);
             var telling = TellAsync(over.Token);
@@ -218,7 +220,7 @@ internal static class SoakCommand
         {
             var windows = _faults.Windows;
             var verdict = new SoakChecker(windows).Check(_stories.All);
-            _findings.AddRange(_cluster.Nodes.Select(node => node.EndedByItself).OfType<string>().Except(_findings));
+            _findings.AddRange(_cluster.All.Select(node => node.EndedByItself).OfType<string>().Except(_findings));
             _findings.AddRange(verdict.Findings);
             _findings.AddRange(_stories.Strangers.Select(key => $"{key} was called and never created"));
             _findings.AddRange(_alerts.Check(windows));

@@ -25,7 +25,7 @@ internal sealed class SoakWatch(SoakCluster cluster, SoakWorkload workload, Task
                 if (nowMs - lastMs > StarvedMs)
                     log.Add(new FaultWindow(FaultKind.Starved, -1, lastMs, nowMs));
                 lastMs = nowMs;
-                if (cluster.Nodes.Select(node => node.EndedByItself).FirstOrDefault(why => why is not null) is { } why)
+                if (cluster.All.Select(node => node.EndedByItself).FirstOrDefault(why => why is not null) is { } why)
                     return why;
             }
         }
