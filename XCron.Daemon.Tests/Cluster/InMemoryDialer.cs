@@ -1,3 +1,4 @@
+using Grpc.Core;
 using XCron.Daemon.Cluster;
 using XCron.Proto.Cluster;
 
@@ -11,24 +12,34 @@ internal sealed class InMemoryDialer : IPeerDialer
 
     /// <summary>What is answered when a change of the cluster is asked for; by default nobody can be reached.</summary>
     public Func<string, MemberRequest, Task<MemberReply>> ChangeMembers { get; set; } =
-        static (address, _) => throw new PeerCallException($"{address}: down", refused: false);
+        static (address, _) => throw Down(address);
 
-    public async Task<IdentifyReply> IdentifyAsync(
-        string address, IdentifyRequest request, CancellationToken cancellationToken)
-    {
-        await Task.Yield();
-        return Identities.TryGetValue(address, out var identity)
-            ? identity()
-            : throw new PeerCallException($"{address}: down", refused: false);
-    }
+    public Task<IdentifyReply> IdentifyAsync(
+        string address, IdentifyRequest request, CancellationToken cancellationToken) => CallAsync(
+        address,
+        () => Identities.TryGetValue(address, out var identity) ? Task.FromResult(identity()) : throw Down(address),
+        cancellationToken);
 
-    public async Task<MemberReply> ChangeMembersAsync(
-        string address, MemberRequest request, CancellationToken cancellationToken)
-    {
-        await Task.Yield();
-        return await ChangeMembers(address, request);
-    }
+    public Task<MemberReply> ChangeMembersAsync(
+        string address, MemberRequest request, CancellationToken cancellationToken) =>
+        CallAsync(address, () => ChangeMembers(address, request.Clone()), cancellationToken);
 
     public Task<StatusReply> StatusAsync(string address, StatusRequest request, CancellationToken cancellationToken) =>
-        throw new PeerCallException($"{address}: down", refused: false);
+        CallAsync<StatusReply>(address, () => throw Down(address), cancellationToken);
+
+    private static PeerCallException Down(string address) => new($"{address}: down", refused: false);
+
+    private static async Task<T> CallAsync<T>(string address, Func<Task<T>> answer, CancellationToken cancellationToken)
+    {
+        cancellationToken.ThrowIfCancellationRequested();
+        await Task.Yield();
+        try
+        {
+            return await answer().WaitAsync(cancellationToken);
+        }
+        catch (RpcException failure)
+        {
+            throw PeerCallException.Of(address, failure);
+        }
+    }
 }

@@ -7,7 +7,6 @@ using XCron.Daemon.Tasks.Machine;
 using XCron.Daemon.Tasks.Runs;
 using XCron.Daemon.Tasks.Store;
 using XCron.Raft;
-using XCron.Raft.Runtime;
 using XCron.Raft.Tests.EndToEnd;
 using XCron.Raft.Tests.Storage;
 
@@ -26,7 +25,7 @@ internal sealed class ConvertedClusterTests
         using var folder = new TemporaryDirectory();
         await ZipFile.ExtractToDirectoryAsync(Recording.PathOf(Recording.Cluster), folder.Path);
         var answers = JsonNode.Parse(await File.ReadAllTextAsync(Path.Combine(folder.Path, "answers.json")))!;
-        var hosts = new ConcurrentDictionary<NodeId, IRaftTransportHost>();
+        var hosts = new ConcurrentDictionary<NodeId, DirectTransport>();
 
         await using var one = await Node.StartAsync(Path.Combine(folder.Path, first), hosts);
         await using var two = await Node.StartAsync(Path.Combine(folder.Path, second), hosts);
@@ -59,7 +58,7 @@ internal sealed class ConvertedClusterTests
 
     private sealed record Node(RaftNode Raft, SchedulerState State, RaftDirectory Directory) : IAsyncDisposable
     {
-        public static async Task<Node> StartAsync(string path, ConcurrentDictionary<NodeId, IRaftTransportHost> hosts)
+        public static async Task<Node> StartAsync(string path, ConcurrentDictionary<NodeId, DirectTransport> hosts)
         {
             RaftDirectory.Upgrade(path, new TaskConverter());
             var (directory, state) = (RaftDirectory.Open(path), new SchedulerState(version: ClusterVersion.V02));
@@ -70,7 +69,8 @@ internal sealed class ConvertedClusterTests
                 RequestTimeout = TimeSpan.FromMinutes(1),
                 SegmentBytes = 1 << 20,
             };
-            var raft = await RaftNode.StartAsync(directory, options, state, new DirectTransport(hosts));
+            var transport = new DirectTransport(directory.InitialMembership!.Find(directory.NodeId)!.Address, hosts);
+            var raft = await RaftNode.StartAsync(directory, options, state, transport);
             return new(raft, state, directory);
         }
 

@@ -21,6 +21,8 @@ internal sealed class DaemonNetwork(VirtualTime time, Random random)
 
     public int MaxDelayMs { get; set; } = 5;
 
+    public long NowMs => time.NowMs;
+
     public long NextDueMs => _onItsWay.TryPeek(out _, out var when) ? when.DueMs : long.MaxValue;
 
     public void Cut(NodeId from, NodeId to) => _cut.Add((from, to));

@@ -1,52 +1,33 @@
 using XCron.Raft;
 using XCron.Raft.Core;
 using XCron.Raft.Runtime;
+using XCron.Raft.Tests.Contracts;
 
 namespace XCron.Daemon.Tests.Simulation;
 
 /// <summary>Carries the log's messages and snapshots for one process, and nothing more once that is gone.</summary>
-internal sealed class DaemonTransport(NodeId self, DaemonNetwork network, Func<NodeId, NodeAssembly?> nodeOf)
-    : IRaftTransport
+internal sealed class DaemonTransport(
+    NodeId self, string address, DaemonNetwork network, Func<NodeId, TransportDouble?> find)
+    : TransportDouble(address, () => network.NowMs)
 {
     private const int PieceBytes = 4096;
 
     private readonly NodeId _self = self;
     private readonly DaemonNetwork _network = network;
-    private bool _isGone;
 
-    public void Die() => _isGone = true;
+    protected override TransportDouble? Find(NodeId id) => find(id);
 
-    void IRaftTransport.Start(IRaftTransportHost host)
-    {
-    }
-
-    void IRaftTransport.SetPeers(IReadOnlyList<Member> peers)
-    {
-    }
-
-    void IRaftTransport.Send(Message message)
+    protected override void Carry(Message message)
     {
         if (message is Message.AppendRequest or Message.SnapshotOffer)
-            _network.TryCarryLog(_self, message.To, () => nodeOf(message.To)?.Deliver(message));
+            _network.TryCarryLog(_self, message.To, () => ReceiverOf(message)?.Deliver(message));
         else
-            _network.TryCarry(_self, message.To, () => nodeOf(message.To)?.Deliver(message));
+            _network.TryCarry(_self, message.To, () => ReceiverOf(message)?.Deliver(message));
     }
 
-    void IRaftTransport.FetchSnapshot(
-        NodeId from,
-        LogIndex index,
-        Term entryTerm,
-        long offset,
-        ISnapshotSink sink,
-        CancellationToken cancellationToken)
-    {
-        using var snapshot = nodeOf(from)?.OpenSnapshot(index, entryTerm);
-        var bytes = new byte[snapshot?.Length ?? 0];
-        snapshot?.Read(0, bytes);
-        new Pull(this, from, bytes, sink, cancellationToken).GoOn(offset);
-    }
-
-    public ValueTask DisposeAsync() => ValueTask.CompletedTask;
+    protected override void CarrySnapshot(
+        NodeId from, byte[] content, long offset, ISnapshotSink sink, CancellationToken cancellation) =>
+        new Pull(this, from, content, sink, cancellation).GoOn(offset);
 
     /// <summary>A snapshot that comes piece by piece; the first that is lost breaks the stream.</summary>
     private sealed class Pull(
@@ -62,7 +43,7 @@ internal sealed class DaemonTransport(NodeId self, DaemonNetwork network, Func<N
 
         private void Arrive(long offset)
         {
-            if (transport._isGone)
+            if (!transport.IsRunning)
                 return;
 
             var piece = bytes.AsSpan((int)offset, (int)Math.Min(PieceBytes, bytes.Length - offset));
@@ -74,7 +55,7 @@ internal sealed class DaemonTransport(NodeId self, DaemonNetwork network, Func<N
 
         private void End()
         {
-            if (!transport._isGone)
+            if (transport.IsRunning)
                 sink.Ended();
         }
     }

@@ -43,7 +43,8 @@ internal sealed class SchedulerProcess : IDisposable
         (_machine, _world, _clock) = (machine, world, new ProcessClock(machine.Clock));
         Raft = new ProcessRaft(_clock, world.Timeouts);
         Context.Do(() => Scheduler = new Scheduler(OptionsOf(machine, world), SurroundingsOf(random)));
-        _transport = new DaemonTransport(machine.Id, world.Network, world.NodeOf);
+        _transport = new DaemonTransport(
+            machine.Id, machine.Address, world.Network, id => (DaemonTransport?)world.NodeOf(id)?.Parts.Transport);
         Node = BuildNode(random);
         Raft.Attach(Node);
         _stations = new ProcessStations(Node, machine, world.Time, random);

@@ -1,4 +1,5 @@
 using System.Net.Sockets;
+using Grpc.Core;
 using XCron.Daemon.Cluster;
 using XCron.Proto.Cluster;
 using XCron.Raft;
@@ -34,6 +35,7 @@ internal sealed class SimulatedDialer(NodeId self, SimulationWorld world) : IPee
     private async Task<T> CallAsync<T>(
         string address, Func<SchedulerProcess, Task<T>> answer, CancellationToken cancellationToken)
     {
+        cancellationToken.ThrowIfCancellationRequested();
         if (world.MachineAt(address) is not { } machine)
             throw Unreachable(address);
 
@@ -57,8 +59,9 @@ internal sealed class SimulatedDialer(NodeId self, SimulationWorld world) : IPee
                 var reply = await answer(there);
                 world.Network.TryCarry(machine.Id, self, () => answered.TrySetResult(reply));
             }
-            catch (PeerCallException failure)
+            catch (Exception thrown) when (thrown is PeerCallException or RpcException)
             {
+                var failure = thrown is RpcException refusal ? PeerCallException.Of(address, refusal) : thrown;
                 world.Network.TryCarry(machine.Id, self, () => answered.TrySetException(failure));
             }
         }

@@ -1,56 +1,31 @@
 using System.Collections.Concurrent;
 using XCron.Raft.Core;
 using XCron.Raft.Runtime;
+using XCron.Raft.Tests.Contracts;
 
 namespace XCron.Raft.Tests.EndToEnd;
 
 /// <summary>Nodes of one process that put messages into each other's inboxes, on the sender's thread.</summary>
-internal sealed class DirectTransport(ConcurrentDictionary<NodeId, IRaftTransportHost> hosts) : IRaftTransport
+internal sealed class DirectTransport(string address, ConcurrentDictionary<NodeId, DirectTransport> all)
+    : TransportDouble(address, static () => Environment.TickCount64)
 {
-    private IRaftTransportHost? _host;
-
-    public void Start(IRaftTransportHost host)
+    public override void Start(IRaftTransportHost host)
     {
-        _host = host;
-        hosts[host.Self] = host;
+        base.Start(host);
+        all[host.Self] = this;
     }
 
-    public void SetPeers(IReadOnlyList<Member> peers)
-    {
-    }
+    protected override TransportDouble? Find(NodeId id) => all.GetValueOrDefault(id);
 
-    public void Send(Message message)
-    {
-        if (hosts.TryGetValue(message.To, out var peer))
-            peer.Deliver(message);
-    }
+    protected override void Carry(Message message) => ReceiverOf(message)?.Deliver(message);
 
-    public void FetchSnapshot(
-        NodeId from,
-        LogIndex index,
-        Term entryTerm,
-        long offset,
-        ISnapshotSink sink,
-        CancellationToken cancellationToken) => _ = Task.Run(
+    protected override void CarrySnapshot(
+        NodeId from, byte[] content, long offset, ISnapshotSink sink, CancellationToken cancellation) => _ = Task.Run(
         () =>
         {
-            using (var snapshot = hosts.GetValueOrDefault(from)?.OpenSnapshot(index, entryTerm))
-            {
-                if (snapshot is not null)
-                {
-                    var rest = new byte[snapshot.Length - offset];
-                    sink.Chunk(offset, snapshot.Length, rest.AsSpan(0, snapshot.Read(offset, rest)));
-                }
-            }
-
+            if (offset < content.Length && !cancellation.IsCancellationRequested)
+                sink.Chunk(offset, content.Length, content.AsSpan((int)offset));
             sink.Ended();
         },
         CancellationToken.None);
-
-    public ValueTask DisposeAsync()
-    {
-        if (_host is { } host)
-            hosts.TryRemove(host.Self, out _);
-        return ValueTask.CompletedTask;
-    }
 }

@@ -1,6 +1,5 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
-using XCron.Raft.Runtime;
 
 namespace XCron.Raft.Tests.EndToEnd;
 
@@ -23,7 +22,7 @@ internal sealed class ThreadPoolTests
     public async Task SetUp()
     {
         _path = Directory.CreateTempSubdirectory("xcron-pool-");
-        var hosts = new ConcurrentDictionary<NodeId, IRaftTransportHost>();
+        var hosts = new ConcurrentDictionary<NodeId, DirectTransport>();
         for (var i = 0; i < 3; i++)
             _directories.Add(RaftDirectory.Open(_path.CreateSubdirectory($"{i}").FullName));
         var initial = new Membership(
@@ -33,7 +32,8 @@ internal sealed class ThreadPoolTests
             directory.Form(initial);
             _machines.Add(new CountingMachine());
             var options = new RaftOptions { Seed = i, ElectionTimeout = ElectionTimeout };
-            _nodes.Add(await RaftNode.StartAsync(directory, options, _machines[i], new DirectTransport(hosts)));
+            var transport = new DirectTransport(directory.InitialMembership!.Find(directory.NodeId)!.Address, hosts);
+            _nodes.Add(await RaftNode.StartAsync(directory, options, _machines[i], transport));
         }
     }
 

@@ -18,6 +18,8 @@ internal sealed class SimulatedNetwork(NetworkPlan plan, VirtualTime time, Rando
     /// <summary>While set nothing is lost, doubled or late: it is merely slow.</summary>
     public bool IsCalm { get; set; }
 
+    public long NowMs => time.NowMs;
+
     public long Lost { get; private set; }
 
     public long Doubled { get; private set; }

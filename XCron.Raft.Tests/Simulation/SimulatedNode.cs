@@ -16,9 +16,16 @@ internal sealed class SimulatedNode(
     Random random)
 {
     private readonly Queue<Func<Task>> _background = new();
-    private SimulatedTransport? _transport;
 
     public NodeId Id => id;
+
+    public string Address => $"node{id.Value}:1";
+
+    /// <summary>The transport of its latest process.</summary>
+    public SimulatedTransport? Transport { get; set; }
+
+    /// <summary>The applier gets no turn while this is set.</summary>
+    public bool ApplyHangs { get; set; }
 
     public SimulatedDisk Disk { get; } = new() { TearsAnywhere = plan.Disk.TearsAnywhere };
 
@@ -61,12 +68,12 @@ internal sealed class SimulatedNode(
     public Exception? Start()
     {
         Lives++;
-        _transport = newTransport(this);
+        Transport = newTransport(this);
         Machine = new KeyValueMachine { Applied = (index, hash) => Watch.Applied(this, index, hash) };
         try
         {
             var building = NodeAssembly.BuildAsync(
-                Disk, initial, id, Options(), Machine, _transport, _background.Enqueue, NullLogger.Instance, default);
+                Disk, initial, id, Options(), Machine, Transport, _background.Enqueue, NullLogger.Instance, default);
             if (!building.IsCompleted)
                 throw new InvalidOperationException("A simulated start has nothing to wait for.");
 
@@ -165,7 +172,7 @@ internal sealed class SimulatedNode(
     {
         Remember();
         Process = null;
-        _transport?.Die();
+        Transport?.Die();
         _background.Clear();
     }
 
@@ -180,6 +187,7 @@ internal sealed class SimulatedNode(
                 process.Parts.Writer.RunOnce();
                 break;
             case 1:
+            case 2 when ApplyHangs:
                 break;
             case 2:
                 process.Parts.Applier.RunOnce();

@@ -57,7 +57,7 @@ internal sealed class SimulatedOperator(Random random, Coverage coverage, Func<M
         else if (successor is not null)
             Change(leader, process, new MemberEdit.Replace(gone.Id, successor with { Suffrage = Suffrage.Voter }));
         else if (newNode(membership) is { } fresh)
-            Change(leader, process, new MemberEdit.AddLearner(new Member(fresh.Id, "new:1")));
+            Change(leader, process, new MemberEdit.AddLearner(new Member(fresh.Id, fresh.Address)));
     }
 
     /// <summary>Collects what has ended since the last call.</summary>
@@ -99,7 +99,7 @@ internal sealed class SimulatedOperator(Random random, Coverage coverage, Func<M
         return random.Next(6) switch
         {
             0 when current.Members.Length < MaxMembers && newNode(current) is { } node =>
-                new MemberEdit.AddLearner(new Member(node.Id, "new:1")),
+                new MemberEdit.AddLearner(new Member(node.Id, node.Address)),
             1 or 2 when learners.Length > 0 => new MemberEdit.Promote(Any(learners).Id),
             3 when voters.Length > LeastVoters => new MemberEdit.Remove(Any(current.Members).Id),
             4 when learners.Length > 0 =>

@@ -1,5 +1,6 @@
 using XCron.Raft.Core;
 using XCron.Raft.Runtime;
+using XCron.Raft.Tests.Contracts;
 
 namespace XCron.Raft.Tests.Simulation;
 
@@ -10,72 +11,39 @@ namespace XCron.Raft.Tests.Simulation;
 /// <param name="watch">Sees every message leave and arrive.</param>
 internal sealed class SimulatedTransport(
     SimulatedNode owner, SimulatedNetwork network, Func<NodeId, SimulatedNode?> find, IMessageWatch watch)
-    : IRaftTransport
+    : TransportDouble(owner.Address, () => network.NowMs)
 {
     private const int ChunkBytes = 256;
 
-    private bool _isDead;
+    protected override TransportDouble? Find(NodeId id) => find(id)?.Transport;
 
-    /// <summary>The process is gone: nobody is left to take what is on its way to it.</summary>
-    public void Die() => _isDead = true;
-
-    void IRaftTransport.Start(IRaftTransportHost host)
-    {
-    }
-
-    void IRaftTransport.SetPeers(IReadOnlyList<Member> peers)
-    {
-    }
-
-    void IRaftTransport.Send(Message message)
+    protected override void Carry(Message message)
     {
         watch.Sent(owner, message);
         network.Carry(message.From, message.To, () => Deliver(message), static () => { });
     }
 
-    void IRaftTransport.FetchSnapshot(
-        NodeId from,
-        LogIndex index,
-        Term entryTerm,
-        long offset,
-        ISnapshotSink sink,
-        CancellationToken cancellationToken)
+    protected override void CarrySnapshot(
+        NodeId from, byte[] content, long offset, ISnapshotSink sink, CancellationToken cancellation)
     {
         watch.Fetches(owner, offset);
-        FetchChunk(from, ContentOf(from, index, entryTerm), offset, sink, cancellationToken);
+        FetchChunk(from, content, offset, sink, cancellation);
     }
-
-    public ValueTask DisposeAsync() => ValueTask.CompletedTask;
 
     private void Deliver(Message message)
     {
-        if (find(message.To) is not { Process: { } process } node)
+        if (ReceiverOf(message) is not { } receiver)
             return;
 
-        watch.Arrives(node, message);
-        process.Deliver(message);
-    }
-
-    private byte[] ContentOf(NodeId from, LogIndex index, Term entryTerm)
-    {
-        try
-        {
-            using var snapshot = find(from)?.Process?.OpenSnapshot(index, entryTerm);
-            var content = new byte[snapshot?.Length ?? 0];
-            snapshot?.Read(0, content);
-            return content;
-        }
-        catch (IOException)
-        {
-            return []; // the one that serves it cannot read it: its stream ends
-        }
+        watch.Arrives(find(message.To)!, message);
+        receiver.Deliver(message);
     }
 
     // A stream keeps its order: the next chunk leaves when the last one arrived; the first that is lost ends it.
     private void FetchChunk(
         NodeId from, byte[] content, long offset, ISnapshotSink sink, CancellationToken cancellation)
     {
-        if (_isDead)
+        if (!IsRunning)
             return;
 
         var count = (int)Math.Min(ChunkBytes, content.Length - offset);
@@ -94,7 +62,7 @@ internal sealed class SimulatedTransport(
 
         void Once(Action act)
         {
-            if (!isOpen || _isDead)
+            if (!isOpen || !IsRunning)
                 return;
 
             isOpen = false;
@@ -113,7 +81,7 @@ internal sealed class SimulatedTransport(
 
     private void End(ISnapshotSink sink) => network.CarrySurely(() =>
     {
-        if (!_isDead)
+        if (IsRunning)
             owner.Guard(sink.Ended);
     });
 }
