@@ -56,7 +56,7 @@ internal static class Daemon
         else
             logger.ConfiguredByFile(file);
 
-        TellOfOpenDoors(options, logger);
+        WarnOfSetup(options, logger);
         int? exitCode = null;
         try
         {
@@ -111,7 +111,7 @@ internal static class Daemon
         }
     }
 
-    private static void TellOfOpenDoors(XCronOptions options, ILogger logger)
+    private static void WarnOfSetup(XCronOptions options, ILogger logger)
     {
         if (options.Auth.ApiKeys.Count == 0)
             logger.ApiIsOpen(options.Auth.Open ? "everyone" : "clients in private networks and on this machine");
