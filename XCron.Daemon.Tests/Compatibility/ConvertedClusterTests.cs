@@ -61,7 +61,11 @@ internal sealed class ConvertedClusterTests
         public static async Task<Node> StartAsync(string path, ConcurrentDictionary<NodeId, DirectTransport> hosts)
         {
             RaftDirectory.Upgrade(path, new TaskConverter());
+            Membership members;
+            using (var stored = RaftRecovery.Open(path))
+                members = stored.Report.Membership!;
             var (directory, state) = (RaftDirectory.Open(path), new SchedulerState(version: ClusterVersion.V02));
+            var address = members.Find(directory.NodeId)!.Address;
             var options = new RaftOptions
             {
                 ElectionTimeout = TimeSpan.FromMilliseconds(300),
@@ -69,8 +73,7 @@ internal sealed class ConvertedClusterTests
                 RequestTimeout = TimeSpan.FromMinutes(1),
                 SegmentBytes = 1 << 20,
             };
-            var transport = new DirectTransport(directory.InitialMembership!.Find(directory.NodeId)!.Address, hosts);
-            var raft = await RaftNode.StartAsync(directory, options, state, transport);
+            var raft = await RaftNode.StartAsync(directory, options, state, new DirectTransport(address, hosts));
             return new(raft, state, directory);
         }
 

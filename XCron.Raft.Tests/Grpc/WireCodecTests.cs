@@ -52,8 +52,7 @@ internal sealed class WireCodecTests
         new Message.HeartbeatResponse
         {
             From = Way.From, To = Way.To, Term = Way.Term, Round = 6, LastIndex = Make.At(5), Commit = Make.At(4),
-            Disk = DiskHealth.Stalled, IsHeldUp = true,
-            IsApplyStalled = true,
+            Disk = DiskHealth.Stalled, IsHeldUp = true, IsApplyStalled = true,
         },
         new Message.ReadIndexRequest { From = Way.From, To = Way.To, Term = Way.Term, ReadId = long.MaxValue },
         new Message.ReadIndexResponse
