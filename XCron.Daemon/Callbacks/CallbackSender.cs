@@ -205,7 +205,8 @@ internal sealed class CallbackSender(
             if (!answer.IsOk && IsNoRetry(response))
                 answer = answer with { IsFinal = true };
         }
-        else if (response.IsSuccessStatusCode && definition is not null && (isStopped || body.End == ResponseEnd.Broken))
+        else if (response.IsSuccessStatusCode && definition is not null
+            && (isStopped || body.End == ResponseEnd.Broken))
         {
             // A script can send 2xx before it works. For an alert, and for ok_status, the status says everything.
             var cause = isStopped ? "the node stopped" : "the connection broke";
