@@ -8,7 +8,8 @@ namespace XCron.Daemon.Tests.Upgrades;
 internal sealed class WayBackTests
 {
     [TestCase(ClusterVersion.V02, "XCRON_TEST_SERVER_02", Category = "Release")]
-    [TestCase(ClusterVersion.V03, "XCRON_TEST_SERVER_03")]
+    [TestCase(ClusterVersion.V03, "XCRON_TEST_SERVER_03", Category = "Release")]
+    [TestCase(ClusterVersion.V04, "XCRON_TEST_SERVER_04")]
     [Parallelizable(ParallelScope.Children)]
     public async Task A_release_can_use_all_that_a_new_node_wrote_before_the_switch(
         ClusterVersion version, string variable)

@@ -18,7 +18,7 @@ internal sealed class Reminders(
     /// <summary>Call this about once a second. A command that fails is repeated by the next call.</summary>
     public async Task TurnAsync()
     {
-        if (options.To.Count == 0 || tasks.Version < ClusterVersion.V04 || tasks.Ownership.Of(Notifier.Shard) != self)
+        if (options.To.Count == 0 || !tasks.Version.Has(Rule.Reminders) || tasks.Ownership.Of(Notifier.Shard) != self)
             return;
         var (state, nowMs) = (tasks.Alerts, time.GetUtcNow().ToUnixTimeMilliseconds());
 

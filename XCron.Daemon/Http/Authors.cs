@@ -46,7 +46,7 @@ internal sealed class Authors(StateAccess state, ApiKeys keys, MemoryBudget budg
         if (_current.Value is not { } author
             || (CreateCommand.Is(command.Span) && !new CreateCommand(command.Span).NeedsAuthor()))
             return state.Replica.ProposeAsync(command);
-        return state.Tasks.Version < ClusterVersion.V04
+        return !state.Tasks.Version.Has(Rule.Journal)
             ? ProposeBeforeUpgradeAsync(command, author)
             : ProposeAsync(command, author);
     }
@@ -60,7 +60,7 @@ internal sealed class Authors(StateAccess state, ApiKeys keys, MemoryBudget budg
         // This node may only be behind, as after a restart. Its change would then be missing from the journal.
         if (!await state.Replica.ReadBarrierAsync(CancellationToken.None))
             return new ProposeOutcome.Rejected(RejectReason.NoLeader);
-        return await (state.Tasks.Version < ClusterVersion.V04 && author.Note.Length == 0
+        return await (!state.Tasks.Version.Has(Rule.Journal) && author.Note.Length == 0
             ? state.Replica.ProposeAsync(command)
             : ProposeAsync(command, author));
     }

@@ -64,15 +64,19 @@ internal sealed class ExportEndpoint(StateAccess state, ApiSettings settings, bo
         var counts = new BackupFormat.LastLine();
         if (isBackup)
         {
-            var isFor03 = view.Header.Version < (uint)ClusterVersion.V04;
-            var version = isFor03 ? BackupLines.VersionOf03 : BackupLines.Version;
+            var version = (ClusterVersion)view.Header.Version switch
+            {
+                ClusterVersion.V02 or ClusterVersion.V03 => BackupLines.VersionOf03,
+                ClusterVersion.V04 => BackupLines.VersionOf04,
+                ClusterVersion.V05 => BackupLines.Version,
+            };
             BackupHeader.Table.Write(
                 writer, new() { Version = version, TimeMs = state.NowMs, Release = settings.Version });
             await writer.EndLineAsync(cancellationToken);
         }
 
         // 0.2 reads no backups, so they keep everything.
-        var isFor02 = !isBackup && view.Header.Version == (uint)ClusterVersion.V02;
+        var isFor02 = !isBackup && !((ClusterVersion)view.Header.Version).Has(Rule.Backups);
         foreach (var kind in isBackup ? BackupFormat.Kinds : [TaskLineKind.Instance])
         {
             foreach (var item in kind.ItemsOf(view))

@@ -44,7 +44,7 @@ internal sealed class ImportEndpoint(
         if (!ChangeNote.Fits(note))
             return query.Refuse(ChangeNote.Field.Name, note);
         if ((isPaused || note.Length > 0) && await state.RefuseUntilUpgradedAsync(
-            ClusterVersion.V04, isPaused ? Paused : ChangeNote.Field.Name, context.RequestAborted) is { } tooOld)
+            Rule.Journal, isPaused ? Paused : ChangeNote.Field.Name, context.RequestAborted) is { } tooOld)
             return tooOld;
 
         // The order in which tasks are written depends on the queues and tasks that exist.

@@ -157,7 +157,7 @@ internal sealed class TaskValidator(StateAccess state, ApiSettings settings, Cal
     /// a create must find its task, so it must not get as far as <c>VersionGuard</c>.
     /// </summary>
     private ApiError? CheckRepeatedBeforeUpgrade(in TaskDraft task) =>
-        state.Tasks.Version == ClusterVersion.V02 && task.IsSet(TaskFields.Name)
+        !state.Tasks.Version.Has(Rule.MoreFormats) && task.IsSet(TaskFields.Name)
         && TextsOf02.IsNewFormat(task.Text(TaskFields.Format))
         && state.Tasks.FindByName(task.Text(TaskFields.Name)) is not null
             ? UpgradeCheck.ErrorOf("this format", "the cluster version is 0.2") with { MayBeRepeatedCreate = true }

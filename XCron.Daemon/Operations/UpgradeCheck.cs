@@ -12,15 +12,15 @@ internal static class UpgradeCheck
     /// commands and fields anyway. Use this for what it cannot see, and before the first of several writes.
     /// </summary>
     /// <param name="state">Those of the operation.</param>
-    /// <param name="needed">The oldest version that will do.</param>
+    /// <param name="needed">The rule that the request depends on.</param>
     /// <param name="what">What the request asks for, as the subject of "needs".</param>
     /// <param name="cancellationToken">Abandons the wait for the other nodes.</param>
     public static async Task<ApiError?> RefuseUntilUpgradedAsync(
-        this StateAccess state, ClusterVersion needed, string what, CancellationToken cancellationToken) =>
-        state.Tasks.Version >= needed ? null : await state.RaiseVersion(cancellationToken) switch
+        this StateAccess state, Rule needed, string what, CancellationToken cancellationToken) =>
+        state.Tasks.Version.Has(needed) ? null : await state.RaiseVersion(cancellationToken) switch
         {
             // This node may have been behind. The attempt to raise the version brings it up to date.
-            _ when state.Tasks.Version >= needed => null,
+            _ when state.Tasks.Version.Has(needed) => null,
             MemberOutcome.Done => null,
             MemberOutcome.Refused refused => ErrorOf(what, refused.Why),
             MemberOutcome.NoLeader or MemberOutcome.Unknown => WriteOutcome.OfBarrier,

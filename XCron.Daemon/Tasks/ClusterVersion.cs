@@ -18,12 +18,17 @@ internal enum ClusterVersion
 
     /// <summary>xcron 0.4.</summary>
     V04 = 2,
+
+    /// <summary>xcron 0.5.</summary>
+    V05 = 3,
 }
 
 internal static class ClusterVersions
 {
     /// <summary>The version that this build knows.</summary>
-    public const ClusterVersion Newest = ClusterVersion.V04;
+    public const ClusterVersion Newest = ClusterVersion.V05;
+
+    public static bool Has(this ClusterVersion version, Rule rule) => version >= rule.Since;
 
     /// <summary>The number of the release, such as "0.3".</summary>
     public static string Name(this ClusterVersion version) => version switch
@@ -31,6 +36,7 @@ internal static class ClusterVersions
         ClusterVersion.V02 => "0.2",
         ClusterVersion.V03 => "0.3",
         ClusterVersion.V04 => "0.4",
+        ClusterVersion.V05 => "0.5",
         _ => throw new UnreachableException($"No version: {version}."),
     };
 
@@ -39,7 +45,8 @@ internal static class ClusterVersions
     {
         ClusterVersion.V02 => CommandsOf02.Include(command),
         ClusterVersion.V03 => CommandsOf03.Include(command),
-        ClusterVersion.V04 => true,
+        ClusterVersion.V04 => CommandsOf04.Include(command),
+        ClusterVersion.V05 => true,
         _ => throw new UnreachableException($"No version: {version}."),
     };
 

@@ -30,7 +30,7 @@ internal sealed class ClaimPlanner(OwnerSession self, FiringOptions options)
         var claim = record.Runs is { } runs
             ? PlanBusy(record, runs, terms, schedule, nowMs, owners, outageEndMs, version)
             : PlanIdle(record, terms, schedule, nowMs);
-        if (version < ClusterVersion.V04)
+        if (!version.Has(Rule.RowsOfMissedTimes))
             claim?.MissedUntilMs = 0;
         return claim;
     }
@@ -52,7 +52,7 @@ internal sealed class ClaimPlanner(OwnerSession self, FiringOptions options)
 
         // An idle follower finishes exactly at its end_at, so a waiting run gets no more time either.
         var isPaused = record.Phase == TaskPhase.Paused;
-        if (version >= ClusterVersion.V04 && !isPaused && terms.EndAtMs != 0 && terms.EndAtMs < nowMs
+        if (version.Has(Rule.WaitingRunsExpire) && !isPaused && terms.EndAtMs != 0 && terms.EndAtMs < nowMs
             && runs.FindWaitingOfChain() is { } late)
         {
             var skip = Ending(record, ClaimAction.SkipWaiting, late.Sequence, nowMs);

@@ -63,7 +63,7 @@ internal sealed class DueRewind(
             return true;
 
         // By the rules of 0.2, a due time that ran early would get a second id.
-        if (!maySend() || tasks.Version < ClusterVersion.V03)
+        if (!maySend() || !tasks.Version.Has(Rule.IdsOfTimes))
             return false;
 
         var (moved, isDone) = (0, true);

@@ -36,11 +36,11 @@ internal sealed class AttemptResults(ITaskReader tasks, RetryPolicy retries, Fir
         var result = EndedNow(record, outcome);
         result.StartMs = made.StartMs;
         result.HttpStatus = answer.HttpStatus;
-        result.HungUp = answer.HasHungUp && tasks.Version >= ClusterVersion.V04;
+        result.HungUp = answer.HasHungUp && tasks.Version.Has(Rule.StoredWork);
         if (answer.IsOk)
             return result;
 
-        result.Work = tasks.Version >= ClusterVersion.V04 ? (int)WorkOf(made) : 0;
+        result.Work = tasks.Version.Has(Rule.StoredWork) ? (int)WorkOf(made) : 0;
         var isScarce = options.IsSpaceScarce();
         result.Error = isScarce ? RunEnding.Cut(answer.Error, ShortErrorCharacters) : answer.Error;
         result.Answer = isScarce ? "" : FailureText.WithoutSecrets(answer.Text, definition);

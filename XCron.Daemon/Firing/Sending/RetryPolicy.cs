@@ -31,7 +31,7 @@ internal sealed class RetryPolicy(Random random)
     {
         var run = record.Run!;
         return answer.IsFinal || RunEnding.HasNextCome(record, run, version)
-            || (version < ClusterVersion.V04 && ShowsLaterDueTime(record, run, endMs))
+            || (!version.Has(Rule.OvertakenRuns) && ShowsLaterDueTime(record, run, endMs))
             ? 0
             : RetryTime.Of(definition, record, run, endMs, Chance(), answer.RetryAfterMs);
     }

@@ -52,7 +52,7 @@ internal sealed class ApplyOperation(
     {
         caller.Audit?.Purpose = $"set {request.Set}";
         var error = state.Guard?.RefuseName("set", request.Set)
-            ?? await state.RefuseUntilUpgradedAsync(ClusterVersion.V03, "apply", caller.Aborted);
+            ?? await state.RefuseUntilUpgradedAsync(Rule.Batches, "apply", caller.Aborted);
         if (error is not null)
             return error;
 

@@ -190,7 +190,7 @@ internal sealed class FileImport(
 
     /// <summary>Afterwards this node knows the version of the cluster, even if it was behind.</summary>
     private Task<ApiError?> AskForUpgradeAsync(CancellationToken cancellationToken) =>
-        state.RefuseUntilUpgradedAsync(ClusterVersions.Newest, "this line", cancellationToken);
+        state.RefuseUntilUpgradedAsync(new Rule(ClusterVersions.Newest), "this line", cancellationToken);
 
     /// <summary>If the first line is wrong, the import stops, because the other lines could be misread.</summary>
     private async Task<ApiError?> BeginBackupAsync(LineReader.Line line, CancellationToken cancellationToken)
@@ -205,7 +205,7 @@ internal sealed class FileImport(
                 + "of xcron that wrote it, or a later one");
         }
 
-        error ??= await state.RefuseUntilUpgradedAsync(ClusterVersion.V03, "a backup", cancellationToken);
+        error ??= await state.RefuseUntilUpgradedAsync(Rule.Backups, "a backup", cancellationToken);
         _backup = error is null ? new() : null;
         if (error is not null)
         {

@@ -40,7 +40,7 @@ internal sealed class ClusterTarget(StateAccess state, WarningLog warningLog) : 
     public async Task<(IReadOnlyList<int> Codes, ApiError? Error)> WriteAsync(IReadOnlyList<RestoreItem> items)
     {
         // The version never falls, and the import lets only such items pass that the version at that time can take.
-        var outcome = await state.Replica.ProposeAsync(state.Tasks.Version >= ClusterVersion.V03
+        var outcome = await state.Replica.ProposeAsync(state.Tasks.Version.Has(Rule.Backups)
             ? TaskCommands.EncodeRestore(new Restore { Items = { items } })
             : TaskCommands.EncodeImport(items.Select(static item => ImportHandler.TaskOf(item)!)));
         return outcome is ProposeOutcome.Applied applied

@@ -69,7 +69,7 @@ internal sealed class ListChangesOperation(StateAccess state)
         {
             Changes = changes,
             NextCursor = hasMore ? lastOrder.ToString(CultureInfo.InvariantCulture) : null,
-            Complete = state.Tasks.Version >= ClusterVersion.V04
+            Complete = state.Tasks.Version.Has(Rule.Journal)
                 && (!journal.HasForgotten || (!entries.IsEmpty && entries[0].Decode().TimeMs < fromMs)),
         };
     }

@@ -99,7 +99,7 @@ internal sealed class RunFailedOperation(StateAccess state, IRecentRuns recentRu
     public async ValueTask<ApiResult<RunFailedResponse>> RunAsync(RunFilter request, ICaller caller)
     {
         if (request.KeepsIds
-            && await state.RefuseUntilUpgradedAsync(ClusterVersion.V04, SameId, caller.Aborted) is { } tooOld)
+            && await state.RefuseUntilUpgradedAsync(Rule.RetriesById, SameId, caller.Aborted) is { } tooOld)
             return tooOld;
         if (!await state.Replica.ReadBarrierAsync(caller.Aborted))
             return WriteOutcome.OfBarrier;

@@ -62,7 +62,7 @@ internal sealed class ChangeTasksOperation(StateAccess state, ApiSettings settin
 
     public async ValueTask<ApiResult<ChangeTasksResponse>> RunAsync(BulkChange request, ICaller caller)
     {
-        if (await state.RefuseUntilUpgradedAsync(ClusterVersion.V03, "changeTasks", caller.Aborted) is { } tooOld)
+        if (await state.RefuseUntilUpgradedAsync(Rule.Batches, "changeTasks", caller.Aborted) is { } tooOld)
             return tooOld;
         if (!await state.Replica.ReadBarrierAsync(caller.Aborted))
             return WriteOutcome.OfBarrier;

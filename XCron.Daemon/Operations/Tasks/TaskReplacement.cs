@@ -67,7 +67,7 @@ internal sealed class TaskReplacement(
             return noMemory;
 
         // Other tasks of a createTasks are written by now, so this must be the error of one task.
-        if (await state.RefuseUntilUpgradedAsync(ClusterVersion.V03, "if_exists", CancellationToken.None) is { } old)
+        if (await state.RefuseUntilUpgradedAsync(Rule.Batches, "if_exists", CancellationToken.None) is { } old)
             return old;
         var outcome = await state.Replica.ProposeAsync(TaskCommands.EncodeBatch(
             new Batch { Atomic = true, Steps = { steps }, Expected = { Expectations.OfTask(name, before) } }));

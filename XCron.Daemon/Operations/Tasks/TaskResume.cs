@@ -66,7 +66,7 @@ internal sealed record TaskResume(ResumeTask Command, long Missed = 0, long Runs
             runsNowMs = record.QueuedDueMs;
 
         // 0.3 leaves all but misfire = skip to the owner.
-        var isNew = state.Tasks.Version >= ClusterVersion.V04;
+        var isNew = state.Tasks.Version.Has(Rule.RowsOfMissedTimes);
         if (missed is not null && (isNew || terms.Misfire == Misfire.Skip))
         {
             var due = DuePlanner.DueTimesOf(record, terms, schedule);

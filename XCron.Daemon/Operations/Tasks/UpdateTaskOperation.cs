@@ -155,7 +155,7 @@ internal sealed class TaskUpdate(TaskValidator validator, ITaskLookup tasks)
             return null;
         if (isChanged)
             SetDue(update, in task, record, isSameGrid);
-        if (!task.IsOneShot && (tasks.Version >= ClusterVersion.V04 || task.IsSet(TaskFields.DoneWithin)))
+        if (!task.IsOneShot && (tasks.Version.Has(Rule.RowsOfMissedTimes) || task.IsSet(TaskFields.DoneWithin)))
         {
             update.NowMs = nowMs;
             if (isChanged && !(isSameGrid && update.NextDueMs == record.NextDueMs))

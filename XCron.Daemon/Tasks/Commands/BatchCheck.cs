@@ -29,7 +29,7 @@ internal sealed class BatchCheck(ITaskLookup state)
         Kind.Create when step.Create.Tasks is [var task] => Create(task),
         Kind.Update => Update(step.Update),
         Kind.Delete => Delete(step.Delete),
-        Kind.Pause or Kind.Resume when state.Version < ClusterVersion.V04 => ResultCode.Ok,
+        Kind.Pause or Kind.Resume when !state.Version.Has(Rule.CheckedPauses) => ResultCode.Ok,
         Kind.Pause => FindStaying(step.Pause.TaskId) is null ? ResultCode.UnknownTask : ResultCode.Ok,
         Kind.Resume => Resume(step.Resume),
         Kind.SetQueue => SetQueue(step.SetQueue),
@@ -158,5 +158,5 @@ internal sealed class BatchCheck(ITaskLookup state)
 
     private int CountFollowers(string name) => _followers.TryGetValue(name, out var count) ? count
         : (state.FindByName(name)?.Followers.Length ?? 0)
-            + (state.Version < ClusterVersion.V04 ? 0 : state.Unlinked.CountOf(name));
+            + (!state.Version.Has(Rule.AdoptedFollowers) ? 0 : state.Unlinked.CountOf(name));
 }

@@ -138,7 +138,7 @@ internal static class BatchHandler
         });
 
         // From 0.4 on, every create does this by itself.
-        if (former is { Followers.IsEmpty: false } && tables.Version < ClusterVersion.V04)
+        if (former is { Followers.IsEmpty: false } && !tables.Version.Has(Rule.AdoptedFollowers))
             tables.Chains.HandOver(former.Followers, created.Id);
         return created;
     }

@@ -63,7 +63,7 @@ internal static class ClaimHandler
             && run.Attempt != earlier?.Attempt;
         if (hasAttempt && !claim.Secret.IsEmpty)
         {
-            var isInDoubt = tables.Version >= ClusterVersion.V04 && earlier is { MayBeAtWork: true };
+            var isInDoubt = tables.Version.Has(Rule.JobsInDoubt) && earlier is { MayBeAtWork: true };
             after = JobRules.WithToken(after, claim.Secret, isInDoubt);
         }
 

@@ -76,7 +76,7 @@ internal static class RestoreHandler
     /// <summary>A task that started without one of its followers would never pass those runs on.</summary>
     private static int RefuseChain(StateTables tables, TaskRecordMessage task, bool waitsForPredecessor)
     {
-        if (tables.Version < ClusterVersion.V04)
+        if (!tables.Version.Has(Rule.WholeChainsAreRestored))
             return ResultCode.Ok;
         if (waitsForPredecessor && EncodedDefinition.AfterOf(task.Definition.Span) is { } after
             && tables.Unlinked.CountOf(after.Name) >= ChainLinks.MaxFollowers)

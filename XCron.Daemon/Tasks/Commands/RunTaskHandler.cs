@@ -77,7 +77,7 @@ internal static class RunTaskHandler
             IsByHand = true,
             AfterRun = afterRun,
         };
-        if (command.ScheduledMs != 0 && tables.Version >= ClusterVersion.V04)
+        if (command.ScheduledMs != 0 && tables.Version.Has(Rule.RetriesById))
         {
             // A forgotten failure is open again if its id comes back.
             run = WorkRules.Begin(record, run);
@@ -112,7 +112,7 @@ internal static class RunTaskHandler
     private static long FreeTime(TaskRecord record, List<KnownRun> runs, long nowMs, ClusterVersion version)
     {
         var freeMs = nowMs;
-        while (version >= ClusterVersion.V03 && EncodedDefinition.TypeOf(record.Definition) == TaskType.Periodic
+        while (version.Has(Rule.IdsOfTimes) && EncodedDefinition.TypeOf(record.Definition) == TaskType.Periodic
             && (freeMs == record.NextDueMs || freeMs == record.QueuedDueMs
                 || runs.Exists(run => run.Sequence == freeMs)))
             freeMs--;

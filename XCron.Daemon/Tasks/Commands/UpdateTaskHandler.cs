@@ -93,11 +93,11 @@ internal static class UpdateTaskHandler
             Definition = definition,
             Queue = queue,
             Runs = KeepBodies(record, definition, version),
-            HasForgotten = record.HasForgotten || (version >= ClusterVersion.V04
+            HasForgotten = record.HasForgotten || (version.Has(Rule.NotedForgetting)
                 && EncodedDefinition.KeptRunsOf(definition) > EncodedDefinition.KeptRunsOf(record.Definition)
                 && record.ForgottenUntilMs() != 0),
         };
-        if (version >= ClusterVersion.V04
+        if (version.Has(Rule.FormerUrls)
             && EncodedDefinition.UrlOf(definition) != EncodedDefinition.UrlOf(record.Definition))
             after = MarkUrlChanged(after);
         return command.ReplacesDue ? ReplaceDue(after, command) : after;
@@ -149,10 +149,10 @@ internal static class UpdateTaskHandler
         if (record.Runs is not { } runs || body.SequenceEqual(EncodedDefinition.BodyOf(definition)))
             return record.Runs;
 
-        var kept = body.ToArray();
+        var (kept, mayTake) = (body.ToArray(), version.Has(Rule.WaitingRunsTakeUpdates));
         var after = runs.AsSpan().ToArray();
         foreach (ref var run in after.AsSpan())
-            run = run with { Body = version >= ClusterVersion.V04 && run.IsUntouched ? null : run.Body ?? kept };
+            run = run with { Body = mayTake && run.IsUntouched ? null : run.Body ?? kept };
         return OpenRuns.Of(after);
     }
 }

@@ -79,7 +79,7 @@ internal static class FinishRules
             record = record with
             {
                 Phase = TaskPhase.Paused,
-                Pause = version < ClusterVersion.V04
+                Pause = !version.Has(Rule.Journal)
                     ? null
                     : new PauseMessage { By = TaskWords.PausedBy410, TimeMs = report.EndMs },
             };

@@ -65,7 +65,7 @@ internal static class FollowerRules
             && ended.Sequence > RunSequences.FirstRepetition && follower.ForgottenUntilMs() >= ended.ScheduledMs);
         var (scheduledMs, nowMs) = (ended.ScheduledMs, Math.Max(ended.EndMs, ended.ScheduledMs));
         var sequence = isRepetition
-            ? RunSequences.OfRepetition(follower, scheduledMs, nowMs, ClusterVersion.V03)
+            ? RunSequences.OfRepetition(follower, scheduledMs, nowMs, Rule.IdsOfTimes.Since)
             : scheduledMs;
         var run = OpenRun.New(sequence, scheduledMs, nowMs - scheduledMs, nowMs, version);
         run = WorkRules.Begin(follower, run) with { AfterRun = RunId.Format(follower.Predecessor, ended.Sequence) };

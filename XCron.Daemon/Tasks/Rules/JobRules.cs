@@ -90,7 +90,7 @@ internal static class JobRules
     /// <summary>A run is not retried after a later due time has come.</summary>
     public static bool MayRetry(TaskRecord record, OpenRun run, ClusterVersion version) =>
         !RunEnding.HasNextCome(record, run, version)
-        && (version >= ClusterVersion.V04 || !HasLaterOneEnded(record, run));
+        && (version.Has(Rule.OvertakenRuns) || !HasLaterOneEnded(record, run));
 
     /// <summary>The rule of 0.3, which takes a manual run for a due time.</summary>
     private static bool HasLaterOneEnded(TaskRecord record, OpenRun run) =>

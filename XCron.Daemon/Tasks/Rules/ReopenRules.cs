@@ -12,8 +12,8 @@ internal static class ReopenRules
 {
     public static TaskRecord Reopen(TaskRecord record, FinishedRun ended, long nowMs)
     {
-        var run = OpenRun.New(
-            ended.Sequence, ended.ScheduledMs, Math.Max(0, nowMs - ended.ScheduledMs), nowMs, ClusterVersion.V04) with
+        var delayMs = Math.Max(0, nowMs - ended.ScheduledMs);
+        var run = OpenRun.New(ended.Sequence, ended.ScheduledMs, delayMs, nowMs, Rule.StoredWork.Since) with
         {
             Attempt = ended.Attempt,
             IsByHand = true,

@@ -62,7 +62,7 @@ internal static class RunEnding
     public static TaskRecord Overtake(TaskRecord record, long dueMs, ClusterVersion version)
     {
         // Usually the run of this due time is the only one.
-        if (record.Runs is null || version < ClusterVersion.V04
+        if (record.Runs is null || !version.Has(Rule.OvertakenRuns)
             || (record.Runs.Count == 1 && record.Runs.First.ScheduledMs >= dueMs))
             return record;
         var runs = record.Runs.AsSpan().ToArray();
@@ -113,7 +113,7 @@ internal static class RunEnding
         }
 
         // 0.3 asks the history, which cannot tell a due time from a manual run.
-        return version < ClusterVersion.V04
+        return !version.Has(Rule.OvertakenRuns)
             && record.LastRun is { Status: RunStatus.Skipped } last && last.ScheduledMs > run.ScheduledMs;
     }
 

@@ -23,12 +23,12 @@ internal static class RunSequences
             return next;
 
         // In 0.2, the numbers of a task always rise.
-        return version >= ClusterVersion.V03 || scheduledMs >= next ? scheduledMs : Math.Max(next, nowMs);
+        return version.Has(Rule.IdsOfTimes) || scheduledMs >= next ? scheduledMs : Math.Max(next, nowMs);
     }
 
     /// <summary>For another run of a time that has had one. Its number is higher than all earlier ones.</summary>
     public static long OfRepetition(TaskRecord record, long scheduledMs, long nowMs, ClusterVersion version) =>
-        version < ClusterVersion.V03 || EncodedDefinition.TypeOf(record.Definition) != TaskType.Periodic
+        !version.Has(Rule.IdsOfTimes) || EncodedDefinition.TypeOf(record.Definition) != TaskType.Periodic
             ? Next(record, scheduledMs, nowMs, version)
             : Math.Max(FirstRepetition + nowMs, record.RunSequence + 1);
 }

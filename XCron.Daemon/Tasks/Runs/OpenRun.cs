@@ -137,7 +137,7 @@ internal sealed record OpenRun
     public static OpenRun New(
         long sequence, long scheduledMs, long delayMs, long nowMs, ClusterVersion version) => new()
     {
-        Work = version >= ClusterVersion.V04 ? Work.NotStarted : Work.None,
+        Work = version.Has(Rule.StoredWork) ? Work.NotStarted : Work.None,
         State = RunState.NotBegun,
         Sequence = sequence,
         ScheduledMs = scheduledMs,

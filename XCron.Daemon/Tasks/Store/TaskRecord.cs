@@ -217,7 +217,7 @@ internal sealed record TaskRecord
 
     /// <summary>A run that keeps the task from being deleted, because a worker has it or may have it.</summary>
     public OpenRun? FindJobAtWork(ClusterVersion version) =>
-        version < ClusterVersion.V04 ? Runs?.FindFirstToExpire(outageEndMs: 0) : Runs?.FindAtWork();
+        !version.Has(Rule.JobsInDoubt) ? Runs?.FindFirstToExpire(outageEndMs: 0) : Runs?.FindAtWork();
 
     /// <summary>The answer to a change, with the state of the task before the change.</summary>
     public ChangeResult ToChangeResult()

@@ -31,7 +31,7 @@ internal sealed class Chains(StateTables tables)
         if (tables.Tasks.FindByName(after.Name) is not { } found)
         {
             // A follower that waits for its predecessor can be edited, and goes on waiting.
-            if (tables.Version < ClusterVersion.V04 || !tables.Unlinked.Contains(after.Name, task))
+            if (!tables.Version.Has(Rule.AdoptedFollowers) || !tables.Unlinked.Contains(after.Name, task))
                 return ResultCode.NoPredecessor;
             predecessor = tables.Tasks.Find(task)!.Predecessor;
             return EncodedDefinition.NameOf(definition) == after.Name ? ResultCode.Cycle : ResultCode.Ok;
@@ -63,7 +63,7 @@ internal sealed class Chains(StateTables tables)
                 tables.Unlinked.Remove(tables.Tasks.Find(id)!);
         }
 
-        if (after is not null && tables.Unlinked.Count > 0 && tables.Version >= ClusterVersion.V04)
+        if (after is not null && tables.Unlinked.Count > 0 && tables.Version.Has(Rule.AdoptedFollowers))
             Adopt(EncodedDefinition.NameOf(after.Definition));
         if (after?.Links is not null)
             Rewatch(after.Id);
@@ -132,7 +132,7 @@ internal sealed class Chains(StateTables tables)
     /// </summary>
     private void Rewatch(TaskId start)
     {
-        if (tables.Version < ClusterVersion.V04)
+        if (!tables.Version.Has(Rule.Debts))
             return;
         var first = tables.Tasks.Find(start)!;
         if (tables.Tasks.Find(first.Predecessor) is { } predecessor && predecessor.HasFollower(start))
@@ -194,7 +194,7 @@ internal sealed class Chains(StateTables tables)
     /// <summary>Whether a task that takes a free name would run after one that waits for this name.</summary>
     private bool WouldFollowItsFollower(ReadOnlySpan<byte> definition, TaskRecord predecessor)
     {
-        if (tables.Unlinked.Count == 0 || tables.Version < ClusterVersion.V04)
+        if (tables.Unlinked.Count == 0 || !tables.Version.Has(Rule.AdoptedFollowers))
             return false;
         var name = EncodedDefinition.NameOf(definition);
         return tables.Unlinked.CountOf(name) > 0 && tables.Tasks.FindByName(name) is null
@@ -212,7 +212,7 @@ internal sealed class Chains(StateTables tables)
         {
             yield return id;
             id = tables.Tasks.Find(id) is { } found
-                && (tables.Version < ClusterVersion.V04 || !tables.Unlinked.Contains(found))
+                && (!tables.Version.Has(Rule.AdoptedFollowers) || !tables.Unlinked.Contains(found))
                     ? found.Predecessor
                     : default;
         }

@@ -54,7 +54,7 @@ internal sealed class CounterTally
         {
             RunState.AwaitingRetry or RunState.Accepted => Counter.Retries,
             RunState.Claimed => Counter.Reclaims,
-            RunState.GivenBack => version < ClusterVersion.V03 ? Counter.Reclaims : null,
+            RunState.GivenBack => !version.Has(Rule.ReturnsAreNoReclaims) ? Counter.Reclaims : null,
             RunState.NotBegun or RunState.Stopping => null,
         };
         lock (_lock)

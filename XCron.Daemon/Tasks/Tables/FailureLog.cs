@@ -86,7 +86,7 @@ internal sealed class FailureLog
     public void AssumeForgotten(long failedRuns)
     {
         if (failedRuns > Kept && _runs.TryPeek(out var oldest))
-            NoteForgotten(oldest.Run.EndMs, ClusterVersion.V04);
+            NoteForgotten(oldest.Run.EndMs, Rule.NotedForgetting.Since);
     }
 
     /// <summary>
@@ -149,7 +149,7 @@ internal sealed class FailureLog
     private void NoteForgotten(long endMs, ClusterVersion version)
     {
         lock (_lock)
-            _forgottenUntilMs = version < ClusterVersion.V04 ? 0 : Math.Max(_forgottenUntilMs, endMs);
+            _forgottenUntilMs = version.Has(Rule.NotedForgetting) ? Math.Max(_forgottenUntilMs, endMs) : 0;
     }
 
     private bool Has(FailedRun failed)

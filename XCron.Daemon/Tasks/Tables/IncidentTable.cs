@@ -255,7 +255,8 @@ internal sealed class IncidentTable
         incident.Attempts = run.Attempt;
         incident.HttpStatus = run.HttpStatus;
         (incident.Work, incident.WorkDetail) = ((int)run.Work, run.WorkDetail);
-        incident.Answer = version < ClusterVersion.V04 ? "" : RunEnding.Cut(run.Answer, RunEnding.MostErrorCharacters);
+        incident.Answer =
+            version.Has(Rule.AnswersInIncidents) ? RunEnding.Cut(run.Answer, RunEnding.MostErrorCharacters) : "";
         incident.Final = incident.IsOfTask() && task.IsFinished;
         Put(incident);
     }

@@ -68,15 +68,15 @@ internal sealed class StateTables(StateObservers observers, TaskIdSequence ids) 
         var (former, version) = (_version, ClusterVersions.Read(command.Version));
         if (version > former)
             _version = version;
-        if (former < ClusterVersion.V04 && version >= ClusterVersion.V04)
-        {
+        if (Begins(Rule.NotedForgetting))
             Failures.AssumeForgotten(Counters.Read().RunsFailed);
+        if (Begins(Rule.AdoptedFollowers))
             Chains.AdoptAll();
-            if (Tasks.Count + Queues.Count + Calendars.Count > 0)
-                Journal.NoteForgotten();
-        }
-
+        if (Begins(Rule.Journal) && Tasks.Count + Queues.Count + Calendars.Count > 0)
+            Journal.NoteForgotten();
         return new ApplyResult(ResultCode.Ok);
+
+        bool Begins(Rule rule) => !former.Has(rule) && version.Has(rule);
     }
 
     /// <summary>An id that no task has or ever had, except those that were imported and are gone.</summary>
@@ -113,7 +113,7 @@ internal sealed class StateTables(StateObservers observers, TaskIdSequence ids) 
     /// <returns>The record as it is stored.</returns>
     public TaskRecord Change(TaskRecord before, TaskRecord after)
     {
-        if (Version >= ClusterVersion.V04)
+        if (Version.Has(Rule.OpenFailures))
             after = FailureRules.Carry(before, after);
         if (after is { Pause: not null, Phase: not TaskPhase.Paused })
             after = after with { Pause = null };
@@ -199,7 +199,7 @@ internal sealed class StateTables(StateObservers observers, TaskIdSequence ids) 
     private void TellEnded(TaskRecord before, TaskRecord after, ReadOnlySpan<FinishedRun> ended, Ledger? owed)
     {
         // 0.3 passes on only the runs that the history has room for.
-        if (Version < ClusterVersion.V04)
+        if (!Version.Has(Rule.EveryEndIsPassedOn))
             ended = ended[Math.Max(0, ended.Length - EncodedDefinition.KeptRunsOf(after.Definition))..];
         var hadFailed = after.FailCount < before.FailCount;
         if (hadFailed)

@@ -1,0 +1,78 @@
+namespace XCron.Daemon.Tasks;
+
+/// <summary>
+/// Every rule that a release has added or changed. Until the cluster has the rule's version, nodes propose and apply
+/// commands in the former way, because older members do so too. Old log entries replay in that way for ever.
+/// </summary>
+/// <param name="Since">The first cluster version with this rule.</param>
+internal readonly record struct Rule(ClusterVersion Since)
+{
+    /// <summary>One log entry can hold several changes: apply, changeTasks and if_exists.</summary>
+    public static Rule Batches => new(ClusterVersion.V03);
+
+    /// <summary>Times and expressions can have forms that 0.2 cannot read.</summary>
+    public static Rule MoreFormats => new(ClusterVersion.V03);
+
+    /// <summary>An import carries the whole state of a task.</summary>
+    public static Rule Backups => new(ClusterVersion.V03);
+
+    /// <summary>A run of a periodic task always has its scheduled time as its number.</summary>
+    public static Rule IdsOfTimes => new(ClusterVersion.V03);
+
+    /// <summary>An attempt that was given back does not count as reclaimed.</summary>
+    public static Rule ReturnsAreNoReclaims => new(ClusterVersion.V03);
+
+    /// <summary>Watched tasks have a ledger, and their followers inherit it.</summary>
+    public static Rule Debts => new(ClusterVersion.V04);
+
+    /// <summary>Commands have an author, and a pause remembers it.</summary>
+    public static Rule Journal => new(ClusterVersion.V04);
+
+    /// <summary>An open incident can become news again.</summary>
+    public static Rule Reminders => new(ClusterVersion.V04);
+
+    /// <summary>An incident keeps the beginning of the service's response.</summary>
+    public static Rule AnswersInIncidents => new(ClusterVersion.V04);
+
+    /// <summary>Attempts and runs say what the service may have done.</summary>
+    public static Rule StoredWork => new(ClusterVersion.V04);
+
+    /// <summary>A run that has ended can be opened again with its id.</summary>
+    public static Rule RetriesById => new(ClusterVersion.V04);
+
+    /// <summary>Only a success for the same or a later time ends a failure.</summary>
+    public static Rule OpenFailures => new(ClusterVersion.V04);
+
+    /// <summary>Followers and alerts also hear of runs that the history has no room for.</summary>
+    public static Rule EveryEndIsPassedOn => new(ClusterVersion.V04);
+
+    /// <summary>Claims, resumes and updates say which due times they skip.</summary>
+    public static Rule RowsOfMissedTimes => new(ClusterVersion.V04);
+
+    /// <summary>A run stores that a later due time has come.</summary>
+    public static Rule OvertakenRuns => new(ClusterVersion.V04);
+
+    /// <summary>A follower's end_at also ends its waiting runs.</summary>
+    public static Rule WaitingRunsExpire => new(ClusterVersion.V04);
+
+    /// <summary>A run that has not begun sends the body of the latest update.</summary>
+    public static Rule WaitingRunsTakeUpdates => new(ClusterVersion.V04);
+
+    /// <summary>A long job counts as at work if a worker may have it.</summary>
+    public static Rule JobsInDoubt => new(ClusterVersion.V04);
+
+    /// <summary>A follower without its predecessor joins the task that gets this name.</summary>
+    public static Rule AdoptedFollowers => new(ClusterVersion.V04);
+
+    /// <summary>A task is restored only after all its followers.</summary>
+    public static Rule WholeChainsAreRestored => new(ClusterVersion.V04);
+
+    /// <summary>An atomic batch checks its pauses and resumes too.</summary>
+    public static Rule CheckedPauses => new(ClusterVersion.V04);
+
+    /// <summary>Histories and the log of failures store that they have dropped runs.</summary>
+    public static Rule NotedForgetting => new(ClusterVersion.V04);
+
+    /// <summary>A run stores that its task has got another URL.</summary>
+    public static Rule FormerUrls => new(ClusterVersion.V04);
+}
