@@ -115,7 +115,7 @@ internal sealed class ChangeTaskEndpointsTests
             Assert.That(running.Data.GetRawText(), Is.EqualTo("""
                 {"runs":[{"task_id":"1001","type":1,"url":"http://a.test/x","run_id":"1001-1799996400000",
                 "scheduled_time":"1799996400","start_time":"1800000000.250",
-                "end_time":null,"attempt":1,"status":"running","http_status":null,"error":null,
+                "end_time":null,"attempt":1,"status":"running","repair":"wait","http_status":null,"error":null,
                 "node":"10.0.0.1:8899"}],"complete":true,"next_cursor":null}
                 """.ReplaceLineEndings("")));
             Assert.That(again.Code, Is.EqualTo(1040));
@@ -123,7 +123,8 @@ internal sealed class ChangeTaskEndpointsTests
             Assert.That(ended.Data.GetRawText(), Is.EqualTo("""
                 {"runs":[{"task_id":"1001","type":1,"url":"http://a.test/x","run_id":"1001-1799996400000",
                 "scheduled_time":"1799996400","start_time":"1800000001",
-                "end_time":"1800000002","attempt":1,"status":"failed","work":"unknown","http_status":500,"error":"500",
+                "end_time":"1800000002","attempt":1,"status":"failed","repair":"retry","work":"unknown",
+                "http_status":500,"error":"500",
                 "node":"10.0.0.1:8899"}],"complete":true,"next_cursor":null}
                 """.ReplaceLineEndings("")));
         }

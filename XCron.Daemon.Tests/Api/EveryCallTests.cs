@@ -132,7 +132,7 @@ internal sealed class EveryCallTests
         var host = new ApiHost(state: ApiHost.NewState());
         var calls = Calls.Where(static call => Tables(call).Any(static table => table.Names.Contains("task_id"))
             && call != ApiCalls.Import && call != ApiCalls.ListChanges).ToArray();
-        Assert.That(calls, Has.Length.EqualTo(8));
+        Assert.That(calls, Has.Length.EqualTo(9));
 
         foreach (var call in calls)
         {

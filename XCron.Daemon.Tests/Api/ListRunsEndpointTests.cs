@@ -33,7 +33,7 @@ internal sealed class ListRunsEndpointTests
             Assert.That(runs[1].GetRawText(), Is.EqualTo($$$"""
                 {"task_id":"{{{report}}}","name":"report","type":1,"url":"http://shop:9001/x",
                 "run_id":"{{{report}}}-1800003600000","scheduled_time":"1800003600","start_time":"1800003600.001",
-                "end_time":"1800003600.701","attempt":1,"status":"failed","work":"unknown",
+                "end_time":"1800003600.701","attempt":1,"status":"failed","repair":"retry","work":"unknown",
                 "http_status":503,"error":"HTTP 503",
                 "answer":"{\"error\":\"库存不足\"}","node":"10.0.0.1:8899"}
                 """.ReplaceLineEndings("")));
@@ -111,7 +111,7 @@ internal sealed class ListRunsEndpointTests
             Assert.That(TimesOf(farOff), Is.EqualTo((string[])["half 9000000000"]));
             Assert.That(whole.Data.GetProperty("runs")[3].GetRawText(), Is.EqualTo("""
                 {"task_id":"1002","name":"hour","type":1,"url":"http://b/","run_id":null,"scheduled_time":"1800003600",
-                "status":"due"}
+                "status":"due","repair":"wait"}
                 """.ReplaceLineEndings("")));
         }
     }

@@ -25,14 +25,18 @@ internal sealed class OpenApiTests
     /// <summary>Path, method, parameters or fields (! where required), and codes beside the common ones.</summary>
     private const string OpenRun =
         "run_sequence! scheduled_time! delay attempt! failures retry_time by_hand body_text unsent start_time "
-        + "last_attempt job after_run_id overtaken work deciding_attempt returned reopened url_changed";
+        + "last_attempt job after_run_id overtaken work deciding_attempt returned reopened url_changed"
+        + Marks;
 
     private const string Job =
         "secrets! revoked in_doubt timeout! heartbeat node accept_time heartbeat_time queue progress message stopping";
 
     private const string FinishedRun =
         "run_sequence scheduled_time attempt status! http_status error response start_time end_time node secrets "
-        + "after_run_id message hung_up work progress_millionths deciding_attempt missed missed_until url_changed";
+        + "after_run_id message hung_up work progress_millionths deciding_attempt missed missed_until url_changed"
+        + Marks;
+
+    private const string Marks = " dismissed extra had_failed";
 
     private const string DecidingAttempt =
         "run_sequence scheduled_time attempt status! http_status error response start_time end_time node message work "
@@ -88,7 +92,7 @@ internal sealed class OpenApiTests
             [1040, 1041, 1050, 1051, 1052]),
         ("dismissRun", "post", "task_id name scheduled_time until note", [1030, 1040, 1041, 1050, 1051, 1052]),
         ("reportRun", "post", "token! status! progress message retry", [1030, 1040, 1041, 1050, 1051, 1052]),
-        ("retryRun", "post", "run_id! attempt note", [1030, 1040, 1041, 1050, 1051, 1052]),
+        ("retryRun", "post", "run_id attempt task_id name scheduled_time unless_settled dry_run note", [1030, 1040, 1041, 1050, 1051, 1052]),
         ("cancelRun", "post", "run_id! note", [1030, 1040, 1041, 1050, 1051, 1052]),
         ("setQueue", "post", "name! max_concurrent max_per_second paused note", [1040, 1041, 1050, 1051, 1052]),
         ("deleteQueue", "post", "name! note", [1030, 1040, 1041, 1050, 1051, 1052]),

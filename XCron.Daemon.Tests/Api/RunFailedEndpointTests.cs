@@ -208,7 +208,7 @@ internal sealed class RunFailedEndpointTests
         await _state.RestoreAsync(new MemoryStream(snapshot), default);
         var answer = await _host.PostAsync(Call, $$"""{"until":"{{times[2] / 1000}}"}""");
 
-        Assert.That(Counts(answer), Is.EqualTo((1, 0, 1)), answer.Text);
+        Assert.That(Counts(answer), Is.EqualTo((1, 1, 0)), answer.Text);
         Assert.That(_state.FindByName("a")!.Run!.ScheduledMs, Is.EqualTo(times[1]));
     }
 

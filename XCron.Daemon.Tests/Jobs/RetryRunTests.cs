@@ -94,14 +94,14 @@ internal sealed class RetryRunTests : IDisposable
     }
 
     [Test]
-    public async Task A_forgotten_run_is_refused_with_the_way_to_make_up_for_it()
+    public async Task A_run_that_the_state_does_not_have_is_refused_with_the_way_to_make_up_for_it()
     {
         await FailAsync("@every 60s", $$"""{{Once}}, "keep_runs": 1""");
         await _world.PassAsync(60);
 
-        var refusal = await _world.PostAsync("retryRun", $$"""{"run_id": "{{First.RunId}}"}""");
+        var refusal = await _world.PostAsync("retryRun", $$"""{"run_id": "{{First.RunId}}7"}""");
 
-        Assert.That((refusal.Code, refusal.Text.Contains("runTask")), Is.EqualTo((ApiCode.NoSuchTask, true)));
+        Assert.That((refusal.Code, refusal.Text.Contains("scheduled_time")), Is.EqualTo((ApiCode.NoSuchTask, true)));
     }
 
     [TestCase("", "unknown")]

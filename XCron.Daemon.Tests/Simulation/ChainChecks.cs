@@ -1,4 +1,5 @@
 using XCron.Daemon.Tasks;
+using XCron.Daemon.Tasks.Accounts;
 using XCron.Daemon.Tasks.Encodings;
 using XCron.Daemon.Tasks.Runs;
 using XCron.Daemon.Tasks.Store;
@@ -36,10 +37,12 @@ internal sealed class ChainChecks(History history, Action<string> wrong)
     private static string[] WordsOf(TaskRecord? task) =>
         task is null ? [] : TaskChronicle.DefinitionOf(task).Format.Split(' ');
 
-    private static IEnumerable<KnownRun> NewRuns(LogEvent happened)
+    private static IEnumerable<RunAccount> NewRuns(LogEvent happened)
     {
-        var known = happened.Before?.KnownRuns().Select(static run => run.Sequence).ToHashSet() ?? [];
-        return happened.After?.KnownRuns().Where(run => run.Sequence != 0 && !known.Contains(run.Sequence)) ?? [];
+        var known = RunsOf(happened.Before).Select(static run => run.Sequence).ToHashSet();
+        return RunsOf(happened.After).Where(run => run.Sequence != 0 && !known.Contains(run.Sequence));
+
+        static List<RunAccount> RunsOf(TaskRecord? task) => task is null ? [] : new TaskAccount(task).Runs;
     }
 
     private static bool IsFollowing(LogEvent happened) =>

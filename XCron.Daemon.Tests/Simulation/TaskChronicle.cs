@@ -1,4 +1,5 @@
 using XCron.Daemon.Tasks;
+using XCron.Daemon.Tasks.Accounts;
 using XCron.Daemon.Tasks.Encodings;
 using XCron.Daemon.Tasks.Runs;
 using XCron.Daemon.Tasks.Store;
@@ -58,7 +59,7 @@ internal sealed class TaskChronicle(TaskId id, int story)
         {
             if (Grants.TryGetValue((run.Sequence, run.Attempt), out var earlier)
                 && earlier.By.AtMs < earlier.Run.ScheduledMs
-                && happened.Before?.KnownRuns().Exists(known => known.Sequence == run.Sequence) == false)
+                && happened.Before is { } before && new TaskAccount(before).FindRun(run.Sequence) is null)
                 Rewound.Add(run.Sequence);
             Grants[(run.Sequence, run.Attempt)] = (happened, run);
         }

@@ -92,7 +92,7 @@ internal sealed class RecordCodecTests
 
     private static object ValueOf(FieldDescriptor field, Random random, double share) => field.FieldType switch
     {
-        FieldType.Int32 when field.Name is "phase" or "status" or "work" => random.Next(1, 3),
+        FieldType.Int32 when field.Name is "phase" or "status" or "work" or "marks" => random.Next(1, 3),
         FieldType.Int64 when field.Name is "next_delay_ms" => (long)random.Next(),
         FieldType.Int32 => random.Next(int.MinValue, int.MaxValue) >> random.Next(31),
         FieldType.Double => random.NextDouble(),

@@ -38,5 +38,6 @@ internal sealed class Reminders(
     }
 
     private bool CanEnd(Incident incident) => incident.Kind != IncidentKind.TaskFailing
-        || tasks.Find(new TaskId((long)incident.Subject)) is { IsFinished: false } or { Ledger.HasDebts: true };
+        || (tasks.Find(new TaskId((long)incident.Subject)) is { } task && !IncidentTable.FailsQuietly(task)
+            && (!task.IsFinished || tasks.Debts.HasDebts(task.Id)));
 }

@@ -1,6 +1,7 @@
 using System.Globalization;
 using XCron.Daemon.Schedules;
 using XCron.Daemon.Tasks;
+using XCron.Daemon.Tasks.Accounts;
 using XCron.Daemon.Tasks.Encodings;
 using XCron.Daemon.Tasks.Rules;
 using XCron.Daemon.Tasks.Runs;
@@ -19,6 +20,7 @@ internal sealed class TaskAlert
 
     private readonly Incident _incident;
     private readonly TaskRecord? _task;
+    private readonly TaskAccount? _account;
     private readonly AlertOptions _options;
 
     /// <param name="incident">One that is about a task.</param>
@@ -31,17 +33,16 @@ internal sealed class TaskAlert
         (_incident, _task, _options) = (incident, task, options);
         (RunSequence, Work, WorkDetail) = (incident.RunSequence, (Work)incident.Work, incident.WorkDetail);
         (Answer, Error) = (incident.Answer, incident.Detail);
-        if (!IsOutstanding || task?.Ledger?.Outstanding.FirstOrDefault() is not { ScheduledMs: not 0 } oldest)
+        _account = task is null ? null : new TaskAccount(task, tasks!.Failures);
+        if (!IsOutstanding || _account?.Outstanding.FirstOrDefault() is not { ScheduledMs: not 0 } oldest)
             return;
 
         // The state keeps no words for an outstanding time, because its cause changes.
-        var open = DebtCauses.OpenRunOf(task, oldest);
-        var last = open is not null ? open.LastAttempt : DebtCauses.EndedRunOf(DebtCauses.EndedRunsOf(task), oldest);
-        Cause = DebtCauses.Of(task, oldest);
-        RunSequence = open?.Sequence ?? last?.Sequence ?? 0;
-        Work = open is null ? oldest.Work
-            : open.IsUnderWay ? Work.None
-            : (Work)Math.Max((int)oldest.Work, (int)open.Work);
+        var time = _account.At(oldest.ScheduledMs);
+        var last = time.Result;
+        Cause = DebtCauses.Of(task!, oldest);
+        RunSequence = time.Latest?.Sequence ?? last?.Sequence ?? 0;
+        Work = time.Latest?.Open is { IsUnderWay: true } ? Work.None : time.Work;
         (WorkDetail, Answer, Error) = (last?.WorkDetail ?? "", last?.Answer ?? "", last?.Error ?? "");
     }
 
@@ -132,7 +133,7 @@ internal sealed class TaskAlert
 
     /// <summary>A later success says nothing about the days before it.</summary>
     private string StillOpen() =>
-        _task?.Ledger?.Debts.Count(static debt => debt is { State: DebtState.Outstanding } or { Status: not null })
+        _account?.Unsettled.Count(static time => time.Debt is { State: DebtState.Outstanding } or { Status: not null })
             is > 0 and var count
             ? Say($" Scheduled times that are still not done: {count}.", $"仍有 {count} 个计划时间未完成。")
             : "";

@@ -19,6 +19,8 @@ internal static class ApiReason
     public const string RunInDoubt = "run_in_doubt";
     public const string NotPaused = "not_paused";
     public const string NotWatched = "not_watched";
+    public const string NoSuchTime = "no_such_time";
+    public const string TimeSettled = "time_settled";
     public const string InUse = "in_use";
     public const string LimitReached = "limit_reached";
     public const string ConcurrentChange = "concurrent_change";
@@ -44,12 +46,12 @@ internal static class ApiReason
         [ApiCode.BadExpression] = ["invalid_schedule"],
         [ApiCode.UnknownTimezone] = ["unknown_timezone"],
         [ApiCode.BadType] = ["invalid_type"],
-        [ApiCode.NoSuchTask] = ["task_not_found", RunNotFound, QueueNotFound, CalendarNotFound],
+        [ApiCode.NoSuchTask] = ["task_not_found", RunNotFound, QueueNotFound, CalendarNotFound, NoSuchTime],
         [ApiCode.NoSuchPath] = ["path_not_found", MethodNotAllowed],
         [ApiCode.Conflict] =
         [
             "conflict", NameTaken, IdTaken, UpgradePending, HasFollowers, RunInProgress, RunEnded, RunInDoubt,
-            NotPaused, NotWatched, InUse, LimitReached, ConcurrentChange,
+            NotPaused, NotWatched, InUse, LimitReached, ConcurrentChange, TimeSettled,
         ],
         [ApiCode.TooLarge] = ["too_large"],
         [ApiCode.NoLeader] = [OutcomeUnknown, NotWritten, PartlyWritten],

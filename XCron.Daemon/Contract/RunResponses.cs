@@ -27,6 +27,15 @@ internal record RunResponse
     [Description("One of ok, failed, skipped, cancelled, running, waiting and due.")]
     public required string Status { get; init; }
 
+    [Description("In listRuns, what the row needs: retry, make_up, wait or none. retryRun does the first two.")]
+    public string? Repair { get; init; }
+
+    [Description("True if its scheduled time was dismissed.")]
+    public bool Dismissed { get; init; }
+
+    [Description("True if its work may be done and the task has max_attempts 1. Repair it only by itself.")]
+    public bool InDoubt { get; init; }
+
     [Description("What the service may have done in all attempts: done, failed, unknown or not_started.")]
     public string? Work { get; init; }
 
@@ -119,6 +128,31 @@ internal sealed record TaskRunResponse : RunResponse
     public IEnumerable<RunResponse>? EarlierAttempts { get; init; }
 }
 
+/// <summary>A scheduled time of a task.</summary>
+internal sealed record TaskTime
+{
+    [Description("The task's id.")]
+    public required string TaskId { get; init; }
+
+    [Description("The task's name.")]
+    public string? Name { get; init; }
+
+    [Description("The scheduled time.")]
+    public required Moment ScheduledTime { get; init; }
+
+    [Description("What the time needs, as in listRuns.")]
+    public required string Repair { get; init; }
+}
+
+/// <summary>The values of the field repair.</summary>
+internal static class RepairWords
+{
+    public const string Retry = "retry";
+    public const string MakeUp = "make_up";
+    public const string Wait = "wait";
+    public const string None = "none";
+}
+
 /// <summary>The data of listRuns.</summary>
 internal sealed record RunListResponse
 {
@@ -140,6 +174,9 @@ internal sealed record RunFailedResponse
 
     [Description("The number of runs that had already been repeated.")]
     public required int Existing { get; init; }
+
+    [Description("The number of runs that were left out, because their time is dismissed or no longer owed.")]
+    public int Settled { get; init; }
 
     [Description("The number of runs that cannot be repeated.")]
     public required int Refused { get; init; }
@@ -169,7 +206,7 @@ internal sealed record DismissResponse : ResponseWithWarnings
     [Description("The task's id.")]
     public required string TaskId { get; init; }
 
-    [Description("How many due times this call has dismissed.")]
+    [Description("How many scheduled times this call has dismissed.")]
     public required long Dismissed { get; init; }
 
     [Description("How many due times of the task are still outstanding.")]

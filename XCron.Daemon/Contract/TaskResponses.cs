@@ -70,6 +70,15 @@ internal sealed record ChangeResponse : ResponseWithWarnings
 
     [Description("For a resume: the scheduled time of the run that starts at once.")]
     public Moment? RunsNow { get; init; }
+
+    [Description("For retryRun: the exact scheduled time.")]
+    public Moment? ScheduledTime { get; init; }
+
+    [Description("For retryRun: retry or make_up if it sends the time, otherwise wait or none.")]
+    public string? Repair { get; init; }
+
+    [Description("For retryRun: true if the time needed no success, for example because it was dismissed.")]
+    public bool Settled { get; init; }
 }
 
 /// <summary>The data of queryTask.</summary>
@@ -128,6 +137,9 @@ internal sealed record TaskResponse
     [Description("Only while the task is failing: the failed run after which none for the same or a later time has "
         + "succeeded.")]
     public RunResponse? OpenFailure { get; init; }
+
+    [Description("The latest failed time that has neither succeeded nor been dismissed, also during its retry.")]
+    public TaskTime? NextRepair { get; init; }
 
     [Description("True if the task has done_within, or inherits it from its chain.")]
     public bool Watched { get; init; }

@@ -1,5 +1,6 @@
 using XCron.Daemon.Contract;
 using XCron.Daemon.Schedules;
+using XCron.Daemon.Tasks.Accounts;
 using XCron.Daemon.Tasks.Encodings;
 using XCron.Daemon.Tasks.Rules;
 using XCron.Daemon.Tasks.Store;
@@ -72,13 +73,13 @@ internal static class TaskCalendar
         if (!isKept && task.IsSame(TaskFields.Format, in before) && task.IsSame(TaskFields.Timezone, in before)
             && task.IsSame(TaskFields.WorkingDays, in before))
         {
-            plan.UsedMs = record.Plan?.UsedMs ?? RunEnding.LastDueMs(record);
+            plan.UsedMs = record.Plan?.UsedMs ?? new TaskAccount(record).LastDueMs;
             plan.UsedMark = record.Plan?.UsedMark ?? (plan.UsedMs == 0 ? 0 : planner.MarkWithoutCalendar(plan.UsedMs));
             plan.QueuedMark = record.Plan?.QueuedMark ?? 0;
         }
 
         // An update can only set a due time. If the new plan needs more than that, or moves debts, the owner makes it.
-        if (record.Ledger is not { HasDebts: true }
+        if (new TaskAccount(record).DebtCount == 0
             && planner.Replan(after, nowMs) is { NextDueMs: not 0, Missed: 0, DropsQueued: false } claim)
             (update.NextDueMs, update.NextDelayMs, update.Plan) = (claim.NextDueMs, claim.NextDelayMs, claim.Plan);
     }

@@ -143,7 +143,7 @@ internal static class ApiCalls
         });
 
     public static readonly ApiCall RetryRun = Declare(
-        new("/xcron/retryRun", ApiRole.Write, "Opens a failed or cancelled run again, with its own run id.")
+        new("/xcron/retryRun", ApiRole.Write, "Retries a run or makes up for a time, with its own run id.")
         {
             Binding = Pipeline.Post(
                 RetryRunOperation.Fields, static scope => new RetryRunOperation(scope.State, scope.Budget)),
@@ -153,7 +153,7 @@ internal static class ApiCalls
         });
 
     public static readonly ApiCall DismissRun = Declare(
-        new("/xcron/dismissRun", ApiRole.Write, "Says that due times need no success any more. It changes no run.")
+        new("/xcron/dismissRun", ApiRole.Write, "Says that scheduled times need no success any more.")
         {
             Binding = Pipeline.Post(DismissRunOperation.Fields, static scope => new DismissRunOperation(scope.State)),
             ServesPrefix = true,
@@ -165,7 +165,7 @@ internal static class ApiCalls
         new("/xcron/runFailed", ApiRole.Write, "Repeats failed runs, each with its own scheduled time.")
         {
             Binding = Pipeline.Post(
-                RunFailedOperation.Fields, static scope => new RunFailedOperation(scope.State, scope.Parts.Runs)),
+                RunFilter.Fields, static scope => new RunFailedOperation(scope.State, scope.Parts.Runs)),
             IsBulk = true,
             ServesPrefix = true,
             NeedsTime = true,

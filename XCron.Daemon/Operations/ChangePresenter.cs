@@ -22,7 +22,10 @@ internal static class ChangePresenter
             ? error
             : Of(ChangeResult.Decode(((ProposeOutcome.Applied)outcome).Result.Data.Span), warnings);
 
-    public static ApiResult<ChangeResponse> Of(ChangeResult changed, string[]? warnings) => new ChangeResponse
+    public static ApiResult<ChangeResponse> Of(ChangeResult changed, string[]? warnings) =>
+        ResponseOf(changed, warnings);
+
+    public static ChangeResponse ResponseOf(ChangeResult changed, string[]? warnings) => new()
     {
         TaskId = changed.Id.ToString(),
         Running = changed.Running,

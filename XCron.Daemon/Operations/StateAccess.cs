@@ -1,4 +1,6 @@
 using XCron.Daemon.Tasks;
+using XCron.Daemon.Tasks.Accounts;
+using XCron.Daemon.Tasks.Store;
 using XCron.Daemon.Tasks.Tables;
 
 namespace XCron.Daemon.Operations;
@@ -23,6 +25,8 @@ internal sealed record StateAccess
     public PrefixGuard? Guard { get; init; }
 
     public long NowMs => Time.GetUtcNow().ToUnixTimeMilliseconds();
+
+    public TaskAccount AccountOf(TaskRecord task) => new(task, Tasks.Failures);
 
     /// <summary>Whether a response may mention this task, to which another task or a calendar refers.</summary>
     public bool Shows(TaskId task) => Guard is null || Tasks.Find(task) is not null;

@@ -47,8 +47,11 @@ internal static class StateErrors
         ResultCode.NothingToPause => Conflict("the task has no future run, so it cannot be paused"),
         ResultCode.NotPaused => Conflict("the task is not paused", ApiReason.NotPaused),
         ResultCode.NotWatched => Conflict(
-            "the task has no done_within, and follows no task that has it, so there is nothing to dismiss",
+            "the task has no done_within, follows no task that has it, and has no failed run for this time, so there "
+            + "is nothing to dismiss",
             ApiReason.NotWatched),
+        ResultCode.Settled => Conflict(
+            "this time has succeeded, was dismissed or is no longer owed; nothing was sent", ApiReason.TimeSettled),
         ResultCode.RunGoingOn => Conflict(
             "a run of the task is in progress; wait until it has ended, or set overlap to \"allow\"",
             ApiReason.RunInProgress),
@@ -60,7 +63,7 @@ internal static class StateErrors
         ResultCode.NothingToRetry => new ApiError(
             ApiCode.NoSuchTask,
             "the task has no run with this id, has skipped it, or has forgotten it (keep_runs); nothing was changed. "
-            + "To make up for its time, call runTask with scheduled_time",
+            + "To make up for its time, call retryRun with name and scheduled_time",
             ApiReason.RunNotFound),
         ResultCode.UnknownRun when about.IsOneRun => new ApiError(
             ApiCode.NoSuchTask,

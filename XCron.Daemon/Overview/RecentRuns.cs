@@ -1,4 +1,5 @@
 using XCron.Daemon.Tasks;
+using XCron.Daemon.Tasks.Accounts;
 using XCron.Daemon.Tasks.Encodings;
 using XCron.Daemon.Tasks.Runs;
 using XCron.Daemon.Tasks.Store;
@@ -29,8 +30,8 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver, IRecentRun
     private readonly Lock _lock = new();
 
     // The lock guards all fields below. Hold it only for a short time, because every applied change needs it.
-    private readonly Queue<TaskRun> _latest = new(Kept);
-    private readonly Queue<TaskRun> _failed = new(Kept);
+    private readonly RunQueue<TaskRun> _latest = new(IdOf);
+    private readonly RunQueue<TaskRun> _failed = new(IdOf);
     private readonly Dictionary<TaskId, TaskRun[]> _open = [];
     private readonly Queue<(TaskId Task, FinishedRun Attempt)> _attempts = new();
     private readonly FailingTasks _failing = new();
@@ -58,21 +59,22 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver, IRecentRun
             && run.StartMs - (before.Queue is null ? open.NotBeforeMs : open.ClaimedMs) > OnTimeMs;
         lock (_lock)
         {
-            if (run.Status == RunStatus.Ok && before.Runs?.Find(run.Sequence) is null)
-                ForgetEarlierEnd(before.Id, run.Sequence);
             Keep(_latest, ended, ref _forgottenUntilMs);
             _outcomes.Add(run.ScheduledMs, run.Status, isLate);
-            if (run.Status != RunStatus.Failed)
+            if (!run.IsFailure)
                 return;
             Keep(_failed, ended, ref _failedForgottenUntilMs);
             _failing.Add(before.Id, run.EndMs, run.EndMs);
         }
     }
 
-    public void RunReopened(TaskId task, long sequence)
+    public void EndWithdrawn(TaskId task, long sequence)
     {
         lock (_lock)
-            ForgetEarlierEnd(task, sequence);
+        {
+            _latest.Remove(task, sequence);
+            _failed.Remove(task, sequence);
+        }
     }
 
     public void AttemptFailed(TaskId task, FinishedRun attempt)
@@ -207,25 +209,16 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver, IRecentRun
             _outcomes.AddTo(fromMs, stepMs, steps);
     }
 
-    private static void Keep(Queue<TaskRun> runs, TaskRun run, ref long forgottenUntilMs)
+    private static void Keep(RunQueue<TaskRun> runs, TaskRun run, ref long forgottenUntilMs)
     {
         if (runs.Count == Kept)
             forgottenUntilMs = Math.Max(forgottenUntilMs, runs.Dequeue().Ended!.EndMs);
         runs.Enqueue(run);
     }
 
-    /// <summary>A run that failed or was cancelled has succeeded by a late report, or is open again.</summary>
-    private void ForgetEarlierEnd(TaskId task, long sequence)
-    {
-        foreach (var runs in (Queue<TaskRun>[])[_latest, _failed])
-        {
-            for (var left = runs.Count; left > 0; left--)
-            {
-                if (runs.Dequeue() is var kept && (kept.Task != task || kept.Ended!.Sequence != sequence))
-                    runs.Enqueue(kept);
-            }
-        }
-    }
+    /// <summary>Only these runs can end a second time.</summary>
+    private static (TaskId, long)? IdOf(TaskRun run) =>
+        run.Ended is { Status: RunStatus.Failed or RunStatus.Cancelled } ended ? (run.Task, ended.Sequence) : null;
 
     private void NoteOpen(TaskId id, TaskRecord? record)
     {
@@ -256,16 +249,17 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver, IRecentRun
         {
             if (record.Runs is not null || record.HasFailed)
                 NoteNow(record);
-            var history = record.History?.ToList() ?? [];
+            var account = new TaskAccount(record);
+            var history = account.Rows;
             seenSkips += record.MissedCount;
-            forgottenUntilMs = Math.Max(forgottenUntilMs, record.ForgottenUntilMs(history));
+            forgottenUntilMs = Math.Max(forgottenUntilMs, account.ForgottenUntilMs);
             foreach (var run in history)
             {
                 seenRuns += run.Status == RunStatus.Skipped ? 0 : 1;
                 outcomes.Add(run.ScheduledMs, run.Status, WasLate(record, run, history));
                 var place = new RunPlace(run.EndMs, run.ScheduledMs, record.Id, run.Sequence);
                 var isFailed = failed.ContainsKey(place);
-                if (run.Status == RunStatus.Failed && !isFailed)
+                if (run.IsFailure && !isFailed)
                     failedForgottenUntilMs = Math.Max(failedForgottenUntilMs, run.EndMs);
                 if (!latest.Wants(place) && !isFailed)
                     continue;
@@ -312,7 +306,7 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver, IRecentRun
     /// <summary>Uses the current state, because the task may have changed since the view was taken.</summary>
     private void NoteNow(TaskRecord seen)
     {
-        var firstFailure = (seen.History?.ToList() ?? [])
+        var firstFailure = new TaskAccount(seen).Rows
             .TakeWhile(static run => run.Status != RunStatus.Ok)
             .LastOrDefault(static run => run.Status == RunStatus.Failed);
         lock (_lock)
@@ -320,11 +314,14 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver, IRecentRun
             var record = tasks.Find(seen.Id);
             NoteOpen(seen.Id, record);
             if (record is { OpenFailure: { } open })
-                _failing.Add(seen.Id, Math.Min((firstFailure ?? open).EndMs, open.EndMs), record.LastFailureMs());
+            {
+                var sinceMs = Math.Min((firstFailure ?? open).EndMs, open.EndMs);
+                _failing.Add(seen.Id, sinceMs, new TaskAccount(record).LastFailureMs);
+            }
         }
     }
 
-    private static void PutBefore(Queue<TaskRun> runs, List<TaskRun> earlierLatestFirst, ref long forgottenUntilMs)
+    private static void PutBefore(RunQueue<TaskRun> runs, List<TaskRun> earlierLatestFirst, ref long forgottenUntilMs)
     {
         TaskRun[] heard = [.. runs];
         runs.Clear();

@@ -1,6 +1,7 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Text;
 using XCron.Daemon.Tasks;
+using XCron.Daemon.Tasks.Accounts;
 using XCron.Daemon.Tasks.Encodings;
 using XCron.Daemon.Tasks.Rules;
 using XCron.Daemon.Tasks.Runs;
@@ -102,12 +103,11 @@ internal sealed record TaskRun
 
     public static TaskRun Due(TaskRecord task, long dueMs) => new(task, isUrlChanged: false) { DueMs = dueMs };
 
-    /// <summary>Returns all known runs of a task, those in progress first.</summary>
-    public static IEnumerable<TaskRun> AllOf(TaskRecord record) =>
-    [
-        .. record.Runs is null ? [] : record.Runs.AsSpan().ToArray().Select(run => Of(record, run)),
-        .. (record.History?.ToList() ?? []).Select(run => Of(record, run)),
-    ];
+    /// <summary>The row that shows a time: its latest run, the skipped times that it is in, or only the time.</summary>
+    public static TaskRun Of(TaskRecord task, TimeAccount time) =>
+        time.Latest?.Open is { } open ? Of(task, open)
+        : time.Result is { } ended ? Of(task, ended)
+        : Due(task, time.ScheduledMs);
 
     [return: NotNullIfNotNull(nameof(run))]
     public static FinishedRun? Shorten(FinishedRun? run, int mostCharacters) =>

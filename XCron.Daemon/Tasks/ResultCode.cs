@@ -77,8 +77,11 @@ internal static class ResultCode
     /// <summary>RetryRun: the run was skipped, or the task has forgotten it or never had it.</summary>
     public const int NothingToRetry = 39;
 
-    /// <summary>DismissRun: the task has no done_within, and does not inherit it.</summary>
+    /// <summary>DismissRun: the task is not watched, and has no run to dismiss.</summary>
     public const int NotWatched = 40;
+
+    /// <summary>RetryRun and RunTask with unless_settled: the time needs no success.</summary>
+    public const int Settled = 41;
 
     /// <summary>CreateTasks, UpdateTask, Restore, DeleteCalendar: the calendar does not exist.</summary>
     public const int NoSuchCalendar = 50;

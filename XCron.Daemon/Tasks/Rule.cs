@@ -75,4 +75,22 @@ internal readonly record struct Rule(ClusterVersion Since)
 
     /// <summary>A run stores that its task has got another URL.</summary>
     public static Rule FormerUrls => new(ClusterVersion.V04);
+
+    /// <summary>Runs store that their time is dismissed, or is no debt. Any failed run can be dismissed.</summary>
+    public static Rule StoredDismissals => new(ClusterVersion.V05);
+
+    /// <summary>A failure stays open during its retry, and if that retry is cancelled.</summary>
+    public static Rule FailuresOutlastRetries => new(ClusterVersion.V05);
+
+    /// <summary>A run that only the log of failures has can be opened again.</summary>
+    public static Rule ListedRunsCanBeRetried => new(ClusterVersion.V05);
+
+    /// <summary>The incident of a failing task also ends with a dismissal, and with its alerts.</summary>
+    public static Rule IncidentsFollowTasks => new(ClusterVersion.V05);
+
+    /// <summary>A task that is watched before and after a command keeps its debts.</summary>
+    public static Rule FollowersKeepDebts => new(ClusterVersion.V05);
+
+    /// <summary>A task stores the latest time of a run that its history has dropped.</summary>
+    public static Rule ExactForgetting => new(ClusterVersion.V05);
 }

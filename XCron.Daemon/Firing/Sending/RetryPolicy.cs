@@ -1,6 +1,7 @@
 using XCron.Daemon.Callbacks;
 using XCron.Daemon.Schedules;
 using XCron.Daemon.Tasks;
+using XCron.Daemon.Tasks.Accounts;
 using XCron.Daemon.Tasks.Encodings;
 using XCron.Daemon.Tasks.Rules;
 using XCron.Daemon.Tasks.Runs;
@@ -44,14 +45,15 @@ internal sealed class RetryPolicy(Random random)
 
         // A later run may already have ended. Only scheduled runs count, because a manual run can have any time.
         var terms = EncodedDefinition.TermsOf(record.Definition);
-        if (!run.IsFromSchedule || terms.Type != TaskType.Periodic || record.History is not { } history
+        if (!run.IsFromSchedule || terms.Type != TaskType.Periodic || record.LastRun is null
             || new ScheduleCache().Find(terms, run.ScheduledMs) is not { } schedule)
             return false;
         var due = new DueTimes(schedule, record.Id.Value, terms.StartAtMs, terms.EndAtMs, terms.JitterMs);
         var nextMs = due.NextRunAfter(run.ScheduledMs).DueMs;
 
         // A run of the future was sent by a clock that was ahead.
-        return nextMs != 0 && history.ToList().Exists(one => one.ScheduledMs >= nextMs && one.ScheduledMs <= nowMs);
+        return nextMs != 0
+            && new TaskAccount(record).Rows.Exists(one => one.ScheduledMs >= nextMs && one.ScheduledMs <= nowMs);
     }
 
     private double Chance()

@@ -51,7 +51,8 @@ internal static class RunTables
         .Count("missed", run => run.Missed, (run, value) => run.Missed = value)
             .Doc("How many due times were skipped together.")
         .Time("missed_until", run => run.MissedUntilMs, (run, value) => run.MissedUntilMs = value)
-        .Flag("url_changed", run => run.UrlChanged, (run, value) => run.UrlChanged = value);
+        .Flag("url_changed", run => run.UrlChanged, (run, value) => run.UrlChanged = value)
+        .Marks(run => run.Marks, (run, value) => run.Marks = value);
 
     public static LineTable<OpenRunMessage> Open(string prefix) => new LineTable<OpenRunMessage>(prefix)
         .Count("run_sequence", run => run.Sequence, (run, value) => run.Sequence = value).Required()
@@ -97,7 +98,19 @@ internal static class RunTables
         .Flag("url_changed", run => run.UrlChanged, (run, value) => run.UrlChanged = value)
             .Doc("Whether the task has got another URL since its last attempt began.")
         .Flag("held", run => run.Held, (run, value) => run.Held = value)
-            .Doc("Whether it was restored paused, and gets no attempt until its task is resumed.");
+            .Doc("Whether it was restored paused, and gets no attempt until its task is resumed.")
+        .Marks(run => run.Marks, (run, value) => run.Marks = value);
+
+    private static LineTable<T> Marks<T>(this LineTable<T> table, Func<T, int> get, Action<T, int> set)
+        where T : class, new()
+    {
+        table = Add("dismissed", RunMarks.Dismissed).Doc("Whether its scheduled time was dismissed.");
+        table = Add("extra", RunMarks.Extra).Doc("Whether it is a run of a watched task that pays no debt.");
+        return Add("had_failed", RunMarks.HadFailed).Doc("Whether it had failed before it was opened again.");
+
+        LineTable<T> Add(string name, RunMarks mark) => table.Flag(
+            name, run => (get(run) & (int)mark) != 0, (run, isSet) => set(run, get(run) | (isSet ? (int)mark : 0)));
+    }
 
     private static LineTable<DecidingAttemptMessage> Deciding(string prefix) =>
         new LineTable<DecidingAttemptMessage>(prefix)

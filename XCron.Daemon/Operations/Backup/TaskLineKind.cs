@@ -61,6 +61,8 @@ internal sealed class TaskLineKind : ILineKind
             .OnlyInBackups().Doc("The finished runs, newest first.")
         .Flag("has_forgotten", line => line.Record.HasForgotten, (line, value) => line.Record.HasForgotten = value)
             .OnlyInBackups().Doc("Whether the history had dropped runs before keep_runs was raised.")
+        .Time("forgotten_until", line => line.Record.ForgottenMs, (line, value) => line.Record.ForgottenMs = value)
+        .OnlyInBackups().Doc("The latest scheduled time or end of a run that the history has dropped.")
         .Object(
             "open_failure", RunTables.Finished("open_failure."),
             line => line.Record.OpenFailure, (line, value) => line.Record.OpenFailure = value)

@@ -4,6 +4,7 @@ using XCron.Daemon.Operations.Runs;
 using XCron.Daemon.Overview;
 using XCron.Daemon.Schedules;
 using XCron.Daemon.Tasks;
+using XCron.Daemon.Tasks.Accounts;
 using XCron.Daemon.Tasks.Encodings;
 using XCron.Daemon.Tasks.Rules;
 using XCron.Daemon.Tasks.Runs;
@@ -77,7 +78,7 @@ internal sealed class ListAlertsOperation(
             from id in recentRuns.ReadOpen().Where(run => run.Type == TaskType.Periodic && run.ScheduledMs < lateMs)
                 .Select(static run => run.Task).Distinct()
             let task = state.Tasks.Find(id)
-            where task is { Ledger: null, Phase: TaskPhase.Scheduled, Runs: not null }
+            where task is { IsWatched: false, Phase: TaskPhase.Scheduled, Runs: not null }
             let sinceMs = DebtCauses.HeldBackSinceMs(task)
             where sinceMs < lateMs
             orderby sinceMs, id

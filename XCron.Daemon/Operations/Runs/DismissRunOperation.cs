@@ -1,15 +1,18 @@
 using XCron.Daemon.Contract;
 using XCron.Daemon.Json;
 using XCron.Daemon.Tasks;
+using XCron.Daemon.Tasks.Accounts;
 using XCron.Daemon.Tasks.Commands;
+using XCron.Daemon.Tasks.Encodings;
 using XCron.Daemon.Tasks.Rules;
 using XCron.Daemon.Tasks.Runs;
+using XCron.Daemon.Tasks.Store;
 using XCron.Proto.Tasks;
 using XCron.Raft;
 
 namespace XCron.Daemon.Operations.Runs;
 
-/// <summary>POST /xcron/dismissRun: ends debts without a run.</summary>
+/// <summary>POST /xcron/dismissRun: settles times without a run.</summary>
 internal sealed class DismissRunOperation(StateAccess state)
     : IBodyOperation<DismissRunOperation.Request, DismissResponse>
 {
@@ -20,7 +23,7 @@ internal sealed class DismissRunOperation(StateAccess state)
         .Text(TaskKey.IdField, static (request, id) => request.Id = id)
         .Text(TaskKey.NameField, static (request, name) => request.Name = name)
         .Add(
-            Field.OfTime("scheduled_time", "The due time to dismiss. Use this or until."),
+            Field.OfTime("scheduled_time", "The time to dismiss. Use this or until."),
             static (ref json, table, field, request) => json.Time(table, field, request.NowMs, out request.ScheduledMs)
                 && (request.ScheduledMs != 0 || json.Refuse(table, field)))
         .Add(
@@ -57,30 +60,39 @@ internal sealed class DismissRunOperation(StateAccess state)
         caller.Audit?.AddTask(request.Key, state.Tasks);
         caller.Audit?.Purpose = (request.UntilMs != 0 ? "until " : "scheduled_time ")
             + UnixTime.Format(Math.Max(request.UntilMs, request.ScheduledMs));
-        return await _change.RunAsync(() => TryAsync(request), caller.Aborted);
+        return await _change.RunAsync(() => TryAsync(request, caller.Aborted), caller.Aborted);
     }
 
     /// <summary>Returns null if the task has changed before the command was applied.</summary>
-    private async Task<ApiResult<DismissResponse>?> TryAsync(Request request)
+    private async Task<ApiResult<DismissResponse>?> TryAsync(Request request, CancellationToken aborted)
     {
         if (request.Key.FindIn(state.Tasks) is not { } task)
             return request.Key.NotFound();
-        if (task.Ledger is null)
+        if (task is { IsWatched: false, Runs: null, LastRun: null })
             return state.ErrorOf(ResultCode.NotWatched, request.Key)!;
+        if (!task.IsWatched && await state.RefuseUntilUpgradedAsync(
+            Rule.StoredDismissals, "dismissing a run without done_within", aborted) is { } tooOld)
+            return task.HasAnyFailure ? tooOld : state.ErrorOf(ResultCode.NotWatched, request.Key)!;
 
         // A time of a paused task is not named before its deadline, and can be dismissed all the same.
         var nowMs = state.NowMs;
         task = CalendarPlanner.AsReplanned(task, state.Tasks.Calendars, nowMs);
-        var due = task.NextDueMs == 0 ? null : new ScheduleCache().FindDueTimes(task, state.Tasks.Calendars);
-        var outcome = await state.Replica.ProposeAsync(TaskCommands.EncodeDismiss(new DismissRun
+        var due = task is { IsWatched: true, NextDueMs: not 0 }
+            ? new ScheduleCache().FindDueTimes(task, state.Tasks.Calendars)
+            : null;
+        var account = state.AccountOf(task);
+        var givenMs = Math.Max(request.ScheduledMs, request.UntilMs);
+        var timeMs = givenMs > nowMs ? givenMs : new ScheduledTimes(state, account).Find(givenMs) ?? givenMs;
+        var command = new DismissRun
         {
             TaskId = task.Id.Value,
             Revision = task.Revision,
-            ScheduledMs = request.ScheduledMs,
-            UntilMs = request.UntilMs,
+            ScheduledMs = request.ScheduledMs == 0 ? 0 : timeMs,
+            UntilMs = request.UntilMs == 0 ? 0 : timeMs,
             NowMs = nowMs,
             Owed = DebtPlanner.Name(task, due, nowMs),
-        }));
+        };
+        var outcome = await state.Replica.ProposeAsync(TaskCommands.EncodeDismiss(command));
         if (outcome is ProposeOutcome.Applied { Result.Code: ResultCode.Changed })
             return null;
         if (state.ErrorOf(outcome, request.Key) is { } error)
@@ -92,19 +104,45 @@ internal sealed class DismissRunOperation(StateAccess state)
             TaskId = task.Id.ToString(),
             Dismissed = result.Dismissed,
             Outstanding = result.Outstanding,
-            Warnings = WarningOf(request, task.Ledger!, result) is { } warning ? [warning] : null,
+            Warnings = WarningOf(command, account, result.Dismissed) is { } warning ? [warning] : null,
         };
     }
 
     /// <summary>A repeated call is no error, but a wrong time must not look like a success.</summary>
-    private static string? WarningOf(Request request, Ledger ledger, DismissResult result) =>
-        result.Dismissed > 0 ? null
-        : Math.Max(request.ScheduledMs, request.UntilMs) <= ledger.OlderUntilMs
-            ? $"Nothing was dismissed. The times up to {UnixTime.Format(ledger.OlderUntilMs)} are only counted, and "
-                + "end together: set until to that time or a later one."
-        : request.ScheduledMs != 0
-            ? "Nothing was dismissed: this time has succeeded, was already dismissed, or is not a due time of the task."
-        : null;
+    private static string? WarningOf(DismissRun command, TaskAccount account, long dismissed)
+    {
+        var (task, lastMs) = (account.Task, Math.Max(command.ScheduledMs, command.UntilMs));
+        if (dismissed == 0 && account.OlderDebts.UntilMs is var olderMs && lastMs <= olderMs)
+        {
+            return $"Nothing was dismissed. The times up to {UnixTime.Format(olderMs)} are only counted, and "
+                + "end together: set until to that time or a later one.";
+        }
+
+        if (dismissed == 0 && command.ScheduledMs != 0)
+        {
+            return "Nothing was dismissed: this time has succeeded, was already dismissed, or is not a due time of the "
+                + "task.";
+        }
+
+        var open = account.Runs.Find(run => run.Open is { State: not RunState.Stopping } && Covers(run.ScheduledMs));
+        if (open is not null)
+        {
+            return $"Run {RunId.Format(task.Id, open.Sequence)} is still open, and xcron will still send or retry it. "
+                + "To stop that, cancel the run.";
+        }
+
+        if (!task.IsWatched)
+            return lastMs > command.NowMs ? "The task has no done_within, so future times are not dismissed." : null;
+
+        var isPaused = task.Phase == TaskPhase.Paused;
+        return (task.IsStillDue(lastMs) || Covers(task.QueuedDueMs))
+            && !(isPaused && EncodedDefinition.TermsOf(task.Definition).Misfire == Misfire.Skip)
+            ? $"The schedule will still send a dismissed time{(isPaused ? " after the resume" : "")}, as set by "
+                + "misfire. To stop that, pause the task, and resume it with misfire \"skip\"."
+            : null;
+
+        bool Covers(long timeMs) => timeMs != 0 && command.ScheduledMs <= timeMs && timeMs <= lastMs;
+    }
 
     internal sealed class Request
     {

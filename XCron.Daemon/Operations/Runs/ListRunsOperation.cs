@@ -5,6 +5,7 @@ using XCron.Daemon.Contract;
 using XCron.Daemon.Json;
 using XCron.Daemon.Overview;
 using XCron.Daemon.Tasks;
+using XCron.Daemon.Tasks.Accounts;
 using XCron.Daemon.Tasks.Encodings;
 using XCron.Daemon.Tasks.Store;
 
@@ -19,6 +20,9 @@ internal sealed class ListRunsOperation(
     : IQueryOperation<ListRunsOperation.Request, RunListResponse>
 {
     private const string Due = RunPresenter.Due;
+    private const string Failed = "failed";
+    private const string Outstanding = UnsettledRuns.Outstanding;
+    private const string Unsettled = UnsettledRuns.Unsettled;
     private const string Status = "status";
     private const string UrlPrefix = "url_prefix";
     private const string Since = "since";
@@ -27,16 +31,18 @@ internal sealed class ListRunsOperation(
     private const string NamePrefix = "name_prefix";
     private const string Queue = "queue";
     private const string Cursor = "cursor";
+    private const string Statuses = "ok, failed, skipped, cancelled, running, waiting, due, outstanding, unsettled";
 
     public static readonly FieldTable Parameters = new(
         "",
         [
             TaskKey.IdField with { Doc = "Only runs of this task. Use either this or name." },
             TaskKey.NameField with { Doc = "Only runs of the task with this name. Use either this or task_id." },
-            new(Status, FieldType.Text, "one of ok, failed, skipped, cancelled, running, waiting, due, outstanding")
+            new(Status, FieldType.Text, $"one of {Statuses}")
             {
                 Doc = "due: future runs, the next one first. waiting: due runs that wait for their queue. "
-                    + "outstanding: due times that have not succeeded within done_within, the oldest first.",
+                    + "outstanding: due times that have not succeeded within done_within, the oldest first. "
+                    + "unsettled: all times of one task that have neither succeeded nor been dismissed.",
             },
             new(UrlPrefix, FieldType.Text, "the beginning of callback.url, as it was given"),
             Field.OfTime(Since, "Only runs with this scheduled_time or a later one."),
@@ -60,8 +66,10 @@ internal sealed class ListRunsOperation(
         if (isOfOneTask && TaskKey.Read(id, name, out key) is { } badKey)
             return badKey;
         if (query[Status] is { } status and not ("ok" or "failed" or "skipped" or "cancelled"
-            or RunPresenter.Running or RunPresenter.Waiting or Due or OutstandingRuns.Status))
+            or RunPresenter.Running or RunPresenter.Waiting or Due or Outstanding or Unsettled))
             return query.Refuse(Status, status);
+        if (query[Status] == Unsettled && !isOfOneTask)
+            return ApiError.BadRequest("status is unsettled, so task_id or name is required");
         var (sinceMs, untilMs, endedSinceMs) = (0L, long.MaxValue, 0L);
         var nowMs = state.NowMs;
         var badTime = query.ReadTime(Since, nowMs, ref sinceMs)
@@ -69,7 +77,7 @@ internal sealed class ListRunsOperation(
         if (badTime is not null)
             return badTime;
         if (endedSinceMs != 0
-            && query[Status] is Due or OutstandingRuns.Status or RunPresenter.Running or RunPresenter.Waiting)
+            && query[Status] is Due or Outstanding or Unsettled or RunPresenter.Running or RunPresenter.Waiting)
             return ApiError.BadRequest($"ended_since is given, but status is {query[Status]}; leave one of them out");
         RunPlace? after = null;
         if (query[Cursor] is { } cursor && (after = ReadCursor(cursor)) is null)
@@ -131,10 +139,18 @@ internal sealed class ListRunsOperation(
             BinaryPrimitives.ReadInt64BigEndian(cursor[24..]));
     }
 
-    private List<TaskRun> Known(Request request, int most)
+    /// <summary>Failed runs are also listed after the history has dropped them.</summary>
+    private static IEnumerable<TaskRun> RowsOf(TaskAccount account, Request request) =>
+    [
+        .. from run in account.Runs where run.IsOpen select TaskRun.Of(account.Task, run.Open!),
+        .. from row in account.Rows.Concat(request.Status == Failed ? account.OlderFailures : [])
+           select TaskRun.Of(account.Task, row),
+    ];
+
+    private List<TaskRun> Known(Request request, TaskAccount? account, int most)
     {
         var found = new FirstFew<TaskRun, RunPlace>(most);
-        foreach (var run in request.Record is null ? recentRuns.Read() : TaskRun.AllOf(request.Record))
+        foreach (var run in account is null ? recentRuns.Read() : RowsOf(account, request))
         {
             if (request.Matches(run))
                 found.Add(run, run.Place);
@@ -145,31 +161,36 @@ internal sealed class ListRunsOperation(
 
     private RunListResponse Find(Request request)
     {
-        if (request.Status == OutstandingRuns.Status)
+        var account = request.Record is null ? null : state.AccountOf(request.Record);
+        if (request.Status is Outstanding or Unsettled)
         {
-            var rows = new OutstandingRuns(state, _presenter).Find(request);
+            var rows = new UnsettledRuns(state, _presenter).Find(request);
             return new RunListResponse
             {
                 Runs = rows.Take(request.Limit).Select(static one => one.Row),
-                Complete = true,
+                Complete = account is not { Task.IsWatched: false } || request.Status == Outstanding
+                    || IsComplete(request, account),
                 NextCursor = rows.Count > request.Limit ? WriteCursor(rows[request.Limit - 1].Place) : null,
             };
         }
 
         // Read one more than the page needs, to know whether there is another page.
-        var runs = request.Status == Due ? [] : Known(request, request.Limit + 1);
+        var runs = request.Status == Due ? [] : Known(request, account, request.Limit + 1);
 
         // Runs that have not started are the last ones in the order.
         if (request.Status is Due or RunPresenter.Waiting)
             runs.AddRange(comingRuns.Find(request.ToDueQuery(state.NowMs)));
         var attempts = request.Record is null ? null : recentRuns.ReadAttempts(request.Record.Id);
         var urls = new Dictionary<TaskId, string?>();
+        var repairs = new RepairPresenter(state, account);
         return new RunListResponse
         {
-            Runs = runs.Take(request.Limit).Select(run => request.Record is null && HasFormerUrl(run, urls)
-                ? _presenter.Of(run) with { UrlChanged = true }
-                : _presenter.Of(run, attempts?[run.Place.Sequence])),
-            Complete = IsComplete(request),
+            Runs = runs.Take(request.Limit).Select(run => repairs.With(
+                account is null && HasFormerUrl(run, urls)
+                    ? _presenter.Of(run) with { UrlChanged = true }
+                    : _presenter.Of(run, attempts?[run.Place.Sequence]),
+                run)),
+            Complete = IsComplete(request, account),
             NextCursor = runs.Count > request.Limit ? WriteCursor(runs[request.Limit - 1].Place) : null,
         };
     }
@@ -189,12 +210,12 @@ internal sealed class ListRunsOperation(
             && (run.Url.Length < TaskRun.ShortestCut || !url.StartsWith(run.Url, StringComparison.Ordinal));
     }
 
-    private bool IsComplete(Request request)
+    private bool IsComplete(Request request, TaskAccount? account)
     {
         if (request.Status is Due or RunPresenter.Waiting or RunPresenter.Running)
             return request.Record is not null || request.Status == Due || recentRuns.HasAllOpen;
-        var forgottenUntilMs = request.Record?.ForgottenUntilMs()
-            ?? recentRuns.ForgottenUntilMs(onlyFailed: request.Status == "failed");
+        var forgottenUntilMs = account?.ForgottenUntilMs
+            ?? recentRuns.ForgottenUntilMs(onlyFailed: request.Status == Failed);
         return forgottenUntilMs == 0 || forgottenUntilMs < Math.Max(request.SinceMs, request.EndedSinceMs);
     }
 
@@ -225,7 +246,8 @@ internal sealed class ListRunsOperation(
         public required ReadConsistency Consistency { get; init; }
 
         public bool Matches(TaskRun run) =>
-            Covers(run.ScheduledMs, run.LastScheduledMs, run.Place) && (Status is null || Status == StatusOf(run))
+            Covers(run.ScheduledMs, run.LastScheduledMs, run.Place)
+            && (Status is null || Status == StatusOf(run) || (Status == Failed && run.Ended is { IsFailure: true }))
             && (run.Ended?.EndMs ?? 0) >= EndedSinceMs && MatchesTask(run);
 
         public bool MatchesTask(TaskRun run) =>

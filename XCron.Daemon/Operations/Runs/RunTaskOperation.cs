@@ -30,8 +30,7 @@ internal sealed class RunTaskOperation(StateAccess state, MemoryBudget budget)
 
         // The memory that is counted for a task includes only its first open run.
         var task = key.FindIn(state.Tasks);
-        if (task?.Runs is not null && !task.KnownRuns().Exists(run => run.IsOpen && run.ScheduledMs == scheduledMs)
-            && budget.RefuseGrowth(0) is { } noMemory)
+        if (task?.Runs is { } open && open.FindAt(scheduledMs) is null && budget.RefuseGrowth(0) is { } noMemory)
             return noMemory;
 
         caller.Audit?.AddTask(key, state.Tasks);

@@ -6,6 +6,7 @@ using XCron.Daemon.Input;
 using XCron.Daemon.Json;
 using XCron.Daemon.Overview;
 using XCron.Daemon.Tasks;
+using XCron.Daemon.Tasks.Accounts;
 using XCron.Daemon.Tasks.Encodings;
 using XCron.Daemon.Tasks.Store;
 using XCron.Daemon.Tasks.Tables;
@@ -183,7 +184,7 @@ internal readonly record struct TaskPlace(TaskOrder Order, long Key, ReadOnlyMem
             TaskOrder.NextRun => TaskStates.NextRunMs(task) is var nextMs and not 0 ? nextMs : long.MaxValue,
             TaskOrder.Name => 1,
             TaskOrder.LastFailure =>
-                task.FailCount == 0 ? 0 : -task.ToRecord(queue: null).LastFailureMs(),
+                task.MayHaveFailed ? -new TaskAccount(task.ToRecord(queue: null)).LastFailureMs : 0,
             _ => 0,
         };
         return new TaskPlace(order, key, default, task.Id);

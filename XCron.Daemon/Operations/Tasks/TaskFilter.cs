@@ -167,7 +167,7 @@ internal sealed class TaskFilter
 
     public bool Matches(in TaskFrame task) =>
         (State is null || TaskStates.Of(task, Time!) == State) &&
-        (!HasFailed || (task.FailCount > 0 && task.ToRecord(queue: null).HasFailed)) &&
+        (!HasFailed || (task.MayHaveFailed && task.ToRecord(queue: null).HasFailed)) &&
         (PausedBy is null || (task.Phase == TaskPhase.Paused && task.ToRecord(queue: null).Pause?.By == PausedBy)) &&
         (!NeedsDefinition || Matches(task.Definition));
 

@@ -1,6 +1,7 @@
 using Google.Protobuf;
 using XCron.Daemon.Contract;
 using XCron.Daemon.Definitions;
+using XCron.Daemon.Tasks.Accounts;
 using XCron.Daemon.Tasks.Commands;
 using XCron.Daemon.Tasks.Rules;
 using XCron.Daemon.Tasks.Store;
@@ -77,7 +78,7 @@ internal sealed class TaskPlanner(StateAccess state, ApiSettings settings, TaskV
         var after = record;
         if (update is not null)
         {
-            update.UsedMs = update.ReplacesDue ? RunEnding.LastDueMs(record) : 0;
+            update.UsedMs = update.ReplacesDue ? new TaskAccount(record).LastDueMs : 0;
             steps.Add(new TaskCommand { Update = update });
             after = UpdateTaskHandler.Preview(record, update);
         }

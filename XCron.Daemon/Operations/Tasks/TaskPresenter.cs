@@ -16,6 +16,7 @@ internal sealed class TaskPresenter(StateAccess state, IClusterView clusterView)
     {
         var definition = EncodedDefinition.Decode(record.Definition);
         TaskId[] followers = [.. record.Followers.Where(state.Shows)];
+        var account = state.AccountOf(record);
         var isUnlinked = state.Tasks.Unlinked.Contains(record);
         return new TaskResponse
         {
@@ -35,19 +36,18 @@ internal sealed class TaskPresenter(StateAccess state, IClusterView clusterView)
             PauseNote = ResponseValue.OrNull(record.Pause?.Note ?? ""),
             LastRun = record.LastRun is { } last ? _runs.Of(record.Id, last) : null,
             OpenFailure = record.OpenFailure is { } failure ? _runs.Of(record.Id, failure) : null,
-            Watched = record.Ledger is not null,
-            Outstanding = record.Ledger?.CountOutstanding().Count ?? 0,
-            DismissedUntil = record.Ledger?.DismissedUntilMs is { } untilMs && untilMs > state.NowMs
-                ? new Moment(untilMs)
-                : null,
+            NextRepair = account.NextRepair is { } time ? RepairPresenter.Of(record, time) : null,
+            Watched = record.IsWatched,
+            Outstanding = account.OutstandingCount,
+            DismissedUntil = account.DismissedUntilMs > state.NowMs ? new Moment(account.DismissedUntilMs) : null,
             CurrentRun = record.Runs?.FindFirstToExpire(outageEndMs: 0) is { } job ? _runs.Of(record.Id, job) : null,
             Predecessor = record.IsFollower && !isUnlinked && state.Shows(record.Predecessor)
                 ? record.Predecessor.ToString()
                 : null,
             PredecessorMissing = isUnlinked,
             Followers = followers.Length == 0 ? null : followers.Select(static id => id.ToString()),
-            Recent = record.History?.ToList(EncodedDefinition.DefaultKeptRuns)
-                .Select(static run => RunPresenter.StatusName(run.Status)) ?? [],
+            Recent = account.NewestRows(EncodedDefinition.DefaultKeptRuns)
+                .Select(static run => RunPresenter.StatusName(run.Status)),
             Owner = OwnerOf(record),
         }.WithOptions(record.Definition, audience.SeesSecrets);
     }

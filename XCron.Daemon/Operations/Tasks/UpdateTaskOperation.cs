@@ -4,6 +4,7 @@ using XCron.Daemon.Definitions;
 using XCron.Daemon.Input;
 using XCron.Daemon.Schedules;
 using XCron.Daemon.Tasks;
+using XCron.Daemon.Tasks.Accounts;
 using XCron.Daemon.Tasks.Commands;
 using XCron.Daemon.Tasks.Rules;
 using XCron.Daemon.Tasks.Store;
@@ -216,7 +217,7 @@ internal sealed class TaskUpdate(TaskValidator validator, ITaskLookup tasks)
     {
         // This node's clock can be behind the one that claimed the last run. That due time must not come again.
         if (!task.IsOneShot)
-            nowMs = Math.Max(nowMs, RunEnding.LastDueMs(record));
+            nowMs = Math.Max(nowMs, new TaskAccount(record).LastDueMs);
         if (!task.IsOneShot || !isSameGrid)
             return validator.CompleteSchedule(ref task, nowMs) ?? CheckRuns(in task, record, isSameGrid);
 

@@ -40,11 +40,11 @@ internal sealed class GuardedReplica(IReplica replica, GuardedTasks tasks, Prefi
 
     /// <summary>
     /// Whether the command has an id whose task may just have been created or renamed through another node. Updates,
-    /// resumes and the runs of runFailed come after a read of their own, and those runs must keep their order.
+    /// resumes and repairs come after a read of their own, and the runs of runFailed must keep their order.
     /// </summary>
     private static bool NamesUnreadTask(TaskCommand command) => command
         is { Delete.TaskId: not 0 } or { Pause.TaskId: not 0 } or { Run: { TaskId: not 0, Waits: false } }
-        or { Cancel: not null } or { Retry: not null };
+        or { Cancel: not null };
 
     private static int Require(ApiError? error) =>
         error is null ? ResultCode.Ok : throw new OutsidePrefixException(error);

@@ -1,3 +1,4 @@
+using XCron.Daemon.Tasks.Accounts;
 using XCron.Daemon.Tasks.Encodings;
 using XCron.Daemon.Tasks.Rules;
 using XCron.Daemon.Tasks.Store;
@@ -36,7 +37,7 @@ internal static class BatchHandler
         if (!isRight)
             return new ApplyResult(ResultCode.Changed);
 
-        var answers = Array.ConvertAll(steps, step => Run(tables, step, index));
+        var answers = tables.Chains.AsOneChange(() => Array.ConvertAll(steps, step => Run(tables, step, index)));
         var failed = Array.Find(answers, static answer =>
             answer.Code is not (ResultCode.Ok or ResultCode.NothingToPause or ResultCode.NotPaused));
         return ResultOf(failed.Code, answers);
@@ -89,7 +90,7 @@ internal static class BatchHandler
             return null;
 
         // A plan remembers the runs that the proposer saw, so it is wrong after another one.
-        var usedMs = RunEnding.LastDueMs(task);
+        var usedMs = new TaskAccount(task).LastDueMs;
         if (usedMs == update.UsedMs || update.NextDueMs == 0 || (update.NextDueMs > usedMs && update.Plan is null))
             return update;
 

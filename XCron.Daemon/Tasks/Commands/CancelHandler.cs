@@ -1,3 +1,4 @@
+using XCron.Daemon.Tasks.Accounts;
 using XCron.Daemon.Tasks.Rules;
 using XCron.Daemon.Tasks.Runs;
 using XCron.Daemon.Tasks.Tables;
@@ -20,7 +21,7 @@ internal static class CancelHandler
         var answer = new ChangeResult(record.Id, command.RunSequence);
         if (record.Runs?.Find(command.RunSequence) is not { } run)
         {
-            return record.History?.ToList().Find(ended => ended.Sequence == command.RunSequence)?.Status switch
+            return new TaskAccount(record).Rows.Find(ended => ended.Sequence == command.RunSequence)?.Status switch
             {
                 null => new ApplyResult(ResultCode.UnknownRun),
                 RunStatus.Cancelled => new ApplyResult(ResultCode.Ok, (answer with { Existing = true }).Encode()),

@@ -1,3 +1,4 @@
+using XCron.Daemon.Tasks.Accounts;
 using XCron.Daemon.Tasks.Encodings;
 using XCron.Daemon.Tasks.Rules;
 using XCron.Daemon.Tasks.Runs;
@@ -17,26 +18,24 @@ internal static class RetryRunHandler
     {
         if (tables.Tasks.Find(new TaskId(command.TaskId)) is not { } record)
             return new ApplyResult(ResultCode.UnknownTask);
-        var runs = record.KnownRuns();
-        var named = runs.Find(run => run.Sequence == command.RunSequence);
-        if (named == default)
+        var account = new TaskAccount(record, tables.Version.Has(Rule.ListedRunsCanBeRetried) ? tables.Failures : null);
+        if (account.FindRun(command.RunSequence) is not { } named)
             return new ApplyResult(ResultCode.NothingToRetry);
 
-        // All runs of a one-time task do the same work.
-        var isOneShot = EncodedDefinition.TypeOf(record.Definition) == TaskType.OneShot;
-        var latest = runs.Find(run => isOneShot || run.ScheduledMs == named.ScheduledMs);
+        var (time, latest) = (account.At(named.ScheduledMs), account.RunsAt(named.ScheduledMs)[0]);
+        if (command.UnlessSettled && time.IsSettled)
+            return new ApplyResult(ResultCode.Settled);
+
         var result = new ChangeResult(record.Id, latest.Sequence) { Running = latest.IsOpen, Existing = true };
-        if (latest != named || latest.IsOpen)
-            return new ApplyResult(ResultCode.Ok, result.Encode());
-        var ended = record.History?.ToList().Find(run => run.Sequence == named.Sequence
-            && run.Status != RunStatus.Skipped) ?? record.KeptFailure!;
-        if (ended.Status == RunStatus.Ok || (command.Attempt != 0 && command.Attempt != ended.Attempt))
+        if (latest.Sequence != named.Sequence || latest.Ended is not { Status: not RunStatus.Ok } ended
+            || (command.Attempt != 0 && command.Attempt != ended.Attempt)
+            || (latest.IsOnlyListed && time.Standing == Standing.Succeeded))
             return new ApplyResult(ResultCode.Ok, result.Encode());
         if (record.Runs?.Count >= OpenRuns.Most)
             return new ApplyResult(ResultCode.TooManyRuns);
 
         tables.Reopen(record.Id, ended.Sequence);
-        tables.Change(record, ReopenRules.Reopen(record, ended, command.NowMs));
+        tables.Change(record, ReopenRules.Reopen(record, ended, command.NowMs, tables.Version));
         tables.Changes.Note(
             ChangeAction.Retry, record, new() { RunSequence = ended.Sequence, ScheduledMs = ended.ScheduledMs });
         return new ApplyResult(ResultCode.Ok, (result with { Running = true, Existing = false }).Encode());

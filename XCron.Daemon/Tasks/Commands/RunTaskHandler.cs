@@ -1,3 +1,4 @@
+using XCron.Daemon.Tasks.Accounts;
 using XCron.Daemon.Tasks.Encodings;
 using XCron.Daemon.Tasks.Rules;
 using XCron.Daemon.Tasks.Runs;
@@ -23,12 +24,13 @@ internal static class RunTaskHandler
         if (command.NowMs <= 0 || command.ScheduledMs < 0 || command.ScheduledMs > command.NowMs)
             return new ApplyResult(ResultCode.Invalid);
 
-        var runs = record.KnownRuns();
+        var account = new TaskAccount(record, tables.Failures);
+        var runs = account.Runs;
         if (command is { ScheduledMs: 0, Again: "" })
-            return Open(tables, record, FreeTime(record, runs, command.NowMs, tables.Version), "", command);
+            return Open(tables, account, FreeTime(record, runs, command.NowMs, tables.Version), "", command);
 
         var former = runs.Find(run => RunId.Format(record.Id, run.Sequence) == command.Again);
-        if (command.Again.Length > 0 && former == default)
+        if (command.Again.Length > 0 && former is null)
         {
             if (command.UnrepeatedAt == 0)
                 return new ApplyResult(ResultCode.UnknownRun);
@@ -39,24 +41,27 @@ internal static class RunTaskHandler
                 return new ApplyResult(ResultCode.Changed);
         }
 
-        var scheduledMs = former != default ? former.ScheduledMs : command.ScheduledMs;
+        var scheduledMs = former?.ScheduledMs ?? command.ScheduledMs;
+        if (command.UnlessSettled && account.At(scheduledMs).IsSettled)
+            return new ApplyResult(ResultCode.Settled);
+
         var known = runs.Find(run => run.ScheduledMs == scheduledMs
-            && (run.Sequence > former.Sequence || (run.IsOpen && run == former)));
-        if (known != default)
+            && (run.Sequence > (former?.Sequence ?? 0) || (run.IsOpen && run == former)));
+        if (known is not null)
             return Ok(new ChangeResult(record.Id, known.Sequence) { Running = known.IsOpen, Existing = true });
-        return !command.OffSchedule && IsStillDue(record, scheduledMs)
+        return !command.OffSchedule && record.IsStillDue(scheduledMs)
             ? new ApplyResult(ResultCode.StillDue)
-            : Open(tables, record, scheduledMs, former.AfterRun ?? "", command);
+            : Open(tables, account, scheduledMs, former?.AfterRun ?? "", command);
     }
 
     /// <summary>
     /// Runs that are waiting for a retry also wait until this run has ended, unless runs may overlap.
     /// </summary>
     private static ApplyResult Open(
-        StateTables tables, TaskRecord record, long scheduledMs, string afterRun, RunTask command)
+        StateTables tables, TaskAccount account, long scheduledMs, string afterRun, RunTask command)
     {
         // A long job gets its token from a claim.
-        var nowMs = command.NowMs;
+        var (record, nowMs) = (account.Task, command.NowMs);
         var waits = command.Waits || record.Queue is not null || EncodedDefinition.IsAsync(record.Definition);
         var owner = waits ? OwnerSession.None : tables.Owners.Current.Of(record);
         if (owner.IsNone && !waits)
@@ -77,10 +82,14 @@ internal static class RunTaskHandler
             IsByHand = true,
             AfterRun = afterRun,
         };
+        if (tables.Version.Has(Rule.StoredDismissals) && command is not { ScheduledMs: 0, Again: "" }
+            && account.At(scheduledMs) is var time && time.ScheduledMs == scheduledMs
+            && time is not { Result: null, Debt: null })
+            run = run with { Marks = MarksOf(time, isRepetition: sequence != scheduledMs) };
         if (command.ScheduledMs != 0 && tables.Version.Has(Rule.RetriesById))
         {
             // A forgotten failure is open again if its id comes back.
-            run = WorkRules.Begin(record, run);
+            run = WorkRules.Begin(account, run);
             if (tables.Failures.IsUnrepeated(record.Id.Value, scheduledMs, sequence))
                 tables.Reopen(record.Id, sequence);
         }
@@ -101,15 +110,14 @@ internal static class RunTaskHandler
 
     private static ApplyResult Ok(ChangeResult answer) => new(ResultCode.Ok, answer.Encode());
 
-    /// <summary>
-    /// Whether the schedule has yet to run this due time, according to the misfire setting. For a paused task, this
-    /// happens after the resume.
-    /// </summary>
-    private static bool IsStillDue(TaskRecord record, long scheduledMs) =>
-        record.QueuedDueMs == scheduledMs || (record.NextDueMs != 0 && record.NextDueMs <= scheduledMs);
+    /// <summary>A new run of a dismissed time is dismissed too. One with the id of a failure continues it.</summary>
+    private static RunMarks MarksOf(TimeAccount time, bool isRepetition) =>
+        time.Standing == Standing.Dismissed ? RunMarks.Dismissed
+        : time is { HasFailed: true, IsUnsettled: true } && !isRepetition ? RunMarks.HadFailed
+        : RunMarks.None;
 
     /// <summary>The time is the id of the run, so it must not be that of another run or of the next due time.</summary>
-    private static long FreeTime(TaskRecord record, List<KnownRun> runs, long nowMs, ClusterVersion version)
+    private static long FreeTime(TaskRecord record, List<RunAccount> runs, long nowMs, ClusterVersion version)
     {
         var freeMs = nowMs;
         while (version.Has(Rule.IdsOfTimes) && EncodedDefinition.TypeOf(record.Definition) == TaskType.Periodic

@@ -76,12 +76,11 @@ internal static class PauseHandler
 
     private static TaskRecord Resume(TaskRecord record, ResumeTask command, ClusterVersion version)
     {
-        var runs = record.Runs is null ? [] : record.Runs.AsSpan().ToArray();
         var after = record with
         {
             Revision = record.Revision + 1,
             Phase = TaskPhase.Scheduled,
-            Runs = OpenRuns.Of(Array.ConvertAll(runs, static run => run with { IsHeld = false })),
+            Runs = record.Runs?.Map(static run => run with { IsHeld = false }),
         };
         if (!command.ReplacesDue)
             return after;

@@ -1,3 +1,4 @@
+using XCron.Daemon.Tasks.Accounts;
 using XCron.Daemon.Tasks.Encodings;
 using XCron.Daemon.Tasks.Rules;
 using XCron.Daemon.Tasks.Runs;
@@ -46,8 +47,8 @@ internal static class UpdateTaskHandler
         var after = Update(record, command, definition, queue, tables.Version) with { Plan = plan };
         after = after with { Links = ChainLinks.OfSorted(predecessor, record.Followers) };
 
-        // A task that stays a follower has no option of its own, and keeps what it has inherited.
-        if (!record.IsFollower || !after.IsFollower)
+        // A follower has no option of its own. Its chain decides whether it stays watched.
+        if (!after.IsFollower || (!record.IsFollower && !tables.Version.Has(Rule.FollowersKeepDebts)))
             after = DebtRules.Watch(after, EncodedDefinition.WatchOf(definition), command.NowMs);
         tables.Redefine(record, WaitForEnds(after), name);
         return new ApplyResult(ResultCode.Ok, record.ToChangeResult().Encode());
@@ -95,7 +96,7 @@ internal static class UpdateTaskHandler
             Runs = KeepBodies(record, definition, version),
             HasForgotten = record.HasForgotten || (version.Has(Rule.NotedForgetting)
                 && EncodedDefinition.KeptRunsOf(definition) > EncodedDefinition.KeptRunsOf(record.Definition)
-                && record.ForgottenUntilMs() != 0),
+                && new TaskAccount(record).ForgottenUntilMs != 0),
         };
         if (version.Has(Rule.FormerUrls)
             && EncodedDefinition.UrlOf(definition) != EncodedDefinition.UrlOf(record.Definition))
@@ -126,16 +127,12 @@ internal static class UpdateTaskHandler
         };
     }
 
-    private static TaskRecord MarkUrlChanged(TaskRecord task)
+    private static TaskRecord MarkUrlChanged(TaskRecord task) => task with
     {
-        var runs = task.Runs is null ? [] : task.Runs.AsSpan().ToArray();
-        return task with
-        {
-            Runs = OpenRuns.Of(Array.ConvertAll(runs, static run => run with { IsUrlChanged = run.Attempt > 0 })),
-            History = task.History?.WithUrlChanged(),
-            KeptFailure = task.KeptFailure is null ? null : task.KeptFailure with { IsUrlChanged = true },
-        };
-    }
+        Runs = task.Runs?.Map(static run => run with { IsUrlChanged = run.Attempt > 0 }),
+        History = task.History?.Map(static run => run with { IsUrlChanged = true }),
+        KeptFailure = task.KeptFailure is null ? null : task.KeptFailure with { IsUrlChanged = true },
+    };
 
     /// <summary>A follower has no due time, and neither has a task with @delay while a run is open.</summary>
     private static TaskRecord WaitForEnds(TaskRecord task) =>

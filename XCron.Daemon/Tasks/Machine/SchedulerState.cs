@@ -177,8 +177,8 @@ internal sealed class SchedulerState : IStateMachine, ITaskReader
             TaskCommand.KindOneofCase.Report => ReportHandler.Apply(tables, command.Report),
             TaskCommand.KindOneofCase.Cancel => CancelHandler.Apply(tables, command.Cancel, index),
             TaskCommand.KindOneofCase.Retry => RetryRunHandler.Apply(tables, command.Retry),
-            TaskCommand.KindOneofCase.Watch => DebtHandlers.Apply(tables, command.Watch),
-            TaskCommand.KindOneofCase.Dismiss => DebtHandlers.Apply(tables, command.Dismiss),
+            TaskCommand.KindOneofCase.Watch => WatchHandler.Apply(tables, command.Watch),
+            TaskCommand.KindOneofCase.Dismiss => DismissHandler.Apply(tables, command.Dismiss),
             TaskCommand.KindOneofCase.Remind => tables.Incidents.Apply(command.Remind),
             TaskCommand.KindOneofCase.Raise => tables.Apply(command.Raise),
 

@@ -1,4 +1,5 @@
 using XCron.Daemon.Schedules;
+using XCron.Daemon.Tasks.Accounts;
 using XCron.Daemon.Tasks.Encodings;
 using XCron.Daemon.Tasks.Store;
 using XCron.Proto.Tasks;
@@ -127,8 +128,9 @@ internal sealed class CalendarPlanner
             claim.DropsQueued = true;
             var beforeMs = task.QueuedDueMs - 1;
             task = task with { QueuedDueMs = 0 };
+            var usedMs = Math.Max(beforeMs, new TaskAccount(task).LastDueMs);
             if (plan.QueuedMark != 0)
-                (plan.UsedMark, plan.UsedMs) = (plan.QueuedMark - 1, Math.Max(beforeMs, RunEnding.LastDueMs(task)));
+                (plan.UsedMark, plan.UsedMs) = (plan.QueuedMark - 1, usedMs);
         }
 
         if (terms.MaxRuns != 0 && task.CountedRuns + (task.QueuedDueMs != 0 ? 1 : 0) >= terms.MaxRuns)
@@ -177,12 +179,13 @@ internal sealed class CalendarPlanner
     private long PassKnownRuns(TaskRecord task, ClaimRun claim, DueTimes due, long nextMs)
     {
         var usedMs = claim.Plan.UsedMs;
-        List<long> known = [task.QueuedDueMs, .. (task.History?.ToList() ?? []).Select(static run => run.ScheduledMs)];
+        var account = new TaskAccount(task);
+        List<long> known = [task.QueuedDueMs, .. account.Rows.Select(static run => run.ScheduledMs)];
         foreach (var run in task.Runs is null ? [] : task.Runs.AsSpan())
             known.Add(run.ScheduledMs);
 
         if (nextMs != 0 && nextMs <= usedMs
-            && (nextMs <= task.ForgottenUntilMs() || known.Exists(timeMs => timeMs >= nextMs && IsDue(timeMs))))
+            && (nextMs <= account.ForgottenUntilMs || known.Exists(timeMs => timeMs >= nextMs && IsDue(timeMs))))
         {
             if (!known.Contains(nextMs) && !IsSameDay(nextMs, usedMs))
                 (claim.ScheduledMs, claim.Missed, claim.Reason) = (nextMs, 1, SkipReason.Calendar);

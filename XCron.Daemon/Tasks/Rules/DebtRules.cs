@@ -1,3 +1,4 @@
+using XCron.Daemon.Tasks.Accounts;
 using XCron.Daemon.Tasks.Encodings;
 using XCron.Daemon.Tasks.Runs;
 using XCron.Daemon.Tasks.Store;
@@ -7,8 +8,8 @@ namespace XCron.Daemon.Tasks.Rules;
 
 /// <summary>
 /// How debts begin and end. A debt begins when its time is named, becomes outstanding at its deadline, and ends with a
-/// success or a dismissal. No rule reads a ledger to decide what is sent, so watching never changes that. Pure
-/// functions, which leave the revision to their callers.
+/// success or a dismissal. What depends on only_latest is in <see cref="IDebtModel"/>. Pure functions, which leave
+/// the revision to their callers.
 /// </summary>
 internal static class DebtRules
 {
@@ -39,12 +40,12 @@ internal static class DebtRules
             return task;
         List<Debt> debts = [.. ledger.Debts];
         if (owed.Older is { } older && older.FirstMs > Math.Max(ledger.SettledUntilMs, ledger.OlderUntilMs))
-            ledger = AddOlder(ledger, debts, older);
-        List<FinishedRun>? ended = null;
+            ledger = OlderDebts.Add(ledger, debts, older);
+        var account = new TaskAccount(task);
         foreach (var timeMs in DebtPlanner.TimesOf(owed))
         {
             if (timeMs > ledger.OlderUntilMs)
-                Add(task, debts, new Debt(timeMs, timeMs + ledger.Terms.WithinMs), ref ended);
+                Add(account, debts, new Debt(timeMs, timeMs + ledger.Terms.WithinMs));
         }
 
         return task with { Ledger = Limit(ledger, debts) };
@@ -60,18 +61,10 @@ internal static class DebtRules
             return null;
         var debt = new Debt(run.ScheduledMs, deadlineMs > run.EndMs ? deadlineMs : run.EndMs + ledger.Terms.WithinMs);
         if (debt.ScheduledMs <= ledger.OlderUntilMs)
-        {
-            return ledger with
-            {
-                OlderCount = ledger.OlderCount + 1,
-                Debts = ledger.Debts.SetItem(
-                    0, ledger.Debts[0] with { ScheduledMs = Math.Min(debt.ScheduledMs, ledger.Debts[0].ScheduledMs) }),
-            };
-        }
+            return OlderDebts.Count(ledger, debt.ScheduledMs);
 
         List<Debt> debts = [.. ledger.Debts];
-        List<FinishedRun>? ended = null;
-        Add(follower, debts, debt, ref ended);
+        Add(new TaskAccount(follower), debts, debt);
         return Limit(ledger, debts);
     }
 
@@ -128,20 +121,8 @@ internal static class DebtRules
     /// <param name="ledger">Before the run is counted.</param>
     /// <param name="run">A run that has ended.</param>
     /// <param name="nextDueMs">The next due time of the task.</param>
-    public static long DeadlineOf(Ledger? ledger, FinishedRun run, long nextDueMs)
-    {
-        if (ledger is null || run.Status != RunStatus.Ok)
-            return 0;
-        var paid = ledger.Debts.LastOrDefault(debt => debt.State != DebtState.Dismissed && Pays(ledger, run, debt));
-        if (paid != default || !ledger.Terms.OnlyLatest || run.ScheduledMs <= ledger.SettledUntilMs)
-            return paid.DeadlineMs;
-
-        // With only_latest, the ledger lacks the times between its oldest and its newest, and those that are held back
-        // and not named yet. So every success that is newer than all earlier ones counts as a payment.
-        var heldMs = Math.Max(nextDueMs, ledger.NextOwedMs);
-        var isHeld = heldMs > ledger.SettledUntilMs && heldMs <= run.ScheduledMs;
-        return (isHeld ? heldMs : run.ScheduledMs) + ledger.Terms.WithinMs;
-    }
+    public static long DeadlineOf(Ledger? ledger, FinishedRun run, long nextDueMs) =>
+        ledger is null || run.Status != RunStatus.Ok ? 0 : IDebtModel.Of(ledger).DeadlineOf(ledger, run, nextDueMs);
 
     /// <summary>Brings the ledger up to date with the runs that a rule has just ended.</summary>
     public static TaskRecord Carry(TaskRecord task)
@@ -149,7 +130,7 @@ internal static class DebtRules
         if (task.Ledger is not { } ledger)
             return task;
         foreach (var run in task.JustEnded)
-            ledger = run.Status == RunStatus.Ok ? Pay(ledger, run) : NoteEnd(ledger, run);
+            ledger = run.Status == RunStatus.Ok ? IDebtModel.Of(ledger).Pay(ledger, run) : NoteEnd(ledger, run);
 
         // A time that the schedule has passed is never named again.
         var fromMs = task.QueuedDueMs != 0 ? task.QueuedDueMs : task.NextDueMs != 0 ? task.NextDueMs : long.MaxValue;
@@ -159,22 +140,11 @@ internal static class DebtRules
             : task with { Ledger = ledger with { Debts = debts } };
     }
 
-    /// <summary>Ends one debt. With only_latest, it stands for all later ones too.</summary>
-    public static Ledger Dismiss(Ledger ledger, long scheduledMs, long nowMs)
-    {
-        var debt = ledger.Debts.FirstOrDefault(debt => debt.ScheduledMs == scheduledMs && !ledger.IsOlder(debt));
-        if (debt == default || debt.State == DebtState.Dismissed)
-            return ledger;
-        if (!ledger.Terms.OnlyLatest)
-        {
-            var debts = ledger.Debts.Replace(debt, debt with { State = DebtState.Dismissed });
-            return ledger with { Debts = debts, ChangedMs = nowMs };
-        }
-
-        // A clock that was ahead can have named a future time. The times until then must still be watched.
-        var untilMs = Math.Max(scheduledMs, Math.Min(ledger.Debts[^1].ScheduledMs, nowMs));
-        return Free(ledger, untilMs, nowMs) with { Debts = [], NextOwedMs = 0 };
-    }
+    /// <summary>Ends the debt of one time, if the ledger lists it.</summary>
+    public static Ledger Dismiss(Ledger ledger, long scheduledMs, long nowMs) =>
+        ledger.Find(scheduledMs) is { State: not DebtState.Dismissed } debt && !ledger.IsOlder(debt)
+            ? IDebtModel.Of(ledger).Dismiss(ledger, debt, nowMs)
+            : ledger;
 
     /// <summary>Ends all debts up to a time, also future ones. Times that have passed stay dismissed.</summary>
     public static Ledger DismissUntil(Ledger ledger, long untilMs, long nowMs)
@@ -182,43 +152,14 @@ internal static class DebtRules
         // The time of a debt has passed, even if the clock of the node that took the call is behind.
         var passedMs = ledger.Debts.Select(static debt => debt.ScheduledMs).Where(timeMs => timeMs <= untilMs)
             .Append(nowMs).Max();
-        return Free(ledger, Math.Min(passedMs, Math.Max(untilMs, ledger.DismissedUntilMs)), nowMs) with
+        return ledger.Free(Math.Min(passedMs, Math.Max(untilMs, ledger.DismissedUntilMs)), nowMs) with
         {
             DismissedUntilMs = untilMs > nowMs ? untilMs : 0,
         };
     }
 
     private static bool IsUnused(TaskRecord task, Debt debt) => debt.Status is null
-        && debt.ScheduledMs != task.QueuedDueMs && DebtCauses.OpenRunOf(task, debt) is null;
-
-    private static bool Pays(Ledger ledger, FinishedRun success, Debt debt) => ledger.Terms.OnlyLatest
-        ? debt.ScheduledMs <= success.ScheduledMs
-        : debt.ScheduledMs == success.ScheduledMs && !ledger.IsOlder(debt);
-
-    private static Ledger Pay(Ledger ledger, FinishedRun success)
-    {
-        if (ledger.Terms.OnlyLatest)
-            return Free(ledger, success.ScheduledMs, success.EndMs);
-        return ledger with
-        {
-            Debts = ledger.Debts.RemoveAll(debt => Pays(ledger, success, debt)),
-            ChangedMs = success.EndMs,
-        };
-    }
-
-    private static Ledger Free(Ledger ledger, long untilMs, long nowMs)
-    {
-        // The older times are only counted, so they end all together or not at all.
-        var keepsOlder = ledger.OlderUntilMs > untilMs;
-        return ledger with
-        {
-            FreeUntilMs = Math.Max(ledger.FreeUntilMs, untilMs),
-            Debts = ledger.Debts.RemoveAll(debt => debt.ScheduledMs <= untilMs && !keepsOlder),
-            OlderCount = keepsOlder ? ledger.OlderCount : 0,
-            OlderUntilMs = keepsOlder ? ledger.OlderUntilMs : 0,
-            ChangedMs = nowMs,
-        };
-    }
+        && debt.ScheduledMs != task.QueuedDueMs && task.Runs?.FindAt(debt.ScheduledMs) is null;
 
     private static Ledger NoteEnd(Ledger ledger, FinishedRun run) =>
         ledger with { Debts = [.. ledger.Debts.Select(debt => NoteEnd(debt, run))] };
@@ -232,9 +173,9 @@ internal static class DebtRules
         };
 
     /// <summary>A time can have had a run before it is named, for example a make-up for a day that was off.</summary>
-    private static void Add(TaskRecord task, List<Debt> debts, Debt debt, ref List<FinishedRun>? ended)
+    private static void Add(TaskAccount account, List<Debt> debts, Debt debt)
     {
-        var index = debts.Count;
+        var (task, index) = (account.Task, debts.Count);
         while (index > 0 && debts[index - 1].ScheduledMs >= debt.ScheduledMs)
             index--;
         if (debt.ScheduledMs <= task.Ledger!.SettledUntilMs
@@ -243,12 +184,12 @@ internal static class DebtRules
 
         if (debt.ScheduledMs <= task.RunSequence)
         {
-            ended ??= task.History?.ToList() ?? [];
+            var ended = account.Rows;
             for (var older = ended.Count - 1; older >= 0; older--)
             {
                 if (ended[older] is not { Status: not RunStatus.Skipped } run || run.ScheduledMs != debt.ScheduledMs)
                     continue;
-                if (run.Status == RunStatus.Ok)
+                if (run.Status == RunStatus.Ok || run.IsDismissed)
                     return;
                 debt = NoteEnd(debt, run);
             }
@@ -257,49 +198,5 @@ internal static class DebtRules
         debts.Insert(index, debt);
     }
 
-    private static Ledger AddOlder(Ledger ledger, List<Debt> debts, SkippedTimes older)
-    {
-        var earlier = debts.FindAll(debt => debt.ScheduledMs < older.FirstMs && debt.State != DebtState.Dismissed);
-        var first = earlier.Count > 0 ? earlier[0] : debts.Find(debt => debt.ScheduledMs == older.FirstMs);
-        debts.RemoveAll(debt => debt.ScheduledMs <= older.LastMs);
-        debts.Insert(
-            0,
-            first == default || first.State == DebtState.Dismissed
-                ? new Debt(older.FirstMs, older.FirstMs + ledger.Terms.WithinMs)
-                : first);
-        return ledger with { OlderCount = earlier.Sum(ledger.TimesOf) + older.Count, OlderUntilMs = older.LastMs };
-    }
-
-    /// <summary>Returns the ledger with as many of these debts as it keeps.</summary>
-    private static Ledger Limit(Ledger ledger, List<Debt> debts)
-    {
-        if (ledger.Terms.OnlyLatest)
-        {
-            // Dismissed times before the oldest debt must not be named again.
-            var settled = debts.TakeWhile(static debt => debt.State == DebtState.Dismissed).LastOrDefault();
-            debts.RemoveAll(static debt => debt.State == DebtState.Dismissed);
-
-            // In a follower, a time between the oldest and the newest can have the first deadline.
-            var (oldest, newest) = (debts.FirstOrDefault(), debts.LastOrDefault());
-            var earliest = debts.DefaultIfEmpty().MinBy(static debt => debt.DeadlineMs);
-            debts.RemoveAll(debt => debt != oldest && debt != earliest && debt != newest);
-            var freeMs = Math.Max(ledger.FreeUntilMs, settled.ScheduledMs);
-            return ledger with { Debts = [.. debts], FreeUntilMs = freeMs, OlderCount = 0, OlderUntilMs = 0 };
-        }
-
-        var start = ledger.OlderCount == 0 ? 0 : 1;
-        if (debts.Count - start <= Ledger.MaxDebts)
-            return ledger with { Debts = [.. debts] };
-
-        var dropped = debts[start..^Ledger.MaxDebts];
-        var owed = dropped.FindAll(static debt => debt.State != DebtState.Dismissed);
-        Debt[] first = start == 1 ? [debts[0]] : [.. owed.Take(1)];
-        return ledger with
-        {
-            Debts = [.. first, .. debts[^Ledger.MaxDebts..]],
-            OlderCount = ledger.OlderCount + owed.Count,
-            OlderUntilMs = first.Length == 0 ? 0 : dropped[^1].ScheduledMs,
-            FreeUntilMs = Math.Max(ledger.FreeUntilMs, first.Length == 0 ? dropped[^1].ScheduledMs : 0),
-        };
-    }
+    private static Ledger Limit(Ledger ledger, List<Debt> debts) => IDebtModel.Of(ledger).Limit(ledger, debts);
 }

@@ -1,4 +1,5 @@
 using XCron.Daemon.Schedules;
+using XCron.Daemon.Tasks.Accounts;
 using XCron.Daemon.Tasks.Encodings;
 using XCron.Daemon.Tasks.Runs;
 using XCron.Daemon.Tasks.Store;
@@ -52,7 +53,7 @@ internal sealed class DuePlanner(TimeSpan misfireThreshold, Func<long, long> exp
 
         // The latest missed time can be one that ran early, while the clock was ahead.
         if (claim.ScheduledMs != record.NextDueMs && claim.ScheduledMs <= record.RunSequence
-            && HasRun(record, claim.ScheduledMs))
+            && new TaskAccount(record).Remembers(claim.ScheduledMs))
         {
             var lastMs = due.LatestBegun(record.NextDueMs, claim.ScheduledMs - 1);
             return SkipUpTo(claim, record, due, lastMs, SkipReason.Misfire, nowMs);
@@ -108,7 +109,7 @@ internal sealed class DuePlanner(TimeSpan misfireThreshold, Func<long, long> exp
         {
             // This may have been the last of max_runs. Only actual runs count, so another due time replaces it.
             var due = DueTimesOf(record, terms, schedule);
-            (claim.NextDueMs, claim.NextDelayMs) = due.NextRunAfter(RunEnding.LastDueMs(record));
+            (claim.NextDueMs, claim.NextDelayMs) = due.NextRunAfter(new TaskAccount(record).LastDueMs);
         }
 
         claim.ExpireAtMs = expireAtMs(nowMs);
@@ -126,14 +127,14 @@ internal sealed class DuePlanner(TimeSpan misfireThreshold, Func<long, long> exp
         return run.IsByHand || schedule is null
             ? (0, 0)
             : DueTimesOf(record, terms, schedule).NextRunAfter(
-                Math.Max(RunEnding.LastDueMs(record), record.NextDueMs));
+                Math.Max(new TaskAccount(record).LastDueMs, record.NextDueMs));
     }
 
     /// <summary>The next due time that has not run already, as it has if the clock was ahead.</summary>
     public static (long DueMs, long DelayMs) NextRunAfter(TaskRecord record, DueTimes due, long afterMs)
     {
         var next = due.NextRunAfter(afterMs);
-        while (next.DueMs != 0 && next.DueMs <= record.RunSequence && HasRun(record, next.DueMs))
+        while (next.DueMs != 0 && next.DueMs <= record.RunSequence && new TaskAccount(record).Remembers(next.DueMs))
             next = due.NextRunAfter(next.DueMs);
         return next;
     }
@@ -144,9 +145,6 @@ internal sealed class DuePlanner(TimeSpan misfireThreshold, Func<long, long> exp
             throw new InvalidDataException($"No schedule can be made of '{terms.Format}' in '{terms.Timezone}'.");
         return new DueTimes(schedule, record.Id.Value, terms.StartAtMs, terms.EndAtMs, terms.JitterMs);
     }
-
-    private static bool HasRun(TaskRecord record, long dueMs) => record.Runs?.Find(dueMs)?.ScheduledMs == dueMs
-        || record.History?.ToList().Exists(run => run.ScheduledMs == dueMs && run.Status != RunStatus.Skipped) == true;
 
     /// <summary>The record contains the delay of the next run. The definition may have changed since.</summary>
     private static long DelayOf(long dueMs, TaskRecord record, DueTimes due) =>

@@ -1,3 +1,4 @@
+using XCron.Daemon.Tasks.Accounts;
 using XCron.Daemon.Tasks.Encodings;
 using XCron.Daemon.Tasks.Runs;
 using XCron.Daemon.Tasks.Store;
@@ -6,33 +7,42 @@ using XCron.Proto.Tasks;
 namespace XCron.Daemon.Tasks.Rules;
 
 /// <summary>
-/// Decides whether a task is failing. A failure stays open until a run for the same or a later scheduled time succeeds.
-/// The order in which runs end does not matter, and neither does the length of the history. Pure functions.
+/// Decides whether a task is failing. A failure stays open until it is dismissed, or a run for the same or a later
+/// scheduled time succeeds. Neither the order in which runs end nor the length of the history matters. Pure functions.
 /// </summary>
 internal static class FailureRules
 {
     /// <summary>Returns the changed task with the right <see cref="TaskRecord.OpenFailure"/>.</summary>
     public static TaskRecord Carry(TaskRecord before, TaskRecord after)
     {
-        if (before.FailCount == 0 && after.FailCount == 0)
+        if (!before.HasAnyFailure && !after.HasAnyFailure)
             return after;
         if (!after.JustEnded.IsEmpty)
-            after = after with { KeptFailure = FindKept(before, after) };
+            after = after with { KeptFailure = FindKept(after, before.OpenFailure, after.JustEnded) };
         return after is { Phase: TaskPhase.Completed, HasFailed: true }
             ? after with { Phase = TaskPhase.Failed }
             : after;
     }
 
-    private static FinishedRun? FindKept(TaskRecord before, TaskRecord after)
+    /// <summary>The open failure was dismissed. An earlier one that no success has ended takes its place.</summary>
+    public static TaskRecord ReplaceDismissed(TaskRecord task)
     {
-        var open = before.OpenFailure;
-        foreach (var run in after.JustEnded)
+        var runs = new TaskAccount(task).Rows.AsEnumerable().Reverse()
+            .Select(static run => run.IsFailure ? run with { Status = RunStatus.Failed } : run);
+        return task with { KeptFailure = FindKept(task, null, runs) };
+    }
+
+    /// <summary>Returns the open failure after these runs, unless the history shows it.</summary>
+    private static FinishedRun? FindKept(TaskRecord task, FinishedRun? open, IEnumerable<FinishedRun> ended)
+    {
+        foreach (var run in ended)
         {
-            if (run.Status is RunStatus.Ok or RunStatus.Failed && (open is null || Replaces(run, open, after)))
+            if (run is { Status: RunStatus.Ok or RunStatus.Failed, IsDismissed: false }
+                && (open is null || Replaces(run, open, task)))
                 open = run.Status == RunStatus.Failed ? run : null;
         }
 
-        return open is null || open.Sequence == after.History!.FailureAtEnd()?.Sequence
+        return open is null || open.Sequence == task.History!.FailureAtEnd()?.Sequence
             ? null
             : open with { Answer = "", Message = "" };
     }

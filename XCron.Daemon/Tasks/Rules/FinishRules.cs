@@ -1,4 +1,5 @@
 using XCron.Daemon.Contract;
+using XCron.Daemon.Tasks.Accounts;
 using XCron.Daemon.Tasks.Encodings;
 using XCron.Daemon.Tasks.Runs;
 using XCron.Daemon.Tasks.Store;
@@ -97,7 +98,8 @@ internal static class FinishRules
         if (!run.IsByHand)
         {
             // If runs can overlap, later ones may have started in parallel.
-            after = RunEnding.MakeUp(after, RunEnding.LastDueMs(record), attempt.NextDueMs, attempt.NextDelayMs);
+            var lastMs = new TaskAccount(record).LastDueMs;
+            after = RunEnding.MakeUp(after, lastMs, attempt.NextDueMs, attempt.NextDelayMs);
         }
 
         return RunEnding.Settle(after, RunEnding.PhaseAfterSkip(record), attempt.ExpireAtMs);

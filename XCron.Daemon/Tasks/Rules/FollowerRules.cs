@@ -1,4 +1,5 @@
 using XCron.Daemon.Schedules;
+using XCron.Daemon.Tasks.Accounts;
 using XCron.Daemon.Tasks.Encodings;
 using XCron.Daemon.Tasks.Runs;
 using XCron.Daemon.Tasks.Store;
@@ -33,7 +34,7 @@ internal static class FollowerRules
     /// <param name="run">The success of its predecessor.</param>
     /// <param name="deadlineMs">That of the debt which the success has paid.</param>
     public static TaskRecord? Owe(TaskRecord follower, TaskRecord? followed, FinishedRun run, long deadlineMs) =>
-        followed is null && !follower.KnownRuns().Exists(known => known.ScheduledMs == run.ScheduledMs)
+        followed is null && !new TaskAccount(follower).Remembers(run.ScheduledMs)
             ? null
             : (followed ?? follower) with
             {
@@ -56,19 +57,20 @@ internal static class FollowerRules
 
     private static TaskRecord? Open(TaskRecord follower, AfterSchedule after, FinishedRun ended, ClusterVersion version)
     {
-        var hasRun = follower.KnownRuns().Exists(run => run.ScheduledMs == ended.ScheduledMs);
+        var account = new TaskAccount(follower);
+        var hasRun = account.Remembers(ended.ScheduledMs);
         if (hasRun && after.When == AfterWhen.Succeeds)
             return null;
 
         // If a follower of successes has forgotten its run, it sends the same id again, and the receiver knows it.
         var isRepetition = hasRun || (after.When != AfterWhen.Succeeds
-            && ended.Sequence > RunSequences.FirstRepetition && follower.ForgottenUntilMs() >= ended.ScheduledMs);
+            && ended.Sequence > RunSequences.FirstRepetition && account.ForgottenUntilMs >= ended.ScheduledMs);
         var (scheduledMs, nowMs) = (ended.ScheduledMs, Math.Max(ended.EndMs, ended.ScheduledMs));
         var sequence = isRepetition
             ? RunSequences.OfRepetition(follower, scheduledMs, nowMs, Rule.IdsOfTimes.Since)
             : scheduledMs;
         var run = OpenRun.New(sequence, scheduledMs, nowMs - scheduledMs, nowMs, version);
-        run = WorkRules.Begin(follower, run) with { AfterRun = RunId.Format(follower.Predecessor, ended.Sequence) };
+        run = WorkRules.Begin(account, run) with { AfterRun = RunId.Format(follower.Predecessor, ended.Sequence) };
         var hasRoom = follower.Runs is not { } runs
             || (runs.CountNotBegun() < OpenRuns.MaxWaiting && runs.Count < OpenRuns.MostOfFollower);
         var opened = DueRules.Open(follower, run, OwnerSession.None, nowMs) with { Revision = follower.Revision + 1 };

@@ -1,6 +1,7 @@
 using System.Globalization;
 using Google.Protobuf;
 using XCron.Daemon.Schedules;
+using XCron.Daemon.Tasks.Accounts;
 using XCron.Daemon.Tasks.Encodings;
 using XCron.Daemon.Tasks.Runs;
 using XCron.Daemon.Tasks.Store;
@@ -94,5 +95,5 @@ internal static class JobRules
 
     /// <summary>The rule of 0.3, which takes a manual run for a due time.</summary>
     private static bool HasLaterOneEnded(TaskRecord record, OpenRun run) =>
-        run.IsFromSchedule && record.History?.ToList().Exists(ended => ended.ScheduledMs > run.ScheduledMs) == true;
+        run.IsFromSchedule && new TaskAccount(record).Rows.Exists(ended => ended.ScheduledMs > run.ScheduledMs);
 }

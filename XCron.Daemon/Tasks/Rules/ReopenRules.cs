@@ -10,10 +10,11 @@ namespace XCron.Daemon.Tasks.Rules;
 /// </summary>
 internal static class ReopenRules
 {
-    public static TaskRecord Reopen(TaskRecord record, FinishedRun ended, long nowMs)
+    public static TaskRecord Reopen(TaskRecord record, FinishedRun ended, long nowMs, ClusterVersion version)
     {
+        var staysFailed = ended.IsFailure && version.Has(Rule.FailuresOutlastRetries);
         var delayMs = Math.Max(0, nowMs - ended.ScheduledMs);
-        var run = OpenRun.New(ended.Sequence, ended.ScheduledMs, delayMs, nowMs, Rule.StoredWork.Since) with
+        var run = OpenRun.New(ended.Sequence, ended.ScheduledMs, delayMs, nowMs, version) with
         {
             Attempt = ended.Attempt,
             IsByHand = true,
@@ -22,6 +23,7 @@ internal static class ReopenRules
             AfterRun = ended.AfterRun,
             LastAttempt = ended.Attempt == 0 ? null : LastAttemptOf(ended),
             Work = ended.Work,
+            Marks = ended.Marks | (staysFailed ? RunMarks.HadFailed : RunMarks.None),
             DecidingAttempt = ended.DecidingAttempt,
 
             // The earlier tokens still count for ok, and the next claim adds a new one.
@@ -34,9 +36,11 @@ internal static class ReopenRules
             ExpireAtMs = 0,
             Runs = OpenRuns.With(record.Runs, run),
             History = record.History?.Without(ended),
-            KeptFailure = record.KeptFailure?.Sequence == ended.Sequence ? null : record.KeptFailure,
+            KeptFailure = staysFailed && record.OpenFailure is { } open && open.Sequence == ended.Sequence ? open
+                : record.KeptFailure?.Sequence == ended.Sequence ? null
+                : record.KeptFailure,
             RunCount = Math.Max(0, record.RunCount - 1),
-            FailCount = Math.Max(0, record.FailCount - (ended.Status == RunStatus.Failed ? 1 : 0)),
+            FailCount = Math.Max(0, record.FailCount - (ended.IsFailure ? 1 : 0)),
         };
     }
 
@@ -46,5 +50,6 @@ internal static class ReopenRules
         {
             Secrets = ByteString.Empty,
             IsUrlChanged = false,
+            Marks = RunMarks.None,
         };
 }

@@ -1,3 +1,4 @@
+using XCron.Daemon.Tasks.Accounts;
 using XCron.Daemon.Tasks.Runs;
 using XCron.Daemon.Tasks.Store;
 using XCron.Proto.Tasks;
@@ -21,7 +22,7 @@ internal static class ReportRules
                 return OfOpen(record!, run, job, report, version);
         }
 
-        var ended = record?.History?.ToList().Append(record.KeptFailure)
+        var ended = record?.History is null ? null : new TaskAccount(record).Rows.Append(record.KeptFailure)
             .FirstOrDefault(run => run is not null && ReportToken.IsAmong(report.Secret.Span, run.Secrets.Span));
         return ended is null ? (ResultCode.UnknownRun, null) : OfEnded(record!, ended, report);
     }
@@ -71,13 +72,15 @@ internal static class ReportRules
             Answer = "",
             Message = ReportToken.Mask(report.Message, ended.Secrets.Span),
             EndMs = report.NowMs,
+            Marks = RunMarks.None,
         };
         var without = record with
         {
             Revision = record.Revision + 1,
             Phase = record.IsFinished ? TaskPhase.Completed : record.Phase,
             History = record.History!.Without(ended),
-            FailCount = record.FailCount - (ended.Status == RunStatus.Failed ? 1 : 0),
+            FailCount = record.FailCount - (ended.IsFailure ? 1 : 0),
+            JustCorrected = ended,
         };
         return without.WithEnded(success);
     }

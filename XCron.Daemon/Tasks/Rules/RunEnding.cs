@@ -24,11 +24,13 @@ internal static class RunEnding
             run = run with { Secrets = open.Job?.Secrets ?? run.Secrets, AfterRun = open.AfterRun };
         if (open is { IsUrlChanged: true })
             run = run with { IsUrlChanged = true };
+        if (open is { Marks: not RunMarks.None } && run.Status != RunStatus.Ok)
+            run = WithMarks(run, open);
         return record.WithEnded(run) with
         {
             Runs = OpenRuns.Without(record.Runs, run.Sequence),
             RunCount = record.RunCount + 1,
-            FailCount = record.FailCount + (run.Status == RunStatus.Failed ? 1 : 0),
+            FailCount = record.FailCount + (run.IsFailure ? 1 : 0),
         };
     }
 
@@ -45,6 +47,7 @@ internal static class RunEnding
         {
             Sequence = run.Sequence,
             Attempt = run.Attempt,
+            Marks = run.Marks & RunMarks.Dismissed,
         };
 
         // An update can make a run count as unsent although an earlier attempt was made.
@@ -129,19 +132,6 @@ internal static class RunEnding
             : record;
 
     /// <summary>
-    /// The latest due time that was used: by an open or ended run, by the waiting one, or by a skip.
-    /// </summary>
-    public static long LastDueMs(TaskRecord record)
-    {
-        var lastMs = record.QueuedDueMs;
-        foreach (var run in record.Runs is null ? [] : record.Runs.AsSpan())
-            lastMs = run.IsByHand ? lastMs : Math.Max(lastMs, run.ScheduledMs);
-        foreach (var run in record.History?.ToList() ?? [])
-            lastMs = Math.Max(lastMs, run.LastScheduledMs);
-        return lastMs;
-    }
-
-    /// <summary>
     /// Finishes a task that has nothing left to do. A paused task waits until it is resumed, and a follower for its
     /// predecessor. A task with the format @delay gets its next due time here.
     /// </summary>
@@ -222,6 +212,13 @@ internal static class RunEnding
         var isPair = char.IsHighSurrogate(text[mostCharacters - 1]);
         return text[..(isPair ? mostCharacters - 1 : mostCharacters)];
     }
+
+    /// <summary>If the retry of a failed run is cancelled, the run keeps its error.</summary>
+    private static FinishedRun WithMarks(FinishedRun run, OpenRun open) =>
+        run.Status == RunStatus.Cancelled && open.Marks.HasFlag(RunMarks.HadFailed)
+        && (open.LastAttempt ?? run) is var last
+            ? run with { Marks = open.Marks, Error = last.Error, HttpStatus = last.HttpStatus, Answer = last.Answer }
+            : run with { Marks = open.Marks & ~RunMarks.HadFailed };
 
     /// <summary>Returns null unless the format is @delay and another run is allowed.</summary>
     private static TaskRecord? AfterDelay(TaskRecord record)

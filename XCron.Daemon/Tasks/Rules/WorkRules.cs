@@ -1,4 +1,5 @@
 using Google.Protobuf;
+using XCron.Daemon.Tasks.Accounts;
 using XCron.Daemon.Tasks.Runs;
 using XCron.Daemon.Tasks.Store;
 
@@ -13,12 +14,12 @@ internal static class WorkRules
     private const string Lost = "its node was lost before the outcome was recorded";
 
     /// <summary>A new run gets the id of its scheduled time, which a run that is now forgotten may have had.</summary>
-    public static OpenRun Begin(TaskRecord task, OpenRun run)
+    public static OpenRun Begin(TaskAccount account, OpenRun run)
     {
-        if (run.Work == Work.None || run.Sequence != run.ScheduledMs || run.ScheduledMs > task.ForgottenUntilMs())
+        if (run.Work == Work.None || run.Sequence != run.ScheduledMs || run.ScheduledMs > account.ForgottenUntilMs)
             return run;
-        var debt = task.Ledger?.Debts.FirstOrDefault(debt => debt.ScheduledMs == run.ScheduledMs) ?? default;
-        return run with { Work = debt == default ? Work.Unknown : (Work)Math.Max((int)run.Work, (int)debt.Work) };
+        var work = account.Task.Ledger?.Find(run.ScheduledMs)?.Work ?? Work.Unknown;
+        return run with { Work = (Work)Math.Max((int)run.Work, (int)work) };
     }
 
     /// <summary>Returns the run with this as its last attempt.</summary>

@@ -67,6 +67,16 @@ internal sealed record FinishedRun
     /// <summary>Whether the task has got another URL since.</summary>
     public bool IsUrlChanged { get; init; }
 
+    public RunMarks Marks { get; init; }
+
+    public bool IsDismissed => Marks.HasFlag(RunMarks.Dismissed);
+
+    /// <summary>Whether it has failed. Cancelling its retry does not undo that.</summary>
+    public bool IsFailure => Status == RunStatus.Failed || Marks.HasFlag(RunMarks.HadFailed);
+
+    /// <summary>Whether one of its scheduled times is within these, which are both included.</summary>
+    public bool Touches(long firstMs, long lastMs) => ScheduledMs <= lastMs && firstMs <= LastScheduledMs;
+
     /// <summary>Such as "attempt 1, at 33 %: silent since …". Empty if the last attempt has decided.</summary>
     public string WorkDetail => DecidingAttempt is not { } attempt ? "" : string.Create(
         CultureInfo.InvariantCulture,

@@ -59,6 +59,7 @@ internal static class FinishedRunCodec
             Missed = fields.Number(FinishedRunMessage.MissedFieldNumber),
             MissedUntilMs = fields.Number(FinishedRunMessage.MissedUntilMsFieldNumber),
             IsUrlChanged = fields.Flag(FinishedRunMessage.UrlChangedFieldNumber),
+            Marks = StoredMarks.Read(fields.Number(FinishedRunMessage.MarksFieldNumber)),
         };
         fields.RequireEnd("a finished run");
         return run.Status is >= RunStatus.Ok and <= RunStatus.Cancelled
@@ -90,6 +91,7 @@ internal static class FinishedRunCodec
         fields.Number(FinishedRunMessage.MissedFieldNumber, run.Missed);
         fields.Number(FinishedRunMessage.MissedUntilMsFieldNumber, run.MissedUntilMs);
         fields.Flag(FinishedRunMessage.UrlChangedFieldNumber, run.IsUrlChanged);
+        fields.Number(FinishedRunMessage.MarksFieldNumber, (int)run.Marks);
         fields.End(start);
     }
 }

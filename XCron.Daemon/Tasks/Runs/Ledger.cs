@@ -14,13 +14,16 @@ internal sealed record Ledger
     /// <summary>How much of its last message each remembered run keeps.</summary>
     public const int MaxMessageBytes = 256;
 
+    private static readonly Comparer<Debt> ByTime =
+        Comparer<Debt>.Create(static (one, other) => one.ScheduledMs.CompareTo(other.ScheduledMs));
+
     /// <summary>The task's own, or those of the first task in its chain.</summary>
     public required WatchTerms Terms { get; init; }
 
     /// <summary>Due times up to this one owe nothing: they came before the option, or were settled together.</summary>
     public long FreeUntilMs { get; init; }
 
-    /// <summary>Like <see cref="FreeUntilMs"/>, for a planned pause. A later dismissal can take it back.</summary>
+    /// <summary>Due times up to this one are dismissed. A later dismissal can take back future ones.</summary>
     public long DismissedUntilMs { get; init; }
 
     /// <summary>
@@ -72,6 +75,27 @@ internal sealed record Ledger
         var count = Debts.Where(static debt => debt.State != DebtState.Dismissed).Sum(TimesOf);
         return Terms.OnlyLatest ? Math.Min(count, 1) : count;
     }
+
+    /// <summary>Whether the time is within those that are only counted.</summary>
+    public bool IsAmongOlder(long timeMs) =>
+        OlderCount != 0 && Debts[0].ScheduledMs <= timeMs && timeMs <= OlderUntilMs;
+
+    /// <summary>The entry of exactly this time, also if it is dismissed; otherwise null.</summary>
+    public Debt? Find(long timeMs) => Debts.BinarySearch(new(timeMs, 0), ByTime) is >= 0 and var at ? Debts[at] : null;
+
+    /// <summary>Whether a due time that has no run yet is dismissed.</summary>
+    public bool Dismisses(long timeMs) =>
+        Find(timeMs) is { } debt ? debt.State == DebtState.Dismissed : timeMs <= DismissedUntilMs;
+
+    /// <summary>Ends all debts up to a time. The older times are only counted, so they end all or not at all.</summary>
+    public Ledger Free(long untilMs, long nowMs) => this with
+    {
+        FreeUntilMs = Math.Max(FreeUntilMs, untilMs),
+        Debts = OlderUntilMs > untilMs ? Debts : Debts.RemoveAll(debt => debt.ScheduledMs <= untilMs),
+        OlderCount = OlderUntilMs > untilMs ? OlderCount : 0,
+        OlderUntilMs = OlderUntilMs > untilMs ? OlderUntilMs : 0,
+        ChangedMs = nowMs,
+    };
 
     public bool IsOlder(Debt debt) => OlderCount != 0 && debt.ScheduledMs == Debts[0].ScheduledMs;
 

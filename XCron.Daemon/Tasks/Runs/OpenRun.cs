@@ -90,6 +90,8 @@ internal sealed record OpenRun
     /// <summary>Whether it was restored paused, and gets no attempt for now. Invariant: its task is paused.</summary>
     public bool IsHeld { get; init; }
 
+    public RunMarks Marks { get; init; }
+
     /// <summary>Whether a due time opened the run, and neither a user nor the run of another task.</summary>
     public bool IsFromSchedule => !IsByHand && AfterRun.Length == 0;
 

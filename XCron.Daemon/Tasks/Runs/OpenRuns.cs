@@ -29,7 +29,13 @@ internal sealed class OpenRuns : IEquatable<OpenRuns>
 
     public bool AreHeldByPause => Array.TrueForAll(_runs, static run => run.IsHeldBy(isPaused: true));
 
+    public bool HasFailure => Array.Exists(_runs, static run => run.Marks.HasFlag(RunMarks.HadFailed));
+
     public ReadOnlySpan<OpenRun> AsSpan() => _runs;
+
+    public OpenRuns Map(Converter<OpenRun, OpenRun> change) => new(Array.ConvertAll(_runs, change));
+
+    public OpenRun? FindAt(long scheduledMs) => Array.Find(_runs, run => run.ScheduledMs == scheduledMs);
 
     public static OpenRuns? Of(ReadOnlySpan<OpenRun> runs) => runs.IsEmpty ? null : new OpenRuns(runs.ToArray());
 

@@ -42,7 +42,7 @@ internal sealed class RunHistory : IEquatable<RunHistory>
         if (last.Message.Length > 0)
             last = last with { Message = Utf8Text.Cut(last.Message, messageBytes) };
         var earlierBefore = before._earlier;
-        if (run.Status == RunStatus.Failed)
+        if (run.IsFailure)
         {
             // Only the latest failed run keeps its response. This is the last run or an earlier one.
             if (last.Status != RunStatus.Failed)
@@ -60,21 +60,21 @@ internal sealed class RunHistory : IEquatable<RunHistory>
         new(before?.Last, before?._earlier ?? [], (before?.ByHand ?? 0) + runs);
 
     /// <summary>Returns the history without one of its runs.</summary>
-    public RunHistory Without(FinishedRun run)
+    public RunHistory Without(FinishedRun run) => ToList().IndexOf(run) switch
     {
-        var runs = ToList();
-        runs.Remove(run);
-        var earlier = new RunHistoryMessage { Runs = { runs.Skip(1).Select(FinishedRunCodec.MessageOf) } };
-        return new RunHistory(runs.FirstOrDefault(), earlier.ToByteArray(), ByHand);
-    }
+        < 0 => this,
+        0 => new(ToList(2).ElementAtOrDefault(1), _earlier[LengthOf(_earlier, 1)..], ByHand),
+        var index => new(
+            Last, [.. _earlier[..LengthOf(_earlier, index - 1)], .. _earlier[LengthOf(_earlier, index)..]], ByHand),
+    };
 
-    /// <summary>Returns the history after a change of the task's URL.</summary>
-    public RunHistory WithUrlChanged()
+    /// <summary>Returns the history with a change of each run.</summary>
+    public RunHistory Map(Converter<FinishedRun, FinishedRun> change)
     {
-        var earlier = RunHistoryMessage.Parser.ParseFrom(_earlier);
-        foreach (var run in earlier.Runs)
-            run.UrlChanged = true;
-        return new RunHistory(Last is null ? null : Last with { IsUrlChanged = true }, earlier.ToByteArray(), ByHand);
+        var runs = ToList().ConvertAll(change);
+        return new(runs.FirstOrDefault(), [.. runs.Skip(1).SelectMany(Encode)], ByHand);
+
+        static byte[] Encode(FinishedRun run) => FinishedRunCodec.Prepend(run, []);
     }
 
     /// <summary>The history in a record, or null if it is empty.</summary>
@@ -107,20 +107,25 @@ internal sealed class RunHistory : IEquatable<RunHistory>
         return runs;
     }
 
-    /// <summary>The newest run that succeeded or failed, if it failed. Otherwise null.</summary>
+    /// <summary>The newest run that succeeded or failed, if it failed. Dismissed runs do not count.</summary>
     public FinishedRun? FailureAtEnd()
     {
         var run = Last;
         var fields = new FieldReader(_earlier);
-        while (run is { Status: RunStatus.Skipped or RunStatus.Cancelled })
+        while (run is { Status: RunStatus.Skipped or RunStatus.Cancelled } or { IsDismissed: true })
             run = FinishedRunCodec.Read(ref fields, RunsField);
         return run is { Status: RunStatus.Failed } ? run : null;
     }
 
-    /// <summary>When the newest failed run ended; 0 if there is none.</summary>
-    public long LastFailureMs() => Last is { Status: RunStatus.Failed }
-        ? Last.EndMs
-        : ToList().Find(static run => run.Status == RunStatus.Failed)?.EndMs ?? 0;
+    /// <summary>The latest scheduled time or end of the runs that one more run pushes out; 0 for none.</summary>
+    public long PushedOutUntilMs(int keptRuns)
+    {
+        var untilMs = keptRuns == 1 && Last is { } last ? Math.Max(last.EndMs, last.LastScheduledMs) : 0;
+        var fields = new FieldReader(_earlier.AsSpan(LengthOf(_earlier, keptRuns - 2)));
+        while (FinishedRunCodec.Read(ref fields, RunsField) is { } run)
+            untilMs = Math.Max(untilMs, Math.Max(run.EndMs, run.LastScheduledMs));
+        return untilMs;
+    }
 
     public bool Equals(RunHistory? other) =>
         other is not null && Equals(Last, other.Last) && ByHand == other.ByHand

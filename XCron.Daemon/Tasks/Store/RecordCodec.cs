@@ -60,6 +60,7 @@ internal static class RecordCodec
             fields.PresentBytes(TaskRecordMessage.LedgerFieldNumber, LedgerFormat.MessageOf(ledger).ToByteArray());
         if (record.Pause is { } pause)
             fields.PresentBytes(TaskRecordMessage.PauseFieldNumber, pause.ToByteArray());
+        fields.Number(TaskRecordMessage.ForgottenMsFieldNumber, record.ForgottenMs);
         fields.End(start);
         return fields.Length;
     }
@@ -122,6 +123,7 @@ internal static class RecordCodec
             Pause = fields.Has(TaskRecordMessage.PauseFieldNumber)
                 ? PauseMessage.Parser.ParseFrom(fields.Bytes(TaskRecordMessage.PauseFieldNumber))
                 : null,
+            ForgottenMs = fields.Number(TaskRecordMessage.ForgottenMsFieldNumber),
         };
         fields.RequireEnd("a task");
         return record;
@@ -156,6 +158,7 @@ internal static class RecordCodec
         fields.Flag(OpenRunMessage.ReopenedFieldNumber, run.IsReopened);
         fields.Flag(OpenRunMessage.UrlChangedFieldNumber, run.IsUrlChanged);
         fields.Flag(OpenRunMessage.HeldFieldNumber, run.IsHeld);
+        fields.Number(OpenRunMessage.MarksFieldNumber, (int)run.Marks);
         fields.End(start);
     }
 
@@ -209,6 +212,7 @@ internal static class RecordCodec
             IsReopened = isReopened,
             IsUrlChanged = fields.Flag(OpenRunMessage.UrlChangedFieldNumber),
             IsHeld = fields.Flag(OpenRunMessage.HeldFieldNumber),
+            Marks = StoredMarks.Read(fields.Number(OpenRunMessage.MarksFieldNumber)),
             State = StoredRunState.StateOf(session, isReopened ? claimedMs != 0 || failures != 0 : attempt != 0),
         };
         fields.RequireEnd("an open run");

@@ -110,6 +110,9 @@ internal readonly ref struct TaskFrame
 
     public long FailCount { get; }
 
+    /// <summary>A failed run is not counted while it is open again.</summary>
+    public bool MayHaveFailed => FailCount > 0 || IsRunning;
+
     /// <summary>Whether the task is new: it has no runs and no skipped due times, and is not finished.</summary>
     public bool IsNew { get; } = true;
 

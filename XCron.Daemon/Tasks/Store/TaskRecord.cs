@@ -70,13 +70,16 @@ internal sealed record TaskRecord
     public CalendarPlan? Plan { get; init; }
 
     /// <summary>
-    /// The <see cref="OpenFailure"/> if the history does not show it, because it has forgotten that run or has a newer
-    /// result for an earlier time. Otherwise null.
+    /// The <see cref="OpenFailure"/> if the history does not show it, because that run is forgotten or open again, or
+    /// an earlier time has a newer result. Otherwise null.
     /// </summary>
     public FinishedRun? KeptFailure { get; init; }
 
     /// <summary>Whether the history had dropped runs before an update gave it more room.</summary>
     public bool HasForgotten { get; init; }
+
+    /// <summary>The latest scheduled time or end of a run that the history has dropped since 0.5, or 0.</summary>
+    public long ForgottenMs { get; init; }
 
     /// <summary>Null unless the task is watched.</summary>
     public Ledger? Ledger { get; init; }
@@ -89,6 +92,14 @@ internal sealed record TaskRecord
     /// in a stored record: <c>StateTables.Change</c> takes them out and passes them on.
     /// </summary>
     public ImmutableArray<FinishedRun> JustEnded { get; init; } = [];
+
+    /// <summary>Like <see cref="JustEnded"/>: the former end of a run that has succeeded after all, or null.</summary>
+    public FinishedRun? JustCorrected { get; init; }
+
+    /// <summary>Like <see cref="JustEnded"/>: the <see cref="ForgottenMs"/> of the runs that made room.</summary>
+    public long JustForgottenMs { get; init; }
+
+    public bool IsWatched => Ledger is not null;
 
     /// <summary>The task after which this one runs; 0 for none.</summary>
     public TaskId Predecessor => Links?.Predecessor ?? default;
@@ -119,6 +130,7 @@ internal sealed record TaskRecord
     {
         Runs: null, History: null, QueuedDueMs: 0, ExpireAtMs: 0, RunSequence: 0, RunCount: 0, FailCount: 0,
         MissedCount: 0, Links: null, Plan: null, KeptFailure: null, HasForgotten: false, Ledger: null, Pause: null,
+        ForgottenMs: 0,
     };
 
     /// <summary>Whether the task is finished and will be removed.</summary>
@@ -145,46 +157,15 @@ internal sealed record TaskRecord
     public TaskRecord WithRun(OpenRun run) => this with { Revision = Revision + 1, Runs = OpenRuns.With(Runs, run) };
 
     /// <summary>Returns the record with one more entry in its history. A full history drops its oldest.</summary>
-    public TaskRecord WithEnded(FinishedRun run) => this with
+    public TaskRecord WithEnded(FinishedRun run)
     {
-        History = RunHistory.Add(
-            History,
-            run,
-            LastRun is null ? EncodedDefinition.DefaultKeptRuns : EncodedDefinition.KeptRunsOf(Definition),
-            Ledger is null ? 0 : Ledger.MaxMessageBytes),
-        JustEnded = JustEnded.Add(run),
-    };
-
-    /// <summary>All runs that the task remembers, except skipped ones. The highest sequence comes first.</summary>
-    public List<KnownRun> KnownRuns()
-    {
-        var runs = new List<KnownRun>();
-        foreach (var run in Runs is null ? [] : Runs.AsSpan())
-            runs.Add(new KnownRun(run.Sequence, run.ScheduledMs, IsOpen: true, run.AfterRun));
-        foreach (var run in History?.ToList() ?? [])
+        var keptRuns = LastRun is null ? EncodedDefinition.DefaultKeptRuns : EncodedDefinition.KeptRunsOf(Definition);
+        return this with
         {
-            if (run.Status != RunStatus.Skipped)
-                runs.Add(new KnownRun(run.Sequence, run.ScheduledMs, IsOpen: false, run.AfterRun));
-        }
-
-        if (KeptFailure is { } failure && !runs.Exists(run => run.Sequence == failure.Sequence))
-            runs.Add(new KnownRun(failure.Sequence, failure.ScheduledMs, IsOpen: false, failure.AfterRun));
-        runs.Sort(static (one, other) => other.Sequence.CompareTo(one.Sequence));
-        return runs;
-    }
-
-    /// <summary>
-    /// The latest scheduled time that a forgotten run can have, or 0 if none is forgotten. A forgotten run was
-    /// scheduled before it ended, and it ended before the oldest one in the history.
-    /// </summary>
-    /// <param name="runs">The history, if the caller has already decoded it.</param>
-    public long ForgottenUntilMs(List<FinishedRun>? runs = null)
-    {
-        runs ??= History?.ToList() ?? [];
-        var skips = runs.Count(static run => run.Status == RunStatus.Skipped);
-        var hasForgotten = HasForgotten || RunCount > runs.Count - skips
-            || (MissedCount > skips && runs.Count >= EncodedDefinition.KeptRunsOf(Definition));
-        return !hasForgotten ? 0 : runs.Count == 0 ? long.MaxValue : runs[^1].EndMs;
+            History = RunHistory.Add(History, run, keptRuns, Ledger is null ? 0 : Ledger.MaxMessageBytes),
+            JustEnded = JustEnded.Add(run),
+            JustForgottenMs = Math.Max(JustForgottenMs, History?.PushedOutUntilMs(keptRuns) ?? 0),
+        };
     }
 
     /// <summary>Whether more runs can come: it has a due time, or its runs depend on the ends of other runs.</summary>
@@ -208,12 +189,15 @@ internal sealed record TaskRecord
         !Followers.IsEmpty || !EncodedDefinition.SetOf(Definition).IsEmpty || Ledger is { HasDebts: true };
 
     /// <summary>The failed run that makes the task a failing one, or null. See <c>FailureRules</c>.</summary>
-    public FinishedRun? OpenFailure => FailCount == 0 ? null : KeptFailure ?? History?.FailureAtEnd();
+    public FinishedRun? OpenFailure => HasAnyFailure ? KeptFailure ?? History?.FailureAtEnd() : null;
+
+    /// <summary>False spares most tasks a look at their history.</summary>
+    public bool HasAnyFailure => FailCount != 0 || Runs is { HasFailure: true };
+
+    /// <summary>Whether the schedule has yet to use this time. A paused task does that after its resume.</summary>
+    public bool IsStillDue(long timeMs) => QueuedDueMs == timeMs || (NextDueMs != 0 && NextDueMs <= timeMs);
 
     public bool HasFailed => OpenFailure is not null;
-
-    /// <summary>When the newest failed run ended that the task knows; 0 if there is none.</summary>
-    public long LastFailureMs() => Math.Max(History?.LastFailureMs() ?? 0, KeptFailure?.EndMs ?? 0);
 
     /// <summary>A run that keeps the task from being deleted, because a worker has it or may have it.</summary>
     public OpenRun? FindJobAtWork(ClusterVersion version) =>

@@ -17,6 +17,9 @@ internal sealed class Chains(StateTables tables)
     private readonly Queue<(TaskId Task, FinishedRun Run, bool HadFailed, long DeadlineMs)> _ended = new();
     private bool _isPassingOn;
 
+    // During a batch: the tasks from which watches are inherited when it ends.
+    private List<TaskId>? _toRewatch;
+
     /// <summary>Finds the predecessor that a definition names. Returns a <see cref="ResultCode"/>.</summary>
     /// <param name="definition">A new definition.</param>
     /// <param name="task">The task that gets it; 0 if it has no id yet.</param>
@@ -67,6 +70,21 @@ internal sealed class Chains(StateTables tables)
             Adopt(EncodedDefinition.NameOf(after.Definition));
         if (after?.Links is not null)
             Rewatch(after.Id);
+    }
+
+    /// <summary>Runs the steps of a batch. A chain that is unwatched only between two steps keeps its debts.</summary>
+    public T AsOneChange<T>(Func<T> steps)
+    {
+        var changed = _toRewatch = tables.Version.Has(Rule.FollowersKeepDebts) ? [] : null;
+        var result = steps();
+        _toRewatch = null;
+        foreach (var id in changed?.Distinct().Where(id => tables.Tasks.Find(id) is not null) ?? [])
+        {
+            Rewatch(id);
+            tables.Changes.ChargeEndedDebts(id);
+        }
+
+        return result;
     }
 
     /// <summary>Mends the chains that 0.3 has left broken.</summary>
@@ -134,6 +152,7 @@ internal sealed class Chains(StateTables tables)
     {
         if (!tables.Version.Has(Rule.Debts))
             return;
+        _toRewatch?.Add(start);
         var first = tables.Tasks.Find(start)!;
         if (tables.Tasks.Find(first.Predecessor) is { } predecessor && predecessor.HasFollower(start))
             first = Inherit(first, predecessor) ?? first;
@@ -154,7 +173,7 @@ internal sealed class Chains(StateTables tables)
         var terms = predecessor.Ledger is { } ledger
             && EncodedDefinition.AfterOf(follower.Definition)!.When == AfterWhen.Succeeds ? ledger.Terms : default;
         var watched = DebtRules.Watch(follower, terms, sinceMs: 0);
-        return ReferenceEquals(watched, follower)
+        return ReferenceEquals(watched, follower) || (!watched.IsWatched && _toRewatch is not null)
             ? null
             : tables.Change(follower, watched with { Revision = follower.Revision + 1 });
     }

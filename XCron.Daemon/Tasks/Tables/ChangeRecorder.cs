@@ -39,10 +39,21 @@ internal sealed class ChangeRecorder(Journal journal)
         Note = author.IsMemoryShort ? "" : author.Note,
     };
 
+    /// <summary>When the call began; 0 without an author.</summary>
+    public long TimeMs => _author?.TimeMs ?? 0;
+
     public void Begin(Author? author) => (_author, _endedDebts, _taskChanges) = (author, 0, 0);
 
     /// <summary>These are counted for the next change of a task that is noted.</summary>
     public void NoteEndedDebts(long count) => _endedDebts += count;
+
+    /// <summary>Counts the debts that have ended since the last note for the change of this task.</summary>
+    public void ChargeEndedDebts(TaskId task)
+    {
+        (_changes.FindLast(change => change.Entry.TaskId == task.Value)
+            ?? _changes.FindLast(static change => IsCounted(change.Entry)))?.Entry.Debts += _endedDebts;
+        _endedDebts = 0;
+    }
 
     /// <param name="action">What was done.</param>
     /// <param name="task">After the change; before it for a delete.</param>

@@ -40,14 +40,9 @@ internal sealed class CounterTally
             CountState(record, -1);
     }
 
-    public void CountChanged(TaskRecord before, TaskRecord after, bool hasEnded, ClusterVersion version)
+    public void CountChanged(
+        TaskRecord before, TaskRecord after, ReadOnlySpan<FinishedRun> ended, ClusterVersion version)
     {
-        // After a late success or a retryRun, a run counts a second time, because counters never fall.
-        var ended = Math.Max(0, after.RunCount - before.RunCount);
-        var failed = Math.Max(0, after.FailCount - before.FailCount);
-        var cancelled = hasEnded && after.LastRun?.Status == RunStatus.Cancelled ? 1 : 0;
-        var lateOk = hasEnded && ended == 0 && after.LastRun?.Status == RunStatus.Ok ? 1 : 0;
-
         // Whatever is claimed comes first.
         var earlier = after.Run is null ? null : before.Runs?.Find(after.Run.Sequence);
         Counter? next = earlier is null || earlier.Attempt == after.Run!.Attempt ? null : earlier.State switch
@@ -61,9 +56,15 @@ internal sealed class CounterTally
         {
             CountState(before, -1);
             CountState(after, 1);
-            _counts[(int)Counter.RunsOk] += ended - failed - cancelled + lateOk;
-            _counts[(int)Counter.RunsFailed] += failed;
-            _counts[(int)Counter.RunsCancelled] += cancelled;
+
+            // After a late success or a retryRun, a run counts a second time, because counters never fall.
+            foreach (var run in ended)
+            {
+                _counts[(int)Counter.RunsOk] += run.Status == RunStatus.Ok ? 1 : 0;
+                _counts[(int)Counter.RunsFailed] += run.Status == RunStatus.Failed ? 1 : 0;
+                _counts[(int)Counter.RunsCancelled] += run.Status == RunStatus.Cancelled ? 1 : 0;
+            }
+
             _counts[(int)Counter.RunsSkipped] += after.MissedCount - before.MissedCount;
             if (next is { } counter)
                 _counts[(int)counter]++;

@@ -1,4 +1,5 @@
 using Google.Protobuf;
+using XCron.Daemon.Tasks.Accounts;
 using XCron.Daemon.Tasks.Encodings;
 using XCron.Daemon.Tasks.Rules;
 using XCron.Daemon.Tasks.Runs;
@@ -11,7 +12,7 @@ namespace XCron.Daemon.Tasks.Tables;
 /// The latest failed runs of all tasks. They are in the state so that a node can still list and repeat them after a
 /// restart, even if their tasks have forgotten them. Only the applier changes the log. Any thread can read it.
 /// </summary>
-internal sealed class FailureLog
+internal sealed class FailureLog : IFailedRuns
 {
     public const int Kept = 10_000;
 
@@ -21,7 +22,8 @@ internal sealed class FailureLog
     public const int MostTitleCharacters = 400;
 
     private readonly Lock _lock = new();
-    private readonly Queue<FailedRun> _runs = new();
+    private readonly RunQueue<FailedRun> _runs = new(static failed => (new TaskId(failed.TaskId), failed.Run.Sequence));
+    private readonly SortedSet<(long Task, long ScheduledMs, long Sequence)> _byTime = [];
 
     // The numbers of the kept runs after which no run for the same time has ended.
     private readonly Dictionary<(long Task, long ScheduledMs), long> _unrepeated = [];
@@ -35,11 +37,12 @@ internal sealed class FailureLog
         get
         {
             lock (_lock)
-                return _forgottenUntilMs == 0 && _runs.Count == Kept ? _runs.Peek().Run.EndMs : _forgottenUntilMs;
+                return _forgottenUntilMs == 0 && _runs.Count == Kept ? _runs.Oldest.Run.EndMs : _forgottenUntilMs;
         }
     }
 
-    public static bool IsValid(FailedRun? failed) => failed?.Run?.Status == (int)RunStatus.Failed;
+    public static bool IsValid(FailedRun? failed) => failed?.Run is { } run
+        && (run.Status == (int)RunStatus.Failed || ((RunMarks)run.Marks).HasFlag(RunMarks.HadFailed));
 
     public FailedRun[] Read()
     {
@@ -47,7 +50,21 @@ internal sealed class FailureLog
             return [.. _runs];
     }
 
-    /// <summary>Whether it is certain that no run for the same time has ended since this failed one.</summary>
+    public FinishedRun? Find(TaskId task, long sequence)
+    {
+        lock (_lock)
+            return FinishedRunCodec.RunOf(_runs.Find(task, sequence).LastOrDefault()?.Value.Run);
+    }
+
+    public List<(long ScheduledMs, long Sequence)> Between(TaskId task, long firstMs, long lastMs)
+    {
+        lock (_lock)
+        {
+            var runs = _byTime.GetViewBetween((task.Value, firstMs, 0), (task.Value, lastMs, long.MaxValue));
+            return [.. runs.Select(static run => (run.ScheduledMs, run.Sequence))];
+        }
+    }
+
     public bool IsUnrepeated(long task, long scheduledMs, long sequence)
     {
         lock (_lock)
@@ -75,7 +92,7 @@ internal sealed class FailureLog
             throw new InvalidDataException("The failed runs of the snapshot are invalid.");
 
         foreach (var failed in runs)
-            _runs.Enqueue(failed);
+            List(failed);
         foreach (var index in header.Unrepeated)
             _unrepeated[KeyOf(runs[index])] = runs[index].Run.Sequence;
         _forgottenUntilMs = header.FailuresForgottenUntilMs;
@@ -85,8 +102,8 @@ internal sealed class FailureLog
     /// <param name="failedRuns">How many runs have failed since the cluster was formed.</param>
     public void AssumeForgotten(long failedRuns)
     {
-        if (failedRuns > Kept && _runs.TryPeek(out var oldest))
-            NoteForgotten(oldest.Run.EndMs, Rule.NotedForgetting.Since);
+        if (failedRuns > Kept && _runs.Count > 0)
+            NoteForgotten(_runs.Oldest.Run.EndMs, Rule.NotedForgetting.Since);
     }
 
     /// <summary>
@@ -105,7 +122,7 @@ internal sealed class FailureLog
             return ResultCode.Unchanged;
         lock (_lock)
         {
-            _runs.Enqueue(failed);
+            List(failed);
             if (restored.Unrepeated)
                 _unrepeated.TryAdd(KeyOf(failed), failed.Run.Sequence);
         }
@@ -116,10 +133,10 @@ internal sealed class FailureLog
     public void RunEnded(TaskRecord task, FinishedRun run, ClusterVersion version)
     {
         // Most runs repeat nothing. The applier is the only writer, so it can check this without the lock.
-        if (run.Status == RunStatus.Failed)
+        if (run.IsFailure)
         {
             if (_runs.Count == Kept)
-                NoteForgotten(_runs.Peek().Run.EndMs, version);
+                NoteForgotten(_runs.Oldest.Run.EndMs, version);
             Add(task, run);
         }
         else if (run.Status == RunStatus.Ok && _unrepeated.ContainsKey((task.Id.Value, run.ScheduledMs)))
@@ -133,14 +150,17 @@ internal sealed class FailureLog
     public void Forget(TaskId task, long sequence)
     {
         lock (_lock)
+            Array.ForEach(_runs.Remove(task, sequence), Unlist);
+    }
+
+    /// <summary>Marks the runs of a task from one scheduled time up to and including another.</summary>
+    public void Dismiss(TaskId task, long firstMs, long lastMs)
+    {
+        lock (_lock)
         {
-            var others = _runs.Where(failed => failed.TaskId != task.Value || failed.Run.Sequence != sequence).ToList();
-            _runs.Clear();
-            foreach (var failed in others)
-                _runs.Enqueue(failed);
-            foreach (var (key, _) in _unrepeated.Where(one => one.Key.Task == task.Value && one.Value == sequence)
-                .ToArray())
-                _unrepeated.Remove(key);
+            // Readers and snapshots may have the old messages.
+            foreach (var entry in Between(task, firstMs, lastMs).SelectMany(run => _runs.Find(task, run.Sequence)))
+                (entry.Value = entry.Value.Clone()).Run.Marks |= (int)RunMarks.Dismissed;
         }
     }
 
@@ -152,15 +172,22 @@ internal sealed class FailureLog
             _forgottenUntilMs = version.Has(Rule.NotedForgetting) ? Math.Max(_forgottenUntilMs, endMs) : 0;
     }
 
-    private bool Has(FailedRun failed)
-    {
-        foreach (var known in _runs)
-        {
-            if (known.TaskId == failed.TaskId && known.Run.Equals(failed.Run))
-                return true;
-        }
+    /// <summary>The run may have been dismissed since.</summary>
+    private bool Has(FailedRun failed) => _runs.Find(new TaskId(failed.TaskId), failed.Run.Sequence)
+        .Any(known => failed.Run.Equals(new FinishedRunMessage(known.Value.Run) { Marks = failed.Run.Marks }));
 
-        return false;
+    private void List(FailedRun failed)
+    {
+        _runs.Enqueue(failed);
+        _byTime.Add((failed.TaskId, failed.Run.ScheduledMs, failed.Run.Sequence));
+    }
+
+    private void Unlist(FailedRun failed)
+    {
+        if (IsUnrepeated(failed))
+            _unrepeated.Remove(KeyOf(failed));
+        if (_runs.Find(new TaskId(failed.TaskId), failed.Run.Sequence).All(twin => KeyOf(twin.Value) != KeyOf(failed)))
+            _byTime.Remove((failed.TaskId, failed.Run.ScheduledMs, failed.Run.Sequence));
     }
 
     private bool IsUnrepeated(FailedRun failed) => _unrepeated.GetValueOrDefault(KeyOf(failed)) == failed.Run.Sequence;
@@ -183,9 +210,9 @@ internal sealed class FailureLog
         };
         lock (_lock)
         {
-            if (_runs.Count == Kept && _runs.Dequeue() is var oldest && IsUnrepeated(oldest))
-                _unrepeated.Remove(KeyOf(oldest));
-            _runs.Enqueue(failed);
+            if (_runs.Count == Kept)
+                Unlist(_runs.Dequeue());
+            List(failed);
             _unrepeated[KeyOf(failed)] = run.Sequence;
         }
     }

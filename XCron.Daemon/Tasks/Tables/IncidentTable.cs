@@ -89,17 +89,43 @@ internal sealed class IncidentTable
     {
         // Most tasks never fail. The applier is the only writer, so it can check this without the lock.
         var key = KeyOf(task.Id);
-        if (run.Status is RunStatus.Skipped or RunStatus.Cancelled
+        if (run.Status is RunStatus.Skipped or RunStatus.Cancelled || run.IsDismissed
             || (run.Status == RunStatus.Ok && (!_open.ContainsKey(key) || task.HasFailed)))
             return;
         lock (_lock)
         {
-            if (EncodedDefinition.IsWithoutAlert(task.Definition) || task.Ledger is { Terms.OnlyLatest: true })
+            if (FailsQuietly(task))
                 End(key, run.EndMs, isNews: false);
             else if (run.Status == RunStatus.Ok)
                 End(key, run.EndMs, isNews: true);
             else
                 Fail(key, task, run, wasFailing, version);
+        }
+    }
+
+    /// <summary>Follows a change that ends no run, such as a dismissal or an update.</summary>
+    public void FailureChanged(TaskRecord before, TaskRecord after, long nowMs, ClusterVersion version)
+    {
+        var key = KeyOf(after.Id);
+        if (!_open.TryGetValue(key, out var opened))
+            return;
+
+        lock (_lock)
+        {
+            if (FailsQuietly(after))
+            {
+                End(key, nowMs, isNews: false);
+            }
+            else if (after.OpenFailure is { } failure)
+            {
+                if (failure.Sequence != before.OpenFailure?.Sequence)
+                    Put(Describe(_incidents[opened].Clone(), failure, version));
+            }
+            else if (before.HasFailed)
+            {
+                Put(new Incident(_incidents[opened]) { Dismissed = true });
+                End(key, nowMs, isNews: true);
+            }
         }
     }
 
@@ -206,6 +232,10 @@ internal sealed class IncidentTable
         return new ApplyResult(ResultCode.Ok);
     }
 
+    /// <summary>Whether a failure alone sends no alert.</summary>
+    public static bool FailsQuietly(TaskRecord task) =>
+        EncodedDefinition.IsWithoutAlert(task.Definition) || task.Ledger is { Terms.OnlyLatest: true };
+
     private static (IncidentKind, ulong) KeyOf(TaskId id) => (IncidentKind.TaskFailing, (ulong)id.Value);
 
     private static void RequireKnown(IncidentKind kind)
@@ -247,8 +277,14 @@ internal sealed class IncidentTable
     private void Fail(
         (IncidentKind, ulong) key, TaskRecord task, FinishedRun run, bool wasFailing, ClusterVersion version)
     {
-        var incident = Take(key, task, run.EndMs, wasFailing);
+        var incident = Describe(Take(key, task, run.EndMs, wasFailing), run, version);
         incident.Count++;
+        incident.Final = incident.IsOfTask() && task.IsFinished;
+        Put(incident);
+    }
+
+    private static Incident Describe(Incident incident, FinishedRun run, ClusterVersion version)
+    {
         incident.Detail = run.Error;
         incident.ScheduledMs = run.ScheduledMs;
         incident.RunSequence = run.Sequence;
@@ -257,8 +293,7 @@ internal sealed class IncidentTable
         (incident.Work, incident.WorkDetail) = ((int)run.Work, run.WorkDetail);
         incident.Answer =
             version.Has(Rule.AnswersInIncidents) ? RunEnding.Cut(run.Answer, RunEnding.MostErrorCharacters) : "";
-        incident.Final = incident.IsOfTask() && task.IsFinished;
-        Put(incident);
+        return incident;
     }
 
     /// <summary>

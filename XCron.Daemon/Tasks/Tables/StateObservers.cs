@@ -60,8 +60,8 @@ internal interface IStateObserver
     {
     }
 
-    /// <summary>A run that had ended is open again. Called before TaskChanged.</summary>
-    void RunReopened(TaskId task, long sequence)
+    /// <summary>A run that had ended is open again, or has succeeded after all. Called before TaskChanged.</summary>
+    void EndWithdrawn(TaskId task, long sequence)
     {
     }
 
@@ -140,10 +140,10 @@ internal sealed class StateObservers
             observer.TaskMoved(id);
     }
 
-    public void RunReopened(TaskId task, long sequence)
+    public void EndWithdrawn(TaskId task, long sequence)
     {
         foreach (var observer in _observers)
-            observer.RunReopened(task, sequence);
+            observer.EndWithdrawn(task, sequence);
     }
 
     public void AttemptFailed(TaskId task, FinishedRun attempt)

@@ -1,3 +1,4 @@
+using XCron.Daemon.Tasks.Accounts;
 using XCron.Daemon.Tasks.Encodings;
 using XCron.Daemon.Tasks.Rules;
 using XCron.Daemon.Tasks.Runs;
@@ -117,18 +118,26 @@ internal sealed class StateTables(StateObservers observers, TaskIdSequence ids) 
             after = FailureRules.Carry(before, after);
         if (after is { Pause: not null, Phase: not TaskPhase.Paused })
             after = after with { Pause = null };
-        var owed = after.Ledger;
+        if (Version.Has(Rule.StoredDismissals))
+            after = MarkRules.Carry(before, KeepSettled(before, after));
+        var (owed, corrected) = (after.Ledger, after.JustCorrected);
         after = DebtRules.Carry(after);
         var ended = after.JustEnded.AsSpan();
         if (!ended.IsEmpty)
-            after = after with { JustEnded = [] };
+        {
+            var untilMs = Math.Max(after.ForgottenMs, Version.Has(Rule.ExactForgetting) ? after.JustForgottenMs : 0);
+            after = after with { JustEnded = [], JustCorrected = null, JustForgottenMs = 0, ForgottenMs = untilMs };
+        }
+
         Tasks.Put(after);
-        Counters.CountChanged(before, after, hasEnded: !ended.IsEmpty, Version);
+        Counters.CountChanged(before, after, ended, Version);
         if (Queues.CountChanged(before, after))
             observers.QueueChanged();
         ExpectBytes(TaskGrowth.Of(after) - TaskGrowth.Of(before));
         if (!ended.IsEmpty)
-            TellEnded(before, after, ended, owed);
+            TellEnded(before, after, ended, owed, corrected);
+        else if (before.HasAnyFailure && Version.Has(Rule.IncidentsFollowTasks))
+            Incidents.FailureChanged(before, after, Changes.TimeMs, Version);
         TellDebts(before, after);
         TellFailedAttempts(before, after);
         observers.TaskChanged(after.Id, after);
@@ -161,11 +170,18 @@ internal sealed class StateTables(StateObservers observers, TaskIdSequence ids) 
         Changes.NoteUpdate(before, after);
     }
 
-    /// <summary>A run that had failed is about to be opened again, so it is no failure any more.</summary>
+    /// <summary>A run is about to be opened again, so the lists of ended runs drop it.</summary>
     public void Reopen(TaskId task, long sequence)
     {
         Failures.Forget(task, sequence);
-        observers.RunReopened(task, sequence);
+        observers.EndWithdrawn(task, sequence);
+    }
+
+    /// <summary>Marks the runs of these times in the log of failures, and in the record that it returns.</summary>
+    public TaskRecord Dismiss(TaskRecord task, long firstMs, long lastMs)
+    {
+        Failures.Dismiss(task.Id, firstMs, lastMs);
+        return MarkRules.Dismiss(task, firstMs, lastMs);
     }
 
     public TaskRecord? Find(TaskId id) => Tasks.Find(id);
@@ -196,14 +212,17 @@ internal sealed class StateTables(StateObservers observers, TaskIdSequence ids) 
     /// <summary>
     /// One change can end several runs, because a new due time ends all runs that are waiting for retries.
     /// </summary>
-    private void TellEnded(TaskRecord before, TaskRecord after, ReadOnlySpan<FinishedRun> ended, Ledger? owed)
+    private void TellEnded(
+        TaskRecord before, TaskRecord after, ReadOnlySpan<FinishedRun> ended, Ledger? owed, FinishedRun? corrected)
     {
         // 0.3 passes on only the runs that the history has room for.
         if (!Version.Has(Rule.EveryEndIsPassedOn))
             ended = ended[Math.Max(0, ended.Length - EncodedDefinition.KeptRunsOf(after.Definition))..];
-        var hadFailed = after.FailCount < before.FailCount;
+        var hadFailed = corrected is { IsFailure: true };
         if (hadFailed)
-            Failures.Forget(after.Id, ended[0].Sequence);
+            Failures.Forget(after.Id, corrected!.Sequence);
+        if (corrected is not null)
+            observers.EndWithdrawn(after.Id, corrected.Sequence);
         foreach (var run in ended)
         {
             Incidents.RunEnded(after, run, before.HasFailed, Version);
@@ -212,6 +231,17 @@ internal sealed class StateTables(StateObservers observers, TaskIdSequence ids) 
             if (!after.Followers.IsEmpty)
                 Chains.RunEnded(after.Id, run, hadFailed, DebtRules.DeadlineOf(owed, run, after.NextDueMs));
         }
+    }
+
+    /// <summary>Only the ledger shows what 0.4 has dismissed. When a watch ends, the runs take that over.</summary>
+    private TaskRecord KeepSettled(TaskRecord before, TaskRecord after)
+    {
+        if (before.Ledger is not { Terms.OnlyLatest: false } || after.IsWatched)
+            return after;
+
+        var account = new TaskAccount(before, Failures);
+        return account.Times.Where(timeMs => account.At(timeMs) is { Standing: Standing.NotOwed, Latest: not null })
+            .ToList().Aggregate(after, (task, timeMs) => Dismiss(task, timeMs, timeMs));
     }
 
     private void TellDebts(TaskRecord? before, TaskRecord after)

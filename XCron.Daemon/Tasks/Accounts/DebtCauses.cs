@@ -6,7 +6,7 @@ using XCron.Proto.Tasks;
 using System.Globalization;
 using System.Text.Json;
 
-namespace XCron.Daemon.Tasks.Rules;
+namespace XCron.Daemon.Tasks.Accounts;
 
 /// <summary>Says why a due time has not succeeded. The cause changes with the task, so it is not stored.</summary>
 internal static class DebtCauses
@@ -14,7 +14,7 @@ internal static class DebtCauses
     /// <summary>How many of the oldest times a description names, beside the newest.</summary>
     private const int MaxNamed = 4;
 
-    public static DebtCause Of(TaskRecord task, Debt debt) => OpenRunOf(task, debt) is { } run
+    public static DebtCause Of(TaskRecord task, Debt debt) => task.Runs?.FindAt(debt.ScheduledMs) is { } run
         ? run.IsHeldBy(task.Phase == TaskPhase.Paused) ? DebtCause.Paused : run.State switch
         {
             RunState.NotBegun or RunState.GivenBack => OfWaiting(task, isPaused: false, run),
@@ -31,28 +31,6 @@ internal static class DebtCauses
             _ => OfWaiting(task, task.Phase == TaskPhase.Paused, null),
         };
 
-    public static OpenRun? OpenRunOf(TaskRecord task, Debt debt)
-    {
-        foreach (var run in task.Runs is null ? [] : task.Runs.AsSpan())
-        {
-            if (run.ScheduledMs == debt.ScheduledMs)
-                return run;
-        }
-
-        return null;
-    }
-
-    /// <summary>What a task remembers of its ended runs, newest first.</summary>
-    public static List<FinishedRun> EndedRunsOf(TaskRecord task) =>
-        [.. task.History?.ToList() ?? [], .. task.KeptFailure is { } failure ? [failure] : (FinishedRun[])[]];
-
-    /// <summary>The entry of the history that gave a debt its status, or null.</summary>
-    /// <param name="history">From <see cref="EndedRunsOf"/>.</param>
-    /// <param name="debt">A debt of the task.</param>
-    public static FinishedRun? EndedRunOf(List<FinishedRun> history, Debt debt) => debt.Status is null ? null
-        : history.Find(run => run.Status == debt.Status
-            && run.ScheduledMs <= debt.ScheduledMs && debt.ScheduledMs <= run.LastScheduledMs);
-
     /// <summary>Since when an open run keeps later ones from starting; the maximum if it does not.</summary>
     public static long HeldBackSinceMs(TaskRecord task)
     {
@@ -66,7 +44,7 @@ internal static class DebtCauses
         [
             task.QueuedDueMs, task.NextRunMs,
             .. runs.Where(static run => run.State == RunState.NotBegun).Select(static run => run.RetryAtMs),
-            .. (task.History?.ToList() ?? [])
+            .. new TaskAccount(task).Rows
                 .TakeWhile(run => run.Status == RunStatus.Skipped && run.ScheduledMs > beganMs)
                 .Select(static run => run.ScheduledMs),
         ];

@@ -1,0 +1,80 @@
+using System.Diagnostics;
+using XCron.Daemon.Contract;
+using XCron.Daemon.Overview;
+using XCron.Daemon.Tasks;
+using XCron.Daemon.Tasks.Accounts;
+using XCron.Daemon.Tasks.Encodings;
+using XCron.Daemon.Tasks.Runs;
+using XCron.Daemon.Tasks.Store;
+
+namespace XCron.Daemon.Operations.Runs;
+
+/// <summary>Adds to the rows of one response what the accounts of their tasks say about them.</summary>
+/// <param name="state">Has the tasks.</param>
+/// <param name="only">The account, if all rows are of one task.</param>
+internal sealed class RepairPresenter(StateAccess state, TaskAccount? only)
+{
+    /// <summary>An account holds a whole history, so only a few are kept.</summary>
+    private const int MaxAccounts = 32;
+
+    private readonly Dictionary<TaskId, TaskAccount?> _accounts = [];
+
+    public static string NameOf(Repair repair) => repair switch
+    {
+        Repair.Retry => RepairWords.Retry,
+        Repair.MakeUp => RepairWords.MakeUp,
+        Repair.Wait => RepairWords.Wait,
+        Repair.Nothing => RepairWords.None,
+        _ => throw new UnreachableException($"No repair: {repair}."),
+    };
+
+    public static TaskTime Of(TaskRecord task, TimeAccount time) => new()
+    {
+        TaskId = task.Id.ToString(),
+        Name = ResponseValue.OrNull(EncodedDefinition.NameOf(task.Definition)),
+        ScheduledTime = new Moment(time.ScheduledMs),
+        Repair = NameOf(Repair.For(time)),
+    };
+
+    public static TaskRunResponse With(TaskRunResponse row, TaskRecord task, TimeAccount time) => row with
+    {
+        Repair = NameOf(Repair.For(time)),
+        Dismissed = time.Standing == Standing.Dismissed,
+        InDoubt = Repair.For(time) is Repair.Retry or Repair.MakeUp && Repair.IsInDoubt(task, time, keepsId: true),
+    };
+
+    /// <summary>Of several rows of one time, only that of its latest run has the repair.</summary>
+    public TaskRunResponse With(TaskRunResponse row, TaskRun run)
+    {
+        if (run.Ended?.Status == RunStatus.Ok || AccountOf(run.Task) is not { } account)
+            return row with { Repair = RepairWords.None };
+        if (run.Ended is { Missed: > 1 } skips)
+            return WithSkipped(row, account, skips);
+
+        var time = account.At(run.ScheduledMs);
+        var isLatest = (time.Latest?.Sequence ?? run.Place.Sequence) == run.Place.Sequence;
+        return run.DueMs != 0 && time.Standing != Standing.Dismissed ? row with { Repair = RepairWords.Wait }
+            : isLatest ? With(row, account.Task, time)
+            : row with { Repair = RepairWords.None, Dismissed = time.Standing == Standing.Dismissed };
+    }
+
+    private TaskRunResponse WithSkipped(TaskRunResponse row, TaskAccount account, FinishedRun skips)
+    {
+        var times = new ScheduledTimes(state, account).Within(skips).Select(account.At)
+            .Where(static time => time.Latest is null);
+        return (times.FirstOrDefault(static time => time.IsUnsettled) ?? times.FirstOrDefault()) is { } first
+            ? With(row, account.Task, first)
+            : row with { Repair = RepairWords.None };
+    }
+
+    private TaskAccount? AccountOf(TaskId id)
+    {
+        if (only is not null)
+            return only;
+        if (_accounts.TryGetValue(id, out var account))
+            return account;
+        if (_accounts.Count == MaxAccounts)
+            _accounts.Clear();
+        return _accounts[id] = state.Tasks.Find(id) is { } task ? state.AccountOf(task) : null;
+    }
+}

@@ -1,0 +1,192 @@
+using XCron.Daemon.Tasks.Encodings;
+using XCron.Daemon.Tasks.Runs;
+using XCron.Daemon.Tasks.Store;
+using XCron.Proto.Tasks;
+
+namespace XCron.Daemon.Tasks.Accounts;
+
+/// <summary>
+/// Answers "what is the state of Monday's run?". It is the only reader of the history, and joins it with the open runs,
+/// the kept failure, the ledger and the log of failures. It decodes only what is asked for, and once. Not thread-safe.
+/// </summary>
+/// <param name="task">The task.</param>
+/// <param name="listed">Null for only what the task itself remembers.</param>
+internal sealed class TaskAccount(TaskRecord task, IFailedRuns? listed = null)
+{
+    public TaskRecord Task => task;
+
+    /// <summary>The history: ended runs and skipped times, newest first.</summary>
+    public List<FinishedRun> Rows => field ??= task.History?.ToList() ?? [];
+
+    /// <summary>The runs that the task remembers, open or ended. The highest number comes first.</summary>
+    public List<RunAccount> Runs => field ??= JoinRuns();
+
+    /// <summary>The failed runs that the history has dropped, but the state still has.</summary>
+    public IEnumerable<FinishedRun> OlderFailures =>
+        Listed(0, long.MaxValue).Select(static run => run.Ended!).Concat(
+            Runs.Select(static run => run.Ended).OfType<FinishedRun>().Where(IsKeptFailure));
+
+    /// <summary>Every time that the state names, oldest first. Of skipped times, it names the first and last.</summary>
+    public IEnumerable<long> Times => Runs.Select(static run => run.ScheduledMs)
+        .Concat(Skips.SelectMany(static skip => (long[])[skip.ScheduledMs, skip.LastScheduledMs]))
+        .Concat((task.Ledger?.Debts ?? []).Select(static debt => debt.ScheduledMs))
+        .Concat((listed?.Between(task.Id, 0, long.MaxValue) ?? []).Select(static run => run.ScheduledMs))
+        .Append(task.QueuedDueMs).Where(static timeMs => timeMs != 0).Distinct().Order();
+
+    /// <summary>Those of <see cref="Times"/> that need a success, oldest first.</summary>
+    public IEnumerable<TimeAccount> Unsettled => Times.Select(At).Where(static time => time.IsUnsettled)
+        .DistinctBy(static time => time.ScheduledMs);
+
+    /// <summary>The latest failed time that is not settled, also during its retry; null for none.</summary>
+    public TimeAccount? NextRepair => task.HasAnyFailure
+        ? Times.Reverse().Select(At).FirstOrDefault(static time => time is { HasFailed: true, IsUnsettled: true })
+        : null;
+
+    /// <summary>The debts whose deadline has passed, oldest first.</summary>
+    public IEnumerable<Debt> Outstanding => task.Ledger?.Outstanding ?? [];
+
+    public long OutstandingCount => task.Ledger?.CountOutstanding().Count ?? 0;
+
+    /// <summary>How many times the ledger owes, whether or not their deadline has passed.</summary>
+    public long DebtCount => task.Ledger?.CountDebts() ?? 0;
+
+    /// <summary>How many of the oldest debts are only counted, and the last of them. The first has their row.</summary>
+    public (long Count, long UntilMs) OlderDebts => (task.Ledger?.OlderCount ?? 0, task.Ledger?.OlderUntilMs ?? 0);
+
+    public long DismissedUntilMs => task.Ledger?.DismissedUntilMs ?? 0;
+
+    /// <summary>When the newest failed run ended that the task knows; 0 if there is none.</summary>
+    public long LastFailureMs => Math.Max(
+        (task.LastRun is { IsFailure: true } last ? last : Rows.Find(static run => run.IsFailure))?.EndMs ?? 0,
+        task.KeptFailure?.EndMs ?? 0);
+
+    /// <summary>The latest due time that was used: by an open or ended run, by the waiting one, or by a skip.</summary>
+    public long LastDueMs => Runs.Where(static run => run.Open is { IsByHand: false })
+        .Select(static run => run.ScheduledMs).Concat(Rows.Select(static row => row.LastScheduledMs))
+        .Append(task.QueuedDueMs).Max();
+
+    /// <summary>
+    /// The latest scheduled time or end that a forgotten run can have, or 0 if none is forgotten. For runs that were
+    /// dropped before 0.5, the end of the oldest row stands in.
+    /// </summary>
+    public long ForgottenUntilMs
+    {
+        get
+        {
+            var hasForgotten = task.HasForgotten || task.RunCount > Rows.Count - Skips.Count
+                || (task.MissedCount > Skips.Count && Rows.Count >= EncodedDefinition.KeptRunsOf(task.Definition));
+            return Math.Max(task.ForgottenMs, !hasForgotten ? 0 : Rows.Count == 0 ? long.MaxValue : Rows[^1].EndMs);
+        }
+    }
+
+    /// <summary>The rows of skipped times, newest first.</summary>
+    public List<FinishedRun> Skips => field ??= Rows.FindAll(static row => row.Status == RunStatus.Skipped);
+
+    /// <summary>All runs of a one-time task do the same work, whatever their scheduled time.</summary>
+    public bool IsOneTime => EncodedDefinition.TypeOf(task.Definition) == TaskType.OneShot;
+
+    private ILookup<long, RunAccount> ByTime => field ??= Runs.ToLookup(static run => run.ScheduledMs);
+
+    /// <summary>The newest rows, without decoding the others.</summary>
+    public List<FinishedRun> NewestRows(int count) => task.History?.ToList(count) ?? [];
+
+    /// <summary>Whether the task remembers a run with exactly this time.</summary>
+    public bool Remembers(long timeMs) => Runs.Exists(run => run.ScheduledMs == timeMs);
+
+    public RunAccount? FindRun(long sequence) => Runs.Find(run => run.Sequence == sequence) ?? FindListed(sequence);
+
+    /// <summary>The runs that do the work of a time. The highest number comes first.</summary>
+    public List<RunAccount> RunsAt(long timeMs) =>
+    [
+        .. (IsOneTime ? Runs.Concat(Listed(0, long.MaxValue)) : ByTime[timeMs].Concat(Listed(timeMs, timeMs)))
+            .OrderByDescending(static run => run.Sequence),
+    ];
+
+    /// <summary>The time of a run, or null if the state does not have that run.</summary>
+    public TimeAccount? OfRun(long sequence) => FindRun(sequence) is { } run ? At(run.ScheduledMs) : null;
+
+    public TimeAccount At(long timeMs)
+    {
+        var (runs, entry) = (RunsAt(timeMs), task.Ledger?.Find(timeMs));
+        var latest = runs.Find(static run => run.IsOpen) ?? runs.FirstOrDefault();
+        var skip = latest is null ? Skips.Find(row => row.Touches(timeMs, timeMs)) : null;
+        var time = new TimeAccount(latest?.ScheduledMs ?? timeMs)
+        {
+            Latest = latest,
+            Skip = skip,
+            Debt = entry is { State: not DebtState.Dismissed } ? entry : null,
+            Work = runs.Select(static run => run.Work).Append(entry?.Work ?? skip?.Work ?? Work.None).Max(),
+            HasFailed = entry?.Status == RunStatus.Failed || runs.Exists(static run => run.HasFailed),
+        };
+        return time with { Standing = HasSucceeded(latest, runs) ? Standing.Succeeded : StandingOf(time) };
+    }
+
+    /// <summary>Whoever repeats a success asks for the work again, so only a success since then counts.</summary>
+    private bool HasSucceeded(RunAccount? latest, List<RunAccount> runs) => latest?.Ended is { } last
+        && (last.Status == RunStatus.Ok
+            || (latest.IsOnlyListed && !listed!.IsUnrepeated(task.Id.Value, last.ScheduledMs, last.Sequence))
+            || runs.Exists(run => run.Ended is { Status: RunStatus.Ok } success
+                && success.EndMs > (last.StartMs != 0 ? last.StartMs : last.EndMs)));
+
+    /// <summary>For a time without a known success. The first line that fits decides.</summary>
+    private Standing StandingOf(TimeAccount time) => time switch
+    {
+        { Debt: null } when IsDismissed(time) => Standing.Dismissed,
+        { Latest.IsOpen: true } => Standing.Open,
+        { Latest: null, Skip: null, Debt: null or { Status: null } } when task.IsStillDue(time.ScheduledMs) =>
+            Standing.Coming,
+
+        // The ledger does not notice when one of these times succeeds.
+        { Result: null } when task.Ledger?.IsAmongOlder(time.ScheduledMs) == true => Standing.Unknown,
+        { Debt: null } when !IsOwedWithoutDebt(time) => Standing.NotOwed,
+        { Debt: null, Result: null } => Standing.Unknown,
+        _ => (time.Latest?.Ended?.Status ?? time.Debt?.Status) switch
+        {
+            RunStatus.Failed => Standing.Failed,
+            RunStatus.Cancelled => Standing.Cancelled,
+            _ => Standing.Skipped,
+        },
+    };
+
+    private bool IsDismissed(TimeAccount time) => time.Latest is { } latest
+        ? latest.Marks.HasFlag(RunMarks.Dismissed)
+        : task.Ledger?.Dismisses(time.ScheduledMs) == true
+            || (time.Skip is { IsDismissed: true } && (task.Ledger is null || !IsOwedWithoutDebt(time)));
+
+    /// <summary>Whether a time needs a success although the ledger does not list it.</summary>
+    private bool IsOwedWithoutDebt(TimeAccount time) => task.Ledger switch
+    {
+        // Such a row of a follower only says that its predecessor has had no run.
+        _ when task.IsFollower && time.Skip is { Sequence: 0 } => false,
+        null => true,
+        { Terms.OnlyLatest: true } ledger => time.ScheduledMs > ledger.SettledUntilMs,
+        var ledger => ledger.IsAmongOlder(time.ScheduledMs) || (time.Latest is { } run && IsExtra(run)),
+    };
+
+    /// <summary>0.4 did not mark extra runs. But a cron expression is due only at whole seconds.</summary>
+    private bool IsExtra(RunAccount run) => run.Marks.HasFlag(RunMarks.Extra)
+        || (run.ScheduledMs % 1000 != 0 && !EncodedDefinition.FormatOf(task.Definition).Contains('@'));
+
+    private bool IsKeptFailure(FinishedRun run) => ReferenceEquals(run, task.KeptFailure);
+
+    private RunAccount? FindListed(long sequence) =>
+        listed?.Find(task.Id, sequence) is { } run ? new(null, run) { IsOnlyListed = true } : null;
+
+    /// <summary>The listed runs that the task has forgotten.</summary>
+    private IEnumerable<RunAccount> Listed(long firstMs, long lastMs) =>
+        (listed?.Between(task.Id, firstMs, lastMs) ?? [])
+            .Where(one => ByTime[one.ScheduledMs].All(run => run.Sequence != one.Sequence))
+            .Select(one => FindListed(one.Sequence)).OfType<RunAccount>();
+
+    private List<RunAccount> JoinRuns()
+    {
+        var runs = new List<RunAccount>();
+        foreach (var run in task.Runs is null ? [] : task.Runs.AsSpan())
+            runs.Add(new(run, null));
+        runs.AddRange(from row in Rows where row.Status != RunStatus.Skipped select new RunAccount(null, row));
+        if (task.KeptFailure is { } failure && !runs.Exists(run => run.Sequence == failure.Sequence))
+            runs.Add(new(null, failure));
+        runs.Sort(static (one, other) => other.Sequence.CompareTo(one.Sequence));
+        return runs;
+    }
+}

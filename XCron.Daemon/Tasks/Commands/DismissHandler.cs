@@ -1,0 +1,98 @@
+using Google.Protobuf;
+using XCron.Daemon.Tasks.Accounts;
+using XCron.Daemon.Tasks.Rules;
+using XCron.Daemon.Tasks.Runs;
+using XCron.Daemon.Tasks.Store;
+using XCron.Daemon.Tasks.Tables;
+using XCron.Proto.Tasks;
+using XCron.Raft;
+
+namespace XCron.Daemon.Tasks.Commands;
+
+/// <summary>Ends the debts of some times, and marks their runs. The data of the result is a DismissResult.</summary>
+internal static class DismissHandler
+{
+    public static ApplyResult Apply(StateTables tables, DismissRun command)
+    {
+        if (tables.Tasks.Find(new TaskId(command.TaskId)) is not { } record)
+            return new ApplyResult(ResultCode.UnknownTask);
+        if (record.Revision != command.Revision)
+            return new ApplyResult(ResultCode.Changed);
+
+        var before = DebtRules.Name(record, command.Owed);
+        var (after, debts) = EndDebts(before, command);
+        var others = 0;
+        if (tables.Version.Has(Rule.StoredDismissals))
+            (after, others) = MarkRuns(tables, before, after, command);
+        if (!record.IsWatched && ReferenceEquals(after, before))
+            return new ApplyResult(ResultCode.NotWatched);
+        if (!ReferenceEquals(after, before))
+            tables.Change(record, after with { Revision = record.Revision + 1 });
+
+        var dismissed = before.Ledger is { Terms.OnlyLatest: true } ? Math.Min(debts + others, 1) : debts + others;
+        if (dismissed > 0 || PlannedUntilMs(before) != PlannedUntilMs(after))
+        {
+            tables.Changes.NoteEndedDebts(debts);
+            tables.Changes.Note(
+                ChangeAction.Dismiss, record, new() { ScheduledMs = command.ScheduledMs, UntilMs = command.UntilMs });
+        }
+
+        var result = new DismissResult { Dismissed = dismissed, Outstanding = new TaskAccount(after).OutstandingCount };
+        return new ApplyResult(ResultCode.Ok, result.ToByteArray());
+
+        // From 0.5 on, the ledger also keeps an until that has passed.
+        long PlannedUntilMs(TaskRecord task) => task.Ledger?.DismissedUntilMs is { } untilMs
+            && (untilMs > command.NowMs || !tables.Version.Has(Rule.StoredDismissals)) ? untilMs : 0;
+    }
+
+    private static (TaskRecord Task, long Debts) EndDebts(TaskRecord task, DismissRun command)
+    {
+        if (task.Ledger is not { } before)
+            return (task, 0);
+
+        var after = command.UntilMs != 0
+            ? DebtRules.DismissUntil(before, command.UntilMs, command.NowMs)
+            : DebtRules.Dismiss(before, command.ScheduledMs, command.NowMs);
+        var debts = before.Terms.OnlyLatest
+            ? before.Debts.Length == after.Debts.Length ? 0 : 1
+            : before.CountDebts() - after.CountDebts();
+        return (ReferenceEquals(after, before) ? task : task with { Ledger = after }, debts);
+    }
+
+    /// <returns>The task, and how many times were dismissed that were no debts.</returns>
+    private static (TaskRecord Task, int Others) MarkRuns(
+        StateTables tables, TaskRecord before, TaskRecord after, DismissRun command)
+    {
+        var (firstMs, lastMs) = (command.ScheduledMs, Math.Max(command.ScheduledMs, command.UntilMs));
+        if (after.Ledger is { } ledger)
+        {
+            // The ledger has kept its older debts, because they end only together.
+            if (lastMs <= ledger.OlderUntilMs)
+                return (after, 0);
+
+            // The ledger remembers several times at once, for those that have no run yet.
+            var former = before.Ledger!;
+            var untilMs = ledger.FreeUntilMs > former.FreeUntilMs
+                ? ledger.FreeUntilMs
+                : Math.Min(former.DismissedUntilMs, ledger.FreeUntilMs);
+            if (untilMs > ledger.DismissedUntilMs)
+                after = after with { Ledger = ledger with { DismissedUntilMs = untilMs } };
+            if (ledger.FreeUntilMs > former.FreeUntilMs && command.UntilMs == 0)
+                (firstMs, lastMs) = (Math.Min(firstMs, former.FreeUntilMs + 1), ledger.FreeUntilMs);
+        }
+
+        // Without a ledger, a row of skipped times can only be dismissed as a whole.
+        var account = new TaskAccount(before, tables.Failures);
+        var times = account.Times.Where(timeMs => firstMs <= timeMs && timeMs <= lastMs).Select(account.At)
+            .Where(time => time.Standing != Standing.Succeeded && (before.IsWatched || time.Latest is not null
+                || (time.Skip is { } skip && firstMs <= skip.ScheduledMs && skip.LastScheduledMs <= lastMs)))
+            .DistinctBy(static time => time.ScheduledMs).ToList();
+        if (times.Count == 0)
+            return (after, 0);
+
+        var others = times.Count(time => time is { Debt: null, Standing: not Standing.Dismissed }
+            && (time.Latest is not null || time.IsUnsettled) && time.ScheduledMs > account.OlderDebts.UntilMs);
+        (firstMs, lastMs) = account.IsOneTime ? (0, long.MaxValue) : (firstMs, times[^1].ScheduledMs);
+        return (tables.Dismiss(after, firstMs, lastMs), others);
+    }
+}

@@ -1,0 +1,29 @@
+namespace XCron.Daemon.Tasks.Runs;
+
+/// <summary>
+/// Facts that stay with a run until it succeeds: while it is open, in the history, and in the log of failures. The
+/// numbers are stored.
+/// </summary>
+[Flags]
+internal enum RunMarks
+{
+    None = 0,
+
+    /// <summary>A person has said that its time needs no success. For skipped times: at least one of them.</summary>
+    Dismissed = 1,
+
+    /// <summary>A run of a watched task that pays no debt. The ledger does not say whether it is settled.</summary>
+    Extra = 2,
+
+    /// <summary>The run had failed, and was opened again. It is still open, or was cancelled.</summary>
+    HadFailed = 4,
+}
+
+internal static class StoredMarks
+{
+    /// <exception cref="InvalidDataException">The number is of a newer version.</exception>
+    public static RunMarks Read(long stored) =>
+        stored is >= 0 and <= (int)(RunMarks.Dismissed | RunMarks.Extra | RunMarks.HadFailed)
+            ? (RunMarks)stored
+            : throw new InvalidDataException($"This version does not know the marks {stored} of a run.");
+}
