@@ -27,6 +27,24 @@ internal sealed class DebtAlertTests : IDisposable
 
     private readonly List<AlertMessage> _heard = [];
 
+    [TestCase("dismissRun", "\"scheduled_time\": 1800000010", 1)]
+    [TestCase("updateTask", "\"alert\": false", 0)]
+    public async Task Reminders_end_with_a_dismissal_and_with_the_alerts(string call, string fields, int messages)
+    {
+        await _world.CreateAsync("job", "10 0 * * * *", """ "retry": {"max_attempts": 1} """);
+        await ListenAsync(OptionsOf(remindAfter: 30), 100);
+        Assert.That(_heard, Has.Count.GreaterThan(1));
+        _heard.Clear();
+
+        await _world.OnJobAsync(call, fields);
+        await ListenAsync(OptionsOf(remindAfter: 30), 200);
+
+        Assert.That(_heard, Has.Count.EqualTo(messages));
+        Assert.That(
+            _heard.Select(static one => one.Lines[0].Text + one.Lines[0].Advice), Has.All.EndWith("dismissed."));
+        Assert.That(_world.Tasks.Alerts.Incidents, Is.Empty);
+    }
+
     [Test]
     public async Task A_message_has_the_time_in_the_zone_of_the_task_the_cause_the_work_and_the_command()
     {

@@ -205,6 +205,8 @@ internal sealed class EveryCallTests
         var json = fields.Select(field => $"\"{field.Name}\":\"{field.Value}\"");
         if (call == ApiCalls.UpdateTask)
             json = json.Append("\"format\":\"@daily\"");
+        if (call == ApiCalls.RetryRun)
+            json = json.Append("\"scheduled_time\":\"1700000000\"");
         if (call == ApiCalls.DismissRun)
             json = json.Append("\"until\":\"+1h\"");
         return host.PostAsync(call.Path, $"{{{string.Join(',', json)}}}");

@@ -3,6 +3,7 @@ using System.Net;
 using System.Text.Json.Nodes;
 using XCron.Daemon.Tasks;
 using XCron.Daemon.Tasks.Commands;
+using XCron.Daemon.Tasks.Runs;
 using XCron.Daemon.Tasks.Tables;
 using XCron.Daemon.Tests.Tasks;
 using XCron.Proto.Tasks;
@@ -110,8 +111,12 @@ internal sealed class RandomUser(JobWorld world, int seed)
             8 => ("dismissRun", $"{key},\"until\":\"{Any(time, $"{(world.Clock.NowMs / 1000) + 12}")}\""),
             9 or 10 => ("runTask", $"{key},\"scheduled_time\":\"{time}\""),
             11 or 12 => ("runTask", Any(key, $"{key},\"again\":\"{run}\"")),
-            _ => ("runFailed", $"\"name_prefix\":\"{name}\",\"since\":\"{time}\"{Any("", ",\"same_id\":true")}"),
+            _ => ("runFailed", $"\"run_ids\":[\"{run}\"]{Any("", ",\"same_id\":true")}"),
         };
+        // This call would wait for room, and the clock stands still.
+        if (call == "runFailed" && world.Tasks.FindByName(name)!.Runs?.Count >= OpenRuns.Most)
+            return;
+
         await world.PostAsync(call, $"{{{fields}}}");
         if (call == "retryRun" && _random.Next(4) == 0)
             await world.PostAsync("cancelRun", $"{{{fields}}}");

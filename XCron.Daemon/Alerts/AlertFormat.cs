@@ -106,6 +106,8 @@ internal static class AlertFormat
         json.WriteStartObject();
         json.WriteString("kind"u8, IncidentNames.Of(incident.Kind));
         json.WriteBoolean("over"u8, AlertMessage.IsOver(incident));
+        if (incident.Dismissed)
+            json.WriteBoolean("dismissed"u8, true);
         if (message.IsReminder(incident))
             json.WriteBoolean("reminder"u8, true);
         json.WriteString("since"u8, CallbackRequest.UnixSeconds(incident.BeganMs));

@@ -137,14 +137,15 @@ internal sealed class AlertMessage
     {
         var tasks = incidents.Where(static incident => incident.Kind == IncidentKind.TaskFailing).ToArray();
         var failed = tasks.Where(incident => incident.Opened > told).ToArray();
-        var recovered = tasks.Where(IsOver).ToArray();
+        var recovered = tasks.Where(IsOver).ToLookup(static incident => incident.Dismissed);
         var owing = incidents.Where(static incident => incident.Kind == IncidentKind.RunsOutstanding).ToLookup(IsOver);
         var others = incidents.Where(static incident => !incident.IsOfTask()).ToArray();
         var parts = new List<string>();
         Name(owing[false], "is not done in time", "are not done in time", "逾期未完成");
         Name(failed, "failed", "failed", "执行失败");
         Name(tasks.Where(IsReminder), "is still failing", "are still failing", "仍在失败");
-        Name(recovered, "succeeds again", "succeed again", "已恢复");
+        Name(recovered[false], "succeeds again", "succeed again", "已恢复");
+        Name(recovered[true], "has had its failure dismissed", "have had their failures dismissed", "的失败已忽略");
         Name(owing[true], "has no outstanding time any more", "have no outstanding time any more", "的逾期已了结");
         parts.AddRange(others.Take(MaxNamedOthers).Select(incident => $"{SubjectOf(incident)} {Short(incident)}"));
         if (others.Length > MaxNamedOthers)

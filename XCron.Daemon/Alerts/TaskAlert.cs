@@ -63,7 +63,7 @@ internal sealed class TaskAlert
     public string Command => _task is null || _incident.Closed != 0 ? ""
         : Cause is { } cause ? CommandFor(cause)
         : IsOutstanding ? ""
-        : $"xcron retry {RunId.Format(_task.Id, RunSequence)}";
+        : CommandFor(_account!.NextRepair);
 
     private string Error { get; }
 
@@ -79,9 +79,6 @@ internal sealed class TaskAlert
             ? name
             : _incident.Subject.ToString(CultureInfo.InvariantCulture);
 
-    private string ExactTime =>
-        Zone.ToLocal(_incident.ScheduledMs).ToString("yyyy-MM-ddTHH:mm:ss.FFFzzz", CultureInfo.InvariantCulture);
-
     /// <summary>The outstanding times with their causes, or else the error.</summary>
     public string DetailIn(Language language) =>
         Cause is null ? _incident.Detail : DebtCauses.Describe(_task!, Zone, language);
@@ -95,12 +92,30 @@ internal sealed class TaskAlert
         DebtCause.Queue => "xcron queue list",
         DebtCause.Late => "xcron status",
         DebtCause.EarlierRun or DebtCause.Running or DebtCause.Retrying => $"xcron get {Target}",
-        DebtCause.Failed or DebtCause.Skipped or DebtCause.Cancelled => $"xcron retry {Target} --at {ExactTime}",
+        DebtCause.Failed or DebtCause.Skipped or DebtCause.Cancelled =>
+            CommandFor(_account!.NextRepair ?? _account.At(_incident.ScheduledMs)),
     };
+
+    /// <summary>The command names its time, so it means the same whenever somebody types it.</summary>
+    private string CommandFor(TimeAccount? time) => (time is null ? null : Repair.For(time)) switch
+    {
+        Repair.Retry retry when !IsOutstanding => $"xcron retry {RunId.Format(_task!.Id, retry.Run.Sequence)}",
+        Repair.Retry or Repair.MakeUp => $"xcron retry {Target} --at {ExactTime(time!.ScheduledMs)}",
+        _ => $"xcron get {Target}",
+    };
+
+    private string ExactTime(long timeMs) =>
+        Zone.ToLocal(timeMs).ToString("yyyy-MM-ddTHH:mm:ss.FFFzzz", CultureInfo.InvariantCulture);
 
     private string TextOfFailure(bool isNew)
     {
         var (count, isOver) = (_incident.Count, AlertMessage.IsOver(_incident));
+        if (_incident.Dismissed)
+        {
+            var time = DebtCauses.Format(_incident.ScheduledMs, Zone);
+            return Say($"failed for {time}, and that time was dismissed.", $"{time} 的失败已被忽略。") + StillOpen();
+        }
+
         if (isOver && !isNew)
         {
             var (runs, began) = (count == 1 ? "1 run" : $"{count} runs", DebtCauses.Format(_incident.BeganMs, Zone));

@@ -55,6 +55,7 @@ internal sealed class FailureLogTests
         for (var number = 1; number <= Failures; number++)
             runs.RunEnded(Task, Failure(number));
 
+        runs.EndWithdrawn(Task.Id, Failures);
         runs.RunEnded(Task, Failure(Failures) with { Status = RunStatus.Ok });
 
         Assert.That(runs.ForgottenUntilMs(onlyFailed), Is.EqualTo(1000));
