@@ -20,7 +20,9 @@ internal sealed class InMemoryMembers(NodeId self, Membership membership) : IMem
 
     public Membership Membership { get; private set; } = membership;
 
-    public Membership? CommittedMembership => Membership;
+    public bool IsCommitted { get; init; } = true;
+
+    public Membership? CommittedMembership => IsCommitted ? Membership : null;
 
     public HashSet<NodeId> CaughtUp { get; } = [];
 

@@ -49,6 +49,24 @@ internal sealed class MovedClusterTests : DaemonFixture
     }
 
     [Test]
+    public async Task A_voter_with_the_shorter_log_moves_while_another_is_dead()
+    {
+        await Daemons.StartThreeAsync();
+        var (leader, _) = await Daemons.LeaderAsync(Daemons[0]);
+        var moving = leader == Daemons[0] ? 1 : 0;
+        await Daemons[moving].KillAsync();
+        var id = await leader.CreateOneShotAsync((NowMs / 1000) + 3600, "http://127.0.0.1:9/");
+        await Daemons.All.Single(daemon => daemon.IsRunning && daemon != leader).KillAsync();
+
+        await Daemons.MoveAsync(moving);
+
+        var moved = Daemons[moving];
+        await moved.AssertHasTasksAsync([id]);
+        await leader.UntilMembersAsync(members => members.Any(member => member.Host == moved.Address));
+        Assert.That(moved.Output, Does.Not.Contain("old copy"));
+    }
+
+    [Test]
     public async Task One_node_that_moves_tells_the_others()
     {
         await Daemons.StartThreeAsync();

@@ -38,22 +38,23 @@ internal sealed class Admission(
             var isNoted = wasMember;
             while (!stopping.IsCancellationRequested)
             {
-                var own = raft.CommittedMembership?.Find(raft.Self);
-                var isMember = own is not null;
-                var hasMoved = own is not null && own.Address != options.Address;
+                var committed = raft.CommittedMembership;
+                var isMember = committed?.Find(raft.Self) is not null;
+                var former = await FormerAddressAsync(stopping);
+                var hasMoved = former is not null;
                 var isAsking = !isMember && !wasMember;
                 if (hasMoved)
-                    await TellOfMoveAsync(own!, stopping);
+                    await TellOfMoveAsync(former!, stopping);
                 else if (isAsking)
                     await AskAsync(stopping);
-                else if (!isMember && !isTold && raft.CommittedMembership is { } others)
+                else if (!isMember && !isTold && committed is { } others)
                     trace.Removed(raft.Self, others);
-                isTold = !isMember && !isAsking && raft.CommittedMembership is not null;
+                isTold = !isMember && !isAsking && committed is not null;
                 wasMember |= isMember;
                 isNoted = isNoted || (isMember && noteTakenIn());
 
                 // No event tells that a change was committed, so look again after a while.
-                var mustLook = isAsking || hasMoved || (wasMember && !isNoted) || raft.CommittedMembership is null;
+                var mustLook = isAsking || hasMoved || (wasMember && !isNoted) || committed is null;
                 await changed.WaitAsync(mustLook ? _backoff.Next() : Timeout.InfiniteTimeSpan, timeProvider, stopping);
             }
         }
@@ -67,20 +68,42 @@ internal sealed class Admission(
         }
     }
 
+    /// <summary>Returns the address at which the cluster knows this node, if it is not the current one.</summary>
+    public async Task<string?> FormerAddressAsync(CancellationToken stopping)
+    {
+        IEnumerable<Member> members = [];
+        if (raft.CommittedMembership is { } committed)
+        {
+            members = committed.Members;
+        }
+        else if (raft.Leader == NodeId.None)
+        {
+            // This node stopped during a change of the members. If it has moved, no leader can tell it the outcome.
+            var replies = await Task.WhenAll(
+                Others().Select(address => dialer.TryProbeAsync(address, raft.Self, options, timeProvider, stopping)));
+            members = replies.OfType<IdentifyReply>().SelectMany(KnownMembership.MembersOf);
+        }
+
+        return members.FirstOrDefault(member => member.Id == raft.Self && member.Address != options.Address)?.Address;
+    }
+
     /// <summary>
     /// Asks through this node's own <see cref="MemberChanges"/>, because this node may be the leader. If it is not, it
     /// may not know the leader, which still looks for it at the former address. Then it asks the other nodes. This is
     /// an ordinary change of the members, and this node keeps its vote. If another change is in progress, it asks again
     /// later.
     /// </summary>
-    private async Task TellOfMoveAsync(Member own, CancellationToken stopping)
+    private async Task TellOfMoveAsync(string former, CancellationToken stopping)
     {
         if (askHere is null)
             return;
         if (!_isMoveTold)
-            trace.OwnAddressChanged(options.Address, own.Address);
+            trace.OwnAddressChanged(options.Address, former);
         _isMoveTold = true;
-        var reply = await askHere(Request(), stopping);
+        var request = Request();
+        var reply = await askHere(request, stopping);
+        if (IsOutdated(request))
+            return;
         if (reply.Status == MemberReply.Types.Status.Refused)
             Tell(options.Address, reply.Message);
         else if (reply.Status != MemberReply.Types.Status.Done)
@@ -93,15 +116,14 @@ internal sealed class Admission(
     public async Task AskAsync(CancellationToken stopping)
     {
         var request = Request();
-        var known = raft.Membership.Members.Where(member => member.Id != raft.Self).Select(member => member.Address);
-        foreach (var address in known.Concat(hosts).Distinct().Where(address => address != options.Address))
+        foreach (var address in Others())
         {
             using var late = new CancellationTokenSource(options.ConnectTimeout + options.RequestTimeout, timeProvider);
             using var either = CancellationTokenSource.CreateLinkedTokenSource(late.Token, stopping);
             try
             {
                 var reply = await dialer.ChangeMembersAsync(address, request, either.Token);
-                if (reply.Status == MemberReply.Types.Status.Done)
+                if (reply.Status == MemberReply.Types.Status.Done || IsOutdated(request))
                     return;
 
                 Tell(address, reply.Status == MemberReply.Types.Status.Refused ? reply.Message : "nobody leads");
@@ -116,6 +138,14 @@ internal sealed class Admission(
             }
         }
     }
+
+    /// <summary>If the log has grown since the request, the leader may have taken this node for an old copy.</summary>
+    private bool IsOutdated(MemberRequest request) =>
+        request.LastIndex > 0 && raft.LastIndexOf(raft.Self)?.Value > request.LastIndex;
+
+    private IEnumerable<string> Others() => raft.Membership.Members
+        .Where(member => member.Id != raft.Self).Select(static member => member.Address)
+        .Union(hosts).Where(address => address != options.Address);
 
     private MemberRequest Request() => new()
     {

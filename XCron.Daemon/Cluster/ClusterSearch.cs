@@ -136,14 +136,15 @@ internal sealed class ClusterSearch(
 
 /// <summary>
 /// Finds silent members whose addresses have changed. They may be at hosts that are in the configuration but not in the
-/// log. If a member answers there, this node uses that address, so that the cluster can elect a leader even if all
-/// addresses have changed. The member then asks for the change in the log itself (<see cref="Admission"/>).
+/// log, or at hosts that they have reported. If a member answers there, this node uses that address, so that the
+/// cluster can elect a leader. The member then asks for the change in the log itself (<see cref="Admission"/>).
 /// </summary>
 internal sealed class MemberSearch(
     IRaftAccess raft,
     IPeerDialer dialer,
     Liveness members,
     AddressBook addresses,
+    ReportedMoves moves,
     IReadOnlyList<string> hosts,
     PeerOptions options,
     TimeProvider timeProvider,
@@ -171,6 +172,8 @@ internal sealed class MemberSearch(
     /// <summary>Asks every host where a missing member may be, once.</summary>
     public async Task LookAsync(CancellationToken cancellationToken)
     {
+        moves.NoteProgress();
+        string[] reported = [.. moves.Take()];
         var membership = raft.Membership;
         var isAnybodyMissing = membership.Members.Any(
             member => member.Id != raft.Self && members.IsSilent(member.Id));
@@ -186,7 +189,7 @@ internal sealed class MemberSearch(
 
         var strange = hosts.Where(
             host => host != options.Address && membership.Members.All(member => member.Address != host));
-        await Task.WhenAll(strange.Select(host => AskAsync(host, membership, cancellationToken)));
+        await Task.WhenAll(strange.Union(reported).Select(host => AskAsync(host, membership, cancellationToken)));
     }
 
     private async Task<bool> StillAnswersAsync(Member member, CancellationToken cancellationToken) =>

@@ -47,6 +47,19 @@ internal static class KnownMembership
             : null;
     }
 
+    /// <summary>Returns the members that a node knows, or none if they cannot be read.</summary>
+    public static IEnumerable<Member> MembersOf(IdentifyReply node)
+    {
+        try
+        {
+            return Membership.Decode(node.Membership.Span).Members;
+        }
+        catch (Exception unreadable) when (unreadable is FormatException or ArgumentException)
+        {
+            return [];
+        }
+    }
+
     /// <summary>Returns why a node of the given epoch is refused, or null if it is not.</summary>
     public static string? EpochRefusal(long theirs, long ours)
     {

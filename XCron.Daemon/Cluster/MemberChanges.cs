@@ -27,6 +27,8 @@ internal sealed class MemberChanges(
 
     private readonly MembershipCoordinator _coordinator = new(raft, dialer, options, timeProvider, tasks);
 
+    public ReportedMoves Moves { get; } = new(raft);
+
     /// <param name="action">The change.</param>
     /// <param name="host">The member concerned, as "host:port" of its peer port.</param>
     /// <param name="cancellationToken">Abandons the wait, not the change.</param>
@@ -54,6 +56,7 @@ internal sealed class MemberChanges(
     /// </summary>
     public async Task<MemberReply> AnswerAsync(MemberRequest request, CancellationToken cancellationToken)
     {
+        Moves.Heard(request);
         if (request.Forwarded)
             return await _coordinator.CarryOutAsync(request, cancellationToken);
 

@@ -62,7 +62,8 @@ internal sealed class SeatCheck(
         var running = await FindAsync(addresses, stored.ClusterId, stopping);
 
         // The members may have changed since the copy was made.
-        var newer = running.SelectMany(AddressesIn).Except(addresses);
+        var newer = running.SelectMany(KnownMembership.MembersOf).Select(static member => member.Address)
+            .Except(addresses);
         running = [.. running, .. await FindAsync(newer, stored.ClusterId, stopping)];
 
         // If a known address leads to this process, only its spelling has changed.
@@ -86,18 +87,6 @@ internal sealed class SeatCheck(
             && !identity.PeerHosts.Intersect(addresses).Any())
             book.AllMoved(stored);
         return null;
-    }
-
-    private static IEnumerable<string> AddressesIn(IdentifyReply node)
-    {
-        try
-        {
-            return Membership.Decode(node.Membership.Span).Members.Select(static member => member.Address);
-        }
-        catch (Exception unreadable) when (unreadable is FormatException or ArgumentException)
-        {
-            return [];
-        }
     }
 
     /// <summary>Returns the nodes of the cluster that answer at these addresses.</summary>

@@ -164,7 +164,7 @@ internal sealed class Scheduler : IAsyncDisposable
         var admission = new Admission(
             _raft, dialer, peer, hosts, _time, NewRandom(), _peersTrace, _changes.AnswerAsync);
         var search = new MemberSearch(
-            _raft, dialer, _liveness, _around.Addresses, hosts, peer, _time, NewRandom(), _peersTrace);
+            _raft, dialer, _liveness, _around.Addresses, _changes.Moves, hosts, peer, _time, NewRandom(), _peersTrace);
         Task[] loops =
         [
             _lone.RunAsync(stopping),
