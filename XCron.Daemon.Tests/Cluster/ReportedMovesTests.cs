@@ -28,7 +28,7 @@ internal sealed class ReportedMovesTests
     [TestCase(5, 1, ExpectedResult = "x:1")]
     [TestCase(0, 1, ExpectedResult = "x:1")]
     [TestCase(4, 2, ExpectedResult = "x:1")]
-    public string? A_leader_that_has_lost_its_majority_still_ignores_an_old_copy(int lastIndex, int term)
+    public string? A_leader_that_has_lost_its_majority_still_refuses_an_old_copy(int lastIndex, int term)
     {
         var raft = new InMemoryMembers(new NodeId(2), Members(1, "a:1")) { LastIndex = new LogIndex(5) };
         var moves = new ReportedMoves(raft);
@@ -36,9 +36,11 @@ internal sealed class ReportedMovesTests
         (raft.Leader, raft.LastIndex, raft.Term) = (NodeId.None, default, new Term(term));
         moves.NoteProgress();
 
-        moves.Heard(Report(1, lastIndex));
+        var refusal = moves.Heard(Report(1, lastIndex));
 
-        return moves.Take().SingleOrDefault();
+        var host = moves.Take().SingleOrDefault();
+        Assert.That(refusal?.Message ?? "", host is null ? Does.EndWith("old copy") : Is.Empty);
+        return host;
     }
 
     [TestCase(1ul, "a:1", ExpectedResult = "a:1")]

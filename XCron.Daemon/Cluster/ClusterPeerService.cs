@@ -62,6 +62,9 @@ internal static class MemberReplies
     public static MemberReply Refused(string why) =>
         new() { Status = MemberReply.Types.Status.Refused, Message = why };
 
+    public static MemberReply OldCopy(string host, NodeId id) =>
+        Refused($"{host} lacks entries that node {id} has acknowledged, so its raft_dir is an old copy");
+
     /// <summary>The leader vouches for the data of the cluster. A majority has just confirmed that it leads.</summary>
     public static MemberReply Vouched(Membership membership, long epoch) => new()
     {

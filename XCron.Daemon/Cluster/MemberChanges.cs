@@ -56,7 +56,8 @@ internal sealed class MemberChanges(
     /// </summary>
     public async Task<MemberReply> AnswerAsync(MemberRequest request, CancellationToken cancellationToken)
     {
-        Moves.Heard(request);
+        if (Moves.Heard(request) is { } refusal)
+            return refusal;
         if (request.Forwarded)
             return await _coordinator.CarryOutAsync(request, cancellationToken);
 

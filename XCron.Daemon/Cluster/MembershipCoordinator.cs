@@ -81,8 +81,7 @@ internal sealed class MembershipCoordinator(
         if (request.LastIndex > 0 && raft.Membership.Find(new NodeId(request.NodeId)) is { } known
             && known.Address != request.Host && raft.LastIndexOf(known.Id)?.Value > request.LastIndex)
         {
-            return MemberReplies.Refused(
-                $"{request.Host} lacks entries that node {known.Id} has acknowledged, so its raft_dir is an old copy");
+            return MemberReplies.OldCopy(request.Host, known.Id);
         }
 
         // The node may have asked before it was removed, or may not know yet that it was a member.

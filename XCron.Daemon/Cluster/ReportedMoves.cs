@@ -14,15 +14,20 @@ internal sealed class ReportedMoves(IMemberAccess raft)
     private readonly ConcurrentDictionary<NodeId, string> _hosts = new();
     private readonly ConcurrentDictionary<NodeId, (Term Term, LogIndex Index)> _acknowledged = new();
 
-    public void Heard(MemberRequest request)
+    /// <summary>Returns a refusal if the request comes from an old copy, and otherwise null.</summary>
+    public MemberReply? Heard(MemberRequest request)
     {
-        var membership = raft.Membership;
-        if (request.Action == MemberRequest.Types.Action.TakeIn && raft.Leader == NodeId.None
+        var (membership, id) = (raft.Membership, new NodeId(request.NodeId));
+        var isReport = request.Action == MemberRequest.Types.Action.TakeIn && raft.Leader == NodeId.None
             && request.Epoch == raft.Epoch && request.ClusterId.Span.SequenceEqual(membership.ClusterId.ToByteArray())
-            && membership.Find(new NodeId(request.NodeId)) is { } member && !IsOldCopy(member.Id, request.LastIndex))
-        {
-            _hosts[member.Id] = request.Host;
-        }
+            && id != raft.Self && membership.Find(id) is { } member && member.Address != request.Host;
+        if (!isReport)
+            return null;
+        if (IsOldCopy(id, request.LastIndex))
+            return MemberReplies.OldCopy(request.Host, id);
+
+        _hosts[id] = request.Host;
+        return null;
     }
 
     /// <summary>Returns each report once. A member repeats its request until the log has its address.</summary>
