@@ -14,6 +14,21 @@ internal sealed class WaitingRunTests : IDisposable
     private readonly JobWorld _world = new() { Respond = JobWorld.Always(HttpStatusCode.OK) };
 
     [Test]
+    public async Task A_follower_has_at_most_16_runs_at_once_and_the_others_wait()
+    {
+        using var world = new JobWorld();
+        await world.CreateAsync("first", "* * * * * *", """ "max_runs": 24 """);
+        await world.CreateAsync("next", "@after first", """ "overlap": "allow", "async": {"timeout": 600} """);
+
+        await world.PassAsync(25);
+        Assert.That(world.CallsOf("next"), Has.Count.EqualTo(16));
+        foreach (var call in world.CallsOf("next"))
+            await world.StopsAsync(call, "ok");
+
+        Assert.That(world.CallsOf("next").Select(static call => call.Time).ToList(), Has.Count.EqualTo(24).And.Ordered);
+    }
+
+    [Test]
     public async Task The_waiting_run_of_a_paused_follower_sends_the_corrected_body()
     {
         await WaitInPausedFollowerAsync();

@@ -61,12 +61,12 @@ internal sealed class ClaimPlanner(OwnerSession self, FiringOptions options)
         }
 
         // A manual run is not dropped for the next due time, so it starts before that.
-        if (runs.FindNotBegun(isPaused) is { } asked
-            && (runs.CountUnderWay() == 0 || terms.Overlap == Overlap.Allow))
+        var hasSlot = runs.CountUnderWay() < (terms.Overlap == Overlap.Allow ? OpenRuns.Most : 1);
+        if (hasSlot && runs.FindNotBegun(isPaused) is { } asked)
             return Claim(record, ClaimAction.Retry, asked.Sequence);
         if (IsDue(record, nowMs) && PlanDue(record, runs, terms, schedule, nowMs) is { } claim)
             return claim;
-        if (runs.CountUnderWay() > 0 && terms.Overlap != Overlap.Allow)
+        if (!hasSlot)
             return null;
         foreach (var run in runs.AsSpan())
         {
