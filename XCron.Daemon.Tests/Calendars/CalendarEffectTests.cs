@@ -170,7 +170,7 @@ internal sealed class CalendarEffectTests : IDisposable
         var state = parts.State with { Tasks = _world.Tasks, Time = new SlowMachine() };
         var after = new StoredCalendar(new CalendarMessage(before.Message) { Weekdays = 1 });
 
-        var effect = new CalendarForecast(state, parts.Settings).Of(before, after, []);
+        var effect = new CalendarForecast(state, parts.Settings).Of(before, after, [], out _);
 
         Assert.That((effect.Affected, effect.NotChecked), Is.EqualTo((3, 7)));
     }

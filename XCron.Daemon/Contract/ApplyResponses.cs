@@ -76,7 +76,7 @@ internal sealed record ApplyError
 }
 
 /// <summary>The data of changeTasks, also if it stopped before the end.</summary>
-internal sealed record ChangeTasksResponse
+internal sealed record ChangeTasksResponse : ResponseWithWarnings
 {
     [Description("Whether the tasks were only counted.")]
     public required bool DryRun { get; init; }

@@ -61,12 +61,15 @@ internal sealed class WarningList
 
     /// <param name="source">Names the task in the request, such as "line 3".</param>
     /// <param name="warnings">Those of the task.</param>
-    public void Add(string source, IEnumerable<string> warnings)
+    public void Add(string source, IEnumerable<string> warnings) =>
+        Add(warnings.Select(warning => $"{source}: {warning}"));
+
+    public void Add(IEnumerable<string> warnings)
     {
         foreach (var warning in warnings)
         {
             if (_first.Count < MaxWarnings)
-                _first.Add($"{source}: {warning}");
+                _first.Add(warning);
             else
                 _others++;
         }

@@ -125,7 +125,8 @@ internal sealed class ApplyPlan : IDisposable
         foreach (var (item, before, after) in Report.Error is null ? _updatedCalendars : [])
         {
             var change = FieldValues.Update(item, Values.Of(before.Message), Values.Of(after.Message));
-            Report.Add(change with { Effect = forecast.Of(before, after, rescheduled) });
+            Report.Add(change with { Effect = forecast.Of(before, after, rescheduled, out var warnings) });
+            Report.WarnOfEffects(item, warnings);
         }
     }
 

@@ -18,6 +18,7 @@ internal sealed partial class ApplyReport
     private readonly List<ApplyChange> _changes = [];
     private readonly List<(ApplyItem Item, ApiError Error)> _errors = [];
     private readonly WarningList _warnings = new();
+    private readonly WarningList _effects = new();
     private int _unchanged;
 
     /// <summary>Sums up the errors, with the code and reason of the first. Null if there are none.</summary>
@@ -40,6 +41,9 @@ internal sealed partial class ApplyReport
 
     public void Warn(ApplyItem item, IEnumerable<string> warnings) => _warnings.Add(item.ToString(), warnings);
 
+    /// <summary>These have a limit of their own, so that warnings which every apply repeats cannot hide them.</summary>
+    public void WarnOfEffects(ApplyItem item, IEnumerable<string> warnings) => _effects.Add(item.ToString(), warnings);
+
     public ApplyResponse ToResponse(bool isDryRun) => new()
     {
         DryRun = isDryRun,
@@ -58,7 +62,7 @@ internal sealed partial class ApplyReport
             Reason = one.Error.Reason,
             Message = one.Error.Message,
         })],
-        Warnings = _warnings.ToArray(),
+        Warnings = [.. _warnings.ToArray(), .. _errors.Count > 0 ? [] : _effects.ToArray()],
     };
 
     private static string? FieldOf(ApiError error)

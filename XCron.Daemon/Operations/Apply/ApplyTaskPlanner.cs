@@ -61,6 +61,11 @@ internal sealed class ApplyTaskPlanner
         if (_request.Prunes)
             PlanPrune();
 
+        var warnings = new ChangeWarnings(
+            _plan.State,
+            _plan.Calendars,
+            name => _tasks.GetValueOrDefault(name).Task is { Steps.Count: > 0 } task ? task : null);
+
         // A predecessor is defined before its followers. Deletes come last, and begin at the ends of chains.
         var changed = _tasks.Values.Where(static one => one.Task.Steps.Count > 0).ToArray();
         foreach (var (item, task) in changed.OrderBy(one =>
@@ -73,6 +78,7 @@ internal sealed class ApplyTaskPlanner
             }
 
             _plan.Report.Add(ChangeOf(item, task));
+            _plan.Report.WarnOfEffects(item, warnings.Of(task));
         }
 
         return changed.Sum(static one => one.Task.GrowthBytes)

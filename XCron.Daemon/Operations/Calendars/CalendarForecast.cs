@@ -1,5 +1,7 @@
 using XCron.Daemon.Contract;
+using XCron.Daemon.Operations.Tasks;
 using XCron.Daemon.Tasks;
+using XCron.Daemon.Tasks.Accounts;
 using XCron.Daemon.Tasks.Encodings;
 using XCron.Daemon.Tasks.Rules;
 using XCron.Daemon.Tasks.Store;
@@ -22,12 +24,16 @@ internal sealed class CalendarForecast(StateAccess state, ApiSettings settings)
     private readonly long _nowMs = state.NowMs;
     private readonly DuePlanner _due = new(settings.MisfireThreshold, settings.ExpireAtMs);
     private readonly ScheduleCache _schedules = new();
+    private readonly ScheduleWarnings _frequencies = new(state.NowMs);
 
     /// <param name="before">The stored calendar.</param>
     /// <param name="after">The calendar that replaces it.</param>
     /// <param name="leftOut">Tasks that the same request deletes or gives another schedule.</param>
-    public CalendarEffect Of(StoredCalendar before, StoredCalendar after, IEnumerable<TaskId> leftOut)
+    /// <param name="warnings">About the watched tasks.</param>
+    public CalendarEffect Of(
+        StoredCalendar before, StoredCalendar after, IEnumerable<TaskId> leftOut, out string[] warnings)
     {
+        var found = new WarningList();
         TaskId[] ids = before.Hash == after.Hash ? [] : [.. state.Tasks.Calendars.TasksOf(after.Name).Except(leftOut)];
         Array.Sort(ids);
         var (oldTable, newTable, days) = (TableOf(before), TableOf(after), new ChangedDays(before, after, _nowMs));
@@ -48,6 +54,8 @@ internal sealed class CalendarForecast(StateAccess state, ApiSettings settings)
                 continue;
 
             notChecked--;
+            if (task.IsWatched)
+                found.Add(WarningsOf(task, terms, oldPlanner, planner));
             var old = new ComingTimes(task, oldPlanner, _nowMs);
             var next = new ComingTimes(old.Task, planner, _nowMs);
             var differences = new RunDifferences(
@@ -62,6 +70,7 @@ internal sealed class CalendarForecast(StateAccess state, ApiSettings settings)
                 shown.Add(Present(task, differences, runsNowMs));
         }
 
+        warnings = found.ToArray();
         return new CalendarEffect
         {
             Affected = affected,
@@ -90,6 +99,24 @@ internal sealed class CalendarForecast(StateAccess state, ApiSettings settings)
             Changes = [.. changes.Take(MaxChanges)],
             More = changes.Count > MaxChanges,
         };
+    }
+
+    private IEnumerable<string> WarningsOf(
+        TaskRecord task, ScheduleTerms terms, CalendarPlanner oldPlanner, CalendarPlanner planner)
+    {
+        if (_frequencies.OfRarer(task, oldPlanner.Schedule, planner.Schedule) is { } rarer)
+            yield return rarer;
+        var account = new TaskAccount(task);
+        if (account.DebtCount == 0)
+            yield break;
+
+        var claim = DebtPlanner.Complete(planner.Replan(task, _nowMs), task, terms, planner.Schedule, _nowMs)!;
+        var replanned = new TaskAccount(DebtRules.Replan(planner.AsReplanned(task, _nowMs), claim.Owed, _nowMs));
+        var ended = EncodedDefinition.WatchOf(task.Definition).OnlyLatest
+            ? account.DebtCount - replanned.DebtCount
+            : account.Times.Count(timeMs => account.At(timeMs).Debt is not null && replanned.At(timeMs).Debt is null);
+        if (ended > 0)
+            yield return ChangeWarnings.EndsDebts(ended, ChangeWarnings.NameOf(task));
     }
 
     /// <summary>The due time that has passed and that misfire lets run, or 0.</summary>

@@ -25,7 +25,8 @@ internal sealed class SetCalendarOperation(StateAccess state, ApiSettings settin
 
         // Afterwards, the owners would already be planning the tasks again.
         var after = new StoredCalendar(request.Calendar);
-        var effect = before is null ? null : new CalendarForecast(state, settings).Of(before, after, []);
+        string[] warnings = [];
+        var effect = before is null ? null : new CalendarForecast(state, settings).Of(before, after, [], out warnings);
         if (!request.IsDryRun)
         {
             var outcome = await state.Replica.ProposeAsync(TaskCommands.EncodeCalendar(request.Calendar));
@@ -36,7 +37,7 @@ internal sealed class SetCalendarOperation(StateAccess state, ApiSettings settin
         return CalendarPresenter.Of(request.Calendar, state) with
         {
             Effect = effect,
-            Warnings = [.. request.Warnings, .. CalendarPresenter.WarningsOf(after, before, state)],
+            Warnings = [.. request.Warnings, .. CalendarPresenter.WarningsOf(after, before, state), .. warnings],
         };
     }
 }

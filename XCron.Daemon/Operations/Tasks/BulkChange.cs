@@ -1,6 +1,7 @@
 using XCron.Daemon.Contract;
 using XCron.Daemon.Input;
 using XCron.Daemon.Tasks;
+using XCron.Daemon.Tasks.Accounts;
 using XCron.Daemon.Tasks.Commands;
 using XCron.Daemon.Tasks.Encodings;
 using XCron.Daemon.Tasks.Store;
@@ -41,7 +42,9 @@ internal sealed class BulkChange(
     private readonly HashSet<TaskId> _predecessors = [];
     private readonly HashSet<TaskId> _deletedFollowers = [];
     private readonly Dictionary<TaskId, TaskResume> _resumes = [];
+    private readonly Dictionary<TaskId, long> _debts = [];
     private AuditNotes? _audit;
+    private long _endedDebts;
     private long _runsNow;
     private long _changed;
     private long _unchanged;
@@ -77,6 +80,7 @@ internal sealed class BulkChange(
         RunsNow = _runsNow,
         Tasks = _changedTasks,
         Errors = _refusedTasks,
+        Warnings = _endedDebts == 0 ? null : [ChangeWarnings.EndsDebts(_endedDebts, "these tasks")],
         TaskIds = ListsIds && _listed.Count == _changed ? _listed.Select(static task => task.ToString()) : null,
     };
 
@@ -149,6 +153,8 @@ internal sealed class BulkChange(
 
         if (code == ResultCode.Ok && action == BulkAction.Resume)
             _resumes[task.Id] = TaskResume.Make(task, state, settings);
+        if (action == BulkAction.Delete && task.IsWatched)
+            _debts[task.Id] = new TaskAccount(task).DebtCount;
 
         // The log knows expectations only by name. A task without a name has no followers, so it may go first.
         var name = EncodedDefinition.NameOf(task.Definition);
@@ -197,9 +203,11 @@ internal sealed class BulkChange(
     private void Count(TaskId id, string name, int code)
     {
         _resumes.Remove(id, out var resume);
+        _debts.Remove(id, out var debts);
         if (code == ResultCode.Ok)
         {
             _audit?.AddTask(id, name);
+            _endedDebts += debts;
             var runsNow = Moment.OrNull(resume?.RunsNowMs ?? 0);
             _runsNow += runsNow is null ? 0 : 1;
             if (++_changed <= MaxShown)

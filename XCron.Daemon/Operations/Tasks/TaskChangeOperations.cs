@@ -14,6 +14,7 @@ internal sealed class DeleteTaskOperation(StateAccess state) : IBodyOperation<Ta
     public async ValueTask<ApiResult<ChangeResponse>> RunAsync(TaskKey request, ICaller caller)
     {
         caller.Audit?.AddTask(request, state.Tasks);
+        var warnings = ChangeWarnings.OfDelete(request.FindIn(state.Tasks));
         var outcome = await state.Replica.ProposeAsync(
             request.Name is null ? TaskCommands.EncodeDelete(request.Id) : TaskCommands.EncodeDelete(request.Name));
         if (outcome is not ProposeOutcome.Applied)
@@ -21,7 +22,7 @@ internal sealed class DeleteTaskOperation(StateAccess state) : IBodyOperation<Ta
 
         // Wait even if the task does not exist: an earlier request may have just deleted it, and its response was lost.
         await state.AwaitRecalls(caller.Aborted);
-        return state.ResultOf(request, outcome);
+        return state.ResultOf(request, outcome, warnings);
     }
 }
 

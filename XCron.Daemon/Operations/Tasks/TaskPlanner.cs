@@ -36,6 +36,7 @@ internal sealed class TaskPlanner(StateAccess state, ApiSettings settings, TaskV
         planned = new PlannedTask(former, create.Definition, [step])
         {
             MovesRuns = true, NextRunMs = isPaused ? 0 : task.FirstDueMs, IsPaused = isPaused,
+            NextDueMs = task.FirstDueMs,
         };
         return null;
     }
@@ -102,6 +103,7 @@ internal sealed class TaskPlanner(StateAccess state, ApiSettings settings, TaskV
         {
             MovesRuns = update is { ReplacesDue: true } || after.Phase != record.Phase,
             NextRunMs = TaskStates.NextRunMs(after),
+            NextDueMs = after.NextDueMs,
             IsPaused = after.Phase == TaskPhase.Paused,
         };
         return null;
@@ -119,6 +121,9 @@ internal sealed record PlannedTask(TaskRecord? Before, ByteString Definition, Li
 
     /// <summary>The next run afterwards, or 0.</summary>
     public long NextRunMs { get; init; }
+
+    /// <summary>The next due time afterwards, also in a pause; or 0.</summary>
+    public long NextDueMs { get; init; }
 
     public bool IsPaused { get; init; }
 

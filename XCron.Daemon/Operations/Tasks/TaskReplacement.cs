@@ -69,6 +69,7 @@ internal sealed class TaskReplacement(
         // Other tasks of a createTasks are written by now, so this must be the error of one task.
         if (await state.RefuseUntilUpgradedAsync(Rule.Batches, "if_exists", CancellationToken.None) is { } old)
             return old;
+        var effects = ChangeWarnings.OfOnly(state, planned);
         var outcome = await state.Replica.ProposeAsync(TaskCommands.EncodeBatch(
             new Batch { Atomic = true, Steps = { steps }, Expected = { Expectations.OfTask(name, before) } }));
         if (before is not null
@@ -83,7 +84,7 @@ internal sealed class TaskReplacement(
         return new CreateOutcome(id, false, null)
         {
             IsReplaced = before is not null,
-            Warnings = warningLog.Report(id, definition.Span, before?.Definition),
+            Warnings = [.. effects, .. warningLog.Report(id, definition.Span, before?.Definition)],
         };
     }
 

@@ -56,13 +56,18 @@ internal sealed class UpdateTaskOperation(
         if (memory.Add(TaskGrowth.OfChange(record, update.Definition.Span)) is { } noMemory)
             return noMemory;
 
+        var effects = ChangeWarnings.OfOnly(state, new(record, update.Definition, [new() { Update = update }])
+        {
+            NextDueMs = update.ReplacesDue ? update.NextDueMs : record.NextDueMs,
+            IsPaused = record.Phase == TaskPhase.Paused,
+        });
         var outcome = await ProposeAsync(update);
         if (outcome is ProposeOutcome.Applied { Result.Code: ResultCode.Changed })
             return null;
         if (outcome is ProposeOutcome.Applied { Result.Code: ResultCode.Ok } or ProposeOutcome.Unknown)
             audit?.AddUpdate(record, update.Definition.Memory);
-        var warnings = outcome is ProposeOutcome.Applied { Result.Code: ResultCode.Ok }
-            ? warningLog.Report(record.Id, update.Definition.Span, record.Definition)
+        string[]? warnings = outcome is ProposeOutcome.Applied { Result.Code: ResultCode.Ok }
+            ? [.. effects, .. warningLog.Report(record.Id, update.Definition.Span, record.Definition)]
             : null;
         return state.ResultOf(new() { Task = request.Key, Definition = update.Definition.Memory }, outcome, warnings);
     }
