@@ -39,6 +39,8 @@ internal sealed class InMemoryTasks : ITaskReader
 
     public Journal Journal { get; } = new();
 
+    public TargetWaits TargetWaits { get; } = new();
+
     public QueueTable Queues { get; } = new();
 
     public CalendarTable Calendars { get; } = new();

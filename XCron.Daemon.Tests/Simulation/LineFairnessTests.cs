@@ -2,7 +2,9 @@ using System.Globalization;
 using System.Net;
 using XCron.Daemon.Firing;
 using XCron.Daemon.Tasks.Commands;
+using XCron.Daemon.Tasks.Machine;
 using XCron.Daemon.Tests.Firing;
+using XCron.Daemon.Tests.Tasks;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Tests.Simulation;
@@ -96,6 +98,36 @@ internal sealed class LineFairnessTests : IDisposable
         _firing.GoOn(TimeSpan.FromMilliseconds(dueMs - _firing.NowMs + 300_000));
 
         Assert.That(_calls.Select(static call => call.Task), Is.EqualTo(Enumerable.Range(1, 100)));
+    }
+
+    [TestCase(5000, 1000, false)]
+    [TestCase(90_000, 1000, false)]
+    [TestCase(5000, 61_000, true)]
+    public async Task The_wait_for_a_target_outlasts_restarts_but_no_outage(int answerMs, int downMs, bool isMissed)
+    {
+        var options = new FiringOptions { MaxPerHost = 1 };
+        var dueMs = (Start(options) / 60_000 * 60_000) + 60_000;
+        _answerMs["slow"] = answerMs;
+        for (var id = 1; id <= 40; id++)
+        {
+            var definition = Sample.Periodic("@every 24h", url: "http://slow/");
+            (definition.Misfire, definition.TimeoutMs) = (Misfire.Skip, 600_000);
+            _firing.Log.Create(id, dueMs, definition);
+        }
+
+        _firing.GoOn(TimeSpan.FromMilliseconds(dueMs - _firing.NowMs + 70_000));
+        using var first = _firing;
+        using var second = _firing = new VirtualFiring(options, AnswerAsync, first, downMs);
+        _firing.GoOn(TimeSpan.FromSeconds(70));
+        _firing = new VirtualFiring(options, AnswerAsync, second, downMs);
+        _answerMs["slow"] = 5000;
+        _firing.GoOn(TimeSpan.FromSeconds(250));
+
+        var state = (SchedulerState)_firing.Log.Tasks;
+        var restored = await StateFixture.Restored(await StateFixture.SnapshotOf(state));
+        Assert.That(state.Counters.RunsOk + state.Counters.RunsSkipped, Is.EqualTo(40));
+        Assert.That(state.Counters.RunsSkipped, isMissed ? Is.GreaterThan(20) : Is.Zero);
+        Assert.That(restored.TargetWaits.All, Is.Not.Empty.And.EqualTo(state.TargetWaits.All));
     }
 
     /// <summary>Returns a time for the burst.</summary>

@@ -31,13 +31,18 @@ internal sealed class VirtualFiring : IDisposable
 
     /// <param name="options">The limits.</param>
     /// <param name="answer">Hears of each call; its task is to be completed by the agenda.</param>
+    /// <param name="former">A node that has died, whose log and time this one takes over; or null.</param>
+    /// <param name="downMs">The time between the two.</param>
     public VirtualFiring(
-        FiringOptions options, Func<HttpRequestMessage, CancellationToken, Task<HttpResponseMessage>> answer)
+        FiringOptions options, Func<HttpRequestMessage, CancellationToken, Task<HttpResponseMessage>> answer,
+        VirtualFiring? former = null, long downMs = 0)
     {
+        Log = former?.Log ?? new();
+        _time.Advance((former?._time.NowMs ?? _time.NowMs) - _time.NowMs + downMs);
         _machine = new MachineClock(_time);
         _clock = new ProcessClock(_machine);
         Agenda = new Agenda(_time);
-        var self = new OwnerSession(new NodeId(1), 11);
+        var self = new OwnerSession(new NodeId(1 + (ulong)Log.Entries.Count), 11);
         _firing = new FiringStation(
             Log.Tasks, new MemoryProposer(Log), static () => true, self, options, _clock,
             new CountingMetrics(), NullLogger.Instance, Seed, new FakeTarget(answer), StartBeside);
@@ -51,7 +56,7 @@ internal sealed class VirtualFiring : IDisposable
         });
     }
 
-    public MemoryLog Log { get; } = new();
+    public MemoryLog Log { get; }
 
     public Agenda Agenda { get; }
 

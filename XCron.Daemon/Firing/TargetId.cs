@@ -7,6 +7,9 @@ namespace XCron.Daemon.Firing;
 /// <summary>The host and port of a callback, as a 64-bit hash, so that a target needs no string.</summary>
 internal readonly record struct TargetId(ulong Hash)
 {
+    /// <summary>The half that no account changes. It is the same in every process, and is stored.</summary>
+    public uint Host => (uint)(Hash >> 32);
+
     /// <summary>
     /// The callbacks of an account are a target of their own, so that they hold up no others while they wait for a
     /// token. A damaged definition has a target too: its attempt is recorded as failed.

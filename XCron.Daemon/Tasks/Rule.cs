@@ -91,6 +91,12 @@ internal readonly record struct Rule(ClusterVersion Since)
     /// <summary>A task that is watched before and after a command keeps its debts.</summary>
     public static Rule FollowersKeepDebts => new(ClusterVersion.V05);
 
+    /// <summary>What happened while a clock was ahead frees no due time that is still to come.</summary>
+    public static Rule LedgersFollowClocks => new(ClusterVersion.V05);
+
+    /// <summary>Owners store since when runs have waited for a busy target.</summary>
+    public static Rule StoredTargetWaits => new(ClusterVersion.V05);
+
     /// <summary>A task stores the latest time of a run that its history has dropped.</summary>
     public static Rule ExactForgetting => new(ClusterVersion.V05);
 }

@@ -46,6 +46,7 @@ internal sealed class ClaimBatcher(
     private const long UnplannableMs = 60_000;
 
     private readonly ClaimPlanner _planner = new(self, options);
+    private readonly BusyTargets _busy = new(tasks, options);
     private readonly ScheduleCache _schedules = new();
     private readonly List<DueTask> _taken = [];
     private readonly List<ClaimRelease> _releases = [];
@@ -100,7 +101,7 @@ internal sealed class ClaimBatcher(
         var command = Plan();
         Release(_releases);
         due.TakeWaits(command);
-        if (command.Claims.Count + command.Waits.Count == 0)
+        if (command.Claims.Count + command.Waits.Count + command.TargetWaits.Count == 0)
             return isMoreLeft;
 
         var claimed = _claimed;
@@ -185,6 +186,11 @@ internal sealed class ClaimBatcher(
         if (heldSinceMs != 0 && heldSinceMs < nowMs)
             claim ??= _planner.Plan(record, terms, schedule, heldSinceMs, owners, Outage.EndMs, tasks.Version);
         claim ??= _planner.Plan(record, terms, schedule, nowMs, owners, Outage.EndMs, tasks.Version);
+        if (claim is { Reason: SkipReason.Misfire or SkipReason.End, Action: not ClaimAction.SkipWaiting }
+            && _busy.HeldSinceMs(record, heldSinceMs != 0 ? heldSinceMs : nowMs) is not 0 and var earlierMs
+            && _planner.Plan(record, terms, schedule, earlierMs, owners, Outage.EndMs, tasks.Version)
+                is { Reason: SkipReason.Unspecified } inTime)
+            claim = inTime;
         claim?.Plan ??= calendar?.After(record.Plan!, claim, nowMs);
         return DebtPlanner.Complete(claim, record, terms, schedule, nowMs);
     }

@@ -13,6 +13,7 @@ internal sealed class DueQueue
     private readonly Lock _gate = new();
     private readonly Queue<DueTask> _tasks = new();
     private List<QueueWait> _waits = [];
+    private List<TargetWait> _targetWaits = [];
     private readonly ChangeSignal _signal = new();
 
     public int Count
@@ -57,12 +58,22 @@ internal sealed class DueQueue
         _signal.Set();
     }
 
+    /// <summary>Sets the waits for busy targets, for the next command.</summary>
+    public void Tell(List<TargetWait> waits)
+    {
+        lock (_gate)
+            _targetWaits = waits;
+        _signal.Set();
+    }
+
     public void TakeWaits(ClaimRuns command)
     {
         lock (_gate)
         {
             command.Waits.Add(_waits);
             _waits.Clear();
+            command.TargetWaits.Add(_targetWaits);
+            _targetWaits.Clear();
         }
     }
 

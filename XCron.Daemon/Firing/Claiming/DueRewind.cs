@@ -14,7 +14,8 @@ namespace XCron.Daemon.Firing.Claiming;
 
 /// <summary>
 /// After a clock that was ahead is corrected, moves the next due times of this node's periodic tasks back to the right
-/// time. Otherwise they would be silent until the right time has caught up.
+/// time. Otherwise they would be silent until the right time has caught up. The same update corrects the ledgers of
+/// their chains.
 /// </summary>
 /// <remarks>
 /// Each task is moved by an update that applies only to the revision that was read, and a second pass finds nothing to
@@ -90,7 +91,7 @@ internal sealed class DueRewind(
         while (scan.MoveNext())
         {
             var frame = new TaskFrame(scan.Frame);
-            if (frame.NextDueMs > NowMs && EncodedDefinition.TypeOf(frame.Definition) == TaskType.Periodic
+            if (frame.NextDueMs != 0 && EncodedDefinition.TypeOf(frame.Definition) == TaskType.Periodic
                 && tasks.Find(frame.Id) is { } record && tasks.Ownership.MayClaim(self, record)
                 && UpdateOf(record, NowMs) is { } update)
                 yield return update;
@@ -98,6 +99,24 @@ internal sealed class DueRewind(
     }
 
     private UpdateTask? UpdateOf(TaskRecord record, long nowMs)
+    {
+        var update = MoveBack(record, nowMs);
+        if (!record.IsWatched || !tasks.Version.Has(Rule.LedgersFollowClocks))
+            return update;
+        if (update is null && ClockRules.Rewind(record, tasks.Find, nowMs + ClaimGaps.LeastMs).Any())
+            update = Keep(record);
+        update?.CorrectedMs = nowMs;
+        return update;
+    }
+
+    private static UpdateTask Keep(TaskRecord record) => new()
+    {
+        TaskId = record.Id.Value,
+        Revision = record.Revision,
+        Definition = UnsafeByteOperations.UnsafeWrap(record.Definition),
+    };
+
+    private UpdateTask? MoveBack(TaskRecord record, long nowMs)
     {
         // The due times of @delay and @after do not follow from the clock alone.
         var terms = EncodedDefinition.TermsOf(record.Definition);
@@ -121,11 +140,8 @@ internal sealed class DueRewind(
 
         // A clock that is a few seconds behind must not give a new interval a run at its start.
         var laterMs = DuePlanner.NextRunAfter(record, due, nowMs + ClaimGaps.LeastMs).DueMs;
-        return laterMs == 0 || laterMs >= plannedMs ? null : new UpdateTask
+        return laterMs == 0 || laterMs >= plannedMs ? null : new UpdateTask(Keep(record))
         {
-            TaskId = record.Id.Value,
-            Revision = record.Revision,
-            Definition = UnsafeByteOperations.UnsafeWrap(record.Definition),
             ReplacesDue = true,
             DropsQueued = record.QueuedDueMs > nowMs,
             NextDueMs = dueMs,

@@ -187,6 +187,9 @@ internal sealed class TaskAgenda
             handedOut.Add(new DueTask(id, heldMs == 0 ? 0 : Math.Max(heldMs, dueMs)));
         });
 
+    /// <inheritdoc cref="BusyTargets.FindNotes"/>
+    public List<TargetWait>? FindNotes(BusyTargets targets) => targets.FindNotes(_lines, _nowMs);
+
     /// <summary>How long the oldest task has been due that is not claimed yet. This checks each line.</summary>
     public long OldestOverdueMs()
     {

@@ -39,6 +39,7 @@ internal sealed class TimingLoop(
     private const long OversleptMs = 500;
 
     private readonly TurnOrder _order = new(tasks, self, attempts, options, time);
+    private readonly BusyTargets _busy = new(tasks, options);
     private readonly OutageDoubt _doubt = new(options.ClockPatience, time, logger);
     private readonly UnreadShards _unreadSoon = new();
     private readonly UnreadShards _unread = new();
@@ -106,6 +107,7 @@ internal sealed class TimingLoop(
         LoadSome();
         Agenda.TakeExpired();
         var turnsMs = _doubt.Lasts ? MaxSleepMs : GiveTurns();
+        TellWaits();
         ShowFigures();
         if (_unread.Next is not null || Agenda.WaitMs <= 0)
             return 0;
@@ -261,19 +263,23 @@ internal sealed class TimingLoop(
         }
     }
 
+    private void TellWaits()
+    {
+        if (time.GetElapsedTime(_lastTold).TotalMilliseconds < MaxSleepMs)
+            return;
+        _lastTold = time.GetTimestamp();
+        if (tasks.Queues.Count > 0 && _order.Changes() is { Count: > 0 } changes)
+            due.Tell(changes);
+        if (Agenda.FindNotes(_busy) is { } notes)
+            due.Tell(notes);
+    }
+
     private void ShowFigures()
     {
         Volatile.Write(ref _armedCount, Agenda.ArmedCount);
         Volatile.Write(ref _overdueCount, Agenda.OverdueCount);
         Volatile.Write(ref _waitingCount, Agenda.QueuedCount);
         Volatile.Write(ref _lastTurn, time.GetTimestamp());
-        if (tasks.Queues.Count > 0 && time.GetElapsedTime(_lastTold).TotalMilliseconds >= MaxSleepMs)
-        {
-            _lastTold = time.GetTimestamp();
-            if (_order.Changes() is { Count: > 0 } changes)
-                due.Tell(changes);
-        }
-
         if (Agenda.OverdueCount > 0 && time.GetElapsedTime(_lastWalk).TotalMilliseconds < MaxSleepMs)
             return;
         _lastWalk = time.GetTimestamp();

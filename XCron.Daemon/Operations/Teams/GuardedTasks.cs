@@ -45,6 +45,8 @@ internal sealed class GuardedTasks(ITaskReader all, PrefixGuard guard) : ITaskRe
 
     public AlertState Alerts => Refuse<AlertState>();
 
+    public TargetWaits TargetWaits => Refuse<TargetWaits>();
+
     public TaskRecord? Find(TaskId id) => Visible(all.Find(id));
 
     public TaskRecord? FindByName(string name) => Visible(all.FindByName(name));

@@ -17,6 +17,7 @@ internal static class ClaimHandler
         var session = SessionMessage.Read(command.Session);
         var owners = tables.Owners.Current;
         var granted = 0;
+        tables.TargetWaits.Put(command.TargetWaits);
         foreach (var wait in command.Waits)
             QueueHandlers.Apply(tables, wait, session);
         foreach (var claim in command.Claims)

@@ -51,6 +51,12 @@ internal static class UpdateTaskHandler
         if (!after.IsFollower || (!record.IsFollower && !tables.Version.Has(Rule.FollowersKeepDebts)))
             after = DebtRules.Watch(after, EncodedDefinition.WatchOf(definition), command.NowMs);
         tables.Redefine(record, WaitForEnds(after), name);
+        if (command.CorrectedMs != 0)
+        {
+            foreach (var (ahead, right) in ClockRules.Rewind(tables.Find(record.Id)!, tables.Find, command.CorrectedMs))
+                tables.Change(ahead, right);
+        }
+
         return new ApplyResult(ResultCode.Ok, record.ToChangeResult().Encode());
     }
 

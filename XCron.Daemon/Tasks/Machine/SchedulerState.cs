@@ -72,6 +72,8 @@ internal sealed class SchedulerState : IStateMachine, ITaskReader
 
     public Journal Journal => _tables.Journal;
 
+    public TargetWaits TargetWaits => _tables.TargetWaits;
+
     /// <summary>
     /// Adds an observer for all following changes. It is called on the applier's thread. First add the observer, and
     /// then read the state: every change is then either in the state or reported, so none is missed. A reported change

@@ -125,12 +125,12 @@ internal static class DebtRules
         ledger is null || run.Status != RunStatus.Ok ? 0 : IDebtModel.Of(ledger).DeadlineOf(ledger, run, nextDueMs);
 
     /// <summary>Brings the ledger up to date with the runs that a rule has just ended.</summary>
-    public static TaskRecord Carry(TaskRecord task)
+    public static TaskRecord Carry(TaskRecord task, ClusterVersion version)
     {
         if (task.Ledger is not { } ledger)
             return task;
         foreach (var run in task.JustEnded)
-            ledger = run.Status == RunStatus.Ok ? IDebtModel.Of(ledger).Pay(ledger, run) : NoteEnd(ledger, run);
+            ledger = run.Status == RunStatus.Ok ? Pay(ledger, run, version) : NoteEnd(ledger, run);
 
         // A time that the schedule has passed is never named again.
         var fromMs = task.QueuedDueMs != 0 ? task.QueuedDueMs : task.NextDueMs != 0 ? task.NextDueMs : long.MaxValue;
@@ -156,6 +156,12 @@ internal static class DebtRules
         {
             DismissedUntilMs = untilMs > nowMs ? untilMs : 0,
         };
+    }
+
+    private static Ledger Pay(Ledger ledger, FinishedRun success, ClusterVersion version)
+    {
+        var paid = IDebtModel.Of(ledger).Pay(ledger, success);
+        return version.Has(Rule.LedgersFollowClocks) ? ClockRules.LimitPayment(ledger, paid, success.EndMs) : paid;
     }
 
     private static bool IsUnused(TaskRecord task, Debt debt) => debt.Status is null

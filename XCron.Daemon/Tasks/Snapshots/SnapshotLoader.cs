@@ -42,6 +42,7 @@ internal static class SnapshotLoader
         tables.Incidents.Load(header.Alerts);
         tables.Failures.Load(header);
         tables.Journal.Load(header);
+        tables.TargetWaits.Put(header.TargetWaits);
         foreach (var queue in header.Queues)
             QueueFormat.Load(tables.Queues, queue);
         foreach (var calendar in header.Calendars)

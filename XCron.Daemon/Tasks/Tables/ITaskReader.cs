@@ -46,6 +46,8 @@ internal interface ITaskReader : ITaskLookup
 
     Journal Journal { get; }
 
+    TargetWaits TargetWaits { get; }
+
     /// <summary>The memory of all tasks, including the space that they will need when they run.</summary>
     long TaskBytes { get; }
 }

@@ -44,6 +44,8 @@ internal sealed class StateTables(StateObservers observers, TaskIdSequence ids) 
 
     public Journal Journal { get; } = new();
 
+    public TargetWaits TargetWaits { get; } = new();
+
     public ChangeRecorder Changes => field ??= new ChangeRecorder(Journal);
 
     public Chains Chains => field ??= new Chains(this);
@@ -121,7 +123,7 @@ internal sealed class StateTables(StateObservers observers, TaskIdSequence ids) 
         if (Version.Has(Rule.StoredDismissals))
             after = MarkRules.Carry(before, KeepSettled(before, after));
         var (owed, corrected) = (after.Ledger, after.JustCorrected);
-        after = DebtRules.Carry(after);
+        after = DebtRules.Carry(after, Version);
         var ended = after.JustEnded.AsSpan();
         if (!ended.IsEmpty)
         {

@@ -1,0 +1,100 @@
+using System.Net;
+using Microsoft.Extensions.Logging.Abstractions;
+using XCron.Daemon.Firing.Claiming;
+using XCron.Proto.Tasks;
+using static XCron.Daemon.Tests.Jobs.DebtWorld;
+
+namespace XCron.Daemon.Tests.Jobs;
+
+/// <summary>Watched tasks after their clock was ten minutes ahead.</summary>
+[FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
+internal sealed class CorrectedLedgerTests : IDisposable
+{
+    private const string Once = """ "retry": {"max_attempts": 1} """;
+    private const string Latest = $""" "done_within": 5, "only_latest": true, {Once} """;
+
+    private readonly JobWorld _world = new() { Respond = JobWorld.Always(HttpStatusCode.OK) };
+
+    public void Dispose() => _world.Dispose();
+
+    [Test]
+    public async Task The_next_failure_is_reported([Values("job", "next")] string failing, [Values] bool isLatest)
+    {
+        await _world.CreateAsync("job", Every10, isLatest ? Latest : $"\"done_within\": 5, {Once}");
+        await _world.CreateAsync("next", "@after job", Once);
+        await JumpAsync();
+
+        await CorrectAsync();
+        _world.Respond = call =>
+            JobWorld.Always(call.Task == failing ? HttpStatusCode.BadGateway : HttpStatusCode.OK)(call);
+
+        await ExpectAsync($"{failing} 10 failed");
+    }
+
+    [Test]
+    public async Task A_watch_that_began_too_early_counts_from_the_correction([Values] bool isPaused)
+    {
+        await _world.CreateAsync("job", Every10, isPaused ? "\"paused\": true" : Once);
+        await JumpAsync();
+        await _world.OnJobAsync("updateTask", "\"done_within\": 5");
+
+        await CorrectAsync();
+        _world.Respond = JobWorld.Always(HttpStatusCode.BadGateway);
+
+        await ExpectAsync(isPaused ? "job 10 paused" : "job 10 failed");
+    }
+
+    [Test]
+    public async Task A_paused_task_owes_no_time_that_is_still_to_come()
+    {
+        await _world.CreateAsync("job", Every10, $"{Latest}, \"paused\": true");
+        await JumpAsync();
+
+        await CorrectAsync();
+
+        Assert.That(await _world.OutstandingAsync(), Is.Empty);
+        await ExpectAsync("job 10 paused");
+    }
+
+    [Test]
+    public async Task An_early_run_that_succeeds_after_the_correction_pays_for_no_coming_time()
+    {
+        _world.Respond = JobWorld.Always(HttpStatusCode.Accepted);
+        await _world.CreateAsync("job", Every10, $$""" {{Latest}}, "async": {"timeout": 600} """);
+        await JumpAsync();
+
+        await CorrectAsync();
+        await _world.StopsAsync(_world.Calls.Single(), "ok");
+
+        await ExpectAsync("job 10 running");
+    }
+
+    private Task JumpAsync()
+    {
+        _world.Clock.Set(JobWorld.StartMs + 600_000);
+        return _world.PassAsync(1);
+    }
+
+    private async Task CorrectAsync()
+    {
+        var aheadMs = _world.Clock.NowMs;
+        _world.Clock.Set(JobWorld.StartMs + 1000);
+        var rewind = new DueRewind(
+            _world.Tasks, _world.Proposer, static () => true, _world.Self, _world.Clock, NullLogger.Instance);
+        rewind.ClockSetBack(aheadMs);
+        await rewind.RunOnceAsync(CancellationToken.None);
+        var length = _world.LogLength;
+        await rewind.RunOnceAsync(CancellationToken.None);
+        Assert.That(_world.LogLength, Is.EqualTo(length), "a second pass finds nothing to do");
+        await _world.StepAsync();
+    }
+
+    private async Task ExpectAsync(string outstanding)
+    {
+        await _world.PassAsync(15);
+        Assert.That(await _world.OutstandingAsync(), Is.EqualTo(outstanding));
+        Assert.That(
+            _world.Tasks.Alerts.Incidents.Where(static one => one.Closed == 0).Select(static one => one.Kind),
+            Does.Contain(IncidentKind.RunsOutstanding));
+    }
+}

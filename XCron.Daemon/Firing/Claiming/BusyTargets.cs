@@ -1,0 +1,55 @@
+using XCron.Daemon.Tasks;
+using XCron.Daemon.Tasks.Encodings;
+using XCron.Daemon.Tasks.Store;
+using XCron.Daemon.Tasks.Tables;
+using XCron.Proto.Tasks;
+
+namespace XCron.Daemon.Firing.Claiming;
+
+/// <summary>
+/// Carries the wait for a busy target from one owner to the next, through <see cref="TargetWaits"/>. The wait goes on
+/// unless it is interrupted for longer than the misfire threshold. A note that is lost is made again.
+/// </summary>
+internal sealed class BusyTargets(ITaskReader tasks, FiringOptions options)
+{
+    /// <summary>So an interruption looks at most a tenth of the threshold longer than it was.</summary>
+    private const int NotesPerThreshold = 10;
+
+    private readonly long _thresholdMs = (long)options.MisfireThreshold.TotalMilliseconds;
+
+    /// <summary>The waits of these lines that are to be stored now, or null.</summary>
+    public List<TargetWait>? FindNotes(Lines lines, long nowMs)
+    {
+        List<TargetWait>? notes = null;
+        foreach (var line in lines.Ring)
+        {
+            if (line is not { Due: > 0, Window.HeldSinceMs: not 0 and var sinceMs })
+                continue;
+            var (host, queue) = (line.Key.Target.Host, line.Key.Queue?.Name ?? "");
+            var stored = Find(host, queue, sinceMs);
+            if (Math.Abs(nowMs - (stored?.UntilMs ?? sinceMs)) < _thresholdMs / NotesPerThreshold)
+                continue;
+            sinceMs = Math.Min(sinceMs, stored?.SinceMs ?? sinceMs);
+            (notes ??= []).Add(new TargetWait { Host = host, Queue = queue, SinceMs = sinceMs, UntilMs = nowMs });
+            if (notes.Count == TargetWaits.MaxWaits)
+                break;
+        }
+
+        return tasks.Version.Has(Rule.StoredTargetWaits) ? notes : null;
+    }
+
+    /// <summary>When an earlier owner would have claimed a task if its target had been free; otherwise 0.</summary>
+    /// <param name="task">The task.</param>
+    /// <param name="seenMs">When this owner would have.</param>
+    public long HeldSinceMs(TaskRecord task, long seenMs)
+    {
+        var host = TargetId.OfUrl(EncodedDefinition.Utf8UrlOf(task.Definition)).Host;
+        var dueMs = task.QueuedDueMs != 0 ? Math.Max(task.QueuedDueMs, task.LastRun?.EndMs ?? 0) : task.NextRunMs;
+        return Find(host, task.Queue?.Name ?? "", seenMs) is { } wait && wait.SinceMs < seenMs
+            ? Math.Max(wait.SinceMs, dueMs)
+            : 0;
+    }
+
+    private TargetWait? Find(uint host, string queue, long atMs) =>
+        tasks.TargetWaits.Find(host, queue) is { } wait && atMs - wait.UntilMs <= _thresholdMs ? wait : null;
+}
