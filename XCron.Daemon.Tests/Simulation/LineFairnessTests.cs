@@ -102,8 +102,9 @@ internal sealed class LineFairnessTests : IDisposable
 
     [TestCase(5000, 1000, false)]
     [TestCase(90_000, 1000, false)]
-    [TestCase(5000, 61_000, true)]
-    public async Task The_wait_for_a_target_outlasts_restarts_but_no_outage(int answerMs, int downMs, bool isMissed)
+    [TestCase(200_000, 1000, true)]
+    [TestCase(5000, 61_000, false)]
+    public async Task The_wait_for_a_target_outlasts_restarts_but_no_outage(int answerMs, int downMs, bool drains)
     {
         var options = new FiringOptions { MaxPerHost = 1 };
         var dueMs = (Start(options) / 60_000 * 60_000) + 60_000;
@@ -116,6 +117,14 @@ internal sealed class LineFairnessTests : IDisposable
         }
 
         _firing.GoOn(TimeSpan.FromMilliseconds(dueMs - _firing.NowMs + 70_000));
+        if (drains)
+        {
+            var renewal = Sessions.Of(_firing.Log.Tasks.Ownership.Owners[0], proposed: 2);
+            renewal.Draining = true;
+            _firing.Log.Apply(TaskCommands.EncodeRenew(renewal));
+            _firing.GoOn(TimeSpan.FromSeconds(70));
+        }
+
         using var first = _firing;
         using var second = _firing = new VirtualFiring(options, AnswerAsync, first, downMs);
         _firing.GoOn(TimeSpan.FromSeconds(70));
@@ -126,7 +135,7 @@ internal sealed class LineFairnessTests : IDisposable
         var state = (SchedulerState)_firing.Log.Tasks;
         var restored = await StateFixture.Restored(await StateFixture.SnapshotOf(state));
         Assert.That(state.Counters.RunsOk + state.Counters.RunsSkipped, Is.EqualTo(40));
-        Assert.That(state.Counters.RunsSkipped, isMissed ? Is.GreaterThan(20) : Is.Zero);
+        Assert.That(state.Counters.RunsSkipped, downMs > 60_000 ? Is.GreaterThan(20) : Is.Zero);
         Assert.That(restored.TargetWaits.All, Is.Not.Empty.And.EqualTo(state.TargetWaits.All));
     }
 

@@ -16,23 +16,32 @@ internal sealed class BusyTargets(ITaskReader tasks, FiringOptions options)
     private const int NotesPerThreshold = 10;
 
     private readonly long _thresholdMs = (long)options.MisfireThreshold.TotalMilliseconds;
+    private readonly List<(uint Host, string Queue, long SinceMs)> _held = [];
 
-    /// <summary>The waits of these lines that are to be stored now, or null.</summary>
-    public List<TargetWait>? FindNotes(Lines lines, long nowMs)
+    /// <summary>The waits that are to be stored now, or null. Only for the thread of the timing loop.</summary>
+    /// <param name="lines">Those of this session.</param>
+    /// <param name="isDraining">Whether it has given up its lines, and waits for its last callbacks.</param>
+    /// <param name="nowMs">The wall clock.</param>
+    public List<TargetWait>? FindNotes(Lines lines, bool isDraining, long nowMs)
     {
-        List<TargetWait>? notes = null;
-        foreach (var line in lines.Ring)
+        if (!isDraining)
         {
-            if (line is not { Due: > 0, Window.HeldSinceMs: not 0 and var sinceMs })
-                continue;
-            var (host, queue) = (line.Key.Target.Host, line.Key.Queue?.Name ?? "");
+            _held.Clear();
+            foreach (var line in lines.Ring)
+            {
+                if (line is { Due: > 0, Window.HeldSinceMs: not 0 } && _held.Count < TargetWaits.MaxWaits)
+                    _held.Add((line.Key.Target.Host, line.Key.Queue?.Name ?? "", line.Window.HeldSinceMs));
+            }
+        }
+
+        List<TargetWait>? notes = null;
+        foreach (var (host, queue, sinceMs) in _held)
+        {
             var stored = Find(host, queue, sinceMs);
             if (Math.Abs(nowMs - (stored?.UntilMs ?? sinceMs)) < _thresholdMs / NotesPerThreshold)
                 continue;
-            sinceMs = Math.Min(sinceMs, stored?.SinceMs ?? sinceMs);
-            (notes ??= []).Add(new TargetWait { Host = host, Queue = queue, SinceMs = sinceMs, UntilMs = nowMs });
-            if (notes.Count == TargetWaits.MaxWaits)
-                break;
+            var firstMs = Math.Min(sinceMs, stored?.SinceMs ?? sinceMs);
+            (notes ??= []).Add(new TargetWait { Host = host, Queue = queue, SinceMs = firstMs, UntilMs = nowMs });
         }
 
         return tasks.Version.Has(Rule.StoredTargetWaits) ? notes : null;

@@ -188,7 +188,8 @@ internal sealed class TaskAgenda
         });
 
     /// <inheritdoc cref="BusyTargets.FindNotes"/>
-    public List<TargetWait>? FindNotes(BusyTargets targets) => targets.FindNotes(_lines, _nowMs);
+    public List<TargetWait>? FindNotes(BusyTargets targets, bool isDraining) =>
+        targets.FindNotes(_lines, isDraining, _nowMs);
 
     /// <summary>How long the oldest task has been due that is not claimed yet. This checks each line.</summary>
     public long OldestOverdueMs()

@@ -1,5 +1,4 @@
 using XCron.Daemon.Contract;
-using XCron.Daemon.Operations.Tasks;
 using XCron.Daemon.Tasks;
 using XCron.Daemon.Tasks.Accounts;
 using XCron.Daemon.Tasks.Encodings;
@@ -116,7 +115,7 @@ internal sealed class CalendarForecast(StateAccess state, ApiSettings settings)
             ? account.DebtCount - replanned.DebtCount
             : account.Times.Count(timeMs => account.At(timeMs).Debt is not null && replanned.At(timeMs).Debt is null);
         if (ended > 0)
-            yield return ChangeWarnings.EndsDebts(ended, ChangeWarnings.NameOf(task));
+            yield return DebtWarnings.OfEnded(ended, DebtWarnings.NameOf(task));
     }
 
     /// <summary>The due time that has passed and that misfire lets run, or 0.</summary>

@@ -80,7 +80,7 @@ internal sealed class BulkChange(
         RunsNow = _runsNow,
         Tasks = _changedTasks,
         Errors = _refusedTasks,
-        Warnings = _endedDebts == 0 ? null : [ChangeWarnings.EndsDebts(_endedDebts, "these tasks")],
+        Warnings = _endedDebts == 0 ? null : [DebtWarnings.OfEnded(_endedDebts, "these tasks")],
         TaskIds = ListsIds && _listed.Count == _changed ? _listed.Select(static task => task.ToString()) : null,
     };
 

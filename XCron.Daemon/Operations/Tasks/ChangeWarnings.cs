@@ -29,18 +29,6 @@ internal sealed class ChangeWarnings(
     public static string[] OfOnly(StateAccess state, PlannedTask change) =>
         new ChangeWarnings(state, state.Tasks.Calendars, static _ => null).Of(change);
 
-    public static string[] OfDelete(TaskRecord? task) =>
-        task is { IsWatched: true } && new TaskAccount(task).DebtCount is > 0 and var count
-            ? [EndsDebts(count, NameOf(task))]
-            : [];
-
-    public static string EndsDebts(long count, string whose) => count == 1
-        ? $"1 due time of {whose} has not succeeded. After this change, done_within no longer reports it."
-        : $"{count} due times of {whose} have not succeeded. After this change, done_within no longer reports them.";
-
-    public static string NameOf(TaskRecord task) =>
-        EncodedDefinition.NameOf(task.Definition) is not "" and var name ? name : $"task {task.Id}";
-
     /// <summary>Call this in the order of the steps, in which a task comes after its new predecessor.</summary>
     public string[] Of(PlannedTask change)
     {
@@ -48,7 +36,7 @@ internal sealed class ChangeWarnings(
             return [];
         _changed.Add(task.Id);
         if (change.Definition.IsEmpty)
-            return _warned.Add(task.Id) ? OfDelete(task) : [];
+            return _warned.Add(task.Id) ? DebtWarnings.OfDelete(task) : [];
 
         var start = StartOf(new(change.Definition.Memory, change.NextDueMs), isAfter: true);
         List<string> warnings = task.IsWatched ? [.. OfDebts(change, task, start?.Watch)] : [];
@@ -77,13 +65,13 @@ internal sealed class ChangeWarnings(
             if (ended <= 0 || !_warned.Add(one.Id))
                 continue;
             if (++named <= MaxNamed)
-                yield return EndsDebts(ended, NameOf(one));
+                yield return DebtWarnings.OfEnded(ended, DebtWarnings.NameOf(one));
             else
                 others += ended;
         }
 
         if (others > 0)
-            yield return EndsDebts(others, "other followers");
+            yield return DebtWarnings.OfEnded(others, "other followers");
     }
 
     /// <summary>The task and those that inherit its watch. Before 0.5, one that leaves in a later step does.</summary>

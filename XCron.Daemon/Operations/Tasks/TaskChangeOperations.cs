@@ -14,7 +14,7 @@ internal sealed class DeleteTaskOperation(StateAccess state) : IBodyOperation<Ta
     public async ValueTask<ApiResult<ChangeResponse>> RunAsync(TaskKey request, ICaller caller)
     {
         caller.Audit?.AddTask(request, state.Tasks);
-        var warnings = ChangeWarnings.OfDelete(request.FindIn(state.Tasks));
+        var warnings = DebtWarnings.OfDelete(request.FindIn(state.Tasks));
         var outcome = await state.Replica.ProposeAsync(
             request.Name is null ? TaskCommands.EncodeDelete(request.Id) : TaskCommands.EncodeDelete(request.Name));
         if (outcome is not ProposeOutcome.Applied)

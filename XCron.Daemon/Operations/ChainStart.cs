@@ -1,6 +1,6 @@
 using XCron.Daemon.Tasks.Encodings;
 
-namespace XCron.Daemon.Operations.Tasks;
+namespace XCron.Daemon.Operations;
 
 /// <summary>The task whose schedule decides when a task runs: itself, or the first of its chain.</summary>
 internal sealed record ChainStart(ReadOnlyMemory<byte> Definition, long NextDueMs)

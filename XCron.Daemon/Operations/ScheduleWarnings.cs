@@ -5,7 +5,7 @@ using XCron.Daemon.Tasks.Rules;
 using XCron.Daemon.Tasks.Store;
 using XCron.Proto.Tasks;
 
-namespace XCron.Daemon.Operations.Tasks;
+namespace XCron.Daemon.Operations;
 
 /// <summary>Compares old schedules with new ones, for one request. Not thread-safe.</summary>
 internal sealed class ScheduleWarnings(long nowMs)
@@ -47,7 +47,7 @@ internal sealed class ScheduleWarnings(long nowMs)
         var (old, next) = (Count(before), Count(after));
         return (2 * next) + 1 >= old * Tolerance
             ? null
-            : $"After this change, {ChangeWarnings.NameOf(task)} runs less than half as often. Its runs in a year fall "
+            : $"After this change, {DebtWarnings.NameOf(task)} runs less than half as often. Its runs in a year fall "
                 + $"from about {old / Years} to {next / Years}, and done_within reports only times that are due.";
     }
 
