@@ -45,10 +45,12 @@ internal sealed class CorrectedLedgerTests : IDisposable
     }
 
     [Test]
-    public async Task A_paused_task_owes_no_time_that_is_still_to_come()
+    public async Task A_paused_task_owes_no_time_that_is_still_to_come([Values] bool isDismissed)
     {
         await _world.CreateAsync("job", Every10, $"{Latest}, \"paused\": true");
         await JumpAsync();
+        if (isDismissed)
+            await _world.OnJobAsync("dismissRun", $"\"scheduled_time\": \"{At(10)}\"");
 
         await CorrectAsync();
 

@@ -32,6 +32,10 @@ internal static class ClockRules
             var debts = ledger.Debts.RemoveAll(debt => debt.ScheduledMs > passedMs && IsNamedAgain(task, debt));
             if (ledger.FreeUntilMs <= passedMs && debts.Length == ledger.Debts.Length)
                 continue;
+
+            // Only a dismissal that was meant for the future stays there.
+            if (ledger.DismissedUntilMs <= ledger.FreeUntilMs)
+                ledger = ledger with { DismissedUntilMs = Math.Min(ledger.DismissedUntilMs, passedMs) };
             var freeMs = Math.Min(ledger.FreeUntilMs, passedMs);
             ledger = ledger with { FreeUntilMs = freeMs, Debts = debts, NextOwedMs = 0, ChangedMs = nowMs };
             yield return (task, task with { Revision = task.Revision + 1, Ledger = ledger });
