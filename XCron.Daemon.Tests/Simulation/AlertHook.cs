@@ -1,5 +1,6 @@
 using System.Net;
 using XCron.Daemon.Alerts;
+using XCron.Daemon.Tasks;
 using XCron.Daemon.Tasks.Runs;
 using XCron.Proto.Tasks;
 
@@ -14,15 +15,18 @@ internal sealed class AlertHook
 
     private readonly SimulationWorld _world;
 
-    public AlertHook(SimulationWorld world)
+    public AlertHook(SimulationWorld world, TimeSpan remindAfter = default)
     {
         Assert.That(AlertAddress.TryParse($"https://{Host}/", out var to));
-        (_world, Options) = (world, new AlertOptions { To = [to!] });
+        (_world, Options) = (world, new AlertOptions { To = [to!], RemindAfter = remindAfter });
     }
 
     public AlertOptions Options { get; }
 
     public List<AlertCall> Calls { get; } = [];
+
+    /// <summary>Gets the command of each incident in a message.</summary>
+    public Action<Advice>? Reader { get; set; }
 
     /// <summary>Puts this address into the configuration, and restarts the processes that are running.</summary>
     public void Begin()
@@ -39,8 +43,17 @@ internal sealed class AlertHook
     public Task<HttpResponseMessage> AnswerAsync(SchedulerProcess sender)
     {
         var state = sender.State.Alerts;
-        var message = AlertMessage.Compose(state, state.Addresses.SingleOrDefault()?.Told, Options)!;
-        Calls.Add(new AlertCall(_world.History.NowMs, sender, message.UpTo, message.Incidents));
+        var message = AlertMessage.Compose(state, state.Addresses.SingleOrDefault()?.Told, Options, sender.State)!;
+        Advice[] advice =
+        [
+            .. from incident in message.Incidents
+            let command = message.DetailsOf(incident)?.Command
+            where !string.IsNullOrEmpty(command)
+            select new Advice(incident.Name, sender.State.Find(new TaskId((long)incident.Subject))!.Revision, command),
+        ];
+        if (Reader is { } reader)
+            _world.Agenda.After(0, () => Array.ForEach(advice, reader));
+        Calls.Add(new AlertCall(_world.History.NowMs, sender, message.UpTo, message.Incidents) { Advice = advice });
         var answered = new TaskCompletionSource<HttpResponseMessage>();
         _world.Agenda.After(AnswerMs, () => answered.SetResult(new HttpResponseMessage(HttpStatusCode.OK)));
         return answered.Task;
@@ -52,7 +65,10 @@ internal sealed class AlertHook
 /// <param name="Sender">Who sent it.</param>
 /// <param name="UpTo">The last news that it tells.</param>
 /// <param name="Incidents">What it tells.</param>
-internal sealed record AlertCall(long AtMs, SchedulerProcess Sender, long UpTo, IReadOnlyList<Incident> Incidents);
+internal sealed record AlertCall(long AtMs, SchedulerProcess Sender, long UpTo, IReadOnlyList<Incident> Incidents)
+{
+    public Advice[] Advice { get; init; } = [];
+}
 
 /// <summary>Whether each failure was told, and told again only where a fault explains it.</summary>
 internal sealed class AlertChecks(History history, FreeTimes quiet, SimulatedTimeouts timeouts, Action<string> wrong)

@@ -19,11 +19,12 @@ internal sealed class DebtAnswerChecks(History history, DebtVerdict verdict)
             if (operation.Call == "createTask" && $"{operation}".Contains("which has passed", StringComparison.Ordinal))
                 continue;
             if (operation is { Code: ApiCode.Defect }
-                or { Call: "createTask" or "import" or "import?paused=true", Code: ApiCode.BadRequest })
+                or { Call: "createTask" or "import" or "import?paused=true" or "runFailed", Code: ApiCode.BadRequest })
                 verdict.Wrongs.Add($"a right request has failed: {operation}");
             else if (operation.IsAcknowledged && operation.Call.StartsWith(ListOutstanding, StringComparison.Ordinal))
                 CheckList(operation, operation.Call[ListOutstanding.Length..]);
             else if (operation is { Call: "retryRun", IsAcknowledged: true, IsExisting: false }
+                && operation.Has("run_id")
                 && !operation.Body.Contains($"\"{operation.RunId}\"", StringComparison.Ordinal))
                 verdict.Wrongs.Add($"the retry {operation.Body} has changed the id to {operation.RunId}");
             else if (operation.Code == ApiCode.Conflict && operation.Text.Contains("0.4", StringComparison.Ordinal))
@@ -36,7 +37,7 @@ internal sealed class DebtAnswerChecks(History history, DebtVerdict verdict)
             verdict.Wrongs.Add($"a service saw an id that no run of this time has: {call}");
     }
 
-    private static long MsOf(JsonElement row, string field) =>
+    public static long MsOf(JsonElement row, string field) =>
         (long)(decimal.Parse(row.GetProperty(field).ToString(), CultureInfo.InvariantCulture) * 1000);
 
     private void CheckList(ClientOperation operation, string name)

@@ -44,6 +44,7 @@ internal sealed class DebtChecker
         foreach (var model in _models.Values.Where(model => !IsLost(model)))
             CheckEnd(model);
         new DebtAnswerChecks(_history, _verdict).Check();
+        new AgreementChecks(_history, new RepairChecks(_history, _verdict).Check(), _verdict).Check(_alerts);
         new JournalChecks(_history, _verdict, _recoveryMs).Check();
         new StateChecks(_history, _quiet, _verdict.Wrongs.Add).Check(long.MaxValue);
         return new SimulationReport

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using XCron.Daemon.Tasks;
+using XCron.Daemon.Tasks.Encodings;
 using XCron.Daemon.Tasks.Machine;
 using XCron.Daemon.Tasks.Runs;
 using XCron.Daemon.Tasks.Store;
@@ -14,7 +15,7 @@ namespace XCron.Daemon.Tests.Simulation;
 /// </summary>
 internal sealed class DebtWitness(SimulationWorld world)
 {
-    private readonly Dictionary<TaskId, (long Revision, DebtView View)> _known = [];
+    private readonly Dictionary<TaskId, DebtView> _known = [];
     private long _clockMs;
 
     public void After(TaskCommand command, ApplyResult result, SchedulerState state)
@@ -54,26 +55,30 @@ internal sealed class DebtWitness(SimulationWorld world)
         var incidents = state.Alerts.Incidents
             .Where(static incident => incident is { Kind: IncidentKind.RunsOutstanding, Closed: 0 })
             .ToDictionary(static incident => new TaskId((long)incident.Subject), static one => one.Outstanding);
+        var alerted = state.Alerts.Incidents
+            .Where(static incident => incident is { Kind: IncidentKind.TaskFailing, Closed: 0 })
+            .Select(static incident => new TaskId((long)incident.Subject)).ToHashSet();
         var records = Census.RecordsOf(state);
         List<DebtView> changed = [];
         foreach (var record in records)
         {
             long? incident = incidents.TryGetValue(record.Id, out var count) ? count : null;
             var isKnown = _known.TryGetValue(record.Id, out var known);
-            if (isKnown && known.Revision == record.Revision && known.View.Incident == incident)
+            if (isKnown && known!.Revision == record.Revision && known.Incident == incident)
                 continue;
             changed.Add(DebtView.Of(record) with
             {
                 Incident = incident, EditedMs = isKnown ? EditedMsOf(command, record.Id) : record.CreateTimeMs,
+                IsAlerted = alerted.Contains(record.Id),
             });
-            _known[record.Id] = (record.Revision, changed[^1]);
+            _known[record.Id] = changed[^1];
         }
 
         foreach (var id in _known.Keys.Except(records.Select(static record => record.Id)).Order().ToArray())
         {
             _known.Remove(id, out var last);
             long? incident = incidents.TryGetValue(id, out var count) ? count : null;
-            changed.Add(last.View with { IsGone = true, Incident = incident });
+            changed.Add(last! with { IsGone = true, Incident = incident });
         }
 
         return changed;
@@ -107,6 +112,14 @@ internal sealed record DebtStep(long AtMs, TaskCommand Command, DebtView[] Tasks
 /// <summary>A task after a log entry.</summary>
 internal sealed record DebtView(TaskId Id, TaskDefinition Definition)
 {
+    public long Revision { get; init; }
+
+    /// <summary>Its own options, or those that it inherits.</summary>
+    public WatchTerms Watch { get; init; }
+
+    /// <summary>Whether it has an open incident as a failing task.</summary>
+    public bool IsAlerted { get; init; }
+
     public bool IsGone { get; init; }
 
     /// <summary>Null unless the task is paused. Empty if nobody knows by whom.</summary>
@@ -139,8 +152,12 @@ internal sealed record DebtView(TaskId Id, TaskDefinition Definition)
 
     public IEnumerable<Debt> Outstanding => Debts.Where(static debt => debt.State == DebtState.Outstanding);
 
+    public IEnumerable<long> Owed => from debt in Debts where debt.State != DebtState.Dismissed select debt.ScheduledMs;
+
     public static DebtView Of(TaskRecord record) => new(record.Id, TaskChronicle.DefinitionOf(record))
     {
+        Revision = record.Revision,
+        Watch = record.Ledger?.Terms ?? default,
         Pause = record.Phase == TaskPhase.Paused ? record.Pause ?? new() : null,
         NextDueMs = record.NextDueMs,
         QueuedMs = record.QueuedDueMs,
@@ -157,7 +174,7 @@ internal sealed record DebtView(TaskId Id, TaskDefinition Definition)
             $"{debt.ScheduledMs}+{debt.DeadlineMs - debt.ScheduledMs}:{debt.State}/{debt.Status}/{debt.Work}"))
         + "; rows " + string.Join(' ', Rows.Select(static row =>
             $"{row.Sequence}.{row.Attempt}@{row.ScheduledMs}+{row.Missed}..{row.MissedUntilMs}:"
-            + $"{row.Status}/{row.Work}"));
+            + $"{row.Status}/{row.Work}/{row.Marks:D}"));
 
     public override string ToString() => IsGone ? $"{Name} is gone" : $"{Name} incident {Incident} {Content()}";
 }

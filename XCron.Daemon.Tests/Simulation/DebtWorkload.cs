@@ -1,5 +1,6 @@
 using System.Globalization;
 using XCron.Daemon.Contract;
+using XCron.Daemon.Tasks;
 using XCron.Daemon.Tasks.Runs;
 
 namespace XCron.Daemon.Tests.Simulation;
@@ -12,6 +13,7 @@ internal sealed class DebtWorkload(SimulationPlan plan, SimulationWorld world)
 {
     private const int Chains = 6;
     private const int Meddlings = 220;
+    private const int Repairs = 100;
 
     private readonly SimulatedClient _client = new(world);
     private readonly List<WatchedChain> _chains = [];
@@ -22,6 +24,8 @@ internal sealed class DebtWorkload(SimulationPlan plan, SimulationWorld world)
 
     private long NowMs => world.History.NowMs;
 
+    private bool StartsWatched => plan.UpgradeMs == 0 || plan.OldRelease >= ClusterVersion.V04;
+
     public void Begin()
     {
         _client.Insist("setQueue", 0, Queue(isPaused: false), () => _client.Insist("setCalendar", 0, Calendar(), () =>
@@ -31,8 +35,9 @@ internal sealed class DebtWorkload(SimulationPlan plan, SimulationWorld world)
         }));
         for (var i = 0; i < Meddlings; i++)
             world.Agenda.After(Random.NextInt64(plan.LengthMs * 95 / 100), Meddle);
+        BeginRepairs();
         world.Agenda.After(Random.NextInt64(plan.LengthMs / 3, plan.LengthMs * 8 / 10), () => BackUp(tries: 1));
-        if (plan.UpgradeMs is not (0 or SimulationPlan.Never))
+        if (!StartsWatched)
             world.Agenda.After(plan.UpgradeMs + (plan.LengthMs / 20), () => _chains.ForEach(Update));
 
         // Whatever is still held back must get its run or its row.
@@ -51,7 +56,7 @@ internal sealed class DebtWorkload(SimulationPlan plan, SimulationWorld world)
     private void Create(WatchedChain chain, int index)
     {
         // Before the upgrade, the option is refused. It is set later.
-        var body = index > 0 ? chain.Followers[index - 1] : chain.Body(isWatched: plan.UpgradeMs == 0);
+        var body = index > 0 ? chain.Followers[index - 1] : chain.Body(StartsWatched);
         _client.Insist("createTask", 0, body, () =>
         {
             if (index < chain.Followers.Count)
@@ -59,6 +64,21 @@ internal sealed class DebtWorkload(SimulationPlan plan, SimulationWorld world)
             else
                 _chains.Add(chain);
         });
+    }
+
+    private void BeginRepairs()
+    {
+        var onCall = new RepairOperator(world, UnitMs);
+        world.Alerts!.Reader = onCall.Read;
+        world.Agenda.After(plan.LengthMs, () => world.Alerts.Reader = null);
+        for (var i = 0; i < Repairs; i++)
+        {
+            world.Agenda.After(Random.NextInt64(plan.LengthMs * 95 / 100), () =>
+            {
+                if (_chains.Count > 0)
+                    onCall.Attend(Latest(Any(Any(_chains).Names)));
+            });
+        }
     }
 
     private void Meddle()
@@ -181,7 +201,7 @@ internal sealed class DebtWorkload(SimulationPlan plan, SimulationWorld world)
         if (!chain.Names.TrueForAll(name => Latest(name).IsGone))
             return;
         world.History.Backups.Add(backup);
-        var call = plan.UpgradeMs == 0 && plan.Seed % 3 != 0 ? "import?paused=true" : "import";
+        var call = StartsWatched && plan.Seed % 3 != 0 ? "import?paused=true" : "import";
         _client.Insist(call, 0, backup.Lines, static () => { });
     }
 

@@ -44,6 +44,8 @@ internal sealed class History(VirtualTime time)
     /// <summary>Those from which a deleted chain of watched tasks was restored.</summary>
     public List<ChainBackup> Backups { get; } = [];
 
+    public List<Survey> Surveys { get; } = [];
+
     public long StartMs { get; } = time.GetUtcNow().ToUnixTimeMilliseconds();
 
     public bool HadClockFaults { get; set; }
@@ -192,6 +194,9 @@ internal sealed record ClientOperation
 
     public required string Body { get; init; }
 
+    /// <summary>Of a repair: unique, and in all its log entries. Otherwise empty.</summary>
+    public string Note { get; init; } = "";
+
     public long EndedMs { get; set; }
 
     /// <summary>The answer's code; null where none came.</summary>
@@ -221,6 +226,8 @@ internal sealed record ClientOperation
 
     /// <summary>It may have been applied, or may yet be.</summary>
     public bool IsInDoubt => Code is null || (Code == 1050 && !Text.Contains("nothing was written"));
+
+    public bool Has(string field) => Body.Contains($"\"{field}\":", StringComparison.Ordinal);
 
     public override string ToString() => $"{Via ?? Call} of {Story} on {Node.Value}: "
         + (Code is null ? "no answer" : $"{Code} after {EndedMs - InvokedMs}, {Text}");

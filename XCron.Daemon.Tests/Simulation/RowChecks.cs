@@ -76,7 +76,7 @@ internal sealed class RowChecks(History history, DebtVerdict verdict)
         verdict.Count("restored debts", task.Debts.Length);
     }
 
-    private static (long, long, int, RunStatus, long) KeyOf(FinishedRun row) =>
+    public static (long, long, int, RunStatus, long) KeyOf(FinishedRun row) =>
         (row.Sequence, row.ScheduledMs, row.Attempt, row.Status, row.EndMs);
 
     private static IEnumerable<(long Sequence, long ScheduledMs)> RunsOf(DebtView task) => task.Rows

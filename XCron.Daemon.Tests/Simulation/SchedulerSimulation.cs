@@ -24,7 +24,7 @@ internal sealed class SchedulerSimulation
         _turns = new SimulationTurns(_world);
         _nemesis = new Nemesis(Plan, _world);
         _workload = new Workload(Plan, _world, _nemesis);
-        _alerts = new AlertHook(_world);
+        _alerts = new AlertHook(_world, TimeSpan.FromMilliseconds(isWatched ? Plan.LengthMs / 10 : 0));
         _upgrade = new Upgrade(Plan, _world);
     }
 

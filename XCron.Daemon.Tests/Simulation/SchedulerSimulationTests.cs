@@ -58,6 +58,7 @@ internal sealed class SchedulerSimulationTests
 
         TestContext.Out.WriteLine(total);
         Assert.That(total.Debts.Keys, Is.SupersetOf(["outstanding", "paid late", "dismissed", "retries"]));
+        Assert.That(total.Debts.Keys, Is.SupersetOf(["sent by retryRun", "sent by runFailed", "advised", "surveys"]));
     }
 
     [Test]

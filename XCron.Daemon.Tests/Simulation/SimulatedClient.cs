@@ -114,6 +114,7 @@ internal sealed class SimulatedClient(SimulationWorld world)
             Node = machine.Id,
             NodeWallMs = machine.Clock.WallMs,
             Body = body,
+            Note = call is "retryRun" or "runFailed" ? $"request-{world.History.Operations.Count}" : "",
         };
         world.History.Operations.Add(operation);
         return operation;
@@ -121,7 +122,8 @@ internal sealed class SimulatedClient(SimulationWorld world)
 
     private async Task AskAsync(SchedulerProcess process, ClientOperation operation, Action<ClientOperation> ended)
     {
-        var answer = await SendAsync(process, operation.Call, operation.Body);
+        var body = operation.Note == "" ? operation.Body : $"{operation.Body[..^1]},\"note\":\"{operation.Note}\"}}";
+        var answer = await SendAsync(process, operation.Call, body);
         End(operation, answer.Code, answer.Code == 0 ? "" : answer.Message);
         if (answer.Code == 0)
             ReadData(operation, answer.Data);

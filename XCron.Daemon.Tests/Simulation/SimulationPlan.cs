@@ -1,3 +1,5 @@
+using XCron.Daemon.Tasks;
+
 namespace XCron.Daemon.Tests.Simulation;
 
 /// <summary>What kind of run a seed means: dense minutes full of faults, or long months with few.</summary>
@@ -42,8 +44,10 @@ internal sealed record SimulationPlan
     /// <summary>Whether <see cref="DebtWorkload"/> replaces all other clients.</summary>
     public bool IsWatched { get; init; }
 
-    /// <summary>For how long the members say that they run 0.3. 0 if they have the newest release at once.</summary>
+    /// <summary>For how long the members say that they run the old release. 0 if they never do.</summary>
     public long UpgradeMs { get; init; }
+
+    public ClusterVersion OldRelease { get; init; } = ClusterVersion.V03;
 
     public long MaxTaskMemoryBytes { get; init; } = 1L << 32;
 
@@ -55,13 +59,14 @@ internal sealed record SimulationPlan
         return seed % 2 == 0 ? plan.WithSets() : plan;
     }
 
-    /// <summary>The same faults and times, with watched tasks. Every fourth seed starts at the version 0.3.</summary>
+    /// <summary>The same faults and times, with watched tasks. Even seeds start at the version 0.3 or 0.4.</summary>
     public SimulationPlan Watched() => this with
     {
         IsWatched = true,
         HasSets = false,
-        UpgradeMs = Seed % 4 == 0 ? LengthMs / 3 : 0,
-        Nodes = Seed % 4 == 0 ? Math.Max(Nodes, 3) : Nodes,
+        UpgradeMs = (Seed % 4) switch { 0 => LengthMs / 3, 2 => LengthMs / 2, _ => 0 },
+        OldRelease = Seed % 4 == 0 ? ClusterVersion.V03 : ClusterVersion.V04,
+        Nodes = Seed % 2 == 0 ? Math.Max(Nodes, 3) : Nodes,
         MaxTaskMemoryBytes = 1L << 32,
     };
 

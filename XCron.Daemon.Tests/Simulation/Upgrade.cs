@@ -4,18 +4,18 @@ using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Tests.Simulation;
 
-/// <summary>Keeps a cluster at the version 0.3 for as long as its plan says.</summary>
+/// <summary>Keeps a cluster at an old version for as long as its plan says.</summary>
 internal sealed class Upgrade(SimulationPlan plan, SimulationWorld world)
 {
-    private static readonly byte[] RaiseTo03 =
-        new TaskCommand { Raise = new RaiseVersion { Version = (uint)ClusterVersion.V03 } }.ToByteArray();
+    private readonly byte[] _raise =
+        new TaskCommand { Raise = new RaiseVersion { Version = (uint)plan.OldRelease } }.ToByteArray();
 
     public void Begin()
     {
         if (plan.UpgradeMs == 0)
             return;
 
-        world.Release = ClusterVersion.V03;
+        world.Release = plan.OldRelease;
         world.Agenda.After(1, Raise);
         if (plan.UpgradeMs != SimulationPlan.Never)
             world.Agenda.After(plan.UpgradeMs, () => world.Release = ClusterVersions.Newest);
@@ -31,13 +31,13 @@ internal sealed class Upgrade(SimulationPlan plan, SimulationWorld world)
         }
     }
 
-    /// <summary>This build only proposes the newest version, so the simulation does what a node of 0.3 did.</summary>
+    /// <summary>This build only proposes the newest version, so the simulation does what an old node did.</summary>
     private void Raise()
     {
-        if (world.Machines.Any(static machine => machine.Process?.State.Version >= ClusterVersion.V03))
+        if (world.Machines.Any(machine => machine.Process?.State.Version >= plan.OldRelease))
             return;
         if (world.Machines.FirstOrDefault(static machine => machine.IsRunning)?.Process is { } process)
-            process.Context.Do(() => _ = process.Raft.ProposeAsync(RaiseTo03).AsTask());
+            process.Context.Do(() => _ = process.Raft.ProposeAsync(_raise).AsTask());
         world.Agenda.After(world.Timeouts.JobUnitMs, Raise);
     }
 }

@@ -101,7 +101,10 @@ internal sealed class Scheduler : IAsyncDisposable
             _logger);
         Cluster = new ClusterPeerService(around.Peer, around.Identity, _clusterView.Own);
         Readiness = new Readiness(_raft, _state, _firing, _lease, _liveness, _version, _lone, Session, _time);
-        _runs = new RecentRuns(_state) { MostCharacters = MemoryShares.RecentRunCharacters, Time = _time };
+        _runs = new RecentRuns(_state)
+        {
+            MostCharacters = MemoryShares.RecentRunCharacters, Time = _time, Start = around.Start,
+        };
         ApiParts = ApiPartsOf(options);
         Api = new ApiEndpoints(ApiParts);
         Connect();

@@ -47,6 +47,9 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver, IRecentRun
 
     public TimeProvider Time { get; init; } = TimeProvider.System;
 
+    /// <summary>Starts background work. Null: on the thread pool.</summary>
+    public Func<Func<Task>, Task>? Start { get; init; }
+
     /// <summary>Completes when the histories of a loaded state have been read.</summary>
     public Task Seeded { get; private set; } = Task.CompletedTask;
 
@@ -117,7 +120,7 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver, IRecentRun
         // change.
         var (view, failures, counters) = (tasks.Freeze(), tasks.Failures.Read(), tasks.Counters);
         var before = Seeded;
-        Seeded = Task.Run(async () =>
+        Seeded = (Start ?? Task.Run)(async () =>
         {
             await before;
             using (view)

@@ -1,0 +1,105 @@
+using System.Text.Json;
+using XCron.Daemon.Tasks;
+using XCron.Daemon.Tasks.Runs;
+
+namespace XCron.Daemon.Tests.Simulation;
+
+/// <summary>Whether status, alerts and lists agree with each other and with the <see cref="RepairModel"/>.</summary>
+internal sealed class AgreementChecks(History history, List<RepairModel> models, DebtVerdict verdict)
+{
+    private readonly ILookup<string, RepairModel> _models = models.ToLookup(static model => model.Task.Name);
+    private readonly Dictionary<RepairModel, long> _advisedMs = new(ReferenceEqualityComparer.Instance);
+
+    public void Check(IReadOnlyList<AlertCall> alerts)
+    {
+        foreach (var call in alerts)
+        {
+            foreach (var advice in call.Advice.Where(static advice => advice.IsRetry))
+                CheckAdvice(advice, call.AtMs);
+        }
+
+        foreach (var answer in history.Operations.Where(static one => one.IsAcknowledged && one.Has("dry_run")))
+            CheckWarning(answer);
+        foreach (var survey in history.Surveys)
+        {
+            if (During(survey.Name, survey.Task, survey.Failing, survey.Unsettled, survey.Failed) is not { } model)
+                continue;
+            foreach (var wrong in WrongsOfLists(survey, model).Concat(WrongsOfStatus(survey, model)))
+                verdict.Wrong(model.Task, wrong, survey.Task.InvokedMs);
+            verdict.Count("surveys");
+        }
+    }
+
+    private static (long TimeMs, string Repair) RepairOf(JsonElement row) =>
+        (DebtAnswerChecks.MsOf(row, "scheduled_time"), row.GetProperty("repair").GetString()!);
+
+    private static List<(long TimeMs, string Repair)> RepairsIn(ClientOperation list) =>
+        [.. list.Data.GetProperty("runs").EnumerateArray().Select(RepairOf).Where(static row => row.Repair != "none")];
+
+    /// <summary>Null unless all requests were answered, and the task has not changed meanwhile.</summary>
+    private RepairModel? During(string name, params ClientOperation[] requests)
+    {
+        var endedMs = requests.Max(static request => request.EndedMs);
+        return Array.TrueForAll(requests, static request => request.IsAcknowledged)
+            && _models[name].LastOrDefault(model => model.AtMs <= endedMs) is { } last
+            && last.AtMs < requests[0].InvokedMs ? last : null;
+    }
+
+    private void CheckAdvice(Advice advice, long atMs)
+    {
+        var model = _models[advice.Name].Last(model => model.AtMs <= atMs && model.Task.Revision == advice.Revision);
+        var timeMs = advice.RunId is null
+            ? advice.TimeMs
+            : model.Runs.GetValueOrDefault(RunId.Parse(advice.RunId)!.Value.Sequence);
+        if (model.Settled.TryGetValue(timeMs, out var settled))
+            verdict.Wrong(model.Task, $"has an alert that advises a settled time ({settled}): {advice}", atMs);
+        _advisedMs[model] = timeMs;
+        verdict.Count("advised");
+    }
+
+    private void CheckWarning(ClientOperation answer)
+    {
+        if (answer.IsExisting || During(models.Find(one => one.Task.Id == answer.TaskId)!.Task.Name, answer) is not
+            { } model || !model.Settled.ContainsKey(RepairOf(answer.Data).TimeMs))
+            return;
+        if (!answer.Data.TryGetProperty("warnings", out _))
+            verdict.Wrong(model.Task, $"would send a settled time without a warning: {answer.Body}", answer.EndedMs);
+        verdict.Count("warned");
+    }
+
+    private IEnumerable<string> WrongsOfLists(Survey survey, RepairModel model)
+    {
+        var (unsettled, failed) = (RepairsIn(survey.Unsettled), RepairsIn(survey.Failed));
+        var next = survey.Task.Data.TryGetProperty("next_repair", out var repair) ? RepairOf(repair) : default;
+        foreach (var row in unsettled.Concat(failed).Append(next).Where(row => model.Settled.ContainsKey(row.TimeMs)))
+            yield return $"lists a settled time ({model.Settled[row.TimeMs]}) as {row}";
+        if (failed.Exists(row => row.TimeMs > next.TimeMs))
+            yield return $"has the next_repair {next}, and lists the later failure {failed.Max()}";
+        if (next != default && _advisedMs.GetValueOrDefault(model) is not 0 and var timeMs && timeMs != next.TimeMs)
+            yield return $"has the next_repair {next}, and its alert advises {timeMs}";
+        if (model.Task.Older.Count != 0 || survey.Unsettled.Data.GetProperty("runs").GetArrayLength() == 1000)
+            yield break;
+
+        foreach (var row in failed.Append(next).Except(unsettled).Where(static row => row != default))
+            yield return $"offers {row}, which is not among its unsettled times";
+        foreach (var owedMs in model.Task.Owed.Except(unsettled.Select(static row => row.TimeMs)))
+            yield return $"owes {owedMs}, which is not among its unsettled times";
+    }
+
+    private IEnumerable<string> WrongsOfStatus(Survey survey, RepairModel model)
+    {
+        var isFailing = survey.Failing.Data.GetProperty("tasks").EnumerateArray()
+            .Any(task => task.GetProperty("name").GetString() == survey.Name);
+        if (model.FailingMs != 0 && !isFailing)
+            yield return $"has failed for {model.FailingMs}, and status does not show it";
+        if (model is { FailingMs: not 0, Task: { IsAlerted: false, Watch.OnlyLatest: false } })
+            yield return $"has failed for {model.FailingMs}, and has no incident";
+
+        // The model does not know the failures in a backup, and in 0.4 a retry hides a failure from status.
+        if (history.BackupOf(survey.Name) is null && isFailing && model.Failed.IsEmpty)
+            yield return "is failing in status, and all its failures are settled";
+        if (model.Task.IsAlerted && !isFailing
+            && !history.Steps.Exists(static step => step.Version == ClusterVersion.V04))
+            yield return "has the incident of a failure, and status does not show it";
+    }
+}
