@@ -1,3 +1,5 @@
+using System.Runtime.CompilerServices;
+using XCron.Daemon.Tasks.Machine;
 using XCron.Daemon.Tests.Fuzzing;
 using XCron.Daemon.Tests.Simulation;
 using XCron.Daemon.Tests.Soak;
@@ -15,6 +17,10 @@ namespace XCron.Daemon.Tests;
 /// <summary>The tests' own commands, which run for longer than a test may.</summary>
 internal static class Program
 {
+    /// <summary>Runs before any test or command.</summary>
+    [ModuleInitializer]
+    public static void CheckInvariants() => StateInvariants.AreChecked = true;
+
     public static async Task<int> Main(string[] args)
     {
         switch (args)

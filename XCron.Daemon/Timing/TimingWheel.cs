@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.Numerics;
 
 namespace XCron.Daemon.Timing;
@@ -122,6 +123,7 @@ internal sealed class TimingWheel
     private bool ReachNextSlot(long nowMs)
     {
         var startMs = FindNextSlot(out var slot);
+        Debug.Assert(slot == None || startMs > _positionMs, "occupied slots begin after the position");
         _positionMs = Math.Max(_positionMs, Math.Min(startMs, nowMs));
         if (slot == None || startMs > nowMs)
             return false;

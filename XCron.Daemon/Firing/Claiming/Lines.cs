@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.Runtime.InteropServices;
 using XCron.Daemon.Timing;
 
@@ -126,6 +127,7 @@ internal sealed class Lines(WheelEntries entries)
             _byNumber.Add(null);
         }
 
+        Debug.Assert(_byNumber[number] is null && _lines.Count + _freeNumbers.Count == _byNumber.Count - 1);
         key.Queue?.Lines += 1;
         return _lines[key] = _byNumber[number] = new Line(number, key);
     }

@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.Runtime.ExceptionServices;
 using System.Runtime.InteropServices;
 using XCron.Daemon.Tasks.Tables;
@@ -251,6 +252,7 @@ internal sealed class AttemptDispatcher(
             if (_isStopping || !_places.TryTake(out ticket, out target))
             {
                 _idleSlots.Push(slot);
+                Debug.Assert(_idleSlots.Count + _places.InFlight == _runners.Length);
                 return false;
             }
 

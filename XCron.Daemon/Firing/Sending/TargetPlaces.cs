@@ -1,3 +1,5 @@
+using System.Diagnostics;
+
 namespace XCron.Daemon.Firing.Sending;
 
 /// <summary>
@@ -51,6 +53,7 @@ internal sealed class TargetPlaces(int maxInFlight, int maxPerTarget)
         for (var looks = free > 0 ? _ring.Count : 0; looks > 0; looks--)
         {
             target = _ring.Dequeue();
+            Debug.Assert(target is { IsInRing: true, Waiting.Count: > 0 } && target.InFlight < maxPerTarget);
             target.IsInRing = false;
             if (target.InFlight == 0 || target.InFlight < free - _kept)
             {

@@ -23,6 +23,7 @@ internal sealed class SchedulerState : IStateMachine, ITaskReader
     private static readonly StrictParser<TaskCommand> CommandParser = new(TaskCommand.Parser);
 
     private readonly StateObservers _observers = new();
+    private readonly StateInvariants? _invariants = StateInvariants.AreChecked ? new() : null;
 
     // The applier holds this during a batch, so that a view is taken between two batches.
     private readonly Lock _applying = new();
@@ -42,6 +43,8 @@ internal sealed class SchedulerState : IStateMachine, ITaskReader
     {
         _tables = new StateTables(_observers, ids ?? new()) { Version = version };
         _taskBytes = _tables.TaskBytes;
+        if (_invariants is not null)
+            Observe(_invariants);
     }
 
     public ClusterVersion Version => _tables.Version;
@@ -92,6 +95,7 @@ internal sealed class SchedulerState : IStateMachine, ITaskReader
             {
                 results[i] = Apply(tables, batch[i].Payload.Span, batch[i].Index);
                 tables.Changes.End();
+                _invariants?.Check(tables);
                 Volatile.Write(ref _applied, batch[i].Index.Value);
             }
             catch (InvalidDataException exception)

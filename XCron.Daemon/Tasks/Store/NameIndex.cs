@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.Runtime.InteropServices;
 
 namespace XCron.Daemon.Tasks.Store;
@@ -149,6 +150,7 @@ internal sealed class HashIndex
             Resize(Math.Max(LeastSlots, _slots.Length + (_slots.Length / 4)));
         Insert(new Slot { Hash = Math.Max(hash, 1), Id = id });
         Count++;
+        Debug.Assert(Count < _slots.Length, "a slot is empty");
     }
 
     /// <summary>Removes an id with a hash. False if it does not exist.</summary>

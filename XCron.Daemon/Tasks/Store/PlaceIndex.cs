@@ -129,6 +129,20 @@ internal sealed class PlaceIndex
         return places;
     }
 
+    /// <summary>Whether the invariant of the blocks holds.</summary>
+    public bool IsSound()
+    {
+        var lastId = long.MinValue;
+        foreach (var block in _blocks)
+        {
+            if (block.Count == 0 || block.Entries[0].Id <= lastId)
+                return false;
+            lastId = block.Entries[block.Count - 1].Id;
+        }
+
+        return true;
+    }
+
     /// <summary>The entry of a task, or a null reference.</summary>
     private ref Entry EntryOf(TaskId id)
     {

@@ -67,6 +67,9 @@ internal sealed class TaskStore
     /// <summary>Whether the task exists and has this name.</summary>
     public bool HasName(TaskId id, ReadOnlySpan<byte> name) => ShardOf(id).HasName(id, name);
 
+    /// <summary>Whether the invariants of the shard hold where it has, or had, this task.</summary>
+    public bool IsSoundAt(TaskId id) => ShardOf(id).IsSoundAt(id);
+
     /// <summary>See <c>ITaskReader.CopyFrames</c>.</summary>
     public int CopyFrames(ShardId shard, TaskId after, Span<byte> frames, long dueByMs) =>
         _shards[shard.Value].CopyFrames(after, frames, dueByMs);
@@ -137,6 +140,15 @@ internal sealed class TaskShard(ShardId shard, QueueTable queues)
             var place = _places.Find(id);
             return place != PlaceIndex.None
                 && EncodedDefinition.Utf8NameOf(_pages[place].Definition).SequenceEqual(name);
+        }
+    }
+
+    public bool IsSoundAt(TaskId id)
+    {
+        lock (_lock)
+        {
+            return _places.IsSound() && (_claimed.Find(id) is not { } cached
+                || (_places.Find(id) is not PlaceIndex.None and var place && cached == _pages[place].ToRecord()));
         }
     }
 

@@ -44,6 +44,14 @@ internal sealed class IncidentTable
     // that can make a place free resets this.
     private (bool ForNew, bool ForFailing) _isFull;
 
+    /// <summary>For the applier.</summary>
+    public int Count => _incidents.Count;
+
+    /// <summary>Whether the invariants of the open and the ended incidents hold. For the applier.</summary>
+    public bool IsSound() => _open.Count + _ended.Count == Count && (Count == 0 || _incidents.Values.All(one =>
+        (one.Closed == 0 ? _open : _ended).GetValueOrDefault((one.Kind, one.Subject)) == one.Opened
+        && !IsDone(one, ToldToAll())));
+
     /// <summary>The whole table at one moment, in the format of a snapshot. Do not modify the content.</summary>
     public AlertState Read()
     {
