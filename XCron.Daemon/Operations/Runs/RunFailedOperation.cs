@@ -86,7 +86,7 @@ internal sealed class RunFailedOperation(StateAccess state, IRecentRuns recentRu
         foreach (var some in CommandsFor(runs, filter, tally).Chunk(AtOnce))
         {
             cancellationToken.ThrowIfCancellationRequested();
-            var outcomes = await Task.WhenAll(some.Select(one => state.Replica.ProposeAsync(one.Command).AsTask()));
+            var outcomes = await Task.WhenAll(some.Select(async one => await state.Replica.ProposeAsync(one.Command)));
             ProposeOutcome? failed = null;
             for (var place = 0; place < some.Length; place++)
             {
