@@ -71,8 +71,14 @@ internal sealed class AgreementChecks(History history, List<RepairModel> models,
     {
         var (unsettled, failed) = (RepairsIn(survey.Unsettled), RepairsIn(survey.Failed));
         var next = survey.Task.Data.TryGetProperty("next_repair", out var repair) ? RepairOf(repair) : default;
-        foreach (var row in unsettled.Concat(failed).Append(next).Where(row => model.Settled.ContainsKey(row.TimeMs)))
-            yield return $"lists a settled time ({model.Settled[row.TimeMs]}) as {row}";
+        foreach (var row in unsettled.Concat(failed).Append(next))
+        {
+            // A run that 0.4 has dismissed counts as unsettled until it ends.
+            if (model.Settled.TryGetValue(row.TimeMs, out var how)
+                && (how.By, row.Repair) != (SettledBy.Ledger, "wait"))
+                yield return $"lists a settled time ({how}) as {row}";
+        }
+
         if (failed.Exists(row => row.TimeMs > next.TimeMs))
             yield return $"has the next_repair {next}, and lists the later failure {failed.Max()}";
         if (next != default && _advisedMs.GetValueOrDefault(model) is not 0 and var timeMs && timeMs != next.TimeMs)

@@ -202,6 +202,8 @@ internal sealed class DebtModel(ExpectedTimes expected, DebtModel? predecessor)
 
         // A follower that has forgotten its own success sends the run again.
         time.HasSucceeded &= View!.Rows.Any(row => row.Status == RunStatus.Ok && row.ScheduledMs == time.Ms);
+        time.IsDismissed |= View.Rows.Any(row =>
+            row is { IsDismissed: true, Status: not RunStatus.Skipped } && row.ScheduledMs == time.Ms);
         var earliestMs = paid.Min(static debt => debt.Time.Deadline.EarliestMs);
         var latestMs = paid.Max(static debt => debt.Time.Deadline.LatestMs);
 
@@ -218,6 +220,8 @@ internal sealed class DebtModel(ExpectedTimes expected, DebtModel? predecessor)
 
     public void Dismiss(DismissRun dismissal, DebtStep step)
     {
+        if (WithinMs == 0)
+            return;
         _maySettledMs = Math.Max(_maySettledMs, Math.Max(dismissal.UntilMs, step.ClockMs + AheadMs));
         if (dismissal.UntilMs != 0)
         {
@@ -233,6 +237,14 @@ internal sealed class DebtModel(ExpectedTimes expected, DebtModel? predecessor)
         }
         else if (step.Dismissed > 0 && Times.TryGetValue(dismissal.ScheduledMs, out var time))
         {
+            // The dismissal of a time that the ledger does not list only marks its run.
+            var endsAll = (View!.Owed.Any() || dismissal.Owed is not null) && !step.Tasks[0].Owed.Any();
+            if (OnlyLatest ? time.Ms != View.Owed.FirstOrDefault() && !endsAll : Owes(time) == Surety.No)
+            {
+                Doubt([time]);
+                return;
+            }
+
             time.IsDismissed = true;
             if (OnlyLatest)
             {
