@@ -16,12 +16,14 @@ internal sealed class StateInvariantsTests
         CreateTimeMs = 1,
         Definition = StateFixture.Definition(),
         Revision = 1,
+        RunSequence = 1,
         Phase = TaskPhase.Scheduled,
     };
 
     private static readonly Dictionary<string, TaskRecord> Broken = new()
     {
         ["different numbers"] = Sound with { Runs = OpenRuns.Of([Run, Run]) },
+        ["highest number"] = Sound with { Run = Run, RunSequence = 0 },
         ["only a paused task"] = Sound with { Run = Run with { IsHeld = true } },
         ["has a last one"] = Sound with { History = RunHistory.Of(null, [10, 0], 0) },
         ["debts are sorted"] = Sound with { Ledger = new() { Terms = default, Debts = [new(2, 3), new(1, 3)] } },

@@ -83,6 +83,7 @@ internal sealed class StateInvariants : IStateObserver
         for (var i = 0; i < runs.Length; i++)
         {
             Require(!runs[i].IsHeld || task.Phase == TaskPhase.Paused, "only a paused task holds a run", task.Id);
+            Require(runs[i].Sequence <= task.RunSequence, "a task knows the highest number of its runs", task.Id);
             foreach (var other in runs[..i])
                 Require(other.Sequence != runs[i].Sequence, "open runs have different numbers", task.Id);
         }

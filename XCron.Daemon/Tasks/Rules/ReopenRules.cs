@@ -39,6 +39,9 @@ internal static class ReopenRules
             KeptFailure = staysFailed && record.OpenFailure is { } open && open.Sequence == ended.Sequence ? open
                 : record.KeptFailure?.Sequence == ended.Sequence ? null
                 : record.KeptFailure,
+
+            // The log of failures can have a run that is newer than the backup from which its task was restored.
+            RunSequence = Math.Max(record.RunSequence, ended.Sequence),
             RunCount = Math.Max(0, record.RunCount - 1),
             FailCount = Math.Max(0, record.FailCount - (ended.IsFailure ? 1 : 0)),
         };
