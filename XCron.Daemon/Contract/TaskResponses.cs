@@ -79,6 +79,9 @@ internal sealed record ChangeResponse : ResponseWithWarnings
 
     [Description("For retryRun: true if the time needed no success, for example because it was dismissed.")]
     public bool Settled { get; init; }
+
+    [Description("For retryRun: true if the time was dismissed.")]
+    public bool Dismissed { get; init; }
 }
 
 /// <summary>The data of queryTask.</summary>

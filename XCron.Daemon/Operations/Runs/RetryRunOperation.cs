@@ -120,6 +120,7 @@ internal sealed class RetryRunOperation(StateAccess state, MemoryBudget budget)
                 : result.Running ? RepairWords.Wait
                 : RepairWords.None,
             Settled = time.IsSettled,
+            Dismissed = time.Standing == Standing.Dismissed,
         };
     }
 
