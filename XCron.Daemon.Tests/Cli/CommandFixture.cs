@@ -34,6 +34,7 @@ internal abstract class CommandFixture
         Receiver.Answer = static callback => callback.Path switch
         {
             "/fail" => HttpStatusCode.InternalServerError,
+            "/timeout" => HttpStatusCode.GatewayTimeout,
             "/job" => HttpStatusCode.Accepted,
             _ => HttpStatusCode.OK,
         };

@@ -30,6 +30,11 @@ internal static class Words
     {
         public bool IsOpen => run.Status is "running" or "waiting" or "due";
 
+        public bool NeedsRepair => run.Repair is RepairWords.Retry or RepairWords.MakeUp;
+
+        /// <summary>Its status for people. A dismissed run is no longer a problem, so it has no colour.</summary>
+        public Styled Outcome => run.Dismissed ? Styled.Dim($"{run.Status}, dismissed") : Status(run.Status);
+
         /// <summary>How long its last attempt took, or null if it has not ended.</summary>
         public string? Took => run is { StartTime: { } start, EndTime: { } end }
             ? LocalTimes.Duration(TimeSpan.FromMilliseconds(end.UnixMs - start.UnixMs))

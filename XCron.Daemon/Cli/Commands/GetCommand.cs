@@ -39,7 +39,7 @@ internal static class GetCommand
     {
         var callback = task.Options["callback"].Parse();
         var method = callback.TryGetProperty("method", out var given) ? given.GetString() : "POST";
-        var failed = task.OpenFailure ?? (task.LastRun is { Status: "failed" } last ? last : null);
+        var failed = task.OpenFailure ?? (task.LastRun is { Status: "failed", Dismissed: false } last ? last : null);
         var runs = await RunsCommand.TableOfAsync(
             cli, cli.Api.ListRuns([("task_id", task.TaskId)], ShownRuns), showsTask: false);
         Show(
@@ -62,6 +62,9 @@ internal static class GetCommand
                     ? null
                     : $"{Words.Count(task.Outstanding, "time")}; see xcron runs {task.Label} --status outstanding")),
                 ("dismissed until", Full(cli, task.DismissedUntil)),
+                ("next repair", task.NextRepair is not { } next ? null
+                    : next.Repair == RepairWords.Wait ? $"{Full(cli, next.ScheduledTime)}; in progress"
+                    : $"{Full(cli, next.ScheduledTime)}; xcron retry {task.Label}"),
                 ("work", WorkOf(failed)),
                 ("last error", Styled.Red(failed?.Error)),
                 ("last answer", failed?.Answer),
@@ -84,7 +87,8 @@ internal static class GetCommand
         [
             ("run", Styled.Bold(run.RunId)),
             ("task", Words.Join("  ", run.Name ?? run.TaskId, run.Title)),
-            ("status", Words.Status(run.Status)),
+            ("status", run.Outcome),
+            ("repair", run.NeedsRepair ? $"xcron retry {run.RunId}" : null),
             ("work", WorkOf(run)),
             ("detail", run.Detail),
             ("answer", run.Answer),

@@ -60,7 +60,7 @@ internal static class ListCommand
                 task.Label,
                 Words.Status(task.State),
                 cli.Cell(task.NextRunTime),
-                Words.Status(task.LastRun?.Status),
+                task.LastRun?.Outcome ?? Words.Nothing,
                 task.Type == 1 ? task.Format : "once",
                 task.Text("title"));
         }

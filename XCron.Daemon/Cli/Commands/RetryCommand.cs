@@ -1,61 +1,95 @@
 using System.CommandLine;
-using System.Text.Json.Nodes;
 using XCron.Daemon.Contract;
 
 namespace XCron.Daemon.Cli.Commands;
 
 internal static class RetryCommand
 {
+    public const string Advice = "To retry that run, give its id to xcron retry.";
+
     private static readonly Argument<string> Task = TaskLookup.Argument("A name or an id, or the id of a run");
 
     private static readonly Option<string> At =
         Options.Text("--at", "TIME", "Retry the run of this scheduled time, or make up for it if it has none");
 
+    private static readonly Option<bool> All =
+        Options.Switch("--all", "Show all times that can be repaired, and repair them oldest first");
+
     public static readonly CliCommand Command = new("retry", "Try a failed run again, with the same run id", RunAsync)
     {
-        Takes = [Task, RunCommand.Wait, At],
-        Remarks = "By default, it retries the failed run with the latest scheduled time. A service that uses the run "
-            + "id as its idempotency key does not repeat what it has done.",
-        Examples = ["xcron retry pay/settle --wait", "xcron retry pay/settle --at '2026-12-24 01:00'"],
+        Takes = [Task, RunCommand.Wait, At, All],
+        Remarks = "By default, it retries the latest failed time that has neither succeeded nor been dismissed. A "
+            + "service that uses the run id as its idempotency key does not repeat what it has done.",
+        Examples =
+        [
+            "xcron retry pay/settle --wait",
+            "xcron retry pay/settle --at '2026-12-24 01:00'",
+            "xcron retry pay/settle --all --dry-run",
+        ],
     };
 
     private static async Task<int> RunAsync(Invocation cli)
     {
         var at = cli.GetTime(At);
+        if (at is not null && cli.Get(All))
+            throw CommandException.Usage("use --at or --all, but not both");
         var (found, named) = await cli.Api.FindTaskOrRunAsync(cli.Get(Task)!);
         var task = found.Data;
-        if (named is not null && at is not null)
-            throw CommandException.Usage("the id of a run takes no --at");
-        at = at is null ? null : await cli.Api.ExactTimeAsync(task, at.Value);
-        var run = named?.Data ?? await FindAsync(cli, task, at);
-        if (run is null)
-            await RunCommand.CheckDueTimeAsync(cli, task, at!.Value);
+        if (named is not null && (at is not null || cli.Get(All)))
+            throw CommandException.Usage("the id of a run takes no --at and no --all");
+        if (await OlderServer.IsInUseAsync(cli.Api, task))
+        {
+            return cli.Get(All)
+                ? throw new CommandException(ExitCode.Failed, "--all needs a node of 0.5 or later; use --at")
+                : await OlderServer.RetryAsync(cli, task, named?.Data, at);
+        }
 
-        var what = $"{task.Label} for {cli.Times.Exact(run?.ScheduledTime ?? at!.Value)}";
-        var body = run is null
-            ? new JsonObject { ["task_id"] = task.TaskId, ["scheduled_time"] = at.ToApi() }
-            : new JsonObject { ["run_id"] = run.RunId };
-        if (run is { Attempt: > 0 })
-            body["attempt"] = run.Attempt;
-        if (cli.IsDryRun)
-            return cli.ReportDryRun($"Would {(run is null ? "make up for" : "retry")} {what}.", body);
+        if (cli.Get(All))
+            return await new BulkRepair(cli, task).RunAsync();
+        if ((named?.Data.ScheduledTime ?? at) is { } time)
+            return await RepairAsync(cli, task, new(task.TaskId, time) { RunId = named?.Data.RunId });
 
-        var reply = await cli.Api.SendAsync<ChangeResponse>(
-            ApiRequest.Post(run is null ? "runTask" : "retryRun", body, isRepeatable: run is not { Attempt: 0 }));
-        return await RunCommand.ReportAsync(cli, task, what, reply, "To retry that run, give its id to xcron retry.");
+        var next = task.NextRepair ?? throw new CommandException(
+            ExitCode.Failed,
+            $"{task.Label} has no failed run that needs a retry. For skipped or cancelled times, use --all or --at")
+        {
+            Details = task.OpenFailure is null ? [] : [$"To end its failure without a run: xcron dismiss {task.Label}"],
+        };
+        return await RepairAsync(cli, task, new(next.TaskId, next.ScheduledTime) { UnlessSettled = true });
     }
 
-    /// <summary>Null if the given time has no run. Only the latest run of a scheduled time counts.</summary>
-    private static async Task<TaskRunResponse?> FindAsync(Invocation cli, TaskResponse task, Moment? at)
+    private static async Task<int> RepairAsync(Invocation cli, TaskResponse task, RepairRequest request)
     {
-        var latest = await cli.Api.RunsOfAsync(task.TaskId, at).Select(run => run.Data)
-            .Where(run => run.RunId is not null && run.Status != "skipped").DistinctBy(run => run.ScheduledTime)
-            .ToListAsync(cli.Interrupt);
-        return at is not null
-            ? latest.FirstOrDefault()
-            : latest.Where(run => run.Status == "failed").MaxBy(run => run.ScheduledTime.UnixMs)
-                ?? throw new CommandException(
-                    ExitCode.Failed,
-                    $"{task.Label} remembers no failed run. For a time that was skipped or cancelled, use --at");
+        var reply = await PlanAsync(cli, request);
+        var (plan, time) = (reply.Data, reply.Data.ScheduledTime!.Value);
+        var what = $"{task.Label} for {cli.Times.Exact(time)}";
+        if (plan.Existing)
+        {
+            return cli.IsDryRun
+                ? cli.ReportDryRun($"Would start nothing: {what} already has a run.", request.ToBody())
+                : await RunCommand.ReportAsync(cli, task, what, reply, plan.Settled ? null : Advice);
+        }
+
+        var runId = plan.Repair == RepairWords.Retry ? plan.RunId : null;
+        var run = runId is null ? null : (await cli.Api.FindRunAsync(plan.TaskId, runId, time))?.Data;
+        request = new(plan.TaskId, time) { RunId = runId, Attempt = run?.Attempt, UnlessSettled = !plan.Settled };
+        if (cli.IsDryRun)
+            return cli.ReportDryRun($"Would {(runId is null ? "make up for" : "retry")} {what}.", request.ToBody());
+        if (plan.Warnings?.Any() == true)
+            await cli.ConfirmAsync(task, $"Send {what} anyway?");
+        return await RunCommand.ReportAsync(cli, task, what, await request.SendAsync(cli.Api), Advice);
+    }
+
+    /// <summary>Only the node knows whether a time that is ahead of this machine's clock has a run.</summary>
+    private static async Task<ApiReply<ChangeResponse>> PlanAsync(Invocation cli, RepairRequest request)
+    {
+        try
+        {
+            return await request.PlanAsync(cli.Api);
+        }
+        catch (ApiException error) when (!error.IsTemporary && cli.GetTime(At)?.UnixMs > cli.Times.Now.UnixMs)
+        {
+            throw CommandException.Usage($"--at is {cli.Times.Full(request.Time)}; must be in the past");
+        }
     }
 }

@@ -40,6 +40,8 @@ internal static class RunCommand
         if (named is not null && !cli.Get(Again))
             return await new RunFollower(cli, task, named.Data.RunId!).FollowAsync();
 
+        var plan = await LookUpAsync(cli, task, at);
+        at = task.Type == 1 ? plan?.ScheduledTime ?? at : at;
         var former = cli.Get(Again) ? named?.Data ?? await FindFormerAsync(cli, task, at) : null;
         var what = (former?.ScheduledTime ?? at) is { } time ? $"{task.Label} for {cli.Times.Exact(time)}" : task.Label;
         if (former is null && at is not null)
@@ -54,7 +56,9 @@ internal static class RunCommand
 
         if (former is null && at is null)
             await CheckFailureAsync(cli, task);
-        if (former is { Work: "failed" or "unknown" })
+        if (plan is { Dismissed: true } || former is { Dismissed: true })
+            await cli.ConfirmAsync(task, $"{what} was dismissed. Send it anyway?");
+        else if (former is { Work: "failed" or "unknown" })
             cli.Terminal.Warn("with a new run id, the service may do the work twice. xcron retry keeps the id");
         if (former is { Status: "ok" })
             await cli.ConfirmAsync(task, $"The run of {what} has succeeded. Repeat it anyway?");
@@ -68,7 +72,8 @@ internal static class RunCommand
                 $"There are later runs. Repeat the failed run of {what}?",
                 $"{task.Label} or its run",
                 async () => await cli.Api.IsUnchangedAsync(task)
-                    && await cli.Api.FindRunAsync(task.TaskId, former.RunId!) is null or { Data.Status: "failed" });
+                    && await cli.Api.FindRunAsync(task.TaskId, former.RunId!)
+                        is null or { Data: { IsOpen: false, Status: not "ok", Dismissed: false } });
         }
 
         var reply = await cli.Api.SendAsync<ChangeResponse>(
@@ -83,8 +88,9 @@ internal static class RunCommand
     {
         var runId = reply.Data.RunId!;
         var existing = reply.Data.Existing ? (await cli.Api.FindRunAsync(task.TaskId, runId))?.Data : null;
+        var status = existing?.Outcome.Text ?? "forgotten";
         string[] lines = reply.Data.Existing
-            ? [$"Nothing was started: {what} already has a run.", $"Run {runId}: {existing?.Status ?? "forgotten"}"]
+            ? [$"Nothing was started: {what} already has a run.", $"Run {runId}: {status}"]
             : [$"Started {what}.", $"Run {runId}"];
         if (cli.IsJson && !cli.Get(Wait))
             cli.Terminal.Json(reply.Json);
@@ -92,11 +98,30 @@ internal static class RunCommand
             cli.Terminal.Line(line);
 
         var hasFailed = existing is { IsOpen: false, Status: not "ok" };
-        if (hasFailed && advice is not null)
+        if (hasFailed && existing is { Repair: not RepairWords.None } && advice is not null)
             cli.Terminal.Note(advice);
         return cli.Get(Wait) ? await new RunFollower(cli, task, runId).FollowAsync()
             : hasFailed ? ExitCode.Failed
             : ExitCode.Ok;
+    }
+
+    /// <summary>What the node knows about a time. Null if it cannot say; runTask takes any past time.</summary>
+    private static async Task<ChangeResponse?> LookUpAsync(Invocation cli, TaskResponse task, Moment? at)
+    {
+        try
+        {
+            return at is { } time ? (await new RepairRequest(task.TaskId, time).PlanAsync(cli.Api)).Data : null;
+        }
+        catch (ApiException error) when (!error.IsTemporary)
+        {
+            // A follower has no cron expression to check. A script cannot answer, and gets only the warning.
+            if (error.Envelope.Reason != ApiReason.NoSuchTime || task.Predecessor is null)
+                return null;
+            cli.Terminal.Warn($"the chain of {task.Label} was not due at {cli.Times.WithOffset(at!.Value)}");
+            if (cli.Terminal.CanAsk && !cli.IsDryRun && !cli.Get(Again))
+                await cli.ConfirmAsync(task, "Run it for this time anyway?");
+            return null;
+        }
     }
 
     /// <summary>
@@ -105,10 +130,13 @@ internal static class RunCommand
     /// </summary>
     private static async Task CheckFailureAsync(Invocation cli, TaskResponse task)
     {
-        if ((task.OpenFailure ?? task.LastRun) is not { Status: "failed" } failed)
+        var failed = task.OpenFailure ?? (task.LastRun is { Status: "failed" } last ? last : null);
+        if (failed is null or { Dismissed: true }
+            || (task.NextRepair is null && !await OlderServer.IsInUseAsync(cli.Api, task)))
             return;
+        var time = task.NextRepair?.ScheduledTime ?? failed.ScheduledTime;
         cli.Terminal.Warn(
-            $"the run of {task.Label} for {cli.Times.Exact(failed.ScheduledTime)} has failed. A run for now has "
+            $"the run of {task.Label} for {cli.Times.Exact(time)} has failed. A run for now has "
             + $"another time and id. To try the failed one again: xcron retry {task.Label}");
         if (cli.Terminal.CanAsk)
             await cli.ConfirmAsync(task, "Start a run for now anyway?");
@@ -117,15 +145,18 @@ internal static class RunCommand
     /// <summary>The run to repeat. A failed run that has been repeated since is not the one that is meant.</summary>
     private static async Task<RunResponse> FindFormerAsync(Invocation cli, TaskResponse task, Moment? at)
     {
-        var latest = cli.Api.RunsOfAsync(task.TaskId, at).Select(run => run.Data)
-            .Where(run => run.RunId is not null).DistinctBy(run => run.ScheduledTime);
-        return await latest.FirstOrDefaultAsync(run => at is not null || run.Status == "failed", cli.Interrupt)
-            ?? (at is null || at == task.OpenFailure?.ScheduledTime ? task.OpenFailure : null)
+        var latest = await cli.Api.RunsOfAsync(task.TaskId, at).Concat(cli.Api.RunsOfAsync(task.TaskId, at, "failed"))
+            .Select(RunResponse? (run) => run.Data).Append(task.OpenFailure).OfType<RunResponse>()
+            .Where(run => run.RunId is not null).DistinctBy(run => run.ScheduledTime).ToListAsync(cli.Interrupt);
+        return latest.Find(run => at is null
+                ? run is { Status: "failed", Repair: null }
+                    || (run.NeedsRepair && (run.Status == "failed" || run.RunId == task.OpenFailure?.RunId))
+                : run.ScheduledTime == at)
             ?? throw new CommandException(
                 ExitCode.Failed,
                 at is { } time
                     ? $"{task.Label} remembers no run for {cli.Times.Exact(time)}. Without --again, it gets one"
-                    : $"{task.Label} remembers no failed run that has not been repeated");
+                    : $"{task.Label} remembers no failed run that has not been repeated or dismissed");
     }
 
     /// <summary>

@@ -80,7 +80,7 @@ internal sealed class RunFollower(Invocation cli, TaskResponse task, string runI
         else
         {
             var took = run is { Status: "ok", Took: not null } ? $"took {run.Took}" : null;
-            cli.Terminal.Pairs([(Words.Status(run.Status), Words.Join("  ", took, run.Detail))]);
+            cli.Terminal.Pairs([(run.Outcome, Words.Join("  ", took, run.Detail))]);
             if (run.Answer is not null)
                 cli.Terminal.Pairs([(Styled.Dim("answer"), run.Answer)]);
         }

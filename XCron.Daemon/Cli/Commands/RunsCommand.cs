@@ -12,7 +12,7 @@ internal static class RunsCommand
 
     private static readonly Option<string> Status = Options.OneOf(
         "--status", "STATUS", "Only",
-        "ok", "failed", "skipped", "cancelled", "running", "waiting", "due", "outstanding");
+        "ok", "failed", "skipped", "cancelled", "running", "waiting", "due", "outstanding", "unsettled");
 
     private static readonly Option<string> Since =
         Options.Text("--since", "TIME", "Only runs scheduled for this time or later");
@@ -48,7 +48,7 @@ internal static class RunsCommand
             table.Add(
                 cli.Cell(run.ScheduledTime),
                 showsTask ? run.Name ?? run.TaskId : null,
-                Words.Status(run.Status),
+                run.Outcome,
                 run.Took ?? Words.Nothing,
                 run.RunId is null ? Words.Nothing : Styled.Dim(run.RunId),
                 Words.Join("; ", run.Why, run.Missed > 1 ? SpanOf(cli, run) : null, run.Detail));

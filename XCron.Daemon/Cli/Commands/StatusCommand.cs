@@ -135,6 +135,7 @@ internal static class StatusCommand
                    ["name"] = task.Text("name"),
                    ["last_run"] = NodeOf(task.LastRun),
                    ["open_failure"] = NodeOf(task.OpenFailure),
+                   ["next_repair"] = NodeOf(task.NextRepair),
                },
         ]),
         ["cluster"] = NodeOf(health.Cluster),

@@ -56,36 +56,20 @@ internal static partial class TaskLookup
     /// <param name="scheduled">Its scheduled time if that is known, so that no other runs are read.</param>
     public static async Task<ApiReply<TaskRunResponse>?> FindRunAsync(
         this ApiClient api, string taskId, string runId, Moment? scheduled = null) =>
-        await api.RunsOfAsync(taskId, scheduled).FirstOrDefaultAsync(run => run.Data.RunId == runId);
+        await api.RunsOfAsync(taskId, scheduled).FirstOrDefaultAsync(run => run.Data.RunId == runId)
+        ?? await api.RunsOfAsync(taskId, scheduled, "failed").FirstOrDefaultAsync(run => run.Data.RunId == runId);
 
     /// <summary>The runs that a task remembers, the open ones first, and then from new to old.</summary>
+    /// <remarks>With the status failed, the list also has runs that the history has dropped.</remarks>
     public static IAsyncEnumerable<ApiReply<TaskRunResponse>> RunsOfAsync(
-        this ApiClient api, string taskId, Moment? scheduled = null) =>
+        this ApiClient api, string taskId, Moment? scheduled = null, string? status = null) =>
         api.ListRuns(
         [
             ("task_id", taskId),
+            ("status", status),
             ("since", scheduled is { } since ? UnixTime.Format(since.UnixMs) : null),
             ("until", scheduled is { } until ? UnixTime.Format(until.UnixMs + 1) : null),
         ]).ReadAsync();
-
-    /// <summary>
-    /// The due times of @every have milliseconds, which tables do not show. So a whole second means the outstanding
-    /// time within it, if there is one.
-    /// </summary>
-    public static async Task<Moment> ExactTimeAsync(this ApiClient api, TaskResponse task, Moment time)
-    {
-        const int SecondMs = 1000;
-        if (task.Outstanding == 0 || time.UnixMs % SecondMs != 0)
-            return time;
-        var found = await api.ListRuns(
-            [
-                ("task_id", task.TaskId), ("status", "outstanding"), ("since", UnixTime.Format(time.UnixMs)),
-                ("until", UnixTime.Format(time.UnixMs + SecondMs)),
-            ],
-            limit: 1).ReadAsync().FirstOrDefaultAsync();
-        var exact = found?.Data.MissedUntil ?? found?.Data.ScheduledTime ?? time;
-        return exact.UnixMs - time.UnixMs is >= 0 and < SecondMs ? exact : time;
-    }
 
     /// <summary>The names of tasks that match a filter, as far as a node finds them within 0.1 s.</summary>
     public static async Task<string[]> NamesAsync(

@@ -1,0 +1,144 @@
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using XCron.Daemon.Cli.Output;
+using XCron.Daemon.Contract;
+
+namespace XCron.Daemon.Cli.Commands;
+
+/// <summary>xcron retry --all: shows the unsettled times of a task, and repairs those, oldest first.</summary>
+internal sealed class BulkRepair(Invocation cli, TaskResponse task)
+{
+    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(500);
+
+    /// <summary>How long it waits for one of the task's open runs to end, unless --wait is given.</summary>
+    private static readonly TimeSpan MaxWaitForRoom = TimeSpan.FromMinutes(10);
+
+    private int _started;
+
+    /// <returns>The exit code.</returns>
+    public async Task<int> RunAsync()
+    {
+        var listed = await ListAsync();
+        var rows = listed.ConvertAll(static row => row.Data);
+        var wanted = rows.FindAll(static row => row is { NeedsRepair: true, InDoubt: false });
+        var held = rows.Count(static row => row.InDoubt);
+        Show(rows, held);
+        var what = $"{Words.Count(wanted.Count, "time")} of {task.Label}";
+        var result = new JsonObject
+        {
+            ["runs"] = new JsonArray([.. listed.Select(static row => JsonObject.Create(row.Json))]),
+            ["in_doubt"] = held,
+        };
+        if (cli.IsDryRun)
+            return cli.ReportDryRun($"Would repair {what}.", result);
+        if (wanted.Count > 0)
+            await cli.ConfirmAsync(task, $"Repair {what}, oldest first?");
+
+        await StartAllAsync(wanted);
+        result["started"] = _started;
+        var failed = 0;
+        if (cli.Get(RunCommand.Wait))
+            result["failed"] = failed = await CountFailuresAsync([.. wanted, .. rows.Where(IsUnderWay)]);
+        cli.Report(
+            Words.Join(
+                " ",
+                wanted.Count == 0 ? "Nothing was started." : $"Started {Words.Count(_started, "run")} of {task.Label}.",
+                _started < wanted.Count ? $"Settled or retried meanwhile: {wanted.Count - _started}." : null,
+                failed > 0 ? $"Did not succeed: {failed}. See xcron runs {task.Label} --status unsettled" : null),
+            JsonElement.Parse(result.ToJsonString()));
+        return held + failed == 0 ? ExitCode.Ok : ExitCode.Failed;
+    }
+
+    private static bool IsUnderWay(TaskRunResponse row) => row is { Repair: RepairWords.Wait, Status: not "due" };
+
+    private async Task<List<ApiReply<TaskRunResponse>>> ListAsync()
+    {
+        var list = cli.Api.ListRuns([("task_id", task.TaskId), ("status", "unsettled")]);
+        var rows = await list.ReadAsync().ToListAsync(cli.Interrupt);
+        if (!list.IsComplete || rows.Exists(static row => row.Data.Missed > 1))
+            cli.Terminal.Warn("xcron no longer lists all older times one by one. Only listed times are repaired");
+        return rows;
+    }
+
+    private void Show(List<TaskRunResponse> rows, int held)
+    {
+        var table = new Table("SCHEDULED", "STATUS", "WORK", "REPAIR", new("DETAIL", MinCells: 12));
+        foreach (var row in rows)
+        {
+            table.Add(
+                cli.Times.Exact(row.ScheduledTime), Words.Status(row.Status), row.Work ?? Words.Nothing,
+                row.InDoubt ? Styled.Yellow("held back") : row.Repair, row.Detail);
+        }
+
+        if (!cli.IsJson)
+            table.WriteTo(cli.Terminal);
+        if (held > 0)
+        {
+            cli.Terminal.Warn(
+                $"held back: {Words.Count(held, "time")}. The work may be done, and the task has max_attempts 1. Ask "
+                + "the service, and then use xcron retry or xcron dismiss with --at");
+        }
+    }
+
+    /// <summary>An error ends the command, so that no later time overtakes the one that was refused.</summary>
+    private async Task StartAllAsync(List<TaskRunResponse> rows)
+    {
+        try
+        {
+            foreach (var row in rows)
+                _started += await StartAsync(row) ? 1 : 0;
+        }
+        catch (Exception error) when (error is CommandException or OperationCanceledException)
+        {
+            cli.Terminal.Note($"Started {_started} of {rows.Count}. The same command goes on with the others.");
+            throw;
+        }
+    }
+
+    private async Task<bool> StartAsync(TaskRunResponse row)
+    {
+        var request = new RepairRequest(row.TaskId, row.ScheduledTime)
+        {
+            RunId = row.Repair == RepairWords.Retry ? row.RunId : null,
+            Attempt = row.Attempt,
+            UnlessSettled = true,
+        };
+        var began = cli.Time.GetTimestamp();
+        while (true)
+        {
+            try
+            {
+                return !(await request.SendAsync(cli.Api)).Data.Existing;
+            }
+            catch (ApiException error) when (error.Envelope.Reason == ApiReason.TimeSettled)
+            {
+                return false;
+            }
+            catch (ApiException error) when (
+                error is { Code: ApiCode.Conflict, Envelope.Reason: ApiReason.LimitReached }
+                && (cli.Get(RunCommand.Wait) || cli.Time.GetElapsedTime(began) < MaxWaitForRoom))
+            {
+                cli.Terminal.Warn("the task has no room for more open runs; waiting until some have ended");
+
+                // Each refusal is a write, so a long wait asks less and less often.
+                await Task.Delay(Pause + (cli.Time.GetElapsedTime(began) / 4), cli.Time, cli.Interrupt);
+            }
+        }
+    }
+
+    /// <summary>Waits for the times, not for their runs, because the history may be too short for all runs.</summary>
+    private async Task<int> CountFailuresAsync(List<TaskRunResponse> rows)
+    {
+        var times = rows.Select(static row => row.ScheduledTime).ToHashSet();
+        while (true)
+        {
+            var left = await cli.Api.RunsOfAsync(task.TaskId, status: "unsettled").Select(static row => row.Data)
+                .Where(row => times.Contains(row.ScheduledTime)).ToListAsync(cli.Interrupt);
+            if (!left.Exists(IsUnderWay))
+                return left.Count;
+            var ended = times.Count - left.Count(IsUnderWay);
+            cli.Terminal.ShowProgress((double)ended / times.Count, $"{ended} of {times.Count} have ended");
+            await Task.Delay(Pause, cli.Time, cli.Interrupt);
+        }
+    }
+}

@@ -1,0 +1,45 @@
+using System.Text.Json.Nodes;
+using XCron.Daemon.Contract;
+
+namespace XCron.Daemon.Cli.Commands;
+
+/// <summary>A call of retryRun for one scheduled time.</summary>
+internal sealed record RepairRequest(string TaskId, Moment Time)
+{
+    /// <summary>No run has this attempt, so a make-up does not retry a run that the time has got meanwhile.</summary>
+    private const int NoAttempt = int.MaxValue;
+
+    public string? RunId { get; init; }
+
+    /// <summary>The last attempt of the run. A run that was cancelled before it began has none.</summary>
+    public int? Attempt { get; init; }
+
+    public bool UnlessSettled { get; init; }
+
+    public JsonObject ToBody()
+    {
+        var body = RunId is null
+            ? new JsonObject { ["task_id"] = TaskId, ["scheduled_time"] = UnixTime.Format(Time.UnixMs) }
+            : new JsonObject { ["run_id"] = RunId };
+        if (Attempt > 0)
+            body["attempt"] = Attempt;
+        if (UnlessSettled)
+            body["unless_settled"] = true;
+        return body;
+    }
+
+    /// <summary>Asks what the time needs, and shows the node's warnings.</summary>
+    public Task<ApiReply<ChangeResponse>> PlanAsync(ApiClient api)
+    {
+        var body = ToBody();
+        body["dry_run"] = true;
+        return api.SendAsync<ChangeResponse>(ApiRequest.Post("retryRun", body, isRepeatable: true));
+    }
+
+    /// <summary>Retries the run. Without one, it makes up for the time.</summary>
+    public Task<ApiReply<ChangeResponse>> SendAsync(ApiClient api)
+    {
+        var sent = RunId is null ? this with { Attempt = NoAttempt } : this;
+        return api.SendAsync<ChangeResponse>(ApiRequest.Post("retryRun", sent.ToBody(), sent.Attempt > 0));
+    }
+}
