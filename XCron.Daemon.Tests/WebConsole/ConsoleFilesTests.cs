@@ -27,6 +27,7 @@ internal sealed partial class ConsoleFilesTests
         ["pages/door.js", "texts/door.js"],
         ["parts/form.js", "texts/fields.js"],
         ["parts/chain.js"],
+        ["parts/repairs.js", "texts/repairs.js"],
         ["parts/changes.js", "parts/pause-note.js", "texts/changes.js"],
         ["parts/days.js", "parts/outstanding.js", "texts/outstanding.js"],
     ];

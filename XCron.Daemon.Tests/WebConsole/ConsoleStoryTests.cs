@@ -347,7 +347,7 @@ internal sealed class ConsoleStoryTests(int nodes)
         var answer = await _daemon.PostAsync(
             "/xcron/createTask",
             $$"""
-            {"type":1,"format":"@daily","name":"{{name}}","callback":{"url":"{{url}}"},
+            {"type":1,"format":"@daily","timezone":"UTC","name":"{{name}}","callback":{"url":"{{url}}"},
              "retry":{"max_attempts":{{attempts}},"min_backoff":0.1} }
             """);
         var id = answer.GetProperty("data").GetProperty("task_id").GetString()!;

@@ -68,7 +68,7 @@ internal sealed class OutstandingStoryTests
         var request = await _page.Page.RunAndWaitForRequestAsync(
             () => _page.Page.Keyboard.PressAsync("Enter"), "**/xcron/dismissRun");
 
-        await Expect(_page.Page.Locator(".days button span")).ToHaveTextAsync(["succeeded", "failed"]);
+        await Expect(_page.Page.Locator(".days button span")).ToHaveTextAsync(["succeeded", "dismissed"]);
         Assert.That(request.PostData, Does.Contain("booked by hand"));
         Assert.That(_receiver.Callbacks, Has.Count.EqualTo(3));
     }
@@ -119,6 +119,41 @@ internal sealed class OutstandingStoryTests
         await _page.SeesAsync("This time has no run.");
         await _page.GoToAsync($"/tasks/{id}?at=yesterday");
         await Expect(steps).ToHaveTextAsync(["succeeded", "succeeded"]);
+    }
+
+    [Test]
+    public async Task Retry_all_goes_oldest_first_and_leaves_out_what_is_dismissed_or_in_doubt()
+    {
+        long[] times = [.. Enumerable.Range(0, 21).Select(static day => 1735689600 + (day * 86400L))];
+        _page.ExpectedError = "409";
+        _receiver.Answer = call =>
+            call.ScheduledSeconds == times[0] ? HttpStatusCode.GatewayTimeout : HttpStatusCode.BadRequest;
+        await _daemon.PostAsync("/xcron/setQueue", """{"name":"q"}""");
+        var id = await CreateAsync("settle", "@yearly", ""","queue":"q" """);
+        foreach (var time in times)
+            await RunAsync("settle", time);
+        await _page.GoToAsync($"/tasks/{id}");
+        await _page.ClickAndConfirmAsync("Dismiss", "21 January 2025");
+        await Expect(_page.Page.Locator("#runs .status").First).ToHaveTextAsync("dismissed");
+        await _page.ClickAsync("Send anyway");
+        await _page.SeesAsync("This time was dismissed");
+        await _page.ClickAsync("Cancel");
+
+        _receiver.Answer = static _ => HttpStatusCode.OK;
+        await _daemon.PostAsync("/xcron/setQueue", """{"name":"q","paused":true}""");
+        await _page.ClickAsync("Retry all");
+        await _page.SeesAsync("Held back: 1.");
+        await _daemon.PostAsync("/xcron/dismissRun", $$"""{"name":"settle","scheduled_time":{{times[1]}} }""");
+        await _page.ConfirmAsync("Retry 19 runs?");
+        await _page.SeesAsync("Keep this tab open");
+        await _daemon.PostAsync("/xcron/setQueue", """{"name":"q","paused":false}""");
+
+        await _page.SeesAsync("18 started, 1 already retried or settled, 0 refused");
+        var sent = (await _receiver.WaitForAsync(times.Length + 18)).Skip(times.Length);
+        Assert.That(sent.Select(static call => call.ScheduledSeconds), Is.EqualTo(times[2..^1]));
+        await _page.GoToAsync("/failures");
+        await _page.SeesAsync("2 dismissed");
+        await Expect(_page.Button("Retry all")).ToHaveCountAsync(0);
     }
 
     [Test]

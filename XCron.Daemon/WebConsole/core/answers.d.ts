@@ -9,6 +9,9 @@ type TaskState = 'scheduled' | 'waiting' | 'running' | 'paused' | 'completed' | 
 type Cause =
   'paused' | 'queue' | 'earlier_run' | 'running' | 'retrying' | 'failed' | 'skipped' | 'cancelled' | 'late';
 
+/** What a scheduled time needs. */
+type Repair = 'retry' | 'make_up' | 'wait' | 'none';
+
 interface Run {
   run_id: string | null;
   scheduled_time: string;
@@ -16,6 +19,10 @@ interface Run {
   end_time: string | null;
   attempt: number;
   status: RunStatus;
+  repair?: Repair;
+  dismissed?: true;
+  /** Its work may be done, so "Retry all" leaves it out. */
+  in_doubt?: true;
   http_status: number | null;
   error: string | null;
   node: string | null;
@@ -87,6 +94,7 @@ interface Task {
   queue?: string;
   last_run: Run | null;
   open_failure?: Run;
+  next_repair?: { task_id: string, name?: string, scheduled_time: string, repair: Repair };
   current_run?: Run;
   /** Ids of tasks. */
   predecessor?: string;
@@ -266,10 +274,15 @@ interface Answers {
   listRuns: { runs: Run[], next_cursor?: string | null, complete?: boolean };
   listChanges: { changes: Change[], next_cursor?: string | null };
   listCalendars: { calendars: Calendar[] };
+  setCalendar: { effect?: CalendarEffect };
   chain: { first: Step, time: string | undefined, times: string[], isCut: boolean };
   runAt: { unix: string, run: Run | undefined, isForgotten: boolean };
   listQueues: { queues: Queue[] };
   queryTask: Task;
+  retryRun: {
+    run_id?: string, scheduled_time: string, repair: Repair, existing?: true, settled?: true, dismissed?: true,
+    warnings?: string[],
+  };
   previewSchedule: {
     times: string[], description: string, warnings?: string[], readings?: Reading[], days_off?: DayOff[],
   };

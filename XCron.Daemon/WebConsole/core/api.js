@@ -13,10 +13,11 @@ const RememberedPlace = KeyPlace + prefix;
 /** What the API refused, in its own words. */
 export class ApiError extends Error {
   /** @param {number} code @param {string} message @param {any} data Some refusals have details. */
-  constructor(code, message, data) {
+  constructor(code, message, data, reason = '') {
     super(message);
     this.code = code;
     this.data = data;
+    this.reason = reason;
   }
 }
 
@@ -103,7 +104,7 @@ async function ask(path, request) {
   const answer = await response.text().then(fromJson).catch(() => {
     throw new NodeGone(); // a proxy's own page, or half an answer
   });
-  if (answer.code !== 0) throw new ApiError(answer.code, answer.message, answer.data);
+  if (answer.code !== 0) throw new ApiError(answer.code, answer.message, answer.data, answer.reason);
   return answer.data;
 }
 

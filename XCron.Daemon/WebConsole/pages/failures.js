@@ -4,8 +4,8 @@ import { get, may, Question } from '../core/api.js';
 import { h } from '../core/elements.js';
 import { now, number, text, time } from '../core/language.js';
 import { holdStill, release } from '../core/router.js';
-import { retryAll } from '../parts/actions.js';
-import { linkTo } from '../parts/runs.js';
+import { repair } from '../parts/actions.js';
+import { linkTo, needsRepair } from '../parts/runs.js';
 
 /**
  * @typedef {object} Group
@@ -59,7 +59,8 @@ export function open() {
 
   /** @param {Run[]} runs */
   const retry = async runs => {
-    await retryAll(runs);
+    await repair(async part => runs.length > 1 ? part.retryAll(runs)
+      : part.retry(await get('queryTask', { task_id: runs[0].task_id }), runs[0]));
     question.readAllAt = 0;
     await question.ask(filter(), () => release('failures'));
   };
@@ -107,15 +108,19 @@ function drawGroup({ key, target, runs, latest }, retry) {
   const last = runs[0];
   const times = runs.map(run => Number(run.end_time));
   const tasks = number(latest.size);
+  const open = runs.filter(needsRepair);
+  const dismissed = runs.filter(run => run.dismissed).length;
   return h('section', { key, class: 'group' },
     h('header', {},
       h('div', {},
         h('h2', {}, target ? new URL(target).host : text.runs.earlierUrl, ' ',
-          h('span', { class: 'error' }, last.error)),
+          h('span', { class: dismissed < runs.length ? 'error' : 'quiet' }, last.error)),
         h('p', { class: 'quiet' }, words.extent(number(runs.length), tasks), runs.length > 1
           ? [words.since, time(Math.min(...times)), words.last, time(Math.max(...times))]
-          : [words.at, time(last.end_time), words.scheduled, time(last.scheduled_time)])),
-      may.write && h('button', { onclick: () => retry(runs) }, runs.length > 1 ? words.retryAll : text.action.retry)),
+          : [words.at, time(last.end_time), words.scheduled, time(last.scheduled_time)],
+        dismissed > 0 && ` · ${number(dismissed)} ${text.outcome.dismissed}`)),
+      may.write && open.length > 0
+        && h('button', { onclick: () => retry(open) }, open.length > 1 ? words.retryAll : text.action.retry)),
     last.answer && h('pre', { tabindex: 0 }, last.answer),
     h('ul', { class: 'names' },
       [...latest.values()].slice(0, NamesShown)

@@ -5,9 +5,9 @@ import { isNearlyFull, may, Question } from '../core/api.js';
 import { h } from '../core/elements.js';
 import { ahead, clock, duration, now, number, setClock, text, time } from '../core/language.js';
 import { holdStill, redraw, release } from '../core/router.js';
-import { resume, retry, runToRetry } from '../parts/actions.js';
+import { resume, retry } from '../parts/actions.js';
 import { drawFirstTask } from '../parts/curl.js';
-import { drawHistory, drawRunList, holderOf, isHeld, linkTo } from '../parts/runs.js';
+import { drawHistory, drawRunList, holderOf, isHeld, linkTo, needsRepair } from '../parts/runs.js';
 import { axisSpan, drawTimeAxis, Step } from '../parts/time-axis.js';
 
 const Rows = 6;
@@ -227,8 +227,9 @@ function drawFailing(tasks, hasMore, count, after) {
 
 /** @param {Task} task @param {After} after */
 function drawRetry(task, after) {
-  const run = runToRetry(task);
-  return may.write && run && h('button', { onclick: () => after(retry(task, run)) }, text.action.retry);
+  const run = task.next_repair;
+  return may.write && run && needsRepair(run)
+    && h('button', { onclick: () => after(retry(task, run)) }, text.action.retry);
 }
 
 /**

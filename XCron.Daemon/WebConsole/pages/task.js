@@ -3,13 +3,14 @@
 import { may, Question } from '../core/api.js';
 import { h } from '../core/elements.js';
 import { ahead, dateAndClock, duration, now, number, text, time, zone } from '../core/language.js';
+import { sayFailure } from '../core/notices.js';
 import { navigate, redraw, release } from '../core/router.js';
 import {
-  cancel, isPausedByRestore, pause, pauseWithNote, remove, resume, retry, runAgain, runNow, runToRetry, zoneOf,
+  cancel, isPausedByRestore, pause, pauseWithNote, remove, repair, resume, retry, runAgain, runNow, zoneOf,
 } from '../parts/actions.js';
 import { curlLine, drawCode } from '../parts/curl.js';
 import { drawJobs, drawRuns, Runs } from '../parts/run-list.js';
-import { drawSchedule, drawStatus, holderOf, isHeld, nameOf, uniqueNameOf } from '../parts/runs.js';
+import { drawSchedule, drawStatus, holderOf, isHeld, nameOf, needsRepair, uniqueNameOf } from '../parts/runs.js';
 import { moment, requestOf, valuesOf } from '../parts/task-request.js';
 
 const Repeating = 1;
@@ -100,10 +101,18 @@ export function open(id) {
    * @param {Task} task
    */
   const drawActions = task => {
-    const failed = task.state !== 'running' && !view.chosen && !task.outstanding && runToRetry(task);
+    const failed = !view.chosen && !task.outstanding && (task.next_repair ?? task.open_failure);
+    const mayHaveSeveral = Number(task.outstanding) > 1 || task.next_repair && runs.data?.complete === false
+      || runs.data?.runs.filter(needsRepair).some((run, place) => place > 0 || Number(run.missed) > 1);
     return h('div', { class: 'buttons' },
-      failed && h('button', { key: 'retry', class: 'primary', onclick: act(() => retry(task, failed)) },
-        text.action.retry),
+      failed && needsRepair(failed)
+        && h('button', { key: 'retry', class: 'primary', onclick: act(() => retry(task, failed)) }, text.action.retry),
+      mayHaveSeveral && h('button', { key: 'all', onclick: act(() => repair(part => part.retryTask(task))) },
+        text.failures.retryAll),
+      failed && h('button', {
+        key: 'dismiss',
+        onclick: act(() => import('../parts/outstanding.js').then(part => part.dismiss(task, [failed]), sayFailure)),
+      }, text.action.dismiss),
       h('button', { onclick: act(() => runNow([task])) }, text.action.run),
       task.paused
         ? h('button', { class: 'switch', onclick: act(() => resume([task])) }, text.action.resume)

@@ -3,12 +3,11 @@
 
 import { get, post } from '../core/api.js';
 import { dateAndClock, exact, now, number, text } from '../core/language.js';
-import { askFirst, confirmLoss, say, sayFailure } from '../core/notices.js';
+import { confirmLoss, say, sayFailure } from '../core/notices.js';
 import { nameOf } from './runs.js';
 import { valuesOf } from './task-request.js';
 
-const CallsAtOnce = 25;
-const RunsInOneCall = 1000;
+export const CallsAtOnce = 25;
 const TasksInOneCall = 1000;
 const LinesShown = 8;
 
@@ -42,14 +41,14 @@ export const workOf = ({ work, work_detail }) =>
 export const attempt = (call, body) => post(call, body).then(data => data ?? {}, sayFailure);
 
 /** @template Item @param {Item[]} items @param {number} size */
-const chunks = (items, size) =>
+export const chunks = (items, size) =>
   Array.from({ length: Math.ceil(items.length / size) }, (_, index) => items.slice(index * size, (index + 1) * size));
 
 /** @param {Known} task */
 const definitionOf = task => JSON.stringify({ ...valuesOf(task), paused: undefined });
 
 /** A yes is for the tasks as they were shown. This leaves out the others, and says so. @param {Known[]} tasks */
-async function unedited(tasks) {
+export async function unedited(tasks) {
   /** @type {Map<string, string>} */
   const current = new Map();
   for (const some of chunks(tasks, CallsAtOnce)) {
@@ -179,82 +178,14 @@ export async function runNow(tasks) {
 
 /** @typedef {Pick<Run, 'scheduled_time'> & Partial<Run>} Wanted A run, or a scheduled time that has none. */
 
-/**
- * The first choice after a failure. It keeps the run's id, so the service can tell what it has already done. A time
- * that was skipped or whose run is forgotten is made up for, and gets the id that belongs to that time.
- * @param {Known} task @param {Wanted} run
- */
-export async function retry(task, run) {
-  const words = text.send;
-  const { run_id, status, scheduled_time, missed = 1 } = run;
-  const wasSent = Boolean(run_id) && status !== 'skipped';
-  const { choice } = await askFirst({
-    title: (wasSent ? words.retryTitle : words.makeUpTitle)(nameOf(task)),
-    loss: (wasSent ? words.retry : words.start)(timeOf(task, scheduled_time))
-      + (missed > 1 ? words.onlyFirst(number(missed)) : '') + (run.url_changed ? words.newUrl : '')
-      + (task.followers ? words.followers : ''),
-    lines: workOf(run),
-    action: wasSent ? text.action.retry : words.makeUp,
-    isSafe: true,
-    other: wasSent && words.withNewId,
-  });
-  if (choice === 'other') await runAgain(task, run);
-  if (choice !== 'yes') return;
-  await (wasSent ? start(task, 'retryRun', { run_id, attempt: run.attempt || undefined })
-    : start(task, 'runTask', { task_id: task.task_id, scheduled_time }));
-}
+/** Loads the module when somebody needs it. @param {(part: typeof import('./repairs.js')) => Promise<void>} action */
+export const repair = action => import('./repairs.js').then(action).catch(sayFailure);
 
-/** Does the work a second time, under a new run id. @param {Known} task @param {Wanted} run */
-export async function runAgain(task, run) {
-  const words = text.send;
-  const isWanted = await confirmLoss({
-    title: words.againTitle(nameOf(task)),
-    loss: words.start(timeOf(task, run.scheduled_time)) + (task.followers ? words.followers : ''),
-    lines: workOf(run),
-    warning: run.status === 'ok' ? words.succeeded : words.twice,
-    action: text.action.again,
-  });
-  if (isWanted) await start(task, 'runTask', { task_id: task.task_id, again: run.run_id });
-}
+/** @param {Known} task @param {Wanted} run */
+export const retry = (task, run) => repair(part => part.retry(task, run));
 
-/** @param {Known} task @param {string} call @param {object} body */
-async function start(task, call, body) {
-  const answer = (await unedited([task])).length > 0 && await attempt(call, body);
-  if (answer) say(answer.existing ? text.done.existing : text.done.started(nameOf(task)));
-}
-
-/** The run that a task's own Retry is for, if there is one. @param {Task} task */
-export function runToRetry({ open_failure: failure, last_run: last }) {
-  const isLast = last?.status === 'cancelled' && (!failure || failure.scheduled_time === last.scheduled_time);
-  return isLast ? last : failure;
-}
-
-/** Retries these runs and no others. @param {Run[]} runs Failed ones of any tasks, newest first. */
-export async function retryAll(runs) {
-  const words = text.send;
-  const times = [...Map.groupBy(runs, run => `${run.task_id} ${run.scheduled_time}`).values()];
-  const count = number(times.length);
-  const lines = firstOf(times.map(([run]) =>
-    [`${nameOf(run)}: ${dateAndClock(Number(run.scheduled_time))}`, ...workOf(run)].join(' · ')));
-  const { choice } = await askFirst({
-    title: words.retryAllTitle(count), loss: words.retryAll, lines, action: text.action.retry, isSafe: true,
-    other: words.withNewId,
-  });
-  const isWanted = choice === 'yes' || choice === 'other' && await confirmLoss({
-    title: words.againAllTitle(count), loss: words.againAll, lines, warning: words.twice, action: text.action.again,
-  });
-  if (!isWanted) return;
-  const same_id = choice === 'yes' || undefined;
-  const ids = runs.map(run => run.run_id).reverse();
-  let counts = [0, 0, 0];
-  while (ids.length > 0) {
-    const answer = await attempt('runFailed', { run_ids: ids.splice(0, RunsInOneCall), same_id });
-    if (!answer) break;
-    counts = [answer.started, answer.existing, answer.refused].map((count, place) => count + counts[place]);
-    if (answer.refused) sayFailure(answer.errors[0].message);
-  }
-  if (counts.some(Boolean)) say(text.done.repeated(counts.map(number)));
-}
+/** @param {Known} task @param {Wanted} run */
+export const runAgain = (task, run) => repair(part => part.runAgain(task, run));
 
 /** A second cancel frees the slot of a worker that has not stopped. @param {Known} task @param {Run} run */
 export async function cancel(task, { run_id, status, scheduled_time, accept_time }) {

@@ -5,7 +5,7 @@ import { h } from '../core/elements.js';
 import { dateAndClock, number, text } from '../core/language.js';
 import { retry } from './actions.js';
 import { runAt } from './run-list.js';
-import { drawLength, drawProgress, drawStatus, isRetriable, nameOf } from './runs.js';
+import { drawLength, drawProgress, drawStatus, needsRepair, nameOf, statusOf } from './runs.js';
 
 /** Each step costs two calls with every refresh. */
 const MaxSteps = 30;
@@ -66,7 +66,7 @@ export function openChain(id, view) {
     const condition = task.format.match(/^\s*@after\s+\S+\s+(fails|ends)/i)?.[1].toLowerCase();
     const isUnneeded = condition === 'fails' && before?.run?.status === 'ok';
     return [
-      h('li', { key: task.task_id, class: `step ${run?.status ?? ''}` },
+      h('li', { key: task.task_id, class: `step ${run ? statusOf(run) : ''}` },
         h('a', {
           class: 'name', href: `/tasks/${task.task_id}${view.chosen ? `?at=${view.chosen}` : ''}`,
           'aria-current': task.task_id === id && 'step',
@@ -74,10 +74,10 @@ export function openChain(id, view) {
         before && condition && h('small', {}, words[condition === 'fails' ? 'fails' : 'ends'](nameOf(before.task))),
         h('span', { class: 'end' },
           task.paused && drawStatus('paused'),
-          run ? [drawProgress(run), h('small', { class: 'wide-only' }, drawLength(run)), drawStatus(run.status)]
+          run ? [drawProgress(run), h('small', { class: 'wide-only' }, drawLength(run)), drawStatus(statusOf(run))]
             : h('span', { class: 'quiet' },
               step.isForgotten ? words.forgotten : isUnneeded ? words.unneeded : words.notStarted),
-          may.write && run && isRetriable(run) && run.status !== 'skipped'
+          may.write && run && needsRepair(run) && run.status !== 'skipped'
             && h('button', { onclick: () => retryStep(task, run) }, text.action.retry)),
         run?.error && h('p', { class: run.status === 'skipped' ? 'quiet' : 'error' },
           Number(run.missed) > 1 && text.runs.missed(number(Number(run.missed))), run.error)),

@@ -8,7 +8,7 @@ import { words } from '../texts/outstanding.js';
 import { retry, runAgain, workOf } from './actions.js';
 import { causeOf, countOf, dismiss, drawOutstanding, drawRemedies, keyOf } from './outstanding.js';
 import { covers, runAt, Runs } from './run-list.js';
-import { drawMissed, drawStatus, isRetriable } from './runs.js';
+import { drawMissed, drawStatus, isRetriable, needsRepair, statusOf } from './runs.js';
 
 /** A task keeps 1,000 times, and one more row counts the older ones. */
 const MaxOutstanding = 1001;
@@ -103,10 +103,10 @@ function drawStrip(all, timeZone, view) {
   const drawTime = run => {
     const unix = Number(run.scheduled_time);
     return h('button', {
-      key: run.scheduled_time, class: run.cause ? 'outstanding' : run.status, 'aria-pressed': String(run === marked),
+      key: run.scheduled_time, class: run.cause ? 'outstanding' : statusOf(run), 'aria-pressed': String(run === marked),
       title: dateAndClock(unix, timeZone), onclick: () => view.choose(run === marked ? null : run.scheduled_time),
     }, (unix % 60 > 0 ? clockWithSeconds : clock)(unix, timeZone),
-    h('span', {}, run.cause ? words.outstanding : { ...text.state, ...text.outcome }[run.status],
+    h('span', {}, run.cause ? words.outstanding : { ...text.state, ...text.outcome }[statusOf(run)],
       Number(run.missed) > 1 && ` ×${number(Number(run.missed))}`));
   };
 
@@ -122,11 +122,8 @@ function drawStrip(all, timeZone, view) {
  * @param {Task} task @param {Answers['runAt']} found @param {Run[]} owed
  * @param {string} timeZone @param {View} view
  */
-function drawChosen(task, { unix, run: row, isForgotten }, owed, timeZone, view) {
+function drawChosen(task, { unix, run, isForgotten }, owed, timeZone, view) {
   const debt = owed.findLast(run => covers(run, unix));
-
-  // A task remembers its open failure for longer than its history does.
-  const run = row ?? [task.open_failure].find(failure => failure && covers(failure, unix));
   const wanted = { ...run, scheduled_time: unix, missed: undefined };
   const format = (/** @type {number} */ moment) => dateAndClock(moment, timeZone);
   const [there, here] = [format(Number(unix)), dateAndClock(Number(unix))];
@@ -138,7 +135,10 @@ function drawChosen(task, { unix, run: row, isForgotten }, owed, timeZone, view)
   // A follower gets its run from its predecessor, so a missing run is no reason to start one.
   const buttons = debt ? drawRemedies(debt, action => view.after(action(task)))
     : run?.status === 'ok' ? drawButton(runAgain, text.action.again)
-    : run ? isRetriable(run) && drawButton(retry, text.action.retry)
+    : run ? isRetriable(run) && [
+      drawButton(retry, run.dismissed ? text.action.sendAnyway : text.action.retry),
+      needsRepair(run) && drawButton(() => dismiss(task, [wanted]), text.action.dismiss),
+    ]
     : !isComing && !task.predecessor && task.type === 1 && drawButton(retry, text.send.makeUp);
 
   return h('section', { key: 'chosen', class: 'job chosen' },
@@ -146,7 +146,7 @@ function drawChosen(task, { unix, run: row, isForgotten }, owed, timeZone, view)
       h('h2', {}, there, ' ', h('small', {}, timeZone, there !== here && ` · ${words.yours}${here}`)),
       h('button', { class: 'plain', 'aria-label': text.close, onclick: () => view.choose(null) }, '×')),
     debt ? h('p', { class: 'error' }, causeOf(debt), ' · ', words.since, time(debt.outstanding_since, format))
-      : run ? h('p', {}, drawStatus(run.status), run.error && `: ${run.error}`)
+      : run ? h('p', {}, drawStatus(statusOf(run)), run.error && `: ${run.error}`)
       : h('p', { class: 'quiet' }, isComing ? words.coming : isForgotten ? words.forgotten : words.noRun),
     run && Number(run.missed) > 1
       && h('p', { class: 'quiet' }, words.among, drawMissed(run, format)),

@@ -7,21 +7,22 @@ import { askFirst, say, sayFailure } from '../core/notices.js';
 import { holdStill } from '../core/router.js';
 import { words } from '../texts/outstanding.js';
 import { attempt, resume, retry, timeOf, workOf } from './actions.js';
-import { drawMissed, isRetriable, linkTo, nameOf } from './runs.js';
+import { drawMissed, linkTo, nameOf, needsRepair } from './runs.js';
 
 const Rows = 8;
 
 /** @typedef {import('./actions.js').Known} Known */
+/** @typedef {import('./actions.js').Wanted} Wanted */
 
 /** Runs an action on the task of a row. @typedef {(action: (task: Known) => Promise<unknown>) => void} Act */
 
 /** @param {Run} run */
 export const keyOf = run => `${run.task_id} ${run.scheduled_time} ${run.cause}`;
 
-/** A row with `missed` stands for the times beyond those that a task keeps. @param {Run[]} runs */
+/** A row with `missed` stands for the times beyond those that a task keeps. @param {Wanted[]} runs */
 export const countOf = runs => runs.reduce((sum, run) => sum + (run.missed ?? 1), 0);
 
-/** @param {Known} task @param {Run[]} runs One time, or all outstanding times up to the last of these. */
+/** @param {Known} task @param {Wanted[]} runs One time, or all outstanding times up to the last of these. */
 export async function dismiss(task, runs) {
   const last = runs[runs.length - 1];
   const isOne = runs.length === 1 && !last.missed;
@@ -31,12 +32,14 @@ export async function dismiss(task, runs) {
     loss: (isOne ? words.one : words.until)(timeOf(task, unix)) + words.changesNoRun,
     lines: isOne ? workOf(last) : [],
     note: words.note,
-    action: words.dismiss,
+    action: text.action.dismiss,
   });
   const request = { task_id: task.task_id, [isOne ? 'scheduled_time' : 'until']: unix, note: note || undefined };
   const answer = choice === 'yes' && await attempt('dismissRun', request);
+  if (answer?.dismissed || answer && !answer.warnings) {
+    say(words.dismissed(number(answer.dismissed)) + (task.watched ? words.left(number(answer.outstanding)) : ''));
+  }
   if (answer?.warnings) say(answer.warnings.join(' '), { kind: 'warning' });
-  else if (answer) say(words.dismissed(number(answer.dismissed), number(answer.outstanding)));
 }
 
 /** @param {Run} run */
@@ -50,9 +53,10 @@ export function causeOf({ cause, missed, work_detail, error }) {
 export const drawRemedies = (run, act) => may.write && [
   run.cause === 'paused'
     ? h('button', { key: 'resume', onclick: () => act(task => resume([task])) }, text.action.resume)
-    : isRetriable(run) && !run.missed
+    : needsRepair(run) && !run.missed
       && h('button', { key: 'retry', onclick: () => act(task => retry(task, run)) }, text.action.retry),
-  h('button', { key: 'dismiss', class: 'plain', onclick: () => act(task => dismiss(task, [run])) }, words.dismiss),
+  h('button', { key: 'dismiss', class: 'plain', onclick: () => act(task => dismiss(task, [run])) },
+    text.action.dismiss),
 ];
 
 /**

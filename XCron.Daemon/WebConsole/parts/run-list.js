@@ -4,7 +4,7 @@ import { get, may, Question } from '../core/api.js';
 import { h } from '../core/elements.js';
 import { duration, exact, now, text, time } from '../core/language.js';
 import { holdStill } from '../core/router.js';
-import { drawLength, drawMissed, drawProgress, drawStatus, isRetriable } from './runs.js';
+import { drawLength, drawMissed, drawProgress, drawStatus, isRetriable, statusOf } from './runs.js';
 
 const Columns = 20;
 const MaxInOneCall = 1000;
@@ -36,8 +36,12 @@ export class Runs extends Question {
  * @param {string} task_id @param {string} unix @returns {Promise<Answers['runAt']>}
  */
 export async function runAt(task_id, unix) {
+  const filter = { task_id, since: unix, until: (Number(unix) + .001).toFixed(3) };
   /** @type {Answers['listRuns']} */
-  const { runs, complete } = await get('listRuns', { task_id, since: unix, until: (Number(unix) + .001).toFixed(3) });
+  const { runs, complete } = await get('listRuns', filter);
+
+  // A failed run is listed for longer than the history has it.
+  if (runs.length === 0 && !complete) runs.push(...(await get('listRuns', { ...filter, status: 'failed' })).runs);
   return { unix, run: runs.find(run => run.status !== 'skipped') ?? runs[0], isForgotten: complete === false };
 }
 
@@ -84,11 +88,11 @@ export function drawRuns(all, actions, chosen, format, changes = []) {
     const isNewAnswer = run.answer && run.answer !== lastAnswer;
     lastAnswer = run.answer ?? lastAnswer;
     return h('li', {
-      key: `${keyOf(run)} ${run.attempt}`, class: isEarlier ? 'earlier' : run.status,
+      key: `${keyOf(run)} ${run.attempt}`, class: isEarlier ? 'earlier' : statusOf(run),
       'aria-current': !isEarlier && chosen && covers(run, chosen) ? 'time' : null,
     },
       time(isEarlier ? run.start_time : run.scheduled_time, format),
-      drawStatus(run.status),
+      drawStatus(statusOf(run)),
       h('span', { class: 'result' },
         !isEarlier && isRepetition(run)
           && h('span', { class: 'mark' }, text.task.repetition, time(run.start_time, format)),
@@ -96,7 +100,7 @@ export function drawRuns(all, actions, chosen, format, changes = []) {
         run.url_changed && run.status !== 'skipped'
           && h('span', { class: 'mark' }, text.runs.earlierUrl, run.url && `: ${run.url}`),
         run.work_detail && h('span', { class: 'error' }, run.work_detail, ' · '),
-        h('span', { class: run.error && run.status !== 'skipped' ? 'error' : 'quiet' },
+        h('span', { class: run.error && run.status !== 'skipped' && !run.dismissed ? 'error' : 'quiet' },
           run.error ?? (run.end_time ? run.message : null) ?? run.http_status),
         run.warning && h('span', { class: 'error' }, ' · ', run.warning)),
       h('span', { class: 'quiet wide-only' }, (run.attempt > 1 || isEarlier) && text.task.attempt(run.attempt)),
@@ -115,7 +119,8 @@ export function drawRuns(all, actions, chosen, format, changes = []) {
       return !run.accept_time && h('button', { class: 'plain', onclick: () => actions.cancel(run) }, text.job.cancel);
     }
     const action = isRetriable(run) ? 'retry' : 'again';
-    return isLast && h('button', { class: 'plain', onclick: () => actions[action](run) }, text.action[action]);
+    const label = text.action[run.dismissed ? 'sendAnyway' : action];
+    return isLast && h('button', { class: 'plain', onclick: () => actions[action](run) }, label);
   };
 
   let drawnChanges = 0;
@@ -149,7 +154,7 @@ function drawDurations(runs) {
     }, runs.map((run, place) => {
       const size = Math.max(3, lengths[place] / longest * height);
       return h('rect', {
-        key: keyOf(run), class: run.status,
+        key: keyOf(run), class: statusOf(run),
         x: (runs.length - 1 - place) * column, y: height - size, width: column - 4, height: size, rx: 2,
       }, h('title', {}, `${exact(Number(run.scheduled_time))}: ${duration(lengths[place])}`));
     })));

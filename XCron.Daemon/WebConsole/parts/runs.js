@@ -21,9 +21,15 @@ export function drawHistory(statuses) {
     h('rect', { class: status, x: end - 6 - place * SquareEvery, y: 1, width: 6, height: 10, rx: 1.5 })));
 }
 
-/** @param {RunStatus | TaskState} status */
+/** @param {RunStatus | TaskState | 'dismissed'} status */
 export const drawStatus = status =>
   h('span', { class: `status ${status}` }, { ...text.state, ...text.outcome }[status]);
+
+/** An open run goes on although its time is dismissed. @param {Run} run */
+export const statusOf = run => run.dismissed && isRetriable(run) ? 'dismissed' : run.status;
+
+/** @param {{ repair?: Repair }} [time] */
+export const needsRepair = time => time?.repair === 'retry' || time?.repair === 'make_up';
 
 /** What the worker of a long job has reported. @param {Run | undefined} run */
 export const drawProgress = run => run?.progress !== undefined && h('span', { class: 'progress' },
@@ -82,4 +88,4 @@ export const drawRunList = runs => h('ul', { class: 'lines' }, runs.map(run =>
       : run.message && h('span', { class: 'quiet wide-only' }, run.message),
     h('span', { class: 'end' }, run.status === 'due'
       ? time(run.scheduled_time)
-      : [drawProgress(run) || h('small', {}, drawLength(run)), drawStatus(run.status)]))));
+      : [drawProgress(run) || h('small', {}, drawLength(run)), drawStatus(statusOf(run))]))));

@@ -1,0 +1,180 @@
+// Sends scheduled times again. The node says what each time needs; this module shows that, asks, and sends.
+
+import { ApiError, get, post } from '../core/api.js';
+import { h } from '../core/elements.js';
+import { dateAndClock, number, text, zone } from '../core/language.js';
+import { askFirst, confirmLoss, say, sayFailure } from '../core/notices.js';
+import { words } from '../texts/repairs.js';
+import { attempt, CallsAtOnce, chunks, timeOf, unedited, workOf, zoneOf } from './actions.js';
+import { runAt } from './run-list.js';
+import { nameOf, needsRepair } from './runs.js';
+
+const RunsInOneCall = 1000;
+const PauseMs = 500;
+const MaxWaitForRoomMs = 600_000;
+
+/** No run has this attempt, so a make-up does not retry a run that the time has got meanwhile. */
+const NoAttempt = 2 ** 31 - 1;
+
+/** @typedef {import('./actions.js').Known} Known */
+/** @typedef {import('./actions.js').Wanted} Wanted */
+
+/** @param {Wanted} run */
+const requestOf = ({ repair, run_id, attempt, task_id, scheduled_time }) =>
+  repair === 'retry' ? { run_id, attempt: attempt || undefined } : { task_id, scheduled_time, attempt: NoAttempt };
+
+/** @param {Known} task @param {Wanted} run @returns {Promise<Answers['retryRun']>} */
+const planOf = ({ task_id }, { scheduled_time }) => post('retryRun', { task_id, scheduled_time, dry_run: true });
+
+/**
+ * The first choice after a failure. It keeps the id of the time, so the service can tell what it has already done.
+ * @param {Known} task @param {Wanted} wanted
+ */
+export async function retry(task, wanted) {
+  const plan = await planOf(task, wanted);
+  if (plan.existing) return say(words.existing);
+  const run = { ...wanted, ...(await runAt(task.task_id, plan.scheduled_time)).run, ...plan };
+  const { missed = 1 } = wanted;
+  const wasSent = plan.repair === 'retry';
+  const warning = plan.dismissed ? words.dismissed : plan.warnings?.join(' ');
+  const { choice } = await askFirst({
+    title: (wasSent ? words.retryTitle : words.makeUpTitle)(nameOf(task)),
+    loss: (wasSent ? words.retry : words.start)(timeOf(task, plan.scheduled_time))
+      + (missed > 1 ? words.onlyFirst(number(missed)) : '') + (run.url_changed ? words.newUrl : '')
+      + (task.followers ? text.send.followers : ''),
+    lines: workOf(run),
+    warning,
+    action: warning ? text.action.sendAnyway : wasSent ? text.action.retry : text.send.makeUp,
+    isSafe: !warning,
+    other: wasSent && words.withNewId,
+  });
+  if (choice === 'other') await runAgain(task, run);
+  if (choice === 'yes') await start(task, 'retryRun', { ...requestOf(run), unless_settled: !plan.settled });
+}
+
+/** Does the work a second time, under a new run id. @param {Known} task @param {Wanted} run */
+export async function runAgain(task, run) {
+  const isWanted = await confirmLoss({
+    title: words.againTitle(nameOf(task)),
+    loss: words.start(timeOf(task, run.scheduled_time)) + (task.followers ? text.send.followers : ''),
+    lines: [...workOf(run), ...run.dismissed ? [words.dismissed] : []],
+    warning: run.status === 'ok' ? words.succeeded : words.twice,
+    action: text.action.again,
+  });
+  if (!isWanted) return;
+  if (run.status !== 'ok' && !run.dismissed && (await planOf(task, run)).dismissed) {
+    await runAgain(task, { ...run, dismissed: true });
+  } else {
+    await start(task, 'runTask', { task_id: task.task_id, again: run.run_id });
+  }
+}
+
+/** @param {Known} task @param {string} call @param {object} body */
+async function start(task, call, body) {
+  const answer = (await unedited([task])).length > 0 && await attempt(call, body);
+  if (answer) say(answer.existing ? words.existing : text.done.started(nameOf(task)));
+}
+
+/** @param {Known} task */
+export const retryTask = async task => retryAll(await listAll({ task_id: task.task_id, status: 'unsettled' }), task);
+
+/** @param {Run[]} rows Failed runs of any tasks, or the unsettled times of one. @param {Known} [task] That one. */
+export async function retryAll(rows, task) {
+  const shown = rows.filter(needsRepair).sort((one, other) => +one.scheduled_time - +other.scheduled_time);
+  const runs = shown.filter(run => !run.in_doubt);
+  const warning = runs.length < shown.length && words.inDoubt(number(shown.length - runs.length));
+  if (runs.length === 0) return say(warning || words.nothing, { kind: 'warning' });
+
+  const count = number(runs.length);
+  const lines = linesOf(shown, task);
+  const { choice } = await askFirst({
+    title: words.retryAllTitle(count), loss: words.retryAll, lines, warning, action: text.action.retry, isSafe: true,
+    other: !task && words.withNewId,
+  });
+  const isWanted = choice === 'yes' || choice === 'other' && await confirmLoss({
+    title: words.againAllTitle(count), loss: words.againAll, lines, warning: words.twice, action: text.action.again,
+  });
+  if (!isWanted || task && (await unedited([task])).length === 0) return;
+  const { started, existing } = await (choice === 'yes' ? repairEach(runs) : repeatEach(runs));
+  say(words.repeated([started, existing, runs.length - started - existing].map(number)));
+}
+
+/** The times, under what their service may have done. @param {Run[]} runs @param {Known} [task] */
+function linesOf(runs, task) {
+  const timeZone = task && zoneOf(task) || zone();
+  const groups = Map.groupBy(runs, ({ in_doubt, work, status }) =>
+    in_doubt ? words.held : text.work[work ?? (status === 'skipped' ? 'not_started' : 'unknown')]);
+  return [...groups].flatMap(([heading, some]) => [
+    h('strong', {}, heading),
+    ...some.map(run => [
+      !task && nameOf(run), dateAndClock(Number(run.scheduled_time), timeZone), task && timeZone, run.work_detail,
+    ].filter(Boolean).join(' · ')),
+  ]);
+}
+
+/** An error stops a task, so that no later time overtakes the one that was refused. @param {Run[]} runs */
+async function repairEach(runs) {
+  const counts = { started: 0, existing: 0 };
+  let hasWaited = false;
+  const onWait = () => {
+    if (!hasWaited) say(words.waiting, { kind: 'warning' });
+    hasWaited = true;
+  };
+
+  /** @param {Run[]} ofTask */
+  const repairInOrder = async ofTask => {
+    for (const run of ofTask) counts[await repairOne(run, onWait)]++;
+  };
+
+  // The loops share one iterator, so each task goes to one of them.
+  const tasks = Map.groupBy(runs, run => run.task_id).values();
+  await Promise.all(Array.from({ length: CallsAtOnce }, async () => {
+    for (const ofTask of tasks) await repairInOrder(ofTask).catch(sayFailure);
+  }));
+  return counts;
+}
+
+/** @param {Run} run @param {() => void} onWait */
+async function repairOne(run, onWait) {
+  for (const began = performance.now(); ;) {
+    try {
+      return (await post('retryRun', { ...requestOf(run), unless_settled: true })).existing ? 'existing' : 'started';
+    } catch (failure) {
+      const reason = failure instanceof ApiError && failure.reason;
+      const waitedMs = performance.now() - began;
+      if (reason === 'time_settled') return 'existing';
+      if (reason !== 'limit_reached' || waitedMs > MaxWaitForRoomMs) throw failure;
+      onWait();
+      await new Promise(resolve => setTimeout(resolve, PauseMs + waitedMs / 4));
+    }
+  }
+}
+
+/** runFailed also sends a dismissed run if it is named, so this looks at the runs again. @param {Run[]} runs */
+async function repeatEach(runs) {
+  const current = (await listAll({ status: 'failed' })).filter(run => needsRepair(run) && !run.in_doubt);
+  const allowed = new Set(current.map(run => run.run_id));
+  const ids = runs.map(run => run.run_id).filter(id => allowed.has(id));
+  const counts = { started: 0, existing: runs.length - ids.length };
+  for (const run_ids of chunks(ids, RunsInOneCall)) {
+    const answer = await attempt('runFailed', { run_ids });
+    if (!answer) break;
+    counts.started += answer.started;
+    counts.existing += answer.existing;
+    if (answer.refused) sayFailure(answer.errors[0].message);
+  }
+  return counts;
+}
+
+/** @param {Record<string, string>} filter */
+async function listAll(filter) {
+  /** @type {Run[]} */
+  const runs = [];
+  for (let cursor; cursor !== null;) {
+    /** @type {Answers['listRuns']} */
+    const page = await get('listRuns', { ...filter, cursor, limit: RunsInOneCall });
+    runs.push(...page.runs);
+    cursor = page.next_cursor;
+  }
+  return runs;
+}
