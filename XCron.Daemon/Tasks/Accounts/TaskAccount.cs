@@ -160,16 +160,8 @@ internal sealed class TaskAccount(TaskRecord task, IFailedRuns? listed = null)
         _ when task.IsFollower && time.Skip is { Sequence: 0 } => false,
         null => true,
         { Terms.OnlyLatest: true } ledger => time.ScheduledMs > ledger.SettledUntilMs,
-        var ledger => ledger.IsAmongOlder(time.ScheduledMs) || (time.Latest is { } run && IsExtra(run)),
+        var ledger => ledger.IsAmongOlder(time.ScheduledMs) || time.Latest?.Marks.HasFlag(RunMarks.Extra) == true,
     };
-
-    /// <summary>
-    /// 0.4 did not mark extra runs. But a cron expression is due only at whole seconds, and the times of a former
-    /// interval share their milliseconds.
-    /// </summary>
-    private bool IsExtra(RunAccount run) => run.Marks.HasFlag(RunMarks.Extra)
-        || (run.ScheduledMs % 1000 != 0 && !EncodedDefinition.FormatOf(task.Definition).Contains('@')
-            && !Times.Any(timeMs => timeMs != run.ScheduledMs && (timeMs - run.ScheduledMs) % 1000 == 0));
 
     private bool IsKeptFailure(FinishedRun run) => ReferenceEquals(run, task.KeptFailure);
 
