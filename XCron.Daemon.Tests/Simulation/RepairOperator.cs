@@ -116,4 +116,6 @@ internal sealed record Advice(string Name, long Revision, string Command)
 
     public long TimeMs =>
         DateTimeOffset.Parse(Command.Split(" --at ")[1], CultureInfo.InvariantCulture).ToUnixTimeMilliseconds();
+
+    public override string ToString() => Command;
 }
