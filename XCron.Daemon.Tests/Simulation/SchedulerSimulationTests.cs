@@ -41,6 +41,7 @@ internal sealed class SchedulerSimulationTests
     [TestCase(1, 1)]
     [TestCase(2, 4, Category = "Slow")]
     [TestCase(106, 1, Category = "Slow", Description = "0.4 has dismissed a time of a former interval")]
+    [TestCase(121, 1, Category = "Slow", Description = "a dismissed time that only_latest does not list")]
     [TestCase(124, 1, Category = "Slow", Description = "the retry of a run that a restored task has not had")]
     [TestCase(1333, 1, Category = "Slow", Description = "a dismissal with only_latest after a clock was ahead")]
     [TestCase(1539, 1, Category = "Slow", Description = "a moved time whose calendar changes again and again")]

@@ -20,7 +20,7 @@ internal static class DismissHandler
             return new ApplyResult(ResultCode.Changed);
 
         var before = DebtRules.Name(record, command.Owed);
-        var (after, debts) = EndDebts(before, command);
+        var (after, debts) = EndDebts(before, command, DebtOf(tables, before, command.ScheduledMs));
         var others = 0;
         if (tables.Version.Has(Rule.StoredDismissals))
             (after, others) = MarkRuns(tables, before, after, command);
@@ -45,14 +45,25 @@ internal static class DismissHandler
             && (untilMs > command.NowMs || !tables.Version.Has(Rule.StoredDismissals)) ? untilMs : 0;
     }
 
-    private static (TaskRecord Task, long Debts) EndDebts(TaskRecord task, DismissRun command)
+    /// <summary>
+    /// With only_latest, the ledger lacks the times between its oldest and its newest. One without a run has nothing
+    /// else to keep its dismissal, so it means the debt that stands for it.
+    /// </summary>
+    private static long DebtOf(StateTables tables, TaskRecord task, long timeMs) =>
+        task.Ledger is { Terms.OnlyLatest: true, Debts: [var oldest, .., var newest] }
+        && tables.Version.Has(Rule.StoredDismissals) && oldest.ScheduledMs < timeMs && timeMs < newest.ScheduledMs
+        && new TaskAccount(task, tables.Failures).At(timeMs) is { Latest: null, IsUnsettled: true }
+            ? oldest.ScheduledMs
+            : timeMs;
+
+    private static (TaskRecord Task, long Debts) EndDebts(TaskRecord task, DismissRun command, long debtMs)
     {
         if (task.Ledger is not { } before)
             return (task, 0);
 
         var after = command.UntilMs != 0
             ? DebtRules.DismissUntil(before, command.UntilMs, command.NowMs)
-            : DebtRules.Dismiss(before, command.ScheduledMs, command.NowMs);
+            : DebtRules.Dismiss(before, debtMs, command.NowMs);
         var debts = before.Terms.OnlyLatest
             ? before.Debts.Length == after.Debts.Length ? 0 : 1
             : before.CountDebts() - after.CountDebts();
