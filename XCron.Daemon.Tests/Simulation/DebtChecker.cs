@@ -163,6 +163,8 @@ internal sealed class DebtChecker
             _rows.CheckRestore(model, task);
         if (model.Predecessor is null && !task.Definition.Equals(model.Definition))
             Define(model, task, step);
+        if (step.Command.Update is { CorrectedMs: not 0 and var correctedMs })
+            model.CorrectClock(correctedMs);
         model.View ??= task with { Open = [], Rows = [], Debts = [] };
         foreach (var row in _rows.Follow(model, task, step))
         {

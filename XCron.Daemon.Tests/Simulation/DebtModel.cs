@@ -255,6 +255,9 @@ internal sealed class DebtModel(ExpectedTimes expected, DebtModel? predecessor)
         }
     }
 
+    /// <summary>The times that only a wrong clock had reached become debts again when they come.</summary>
+    public void CorrectClock(long nowMs) => Between(nowMs + 1, long.MaxValue).ToList().ForEach(ForgetState);
+
     /// <summary>The earlier release kept no rows for missed times.</summary>
     public void Raise(long clockMs)
     {
