@@ -43,6 +43,10 @@ internal sealed class InMemoryTasks : ITaskReader
 
     public QueueTable Queues { get; } = new();
 
+    public NeedsTable Needs { get; } = new();
+
+    public Order Order => new(this);
+
     public CalendarTable Calendars { get; } = new();
 
     public long TaskBytes => _tasks.Bytes;

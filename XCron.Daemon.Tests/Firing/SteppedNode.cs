@@ -70,6 +70,8 @@ internal sealed class SteppedNode : IStateObserver, IDisposable
 
     public void QueueChanged() => _timingInbox.Nudge();
 
+    public void WaitsChanged(TaskId[] tasks) => _timingInbox.Rearm(tasks);
+
     public void CalendarChanged(string name) => _timingInbox.Rearm(_replica.Tasks.Calendars.TasksOf(name));
 
     public void Restoring() => Timing.Outage.EndsNow();

@@ -23,10 +23,13 @@ internal sealed class AlertMessage
     private readonly AlertOptions _options;
     private readonly ITaskReader? _tasks;
     private readonly long _told;
+    private readonly long _nowMs;
 
     private AlertMessage(
-        AlertOptions options, ITaskReader? tasks, IReadOnlyList<Incident> incidents, long told, long upTo)
+        AlertOptions options, ITaskReader? tasks, IReadOnlyList<Incident> incidents, long told, long upTo,
+        long nowMs = 0)
     {
+        _nowMs = nowMs;
         (_options, _tasks, _told, Incidents, Count, UpTo) = (options, tasks, told, incidents, incidents.Count, upTo);
         Lines = [.. incidents.Select(incident => LineOf(incident, isNew: incident.Opened > told))];
         Summary = SummaryOf(incidents, told);
@@ -64,7 +67,9 @@ internal sealed class AlertMessage
     /// current incidents.</param>
     /// <param name="options">The options of alerts.</param>
     /// <param name="tasks">Has the details of the tasks. Null for a message without them.</param>
-    public static AlertMessage? Compose(AlertState state, long? told, AlertOptions options, ITaskReader? tasks = null)
+    /// <param name="nowMs">Up to when the details count the times that wait.</param>
+    public static AlertMessage? Compose(
+        AlertState state, long? told, AlertOptions options, ITaskReader? tasks = null, long nowMs = 0)
     {
         // Long lists are cut, so nodes come first, then outstanding times, and then failures.
         var news = state.Incidents
@@ -72,7 +77,7 @@ internal sealed class AlertMessage
             .OrderBy(static incident =>
                 (IsOver(incident), incident.IsOfTask(), incident.Kind == IncidentKind.TaskFailing))
             .ToArray();
-        return news.Length == 0 ? null : new AlertMessage(options, tasks, news, told ?? 0, state.News);
+        return news.Length == 0 ? null : new AlertMessage(options, tasks, news, told ?? 0, state.News, nowMs);
     }
 
     /// <summary>A test message.</summary>
@@ -92,7 +97,7 @@ internal sealed class AlertMessage
 
     /// <summary>Null unless the incident is about a task.</summary>
     public TaskAlert? DetailsOf(Incident incident) =>
-        incident.IsOfTask() ? new TaskAlert(incident, _tasks, _options) : null;
+        incident.IsOfTask() ? new TaskAlert(incident, _tasks, _options, _nowMs) : null;
 
     /// <summary>Whether the address has received this open incident before.</summary>
     public bool IsReminder(Incident incident) => incident.Closed == 0 && incident.Opened <= _told;
@@ -139,6 +144,7 @@ internal sealed class AlertMessage
         var failed = tasks.Where(incident => incident.Opened > told).ToArray();
         var recovered = tasks.Where(IsOver).ToLookup(static incident => incident.Dismissed);
         var owing = incidents.Where(static incident => incident.Kind == IncidentKind.RunsOutstanding).ToLookup(IsOver);
+        var paid = owing[true].ToLookup(incident => DetailsOf(incident)!.HasCaughtUp);
         var others = incidents.Where(static incident => !incident.IsOfTask()).ToArray();
         var parts = new List<string>();
         Name(owing[false], "is not done in time", "are not done in time", "逾期未完成");
@@ -146,7 +152,8 @@ internal sealed class AlertMessage
         Name(tasks.Where(IsReminder), "is still failing", "are still failing", "仍在失败");
         Name(recovered[false], "succeeds again", "succeed again", "已恢复");
         Name(recovered[true], "has had its failure dismissed", "have had their failures dismissed", "的失败已忽略");
-        Name(owing[true], "has no outstanding time any more", "have no outstanding time any more", "的逾期已了结");
+        Name(paid[true], "has caught up", "have caught up", "已追上进度");
+        Name(paid[false], "has no outstanding time any more", "have no outstanding time any more", "的逾期已了结");
         parts.AddRange(others.Take(MaxNamedOthers).Select(incident => $"{SubjectOf(incident)} {Short(incident)}"));
         if (others.Length > MaxNamedOthers)
             parts.Add(More(others.Length - MaxNamedOthers));

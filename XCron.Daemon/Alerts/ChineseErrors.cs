@@ -55,6 +55,7 @@ internal static class ChineseErrors
         ("the calendar moved it to before a run that has already started", "日历把它移到了已开始的执行之前"),
         ("a later time was due before it could start (misfire)", "开始之前，更晚的计划时间已到（misfire）"),
         ("the task was paused", "任务当时已暂停"),
+        ("it was dismissed", "该时间已被忽略"),
         ("the schedule was changed before it could start", "开始之前，计划已被修改"),
         ("* is missing; expected *", "缺少 {0}，应为 {1}"),
         ("the response is *; expected *", "响应是 {0}，应为 {1}"),

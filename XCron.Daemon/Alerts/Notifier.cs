@@ -95,7 +95,8 @@ internal sealed class Notifier(
         if (!await replica.ReadBarrierAsync(stopping) || tasks.Ownership.Of(Shard) != self)
             return;
         state = ReadState();
-        if (AlertMessage.Compose(state, ToldOf(state), options, tasks) is { } message)
+        var nowMs = time.GetUtcNow().ToUnixTimeMilliseconds();
+        if (AlertMessage.Compose(state, ToldOf(state), options, tasks, nowMs) is { } message)
             await TellAsync(message, ToldOf(state), stopping);
     }
 

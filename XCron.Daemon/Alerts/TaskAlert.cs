@@ -21,16 +21,19 @@ internal sealed class TaskAlert
     private readonly Incident _incident;
     private readonly TaskRecord? _task;
     private readonly TaskAccount? _account;
+    private readonly ITaskReader? _tasks;
     private readonly AlertOptions _options;
 
     /// <param name="incident">One that is about a task.</param>
     /// <param name="tasks">Null for a message without details.</param>
     /// <param name="options">The language, and the zone for a task that has none.</param>
-    public TaskAlert(Incident incident, ITaskReader? tasks, AlertOptions options)
+    /// <param name="nowMs">Up to when waiting times are counted.</param>
+    public TaskAlert(Incident incident, ITaskReader? tasks, AlertOptions options, long nowMs)
     {
         var task = tasks?.Find(new TaskId((long)incident.Subject));
         Zone = (task is null ? null : DebtCauses.ZoneOf(task, tasks!.Find)) ?? options.Zone;
-        (_incident, _task, _options) = (incident, task, options);
+        (_incident, _task, _tasks, _options) = (incident, task, tasks, options);
+        Backlog = task is null ? null : Backlog.Of(task, tasks!, nowMs);
         (RunSequence, Work, WorkDetail) = (incident.RunSequence, (Work)incident.Work, incident.WorkDetail);
         (Answer, Error) = (incident.Answer, incident.Detail);
         _account = task is null ? null : new TaskAccount(task, tasks!.Failures);
@@ -40,7 +43,7 @@ internal sealed class TaskAlert
         // The state keeps no words for an outstanding time, because its cause changes.
         var time = _account.At(oldest.ScheduledMs);
         var last = time.Result;
-        Cause = DebtCauses.Of(task!, oldest);
+        Cause = tasks!.Order.CauseOf(task!, oldest);
         RunSequence = time.Latest?.Sequence ?? last?.Sequence ?? 0;
         Work = time.Latest?.Open is { IsUnderWay: true } ? Work.None : time.Work;
         (WorkDetail, Answer, Error) = (last?.WorkDetail ?? "", last?.Answer ?? "", last?.Error ?? "");
@@ -48,6 +51,12 @@ internal sealed class TaskAlert
 
     /// <summary>For outstanding times, this and the following are about the oldest.</summary>
     public DebtCause? Cause { get; }
+
+    /// <summary>For a task in order that is behind; otherwise null.</summary>
+    public Backlog? Backlog { get; }
+
+    /// <summary>Whether the task is in order, and its chain has no time left that is late.</summary>
+    public bool HasCaughtUp => _task is { IsInOrder: true } && Backlog is null;
 
     /// <summary>0 if there is no run, or if it is forgotten.</summary>
     public long RunSequence { get; }
@@ -61,6 +70,7 @@ internal sealed class TaskAlert
 
     /// <summary>What to type first, or empty.</summary>
     public string Command => _task is null || _incident.Closed != 0 ? ""
+        : Backlog is { } backlog ? CommandFor(backlog)
         : Cause is { } cause ? CommandFor(cause)
         : IsOutstanding ? ""
         : CommandFor(_account!.NextRepair);
@@ -73,25 +83,60 @@ internal sealed class TaskAlert
 
     private Zone Zone { get; }
 
-    /// <summary>The id if the name has changed, or if the command line or a chat could misread it.</summary>
-    private string Target => _incident.Name is [var first, ..] name && char.IsAsciiLetter(first)
-        && ChatText.Of(name) == name && name == EncodedDefinition.NameOf(_task!.Definition)
-            ? name
-            : _incident.Subject.ToString(CultureInfo.InvariantCulture);
+    private string Target =>
+        _incident.Name == EncodedDefinition.NameOf(_task!.Definition) ? TargetOf(_task) : $"{_task.Id}";
 
     /// <summary>The outstanding times with their causes, or else the error.</summary>
     public string DetailIn(Language language) =>
-        Cause is null ? _incident.Detail : DebtCauses.Describe(_task!, Zone, language);
+        Cause is null ? _incident.Detail : DebtCauses.Describe(_task!, _tasks!.Order.CauseOf, Zone, language);
 
     /// <param name="isNew">Whether the address has not heard of the incident yet.</param>
-    public string Text(bool isNew) => IsOutstanding ? TextOfOutstanding(isNew) : TextOfFailure(isNew);
+    public string Text(bool isNew) =>
+        (IsOutstanding ? TextOfOutstanding(isNew) : TextOfFailure(isNew))
+        + (_incident.Closed != 0 ? "" : TextOfBacklog());
+
+    /// <summary>The id if the command line or a chat could misread the name.</summary>
+    private static string TargetOf(TaskRecord task) => EncodedDefinition.NameOf(task.Definition) is [var first, ..] name
+        && char.IsAsciiLetter(first) && ChatText.Of(name) == name
+            ? name
+            : task.Id.ToString();
+
+    /// <summary>All incidents that one time causes have the same command.</summary>
+    private string CommandFor(Backlog backlog) => backlog switch
+    {
+        { Root.Task: null } => "xcron status",
+        { NeedsPerson: false } => $"xcron get {TargetOf(backlog.Root.Task)}",
+        { Cause: DebtCause.Paused } => $"xcron resume {TargetOf(backlog.Root.Task)}",
+        _ when Repair.For(backlog.Time!) is Repair.Retry or Repair.MakeUp =>
+            $"xcron retry {TargetOf(backlog.Root.Task)} --at {ExactTime(backlog.Root.ScheduledMs)}",
+        { Cause: DebtCause.Queue or DebtCause.Retrying } => "xcron queue list",
+        _ => $"xcron get {TargetOf(backlog.Root.Task)}",
+    };
+
+    private string TextOfBacklog()
+    {
+        if (Backlog is not { Root: var root, Waiting: var count } backlog)
+            return "";
+
+        var name = root.Name is "" ? $"{root.Task!.Id}" : root.Name;
+        var time = DebtCauses.Format(root.ScheduledMs, Zone);
+        var what = backlog.Cause is { } cause
+            ? Say(
+                $"{name} of {time} ({DebtCauses.InEnglish(cause)})", $"{name} 的 {time}（{DebtCauses.InChinese(cause)}）")
+            : Say($"{name}, which is missing or has no done_within", $"{name}，但它不存在或没有 done_within");
+        var times = count == 0 ? "Later times will wait" : count == 1 ? "1 time waits" : $"{count} times wait";
+        return Say($" {times} for {what}.", $"{(count == 0 ? "之后的时间将" : $"{count} 个时间正在")}等待 {what}。")
+            + (backlog.NeedsPerson
+                ? Say(" A person is needed.", "需要人工处理。")
+                : Say(" xcron is still trying, and will catch up by itself.", "xcron 仍在尝试，之后会自动追上。"));
+    }
 
     private string CommandFor(DebtCause cause) => cause switch
     {
         DebtCause.Paused => $"xcron resume {Target}",
         DebtCause.Queue => "xcron queue list",
         DebtCause.Late => "xcron status",
-        DebtCause.EarlierRun or DebtCause.Running or DebtCause.Retrying => $"xcron get {Target}",
+        DebtCause.EarlierRun or DebtCause.Needs or DebtCause.Running or DebtCause.Retrying => $"xcron get {Target}",
         DebtCause.Failed or DebtCause.Skipped or DebtCause.Cancelled =>
             CommandFor(_account!.NextRepair ?? _account.At(_incident.ScheduledMs)),
     };
@@ -134,6 +179,8 @@ internal sealed class TaskAlert
     private string TextOfOutstanding(bool isNew)
     {
         var oldest = DebtCauses.Format(_incident.ScheduledMs, Zone);
+        if (AlertMessage.IsOver(_incident) && HasCaughtUp)
+            return Say("has caught up. Nothing is outstanding now.", "已追上进度，逾期已全部了结。");
         if (AlertMessage.IsOver(_incident))
         {
             return isNew
@@ -141,7 +188,7 @@ internal sealed class TaskAlert
                 : Say("has no outstanding time any more.", "的逾期已全部了结。");
         }
 
-        var times = Cause is null ? oldest : DetailIn(_options.Language);
+        var times = Cause is null || Backlog is not null ? oldest : DetailIn(_options.Language);
         var error = Error.Length == 0 ? "" : Say($" For {oldest}: {Own(Error)}.", $"{oldest}：{Own(Error)}。");
         return Say($"is not done for {times}.", $"逾期未完成：{times}。") + error + WorkAndAnswer();
     }

@@ -21,6 +21,8 @@ internal static class ApiReason
     public const string NotWatched = "not_watched";
     public const string NoSuchTime = "no_such_time";
     public const string TimeSettled = "time_settled";
+    public const string EarlierTimeOpen = "earlier_time_open";
+    public const string SkipRequired = "skip_required";
     public const string InUse = "in_use";
     public const string LimitReached = "limit_reached";
     public const string ConcurrentChange = "concurrent_change";
@@ -51,7 +53,7 @@ internal static class ApiReason
         [ApiCode.Conflict] =
         [
             "conflict", NameTaken, IdTaken, UpgradePending, HasFollowers, RunInProgress, RunEnded, RunInDoubt,
-            NotPaused, NotWatched, InUse, LimitReached, ConcurrentChange, TimeSettled,
+            NotPaused, NotWatched, InUse, LimitReached, ConcurrentChange, TimeSettled, EarlierTimeOpen, SkipRequired,
         ],
         [ApiCode.TooLarge] = ["too_large"],
         [ApiCode.NoLeader] = [OutcomeUnknown, NotWritten, PartlyWritten],

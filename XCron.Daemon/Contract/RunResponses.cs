@@ -30,6 +30,9 @@ internal record RunResponse
     [Description("In listRuns, what the row needs: retry, make_up, wait or none. retryRun does the first two.")]
     public string? Repair { get; init; }
 
+    [Description("With in_order or needs: the time that holds this one back.")]
+    public TaskTime? WaitsFor { get; init; }
+
     [Description("True if its scheduled time was dismissed.")]
     public bool Dismissed { get; init; }
 
@@ -51,8 +54,8 @@ internal record RunResponse
     [Description("With status=outstanding: the deadline that the time has missed.")]
     public Moment? OutstandingSince { get; init; }
 
-    [Description("With status=outstanding: paused, queue, earlier_run, running, retrying, failed, skipped, cancelled "
-        + "or late.")]
+    [Description("With status=outstanding: paused, queue, earlier_run, running, retrying, failed, skipped, "
+        + "cancelled, needs or late.")]
     public string? Cause { get; init; }
 
     [Description("True if the task has got another URL since this run.")]
@@ -131,8 +134,8 @@ internal sealed record TaskRunResponse : RunResponse
 /// <summary>A scheduled time of a task.</summary>
 internal sealed record TaskTime
 {
-    [Description("The task's id.")]
-    public required string TaskId { get; init; }
+    [Description("The task's id, unless the task is missing or the key does not see it.")]
+    public string? TaskId { get; init; }
 
     [Description("The task's name.")]
     public string? Name { get; init; }
@@ -140,8 +143,17 @@ internal sealed record TaskTime
     [Description("The scheduled time.")]
     public required Moment ScheduledTime { get; init; }
 
-    [Description("What the time needs, as in listRuns.")]
-    public required string Repair { get; init; }
+    [Description("In next_repair: what the time needs, as in listRuns.")]
+    public string? Repair { get; init; }
+
+    [Description("In next_repair of a task in order: why the time is not done, as in listRuns, or missing.")]
+    public string? Cause { get; init; }
+
+    [Description("With cause: how many due times wait behind it.")]
+    public long Waiting { get; init; }
+
+    [Description("With cause: true if nothing more happens until a person acts.")]
+    public bool NeedsPerson { get; init; }
 }
 
 /// <summary>The values of the field repair.</summary>

@@ -141,8 +141,11 @@ internal sealed record TaskResponse
         + "succeeded.")]
     public RunResponse? OpenFailure { get; init; }
 
-    [Description("The latest failed time that has neither succeeded nor been dismissed, also during its retry.")]
+    [Description("The latest failed time that is not settled. With in_order: the time that holds back all others.")]
     public TaskTime? NextRepair { get; init; }
+
+    [Description("With in_order or needs: what holds back its oldest waiting time.")]
+    public TaskTime? WaitsFor { get; init; }
 
     [Description("True if the task has done_within, or inherits it from its chain.")]
     public bool Watched { get; init; }

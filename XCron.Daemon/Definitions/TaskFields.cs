@@ -194,6 +194,16 @@ internal static class TaskFields
         Doc = "With done_within: a success makes up for all earlier times, and a failure alone sends no alert.",
     };
 
+    public static readonly FlagField InOrder = new("in_order", InOrderFieldNumber, byDefault: false)
+    {
+        Doc = "Each due time is retried until it succeeds, and starts only when all earlier ones are settled.",
+    };
+
+    public static readonly NeedsField Needs = new("needs", NeedsFieldNumber)
+    {
+        Doc = "With in_order: a run starts only when these tasks have settled all their due times up to its own.",
+    };
+
     public static readonly TextField Queue = new("queue", QueueFieldNumber, "the name of a queue")
     {
         Doc = "The limits of this queue apply to the task.",
@@ -302,6 +312,8 @@ internal static class TaskFields
             WorkingDays,
             DoneWithin,
             OnlyLatest,
+            InOrder,
+            Needs,
             Alert,
             Queue,
             Retry,

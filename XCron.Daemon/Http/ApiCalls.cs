@@ -155,7 +155,8 @@ internal static class ApiCalls
     public static readonly ApiCall DismissRun = Declare(
         new("/xcron/dismissRun", ApiRole.Write, "Says that scheduled times need no success any more.")
         {
-            Binding = Pipeline.Post(DismissRunOperation.Fields, static scope => new DismissRunOperation(scope.State)),
+            Binding = Pipeline.Post(
+                DismissRunOperation.Fields, static scope => new DismissRunOperation(scope.State, scope.Settings)),
             ServesPrefix = true,
             NeedsTime = true,
             Codes = ChangeCodes,

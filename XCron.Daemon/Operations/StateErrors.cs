@@ -50,6 +50,10 @@ internal static class StateErrors
             "the task has no done_within, follows no task that has it, and has no failed run for this time, so there "
             + "is nothing to dismiss",
             ApiReason.NotWatched),
+        ResultCode.EarlierTimeOpen => Conflict(
+            "the task is in order, and an earlier time has not succeeded; wait for it, or retry or dismiss the "
+            + "next_repair of queryTask",
+            ApiReason.EarlierTimeOpen),
         ResultCode.Settled => Conflict(
             "this time has succeeded, was dismissed or is no longer owed; nothing was sent", ApiReason.TimeSettled),
         ResultCode.RunGoingOn => Conflict(

@@ -36,7 +36,8 @@ internal static class TaskStates
         ReadOnlySpan<byte> definition, TaskPhase phase, bool isRunning, long nextRunMs, TimeProvider time)
     {
         var isWaiting = !isRunning && phase == TaskPhase.Scheduled && nextRunMs != 0
-            && nextRunMs <= time.GetUtcNow().ToUnixTimeMilliseconds() && !EncodedDefinition.QueueOf(definition).IsEmpty;
+            && nextRunMs <= time.GetUtcNow().ToUnixTimeMilliseconds()
+            && (!EncodedDefinition.QueueOf(definition).IsEmpty || EncodedDefinition.IsInOrder(definition));
         return isWaiting ? Waiting : Of(phase, isRunning);
     }
 

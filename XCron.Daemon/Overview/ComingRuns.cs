@@ -80,7 +80,7 @@ internal sealed class ComingRuns(ITaskReader tasks, TimeProvider time) : IDispos
         var run = TaskRun.Due(task, dueMs);
         if (!run.Url.StartsWith(query.UrlPrefix, StringComparison.Ordinal) || (query.Queue ?? run.Queue) != run.Queue
             || !run.Name.StartsWith(query.NamePrefix, StringComparison.Ordinal)
-            || (query.OnlyWaiting && run.Queue == TaskQueue.Default))
+            || (query.OnlyWaiting && run.Queue == TaskQueue.Default && !EncodedDefinition.IsInOrder(task.Definition)))
             return false;
         found.Add(run, place);
         return true;
@@ -109,7 +109,7 @@ internal sealed record DueQuery
     /// <summary>Only runs of this queue; null for all queues.</summary>
     public string? Queue { get; init; }
 
-    /// <summary>Only runs that wait for their queue. Nothing waits in the default queue.</summary>
+    /// <summary>Only runs that wait for their queue, or for their turn in order.</summary>
     public bool OnlyWaiting { get; init; }
 
     public required int Most { get; init; }

@@ -97,6 +97,8 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver, IRecentRun
             NoteOpen(id, record);
             if (record is not { HasFailed: true })
                 _failing.Remove(id);
+            else if (record.Runs is { HasFailure: true })
+                _failing.Add(id, record.OpenFailure!.EndMs, record.OpenFailure.EndMs);
         }
     }
 

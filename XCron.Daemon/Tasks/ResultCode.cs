@@ -83,6 +83,9 @@ internal static class ResultCode
     /// <summary>RetryRun and RunTask with unless_settled: the time needs no success.</summary>
     public const int Settled = 41;
 
+    /// <summary>RunTask, UpdateTask: the task is in order, and an earlier time is not settled.</summary>
+    public const int EarlierTimeOpen = 42;
+
     /// <summary>CreateTasks, UpdateTask, Restore, DeleteCalendar: the calendar does not exist.</summary>
     public const int NoSuchCalendar = 50;
 

@@ -99,4 +99,7 @@ internal readonly record struct Rule(ClusterVersion Since)
 
     /// <summary>A task stores the latest time of a run that its history has dropped.</summary>
     public static Rule ExactForgetting => new(ClusterVersion.V05);
+
+    /// <summary>Tasks can have in_order and needs, and a follower keeps a dismissal ahead of its time.</summary>
+    public static Rule TimesInOrder => new(ClusterVersion.V05);
 }

@@ -55,7 +55,7 @@ internal static class RetryCommand
         {
             Details = task.OpenFailure is null ? [] : [$"To end its failure without a run: xcron dismiss {task.Label}"],
         };
-        return await RepairAsync(cli, task, new(next.TaskId, next.ScheduledTime) { UnlessSettled = true });
+        return await RepairAsync(cli, task, new(next.TaskId!, next.ScheduledTime) { UnlessSettled = true });
     }
 
     private static async Task<int> RepairAsync(Invocation cli, TaskResponse task, RepairRequest request)

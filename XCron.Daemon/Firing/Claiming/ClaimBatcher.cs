@@ -45,7 +45,7 @@ internal sealed class ClaimBatcher(
     /// </summary>
     private const long UnplannableMs = 60_000;
 
-    private readonly ClaimPlanner _planner = new(self, options);
+    private readonly ClaimPlanner _planner = new(self, options) { NextStart = task => tasks.Order.NextStart(task) };
     private readonly BusyTargets _busy = new(tasks, options);
     private readonly ScheduleCache _schedules = new();
     private readonly List<DueTask> _taken = [];
@@ -147,7 +147,7 @@ internal sealed class ClaimBatcher(
                 || FindClaim(record, terms, owners, nowMs, heldSinceMs) is not { } claim
                 || IsPlaceInUse(record, claim))
             {
-                var waitMs = record.Runs?.HasForeign(self) == true ? AgainMs : IdleMs;
+                var waitMs = record.Runs?.HasForeign(self) == true || record.IsInOrder ? AgainMs : IdleMs;
                 _releases.Add(new ClaimRelease(id, record.Revision, nowMs + waitMs, IsWaiting: true));
             }
             else

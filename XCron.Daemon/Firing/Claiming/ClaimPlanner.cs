@@ -15,6 +15,9 @@ internal sealed class ClaimPlanner(OwnerSession self, FiringOptions options)
 {
     private readonly DuePlanner _due = new(options.MisfireThreshold, options.ExpireAtMs);
 
+    /// <summary>For tasks in order, which depend on other tasks: see <c>Order.NextStart</c>.</summary>
+    public Func<TaskRecord, (long AtMs, OpenRun? Run)> NextStart { get; init; } = static _ => default;
+
     /// <param name="record">The task.</param>
     /// <param name="terms">The terms of its schedule.</param>
     /// <param name="schedule">The schedule of the task. Required for a periodic task whose next time is due.</param>
@@ -49,6 +52,9 @@ internal sealed class ClaimPlanner(OwnerSession self, FiringOptions options)
             // The run may have been sent, and must not be sent twice, so it ends.
             return Ending(record, ClaimAction.GiveUp, lost.Sequence, nowMs);
         }
+
+        if (record.IsInOrder)
+            return PlanInOrder(record, terms, schedule, nowMs);
 
         // An idle follower finishes exactly at its end_at, so a waiting run gets no more time either.
         var isPaused = record.Phase == TaskPhase.Paused;
@@ -97,6 +103,8 @@ internal sealed class ClaimPlanner(OwnerSession self, FiringOptions options)
 
     private ClaimRun? PlanIdle(TaskRecord record, in ScheduleTerms terms, ISchedule? schedule, long nowMs)
     {
+        if (record is { IsInOrder: true } and not { NextDueMs: 0, QueuedDueMs: 0 })
+            return PlanInOrder(record, terms, schedule, nowMs);
         if (record.Phase == TaskPhase.Paused)
             return null;
         if (record.QueuedDueMs != 0)
@@ -113,6 +121,19 @@ internal sealed class ClaimPlanner(OwnerSession self, FiringOptions options)
         return record is { IsFollower: true, IsFinished: false }
             ? Ending(record, ClaimAction.Finish, 0, nowMs)
             : Claim(record, ClaimAction.Sweep);
+    }
+
+    /// <summary>A dismissed time is skipped even in a pause, because other tasks may wait for it.</summary>
+    private ClaimRun? PlanInOrder(TaskRecord record, in ScheduleTerms terms, ISchedule? schedule, long nowMs)
+    {
+        if (record.Skips(record.NextDueMs) && record.NextRunMs <= nowMs)
+            return _due.Consume(Claim(record), record, terms, schedule, nowMs);
+
+        var (atMs, run) = NextStart(record);
+        return atMs == 0 || atMs > nowMs ? null
+            : run is not null ? Claim(record, ClaimAction.Retry, run.Sequence)
+            : record.QueuedDueMs != 0 ? _due.ServeQueued(Claim(record), record, terms, schedule, nowMs)
+            : _due.Consume(Claim(record, ClaimAction.Start), record, terms, schedule, nowMs);
     }
 
     /// <summary>Handles the next due time while runs are open.</summary>

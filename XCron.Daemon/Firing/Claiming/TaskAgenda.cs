@@ -224,10 +224,12 @@ internal sealed class TaskAgenda
         if (TryPutOff(id, wakeMs))
             return;
 
-        // A task waits for nothing to be finished, removed or planned again, or if a long job expires.
+        // A task waits for nothing to be finished, removed or planned again, to skip a dismissed time, or if
+        // a long job expires.
         var dueMs = wakeMs == AtOnce ? sinceMs : wakeMs;
         if (task is { Runs: null } and ({ IsFinished: true } or { IsFollower: true }) || IsOutdated(task)
-            || expiryMs <= Math.Max(wakeMs, _nowMs))
+            || expiryMs <= Math.Max(wakeMs, _nowMs)
+            || (task.IsInOrder && task.Skips(task.NextDueMs) && task.NextRunMs <= Math.Max(wakeMs, _nowMs)))
         {
             Enter(id, task.Definition, queue: null, needsPlace: false, dueMs);
             return;
@@ -293,7 +295,9 @@ internal sealed class TaskAgenda
 
     private long WakeAtMs(TaskRecord task, out long expiryMs)
     {
-        var wakeMs = IsOutdated(task) ? AtOnce : task.WakeAtMs(_self);
+        var wakeMs = IsOutdated(task) ? AtOnce
+            : task.IsWatched ? _tasks.Order.WakeAtMs(task, _self)
+            : task.WakeAtMs(_self);
         expiryMs = _outage.ExpiryOf(task);
         return expiryMs == long.MaxValue || (wakeMs != 0 && wakeMs < expiryMs) ? wakeMs : expiryMs;
     }

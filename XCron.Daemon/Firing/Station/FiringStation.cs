@@ -254,6 +254,8 @@ internal sealed class FiringStation : IStateObserver, IDisposable, IAsyncDisposa
             _timingInbox.Nudge();
     }
 
+    public void WaitsChanged(TaskId[] tasks) => _timingInbox.Rearm(tasks);
+
     public void CalendarChanged(string name) => _timingInbox.Rearm(_tasks.Calendars.TasksOf(name));
 
     /// <summary>A node that owned only the old queue must look at the task too.</summary>

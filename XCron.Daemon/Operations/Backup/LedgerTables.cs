@@ -27,7 +27,11 @@ internal static class LedgerTables
         .Time("change_time", one => one.ChangedMs, (one, value) => one.ChangedMs = value)
         .Count("older_count", one => one.OlderCount, (one, value) => one.OlderCount = value)
             .Doc("The first debt stands for this many times, up to older_until.")
-        .Time("older_until", one => one.OlderUntilMs, (one, value) => one.OlderUntilMs = value);
+        .Time("older_until", one => one.OlderUntilMs, (one, value) => one.OlderUntilMs = value)
+        .Count("later_count", one => one.LaterCount, (one, value) => one.LaterCount = value)
+            .Doc("With in_order: how many times after the last debt are outstanding too.")
+        .Time("skip_until", one => one.SkipUntilMs, (one, value) => one.SkipUntilMs = value)
+            .Doc("Dismissed times up to this one are not sent, although in_order is off now.");
 
     public static LineTable<DebtLine> Debt { get; } = new LineTable<DebtLine>("debts.")
         .Time("scheduled_time", one => one.Debt.ScheduledMs, (one, ms) => one.Debt = one.Debt with { ScheduledMs = ms })

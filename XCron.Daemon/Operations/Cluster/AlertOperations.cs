@@ -61,7 +61,9 @@ internal sealed class ListAlertsOperation(
             Title = ResponseValue.OrNull(EncodedDefinition.TitleOf(record?.Definition)),
             Since = new Moment(incident.BeganMs),
             Detail = ResponseValue.OrNull(incident.Kind == IncidentKind.RunsOutstanding && record is not null
-                ? DebtCauses.Describe(record, DebtCauses.ZoneOf(record, state.Tasks.Find) ?? Zone.Utc, Language.English)
+                ? DebtCauses.Describe(
+                    record, state.Tasks.Order.CauseOf, DebtCauses.ZoneOf(record, state.Tasks.Find) ?? Zone.Utc,
+                    Language.English)
                 : incident.Detail),
             TaskId = isOfTask ? task.ToString() : null,
             RunId = incident.Kind == IncidentKind.TaskFailing ? RunId.Format(task, incident.RunSequence) : null,

@@ -1,19 +1,15 @@
 using XCron.Daemon.Contract;
 using XCron.Daemon.Json;
 using XCron.Daemon.Tasks;
-using XCron.Daemon.Tasks.Accounts;
 using XCron.Daemon.Tasks.Commands;
-using XCron.Daemon.Tasks.Encodings;
 using XCron.Daemon.Tasks.Rules;
-using XCron.Daemon.Tasks.Runs;
-using XCron.Daemon.Tasks.Store;
 using XCron.Proto.Tasks;
 using XCron.Raft;
 
 namespace XCron.Daemon.Operations.Runs;
 
 /// <summary>POST /xcron/dismissRun: settles times without a run.</summary>
-internal sealed class DismissRunOperation(StateAccess state)
+internal sealed class DismissRunOperation(StateAccess state, ApiSettings settings)
     : IBodyOperation<DismissRunOperation.Request, DismissResponse>
 {
     /// <summary>How often the command is computed again because the task has changed in the meantime.</summary>
@@ -32,7 +28,10 @@ internal sealed class DismissRunOperation(StateAccess state)
                 "Dismisses all due times up to and including this time. It can be in the future, for a planned pause; "
                     + "a later call replaces it."),
             static (ref json, table, field, request) => json.Time(table, field, request.NowMs, out request.UntilMs)
-                && (request.UntilMs != 0 || json.Refuse(table, field)));
+                && (request.UntilMs != 0 || json.Refuse(table, field)))
+        .Flag(
+            "skip", "With in_order: also dismisses times that have had no attempt. They will never be sent.",
+            static (request, value) => request.Skips = value);
 
     private readonly OptimisticChange _change = new(state.Replica, MaxAttempts, StateErrors.Restless);
 
@@ -48,9 +47,6 @@ internal sealed class DismissRunOperation(StateAccess state)
         {
             (0, 0) => ApiError.BadRequest("scheduled_time and until are both missing; one of them is required"),
             (not 0, not 0) => ApiError.BadRequest("scheduled_time and until are both given; use only one of them"),
-            _ when request.ScheduledMs > request.NowMs => ApiError.BadRequest(
-                $"scheduled_time is {UnixTime.Format(request.ScheduledMs)}, which has not come yet; to dismiss future "
-                + "times, use until"),
             _ => null,
         };
     }
@@ -68,6 +64,13 @@ internal sealed class DismissRunOperation(StateAccess state)
     {
         if (request.Key.FindIn(state.Tasks) is not { } task)
             return request.Key.NotFound();
+        if (request.ScheduledMs > state.NowMs && !task.IsInOrder && !(request.Skips && task.IsFollower))
+        {
+            return ApiError.BadRequest(
+                $"scheduled_time is {UnixTime.Format(request.ScheduledMs)}, which has not come yet; to dismiss future "
+                + "times, use until");
+        }
+
         if (task is { IsWatched: false, Runs: null, LastRun: null })
             return state.ErrorOf(ResultCode.NotWatched, request.Key)!;
         if (!task.IsWatched && await state.RefuseUntilUpgradedAsync(
@@ -82,7 +85,12 @@ internal sealed class DismissRunOperation(StateAccess state)
             : null;
         var account = state.AccountOf(task);
         var givenMs = Math.Max(request.ScheduledMs, request.UntilMs);
-        var timeMs = givenMs > nowMs ? givenMs : new ScheduledTimes(state, account).Find(givenMs) ?? givenMs;
+        var times = new ScheduledTimes(state, account);
+        var foundMs = request.UntilMs > nowMs ? null : times.Find(givenMs);
+        if (foundMs is null && request is { Skips: true, UntilMs: 0 })
+            return times.NoSuchTime(givenMs);
+
+        var timeMs = foundMs ?? givenMs;
         var command = new DismissRun
         {
             TaskId = task.Id.Value,
@@ -92,6 +100,18 @@ internal sealed class DismissRunOperation(StateAccess state)
             NowMs = nowMs,
             Owed = DebtPlanner.Name(task, due, nowMs),
         };
+        var check = new DismissalCheck(state, account, command);
+        if (state.Tasks.Version.Has(Rule.TimesInOrder))
+        {
+            // In order, the watch must list the times for which there is room now.
+            command.NextOwedMs = task.IsInOrder ? 1 : due?.NextAfter(nowMs) ?? 0;
+            command.ExpireAtMs = settings.ExpireAtMs(nowMs);
+            command.Ahead = foundMs is not null && check.IsAhead(request.Skips);
+        }
+
+        if (check.Refuse(request.Skips) is { } refusal)
+            return refusal;
+
         var outcome = await state.Replica.ProposeAsync(TaskCommands.EncodeDismiss(command));
         if (outcome is ProposeOutcome.Applied { Result.Code: ResultCode.Changed })
             return null;
@@ -104,44 +124,8 @@ internal sealed class DismissRunOperation(StateAccess state)
             TaskId = task.Id.ToString(),
             Dismissed = result.Dismissed,
             Outstanding = result.Outstanding,
-            Warnings = WarningOf(command, account, result.Dismissed) is { } warning ? [warning] : null,
+            Warnings = check.WarningsOf(result.Dismissed) is [_, ..] warnings ? warnings : null,
         };
-    }
-
-    /// <summary>A repeated call is no error, but a wrong time must not look like a success.</summary>
-    private static string? WarningOf(DismissRun command, TaskAccount account, long dismissed)
-    {
-        var (task, lastMs) = (account.Task, Math.Max(command.ScheduledMs, command.UntilMs));
-        if (dismissed == 0 && account.OlderDebts.UntilMs is var olderMs && lastMs <= olderMs)
-        {
-            return $"Nothing was dismissed. The times up to {UnixTime.Format(olderMs)} are only counted, and "
-                + "end together: set until to that time or a later one.";
-        }
-
-        if (dismissed == 0 && command.ScheduledMs != 0)
-        {
-            return "Nothing was dismissed: this time has succeeded, was already dismissed, or is not a due time of the "
-                + "task.";
-        }
-
-        var open = account.Runs.Find(run => run.Open is { State: not RunState.Stopping } && Covers(run.ScheduledMs));
-        if (open is not null)
-        {
-            return $"Run {RunId.Format(task.Id, open.Sequence)} is still open, and xcron will still send or retry it. "
-                + "To stop that, cancel the run.";
-        }
-
-        if (!task.IsWatched)
-            return lastMs > command.NowMs ? "The task has no done_within, so future times are not dismissed." : null;
-
-        var isPaused = task.Phase == TaskPhase.Paused;
-        return (task.IsStillDue(lastMs) || Covers(task.QueuedDueMs))
-            && !(isPaused && EncodedDefinition.TermsOf(task.Definition).Misfire == Misfire.Skip)
-            ? $"The schedule will still send a dismissed time{(isPaused ? " after the resume" : "")}, as set by "
-                + "misfire. To stop that, pause the task, and resume it with misfire \"skip\"."
-            : null;
-
-        bool Covers(long timeMs) => timeMs != 0 && command.ScheduledMs <= timeMs && timeMs <= lastMs;
     }
 
     internal sealed class Request
@@ -153,5 +137,6 @@ internal sealed class DismissRunOperation(StateAccess state)
         public TaskKey Key;
         public long ScheduledMs;
         public long UntilMs;
+        public bool Skips;
     }
 }

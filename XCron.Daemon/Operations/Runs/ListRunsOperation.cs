@@ -162,7 +162,7 @@ internal sealed class ListRunsOperation(
     private RunListResponse Find(Request request)
     {
         var account = request.Record is null ? null : state.AccountOf(request.Record);
-        if (request.Status is Outstanding or Unsettled)
+        if (request is { Status: Outstanding or Unsettled } or { Status: RunPresenter.Waiting, Record.IsInOrder: true })
         {
             var rows = new UnsettledRuns(state, _presenter).Find(request);
             return new RunListResponse

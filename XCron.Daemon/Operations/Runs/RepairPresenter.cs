@@ -6,6 +6,7 @@ using XCron.Daemon.Tasks.Accounts;
 using XCron.Daemon.Tasks.Encodings;
 using XCron.Daemon.Tasks.Runs;
 using XCron.Daemon.Tasks.Store;
+using XCron.Daemon.Tasks.Tables;
 
 namespace XCron.Daemon.Operations.Runs;
 
@@ -28,19 +29,41 @@ internal sealed class RepairPresenter(StateAccess state, TaskAccount? only)
         _ => throw new UnreachableException($"No repair: {repair}."),
     };
 
-    public static TaskTime Of(TaskRecord task, TimeAccount time) => new()
+    public TaskTime? NextRepairOf(TaskAccount account)
     {
-        TaskId = task.Id.ToString(),
-        Name = ResponseValue.OrNull(EncodedDefinition.NameOf(task.Definition)),
-        ScheduledTime = new Moment(time.ScheduledMs),
-        Repair = NameOf(Repair.For(time)),
-    };
+        var task = account.Task;
+        if (Backlog.Of(task, state.Tasks, state.NowMs) is { } backlog)
+        {
+            return Of(backlog.Root) with
+            {
+                Repair = backlog.Time is null ? RepairWords.None : NameOf(Repair.For(backlog.Time)),
+                Cause = backlog.Cause?.Name() ?? "missing",
+                Waiting = backlog.Waiting,
+                NeedsPerson = backlog.NeedsPerson,
+            };
+        }
 
-    public static TaskRunResponse With(TaskRunResponse row, TaskRecord task, TimeAccount time) => row with
+        return account.NextRepair is not { } time ? null : new TaskTime
+        {
+            TaskId = task.Id.ToString(),
+            Name = ResponseValue.OrNull(EncodedDefinition.NameOf(task.Definition)),
+            ScheduledTime = new Moment(time.ScheduledMs),
+            Repair = NameOf(Repair.For(time)),
+        };
+    }
+
+    /// <summary>Null unless the time has come, and another one holds it back.</summary>
+    public TaskTime? WaitOf(TaskRecord task, long timeMs) =>
+        task.IsInOrder && timeMs != 0 && timeMs <= state.NowMs && state.Tasks.Order.HoldOf(task, timeMs) is { } hold
+            ? Of(hold)
+            : null;
+
+    public TaskRunResponse With(TaskRunResponse row, TaskRecord task, TimeAccount time) => row with
     {
         Repair = NameOf(Repair.For(time)),
         Dismissed = time.Standing == Standing.Dismissed,
         InDoubt = Repair.For(time) is Repair.Retry or Repair.MakeUp && Repair.IsInDoubt(task, time, keepsId: true),
+        WaitsFor = Repair.For(time) is Repair.Wait ? WaitOf(task, time.ScheduledMs) : null,
     };
 
     /// <summary>Of several rows of one time, only that of its latest run has the repair.</summary>
@@ -53,10 +76,26 @@ internal sealed class RepairPresenter(StateAccess state, TaskAccount? only)
 
         var time = account.At(run.ScheduledMs);
         var isLatest = (time.Latest?.Sequence ?? run.Place.Sequence) == run.Place.Sequence;
-        return run.DueMs != 0 && time.Standing != Standing.Dismissed ? row with { Repair = RepairWords.Wait }
-            : isLatest ? With(row, account.Task, time)
+        if (run.DueMs != 0 && time.Standing != Standing.Dismissed)
+        {
+            var wait = WaitOf(account.Task, run.DueMs);
+            var status = wait is null ? row.Status : RunPresenter.Waiting;
+            return row with { Repair = RepairWords.Wait, WaitsFor = wait, Status = status };
+        }
+
+        return isLatest
+            ? With(row, account.Task, time)
             : row with { Repair = RepairWords.None, Dismissed = time.Standing == Standing.Dismissed };
     }
+
+    private TaskTime Of(Hold hold) => state.Guard?.Prefix.Covers(hold.Name) == false
+        ? new() { ScheduledTime = new Moment(hold.ScheduledMs) }
+        : new()
+        {
+            TaskId = hold.Task?.Id.ToString(),
+            Name = ResponseValue.OrNull(hold.Name),
+            ScheduledTime = new Moment(hold.ScheduledMs),
+        };
 
     private TaskRunResponse WithSkipped(TaskRunResponse row, TaskAccount account, FinishedRun skips)
     {

@@ -4,6 +4,7 @@ using XCron.Daemon.Schedules;
 using XCron.Daemon.Tasks;
 using XCron.Daemon.Tasks.Accounts;
 using XCron.Daemon.Tasks.Encodings;
+using XCron.Daemon.Tasks.Rules;
 using XCron.Daemon.Tasks.Runs;
 using XCron.Raft;
 
@@ -86,13 +87,18 @@ internal sealed class RetryRunOperation(StateAccess state, MemoryBudget budget)
         if (request.UnlessSettled && time.IsSettled)
             return state.ErrorOf(ResultCode.Settled, request.Key)!;
         if (time.Latest is null && (task.IsStillDue(time.ScheduledMs) || time.ScheduledMs > state.NowMs))
-            return state.ErrorOf(ResultCode.StillDue, request.Key)!;
+        {
+            var isHeld = state.Tasks.Order.HoldOf(task, time.ScheduledMs) is not null;
+            return state.ErrorOf(isHeld ? ResultCode.EarlierTimeOpen : ResultCode.StillDue, request.Key)!;
+        }
 
         var (repair, commands) = (Repair.ForNamed(time), new RepairCommands(state, request.UnlessSettled));
         var command = repair switch
         {
-            Repair.Retry { Run: var run } when request.Means(run) => commands.Retry(account, run.Sequence, run.Attempt),
             Repair.MakeUp => commands.MakeUp(account, time.ScheduledMs),
+            Repair.Retry or Repair.Wait when time.Latest is { } run && request.Means(run)
+                && (!run.IsOpen || OrderRules.CanHasten(task, run.Open!)) =>
+                commands.Retry(account, run.Sequence, run.Attempt),
             _ => null,
         };
         var result = new ChangeResult(task.Id, time.Latest?.Sequence ?? 0)
@@ -102,7 +108,8 @@ internal sealed class RetryRunOperation(StateAccess state, MemoryBudget budget)
         };
 
         // The memory that is counted for a task includes only its first open run.
-        if (command is not null && task.Runs is not null && budget.RefuseGrowth(0) is { } noMemory)
+        if (command is not null && repair is not Repair.Wait && task.Runs is not null
+            && budget.RefuseGrowth(0) is { } noMemory)
             return noMemory;
         if (command is not null && !request.IsDryRun)
         {
@@ -116,7 +123,7 @@ internal sealed class RetryRunOperation(StateAccess state, MemoryBudget budget)
         return ChangePresenter.ResponseOf(result, warning is null ? null : [warning]) with
         {
             ScheduledTime = new Moment(time.ScheduledMs),
-            Repair = !result.Existing ? RepairPresenter.NameOf(repair)
+            Repair = !result.Existing ? (repair is Repair.MakeUp ? RepairWords.MakeUp : RepairWords.Retry)
                 : result.Running ? RepairWords.Wait
                 : RepairWords.None,
             Settled = time.IsSettled,
@@ -151,7 +158,7 @@ internal sealed class RetryRunOperation(StateAccess state, MemoryBudget budget)
         public bool IsDryRun;
 
         /// <summary>False if the caller has seen an earlier run or attempt than this one.</summary>
-        public bool Means(FinishedRun latest) =>
+        public bool Means(RunAccount latest) =>
             (Run?.Sequence ?? latest.Sequence) == latest.Sequence && (Attempt == 0 || Attempt == latest.Attempt);
     }
 }

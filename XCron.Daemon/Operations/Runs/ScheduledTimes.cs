@@ -19,15 +19,8 @@ internal sealed class ScheduledTimes(StateAccess state, TaskAccount account)
     private const int SecondMs = 1000;
 
     /// <summary>The tasks before it in its chain, the nearest first.</summary>
-    private IEnumerable<TaskRecord> Predecessors
-    {
-        get
-        {
-            var task = account.Task;
-            while (state.Tasks.Find(task.Predecessor) is { } earlier && earlier.HasFollower(task.Id))
-                yield return task = earlier;
-        }
-    }
+    private IEnumerable<TaskRecord> Predecessors =>
+        state.Tasks.Order.Up(account.Task).Skip(1).TakeWhile(task => state.Shows(task.Id));
 
     private IEnumerable<long> TimesOfChain => Predecessors.SelectMany(task => state.AccountOf(task).Times);
 
@@ -55,7 +48,7 @@ internal sealed class ScheduledTimes(StateAccess state, TaskAccount account)
             .OrderBy(timeMs => Math.Abs(timeMs - givenMs)).Take(2).Order().Select(Show).ToList();
         return new ApiError(
             ApiCode.NoSuchTask,
-            $"scheduled_time is {Show(givenMs)}, which is not a scheduled time of the task; nothing was sent"
+            $"scheduled_time is {Show(givenMs)}, which is not a scheduled time of the task; nothing was changed"
             + (nearest.Count == 0 ? "" : $". Nearest: {string.Join(" and ", nearest)}"),
             ApiReason.NoSuchTime);
 
@@ -79,6 +72,14 @@ internal sealed class ScheduledTimes(StateAccess state, TaskAccount account)
         var nextMs = due.OldestKept(firstMs, lastMs, Ledger.MaxDebts);
         for (; nextMs != 0 && nextMs < lastMs; nextMs = due.NextAfter(nextMs))
             yield return nextMs;
+    }
+
+    /// <summary>The due times from the next one on that have come, and have not been sent.</summary>
+    public IEnumerable<long> Waiting()
+    {
+        var (due, nowMs) = (FindSchedule(), state.NowMs);
+        for (var timeMs = account.Task.NextDueMs; timeMs != 0 && timeMs <= nowMs; timeMs = due?.NextAfter(timeMs) ?? 0)
+            yield return timeMs;
     }
 
     /// <summary>The due times just before a time, and from it on.</summary>

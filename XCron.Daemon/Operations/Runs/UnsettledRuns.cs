@@ -11,10 +11,16 @@ internal sealed class UnsettledRuns(StateAccess state, RunPresenter presenter)
     public const string Outstanding = "outstanding";
     public const string Unsettled = "unsettled";
 
+    /// <summary>How many times of a task are computed from its schedule, beside those that the state names.</summary>
+    private const int MaxUnnamed = 3000;
+
+    private readonly RepairPresenter _repairs = new(state, null);
+
     /// <summary>Returns one row more than the page needs, if there is one.</summary>
     public List<(RunPlace Place, TaskRunResponse Row)> Find(ListRunsOperation.Request request)
     {
         var found = new FirstFew<(TaskAccount Account, long TimeMs), RunPlace>(request.Limit + 1);
+        var (isOutstanding, isWaiting) = (request.Status == Outstanding, request.Status == RunPresenter.Waiting);
         var tasks = request.Record is { } only ? [(0, only.Id)] : state.Tasks.Debts.FindOutstanding();
         foreach (var (oldestMs, id) in tasks)
         {
@@ -24,8 +30,7 @@ internal sealed class UnsettledRuns(StateAccess state, RunPresenter presenter)
                 continue;
 
             var account = state.AccountOf(task);
-            var isOutstanding = request.Status == Outstanding;
-            foreach (var timeMs in isOutstanding ? account.Outstanding.Select(TimeOf) : UnsettledOf(account))
+            foreach (var timeMs in isOutstanding ? account.Outstanding.Select(TimeOf) : UnsettledOf(account, isWaiting))
             {
                 var place = RunPlace.OfDue(timeMs, id);
                 if (request.Covers(timeMs, Math.Max(timeMs, isOutstanding ? account.OlderDebts.UntilMs : 0), place))
@@ -34,21 +39,30 @@ internal sealed class UnsettledRuns(StateAccess state, RunPresenter presenter)
         }
 
         return found.Take().ConvertAll(one =>
-            (RunPlace.OfDue(one.TimeMs, one.Account.Task.Id), RowOf(one.Account, one.Account.At(one.TimeMs))));
+        {
+            var row = RowOf(one.Account, one.Account.At(one.TimeMs));
+            row = isWaiting ? row with { Status = RunPresenter.Waiting } : row;
+            return (RunPlace.OfDue(one.TimeMs, one.Account.Task.Id), row);
+        });
 
         static long TimeOf(Debt debt) => debt.ScheduledMs;
     }
 
-    private IEnumerable<long> UnsettledOf(TaskAccount account) =>
-        account.Skips.Where(static row => row.Missed > 2).SelectMany(new ScheduledTimes(state, account).Within)
-            .Take(Ledger.MaxDebts + RunHistory.MaxKept).Select(account.At).Where(static time => time.IsUnsettled)
-            .Concat(account.Unsettled).Select(static time => time.ScheduledMs).Distinct();
+    private IEnumerable<long> UnsettledOf(TaskAccount account, bool onlyWaiting)
+    {
+        var times = new ScheduledTimes(state, account);
+        return (account.Task.IsInOrder ? times.Waiting() : [])
+            .Concat(account.Skips.Where(static row => row.Missed > 2).SelectMany(times.Within))
+            .Take(MaxUnnamed).Select(account.At).Where(static time => time.IsUnsettled).Concat(account.Unsettled)
+            .Where(time => !onlyWaiting || time is { Standing: Standing.Coming } or { Latest.Open.IsWaiting: true })
+            .Select(static time => time.ScheduledMs).Distinct();
+    }
 
     private TaskRunResponse RowOf(TaskAccount account, TimeAccount time)
     {
         var (task, older) = (account.Task, account.OlderDebts);
         var isOlder = time.Debt is not null && time.ScheduledMs <= older.UntilMs;
-        var row = RepairPresenter.With(presenter.Of(TaskRun.Of(task, time)), task, time) with
+        var row = _repairs.With(presenter.Of(TaskRun.Of(task, time)), task, time) with
         {
             ScheduledTime = new Moment(time.ScheduledMs),
             Missed = isOlder ? older.Count : 0,
@@ -57,7 +71,11 @@ internal sealed class UnsettledRuns(StateAccess state, RunPresenter presenter)
         if (time.Debt is not { } debt)
             return row;
         if (debt.State == DebtState.Outstanding)
-            row = row with { OutstandingSince = new Moment(debt.DeadlineMs), Cause = DebtCauses.Of(task, debt).Name() };
+        {
+            var cause = state.Tasks.Order.CauseOf(task, debt);
+            row = row with { OutstandingSince = new Moment(debt.DeadlineMs), Cause = cause.Name() };
+        }
+
         return time.Latest is { IsOpen: true } ? row : row with
         {
             Status = debt.Status is { } status ? RunPresenter.StatusName(status) : RunPresenter.Due,

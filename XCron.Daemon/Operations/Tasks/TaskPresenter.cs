@@ -11,6 +11,7 @@ namespace XCron.Daemon.Operations.Tasks;
 internal sealed class TaskPresenter(StateAccess state, IClusterView clusterView)
 {
     private readonly RunPresenter _runs = new(state, clusterView);
+    private readonly RepairPresenter _repairs = new(state, null);
 
     public TaskResponse Of(TaskRecord record, Audience audience)
     {
@@ -36,7 +37,8 @@ internal sealed class TaskPresenter(StateAccess state, IClusterView clusterView)
             PauseNote = ResponseValue.OrNull(record.Pause?.Note ?? ""),
             LastRun = record.LastRun is { } last ? _runs.Of(record.Id, last) : null,
             OpenFailure = record.OpenFailure is { } failure ? _runs.Of(record.Id, failure) : null,
-            NextRepair = account.NextRepair is { } time ? RepairPresenter.Of(record, time) : null,
+            NextRepair = _repairs.NextRepairOf(account),
+            WaitsFor = _repairs.WaitOf(record, record.Runs?.FindNotBegun()?.ScheduledMs ?? record.NextDueMs),
             Watched = record.IsWatched,
             Outstanding = account.OutstandingCount,
             DismissedUntil = account.DismissedUntilMs > state.NowMs ? new Moment(account.DismissedUntilMs) : null,

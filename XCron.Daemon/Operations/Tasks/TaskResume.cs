@@ -19,6 +19,14 @@ internal sealed record TaskResume(ResumeTask Command, long Missed = 0, long Runs
     {
         var resume = Plan(record, state, settings);
 
+        if (record.IsInOrder)
+        {
+            var resumed = record with { Phase = TaskPhase.Scheduled };
+            var (atMs, next) = IsQueuePaused(record, state) ? default : state.Tasks.Order.NextStart(resumed);
+            var timeMs = next?.ScheduledMs ?? (record.QueuedDueMs != 0 ? record.QueuedDueMs : record.NextDueMs);
+            resume = resume with { RunsNowMs = atMs != 0 && atMs <= state.NowMs ? timeMs : 0 };
+        }
+
         // A run that a restore has held back goes first, unless the next due time ends its retries.
         OpenRun[] runs = record.Runs is null ? [] : [.. record.Runs.AsSpan()];
         return resume.RunsNowMs == 0 && !IsQueuePaused(record, state) && Array.FindLast(
@@ -46,8 +54,9 @@ internal sealed record TaskResume(ResumeTask Command, long Missed = 0, long Runs
         }
 
         // If the calendar has changed, the owner first plans the task again, and then handles what was missed.
+        // A task in order misses nothing.
         var calendar = CalendarPlanner.Of(record, state.Tasks.Calendars);
-        if (calendar?.HasPlanned(record) == false)
+        if (calendar?.HasPlanned(record) == false || record is { IsInOrder: true, HasFuture: true })
             return new(resume);
         var anchorMs = record.NextDueMs != 0 ? record.NextDueMs : record.CreateTimeMs;
         var schedule = calendar?.Schedule ?? new ScheduleCache().Find(terms, anchorMs);

@@ -30,6 +30,12 @@ internal sealed class GuardedTasks(ITaskReader all, PrefixGuard guard) : ITaskRe
     /// <inheritdoc cref="Sets"/>
     public DebtTable Debts => all.Debts;
 
+    /// <inheritdoc cref="Sets"/>
+    public NeedsTable Needs => all.Needs;
+
+    /// <summary>Whoever shows a hold asks whether the key sees its task.</summary>
+    public Order Order => all.Order;
+
     /// <summary>For questions about the runs of a task that the key sees.</summary>
     public FailureLog Failures => all.Failures;
 

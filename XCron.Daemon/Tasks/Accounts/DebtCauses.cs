@@ -55,14 +55,15 @@ internal static class DebtCauses
     public static string Name(this DebtCause cause) => JsonNamingPolicy.SnakeCaseLower.ConvertName(cause.ToString());
 
     /// <summary>The outstanding times of a task with their causes, in words. Empty if it has none.</summary>
-    public static string Describe(TaskRecord task, Zone zone, Language language)
+    public static string Describe(
+        TaskRecord task, Func<TaskRecord, Debt, DebtCause> causeOf, Zone zone, Language language)
     {
         if (task.Ledger is not { } ledger)
             return "";
         var isChinese = language == Language.Chinese;
         Debt[] debts = [.. ledger.Outstanding];
         Debt[] named = debts.Length > MaxNamed + 1 ? [.. debts[..MaxNamed], debts[^1]] : debts;
-        var text = string.Join(isChinese ? "；" : "; ", named.GroupBy(debt => Of(task, debt)).Select(same =>
+        var text = string.Join(isChinese ? "；" : "; ", named.GroupBy(debt => causeOf(task, debt)).Select(same =>
         {
             var times = string.Join(isChinese ? "、" : ", ", same.Select(debt => Format(debt.ScheduledMs, zone)));
             return isChinese ? $"{times}（{InChinese(same.Key)}）" : $"{times} ({InEnglish(same.Key)})";
@@ -93,11 +94,12 @@ internal static class DebtCauses
             : DebtCause.Late;
     }
 
-    private static string InEnglish(DebtCause cause) => cause switch
+    public static string InEnglish(DebtCause cause) => cause switch
     {
         DebtCause.Paused => "the task is paused",
         DebtCause.Queue => "waiting for its queue",
         DebtCause.EarlierRun => "waiting for an earlier run",
+        DebtCause.Needs => "waiting for a task that it needs",
         DebtCause.Running => "still running",
         DebtCause.Retrying => "still retrying",
         DebtCause.Failed => "failed",
@@ -106,11 +108,12 @@ internal static class DebtCauses
         DebtCause.Late => "no node has started it yet",
     };
 
-    private static string InChinese(DebtCause cause) => cause switch
+    public static string InChinese(DebtCause cause) => cause switch
     {
         DebtCause.Paused => "任务已暂停",
         DebtCause.Queue => "正在队列中等待",
         DebtCause.EarlierRun => "正在等待之前的执行",
+        DebtCause.Needs => "正在等待所依赖的任务",
         DebtCause.Running => "仍在执行",
         DebtCause.Retrying => "仍在重试",
         DebtCause.Failed => "执行失败",
@@ -125,6 +128,7 @@ internal enum DebtCause
     Paused,
     Queue,
     EarlierRun,
+    Needs,
     Running,
     Retrying,
     Failed,

@@ -29,7 +29,7 @@ internal sealed class TaskAccount(TaskRecord task, IFailedRuns? listed = null)
     /// <summary>Every time that the state names, oldest first. Of skipped times, it names the first and last.</summary>
     public IEnumerable<long> Times => Runs.Select(static run => run.ScheduledMs)
         .Concat(Skips.SelectMany(static skip => (long[])[skip.ScheduledMs, skip.LastScheduledMs]))
-        .Concat((task.Ledger?.Debts ?? []).Select(static debt => debt.ScheduledMs))
+        .Concat(Debts.Select(static debt => debt.ScheduledMs))
         .Concat((listed?.Between(task.Id, 0, long.MaxValue) ?? []).Select(static run => run.ScheduledMs))
         .Append(task.QueuedDueMs).Where(static timeMs => timeMs != 0).Distinct().Order();
 
@@ -52,6 +52,38 @@ internal sealed class TaskAccount(TaskRecord task, IFailedRuns? listed = null)
 
     /// <summary>How many of the oldest debts are only counted, and the last of them. The first has their row.</summary>
     public (long Count, long UntilMs) OlderDebts => (task.Ledger?.OlderCount ?? 0, task.Ledger?.OlderUntilMs ?? 0);
+
+    /// <summary>
+    /// The oldest due time that is not settled, which can be in the future; the maximum if none is known. A follower
+    /// knows only the times that have reached it. This reads no history.
+    /// </summary>
+    public long FirstUnsettledMs
+    {
+        get
+        {
+            if (task.Ledger is not { } ledger)
+                return long.MaxValue;
+
+            // Behind a dismissed time that stays due, the ledger knows how far it has named the times.
+            var nextMs = task.NextDueMs != 0 && ledger.Dismisses(task.NextDueMs) && !task.IsInOrder
+                ? Math.Max(ledger.NextOwedMs, Math.Max(task.NextDueMs, ledger.DismissedUntilMs) + 1)
+                : task.NextDueMs;
+            var firstMs = long.MaxValue;
+            Note(nextMs);
+            Note(ledger.Dismisses(task.QueuedDueMs) ? 0 : task.QueuedDueMs);
+            Note(ledger.Debts.FirstOrDefault(static debt => debt.State != DebtState.Dismissed).ScheduledMs);
+
+            // A run that began before the watch has no debt.
+            foreach (var run in task.Runs is null ? [] : task.Runs.AsSpan())
+                Note(run is { IsByHand: false, Marks: RunMarks.None } ? run.ScheduledMs : 0);
+            return firstMs;
+
+            void Note(long timeMs) => firstMs = timeMs == 0 ? firstMs : Math.Min(firstMs, timeMs);
+        }
+    }
+
+    /// <summary>The times that the ledger lists, oldest first. Dismissed ones are still to come.</summary>
+    public IReadOnlyList<Debt> Debts => task.Ledger?.Debts ?? [];
 
     public long DismissedUntilMs => task.Ledger?.DismissedUntilMs ?? 0;
 

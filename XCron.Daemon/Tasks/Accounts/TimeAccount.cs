@@ -63,6 +63,8 @@ internal sealed record RunAccount(OpenRun? Open, FinishedRun? Ended)
 
     public long ScheduledMs => Open?.ScheduledMs ?? Ended!.ScheduledMs;
 
+    public int Attempt => Open?.Attempt ?? Ended!.Attempt;
+
     public string AfterRun => Open?.AfterRun ?? Ended!.AfterRun;
 
     public RunMarks Marks => Open?.Marks ?? Ended!.Marks;

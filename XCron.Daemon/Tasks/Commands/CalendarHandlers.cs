@@ -24,6 +24,7 @@ internal static class CalendarHandlers
         {
             tables.Calendars.Put(new StoredCalendar(command));
             tables.Observers.CalendarChanged(command.Name);
+            tables.Observers.WaitsChanged([.. tables.Needs.Names().SelectMany(tables.Needs.Of).Order()]);
             var action = isRestored ? ChangeAction.Restore : known is null ? ChangeAction.Create : ChangeAction.Update;
             tables.Changes.Note(ChangeKind.Calendar, command.Name, action, known?.Message, command);
         }

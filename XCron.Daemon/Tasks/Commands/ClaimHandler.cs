@@ -44,7 +44,7 @@ internal static class ClaimHandler
     {
         if (claim.Action == ClaimAction.Sweep)
         {
-            if (!ClaimRules.MaySweep(record, nowMs))
+            if (!ClaimRules.MaySweep(record, nowMs) || tables.Order.IsNeeded(record))
                 return false;
 
             tables.Sweep(record);
@@ -62,13 +62,15 @@ internal static class ClaimHandler
         var earlier = after.Run is null ? null : record.Runs?.Find(after.Run.Sequence);
         var hasAttempt = ClaimRules.OpensAttempt(claim.Action) && after.Run is { } run
             && run.Attempt != earlier?.Attempt;
+        if (hasAttempt && record.IsInOrder && tables.Order.HoldOf(record, after.Run!.ScheduledMs) is not null)
+            return false;
         if (hasAttempt && !claim.Secret.IsEmpty)
         {
             var isInDoubt = tables.Version.Has(Rule.JobsInDoubt) && earlier is { MayBeAtWork: true };
             after = JobRules.WithToken(after, claim.Secret, isInDoubt);
         }
 
-        if (ClaimRules.UsesDue(claim.Action) || claim.Missed > 0)
+        if ((ClaimRules.UsesDue(claim.Action) || claim.Missed > 0) && !record.IsInOrder)
             after = RunEnding.Overtake(after, claim.ScheduledMs, tables.Version);
         if (claim.Plan is not null && record.Plan is not null)
             after = after with { Plan = claim.Plan };
@@ -77,6 +79,8 @@ internal static class ClaimHandler
         after = tables.Change(record, after);
         if (hasAttempt)
             tables.Observers.AttemptGranted(session, after);
+        if (claim.Reason == SkipReason.Dismissed)
+            tables.Chains.TimeDismissed(record.Id, claim.MissedUntilMs, nowMs);
         return true;
     }
 
@@ -84,7 +88,9 @@ internal static class ClaimHandler
     {
         if (claim.Action == ClaimAction.Replan)
             return DebtRules.Replan(after, claim.Owed, nowMs);
-        after = after with { Ledger = DebtRules.Name(before, claim.Owed).Ledger };
+        // In order, a claim lists times that were counted as outstanding already.
+        var ledger = DebtRules.Name(before, claim.Owed).Ledger!;
+        after = after with { Ledger = before.IsInOrder ? DebtRules.Mark(ledger, nowMs) : ledger };
         return before.NextDueMs != 0 && after.NextDueMs == 0
             ? DebtRules.EndSchedule(after, Math.Max(claim.ScheduledMs, claim.MissedUntilMs), nowMs)
             : after;

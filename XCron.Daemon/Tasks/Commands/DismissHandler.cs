@@ -19,7 +19,7 @@ internal static class DismissHandler
         if (record.Revision != command.Revision)
             return new ApplyResult(ResultCode.Changed);
 
-        var before = DebtRules.Name(record, command.Owed);
+        var before = Name(record, command);
         var (after, debts) = EndDebts(before, command, DebtOf(tables, before, command.ScheduledMs));
         var others = 0;
         if (tables.Version.Has(Rule.StoredDismissals))
@@ -27,7 +27,11 @@ internal static class DismissHandler
         if (!record.IsWatched && ReferenceEquals(after, before))
             return new ApplyResult(ResultCode.NotWatched);
         if (!ReferenceEquals(after, before))
-            tables.Change(record, after with { Revision = record.Revision + 1 });
+        {
+            after = record.IsInOrder ? OrderRules.EndDismissed(after, command) : after;
+            after = tables.Change(record, after with { Revision = record.Revision + 1 });
+            PassOn(tables, record.IsFollower ? record : before, after, command.NowMs);
+        }
 
         var dismissed = before.Ledger is { Terms.OnlyLatest: true } ? Math.Min(debts + others, 1) : debts + others;
         if (dismissed > 0 || PlannedUntilMs(before) != PlannedUntilMs(after))
@@ -55,6 +59,30 @@ internal static class DismissHandler
         && new TaskAccount(task, tables.Failures).At(timeMs) is { Latest: null, IsUnsettled: true }
             ? oldest.ScheduledMs
             : timeMs;
+
+    private static TaskRecord Name(TaskRecord task, DismissRun command)
+    {
+        task = DebtRules.Name(task, command.Owed);
+        if (command.Ahead)
+            task = DebtRules.Name(task, new() { Times = { new EvenTimes { FirstMs = command.ScheduledMs } } });
+        return command.NextOwedMs != 0 && task.Ledger is { } ledger
+            ? task with { Ledger = ledger with { NextOwedMs = command.NextOwedMs } }
+            : task;
+    }
+
+    /// <summary>In order, a time that is still to come is passed on when the schedule skips it.</summary>
+    private static void PassOn(StateTables tables, TaskRecord before, TaskRecord after, long nowMs)
+    {
+        if (after.Followers.IsEmpty || (!after.IsInOrder && tables.Needs.IsEmpty))
+            return;
+
+        foreach (var timeMs in new TaskAccount(before).Debts.Select(static debt => debt.ScheduledMs))
+        {
+            if (before.Ledger!.Owes(timeMs) && !after.Ledger!.Owes(timeMs)
+                && !(after.IsInOrder && after.IsStillDue(timeMs)))
+                tables.Chains.TimeDismissed(after.Id, timeMs, nowMs);
+        }
+    }
 
     private static (TaskRecord Task, long Debts) EndDebts(TaskRecord task, DismissRun command, long debtMs)
     {

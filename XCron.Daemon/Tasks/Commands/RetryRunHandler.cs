@@ -10,7 +10,8 @@ namespace XCron.Daemon.Tasks.Commands;
 
 /// <summary>
 /// Opens a failed or cancelled run again. It waits for its turn like a manual run. Only the latest run of a scheduled
-/// time can be retried. For any other, nothing changes, and the result names the latest.
+/// time can be retried. For any other, nothing changes, and the result names the latest. An open run in order gets
+/// its next attempt now.
 /// </summary>
 internal static class RetryRunHandler
 {
@@ -27,17 +28,25 @@ internal static class RetryRunHandler
             return new ApplyResult(ResultCode.Settled);
 
         var result = new ChangeResult(record.Id, latest.Sequence) { Running = latest.IsOpen, Existing = true };
-        if (latest.Sequence != named.Sequence || latest.Ended is not { Status: not RunStatus.Ok } ended
-            || (command.Attempt != 0 && command.Attempt != ended.Attempt)
-            || (latest.IsOnlyListed && time.Standing == Standing.Succeeded))
+        if (latest.Sequence != named.Sequence || (command.Attempt != 0 && command.Attempt != latest.Attempt)
+            || latest.Ended?.Status == RunStatus.Ok || (latest.IsOnlyListed && time.Standing == Standing.Succeeded)
+            || (latest.IsOpen && !OrderRules.CanHasten(record, latest.Open!)))
             return new ApplyResult(ResultCode.Ok, result.Encode());
-        if (record.Runs?.Count >= OpenRuns.Most)
-            return new ApplyResult(ResultCode.TooManyRuns);
 
-        tables.Reopen(record.Id, ended.Sequence);
-        tables.Change(record, ReopenRules.Reopen(record, ended, command.NowMs, tables.Version));
+        if (latest.Ended is { } ended)
+        {
+            if (record.Runs?.Count >= OpenRuns.Most)
+                return new ApplyResult(ResultCode.TooManyRuns);
+            tables.Reopen(record.Id, ended.Sequence);
+            tables.Change(record, ReopenRules.Reopen(record, ended, command.NowMs, tables.Version));
+        }
+        else
+        {
+            tables.Change(record, OrderRules.Hasten(record, latest.Open!, command.NowMs));
+        }
+
         tables.Changes.Note(
-            ChangeAction.Retry, record, new() { RunSequence = ended.Sequence, ScheduledMs = ended.ScheduledMs });
+            ChangeAction.Retry, record, new() { RunSequence = latest.Sequence, ScheduledMs = latest.ScheduledMs });
         return new ApplyResult(ResultCode.Ok, (result with { Running = true, Existing = false }).Encode());
     }
 }

@@ -50,7 +50,7 @@ internal static class RunTaskHandler
         if (known is not null)
             return Ok(new ChangeResult(record.Id, known.Sequence) { Running = known.IsOpen, Existing = true });
         return !command.OffSchedule && record.IsStillDue(scheduledMs)
-            ? new ApplyResult(ResultCode.StillDue)
+            ? new ApplyResult(IsBehind(tables, record, scheduledMs) ? ResultCode.EarlierTimeOpen : ResultCode.StillDue)
             : Open(tables, account, scheduledMs, former?.AfterRun ?? "", command);
     }
 
@@ -60,9 +60,14 @@ internal static class RunTaskHandler
     private static ApplyResult Open(
         StateTables tables, TaskAccount account, long scheduledMs, string afterRun, RunTask command)
     {
-        // A long job gets its token from a claim.
+        // The repair of a debt waits for the earlier ones. A person who asks for a run is told of them.
         var (record, nowMs) = (account.Task, command.NowMs);
-        var waits = command.Waits || record.Queue is not null || EncodedDefinition.IsAsync(record.Definition);
+        if (IsBehind(tables, record, scheduledMs) && !(command.Waits && record.Ledger!.Owes(scheduledMs)))
+            return new ApplyResult(ResultCode.EarlierTimeOpen);
+
+        // A long job gets its token from a claim.
+        var waits = command.Waits || record.Queue is not null || EncodedDefinition.IsAsync(record.Definition)
+            || tables.Order.HoldOf(record, scheduledMs) is not null;
         var owner = waits ? OwnerSession.None : tables.Owners.Current.Of(record);
         if (owner.IsNone && !waits)
             return new ApplyResult(ResultCode.NoOwner);
@@ -107,6 +112,9 @@ internal static class RunTaskHandler
             tables.Observers.AttemptGranted(owner, after);
         return Ok(new ChangeResult(record.Id, sequence) { Running = true });
     }
+
+    private static bool IsBehind(StateTables tables, TaskRecord task, long timeMs) =>
+        task.IsInOrder && tables.Order.EarlierThan(task, timeMs) is not null;
 
     private static ApplyResult Ok(ChangeResult answer) => new(ResultCode.Ok, answer.Encode());
 

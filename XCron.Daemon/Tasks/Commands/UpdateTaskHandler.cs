@@ -50,7 +50,7 @@ internal static class UpdateTaskHandler
         // A follower has no option of its own. Its chain decides whether it stays watched.
         if (!after.IsFollower || (!record.IsFollower && !tables.Version.Has(Rule.FollowersKeepDebts)))
             after = DebtRules.Watch(after, EncodedDefinition.WatchOf(definition), command.NowMs);
-        tables.Redefine(record, WaitForEnds(after), name);
+        tables.Redefine(record, OrderRules.Switch(record, WaitForEnds(after)), name);
         if (command.CorrectedMs != 0)
         {
             foreach (var (ahead, right) in ClockRules.Rewind(tables.Find(record.Id)!, tables.Find, command.CorrectedMs))

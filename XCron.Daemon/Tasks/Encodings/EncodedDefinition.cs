@@ -88,8 +88,9 @@ internal static class EncodedDefinition
     public static ReadOnlySpan<byte> BodyOf(ReadOnlySpan<byte> definition) => Bytes(definition, DefinitionTag.Body);
 
     /// <summary>Whether max_attempts is 1. An attempt that may have been sent is then never repeated.</summary>
-    public static bool IsSentAtMostOnce(ReadOnlySpan<byte> definition) =>
-        Number(definition, DefinitionTag.MaxAttempts) == 1;
+    public static bool IsSentAtMostOnce(ReadOnlySpan<byte> definition) => MaxAttemptsOf(definition) == 1;
+
+    public static int MaxAttemptsOf(ReadOnlySpan<byte> definition) => Number(definition, DefinitionTag.MaxAttempts);
 
     /// <summary>Whether to send no alerts when the task fails.</summary>
     public static bool IsWithoutAlert(ReadOnlySpan<byte> definition) => Number(definition, DefinitionTag.NoAlert) != 0;
@@ -127,6 +128,15 @@ internal static class EncodedDefinition
 
         return terms;
     }
+
+    public static bool IsInOrder(ReadOnlySpan<byte> definition) =>
+        TypeOf(definition) == TaskType.Periodic && Number(definition, DefinitionTag.InOrder) != 0;
+
+    /// <summary>The names of the tasks that its runs wait for.</summary>
+    public static string[] NeedsOf(ReadOnlySpan<byte> definition) =>
+        TypeOf(definition) == TaskType.Periodic && Bytes(definition, DefinitionTag.Needs) is [_, ..] names
+            ? Encoding.UTF8.GetString(names).Split(' ')
+            : [];
 
     public static WatchTerms WatchOf(ReadOnlySpan<byte> definition) =>
         TypeOf(definition) == TaskType.OneShot ? default : SizeTermsOf(definition).Watch;
@@ -303,5 +313,7 @@ internal static class DefinitionTag
     public const uint WorkingDays = (TaskDefinition.WorkingDaysFieldNumber << 3) | WireTag.Varint;
     public const uint DoneWithinMs = (TaskDefinition.DoneWithinMsFieldNumber << 3) | WireTag.Varint;
     public const uint OnlyLatest = (TaskDefinition.OnlyLatestFieldNumber << 3) | WireTag.Varint;
+    public const uint InOrder = (TaskDefinition.InOrderFieldNumber << 3) | WireTag.Varint;
+    public const uint Needs = (TaskDefinition.NeedsFieldNumber << 3) | WireTag.Bytes;
     public const uint Queue = (TaskDefinition.QueueFieldNumber << 3) | WireTag.Bytes;
 }

@@ -63,6 +63,10 @@ internal sealed class SchedulerState : IStateMachine, ITaskReader
 
     public SetTable Sets => _tables.Sets;
 
+    public NeedsTable Needs => _tables.Needs;
+
+    public Order Order => _tables.Order;
+
     public UnlinkedFollowers Unlinked => _tables.Unlinked;
 
     public long TaskBytes => Volatile.Read(ref _taskBytes);

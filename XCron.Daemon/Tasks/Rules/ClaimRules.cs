@@ -21,7 +21,7 @@ internal static class ClaimRules
     {
         if (claim.Action is < ClaimAction.Start or > ClaimAction.SkipWaiting)
             throw new InvalidDataException($"This version does not know the claim action {(int)claim.Action}.");
-        if (claim.Reason is < SkipReason.Unspecified or > SkipReason.NewSchedule)
+        if (claim.Reason is < SkipReason.Unspecified or > SkipReason.Dismissed)
             throw new InvalidDataException($"This version does not know the reason {(int)claim.Reason} to skip.");
     }
 

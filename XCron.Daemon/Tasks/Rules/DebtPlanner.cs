@@ -24,12 +24,13 @@ internal static class DebtPlanner
             return claim;
         if (claim.Action is ClaimAction.Start or ClaimAction.StartBeside or ClaimAction.Queue or ClaimAction.SkipDue)
         {
-            var untilMs = Math.Max(claim.ScheduledMs, claim.MissedUntilMs);
+            var untilMs = task.IsInOrder ? nowMs : Math.Max(claim.ScheduledMs, claim.MissedUntilMs);
             claim.Owed = Name(task, DuePlanner.DueTimesOf(task, terms, schedule), untilMs);
         }
         else if (claim.Action == ClaimAction.Replan)
         {
-            var replanned = task with { NextDueMs = claim.NextDueMs, Ledger = ledger with { NextOwedMs = 0 } };
+            var kept = ledger with { NextOwedMs = 0, Debts = ledger.Debts.RemoveAll(debt => IsReplanned(task, debt)) };
+            var replanned = task with { NextDueMs = claim.NextDueMs, Ledger = kept };
             claim.Owed = Name(replanned, DuePlanner.DueTimesOf(task, terms, schedule), nowMs) ?? new OwedTimes();
             if (claim.Missed > 0)
                 claim.Owed.Times.Insert(0, new EvenTimes { FirstMs = claim.ScheduledMs });
@@ -44,6 +45,8 @@ internal static class DebtPlanner
     /// <param name="untilMs">The last time to name.</param>
     public static OwedTimes? Name(TaskRecord task, DueTimes? due, long untilMs)
     {
+        if (task is { IsInOrder: true, NextDueMs: not 0 } && due is not null)
+            return NameOldest(task, task.Ledger!, due, untilMs);
         if (task is not { Ledger: { } ledger, NextDueMs: not 0 } || ledger.NextOwedMs > untilMs)
             return null;
         var afterMs = Math.Max(ledger.NextOwedMs - 1, Math.Max(ledger.SettledUntilMs, ledger.OlderUntilMs));
@@ -81,6 +84,33 @@ internal static class DebtPlanner
             for (var index = 0; index <= Math.Min(even.More, Ledger.MaxDebts); index++)
                 yield return even.FirstMs + (index * even.StepMs);
         }
+    }
+
+    /// <summary>Whether a change of the calendar replaces a debt, because no run has begun for it.</summary>
+    public static bool IsReplanned(TaskRecord task, Debt debt) =>
+        debt.State != DebtState.Dismissed && !task.Ledger!.IsOlder(debt) && DebtRules.IsUnused(task, debt);
+
+    /// <summary>
+    /// In order, the oldest times matter, and the others wait in the schedule. So each command lists as many more as
+    /// there is room for, and counts the rest.
+    /// </summary>
+    private static OwedTimes NameOldest(TaskRecord task, Ledger ledger, DueTimes due, long nowMs)
+    {
+        var isListed = task.NextDueMs <= ledger.SettledUntilMs || ledger.Find(task.NextDueMs) is not null;
+        var last = ledger.Debts.LastOrDefault(debt => debt.State != DebtState.Dismissed && debt.ScheduledMs <= nowMs);
+        var timeMs = isListed
+            ? due.NextAfter(Math.Max(task.NextDueMs, Math.Max(ledger.SettledUntilMs, last.ScheduledMs)))
+            : task.NextDueMs;
+        var (owed, room) = (new OwedTimes(), Math.Max(isListed ? 0 : 1, Ledger.MaxWaiting - ledger.Debts.Length));
+        for (; timeMs != 0 && timeMs <= nowMs && room > 0; timeMs = due.NextAfter(timeMs))
+        {
+            if (ledger.Find(timeMs) is null && room-- > 0)
+                Add(owed, timeMs);
+        }
+
+        var overMs = nowMs - ledger.Terms.WithinMs;
+        owed.Later = timeMs == 0 || timeMs > overMs ? 0 : 1 + due.Count(timeMs, overMs);
+        return owed;
     }
 
     private static void Add(OwedTimes owed, long timeMs)

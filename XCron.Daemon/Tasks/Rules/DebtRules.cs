@@ -48,18 +48,21 @@ internal static class DebtRules
                 Add(account, debts, new Debt(timeMs, timeMs + ledger.Terms.WithinMs));
         }
 
-        return task with { Ledger = Limit(ledger, debts) };
+        return task with { Ledger = Limit(owed.HasLater ? ledger with { LaterCount = owed.Later } : ledger, debts) };
     }
 
-    /// <summary>A follower owes the time for which its predecessor has just paid.</summary>
+    /// <summary>A follower owes the time that its predecessor has just settled.</summary>
     /// <param name="follower">Before it gets its run.</param>
-    /// <param name="run">The success of the predecessor.</param>
+    /// <param name="run">The success of the predecessor, or a skip for its dismissal.</param>
     /// <param name="deadlineMs">That of the paid debt.</param>
     public static Ledger? PassOn(TaskRecord follower, FinishedRun run, long deadlineMs)
     {
         if (follower.Ledger is not { } ledger)
             return null;
-        var debt = new Debt(run.ScheduledMs, deadlineMs > run.EndMs ? deadlineMs : run.EndMs + ledger.Terms.WithinMs);
+        var debt = new Debt(run.ScheduledMs, deadlineMs > run.EndMs ? deadlineMs : run.EndMs + ledger.Terms.WithinMs)
+        {
+            Status = run.Status == RunStatus.Ok ? null : run.Status,
+        };
         if (debt.ScheduledMs <= ledger.OlderUntilMs)
             return OlderDebts.Count(ledger, debt.ScheduledMs);
 
@@ -74,8 +77,8 @@ internal static class DebtRules
         if (task.Ledger is not { } ledger || owed is null)
             return task;
         var named = DebtPlanner.TimesOf(owed).ToHashSet();
-        var debts = ledger.Debts.RemoveAll(debt => debt.State != DebtState.Dismissed && !ledger.IsOlder(debt)
-            && IsUnused(task, debt) && !named.Contains(debt.ScheduledMs));
+        var debts = ledger.Debts.RemoveAll(
+            debt => DebtPlanner.IsReplanned(task, debt) && !named.Contains(debt.ScheduledMs));
         task = Name(task with { Ledger = ledger with { Debts = debts, NextOwedMs = 0, ChangedMs = nowMs } }, owed);
 
         // Otherwise an outstanding time that is replaced would look resolved until the next watch.
@@ -91,6 +94,7 @@ internal static class DebtRules
             {
                 Debts = ledger.Debts.RemoveAll(debt => debt.ScheduledMs > lastMs && IsUnused(task, debt)),
                 NextOwedMs = 0,
+                LaterCount = 0,
                 ChangedMs = nowMs,
             },
         };
@@ -132,9 +136,7 @@ internal static class DebtRules
         foreach (var run in task.JustEnded)
             ledger = run.Status == RunStatus.Ok ? Pay(ledger, run, version) : NoteEnd(ledger, run);
 
-        // A time that the schedule has passed is never named again.
-        var fromMs = task.QueuedDueMs != 0 ? task.QueuedDueMs : task.NextDueMs != 0 ? task.NextDueMs : long.MaxValue;
-        var debts = ledger.Debts.RemoveAll(debt => debt.State == DebtState.Dismissed && debt.ScheduledMs < fromMs);
+        var debts = ledger.Debts.RemoveAll(debt => debt.State == DebtState.Dismissed && IsPassed(task, debt, version));
         return ReferenceEquals(ledger, task.Ledger) && debts.Length == ledger.Debts.Length
             ? task
             : task with { Ledger = ledger with { Debts = debts } };
@@ -158,13 +160,27 @@ internal static class DebtRules
         };
     }
 
+    /// <summary>Whether a time is never named again, so that the ledger can drop its dismissal.</summary>
+    private static bool IsPassed(TaskRecord task, Debt debt, ClusterVersion version)
+    {
+        // A follower has no schedule. In order, it has passed a time when it pays a later one.
+        if (task.IsFollower && version.Has(Rule.TimesInOrder))
+        {
+            return !task.IsInOrder ? !IsUnused(task, debt) : task.JustEnded.Any(run =>
+                run.Status == RunStatus.Ok && run.ScheduledMs > debt.ScheduledMs && task.Ledger!.Owes(run.ScheduledMs));
+        }
+
+        var fromMs = task.QueuedDueMs != 0 ? task.QueuedDueMs : task.NextDueMs;
+        return fromMs == 0 || debt.ScheduledMs < fromMs;
+    }
+
     private static Ledger Pay(Ledger ledger, FinishedRun success, ClusterVersion version)
     {
         var paid = IDebtModel.Of(ledger).Pay(ledger, success);
         return version.Has(Rule.LedgersFollowClocks) ? ClockRules.LimitPayment(ledger, paid, success.EndMs) : paid;
     }
 
-    private static bool IsUnused(TaskRecord task, Debt debt) => debt.Status is null
+    public static bool IsUnused(TaskRecord task, Debt debt) => debt.Status is null
         && debt.ScheduledMs != task.QueuedDueMs && task.Runs?.FindAt(debt.ScheduledMs) is null;
 
     private static Ledger NoteEnd(Ledger ledger, FinishedRun run) =>

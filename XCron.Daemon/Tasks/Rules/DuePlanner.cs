@@ -33,11 +33,12 @@ internal sealed class DuePlanner(TimeSpan misfireThreshold, Func<long, long> exp
         }
 
         var due = DueTimesOf(record, terms, schedule);
-        var latestMs = due.LatestBegun(record.NextDueMs, nowMs);
-        if (IsPastEnd(terms, nowMs))
+        var isInOrder = record.IsInOrder;
+        var latestMs = isInOrder ? record.NextDueMs : due.LatestBegun(record.NextDueMs, nowMs);
+        if (IsPastEnd(terms, nowMs) && !isInOrder)
             return SkipUpTo(claim, record, due, latestMs, SkipReason.End, nowMs);
 
-        switch (terms.Misfire)
+        switch (isInOrder ? Misfire.FireOnce : terms.Misfire)
         {
             case Misfire.Skip when nowMs - record.NextRunMs > _thresholdMs:
                 return SkipUpTo(claim, record, due, latestMs, SkipReason.Misfire, nowMs);
@@ -50,6 +51,9 @@ internal sealed class DuePlanner(TimeSpan misfireThreshold, Func<long, long> exp
             default:
                 throw new InvalidDataException($"misfire is {(int)terms.Misfire}, which this version does not know.");
         }
+
+        if (record.Skips(claim.ScheduledMs))
+            return SkipUpTo(claim, record, due, claim.ScheduledMs, SkipReason.Dismissed, nowMs);
 
         // The latest missed time can be one that ran early, while the clock was ahead.
         if (claim.ScheduledMs != record.NextDueMs && claim.ScheduledMs <= record.RunSequence
@@ -99,7 +103,7 @@ internal sealed class DuePlanner(TimeSpan misfireThreshold, Func<long, long> exp
         var isPastDeadline = IsPastDeadline(runMs, terms, nowMs);
         var isMissed = IsMissed(runMs, record, terms, nowMs);
         var isPastEnd = IsPastEnd(terms, nowMs);
-        if (!isPastDeadline && !isPastEnd && !isMissed)
+        if (record.IsInOrder || (!isPastDeadline && !isPastEnd && !isMissed))
             return claim;
 
         claim.Action = ClaimAction.SkipQueued;

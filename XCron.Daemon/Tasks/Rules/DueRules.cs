@@ -186,7 +186,7 @@ internal static class DueRules
     /// The claimed due time can be later than the next one, because the misfire setting can skip some.
     /// </summary>
     private static bool ConsumesDue(TaskRecord record, ClaimRun claim, long nowMs) =>
-        record.NextDueMs != 0 && record.Phase == TaskPhase.Scheduled
+        record.NextDueMs != 0 && (record.Phase == TaskPhase.Scheduled || claim.Reason == SkipReason.Dismissed)
         && record.NextDueMs <= claim.ScheduledMs && record.NextRunMs <= nowMs
         && claim.ScheduledMs <= nowMs && DelayOf(record, claim) <= nowMs - claim.ScheduledMs
         && (claim.NextDueMs == 0 || claim.NextDueMs > claim.ScheduledMs) && claim.Missed >= 0

@@ -58,6 +58,8 @@ internal static class FinishRules
         // A worker may have the job, so it keeps its slot and no other run starts beside it.
         if (run.Job is { IsRevoked: false } job && (attempt.InDoubt || (job.IsInDoubt && !IsFromService(attempt))))
         {
+            // After max_attempts it is left to expire, so that a run in order does not keep its slot for ever.
+            isRetried &= !record.IsInOrder || run.Failures + 1 < EncodedDefinition.MaxAttemptsOf(record.Definition);
             var presumed = WorkRules.Fail(run, report).Accept(attempt.EndMs, record.Queue?.Name ?? "");
             return record.WithRun(presumed with { RetryAtMs = isRetried ? attempt.RetryAtMs : 0 });
         }

@@ -3,6 +3,7 @@ using XCron.Daemon.Tasks.Accounts;
 using XCron.Daemon.Tasks.Encodings;
 using XCron.Daemon.Tasks.Runs;
 using XCron.Daemon.Tasks.Store;
+using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Tasks.Rules;
 
@@ -12,9 +13,7 @@ internal static class FollowerRules
     /// <returns>The follower with a new run or a skip, or null if the run does not concern it.</returns>
     public static TaskRecord? Follow(TaskRecord follower, AfterSchedule after, FinishedRun run, ClusterVersion version)
     {
-        var terms = EncodedDefinition.TermsOf(follower.Definition);
-        if (follower.IsFinished || run.ScheduledMs < terms.StartAtMs
-            || follower.FollowerEndMs(terms) is not 0 and var endMs && endMs < run.ScheduledMs)
+        if (!Takes(follower, run.ScheduledMs))
             return null;
 
         return run.Status switch
@@ -42,6 +41,14 @@ internal static class FollowerRules
                 Ledger = DebtRules.PassOn(follower, run, deadlineMs),
             };
 
+    /// <summary>Whether a time is within its start_at, end_at and max_runs. In order, it may come late.</summary>
+    public static bool Takes(TaskRecord follower, long timeMs)
+    {
+        var terms = EncodedDefinition.TermsOf(follower.Definition);
+        return (!follower.IsFinished || follower.IsInOrder) && timeMs >= terms.StartAtMs
+            && follower.FollowerEndMs(terms) is var endMs && (endMs == 0 || timeMs <= endMs);
+    }
+
     /// <summary>Finishes a follower whose end has come. Returns null if it has not.</summary>
     public static TaskRecord? Finish(TaskRecord follower, long nowMs, long expireAtMs) =>
         follower is { IsFollower: true, Runs: null, Phase: TaskPhase.Scheduled }
@@ -61,6 +68,11 @@ internal static class FollowerRules
         var hasRun = account.Remembers(ended.ScheduledMs);
         if (hasRun && after.When == AfterWhen.Succeeds)
             return null;
+
+        if (follower.Skips(ended.ScheduledMs))
+            return Skip(follower, ended, RunEnding.WhySkipped(SkipReason.Dismissed, 1));
+        if (follower.IsFinished)
+            follower = follower with { Phase = TaskPhase.Scheduled, ExpireAtMs = 0 };
 
         // If a follower of successes has forgotten its run, it sends the same id again, and the receiver knows it.
         var isRepetition = hasRun || (after.When != AfterWhen.Succeeds

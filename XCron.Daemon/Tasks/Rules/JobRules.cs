@@ -14,6 +14,9 @@ namespace XCron.Daemon.Tasks.Rules;
 /// </summary>
 internal static class JobRules
 {
+    /// <summary>A run in order can have any number of attempts. It keeps its first token and the latest ones.</summary>
+    public const int MaxSecretsBytes = 100 * ReportToken.SecretBytes;
+
     /// <summary>Gives the attempt that was just claimed its token, which is new unless a worker may have one.</summary>
     /// <param name="record">The task after the claim.</param>
     /// <param name="secret">The secret for a new token.</param>
@@ -30,7 +33,7 @@ internal static class JobRules
             Secrets = run.Job switch
             {
                 null => secret,
-                { IsRevoked: true } earlier => ByteString.CopyFrom([.. earlier.Secrets.Span, .. secret.Span]),
+                { IsRevoked: true } earlier => Append(earlier.Secrets.Span, secret.Span, record.IsInOrder),
                 var same => same.Secrets,
             },
             TimeoutMs = timeoutMs,
@@ -92,6 +95,11 @@ internal static class JobRules
     public static bool MayRetry(TaskRecord record, OpenRun run, ClusterVersion version) =>
         !RunEnding.HasNextCome(record, run, version)
         && (version.Has(Rule.OvertakenRuns) || !HasLaterOneEnded(record, run));
+
+    private static ByteString Append(ReadOnlySpan<byte> secrets, ReadOnlySpan<byte> secret, bool isLimited) =>
+        ByteString.CopyFrom(isLimited && secrets.Length >= MaxSecretsBytes
+            ? [.. secrets[..secret.Length], .. secrets[^(MaxSecretsBytes - (2 * secret.Length))..], .. secret]
+            : [.. secrets, .. secret]);
 
     /// <summary>The rule of 0.3, which takes a manual run for a due time.</summary>
     private static bool HasLaterOneEnded(TaskRecord record, OpenRun run) =>

@@ -20,7 +20,7 @@ internal static class RetryTime
         TaskDefinition definition, TaskRecord record, OpenRun run, long endMs, double chance, long leastWaitMs = 0)
     {
         var failures = run.Failures + 1;
-        if (failures >= definition.MaxAttempts)
+        if (failures >= definition.MaxAttempts && (definition.MaxAttempts == 1 || !record.Insists(run)))
             return 0;
 
         var maxMs = definition.MaxBackoffMs;
@@ -34,8 +34,8 @@ internal static class RetryTime
         waitMs = Math.Max(leastMs + ((mostMs - leastMs) * chance), Math.Min(leastWaitMs, maxMs));
         var retryAtMs = endMs + Math.Max(1, (long)waitMs);
 
-        // The next due time of a paused task starts no run.
-        var nextRunMs = record.Phase == TaskPhase.Paused ? 0 : record.NextRunMs;
+        // The next due time of a paused task starts no run, and that of a task in order waits.
+        var nextRunMs = record.Phase == TaskPhase.Paused || record.IsInOrder ? 0 : record.NextRunMs;
         return nextRunMs != 0 && retryAtMs >= nextRunMs ? 0 : retryAtMs;
     }
 }

@@ -105,6 +105,8 @@ internal static class RunEnding
     /// </summary>
     public static bool HasNextCome(TaskRecord record, OpenRun run, ClusterVersion version)
     {
+        if (record.IsInOrder)
+            return false;
         if (record.QueuedDueMs != 0 || run.IsOvertaken)
             return true;
         if (!run.IsFromSchedule)
@@ -197,6 +199,7 @@ internal static class RunEnding
             SkipReason.Calendar => "the calendar moved it to before a run that has already started",
             SkipReason.Superseded => "a later time was due before it could start (misfire)",
             SkipReason.Pause => "the task was paused",
+            SkipReason.Dismissed => "it was dismissed",
             SkipReason.NewSchedule => "the schedule was changed before it could start",
             _ => "",
         };

@@ -33,6 +33,7 @@ internal static class TaskGrowth
     private const int EmptyLedger = 160;
 
     private const int OneDebt = 8;
+    private const int OneNeed = 512;
 
     public static long Of(TaskRecord record)
     {
@@ -100,7 +101,16 @@ internal static class TaskGrowth
 
         // A follower cannot refuse the runs of its predecessor. While they wait, they leave the history as it is.
         return Math.Max(2 * ((room * run) - usedBytes), isFollower ? OpenRuns.MaxWaiting * WaitingRun : 0)
-            + (hasSet ? TableEntry : 0) + OfLedger(watch, ledger?.Debts.Length ?? 0);
+            + (hasSet ? TableEntry : 0) + OfLedger(watch, ledger?.Debts.Length ?? 0)
+            + (watch.WithinMs != 0 || isFollower ? OfOrder(definition, isAsync) : 0);
+    }
+
+    /// <summary>The tokens of a run that keeps failing, and the entries in the table of needs.</summary>
+    private static int OfOrder(ReadOnlySpan<byte> definition, bool isAsync)
+    {
+        return !EncodedDefinition.IsInOrder(definition)
+            ? 0
+            : (isAsync ? JobRules.MaxSecretsBytes : 0) + (OneNeed * EncodedDefinition.NeedsOf(definition).Length);
     }
 
     private static int OfLedger(WatchTerms watch, int debts) => watch.WithinMs == 0

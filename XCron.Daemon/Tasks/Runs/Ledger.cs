@@ -11,6 +11,9 @@ internal sealed record Ledger
 {
     public const int MaxDebts = 1000;
 
+    /// <summary>With in_order, so many waiting times are listed. The other places are for dismissals ahead.</summary>
+    public const int MaxWaiting = 900;
+
     /// <summary>How much of its last message each remembered run keeps.</summary>
     public const int MaxMessageBytes = 256;
 
@@ -41,6 +44,12 @@ internal sealed record Ledger
     /// <summary>The last of these older times.</summary>
     public long OlderUntilMs { get; init; }
 
+    /// <summary>With in_order, the oldest times are listed, and so many later ones are outstanding too.</summary>
+    public long LaterCount { get; init; }
+
+    /// <summary>After in_order was switched off, dismissed times up to this one are still not sent.</summary>
+    public long SkipUntilMs { get; init; }
+
     /// <summary>
     /// Invariant: sorted by scheduled time, each time once. With only_latest, these are the oldest and the newest,
     /// which takes over if a success pays only for the oldest.
@@ -66,14 +75,14 @@ internal sealed record Ledger
                 (count, oldestMs) = (count + TimesOf(debt), count == 0 ? debt.ScheduledMs : oldestMs);
         }
 
-        return (Terms.OnlyLatest ? Math.Min(count, 1) : count, oldestMs);
+        return (Terms.OnlyLatest ? Math.Min(count, 1) : count == 0 ? 0 : count + LaterCount, oldestMs);
     }
 
     /// <summary>The number of times that have not succeeded, whether or not their deadline has passed.</summary>
     public long CountDebts()
     {
         var count = Debts.Where(static debt => debt.State != DebtState.Dismissed).Sum(TimesOf);
-        return Terms.OnlyLatest ? Math.Min(count, 1) : count;
+        return Terms.OnlyLatest ? Math.Min(count, 1) : count == 0 ? 0 : count + LaterCount;
     }
 
     /// <summary>Whether the time is within those that are only counted.</summary>
@@ -96,6 +105,8 @@ internal sealed record Ledger
         OlderUntilMs = OlderUntilMs > untilMs ? OlderUntilMs : 0,
         ChangedMs = nowMs,
     };
+
+    public bool Owes(long timeMs) => Find(timeMs) is { State: not DebtState.Dismissed };
 
     public bool IsOlder(Debt debt) => OlderCount != 0 && debt.ScheduledMs == Debts[0].ScheduledMs;
 

@@ -29,6 +29,8 @@ internal static class LedgerFormat
             ChangedMs = ledger.ChangedMs,
             OlderCount = ledger.OlderCount,
             OlderUntilMs = ledger.OlderUntilMs,
+            LaterCount = ledger.LaterCount,
+            SkipUntilMs = ledger.SkipUntilMs,
         };
         SetDebts(message, ledger.Debts.AsSpan());
         return message;
@@ -47,6 +49,8 @@ internal static class LedgerFormat
             ChangedMs = message.ChangedMs,
             OlderCount = message.OlderCount,
             OlderUntilMs = message.OlderUntilMs,
+            LaterCount = message.LaterCount,
+            SkipUntilMs = message.SkipUntilMs,
             Debts = DebtsOf(message),
         };
     }

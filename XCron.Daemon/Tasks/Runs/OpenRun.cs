@@ -87,7 +87,10 @@ internal sealed record OpenRun
     /// <summary>Whether the task has got another URL since the last attempt began.</summary>
     public bool IsUrlChanged { get; init; }
 
-    /// <summary>Whether it was restored paused, and gets no attempt for now. Invariant: its task is paused.</summary>
+    /// <summary>
+    /// Whether it gets no further attempt for now, because it was restored paused or is in order. Invariant: its task
+    /// is paused.
+    /// </summary>
     public bool IsHeld { get; init; }
 
     public RunMarks Marks { get; init; }
@@ -158,7 +161,8 @@ internal sealed record OpenRun
 
     /// <summary>Whether it waits until its task is resumed: the run of a follower, or one that is held.</summary>
     public bool IsHeldBy(bool isPaused) =>
-        isPaused && (IsHeld ? !CanExpire : State == RunState.NotBegun && !IsByHand);
+        isPaused
+        && (IsHeld ? !CanExpire && State != RunState.Claimed : State == RunState.NotBegun && !IsByHand);
 
     /// <summary>Whether its next attempt is due.</summary>
     public bool WaitsForSending(long nowMs) => State == RunState.GivenBack || (RetryAtMs != 0 && RetryAtMs <= nowMs);

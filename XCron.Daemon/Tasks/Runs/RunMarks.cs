@@ -15,7 +15,7 @@ internal enum RunMarks
     /// <summary>A run of a watched task that pays no debt. The ledger does not say whether it is settled.</summary>
     Extra = 2,
 
-    /// <summary>The run had failed, and was opened again. It is still open, or was cancelled.</summary>
+    /// <summary>The run has used up its attempts, and gets more. It is still open, or was cancelled.</summary>
     HadFailed = 4,
 }
 

@@ -101,6 +101,15 @@ internal sealed record TaskRecord
 
     public bool IsWatched => Ledger is not null;
 
+    public bool IsInOrder => Ledger is not null && EncodedDefinition.IsInOrder(Definition);
+
+    /// <summary>Whether the run is for a debt of a task in order, and so is retried until it succeeds.</summary>
+    public bool Insists(OpenRun run) => IsInOrder && Ledger!.Owes(run.ScheduledMs);
+
+    /// <summary>Whether a due time gets no run, because it was dismissed while the task was in order.</summary>
+    public bool Skips(long timeMs) =>
+        timeMs != 0 && Ledger?.Dismisses(timeMs) == true && (timeMs <= Ledger.SkipUntilMs || IsInOrder);
+
     /// <summary>The task after which this one runs; 0 for none.</summary>
     public TaskId Predecessor => Links?.Predecessor ?? default;
 
@@ -176,17 +185,19 @@ internal sealed record TaskRecord
     public bool IsPausedOnPurpose => Phase == TaskPhase.Paused && Pause?.By != TaskWords.PausedByRestore;
 
     /// <summary>Whether a pause would hold back a run.</summary>
-    public bool CanPause => HasFuture || Phase == TaskPhase.Paused || Runs?.FindNotBegun() is { IsByHand: false };
+    public bool CanPause => HasFuture || Phase == TaskPhase.Paused || Runs?.FindNotBegun() is { IsByHand: false }
+        || (Runs is not null && IsInOrder);
 
     /// <summary>Whether it has open runs, and its pause holds all of them back.</summary>
     public bool HasOnlyHeldRuns => Phase == TaskPhase.Paused && Runs is { AreHeldByPause: true };
 
     /// <summary>
     /// Whether it stays after it has finished. Followers need their predecessor, the next apply would start a task of a
-    /// set again, and debts must be settled first.
+    /// set again, debts must be settled first, and a follower in order can still get times from before its end_at.
     /// </summary>
     public bool IsNeverSwept =>
-        !Followers.IsEmpty || !EncodedDefinition.SetOf(Definition).IsEmpty || Ledger is { HasDebts: true };
+        !Followers.IsEmpty || !EncodedDefinition.SetOf(Definition).IsEmpty || Ledger is { HasDebts: true }
+        || (IsFollower && IsInOrder);
 
     /// <summary>The failed run that makes the task a failing one, or null. See <c>FailureRules</c>.</summary>
     public FinishedRun? OpenFailure => HasAnyFailure ? KeptFailure ?? History?.FailureAtEnd() : null;

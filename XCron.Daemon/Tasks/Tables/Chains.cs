@@ -1,9 +1,11 @@
 using System.Collections.Immutable;
 using XCron.Daemon.Schedules;
+using XCron.Daemon.Tasks.Accounts;
 using XCron.Daemon.Tasks.Encodings;
 using XCron.Daemon.Tasks.Rules;
 using XCron.Daemon.Tasks.Runs;
 using XCron.Daemon.Tasks.Store;
+using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Tasks.Tables;
 
@@ -15,6 +17,7 @@ internal sealed class Chains(StateTables tables)
 {
     // The end of a follower's run can be passed on too. A queue instead of recursion, because chains can be long.
     private readonly Queue<(TaskId Task, FinishedRun Run, bool HadFailed, long DeadlineMs)> _ended = new();
+    private readonly Queue<(TaskId Task, FinishedRun Skip)> _dismissed = new();
     private bool _isPassingOn;
 
     // During a batch: the tasks from which watches are inherited when it ends.
@@ -117,9 +120,19 @@ internal sealed class Chains(StateTables tables)
     public void RunEnded(TaskId task, FinishedRun run, bool hadFailed, long deadlineMs) =>
         _ended.Enqueue((task, run, hadFailed, deadlineMs));
 
+    /// <summary>
+    /// A due time was settled without a success. A night that was booked by hand is not yet reconciled, so the
+    /// followers for which others wait now owe it.
+    /// </summary>
+    public void TimeDismissed(TaskId task, long timeMs, long nowMs)
+    {
+        _dismissed.Enqueue((task, RunEnding.Skipped(timeMs, SkipReason.Dismissed, 1, nowMs, 0)));
+        PassOn();
+    }
+
     public void PassOn()
     {
-        if (_ended.Count == 0 || _isPassingOn)
+        if (_ended.Count + _dismissed.Count == 0 || _isPassingOn)
             return;
 
         _isPassingOn = true;
@@ -138,10 +151,33 @@ internal sealed class Chains(StateTables tables)
                     changed = FollowerRules.Owe(follower, changed, ended.Run, ended.DeadlineMs);
                 if (changed is not null)
                     tables.Change(follower, changed);
+                if (ended.DeadlineMs != 0 && changed?.Skips(ended.Run.ScheduledMs) == true)
+                    TimeDismissed(id, ended.Run.ScheduledMs, ended.Run.EndMs);
             }
         }
 
+        while (_dismissed.TryDequeue(out var dismissed))
+        {
+            foreach (var id in tables.Tasks.Find(dismissed.Task)!.Followers)
+                OweDismissed(tables.Tasks.Find(id)!, dismissed.Skip);
+        }
+
         _isPassingOn = false;
+    }
+
+    private void OweDismissed(TaskRecord follower, FinishedRun skip)
+    {
+        if (!tables.Order.OwesDismissed(follower) || !FollowerRules.Takes(follower, skip.ScheduledMs))
+            return;
+
+        if (new TaskAccount(follower).At(skip.ScheduledMs).Standing == Standing.Dismissed)
+        {
+            _dismissed.Enqueue((follower.Id, skip));
+            return;
+        }
+
+        var ledger = DebtRules.PassOn(follower, skip, skip.ScheduledMs + follower.Ledger!.Terms.WithinMs);
+        tables.Change(follower, follower with { Revision = follower.Revision + 1, Ledger = ledger });
     }
 
     /// <summary>

@@ -14,6 +14,8 @@ internal interface ITaskLookup
 
     SetTable Sets { get; }
 
+    NeedsTable Needs { get; }
+
     UnlinkedFollowers Unlinked { get; }
 
     TaskRecord? Find(TaskId id);

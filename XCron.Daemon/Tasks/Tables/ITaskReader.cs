@@ -46,6 +46,9 @@ internal interface ITaskReader : ITaskLookup
 
     Journal Journal { get; }
 
+    /// <summary>It sees all tasks, also for a key with a prefix.</summary>
+    Order Order { get; }
+
     TargetWaits TargetWaits { get; }
 
     /// <summary>The memory of all tasks, including the space that they will need when they run.</summary>

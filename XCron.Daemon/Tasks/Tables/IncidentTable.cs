@@ -111,6 +111,18 @@ internal sealed class IncidentTable
         }
     }
 
+    /// <summary>A run in order has failed again after its max_attempts, and stays open. It counts once.</summary>
+    public void KeepsFailing(TaskRecord task, FinishedRun attempt, bool wasFailing, ClusterVersion version)
+    {
+        lock (_lock)
+        {
+            if (_open.TryGetValue(KeyOf(task.Id), out var opened) && _incidents[opened].RunSequence == attempt.Sequence)
+                Put(Describe(_incidents[opened].Clone(), attempt, version));
+            else if (!FailsQuietly(task))
+                Fail(KeyOf(task.Id), task, attempt, wasFailing, version);
+        }
+    }
+
     /// <summary>Follows a change that ends no run, such as a dismissal or an update.</summary>
     public void FailureChanged(TaskRecord before, TaskRecord after, long nowMs, ClusterVersion version)
     {
@@ -285,7 +297,12 @@ internal sealed class IncidentTable
     private void Fail(
         (IncidentKind, ulong) key, TaskRecord task, FinishedRun run, bool wasFailing, ClusterVersion version)
     {
+        var wasOpen = _open.ContainsKey(key);
         var incident = Describe(Take(key, task, run.EndMs, wasFailing), run, version);
+
+        // The last message may have said that xcron is still trying, and now a person is needed.
+        if (wasOpen && task.IsInOrder)
+            (incident.Renewed, incident.RenewedMs) = (++_news, run.EndMs);
         incident.Count++;
         incident.Final = incident.IsOfTask() && task.IsFinished;
         Put(incident);

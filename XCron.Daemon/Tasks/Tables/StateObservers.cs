@@ -80,6 +80,11 @@ internal interface IStateObserver
     {
     }
 
+    /// <summary>What these tasks wait for may have changed, although their records have not.</summary>
+    void WaitsChanged(TaskId[] tasks)
+    {
+    }
+
     /// <summary>A calendar was created or changed. Its tasks have to be planned again.</summary>
     void CalendarChanged(string name)
     {
@@ -186,6 +191,12 @@ internal sealed class StateObservers
     {
         foreach (var observer in _observers)
             observer.QueueChanged();
+    }
+
+    public void WaitsChanged(TaskId[] tasks)
+    {
+        foreach (var observer in tasks.Length == 0 ? [] : _observers)
+            observer.WaitsChanged(tasks);
     }
 
     public void CalendarChanged(string name)

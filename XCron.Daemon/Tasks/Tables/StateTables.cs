@@ -56,6 +56,10 @@ internal sealed class StateTables(StateObservers observers, TaskIdSequence ids) 
 
     public SetTable Sets { get; } = new();
 
+    public NeedsTable Needs { get; } = new();
+
+    public Order Order => field ??= new Order(this);
+
     public UnlinkedFollowers Unlinked { get; } = new();
 
     public StateObservers Observers => observers;
@@ -111,6 +115,7 @@ internal sealed class StateTables(StateObservers observers, TaskIdSequence ids) 
         TellDebts(null, record);
         observers.TaskChanged(record.Id, record);
         Chains.Relink(null, record);
+        TellRedefined(null, record);
     }
 
     /// <returns>The record as it is stored.</returns>
@@ -122,6 +127,7 @@ internal sealed class StateTables(StateObservers observers, TaskIdSequence ids) 
             after = after with { Pause = null };
         if (Version.Has(Rule.StoredDismissals))
             after = MarkRules.Carry(before, KeepSettled(before, after));
+        after = OrderRules.Carry(before, after);
         var (owed, corrected) = (after.Ledger, after.JustCorrected);
         after = DebtRules.Carry(after, Version);
         var ended = after.JustEnded.AsSpan();
@@ -138,12 +144,17 @@ internal sealed class StateTables(StateObservers observers, TaskIdSequence ids) 
         ExpectBytes(TaskGrowth.Of(after) - TaskGrowth.Of(before));
         if (!ended.IsEmpty)
             TellEnded(before, after, ended, owed, corrected);
-        else if (before.HasAnyFailure && Version.Has(Rule.IncidentsFollowTasks))
+        if (OrderRules.FindFailure(before, after) is { } failure)
+            Incidents.KeepsFailing(after, failure, before.HasFailed, Version);
+        else if (before.HasAnyFailure && (ended.IsEmpty || ended[0].IsDismissed)
+            && Version.Has(Rule.IncidentsFollowTasks))
             Incidents.FailureChanged(before, after, Changes.TimeMs, Version);
         TellDebts(before, after);
         TellFailedAttempts(before, after);
         observers.TaskChanged(after.Id, after);
         Chains.PassOn();
+        if (after.IsWatched && (!Needs.IsEmpty || after.IsInOrder) && HoldingOf(before) != HoldingOf(after))
+            observers.WaitsChanged(Order.WaitersOf(after));
         return after;
     }
 
@@ -169,6 +180,7 @@ internal sealed class StateTables(StateObservers observers, TaskIdSequence ids) 
         if (before.Queue != after.Queue)
             observers.TaskMoved(after.Id);
         Chains.Relink(before, after);
+        TellRedefined(before, after);
         Changes.NoteUpdate(before, after);
     }
 
@@ -230,7 +242,9 @@ internal sealed class StateTables(StateObservers observers, TaskIdSequence ids) 
             Incidents.RunEnded(after, run, before.HasFailed, Version);
             Failures.RunEnded(before, run, Version);
             observers.RunEnded(before, run);
-            if (!after.Followers.IsEmpty)
+
+            // In order, a dismissal ends a run that would have gone on. That is no failure for followers.
+            if (!after.Followers.IsEmpty && !(run is { IsDismissed: true, Sequence: not 0 } && after.IsInOrder))
                 Chains.RunEnded(after.Id, run, hadFailed, DebtRules.DeadlineOf(owed, run, after.NextDueMs));
         }
     }
@@ -244,6 +258,25 @@ internal sealed class StateTables(StateObservers observers, TaskIdSequence ids) 
         var account = new TaskAccount(before, Failures);
         return account.Times.Where(timeMs => account.At(timeMs) is { Standing: Standing.NotOwed, Latest: not null })
             .ToList().Aggregate(after, (task, timeMs) => Dismiss(task, timeMs, timeMs));
+    }
+
+    /// <summary>All that <see cref="Order"/> reads of another task, beside its definition.</summary>
+    private static (bool, long, long?, TaskId, int) HoldingOf(TaskRecord task) => (
+        task.IsWatched, new TaskAccount(task).FirstUnsettledMs, task.Plan?.CalendarHash, task.Predecessor,
+        task.Followers.Length);
+
+    /// <summary>Null means that the task is new, or gone. A finished task that it needed may now be removed.</summary>
+    private void TellRedefined(TaskRecord? before, TaskRecord? after)
+    {
+        var task = (after ?? before)!;
+        if (before is null or { Ledger: null, Links: null } && after is null or { Ledger: null, Links: null })
+            return;
+
+        Needs.TaskRedefined(task.Id, before?.Definition, after?.Definition);
+        var needed = EncodedDefinition.NeedsOf(before?.Definition).Select(FindByName).OfType<TaskRecord>();
+        observers.WaitsChanged([.. needed.Select(static one => one.Id)]);
+        if (!Needs.IsEmpty || before is { IsInOrder: true })
+            observers.WaitsChanged(Order.WaitersOf(Find(task.Id) ?? task));
     }
 
     private void TellDebts(TaskRecord? before, TaskRecord after)
@@ -286,5 +319,6 @@ internal sealed class StateTables(StateObservers observers, TaskIdSequence ids) 
         ExpectBytes(-TaskGrowth.Of(record));
         observers.TaskChanged(record.Id, null);
         Chains.Relink(record, null);
+        TellRedefined(record, null);
     }
 }
