@@ -14,7 +14,7 @@ internal sealed class OpenApiTests
     private const string Task =
         "type! format! callback! callback.url! callback.method callback.body callback.headers callback.timeout name " +
         "callback.text callback.expect callback.ok_status " +
-        "calendar day_off working_days title set done_within only_latest " +
+        "calendar day_off working_days title set done_within only_latest in_order needs " +
         "timezone retry retry.max_attempts retry.min_backoff retry.max_backoff misfire tags deadline overlap jitter " +
         "start_at end_at max_runs paused alert queue async async.timeout! async.heartbeat keep_runs if_exists";
 
@@ -90,7 +90,7 @@ internal sealed class OpenApiTests
             "post",
             "since until ended_since url_prefix queue error run_ids set same_id note",
             [1040, 1041, 1050, 1051, 1052]),
-        ("dismissRun", "post", "task_id name scheduled_time until note", [1030, 1040, 1041, 1050, 1051, 1052]),
+        ("dismissRun", "post", "task_id name scheduled_time until skip note", [1030, 1040, 1041, 1050, 1051, 1052]),
         ("reportRun", "post", "token! status! progress message retry", [1030, 1040, 1041, 1050, 1051, 1052]),
         ("retryRun", "post", "run_id attempt task_id name scheduled_time unless_settled dry_run note",
             [1030, 1040, 1041, 1050, 1051, 1052]),
@@ -129,7 +129,7 @@ internal sealed class OpenApiTests
             Within(
                 "ledger",
                 "done_within! only_latest free_until dismissed_until next_owed_time change_time older_count "
-                    + "older_until") +
+                    + "older_until later_count skip_until") +
             "change changes after_forgotten " + Within(
                 "change",
                 "order! time! action kind name former_name task_id run_sequence scheduled_time until by user note "

@@ -178,7 +178,7 @@ internal sealed class InOrderTests : IDisposable
     public async Task A_long_job_is_sent_until_it_reports_ok_and_its_first_token_still_counts()
     {
         _world.Respond = JobWorld.Always(HttpStatusCode.Accepted);
-        await _world.CreateAsync("job", Every10, $"{Nightly}, \"run_timeout\": 1");
+        await _world.CreateAsync("job", Every10, $"{Nightly}, \"async\": {{\"timeout\": 1}}");
         await _world.PassAsync(10);
         Assert.That(await ReasonAsync("dismissRun", 10), Is.EqualTo("run_in_progress"));
         await _world.PassAsync(400);

@@ -12,7 +12,8 @@ namespace XCron.Daemon.Tests.Api.Backups;
 [Category("Slow")]
 internal sealed class RandomBackupTests
 {
-    private const int Seeds = 12;
+    private const int Seeds = 15;
+    private const int SeedsWithoutOrder = 10;
     private const int CommandCount = 500;
 
     /// <summary>Random commands make too few failures to fill their log.</summary>
@@ -53,13 +54,13 @@ internal sealed class RandomBackupTests
             log.Apply(command);
         if (seed % 2 == 0)
             log.Apply(ForgetFailures);
-        var last = "";
+        var (last, random) = ("", new Random(seed));
         for (var i = 0; i < CommandCount; i++)
         {
             if (source.Next() is not { } command)
                 continue;
 
-            log.Apply(command.ToByteArray());
+            log.Apply((seed > SeedsWithoutOrder ? RandomOrder.Enrich(command, state, random) : command).ToByteArray());
             if (state.StateHash() is var hash && hash == last)
                 continue;
             last = hash;

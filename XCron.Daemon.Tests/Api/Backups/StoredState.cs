@@ -19,6 +19,7 @@ internal sealed class StoredState
         ["SnapshotHeader.live"] = "the processes of the old cluster",
         ["SnapshotHeader.owners"] = "the processes of the old cluster",
         ["SnapshotHeader.rules"] = "the processes of the old cluster",
+        ["SnapshotHeader.target_waits"] = "what the processes of the old cluster were waiting for",
         ["SnapshotHeader.version"] = "it follows from the members",
         ["SnapshotHeader.counters"] = "they count since a cluster was formed",
         ["SnapshotHeader.last_task_id"] = "new ids follow the clock and avoid existing tasks",

@@ -11,6 +11,9 @@ namespace XCron.Daemon.Tests.Api.Definitions;
 /// <summary>Walks the descriptor of TaskDefinition, so that no stored field can be forgotten anywhere.</summary>
 internal sealed class TaskFieldsTests
 {
+    private const string Needed = """{"task_id":"7","task":{"type":1,"name":"nightly","format":"@daily","""
+        + """ "done_within":9,"callback":{"url":"http://a.test"}}}""";
+
     /// <summary>Together they set every stored field to something other than its default.</summary>
     private static readonly string[] Samples =
     [
@@ -31,6 +34,11 @@ internal sealed class TaskFieldsTests
         """{"type":1,"format":"0 1 * * *","calendar":"cn","working_days":[2,-1],"callback":{"url":"http://a.test"}}""",
         """{"type":1,"format":"@daily","callback":{"url":"http://a.test/","ok_status":[300,409,499]}}""",
         """{"type":1,"format":"@daily","done_within":2678400,"only_latest":true,"callback":{"url":"http://a.test"}}""",
+        """{"type":1,"format":"@daily","done_within":9,"in_order":true,"callback":{"url":"http://a.test"}}""",
+        """
+        {"type": 1, "format": "@monthly", "done_within": 9, "in_order": true, "needs": ["nightly"],
+         "callback": {"url": "http://a.test"}}
+        """,
     ];
 
     private static IEnumerable<FieldDescriptor> Stored => TaskDefinition.Descriptor.Fields.InFieldNumberOrder();
@@ -142,6 +150,7 @@ internal sealed class TaskFieldsTests
         var host = new ApiHost(state: ApiHost.NewState());
         await host.PostAsync("/xcron/setQueue", """{"name":"pay"}""");
         await host.PostAsync("/xcron/setCalendar", """{"name":"cn"}""");
+        await host.PostAsync("/xcron/import", Needed);
         return host;
     }
 

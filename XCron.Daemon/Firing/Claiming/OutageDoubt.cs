@@ -1,4 +1,6 @@
+using XCron.Daemon.Tasks.Encodings;
 using XCron.Daemon.Tasks.Store;
+using XCron.Daemon.Tasks.Tables;
 
 namespace XCron.Daemon.Firing.Claiming;
 
@@ -7,7 +9,7 @@ namespace XCron.Daemon.Firing.Claiming;
 /// sets it. So it claims nothing in its first seconds. After a real outage, these add little. With a wrong clock, they
 /// keep runs from being early and periodic tasks from pausing. Only for the thread of the timing loop.
 /// </summary>
-internal sealed class OutageDoubt(TimeSpan patience, TimeProvider time, ILogger logger)
+internal sealed class OutageDoubt(TimeSpan patience, ITaskReader tasks, TimeProvider time, ILogger logger)
 {
     private const long LongOutageMs = 15 * 60 * 1000;
 
@@ -24,7 +26,9 @@ internal sealed class OutageDoubt(TimeSpan patience, TimeProvider time, ILogger 
             return;
 
         // These can be overdue without an outage.
-        if (task.Phase != TaskPhase.Scheduled || task.IsRunning || queue is { Limits.AreNone: false })
+        if (task.Phase != TaskPhase.Scheduled || task.IsRunning || queue is { Limits.AreNone: false }
+            || (EncodedDefinition.IsInOrder(task.Definition)
+                && tasks.Order.HoldOf(task.ToRecord(queue), task.NextDueMs) is not null))
             return;
 
         _hasSeenOutage = true;

@@ -40,7 +40,7 @@ internal sealed class TimingLoop(
 
     private readonly TurnOrder _order = new(tasks, self, attempts, options, time);
     private readonly BusyTargets _busy = new(tasks, options);
-    private readonly OutageDoubt _doubt = new(options.ClockPatience, time, logger);
+    private readonly OutageDoubt _doubt = new(options.ClockPatience, tasks, time, logger);
     private readonly UnreadShards _unreadSoon = new();
     private readonly UnreadShards _unread = new();
     private readonly List<DueTask> _handedOut = [];

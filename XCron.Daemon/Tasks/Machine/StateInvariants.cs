@@ -88,11 +88,9 @@ internal sealed class StateInvariants : IStateObserver
                 Require(other.Sequence != runs[i].Sequence, "open runs have different numbers", task.Id);
         }
 
-        if (task.History is not { Earlier.Length: > 0 and var bytes } history)
-            return;
-        Require(history.Last is not null, "a history with earlier runs has a last one", task.Id);
-        if (bytes >= RunHistory.MaxKept && IsTurnOf(bytes))
-            Require(history.ToList(int.MaxValue).Count <= RunHistory.MaxKept, "a history has a limit", task.Id);
+        if (task.History is { Earlier.Length: > 0 and var bytes } history
+            && (bytes < RunHistory.MaxKept || IsTurnOf(bytes)))
+            Require(history.IsSound, "a history with earlier runs has a last one, and a limit", task.Id);
     }
 
     private void CheckLinks(TaskRecord task, StateTables tables)

@@ -31,6 +31,10 @@ internal sealed class RunHistory : IEquatable<RunHistory>
 
     public ReadOnlyMemory<byte> Earlier => _earlier;
 
+    /// <summary>Whether the invariant holds.</summary>
+    public bool IsSound => Earlier.IsEmpty
+        || (Last is not null && (Earlier.Length < MaxKept || ToList(int.MaxValue).Count <= MaxKept));
+
     public static RunHistory Of(FinishedRun last) => new(last, [], 0);
 
     public static RunHistory Add(
