@@ -115,7 +115,7 @@ internal sealed class TaskValidator(StateAccess state, ApiSettings settings, Cal
     /// <summary>Checks everything that does not depend on the current time.</summary>
     public ApiError? CompleteRest(ref TaskDraft task) =>
         CheckCallback(in task) ?? CheckObjects(in task) ?? CheckName(in task) ?? CheckUpdatedFollower(in task)
-        ?? CheckWatch(in task) ?? CompleteRetry(ref task);
+        ?? CheckWatch(in task) ?? OrderOptions.Check(in task) ?? CompleteRetry(ref task);
 
     /// <summary>Checks the size of tasks that were not created by a single request.</summary>
     public ApiError? CheckSize(int definitionBytes) => TaskSize.Check(definitionBytes, settings.MaxRequestBytes);
