@@ -2,6 +2,7 @@ using System.Text;
 using XCron.Daemon.Contract;
 using XCron.Daemon.Tasks;
 using XCron.Daemon.Tasks.Encodings;
+using XCron.Daemon.Tasks.Tables;
 using XCron.Daemon.Text;
 
 namespace XCron.Daemon.Operations;
@@ -40,8 +41,8 @@ internal sealed class PrefixGuard(NamePrefix prefix)
         + "the key");
 
     /// <summary>
-    /// Returns the error if the key cannot store this definition, or null. A queue or a predecessor outside the prefix
-    /// does not exist. A task can keep the set, the queue and the predecessor that a key with more rights gave it.
+    /// Returns the error if the key cannot store this definition, or null. A queue or another task outside the prefix
+    /// does not exist. A task can keep the set, queue, predecessor and needs that a key with more rights gave it.
     /// </summary>
     /// <param name="definition">The encoded definition.</param>
     /// <param name="before">The one that it replaces, or empty.</param>
@@ -53,6 +54,12 @@ internal sealed class PrefixGuard(NamePrefix prefix)
             return RefuseName("set", Encoding.UTF8.GetString(EncodedDefinition.SetOf(definition)));
         if (IsNewAndOutside(EncodedDefinition.QueueOf(definition), EncodedDefinition.QueueOf(before)))
             return StateErrors.OfDefinition(ResultCode.NoSuchQueue, definition);
+        foreach (var need in EncodedDefinition.NeedsOf(definition))
+        {
+            if (!Prefix.Covers(need) && !EncodedDefinition.NeedsOf(before).Contains(need))
+                return OrderFaults.ErrorOf(new(OrderFaultKind.Missing, "", need), guard: null);
+        }
+
         return EncodedDefinition.AfterOf(definition) is { } after && !Prefix.Covers(after.Name)
             && after.Name != EncodedDefinition.AfterOf(before)?.Name
             ? StateErrors.OfDefinition(ResultCode.NoPredecessor, definition)

@@ -60,8 +60,8 @@ internal static class StateErrors
             "a run of the task is in progress; wait until it has ended, or set overlap to \"allow\"",
             ApiReason.RunInProgress),
         ResultCode.StillDue => Conflict(
-            "the schedule has yet to run this time, as set by misfire; if the task is paused, this happens after you "
-            + "resume it"),
+            "the schedule has yet to run this time, as set by misfire or in_order; if the task is paused, this "
+            + "happens after you resume it"),
         ResultCode.RunIsOver => Conflict(
             "this run has already ended, so it cannot be cancelled; listRuns shows its result", ApiReason.RunEnded),
         ResultCode.NothingToRetry => new ApiError(
@@ -82,6 +82,8 @@ internal static class StateErrors
             $"other tasks run after this one, so it cannot be deleted or renamed: {FollowersOf(state, about)}; "
             + "delete them or change their format first",
             ApiReason.HasFollowers),
+        ResultCode.BreaksOrder =>
+            OrderFaults.Refuse(state, about.Task.FindIn(state.Tasks), about.Definition.Span) ?? Restless,
         ResultCode.JobAtWork => Conflict(
             $"a worker has {RunOf(state, about)} or may have it, so the task cannot be deleted; wait for its report "
             + "or call cancelRun. A second cancelRun ends the run without waiting for the worker",
@@ -124,6 +126,9 @@ internal static class StateErrors
             ApiCode.Conflict,
             $"{PredecessorOf(definition)} already has {ChainLinks.MaxFollowers} followers, which is the limit",
             ApiReason.LimitReached),
+        ResultCode.SettledTimeToCome => Conflict(
+            "in_order cannot be switched on yet, because the task has yet to send a time that is dismissed or from "
+            + "before done_within; set it after that run. If the task is paused, resume it first"),
         ResultCode.TooManyQueues => Conflict(
             $"there are already {QueueTable.Most} queues, which is the limit; delete one first",
             ApiReason.LimitReached),

@@ -86,6 +86,12 @@ internal static class ResultCode
     /// <summary>RunTask, UpdateTask: the task is in order, and an earlier time is not settled.</summary>
     public const int EarlierTimeOpen = 42;
 
+    /// <summary>CreateTasks, UpdateTask, DeleteTask: <c>OrderCheck</c> has found a new fault.</summary>
+    public const int BreaksOrder = 45;
+
+    /// <summary>UpdateTask: in_order cannot begin while a time that owes nothing has yet to be sent.</summary>
+    public const int SettledTimeToCome = 46;
+
     /// <summary>CreateTasks, UpdateTask, Restore, DeleteCalendar: the calendar does not exist.</summary>
     public const int NoSuchCalendar = 50;
 

@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Text.Json;
 using XCron.Daemon.Contract;
 
 namespace XCron.Daemon.Cli.Commands;
@@ -28,6 +29,9 @@ internal sealed record Health
     /// <summary>The first followers whose predecessor is missing.</summary>
     public TaskListResponse? Unlinked { get; init; }
 
+    /// <summary>The first tasks whose needs can never be met.</summary>
+    public TaskListResponse? Blocked { get; init; }
+
     /// <summary>The oldest outstanding times.</summary>
     public RunListResponse? Outstanding { get; init; }
 
@@ -55,6 +59,8 @@ internal sealed record Health
             Failing = (await api.SendAsync<TaskListResponse>(failing)).Data,
             Unlinked = await ReadIfKnownAsync<TaskListResponse>(
                 api, ApiRequest.Get("listTasks", ("predecessor", "missing"), ("limit", $"{MaxNamedFollowers}"))),
+            Blocked = await ReadIfKnownAsync<TaskListResponse>(
+                api, ApiRequest.Get("listTasks", ("needs", "broken"), ("limit", $"{MaxNamedFollowers}"))),
             Outstanding = await ReadIfKnownAsync<RunListResponse>(
                 api, ApiRequest.Get("listRuns", ("status", "outstanding"), ("limit", $"{MaxOutstanding}"))),
             Paused = await ReadIfKnownAsync<TaskListResponse>(
@@ -94,6 +100,16 @@ internal sealed record Health
         foreach (var queue in Queues?.Queues.Where(queue => queue.Paused) ?? [])
             yield return new("queue_paused", $"Queue {queue.Name} is paused; runs waiting: {queue.Waiting}.");
 
+        if (Blocked?.Tasks.Select(static task => $"{task.Label} (needs {string.Join(", ", NeedsOf(task))})")
+            .ToArray() is [_, ..] blocked)
+        {
+            yield return new(
+                "needs_broken",
+                "A needed task is missing, not watched, or in a cycle, so these tasks do not run: "
+                + $"{string.Join(", ", blocked)}{(Blocked.NextCursor is null ? "" : " and more")}. "
+                + "Restore it, or change needs.");
+        }
+
         if (Unlinked?.Tasks.ToArray() is [_, ..] followers)
         {
             var named = string.Join(", ", followers.Select(static task => $"{task.Label} ({task.Format})"));
@@ -111,6 +127,9 @@ internal sealed record Health
         var verb = count == 1 ? "is" : "are";
         if (count > 0)
             yield return new("tasks_failing", $"{more}{Words.Count(count, "task")} {verb} failing.");
+
+        static IEnumerable<JsonElement> NeedsOf(TaskResponse task) =>
+            task.Options.TryGetValue("needs", out var needs) ? needs.Parse().EnumerateArray() : [];
 
         string Since(Moment? since) => since is { } time ? $", since {when(time)}" : "";
     }

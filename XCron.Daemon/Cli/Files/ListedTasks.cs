@@ -57,6 +57,12 @@ internal sealed class ListedTasks(Invocation cli)
             cli,
             "these tasks follow tasks that the filter leaves out; in another cluster, create those first",
             chosen.Where(task => IsFollower(task) && !ids.Contains(task.Predecessor)));
+        HashSet<string?> names = [.. chosen.Select(static task => task.Label)];
+        Warn(
+            cli,
+            "these tasks need tasks that the file lacks; in another cluster, create those first or change needs",
+            chosen.Where(task => task.Options.TryGetValue("needs", out var needs)
+                && needs.Parse().EnumerateArray().Any(need => !names.Contains(need.GetString()))));
         Warn(cli, "these tasks have reached max_runs, but would run again in another cluster", chosen.Where(IsUsedUp));
         Warn(
             cli,

@@ -81,6 +81,9 @@ internal sealed class ApplyTaskPlanner
             _plan.Report.WarnOfEffects(item, warnings.Of(task));
         }
 
+        // A task with an error of its own would look missing.
+        if (_plan.Report.Error is null)
+            CheckOrder();
         return changed.Sum(static one => one.Task.GrowthBytes)
             + _plan.Batch.Steps.Sum(step => step.SetCalendar is { } calendar
                 && _state.Calendars.Find(calendar.Name) is null ? StoredCalendar.BytesOf(calendar) : 0);
@@ -93,6 +96,23 @@ internal sealed class ApplyTaskPlanner
         {
             if (task.Steps.Count > 0 && !task.Definition.IsEmpty && _state.FindByName(item.Name!) is { } stored)
                 warningLog.Report(stored.Id, task.Definition.Span, task.Before?.Definition);
+        }
+    }
+
+    private void CheckOrder()
+    {
+        var errors = 0;
+        foreach (var fault in _state.Order.NewCheck().Change(_plan.Batch.Steps).NewFaults())
+        {
+            // The task may just have been renamed. The log then refuses the batch.
+            if (!_tasks.TryGetValue(fault.Cause, out var cause))
+                continue;
+            if (fault.IsWarning)
+                _plan.Report.WarnOfEffects(cause.Item, [OrderFaults.WarningOf(fault, _plan.State.Guard)]);
+            else if (++errors <= OrderFaults.MaxShown)
+                _plan.Report.Refuse(cause.Item, OrderFaults.ErrorOf(fault, _plan.State.Guard));
+            else
+                return;
         }
     }
 

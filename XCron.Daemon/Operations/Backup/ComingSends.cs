@@ -1,5 +1,6 @@
 using XCron.Daemon.Contract;
 using XCron.Daemon.Tasks;
+using XCron.Daemon.Tasks.Accounts;
 using XCron.Daemon.Tasks.Commands;
 using XCron.Daemon.Tasks.Encodings;
 using XCron.Daemon.Tasks.Rules;
@@ -44,18 +45,24 @@ internal sealed class ComingSends(StateAccess state, ApiSettings settings, IImpo
         });
     }
 
+    /// <summary>Only its own times count, because the tasks that it waits for may come later in the file.</summary>
+    private static bool Waits(TaskRecord task, long timeMs) =>
+        task.IsInOrder && new TaskAccount(task).FirstUnsettledMs < timeMs;
+
     /// <summary>The scheduled time of a run that the owner of the task would send now, or 0.</summary>
     private long FindSent(TaskRecord task, long nowMs)
     {
         var isPaused = task.Phase == TaskPhase.Paused;
         foreach (var run in task.Runs is null ? [] : task.Runs.AsSpan())
         {
-            if (ClaimRules.IsSentNow(task, run, nowMs) && !run.IsHeldBy(isPaused))
+            if (ClaimRules.IsSentNow(task, run, nowMs) && !run.IsHeldBy(isPaused) && !Waits(task, run.ScheduledMs))
                 return run.ScheduledMs;
         }
 
         var terms = EncodedDefinition.TermsOf(task.Definition);
         if (isPaused || (task.Runs?.CountUnderWay() > 0 && terms.Overlap != Overlap.Allow))
+            return 0;
+        if (Waits(task, task.QueuedDueMs != 0 ? task.QueuedDueMs : task.NextDueMs))
             return 0;
         var schedule = terms.Type == TaskType.Periodic
             ? _schedules.Find(terms, task.NextDueMs != 0 ? task.NextDueMs : task.QueuedDueMs)

@@ -29,7 +29,10 @@ internal sealed class FileImport(
 
     private readonly HeldTasks _held = new(state, budget, target);
     private readonly int _maxLineBytes = TaskLineKind.MaxLineBytes(settings.MaxRequestBytes);
-    private readonly ImportBatch _batch = new(settings, budget, target, report);
+    private readonly ImportBatch _batch = new(settings, budget, target, report)
+    {
+        Needs = new(state, budget, isDryRun: target is DryRunTarget),
+    };
 
     // The history of another cluster must not mix with that of the tasks here.
     private readonly bool _takesJournal = state.Tasks.Counters.Tasks == 0;
@@ -50,8 +53,11 @@ internal sealed class FileImport(
         try
         {
             await ReadAsync(file, cancellationToken);
+            await AddNeededAsync();
             await WriteHeldAsync();
             await _batch.EndAsync();
+            foreach (var warning in _batch.Needs.Warnings)
+                report.Warn(warning);
 
             // Many clients read no response before they have sent everything.
             await file.CopyToAsync(Stream.Null, cancellationToken);
@@ -66,6 +72,7 @@ internal sealed class FileImport(
     public void Dispose()
     {
         _held.Dispose();
+        _batch.Needs.Dispose();
         _batch.Dispose();
     }
 
@@ -137,12 +144,32 @@ internal sealed class FileImport(
             report.CountFinished();
         if (content.Item is not { } item)
             return content.Error;
+        if (content.IsOnlyIfNeeded)
+            return _batch.Needs.Keep(content, line.Number);
         if (NeedsUpgrade(item, content.IsInChain)
             && await (_upgrade ??= AskForUpgradeAsync(cancellationToken)) is { } error
             && NeedsUpgrade(item, content.IsInChain))
             return error;
-        if (item.Task is null)
-            return await _batch.AddAsync(kind, item, line.Number);
+        return await (item.Task is null
+            ? _batch.AddAsync(kind, item, line.Number)
+            : AddTaskAsync(content, line.Number));
+    }
+
+    private async Task AddNeededAsync()
+    {
+        foreach (var (content, line) in _batch.Needs.TakeFinished())
+        {
+            if (!_batch.Needs.IsNeeded(content.Item!.Task))
+                report.CountFinished();
+            else if (await AddTaskAsync(content, line) is { } error)
+                report.Reject(line, error);
+        }
+    }
+
+    private async ValueTask<ApiError?> AddTaskAsync(LineContent content, long line)
+    {
+        var item = content.Item!;
+        _batch.Needs.NoteRead(item.Task);
 
         if (Pause is not null)
             RestoredTask.Hold(item.Task, Pause);
@@ -150,12 +177,12 @@ internal sealed class FileImport(
         // Whether a task has to wait depends on its queue.
         if (_batch.HasQueues)
             await _batch.WriteAsync();
-        if (_held.TryHold(content, line.Number, out var noMemory))
+        if (_held.TryHold(content, line, out var noMemory))
             return null;
         if (noMemory is null)
-            return await _batch.AddAsync(kind, item, line.Number);
+            return await _batch.AddAsync(TaskLineKind.Instance, item, line);
         await _batch.WriteAsync();
-        report.Stop(line.Number, noMemory);
+        report.Stop(line, noMemory);
         return null;
     }
 

@@ -51,6 +51,9 @@ internal sealed partial class HeldTasks(StateAccess state, MemoryBudget budget, 
         BeforeHolder,
 
         Other,
+
+        /// <summary>It is finished and watched, and could be removed before a task that needs it is there.</summary>
+        Expiring,
     }
 
     /// <summary>Keeps a task if it has to wait. Returns whether it did, or the error if there is no memory.</summary>
@@ -61,7 +64,8 @@ internal sealed partial class HeldTasks(StateAccess state, MemoryBudget budget, 
         var holdsSlot = task.OpenRun is not null && RestoredTask.QueuesOfJobs(task).Any();
         var needsSlot = !holdsSlot && RestoredTask.HasWork(task)
             && target.Queues.Of(task.Definition.Span) is { Limits.MaxConcurrent: > 0 };
-        if (!isInChain && !needsSlot)
+        var isExpiring = task is { Ledger: not null, ExpireAtMs: not 0 };
+        if (!isInChain && !needsSlot && !isExpiring)
             return false;
 
         // A line whose id is taken changes nothing, so it need not wait. But its chain goes through it.
@@ -74,6 +78,7 @@ internal sealed partial class HeldTasks(StateAccess state, MemoryBudget budget, 
         {
             Name = isInChain ? EncodedDefinition.NameOf(definition) : null,
             HasFollowers = content.HasFollowers,
+            IsExpiring = isExpiring,
 
             // Somebody may have taken the task out of its chain since the file was written.
             After = EncodedDefinition.AfterOf(IsSameTask(existing, task) ? existing.Definition : definition)?.Name,
@@ -164,12 +169,11 @@ internal sealed partial class HeldTasks(StateAccess state, MemoryBudget budget, 
 
     private Rank[] RankAll()
     {
-        var ranks = new Rank[_entries.Count];
-        Array.Fill(ranks, Rank.Other);
+        Rank[] ranks = [.. _entries.Select(static entry => entry.IsExpiring ? Rank.Expiring : Rank.Other)];
         var unranked = new Stack<int>(Enumerable.Range(0, _entries.Count).Where(index => _entries[index].HoldsSlot));
         while (unranked.TryPop(out var index))
         {
-            if (ranks[index] != Rank.Other)
+            if (ranks[index] < Rank.Other)
                 continue;
             ranks[index] = _entries[index].NeedsSlot ? Rank.BeforeHolder : Rank.Holder;
             FollowersOf(_entries[index]).ForEach(unranked.Push);
@@ -207,6 +211,8 @@ internal sealed partial class HeldTasks(StateAccess state, MemoryBudget budget, 
 
         /// <summary>What its line says.</summary>
         public bool HasFollowers { get; init; }
+
+        public bool IsExpiring { get; init; }
 
         /// <summary>The name of its predecessor, or null.</summary>
         public string? After { get; init; }

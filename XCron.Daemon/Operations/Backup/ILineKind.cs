@@ -44,5 +44,8 @@ internal readonly record struct LineContent(RestoreItem? Item, ApiError? Error =
     /// <summary>Whether the line says that other tasks run after its task.</summary>
     public bool HasFollowers { get; init; }
 
+    /// <summary>Whether the task has finished, and is left out unless another task needs it.</summary>
+    public bool IsOnlyIfNeeded { get; init; }
+
     public static LineContent Of(ApiError error) => new(null, error);
 }

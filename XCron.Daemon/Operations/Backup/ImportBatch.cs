@@ -34,6 +34,9 @@ internal sealed class ImportBatch(ApiSettings settings, MemoryBudget budget, IIm
     private bool _hasHistory;
     private bool _hasCreated;
 
+    /// <summary>Gets the tasks that are created.</summary>
+    public required ImportedNeeds Needs { get; init; }
+
     /// <summary>Whether a queue is among the items that are not written yet.</summary>
     public bool HasQueues { get; private set; }
 
@@ -142,7 +145,11 @@ internal sealed class ImportBatch(ApiSettings settings, MemoryBudget budget, IIm
     {
         _hasCreated |= code == ResultCode.Ok;
         if (code == ResultCode.Ok && item.Task is { } task)
+        {
             report.Warn(line, target.WarningsOf(task));
+            Needs.NoteCreated(task);
+        }
+
         if (code == ResultCode.Ok)
             report.CountCreated(kind, item);
         else if (code == ResultCode.Unchanged || (code == ResultCode.IdTaken && IsThere(item.Task)))

@@ -43,11 +43,12 @@ internal static class LineDefinition
         return json.Error is null;
     }
 
-    /// <summary>A task of a set is imported even if it has finished, or the next apply would start it again.</summary>
-    public static bool HasSet(TaskLine line)
+    /// <summary>The next apply would start a task of a set again, and a follower in order can get late times.</summary>
+    public static bool IsKeptWhenFinished(TaskLine line)
     {
         var task = new TaskDraft();
-        return TaskJson.Read(line.Task, ref task) is null && task.IsSet(TaskFields.Set);
+        return TaskJson.Read(line.Task, ref task) is null && (task.IsSet(TaskFields.Set)
+            || (task.IsSet(TaskFields.InOrder) && !task.IsSet(TaskFields.DoneWithin)));
     }
 
     /// <summary>Completes the record of a line with its definition, and with the values that follow from it.</summary>

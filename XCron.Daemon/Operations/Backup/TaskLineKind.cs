@@ -106,9 +106,16 @@ internal sealed class TaskLineKind : ILineKind
     {
         if (Line.ReadLine(line, out var read) is { } error)
             return LineContent.Of(error);
-        if (read is { IsFinished: true, HasFollowers: false, Debts: [] } && !context.IsBackup
-            && !LineDefinition.HasSet(read))
-            return default;
+        if (read is not { IsFinished: true, HasFollowers: false, Debts: [] } || context.IsBackup
+            || LineDefinition.IsKeptWhenFinished(read))
+            return Complete(read, context);
+        return read.Record.Ledger is not null && Complete(read, context) is { Item: not null } watched
+            ? watched with { IsOnlyIfNeeded = true }
+            : default;
+    }
+
+    private static LineContent Complete(TaskLine read, LineContext context)
+    {
         if (read is { Record.Ledger: null, Debts.Count: > 0 })
             return LineContent.Of(ApiError.BadRequest("debts is given, but ledger is not"));
 

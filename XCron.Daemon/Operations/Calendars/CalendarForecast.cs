@@ -55,6 +55,8 @@ internal sealed class CalendarForecast(StateAccess state, ApiSettings settings)
             notChecked--;
             if (task.IsWatched)
                 found.Add(WarningsOf(task, terms, oldPlanner, planner));
+            if (task.IsInOrder)
+                found.Add(BacklogWarnings.OfNewDays(state, task, task, newTable));
             var old = new ComingTimes(task, oldPlanner, _nowMs);
             var next = new ComingTimes(old.Task, planner, _nowMs);
             var differences = new RunDifferences(
@@ -106,7 +108,7 @@ internal sealed class CalendarForecast(StateAccess state, ApiSettings settings)
         if (_frequencies.OfRarer(task, oldPlanner.Schedule, planner.Schedule) is { } rarer)
             yield return rarer;
         var account = new TaskAccount(task);
-        if (account.DebtCount == 0)
+        if (account.DebtCount == 0 || task.IsInOrder)
             yield break;
 
         var claim = DebtPlanner.Complete(planner.Replan(task, _nowMs), task, terms, planner.Schedule, _nowMs)!;
@@ -124,6 +126,11 @@ internal sealed class CalendarForecast(StateAccess state, ApiSettings settings)
         var task = times.Task;
         if (task.Phase == TaskPhase.Paused || task.NextDueMs == 0 || task.NextRunMs > _nowMs
             || (terms.Overlap == Overlap.Skip && task.Runs?.CountUnderWay() > 0))
+            return 0;
+
+        // The debts of waiting times are still those of the former calendar.
+        if (task.IsInOrder
+            && state.Tasks.Order.HoldOf(DebtRules.Replan(task, new OwedTimes(), _nowMs), task.NextDueMs) is not null)
             return 0;
         return _due.Consume(new() { Action = ClaimAction.Start }, task, terms, times.Schedule, _nowMs) switch
         {

@@ -38,11 +38,12 @@ internal sealed class BulkChange(
     private readonly List<MatchedTask> _changedTasks = [];
     private readonly List<MatchedTask> _refusedTasks = [];
 
-    // Tasks with followers are deleted last, and only if all their followers were.
+    // Tasks with followers are deleted last, and only if all their followers were. Needing counts as following.
     private readonly HashSet<TaskId> _predecessors = [];
     private readonly HashSet<TaskId> _deletedFollowers = [];
     private readonly Dictionary<TaskId, TaskResume> _resumes = [];
     private readonly Dictionary<TaskId, long> _debts = [];
+    private readonly WarningList _warnings = new();
     private AuditNotes? _audit;
     private long _endedDebts;
     private long _runsNow;
@@ -80,7 +81,7 @@ internal sealed class BulkChange(
         RunsNow = _runsNow,
         Tasks = _changedTasks,
         Errors = _refusedTasks,
-        Warnings = _endedDebts == 0 ? null : [DebtWarnings.OfEnded(_endedDebts, "these tasks")],
+        Warnings = _endedDebts == 0 ? _warnings.ToArray() : [DebtWarnings.OfEnded(_endedDebts, "these tasks")],
         TaskIds = ListsIds && _listed.Count == _changed ? _listed.Select(static task => task.ToString()) : null,
     };
 
@@ -91,7 +92,7 @@ internal sealed class BulkChange(
         using var scan = Only is null ? new TaskScan(state.Tasks) : new TaskScan(state.Tasks, [.. Only.Keys]);
         while (NextMatch(scan) is { } task)
         {
-            if (action == BulkAction.Delete && !task.Followers.IsEmpty)
+            if (action == BulkAction.Delete && DependentsOf(task).Any())
                 _predecessors.Add(task.Id);
             else
                 yield return task;
@@ -113,21 +114,26 @@ internal sealed class BulkChange(
     /// <summary>Each comes after its followers. Those that keep a follower come last.</summary>
     private IEnumerable<TaskRecord> Predecessors()
     {
-        foreach (var first in _predecessors.Order().ToArray())
+        for (var next = new Stack<TaskId>(_predecessors.OrderDescending()); next.TryPop(out var id);)
         {
-            for (var id = first; _predecessors.Contains(id) && state.Tasks.Find(id) is { } task && IsFree(task);)
-            {
-                _predecessors.Remove(id);
-                yield return task;
-                id = task.Predecessor;
-            }
+            if (!_predecessors.Contains(id) || state.Tasks.Find(id) is not { } task || !IsFree(task))
+                continue;
+            _predecessors.Remove(id);
+            yield return task;
+            foreach (var name in EncodedDefinition.NeedsOf(task.Definition))
+                next.Push(state.Tasks.FindByName(name)?.Id ?? default);
+            next.Push(task.Predecessor);
         }
 
         foreach (var task in _predecessors.Order().Select(state.Tasks.Find).OfType<TaskRecord>())
             yield return task;
     }
 
-    private bool IsFree(TaskRecord task) => task.Followers.All(_deletedFollowers.Contains);
+    private bool IsFree(TaskRecord task) => DependentsOf(task).All(_deletedFollowers.Contains);
+
+    private IEnumerable<TaskId> DependentsOf(TaskRecord task) => task.IsWatched
+        ? task.Followers.Concat(state.Tasks.Needs.Of(EncodedDefinition.NameOf(task.Definition)))
+        : task.Followers;
 
     private async Task<ApiError?> ChangeAsync(IEnumerable<TaskRecord> tasks)
     {
@@ -146,7 +152,7 @@ internal sealed class BulkChange(
     private void Add(TaskRecord task)
     {
         var code = Predict(task, IsFree(task));
-        if (code == ResultCode.Ok && action == BulkAction.Delete && task.IsFollower)
+        if (code == ResultCode.Ok && action == BulkAction.Delete && (task.IsFollower || task.IsInOrder))
             _deletedFollowers.Add(task.Id);
         if (code == ResultCode.Ok && ListsIds && _listed.Count < MaxListed)
             _listed.Add(ListedTask.Of(task));
@@ -174,7 +180,8 @@ internal sealed class BulkChange(
         BulkAction.Pause when task.IsPausedOnPurpose || !task.CanPause => ResultCode.Unchanged,
         BulkAction.Resume when task.Phase != TaskPhase.Paused => ResultCode.Unchanged,
         _ when IsEdited(task) => ResultCode.Changed,
-        BulkAction.Delete when !isFree => ResultCode.HasFollowers,
+        BulkAction.Delete when !isFree =>
+            task.Followers.IsEmpty ? ResultCode.BreaksOrder : ResultCode.HasFollowers,
         BulkAction.Delete when task.FindJobAtWork(state.Tasks.Version) is not null => ResultCode.JobAtWork,
         _ => ResultCode.Ok,
     };
@@ -197,7 +204,7 @@ internal sealed class BulkChange(
 
     /// <summary>The log does not say why it has refused an atomic batch, but the task does.</summary>
     private int Explain(TaskId id) => state.Tasks.Find(id) is not { } task ? ResultCode.UnknownTask
-        : Predict(task, task.Followers.IsEmpty) is not ResultCode.Ok and var code ? code
+        : Predict(task, !DependentsOf(task).Any()) is not ResultCode.Ok and var code ? code
         : ResultCode.Changed;
 
     private void Count(TaskId id, string name, int code)
@@ -208,12 +215,13 @@ internal sealed class BulkChange(
         {
             _audit?.AddTask(id, name);
             _endedDebts += debts;
+            _warnings.Add(resume?.Warnings ?? []);
             var runsNow = Moment.OrNull(resume?.RunsNowMs ?? 0);
             _runsNow += runsNow is null ? 0 : 1;
             if (++_changed <= MaxShown)
                 _changedTasks.Add(Shown() with { Missed = resume?.Missed ?? 0, RunsNow = runsNow });
         }
-        else if (code is ResultCode.HasFollowers or ResultCode.JobAtWork or ResultCode.Changed)
+        else if (code is ResultCode.HasFollowers or ResultCode.BreaksOrder or ResultCode.JobAtWork or ResultCode.Changed)
         {
             if (++_refused > MaxShown)
                 return;

@@ -1,9 +1,12 @@
 using XCron.Daemon.Schedules;
 using XCron.Daemon.Tasks;
 using XCron.Daemon.Tasks.Accounts;
+using XCron.Daemon.Tasks.Commands;
 using XCron.Daemon.Tasks.Encodings;
+using XCron.Daemon.Tasks.Rules;
 using XCron.Daemon.Tasks.Runs;
 using XCron.Daemon.Tasks.Store;
+using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Operations.Tasks;
 
@@ -27,7 +30,12 @@ internal sealed class ChangeWarnings(
 
     /// <summary>For a request that changes one task.</summary>
     public static string[] OfOnly(StateAccess state, PlannedTask change) =>
-        new ChangeWarnings(state, state.Tasks.Calendars, static _ => null).Of(change);
+    [
+        .. new ChangeWarnings(state, state.Tasks.Calendars, static _ => null).Of(change),
+        .. EncodedDefinition.TypeOf(change.Definition.Span) == TaskType.OneShot
+            ? []
+            : OrderFaults.WarningsOf(state.Tasks.Order.NewCheck().Change(change.Steps), state.Guard),
+    ];
 
     /// <summary>Call this in the order of the steps, in which a task comes after its new predecessor.</summary>
     public string[] Of(PlannedTask change)
@@ -45,7 +53,24 @@ internal sealed class ChangeWarnings(
         if (task.IsFollower && EncodedDefinition.AfterOf(change.Definition.Span) is null
             && task.Runs?.FindWaitingOfChain() is not null)
             warnings.Add(OfWaitingRuns(task, change.IsPaused));
-        return [.. warnings];
+        return [.. warnings, .. OfBacklog(change, task)];
+    }
+
+    private IEnumerable<string> OfBacklog(PlannedTask change, TaskRecord task)
+    {
+        var (isInOrder, update) = (EncodedDefinition.IsInOrder(change.Definition.Span), change.Steps[0].Update);
+        if ((!isInOrder && !task.IsInOrder) || change.Steps[0].Create is not null)
+            return [];
+        var after = update is null ? task : OrderRules.Switch(task, UpdateTaskHandler.Preview(task, update));
+        after = after with { Links = task.Links };
+        if (!isInOrder)
+            return BacklogWarnings.OfSwitchOff(state, after, calendars);
+        if (!task.IsInOrder)
+            return BacklogWarnings.OfSwitchOn(state, after, calendars);
+
+        var movesRuns = change.MovesRuns || update is { ReplacesDue: true };
+        return (movesRuns ? BacklogWarnings.OfNewDays(state, task, after, calendars) : [])
+            .Concat(change.Steps[^1].Resume is null ? [] : BacklogWarnings.OfResume(state, after, calendars));
     }
 
     /// <summary>Without a watch, the chain has no first task, and stays as it is.</summary>

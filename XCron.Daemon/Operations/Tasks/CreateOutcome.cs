@@ -1,6 +1,7 @@
 using XCron.Daemon.Contract;
 using XCron.Daemon.Tasks;
 using XCron.Daemon.Tasks.Commands;
+using XCron.Daemon.Tasks.Encodings;
 
 namespace XCron.Daemon.Operations.Tasks;
 
@@ -42,7 +43,7 @@ internal readonly record struct CreateOutcome(TaskId Task, bool IsExisting, ApiE
         ResultCode.Ok => new CreateOutcome(answer.Id, answer.Existing, null),
         ResultCode.NameTaken => new CreateOutcome(answer.Id, false, NameTaken(answer.Id)),
         ResultCode.NoSuchQueue or ResultCode.NoSuchCalendar or ResultCode.NoPredecessor
-            or ResultCode.TooManyFollowers or ResultCode.Cycle =>
+            or ResultCode.TooManyFollowers or ResultCode.Cycle or ResultCode.BreaksOrder =>
             new CreateOutcome(default, false, null) { Unexplained = answer.Code },
         _ => throw new InvalidDataException($"The state machine answered a create with code {answer.Code}."),
     };
@@ -55,7 +56,16 @@ internal readonly record struct CreateOutcome(TaskId Task, bool IsExisting, ApiE
         if (Error is not null)
             return this;
         if (!IsExisting)
-            return this with { Warnings = warningLog.Report(Task, definition) };
+        {
+            var own = warningLog.Report(Task, definition);
+            var check = EncodedDefinition.IsInOrder(definition)
+                ? state.Tasks.Order.NewCheck().Add(Task, definition)
+                : null;
+            return this with
+            {
+                Warnings = check is null ? own : [.. own, .. OrderFaults.WarningsOf(check, state.Guard)],
+            };
+        }
         var task = state.Tasks.Find(Task);
         var warnings = TaskWarnings.Of(definition);
         return this with

@@ -21,6 +21,7 @@ internal sealed class ListTasksOperation(StateAccess state, IRecentRuns recentRu
     private const string Cursor = "cursor";
     private const string Partial = "partial";
     private const string Predecessor = "predecessor";
+    private const string Needs = "needs";
 
     /// <summary>After this time, a search returns what it has found so far.</summary>
     private static readonly TimeSpan LongestSearch = TimeSpan.FromMilliseconds(50);
@@ -42,6 +43,10 @@ internal sealed class ListTasksOperation(StateAccess state, IRecentRuns recentRu
             {
                 Doc = "Only followers whose predecessor is missing, because an import has not written it.",
             },
+            new(Needs, FieldType.Text, "\"broken\"")
+            {
+                Doc = "Only tasks that an import has left with a need that is missing, not watched, or in a cycle.",
+            },
         ]);
 
     private readonly TaskPresenter _presenter = new(state, clusterView);
@@ -54,11 +59,13 @@ internal sealed class ListTasksOperation(StateAccess state, IRecentRuns recentRu
             ?? PageLimit.Read(query, out limit)
             ?? RequireOnly("true", Partial, query)
             ?? RequireOnly("missing", Predecessor, query)
+            ?? RequireOnly("broken", Needs, query)
             ?? ReadConsistency.Read(query, out consistency);
         request = error is not null ? null : new ListTasksRequest(filter!, order, after, limit, consistency)
         {
             IsPartial = query[Partial] is not null,
             IsPredecessorMissing = query[Predecessor] is not null,
+            HasBrokenNeeds = query[Needs] is not null,
         };
         return error;
     }
@@ -69,7 +76,7 @@ internal sealed class ListTasksOperation(StateAccess state, IRecentRuns recentRu
             return error;
 
         var search = new TaskSearch(state.Tasks, request.Filter, request.Order, request.After, request.Limit);
-        var page = request.IsPredecessorMissing ? FindUnlinked(search) : Find(search, request.IsPartial);
+        var page = CandidatesOf(request) is { } ids ? FindAmong(search, ids) : Find(search, request.IsPartial);
         var audience = caller.Audience;
         return new TaskListResponse
         {
@@ -93,9 +100,17 @@ internal sealed class ListTasksOperation(StateAccess state, IRecentRuns recentRu
         bool HasTime() => state.Time.GetElapsedTime(started) < LongestSearch;
     }
 
-    private TaskPage FindUnlinked(TaskSearch search)
+    /// <summary>Null for all tasks.</summary>
+    private TaskId[]? CandidatesOf(ListTasksRequest request)
     {
-        using var scan = new TaskScan(state.Tasks, state.Tasks.Unlinked.All());
+        var unlinked = request.IsPredecessorMissing ? state.Tasks.Unlinked.All() : null;
+        var blocked = request.HasBrokenNeeds ? state.Tasks.Order.NewCheck().FindBlocked() : null;
+        return unlinked is null || blocked is null ? unlinked ?? blocked : [.. unlinked.Intersect(blocked)];
+    }
+
+    private TaskPage FindAmong(TaskSearch search, TaskId[] ids)
+    {
+        using var scan = new TaskScan(state.Tasks, ids);
         return search.Read(scan, hasTime: null);
     }
 
@@ -132,6 +147,8 @@ internal sealed record ListTasksRequest(
     public bool IsPartial { get; init; }
 
     public bool IsPredecessorMissing { get; init; }
+
+    public bool HasBrokenNeeds { get; init; }
 }
 
 /// <summary>The order of the tasks.</summary>

@@ -1,4 +1,6 @@
+using XCron.Daemon.Contract;
 using XCron.Daemon.Definitions;
+using XCron.Daemon.Tasks;
 using XCron.Daemon.Tasks.Commands;
 using XCron.Daemon.Tasks.Store;
 
@@ -37,6 +39,8 @@ internal sealed class RepeatedCreate(StateAccess state, WarningLog warningLog, T
             if (outcome.IsNameTaken && state.Tasks.Find(outcome.Task) is { } holder
                 && SameDefinition.Is(entry.Definition, holder.Definition, entry.CreateTimeMs - holder.CreateTimeMs))
                 outcome = CreateOutcome.OfExisting(holder.Id);
+            else if (outcome.Unexplained == ResultCode.BreaksOrder)
+                outcome = CreateOutcome.Of(ExplainOrder(entry.Definition));
             else if (outcome.Unexplained is not 0 and var code)
                 outcome = CreateOutcome.Of(StateErrors.OfDefinition(code, entry.Definition)!);
             outcomes[place++] = outcome.WithWarnings(state, warningLog, entry.Definition);
@@ -48,6 +52,12 @@ internal sealed class RepeatedCreate(StateAccess state, WarningLog warningLog, T
         var task = new TaskDraft();
         return TaskJson.Read(json, ref task) is null && task.Has(TaskFields.Name) ? task.Text(TaskFields.Name) : null;
     }
+
+    /// <summary>The fault may be gone, because a later task of the same command has mended it.</summary>
+    private ApiError ExplainOrder(ReadOnlySpan<byte> definition) => OrderFaults.Refuse(state, null, definition)
+        ?? ApiError.BadRequest(
+            "a task that this one needs or follows was created or changed only after it; send this one again, and "
+            + "list each task after those that it needs");
 
     private CreateOutcome Find(LateCreate create, string? name, bool hasBarrier)
     {

@@ -67,7 +67,7 @@ internal sealed class ResumeTaskOperation(StateAccess state, ApiSettings setting
         var outcome = await state.Replica.ProposeAsync(TaskCommands.EncodeResume(resume.Command));
         if (outcome is ProposeOutcome.Applied { Result.Code: ResultCode.Changed })
             return null;
-        var (response, error) = state.ResultOf(key, outcome);
+        var (response, error) = state.ResultOf(key, outcome, resume.Warnings);
         return error is not null
             ? error
             : response! with { Missed = resume.Missed, RunsNow = Moment.OrNull(resume.RunsNowMs) };

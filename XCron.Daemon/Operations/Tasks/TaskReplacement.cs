@@ -100,7 +100,8 @@ internal sealed class TaskReplacement(
             : _planner.Create(ref task, null, nowMs, out planned);
         if (error is not null || planned!.Steps.Count == 0)
             return error;
-        return StateErrors.OfDefinition(new BatchCheck(state.Tasks).Next(planned.Steps[0]), planned.Definition.Span);
+        return StateErrors.OfDefinition(new BatchCheck(state.Tasks).Next(planned.Steps[0]), planned.Definition.Span)
+            ?? OrderFaults.Refuse(state, planned.Before, planned.Definition.Span);
     }
 
     private ApiError? Plan(ref TaskDraft task, TaskRecord record, long nowMs, out PlannedTask? planned)
@@ -116,6 +117,8 @@ internal sealed class TaskReplacement(
         }
 
         var staysTask = task.Type == before.Type && (task.IsOneShot ? record.NextDueMs != 0 : !record.IsFinished);
+        if (task.Type != before.Type && KeptBacklog.Of(record, state.Tasks, nowMs) is { } backlog)
+            return backlog.ErrorOf(TaskFields.Type);
         if (record.Runs is not null && (task.IsOneShot || !staysTask))
         {
             return new ApiError(

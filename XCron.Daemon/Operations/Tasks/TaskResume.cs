@@ -14,6 +14,9 @@ namespace XCron.Daemon.Operations.Tasks;
 /// <param name="RunsNowMs">The scheduled time of the run that starts at once, or 0.</param>
 internal sealed record TaskResume(ResumeTask Command, long Missed = 0, long RunsNowMs = 0)
 {
+    /// <summary>What a task in order will send, or null.</summary>
+    public string[]? Warnings { get; private init; }
+
     /// <exception cref="InvalidDataException">This machine does not have the time zone of the task.</exception>
     public static TaskResume Make(TaskRecord record, StateAccess state, ApiSettings settings)
     {
@@ -24,7 +27,11 @@ internal sealed record TaskResume(ResumeTask Command, long Missed = 0, long Runs
             var resumed = record with { Phase = TaskPhase.Scheduled };
             var (atMs, next) = IsQueuePaused(record, state) ? default : state.Tasks.Order.NextStart(resumed);
             var timeMs = next?.ScheduledMs ?? (record.QueuedDueMs != 0 ? record.QueuedDueMs : record.NextDueMs);
-            resume = resume with { RunsNowMs = atMs != 0 && atMs <= state.NowMs ? timeMs : 0 };
+            resume = resume with
+            {
+                RunsNowMs = atMs != 0 && atMs <= state.NowMs ? timeMs : 0,
+                Warnings = [.. BacklogWarnings.OfResume(state, record, state.Tasks.Calendars)],
+            };
         }
 
         // A run that a restore has held back goes first, unless the next due time ends its retries.

@@ -97,7 +97,7 @@ internal readonly record struct UpdateTaskRequest(TaskKey Key, ReadOnlyMemory<by
 /// Makes the command of an update. The given fields replace those of the task, and the result is validated like a new
 /// task. If the schedule changes, the next due time is computed from now.
 /// </summary>
-internal sealed class TaskUpdate(TaskValidator validator, ITaskLookup tasks)
+internal sealed class TaskUpdate(TaskValidator validator, ITaskReader tasks)
 {
     /// <summary>Reads which task is meant, and whether each field by itself is right; what is wrong, or null.</summary>
     public static ApiError? ReadKey(ReadOnlyMemory<byte> body, out TaskKey key)
@@ -139,8 +139,17 @@ internal sealed class TaskUpdate(TaskValidator validator, ITaskLookup tasks)
         var isChanged = !isSameGrid || IsMoved(in task, in before, record);
         if (isSameGrid && task.IsSame(TaskFields.StartAt, in before))
             task.KeptDueMs = record.NextDueMs;
+        var backlog = isChanged && task.IsSet(TaskFields.InOrder) ? KeptBacklog.Of(record, tasks, nowMs) : null;
+        var keepsDue = backlog is not null && record.NextDueMs != 0;
+        if (backlog is not null)
+            error = CheckBegun(ref task, record) ?? backlog.Refuse(in task, in before);
         if (isChanged)
-            error = FindDue(ref task, record, isSameGrid, nowMs);
+        {
+            error ??= keepsDue
+                ? CheckRuns(in task, record, isSameGrid: true)
+                : FindDue(ref task, record, isSameGrid, nowMs);
+        }
+
         if (!task.IsSame(TaskFields.Format, in before))
             error ??= TaskValidator.CheckNewFormat(in task);
         error ??= validator.CompleteRest(ref task);
@@ -159,12 +168,14 @@ internal sealed class TaskUpdate(TaskValidator validator, ITaskLookup tasks)
             error = validator.CheckSize(update.Definition.Length);
         if (error is not null)
             return null;
-        if (isChanged)
+        if (keepsDue)
+            backlog!.Keep(update, in task, in before);
+        else if (isChanged)
             SetDue(update, in task, record, isSameGrid);
         if (!task.IsOneShot && (tasks.Version.Has(Rule.RowsOfMissedTimes) || task.IsSet(TaskFields.DoneWithin)))
         {
             update.NowMs = nowMs;
-            if (isChanged && !(isSameGrid && update.NextDueMs == record.NextDueMs))
+            if (isChanged && !keepsDue && !(isSameGrid && update.NextDueMs == record.NextDueMs))
                 PassedTimes.Settle(update, in task, record, tasks.Calendars, validator.Calendars);
         }
 
@@ -216,6 +227,15 @@ internal sealed class TaskUpdate(TaskValidator validator, ITaskLookup tasks)
         }
 
         return false;
+    }
+
+    /// <summary>Checks a schedule without the clock, because times can still wait after its end.</summary>
+    private ApiError? CheckBegun(ref TaskDraft task, TaskRecord record)
+    {
+        task.DueMs = record.NextDueMs != 0 ? record.NextDueMs : record.CreateTimeMs;
+        var error = validator.CompleteSchedule(ref task, nowMs: 0);
+        task.DueMs = 0;
+        return error;
     }
 
     private ApiError? FindDue(ref TaskDraft task, TaskRecord record, bool isSameGrid, long nowMs)

@@ -25,7 +25,7 @@ internal static class BatchHandler
         {
             return ResultOf(ResultCode.Ok, batch.Steps.Select(step =>
                 step.KindCase is not (Kind.Delete or Kind.Pause or Kind.Resume) ? Refused(ResultCode.Invalid)
-                : Rebase(tables, step) is { } rebased ? Run(tables, rebased, index)
+                : Rebase(tables, step) is { } rebased ? Run(tables, rebased, index, isChecked: false)
                 : Refused(ResultCode.Changed)));
         }
 
@@ -33,11 +33,13 @@ internal static class BatchHandler
         var check = new BatchCheck(tables);
         var isRight = steps.Length == batch.Steps.Count
             && batch.Expected.All(expected => Expectations.Holds(expected, tables))
-            && Array.TrueForAll(steps, step => check.Next(step) == ResultCode.Ok);
+            && Array.TrueForAll(steps, step => check.Next(step) == ResultCode.Ok)
+            && !new OrderCheck(tables).Change(steps).Errors.Any();
         if (!isRight)
             return new ApplyResult(ResultCode.Changed);
 
-        var answers = tables.Chains.AsOneChange(() => Array.ConvertAll(steps, step => Run(tables, step, index)));
+        var answers = tables.Chains.AsOneChange(
+            () => Array.ConvertAll(steps, step => Run(tables, step, index, isChecked: true)));
         var failed = Array.Find(answers, static answer =>
             answer.Code is not (ResultCode.Ok or ResultCode.NothingToPause or ResultCode.NotPaused));
         return ResultOf(failed.Code, answers);
@@ -101,7 +103,7 @@ internal static class BatchHandler
             : null;
     }
 
-    private static StepResult Run(StateTables tables, TaskCommand step, LogIndex index)
+    private static StepResult Run(StateTables tables, TaskCommand step, LogIndex index, bool isChecked)
     {
         if (step.Create is { } create)
             return Create(tables, create.Tasks[0]);
@@ -113,8 +115,8 @@ internal static class BatchHandler
             resume.Revision = tables.Find(new TaskId(resume.TaskId))?.Revision ?? 0;
         var result = step.KindCase switch
         {
-            Kind.Update => UpdateTaskHandler.Apply(tables, step.Update, mayBeCycle: false),
-            Kind.Delete => DeleteTaskHandler.Apply(tables, step.Delete, index),
+            Kind.Update => UpdateTaskHandler.Apply(tables, step.Update, isChecked),
+            Kind.Delete => DeleteTaskHandler.Apply(tables, step.Delete, index, isChecked),
             Kind.Pause => PauseHandler.Apply(tables, step.Pause),
             Kind.Resume => PauseHandler.Apply(tables, step.Resume),
             Kind.SetQueue => QueueHandlers.Apply(tables, step.SetQueue, index),
@@ -129,14 +131,15 @@ internal static class BatchHandler
         var former = tables.FindByName(EncodedDefinition.NameOf(task.Definition.Span));
         if (former is not null)
             tables.Delete(former);
-        var created = CreateTasksHandler.Create(tables, new CreateEntry
+        var entry = new CreateEntry
         {
             CreateTimeMs = task.CreateTimeMs,
             FirstDueMs = task.FirstDueMs,
             MostDelayMs = task.MostDelayMs,
             Definition = task.Definition.Span,
             Plan = task.Plan,
-        });
+        };
+        var created = CreateTasksHandler.Create(tables, entry, isChecked: true);
 
         // From 0.4 on, every create does this by itself.
         if (former is { Followers.IsEmpty: false } && !tables.Version.Has(Rule.AdoptedFollowers))

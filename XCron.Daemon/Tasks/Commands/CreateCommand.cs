@@ -159,7 +159,7 @@ internal static class CreateTasksHandler
         return new ApplyResult(code, StepResults.Encode(answers[..count]));
     }
 
-    public static StepResult Create(StateTables tables, CreateEntry entry)
+    public static StepResult Create(StateTables tables, CreateEntry entry, bool isChecked = false)
     {
         if (!EncodedDefinition.TryRead(entry.Definition, out var type, out var name, out var isPaused)
             || type == TaskType.Unspecified || entry.MostDelayMs is < 0 or > int.MaxValue)
@@ -182,6 +182,8 @@ internal static class CreateTasksHandler
         var linking = tables.Chains.FindPredecessor(entry.Definition, default, out var predecessor);
         if (linking != ResultCode.Ok)
             return new(linking, default, false);
+        if (!isChecked && OrderCheck.Refuses(tables, null, entry.Definition))
+            return new(ResultCode.BreaksOrder, default, false);
 
         var id = tables.NewId(entry.CreateTimeMs);
         var record = new TaskRecord

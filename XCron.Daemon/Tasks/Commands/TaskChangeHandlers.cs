@@ -8,18 +8,20 @@ using XCron.Raft;
 namespace XCron.Daemon.Tasks.Commands;
 
 /// <summary>
-/// Deletes a task unless it has followers or a worker may have one of its runs. Runs that were not claimed before this
-/// point in the log never will be. A later result finds no task and is ignored.
+/// Deletes a task unless it has followers, is needed, or a worker may have one of its runs. Runs that were not claimed
+/// before this point in the log never will be. A later result finds no task and is ignored.
 /// </summary>
 internal static class DeleteTaskHandler
 {
-    public static ApplyResult Apply(StateTables tables, DeleteTask command, LogIndex index)
+    public static ApplyResult Apply(StateTables tables, DeleteTask command, LogIndex index, bool isChecked = false)
     {
         if (tables.Find(command.TaskId, command.Name) is not { } record)
             return new ApplyResult(ResultCode.UnknownTask);
 
         if (!record.Followers.IsEmpty)
             return new ApplyResult(ResultCode.HasFollowers);
+        if (!isChecked && OrderCheck.Refuses(tables, record, []))
+            return new ApplyResult(ResultCode.BreaksOrder);
         if (record.FindJobAtWork(tables.Version) is not null)
             return new ApplyResult(ResultCode.JobAtWork);
 

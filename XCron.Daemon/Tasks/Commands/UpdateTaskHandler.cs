@@ -18,8 +18,8 @@ internal static class UpdateTaskHandler
 {
     /// <param name="tables">The state.</param>
     /// <param name="command">The update.</param>
-    /// <param name="mayBeCycle">False if <see cref="BatchCheck"/> has found that it makes no cycle.</param>
-    public static ApplyResult Apply(StateTables tables, UpdateTask command, bool mayBeCycle = true)
+    /// <param name="isChecked">Whether it is a step of a batch whose links were checked as a whole.</param>
+    public static ApplyResult Apply(StateTables tables, UpdateTask command, bool isChecked = false)
     {
         if (tables.Tasks.Find(new TaskId(command.TaskId)) is not { } record)
             return new ApplyResult(ResultCode.UnknownTask);
@@ -40,9 +40,11 @@ internal static class UpdateTaskHandler
             return new ApplyResult(ResultCode.NoSuchCalendar);
         if (!record.Followers.IsEmpty && !name.SequenceEqual(EncodedDefinition.Utf8NameOf(record.Definition)))
             return new ApplyResult(ResultCode.HasFollowers);
-        var linking = tables.Chains.FindPredecessor(definition, record.Id, out var predecessor, mayBeCycle);
+        var linking = tables.Chains.FindPredecessor(definition, record.Id, out var predecessor, mayBeCycle: !isChecked);
         if (linking != ResultCode.Ok)
             return new ApplyResult(linking);
+        if (!isChecked && OrderCheck.Refuses(tables, record, definition))
+            return new ApplyResult(ResultCode.BreaksOrder);
 
         var after = Update(record, command, definition, queue, tables.Version) with { Plan = plan };
         after = after with { Links = ChainLinks.OfSorted(predecessor, record.Followers) };
@@ -71,6 +73,8 @@ internal static class UpdateTaskHandler
             || !DueChange.IsValid(command.NextDueMs, command.NextDelayMs, 0)
             || (command is { ReplacesDue: true, NextDueMs: 0 } && EncodedDefinition.AfterOf(definition) is null))
             return ResultCode.Invalid;
+        if (!record.IsInOrder && EncodedDefinition.IsInOrder(definition) && HasSettledTimeToCome(record, command))
+            return ResultCode.SettledTimeToCome;
         return command.ReplacesDue && type == TaskType.OneShot && record.NextDueMs == 0
             ? ResultCode.TimeIsOver
             : ResultCode.Ok;
@@ -90,6 +94,12 @@ internal static class UpdateTaskHandler
             Links = EncodedDefinition.AfterOf(after.Definition) is null ? null : new ChainLinks(record.Id, []),
         });
     }
+
+    /// <summary>A follower has no next due time, so any dismissal of its future counts.</summary>
+    private static bool HasSettledTimeToCome(TaskRecord task, UpdateTask command) =>
+        OrderRules.SendsSettledTime(command.ReplacesDue ? ReplaceDue(task, command) : task)
+        || (task is { IsFollower: true, Ledger: { } ledger }
+            && ledger.DismissedUntilMs > Math.Max(command.NowMs, ledger.SkipUntilMs));
 
     private static TaskRecord Update(
         TaskRecord record, UpdateTask command, byte[] definition, TaskQueue? queue, ClusterVersion version)

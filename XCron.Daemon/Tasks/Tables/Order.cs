@@ -70,6 +70,9 @@ internal sealed class Order(ITaskLookup state)
             : cause;
     }
 
+    /// <summary>Begins to judge a change against all tasks.</summary>
+    public OrderCheck NewCheck() => new(state);
+
     /// <summary>Whether a task names it in needs.</summary>
     public bool IsNeeded(TaskRecord task) => task.IsWatched && state.Needs.Contains(NameOf(task));
 
