@@ -89,7 +89,7 @@ internal sealed class OrderEditTests : IDisposable
         Assert.That(_world.Tasks.Counters.Tasks, Is.EqualTo(3));
     }
 
-    [TestCase("'prefix': 'check'", 0)]
+    [TestCase("'name_prefix': 'check'", 0)]
     [TestCase("'set': 'pay'", 3)]
     public async Task A_bulk_delete_takes_a_needed_task_only_after_those_that_need_it(string filter, int changed)
     {
@@ -117,6 +117,20 @@ internal sealed class OrderEditTests : IDisposable
 
         await RefusedAsync("updateTask", $"{{'name': '{name}', {fields}}}", "earlier_time_open.*3 due times");
         await RefusedAsync("createTask", TaskOf(name, "+1h", "'if_exists': 'replace'"), "earlier_time_open");
+    }
+
+    [TestCase("job", "@hourly", "check 10 skipped")]
+    [TestCase("check", "@after other", "job 10 paused")]
+    public async Task A_dismissal_makes_way_for_a_new_schedule(string name, string format, string outstanding)
+    {
+        await ApplyAsync(Job, Check, TaskOf("other", "@yearly", Head));
+        await PauseAsync(11);
+
+        await DoAsync("dismissRun", $"{{'name': '{name}', 'scheduled_time': '{At(10)}', 'skip': true}}");
+        await DoAsync("updateTask", $"{{'name': '{name}', 'format': '{format}'}}");
+        await _world.PassAsync(7);
+
+        Assert.That(await _world.OutstandingAsync(), Is.EqualTo(outstanding));
     }
 
     [Test]

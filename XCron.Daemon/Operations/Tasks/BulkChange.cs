@@ -221,7 +221,8 @@ internal sealed class BulkChange(
             if (++_changed <= MaxShown)
                 _changedTasks.Add(Shown() with { Missed = resume?.Missed ?? 0, RunsNow = runsNow });
         }
-        else if (code is ResultCode.HasFollowers or ResultCode.BreaksOrder or ResultCode.JobAtWork or ResultCode.Changed)
+        else if (code is ResultCode.HasFollowers or ResultCode.BreaksOrder or ResultCode.JobAtWork
+            or ResultCode.Changed)
         {
             if (++_refused > MaxShown)
                 return;

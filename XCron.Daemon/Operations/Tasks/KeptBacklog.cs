@@ -37,6 +37,7 @@ internal sealed class KeptBacklog(ITaskReader state, TaskRecord record, List<lon
         var times = WaitingTimes.Of(steps[^1], state.Calendars, nowMs);
         if (task.IsFollower)
             times = [.. times.Union(owed).Where(timeMs => FollowerRules.Takes(task, timeMs)).Order()];
+        times.RemoveAll(task.Skips);
         return times.Count == 0 ? null : new KeptBacklog(state, task, times, nowMs);
     }
 
