@@ -126,6 +126,10 @@ internal sealed class LongJobTests
                 var status = await SendAsync(token, "1", CallbackSignatureTests.NewSecret(4));
                 Assert.That(status, Is.EqualTo(HttpStatusCode.Unauthorized));
                 break;
+            case ["failures", var count]:
+                foreach (var next in Enumerable.Range(1, int.Parse(count, CultureInfo.InvariantCulture)))
+                    await Scenario([$"call T{next} {next}", $"started {next}", "end throw", $"outcome T{next} retry"]);
+                break;
             case ["plain"]:
                 _response = SendAsync(token: null, "1", Secret);
                 break;

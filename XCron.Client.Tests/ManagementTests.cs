@@ -27,7 +27,7 @@ internal sealed class ManagementTests
         JobHeartbeat = Hour, Expect = new { }, KeepRuns = 1, Calendar = "c", DayOff = XCronDayOff.Next,
         WorkingDays = [1], DoneWithin = Hour, OnlyLatest = true, Alert = false, Jitter = Hour,
         StartAt = DateTimeOffset.UnixEpoch, EndAt = DateTimeOffset.UnixEpoch, MaxRuns = 1, Paused = true, Set = "s",
-        Method = HttpMethod.Put, Text = "x", OkStatus = [302],
+        Method = HttpMethod.Put, Text = "x", OkStatus = [302], InOrder = true, Needs = ["n"],
     };
 
     private readonly Log _log = new();
@@ -204,6 +204,53 @@ internal sealed class ManagementTests
         await Assert.ThatAsync(
             async () => await Client.ListRunsAsync(filter with { RequireComplete = true }).ToListAsync(),
             Throws.TypeOf<XCronException>().With.Property("Reason").EqualTo("runs_forgotten"));
+    }
+
+    [Test]
+    public async Task A_task_names_the_time_that_it_needs_and_its_times_can_be_skipped()
+    {
+        var options = new XCronTaskOptions { DoneWithin = Hour, InOrder = true, MaxAttempts = 1 };
+        await Client.ScheduleCronAsync("days", "* * * * * *", "/a", options: options);
+        options = new() { DoneWithin = Hour, InOrder = true, Needs = ["days"] };
+        await Client.ScheduleCronAsync("month", "* * * * * *", "/a", options: options);
+        var failed = await UntilAsync(new() { TaskName = "days", Status = XCronRunStatus.Failed }, static _ => true);
+        var waiting = await UntilAsync(
+            new() { TaskName = "month", Status = XCronRunStatus.Waiting },
+            static run => run.WaitsFor?.TaskName == "days");
+
+        var root = (await Client.QueryAsync("month"))!.NextRepair!;
+
+        Assert.That((root.TaskName, root.ScheduledTime), Is.EqualTo(("days", failed.ScheduledTime)));
+        Assert.That((root.Cause, root.NeedsPerson, root.Waiting > 0), Is.EqualTo(("failed", true, true)));
+        await Assert.ThatAsync(
+            () => Client.DismissAsync("month", waiting.ScheduledTime),
+            Throws.TypeOf<XCronException>().With.Property("Reason").EqualTo("skip_required"));
+        Assert.That((await Client.SkipAsync("month", waiting.ScheduledTime)).Dismissed, Is.EqualTo(1));
+        await Client.SkipUntilAsync("month", waiting.ScheduledTime + Hour);
+        Assert.That((await Client.QueryAsync("month"))!.NextRepair, Is.Null);
+    }
+
+    [Test]
+    public async Task An_update_leaves_out_the_options_of_0_5_only_if_that_changes_nothing([Values] bool isInOrder)
+    {
+        var services = new ServiceCollection().AddSingleton<IConfiguration>(new ConfigurationBuilder().Build());
+        services.AddXCron(static options => options.Servers = ["http://old.test"])
+            .ConfigurePrimaryHttpMessageHandler(() => new PlayedServer(RespondAsync));
+        await using var provider = services.BuildServiceProvider();
+
+        await Assert.ThatAsync(
+            () => provider.GetRequiredService<IXCronClient>().ScheduleCronAsync("old", Yearly, "http://shop.test/"),
+            isInOrder ? Throws.TypeOf<XCronException>() : Throws.Nothing);
+
+        async Task<string> RespondAsync(HttpRequestMessage request, CancellationToken cancellationToken) =>
+            request.RequestUri!.AbsolutePath switch
+            {
+                "/xcron/createTask" => """{"code":1040,"reason":"name_taken","message":"taken"}""",
+                "/xcron/queryTask" when isInOrder => """{"code":0,"data":{"in_order":true}}""",
+                "/xcron/updateTask" when (await request.Content!.ReadAsStringAsync(cancellationToken)).Contains("needs")
+                    => """{"code":1000,"reason":"invalid_request","message":"refused"}""",
+                _ => """{"code":0,"data":{"task_id":"7"}}""",
+            };
     }
 
     [Test]

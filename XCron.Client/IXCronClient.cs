@@ -175,7 +175,10 @@ public interface IXCronClient
     /// failed. With code 1050 or no code, the run may have been cancelled.</exception>
     Task CancelRunAsync(string runId, CancellationToken cancellationToken = default);
 
-    /// <summary>Says that a due time of a task needs no success any more. It changes no run.</summary>
+    /// <summary>
+    /// Says that a due time of a task needs no success any more. A task in order also stops retrying it. Such a task
+    /// refuses during an attempt (<c>run_in_progress</c>), and if the time has had none (<c>skip_required</c>).
+    /// </summary>
     Task<XCronDismissed> DismissAsync(
         string name,
         DateTimeOffset scheduledTime,
@@ -185,6 +188,19 @@ public interface IXCronClient
     /// <summary>Dismisses all due times up to and including one, which can be in the future.</summary>
     Task<XCronDismissed> DismissUntilAsync(
         string name, DateTimeOffset until, string? note = null, CancellationToken cancellationToken = default);
+
+    /// <summary>Dismisses a time of a task in order, even if it has had no attempt. It is then never sent.</summary>
+    Task<XCronDismissed> SkipAsync(
+        string name,
+        DateTimeOffset scheduledTime,
+        string? note = null,
+        CancellationToken cancellationToken = default) =>
+        throw new NotSupportedException($"{GetType().Name} does not implement {nameof(SkipAsync)}.");
+
+    /// <summary>Skips all due times up to and including one, which can be in the future.</summary>
+    Task<XCronDismissed> SkipUntilAsync(
+        string name, DateTimeOffset until, string? note = null, CancellationToken cancellationToken = default) =>
+        throw new NotSupportedException($"{GetType().Name} does not implement {nameof(SkipUntilAsync)}.");
 
     /// <summary>Creates a queue, or replaces its limits. A paused queue stays paused.</summary>
     Task SetQueueAsync(XCronQueue queue, string? note = null, CancellationToken cancellationToken = default);

@@ -25,13 +25,16 @@ internal sealed class LongJob(
 {
     public const string ApplicationStops = "the application is stopping";
 
+    /// <summary>A run in order can have any number of attempts. xcron keeps no more tokens either.</summary>
+    private const int MaxTokens = 100;
+
     /// <summary>The longest timeout that a job can have. Its outcome is offered to xcron for this long.</summary>
     public static readonly TimeSpan MaxTimeout = TimeSpan.FromDays(7);
 
     private readonly Lock _gate = new();
 
     // Guarded by _gate.
-    private readonly HashSet<string> _tokens = new(StringComparer.Ordinal);
+    private readonly Queue<string> _tokens = new();
     private JobReports _reports = null!;
     private DetachedCallback? _waiting;
     private bool _owesOutcome;
@@ -53,12 +56,22 @@ internal sealed class LongJob(
         lock (_gate)
         {
             // The request of an earlier attempt can arrive late. Its token is no longer valid.
-            if (_tokens.Add(reports.Token) && !(_isLooping && reports.Attempt < _reports.Attempt))
+            if (TryRemember(reports.Token) && !(_isLooping && reports.Attempt < _reports.Attempt))
                 (_reports, _waiting) = (reports, callback);
             _owesOutcome = true;
             if (!_isLooping)
                 (_isLooping, Loop) = (true, Task.Run(LoopAsync, CancellationToken.None));
         }
+    }
+
+    private bool TryRemember(string token)
+    {
+        if (_tokens.Contains(token))
+            return false;
+        if (_tokens.Count == MaxTokens)
+            _tokens.Dequeue();
+        _tokens.Enqueue(token);
+        return true;
     }
 
     private async Task LoopAsync()

@@ -11,9 +11,12 @@ internal sealed class TaskCreation(Servers servers, TaskFields fields)
     /// <summary>Below the default of max_request_bytes, with room for a note.</summary>
     private const int MaxBatchBytes = 250_000;
 
+    private static readonly string[] OrderFields = ["in_order", "needs"];
+
     /// <summary>The fields that each version has added, newest first. Older servers refuse them even as null.</summary>
     private static readonly string[][] NewFields =
     [
+        OrderFields,
         ["done_within", "only_latest", "ok_status"],
         ["async", "keep_runs", "title", "calendar", "day_off", "working_days", "expect", "text"],
     ];
@@ -147,6 +150,14 @@ internal sealed class TaskCreation(Servers servers, TaskFields fields)
             catch (XCronException unknown) when (unknown is { Code: Servers.BadRequest, Reason: null })
             {
                 if (!Array.Exists(NewFields, names => TaskFields.RemoveNulls(request, names)))
+                    throw;
+            }
+            catch (XCronException invalid) when (invalid.Reason == "invalid_request")
+            {
+                // A server of 0.4 refuses these nulls. They can be left out only if they would change nothing.
+                var query = new JsonObject { ["name"] = task.Name };
+                if (!TaskFields.RemoveNulls(request, OrderFields)
+                    || (await servers.GetAsync("queryTask", query, cancellationToken)).Is("in_order"))
                     throw;
             }
         }

@@ -72,6 +72,10 @@ internal sealed class TaskFields(string? callbackUrl, JsonSerializerOptions json
             ["overlap"] = options.Overlap == default ? null : ApiValues.WordOf(options.Overlap),
             ["done_within"] = options.DoneWithin?.TotalSeconds,
             ["only_latest"] = options.OnlyLatest ? true : null,
+            ["in_order"] = options.InOrder ? true : null,
+            ["needs"] = options.Needs is { Count: > 0 } needs
+                ? new JsonArray([.. needs.Select(static name => (JsonNode)name)])
+                : null,
             ["alert"] = options.Alert,
             ["queue"] = options.Queue,
             ["tags"] = ObjectOf(options.Tags),

@@ -197,23 +197,30 @@ public sealed class XCronClient : IXCronClient
         PostAsync("cancelRun", new() { ["run_id"] = runId }, note: null, isRepeatable: false, cancellationToken);
 
     /// <inheritdoc/>
-    public async Task<XCronDismissed> DismissAsync(
+    public Task<XCronDismissed> DismissAsync(
         string name,
         DateTimeOffset scheduledTime,
         string? note = null,
-        CancellationToken cancellationToken = default)
-    {
-        var request = Named(name).With("scheduled_time", ApiValues.TextOf(scheduledTime));
-        return XCronDismissed.Read(await PostAsync("dismissRun", request, note, cancellationToken));
-    }
+        CancellationToken cancellationToken = default) =>
+        DismissRunAsync(Named(name), "scheduled_time", scheduledTime, note, cancellationToken);
 
     /// <inheritdoc/>
-    public async Task<XCronDismissed> DismissUntilAsync(
-        string name, DateTimeOffset until, string? note = null, CancellationToken cancellationToken = default)
-    {
-        var request = Named(name).With("until", ApiValues.TextOf(until));
-        return XCronDismissed.Read(await PostAsync("dismissRun", request, note, cancellationToken));
-    }
+    public Task<XCronDismissed> DismissUntilAsync(
+        string name, DateTimeOffset until, string? note = null, CancellationToken cancellationToken = default) =>
+        DismissRunAsync(Named(name), "until", until, note, cancellationToken);
+
+    /// <inheritdoc/>
+    public Task<XCronDismissed> SkipAsync(
+        string name,
+        DateTimeOffset scheduledTime,
+        string? note = null,
+        CancellationToken cancellationToken = default) =>
+        DismissRunAsync(Named(name).With("skip", true), "scheduled_time", scheduledTime, note, cancellationToken);
+
+    /// <inheritdoc/>
+    public Task<XCronDismissed> SkipUntilAsync(
+        string name, DateTimeOffset until, string? note = null, CancellationToken cancellationToken = default) =>
+        DismissRunAsync(Named(name).With("skip", true), "until", until, note, cancellationToken);
 
     /// <inheritdoc/>
     public Task SetQueueAsync(XCronQueue queue, string? note = null, CancellationToken cancellationToken = default)
@@ -260,6 +267,11 @@ public sealed class XCronClient : IXCronClient
         DeleteAsync("deleteCalendar", name, cancellationToken);
 
     private static JsonObject Named(string name) => new() { ["name"] = name };
+
+    private async Task<XCronDismissed> DismissRunAsync(
+        JsonObject request, string field, DateTimeOffset time, string? note, CancellationToken cancellationToken) =>
+        XCronDismissed.Read(
+            await PostAsync("dismissRun", request.With(field, ApiValues.TextOf(time)), note, cancellationToken));
 
     private async Task<string> IdOfAsync(XCronTask task, CancellationToken cancellationToken) =>
         (await _creation.CreateAsync(task, KeptByScheduleCron, _note, cancellationToken)).TaskId!;

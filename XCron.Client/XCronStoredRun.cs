@@ -47,6 +47,9 @@ public sealed record XCronStoredRun
     /// <summary>In a list of outstanding times: the deadline that this one has missed.</summary>
     public DateTimeOffset? OutstandingSince { get; init; }
 
+    /// <summary>With <see cref="XCronTaskOptions.InOrder"/>: the time that holds this one back.</summary>
+    public XCronTaskTime? WaitsFor { get; init; }
+
     /// <summary>The whole row of <c>listRuns</c>.</summary>
     public JsonElement Json { get; init; }
 
@@ -66,6 +69,7 @@ public sealed record XCronStoredRun
         Missed = run.Count("missed"),
         MissedUntil = run.Time("missed_until"),
         OutstandingSince = run.Time("outstanding_since"),
+        WaitsFor = XCronTaskTime.Read(run.Find("waits_for")),
         Json = run,
     };
 }
@@ -79,7 +83,7 @@ public enum XCronRunStatus
     /// <summary>It has not begun. A list of these has no end unless its filter has <c>Until</c>.</summary>
     Due,
 
-    /// <summary>It waits for its queue or for an earlier run.</summary>
+    /// <summary>It waits for its queue, for an earlier run, or for a task that it needs.</summary>
     Waiting,
 
     /// <summary>It is in progress, or waits for its retry.</summary>

@@ -38,6 +38,12 @@ public sealed record XCronStoredTask
     /// <summary>How many due times have not succeeded within <see cref="XCronTaskOptions.DoneWithin"/>.</summary>
     public long Outstanding { get; init; }
 
+    /// <summary>
+    /// The latest failed time that is not settled. With <see cref="XCronTaskOptions.InOrder"/>, it is the time that
+    /// holds back all others, and can be another task's.
+    /// </summary>
+    public XCronTaskTime? NextRepair { get; init; }
+
     /// <summary>The whole response of <c>queryTask</c>, with the body and all options.</summary>
     public JsonElement Json { get; init; }
 
@@ -59,6 +65,7 @@ public sealed record XCronStoredTask
             CurrentRun = Run("current_run"),
             OpenFailure = Run("open_failure"),
             Outstanding = task.Count("outstanding"),
+            NextRepair = XCronTaskTime.Read(task.Find("next_repair")),
             Json = task,
         };
     }
@@ -73,7 +80,7 @@ public enum XCronTaskState
     /// <summary>It waits for its next run.</summary>
     Scheduled,
 
-    /// <summary>A run is due, and waits for its queue.</summary>
+    /// <summary>A run is due, and waits for its queue or for another time.</summary>
     Waiting,
 
     /// <summary>A run is in progress, or waits for its retry.</summary>

@@ -110,6 +110,18 @@ public sealed class XCronTaskOptions
     /// <summary>With <see cref="DoneWithin"/>: a success makes up for all earlier times.</summary>
     public bool OnlyLatest { get; init; }
 
+    /// <summary>
+    /// A due time starts only when all earlier ones have succeeded or were dismissed, and is retried until it succeeds.
+    /// The task must have <see cref="DoneWithin"/>, or follow a task in order.
+    /// </summary>
+    public bool InOrder { get; init; }
+
+    /// <summary>
+    /// With <see cref="InOrder"/>: the names of up to 16 tasks that have or inherit <see cref="DoneWithin"/>. A run
+    /// waits for all their due times up to its own. Create them first, or in the same <see cref="XCronTaskSet"/>.
+    /// </summary>
+    public IReadOnlyList<string>? Needs { get; init; }
+
     /// <summary>Whether xcron sends alerts about the task. The default is true.</summary>
     public bool? Alert { get; init; }
 

@@ -197,6 +197,19 @@ public sealed class FakeXCronClient : IXCronClient
         DoAsync(new("DismissUntil", name, until), () => Dismiss(name));
 
     /// <inheritdoc/>
+    public Task<XCronDismissed> SkipAsync(
+        string name,
+        DateTimeOffset scheduledTime,
+        string? note = null,
+        CancellationToken cancellationToken = default) =>
+        DoAsync(new("Skip", name, scheduledTime), () => Dismiss(name));
+
+    /// <inheritdoc/>
+    public Task<XCronDismissed> SkipUntilAsync(
+        string name, DateTimeOffset until, string? note = null, CancellationToken cancellationToken = default) =>
+        DoAsync(new("SkipUntil", name, until), () => Dismiss(name));
+
+    /// <inheritdoc/>
     public Task SetQueueAsync(XCronQueue queue, string? note = null, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(queue);

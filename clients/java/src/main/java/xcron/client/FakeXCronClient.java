@@ -182,6 +182,18 @@ public final class FakeXCronClient implements XCronClient {
     }
 
     @Override
+    public synchronized XCronDismissed skip(String name, Instant scheduledTime) {
+        record("skip", name, scheduledTime);
+        return dismissed(name);
+    }
+
+    @Override
+    public synchronized XCronDismissed skipUntil(String name, Instant until) {
+        record("skipUntil", name, until);
+        return dismissed(name);
+    }
+
+    @Override
     public synchronized void setQueue(XCronQueue queue) {
         record("setQueue", queue.getName());
         putQueue(queue);

@@ -137,6 +137,18 @@ final class HttpXCronClient implements XCronClient {
     }
 
     @Override
+    public XCronDismissed skip(String name, Instant scheduledTime) {
+        ObjectNode request = named(name).put("scheduled_time", textOf(scheduledTime)).put("skip", true);
+        return new XCronDismissed(post("dismissRun", request, true));
+    }
+
+    @Override
+    public XCronDismissed skipUntil(String name, Instant until) {
+        ObjectNode request = named(name).put("until", textOf(until)).put("skip", true);
+        return new XCronDismissed(post("dismissRun", request, true));
+    }
+
+    @Override
     public void setQueue(XCronQueue queue) {
         post("setQueue", queue.toJson(), true);
     }

@@ -2,7 +2,7 @@ package xcron.client;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.time.Duration;
-import java.util.HashSet;
+import java.util.LinkedHashSet;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CountDownLatch;
@@ -23,6 +23,9 @@ final class LongJob {
     /** The longest timeout that a job can have. Its outcome is offered to xcron for this long. */
     private static final Duration MAX_TIMEOUT = Duration.ofDays(7);
 
+    /** A run in order can have any number of attempts. xcron keeps no more tokens either. */
+    private static final int MAX_TOKENS = 100;
+
     final String runId;
 
     private final Servers servers;
@@ -31,7 +34,7 @@ final class LongJob {
     private final CountDownLatch stopped;
 
     // Guarded by this. Invariant: loop is null only if nothing is left to do or to report.
-    private final Set<String> tokens = new HashSet<>();
+    private final Set<String> tokens = new LinkedHashSet<>();
     private JobReports reports;
     private XCronRun waiting;
     private XCronHandler waitingHandler;
@@ -60,6 +63,9 @@ final class LongJob {
             reports = offered;
             waiting = run;
             waitingHandler = handler;
+        }
+        if (tokens.size() > MAX_TOKENS) {
+            tokens.remove(tokens.iterator().next());
         }
         owesOutcome = true;
         if (loop == null) {

@@ -48,14 +48,20 @@ final class TaskCreation {
         return results;
     }
 
-    /** Removes the null fields that are new in 0.4, and returns whether there was one. */
-    private static boolean removeNewNulls(ObjectNode request) {
-        return removeNull(request, "done_within") | removeNull(request, "only_latest")
-            | removeNull((ObjectNode) request.get("callback"), "ok_status");
-    }
-
     private static boolean removeNull(ObjectNode fields, String name) {
         return fields.path(name).isNull() && fields.remove(name) != null;
+    }
+
+    /** Older servers refuse newer fields even as null. Returns whether the request has lost such a field. */
+    private boolean removeNewNulls(XCronTask task, ObjectNode request, XCronException refusal) {
+        boolean removed = removeNull(request, "in_order") | removeNull(request, "needs");
+        if (refusal.getReason() == null) {
+            return removed | removeNull(request, "done_within") | removeNull(request, "only_latest")
+                | removeNull((ObjectNode) request.get("callback"), "ok_status");
+        }
+        // The server has 0.4 or later. The nulls can be left out only if they would change nothing.
+        return removed
+            && !servers.get("queryTask", ApiValues.object().put("name", task.getName())).path("in_order").asBoolean();
     }
 
     private ObjectNode fieldsOf(XCronTask task) {
@@ -121,9 +127,7 @@ final class TaskCreation {
                     // A server of 0.3 gives no reason. The name is free, so the create had another conflict.
                     throw refusal;
                 }
-                // A server of 0.3 refuses newer fields even as null.
-                boolean old = failure.getCode() == XCronException.BAD_REQUEST && failure.getReason() == null;
-                if (!old || !removeNewNulls(request)) {
+                if (failure.getCode() != XCronException.BAD_REQUEST || !removeNewNulls(task, request, failure)) {
                     throw failure;
                 }
             }

@@ -107,11 +107,24 @@ public interface XCronClient {
      */
     void cancelRun(String runId);
 
-    /** Says that a due time of a task needs no success any more. It changes no run. */
+    /**
+     * Says that a due time of a task needs no success any more. A task in order also stops retrying it. Such a task
+     * refuses during an attempt ({@code run_in_progress}), and if the time has had none ({@code skip_required}).
+     */
     XCronDismissed dismiss(String name, Instant scheduledTime);
 
     /** Dismisses all due times up to and including one, which can be in the future. */
     XCronDismissed dismissUntil(String name, Instant until);
+
+    /** Dismisses a time of a task in order, even if it has had no attempt. It is then never sent. */
+    default XCronDismissed skip(String name, Instant scheduledTime) {
+        throw new UnsupportedOperationException(getClass().getName() + " does not implement skip");
+    }
+
+    /** Skips all due times up to and including one, which can be in the future. */
+    default XCronDismissed skipUntil(String name, Instant until) {
+        throw new UnsupportedOperationException(getClass().getName() + " does not implement skipUntil");
+    }
 
     /** Creates a queue, or replaces its limits. A paused queue stays paused. */
     void setQueue(XCronQueue queue);

@@ -12,7 +12,7 @@ public final class XCronStoredRun extends XCronData {
         UNKNOWN,
         /** It has not begun. A list of these has no end unless its filter has {@code until}. */
         DUE,
-        /** It waits for its queue or for an earlier run. */
+        /** It waits for its queue, for an earlier run, or for a task that it needs. */
         WAITING,
         /** It is in progress, or waits for its retry. */
         RUNNING,
@@ -113,5 +113,10 @@ public final class XCronStoredRun extends XCronData {
     /** In a list of outstanding times: the deadline that this one has missed. */
     public Optional<Instant> getOutstandingSince() {
         return ApiValues.time(json, "outstanding_since");
+    }
+
+    /** With {@link XCronTask.Builder#inOrder}: the time that holds this one back. */
+    public Optional<XCronTaskTime> getWaitsFor() {
+        return Optional.of(json.path("waits_for")).filter(JsonNode::isObject).map(XCronTaskTime::new);
     }
 }

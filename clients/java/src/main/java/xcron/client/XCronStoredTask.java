@@ -13,7 +13,7 @@ public final class XCronStoredTask extends XCronData {
         UNKNOWN,
         /** It waits for its next run. */
         SCHEDULED,
-        /** A run is due, and waits for its queue. */
+        /** A run is due, and waits for its queue or for another time. */
         WAITING,
         /** A run is in progress, or waits for its retry. */
         RUNNING,
@@ -85,6 +85,14 @@ public final class XCronStoredTask extends XCronData {
     /** How many due times have not succeeded within {@link XCronTask.Builder#doneWithin}. */
     public long getOutstanding() {
         return json.path("outstanding").asLong();
+    }
+
+    /**
+     * The latest failed time that is not settled. With {@link XCronTask.Builder#inOrder}, it is the time that holds
+     * back all others, and can be another task's.
+     */
+    public Optional<XCronTaskTime> getNextRepair() {
+        return Optional.of(json.path("next_repair")).filter(JsonNode::isObject).map(XCronTaskTime::new);
     }
 
     private Optional<XCronStoredRun> run(String field) {

@@ -25,6 +25,7 @@ public final class XCronTask {
         "day_off", "working_days", "done_within", "only_latest", "alert", "queue", "async", "keep_runs", "tags",
         "callback.method", "callback.body", "callback.text", "callback.headers", "callback.timeout", "callback.expect",
         "callback.ok_status", "retry.max_attempts", "retry.min_backoff", "retry.max_backoff", "async.heartbeat",
+        "in_order", "needs",
     };
 
     private final ObjectNode fields;
@@ -396,6 +397,24 @@ public final class XCronTask {
         /** With {@link #doneWithin}: whether a success makes up for all earlier times. */
         public Builder onlyLatest(boolean onlyLatest) {
             fields.put("only_latest", onlyLatest ? Boolean.TRUE : null);
+            return this;
+        }
+
+        /**
+         * Whether a due time starts only when all earlier ones have succeeded or were dismissed, and is retried until
+         * it succeeds. The task must have {@link #doneWithin}, or follow a task in order.
+         */
+        public Builder inOrder(boolean inOrder) {
+            fields.put("in_order", inOrder ? Boolean.TRUE : null);
+            return this;
+        }
+
+        /**
+         * With {@link #inOrder}: the names of up to 16 tasks that have or inherit {@link #doneWithin}. A run waits for
+         * all their due times up to its own. Create them first, or in the same {@link XCronTaskSet}.
+         */
+        public Builder needs(String... names) {
+            fields.set("needs", names == null || names.length == 0 ? null : ApiValues.JSON.valueToTree(names));
             return this;
         }
 

@@ -103,6 +103,13 @@ public class LongJobScenariosTest {
             case "forged":
                 assertEquals(401, send(step[1], 1, OTHER_SECRET));
                 break;
+            case "failures":
+                for (int next = 1; next <= Integer.parseInt(step[1]); next++) {
+                    for (String part : Arrays.asList("call T# #", "started #", "end throw", "outcome T# retry")) {
+                        perform(part.replace("#", Integer.toString(next)).split(" "));
+                    }
+                }
+                break;
             case "plain":
                 response = background.submit(() -> send(null, 1, Nodes.SECRET));
                 break;

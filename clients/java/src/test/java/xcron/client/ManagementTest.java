@@ -74,7 +74,7 @@ public class ManagementTest {
             .overlap(XCronTask.Overlap.SKIP).header("a", "b").tag("a", "b").jobTimeout(HOUR).jobHeartbeat(HOUR)
             .expect("e").keepRuns(1).calendar("c").dayOff(XCronTask.DayOff.NEXT).workingDays(1).doneWithin(HOUR)
             .onlyLatest(true).alert(false).jitter(HOUR).startAt(Instant.EPOCH).endAt(Instant.EPOCH).maxRuns(1)
-            .paused(true).set("s").method("PUT").text("x").okStatus(302);
+            .paused(true).set("s").method("PUT").text("x").okStatus(302).inOrder(true).needs("n");
 
         Set<String> sent = pathsOf(all.build().toCreate("", ApiValues.JSON), "");
         sent.addAll(pathsOf(all.text(null).body("b").build().toCreate("", ApiValues.JSON), ""));
@@ -208,6 +208,36 @@ public class ManagementTest {
     }
 
     @Test
+    public void aTaskNamesTheTimeThatItNeedsAndItsTimesCanBeSkipped() throws Exception {
+        String often = "* * * * * *";
+        client.schedule(XCronTask.cron("days", often, "/a").doneWithin(HOUR).inOrder(true).maxAttempts(1).build());
+        client.schedule(XCronTask.cron("month", often, "/a").doneWithin(HOUR).inOrder(true).needs("days").build());
+        XCronStoredRun failed =
+            await(XCronRunFilter.builder().taskName("days").status(XCronStoredRun.Status.FAILED), run -> true);
+        Instant time = await(
+            XCronRunFilter.builder().taskName("month").status(XCronStoredRun.Status.WAITING),
+            run -> run.getWaitsFor().filter(other -> "days".equals(other.getTaskName())).isPresent()
+        ).getScheduledTime();
+
+        XCronTaskTime root = client.query("month").get().getNextRepair().get();
+
+        assertEquals(failed.getScheduledTime(), root.getScheduledTime());
+        assertEquals(Optional.of("failed"), root.getCause());
+        assertTrue(root.needsPerson() && root.getWaiting() > 0);
+        assertEquals(
+            "skip_required", assertThrows(XCronException.class, () -> client.dismiss("month", time)).getReason());
+        assertEquals(1, client.skip("month", time).getDismissed());
+        client.skipUntil("month", time.plus(HOUR));
+        assertEquals(Optional.empty(), client.query("month").get().getNextRepair());
+    }
+
+    @Test
+    public void anUpdateLeavesOutTheOptionsOf05OnlyIfThatChangesNothing() throws Exception {
+        assertTrue(updateWhereNeedsIsRefused("{}").isReplaced());
+        assertThrows(XCronException.class, () -> updateWhereNeedsIsRefused("{\"in_order\":true}"));
+    }
+
+    @Test
     public void theTimesOfAPauseBecomeOutstandingAndAreDismissed() throws Exception {
         client.schedule(XCronTask.cron("owes", "* * * * * *", "/a").doneWithin(Duration.ofSeconds(1)).build());
         client.withNote("银行维护").pause("owes");
@@ -250,6 +280,16 @@ public class ManagementTest {
             oldClient.schedule(cron("old").build());
 
             assertEquals(Optional.empty(), oldClient.query("old").get().getTitle());
+        }
+    }
+
+    private static XCronScheduled updateWhereNeedsIsRefused(String stored) throws Exception {
+        try (PlayedServer old = new PlayedServer(request ->
+            request.has("needs") ? "{\"code\":1000,\"reason\":\"invalid_request\",\"message\":\"refused\"}"
+                : request.has("done_within") || !request.has("name") ? "{\"code\":0,\"data\":" + stored + "}"
+                : "{\"code\":1040,\"reason\":\"name_taken\",\"message\":\"taken\"}")) {
+            return XCronClient.create(XCronOptions.servers(old.url()).callbackUrl(old.url()).build())
+                .schedule(cron("old").build());
         }
     }
 
