@@ -72,7 +72,7 @@ public class GuidesTest extends PageFixture {
     public void theSettlementBooksEachBatchOnceThroughAKilledWorkerAndARepetition() throws Exception {
         prepareSettlement();
         query("WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < " + 2 * MERCHANTS + ")"
-            + " INSERT INTO payments SELECT i, i % " + MERCHANTS + ", 1000, '2026-05-29', NULL FROM n");
+            + " INSERT INTO payments SELECT i, i % " + MERCHANTS + ", 1000, '2026-05-31' FROM n");
 
         // The test does not wait a minute for the silence.
         ObjectNode faster = ApiValues.object().put("name", "pay/nightly");
@@ -91,8 +91,8 @@ public class GuidesTest extends PageFixture {
         query("DROP TRIGGER slow");
         serve("Settlement.java", "/nightly");
 
-        assertEquals("ok 2026-06-01: 6000000 cents paid, 6000000 booked", ended("pay/reconcile", null));
-        assertEquals("ok payout for 2026-06-01: 6000000 cents", ended("pay/nightly", xcron.repeatRun(runId)));
+        assertEquals("ok 2026-05-31: 6000000 cents paid, 6000000 booked", ended("pay/reconcile", null));
+        assertEquals("ok payout for 2026-05-31: 6000000 cents", ended("pay/nightly", xcron.repeatRun(runId)));
         assertEquals("ok fee for 2026-05: -36000 cents", ended("pay/monthly", xcron.run("pay/monthly", night)));
         assertEquals(
             MERCHANTS + " 2000 2000 " + runId,
@@ -101,16 +101,18 @@ public class GuidesTest extends PageFixture {
     }
 
     @Test
-    public void theNextNightLeavesOutWhatWasMarkedForAPaymentByHand() throws Exception {
+    public void aNightBooksOnlyItsDayAndLeavesOutWhatWasBookedByHand() throws Exception {
         prepareSettlement();
-        query("INSERT INTO payments VALUES (1, 7, 100, '2026-06-01', NULL), (2, 7, 20, '2026-06-02', NULL)");
-        query(blocksOf("../../docs/guides/settlement.md", "sql").get(1));
+        query("INSERT INTO payments VALUES (1, 7, 100, '2026-06-01'), (2, 8, 20, '2026-06-01'),"
+            + " (3, 8, 3, '2026-05-31'), (4, 8, 4, '2026-06-02')");
+        query("INSERT INTO ledger VALUES ('payout', '2026-06-01', 7, 100, 'by hand')");
         serve("Settlement.java", "/nightly");
 
-        XCronStarted next = xcron.run("pay/nightly", OffsetDateTime.parse("2026-06-03T01:00:00+08:00").toInstant());
+        XCronStarted night = xcron.run("pay/nightly", OffsetDateTime.parse("2026-06-02T01:00:00+08:00").toInstant());
 
-        assertEquals("ok payout for 2026-06-03: 20 cents", ended("pay/nightly", next));
-        assertEquals("ok 2026-06-03: 20 cents paid, 20 booked", ended("pay/reconcile", null));
+        assertEquals("ok payout for 2026-06-01: 120 cents", ended("pay/nightly", night));
+        assertEquals("ok 2026-06-01: 120 cents paid, 120 booked", ended("pay/reconcile", null));
+        assertEquals("8", query("SELECT GROUP_CONCAT(merchant) FROM ledger WHERE run_id <> 'by hand'"));
     }
 
     @Test
