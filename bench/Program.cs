@@ -28,6 +28,8 @@ switch (args)
         return await JobsProfile.RunAsync(options);
     case ["debts", .. var options]:
         return await DebtsProfile.RunAsync(options);
+    case ["order", .. var options]:
+        return await OrderProfile.RunAsync(options);
     case ["failover", .. var options]:
         return await FailoverProfile.RunAsync(options);
     case ["demo", .. var options]:

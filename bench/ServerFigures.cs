@@ -37,6 +37,9 @@ internal sealed class ServerFigures(ServerProcess server)
     /// <summary>Returns all that the daemon has allocated since its start.</summary>
     public Task<double> AllocatedBytesAsync(HttpClient client) => MetricAsync(client, "dotnet_gc_heap_total_allocated");
 
+    /// <summary>Returns what the daemon counts against the memory limit of its tasks.</summary>
+    public Task<double> TaskBytesAsync(HttpClient client) => MetricAsync(client, "xcron_task_memory_used_bytes");
+
     public bool IsSnapshotBeingWritten() => Directory.EnumerateFiles(server.DataFolder, "snapshot-*.tmp").Any();
 
     /// <summary>Returns the size of the newest snapshot.</summary>
