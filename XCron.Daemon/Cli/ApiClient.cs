@@ -32,7 +32,7 @@ internal sealed class ApiClient(
         where TData : class =>
         TryNodesAsync(request, async (response, cancellationToken) =>
         {
-            var envelope = await ReadEnvelopeAsync(response, cancellationToken);
+            var envelope = await ReadEnvelopeAsync(request, response, cancellationToken);
             var data = envelope.DataAs<TData>() ?? throw NotOfXCron(response);
             return new ApiReply<TData>(data, (JsonElement)envelope.Data!);
         });
@@ -45,7 +45,7 @@ internal sealed class ApiClient(
     {
         if (response.Content.Headers.ContentType?.MediaType is "application/x-ndjson" or "text/event-stream")
             return await response.Content.ReadAsStreamAsync(cancellationToken);
-        await ReadEnvelopeAsync(response, cancellationToken);
+        await ReadEnvelopeAsync(request, response, cancellationToken);
         throw NotOfXCron(response);
     });
 
@@ -132,7 +132,8 @@ internal sealed class ApiClient(
     }
 
     /// <summary>Reads a response to its end, and throws if it is an error.</summary>
-    private async Task<Envelope> ReadEnvelopeAsync(HttpResponseMessage response, CancellationToken cancellationToken)
+    private async Task<Envelope> ReadEnvelopeAsync(
+        ApiRequest request, HttpResponseMessage response, CancellationToken cancellationToken)
     {
         using var _ = response;
         if (response.Content.Headers.ContentType?.MediaType != "application/json")
@@ -143,7 +144,7 @@ internal sealed class ApiClient(
             throw NotOfXCron(response);
 
         if (envelope.Data is JsonElement { ValueKind: JsonValueKind.Object } data
-            && data.TryGetProperty("warnings", out var warnings))
+            && !request.IsQuiet && data.TryGetProperty("warnings", out var warnings))
         {
             foreach (var warning in warnings.EnumerateArray())
                 terminal.Warn(warning.ToString());

@@ -26,6 +26,9 @@ internal sealed record ApiRequest(string Call)
     /// <summary>Whether it changes nothing although it is a POST.</summary>
     public bool IsDryRun { get; init; }
 
+    /// <summary>Whether the caller decides which warnings of the response are shown.</summary>
+    public bool IsQuiet { get; init; }
+
     /// <summary>
     /// How long to wait for one node after the last piece of the body. For a stream, it ends at the headers.
     /// </summary>

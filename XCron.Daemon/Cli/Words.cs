@@ -19,6 +19,8 @@ internal static class Words
         /// <summary>Its name, or else its id.</summary>
         public string Label => task.Text("name") ?? task.TaskId;
 
+        public bool IsInOrder => task.Options.GetValueOrDefault("in_order")?.Parse().ValueKind == JsonValueKind.True;
+
         /// <summary>The value of an option that is a string, or null.</summary>
         public string? Text(string option) =>
             task.Options.GetValueOrDefault(option)?.Parse() is { ValueKind: JsonValueKind.String } value
@@ -69,6 +71,9 @@ internal static class Words
     public static Styled Cell(this Invocation cli, Moment? moment) => moment is not { } time ? Nothing
         : cli.Terminal.Width is null ? cli.Times.Exact(time)
         : cli.Times.Short(time);
+
+    public static string NameOf(this Invocation cli, TaskTime time) =>
+        $"{time.Name ?? time.TaskId ?? "another task"} for {cli.Cell(time.ScheduledTime).Text}";
 
     /// <summary>The key or the address, which the node knows, and the user, which the client claims.</summary>
     public static string Who(string? by, string? user) => user is null ? by ?? "" : $"{by} ({user})";

@@ -18,7 +18,7 @@ internal static class TaskWords
     public static readonly string[] Options =
     [
         "callback", "name", "title", "set", "timezone", "misfire", "overlap", "deadline", "jitter", "start_at",
-        "end_at", "max_runs", "calendar", "day_off", "working_days", "done_within", "only_latest", "alert", "queue",
-        "retry", "async", "keep_runs", "tags",
+        "end_at", "max_runs", "calendar", "day_off", "working_days", "done_within", "only_latest", "in_order", "needs",
+        "alert", "queue", "retry", "async", "keep_runs", "tags",
     ];
 }

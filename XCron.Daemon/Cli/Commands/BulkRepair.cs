@@ -20,9 +20,10 @@ internal sealed class BulkRepair(Invocation cli, TaskResponse task)
     {
         var listed = await ListAsync();
         var rows = listed.ConvertAll(static row => row.Data);
-        var wanted = rows.FindAll(static row => row is { NeedsRepair: true, InDoubt: false });
+        var wanted = rows.FindAll(row => row is { NeedsRepair: true, InDoubt: false }
+            || (Holdup.Of(task) is { Root.Cause: "retrying" } root && root.Is(row)));
         var held = rows.Count(static row => row.InDoubt);
-        Show(rows, held);
+        Show(rows.FindAll(static row => row.WaitsFor is null), held);
         var what = $"{Words.Count(wanted.Count, "time")} of {task.Label}";
         var result = new JsonObject
         {
@@ -46,10 +47,15 @@ internal sealed class BulkRepair(Invocation cli, TaskResponse task)
                 _started < wanted.Count ? $"Settled or retried meanwhile: {wanted.Count - _started}." : null,
                 failed > 0 ? $"Did not succeed: {failed}. See xcron runs {task.Label} --status unsettled" : null),
             JsonElement.Parse(result.ToJsonString()));
-        return held + failed == 0 ? ExitCode.Ok : ExitCode.Failed;
+        var holdup = await Holdup.ReadAsync(cli.Api, task);
+        if (holdup is not null)
+            cli.Terminal.Note(holdup.Describe(cli.Times));
+        return held + failed == 0 && holdup is not { Root.NeedsPerson: true } ? ExitCode.Ok : ExitCode.Failed;
     }
 
-    private static bool IsUnderWay(TaskRunResponse row) => row is { Repair: RepairWords.Wait, Status: not "due" };
+    /// <summary>In order, the times that are still due follow by themselves.</summary>
+    private bool IsUnderWay(TaskRunResponse row) =>
+        row.Repair == RepairWords.Wait && (task.IsInOrder || row.Status != "due");
 
     private async Task<List<ApiReply<TaskRunResponse>>> ListAsync()
     {
@@ -99,7 +105,7 @@ internal sealed class BulkRepair(Invocation cli, TaskResponse task)
     {
         var request = new RepairRequest(row.TaskId, row.ScheduledTime)
         {
-            RunId = row.Repair == RepairWords.Retry ? row.RunId : null,
+            RunId = row.Repair == RepairWords.MakeUp ? null : row.RunId,
             Attempt = row.Attempt,
             UnlessSettled = true,
         };
@@ -118,6 +124,8 @@ internal sealed class BulkRepair(Invocation cli, TaskResponse task)
                 error is { Code: ApiCode.Conflict, Envelope.Reason: ApiReason.LimitReached }
                 && (cli.Get(RunCommand.Wait) || cli.Time.GetElapsedTime(began) < MaxWaitForRoom))
             {
+                if (await Holdup.ReadAsync(cli.Api, task) is { Root.NeedsPerson: true } holdup)
+                    throw holdup.Refuse(cli, "the task has no room for more open runs");
                 cli.Terminal.Warn("the task has no room for more open runs; waiting until some have ended");
 
                 // Each refusal is a write, so a long wait asks less and less often.
@@ -132,9 +140,10 @@ internal sealed class BulkRepair(Invocation cli, TaskResponse task)
         var times = rows.Select(static row => row.ScheduledTime).ToHashSet();
         while (true)
         {
+            var holdup = await Holdup.ReadAsync(cli.Api, task);
             var left = await cli.Api.RunsOfAsync(task.TaskId, status: "unsettled").Select(static row => row.Data)
                 .Where(row => times.Contains(row.ScheduledTime)).ToListAsync(cli.Interrupt);
-            if (!left.Exists(IsUnderWay))
+            if (!left.Exists(IsUnderWay) || holdup is { Root.NeedsPerson: true })
                 return left.Count;
             var ended = times.Count - left.Count(IsUnderWay);
             cli.Terminal.ShowProgress((double)ended / times.Count, $"{ended} of {times.Count} have ended");

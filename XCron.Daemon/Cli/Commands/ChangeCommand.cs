@@ -20,7 +20,7 @@ internal sealed class ChangeCommand(string verb)
 
     public static readonly CliCommand Resume = new ChangeCommand("resume").Define(
         "End the pause of tasks",
-        "The option misfire of each task decides about the runs that it missed.",
+        "The option misfire of each task decides about the runs that it missed. A task in order sends them all.",
         "--prefix pay/ --dry-run");
 
     public static readonly CliCommand Delete = new ChangeCommand("delete").Define(

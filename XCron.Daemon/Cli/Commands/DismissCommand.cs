@@ -1,5 +1,4 @@
 using System.CommandLine;
-using System.Text.Json.Nodes;
 using XCron.Daemon.Contract;
 
 namespace XCron.Daemon.Cli.Commands;
@@ -7,6 +6,7 @@ namespace XCron.Daemon.Cli.Commands;
 internal static class DismissCommand
 {
     private const int MaxListed = 10;
+    private const int MaxSteps = 200;
 
     private static readonly Argument<string> Task = TaskLookup.Argument("A name or an id");
 
@@ -15,15 +15,23 @@ internal static class DismissCommand
     private static readonly Option<string> Until =
         Options.Text("--until", "TIME", "Dismiss all times up to this one, which can be in the future");
 
+    private static readonly Option<bool> Skip =
+        Options.Switch("--skip", "With in_order: also dismiss times that have had no attempt");
+
+    private static readonly Option<bool> Chain =
+        Options.Switch("--chain", "Dismiss the time in every step of the task's chain");
+
     public static readonly CliCommand Command = new("dismiss", "Say that a scheduled time needs no run", RunAsync)
     {
-        Takes = [Task, At, Until],
-        Remarks = "It sends and cancels nothing. Without --at and --until, it asks about the task's only outstanding "
-            + "time, or else about its only failed one.",
+        Takes = [Task, At, Until, Skip, Chain],
+        Remarks = "It sends nothing. With in_order, a dismissed time is never sent, and the later times go on. Without "
+            + "--at and --until, it asks about the time that holds back the others, the task's only outstanding time, "
+            + "or else its only failed one.",
         Examples =
         [
             "xcron dismiss pay/settle --at '2026-12-24 01:00' --note 'booked by hand'",
             "xcron dismiss pay/settle --until +3d --note 'planned pause'",
+            "xcron dismiss pay/settle --at '2026-12-25 01:00' --skip --chain",
         ],
     };
 
@@ -33,26 +41,50 @@ internal static class DismissCommand
         if (at is not null && until is not null)
             throw CommandException.Usage("use --at or --until, but not both");
         var task = (await cli.Api.FindTaskAsync(cli.Get(Task)!)).Data;
+        var steps = cli.Get(Chain) ? await FindStepsAsync(cli.Api, task) : [task];
         var isChosen = at is null && until is null;
-        var time = at ?? until ?? await FindOnlyAsync(cli, task);
+        var time = at ?? until ?? FindRoot(cli, task, steps) ?? await FindOnlyAsync(cli, task);
         if (!isChosen && await OlderServer.IsInUseAsync(cli.Api, task))
             time = await OlderServer.ExactTimeAsync(cli.Api, task, time);
 
-        var body = new JsonObject { ["task_id"] = task.TaskId };
-        body[until is null ? "scheduled_time" : "until"] = UnixTime.Format(time.UnixMs);
-        var what = $"{task.Label} {(until is null ? "for" : "for all times up to")} {cli.Times.WithOffset(time)}";
+        var dismissal = new Dismissal(cli, time, isUntil: until is not null, cli.Get(Skip));
+        var what = dismissal.Describe(steps);
         if (cli.IsDryRun)
-            return cli.ReportDryRun($"Would dismiss {what}.", body);
+        {
+            await dismissal.PreviewAsync(steps);
+            return cli.ReportDryRun($"Would dismiss {what}.", dismissal.BodyOf(task));
+        }
+
         if (isChosen)
             await cli.ConfirmAsync(task, $"Dismiss {what}?");
-
-        var reply = await cli.Api.SendAsync<DismissResponse>(ApiRequest.Post("dismissRun", body, isRepeatable: true));
-        var isPlanned = task.Watched && until?.UnixMs > cli.Times.Now.UnixMs;
-        var isDone = reply.Data.Dismissed > 0 || isPlanned || reply.Data.Warnings?.Any() != true;
-        var left = task.Watched ? $"Still outstanding: {Words.Number(reply.Data.Outstanding)}." : null;
-        cli.Report(Words.Join(" ", isDone ? $"Dismissed {what}." : "Nothing was dismissed.", left), reply.Json);
-        return isDone ? ExitCode.Ok : ExitCode.Failed;
+        return await (steps.Count > 1 ? dismissal.DismissChainAsync(steps) : dismissal.DismissAsync(task));
     }
+
+    /// <summary>Each step comes after its predecessor.</summary>
+    private static async Task<List<TaskResponse>> FindStepsAsync(ApiClient api, TaskResponse task)
+    {
+        List<TaskResponse> steps = [task];
+        for (var count = 0; count < MaxSteps && await api.FindByIdAsync(steps[0].Predecessor ?? "") is { } up; count++)
+            steps[0] = up.Data;
+        for (var index = 0; index < steps.Count; index++)
+        {
+            foreach (var id in steps[index].Followers ?? [])
+            {
+                if (await api.FindByIdAsync(id) is { } follower)
+                    steps.Add(follower.Data);
+                if (steps.Count > MaxSteps)
+                    throw CommandException.Usage($"the chain has more than {MaxSteps} steps, the limit of --chain");
+            }
+        }
+
+        return steps;
+    }
+
+    /// <summary>A dismissal cannot be undone, so it never goes to a task that the person has not named.</summary>
+    private static Moment? FindRoot(Invocation cli, TaskResponse task, List<TaskResponse> steps) =>
+        Holdup.Of(task) is not { } holdup ? null
+        : steps.Exists(step => step.TaskId == holdup.Root.TaskId) ? holdup.Root.ScheduledTime
+        : throw holdup.Refuse(cli, $"{task.Label} waits for another task; name that task, or use --at or --until");
 
     private static async Task<Moment> FindOnlyAsync(Invocation cli, TaskResponse task)
     {

@@ -62,7 +62,8 @@ internal static class GetCommand
                     ? null
                     : $"{Words.Count(task.Outstanding, "time")}; see xcron runs {task.Label} --status outstanding")),
                 ("dismissed until", Full(cli, task.DismissedUntil)),
-                ("next repair", task.NextRepair is not { } next ? null
+                ("held back", Styled.Yellow(Holdup.Of(task)?.Describe(cli.Times, task.TaskId))),
+                ("next repair", task.NextRepair is not { Cause: null } next ? null
                     : next.Repair == RepairWords.Wait ? $"{Full(cli, next.ScheduledTime)}; in progress"
                     : $"{Full(cli, next.ScheduledTime)}; xcron retry {task.Label}"),
                 ("work", WorkOf(failed)),
@@ -89,6 +90,7 @@ internal static class GetCommand
             ("task", Words.Join("  ", run.Name ?? run.TaskId, run.Title)),
             ("status", run.Outcome),
             ("repair", run.NeedsRepair ? $"xcron retry {run.RunId}" : null),
+            ("waits for", run.WaitsFor is { } wait ? cli.NameOf(wait) : null),
             ("work", WorkOf(run)),
             ("detail", run.Detail),
             ("answer", run.Answer),
@@ -99,8 +101,22 @@ internal static class GetCommand
             ("url", run.UrlChanged ? Words.Join(" ", run.Url, "(the task has another URL now)") : run.Url),
             ("node", run.Node),
             ("after run", run.AfterRunId),
-            .. (run.EarlierAttempts ?? []).Select(each => ((Styled)$"attempt {each.Attempt}", (Styled)each.Error)),
+            .. AttemptsOf([.. run.EarlierAttempts ?? []]),
         ]);
+
+    /// <summary>Attempts in a row with the same error are one line.</summary>
+    private static IEnumerable<(Styled, Styled)> AttemptsOf(RunResponse[] attempts)
+    {
+        for (var (index, newest) = (0, 0); index < attempts.Length; index++)
+        {
+            var (number, error) = (attempts[index].Attempt, attempts[index].Error);
+            if (attempts.ElementAtOrDefault(index + 1) is { } next && next.Error == error && next.Attempt == number - 1)
+                continue;
+            var label = index == newest ? $"attempt {number}" : $"attempts {number}-{attempts[newest].Attempt}";
+            yield return (label, error);
+            newest = index + 1;
+        }
+    }
 
     private static void Show(Invocation cli, IEnumerable<(Styled Label, Styled Value)> pairs) => cli.Terminal.Pairs(
         [.. pairs.Where(pair => pair.Value.Text.Length > 0).Select(pair => (Styled.Dim(pair.Label.Text), pair.Value))]);
@@ -128,6 +144,7 @@ internal static class GetCommand
         "callback.headers" => [(path, Words.Join(", ", value.EnumerateObject().Select(field => $"{field.Name}: ***")))],
         "callback.body" => [(path, value.GetRawText() is var body and not "{}" ? body : "")],
         "tags" => [(path, Words.Join(", ", value.EnumerateObject().Select(field => $"{field.Name}:{field.Value}")))],
+        "needs" => [(path, string.Join(", ", value.EnumerateArray()))],
         "retry" or "async" =>
             [(path, Words.Join(", ", value.EnumerateObject().Select(field => $"{field.Name} {field.Value}")))],
         _ => [(path, value.ValueKind == JsonValueKind.String ? value.GetString()! : value.GetRawText())],

@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text.Json;
+using XCron.Daemon.Cli.Output;
 using XCron.Daemon.Contract;
 
 namespace XCron.Daemon.Cli.Commands;
@@ -38,6 +39,8 @@ internal sealed record Health
     /// <summary>The first periodic tasks that are paused.</summary>
     public TaskListResponse? Paused { get; init; }
 
+    public IReadOnlyList<Holdup> Holdups { get; init; } = [];
+
     public static async Task<Health> ReadAsync(ApiClient api)
     {
         // This call needs a majority, so it moves on from a node that is cut off and finds the working part.
@@ -53,7 +56,7 @@ internal sealed record Health
 
         var failing = ApiRequest.Get(
             "listTasks", ("last_run", "failed"), ("order", "last_failure"), ("limit", $"{MaxFailingTasks}"));
-        return new Health
+        var health = new Health
         {
             Queues = queues,
             Failing = (await api.SendAsync<TaskListResponse>(failing)).Data,
@@ -69,6 +72,10 @@ internal sealed record Health
             Stats = await ReadIfAllowedAsync<StatsResponse>(api, "stats"),
             Alerts = await ReadIfAllowedAsync<AlertListResponse>(api, "listAlerts"),
         };
+        var waiting = await ReadIfKnownAsync<TaskListResponse>(
+            api, ApiRequest.Get("listTasks", ("state", "waiting"), ("type", "1"), ("partial", "true")));
+        TaskResponse[] tasks = [.. health.Failing.Tasks, .. health.Paused?.Tasks ?? [], .. waiting?.Tasks ?? []];
+        return health with { Holdups = await Holdup.FindAsync(api, tasks, health.Outstanding?.Runs ?? []) };
     }
 
     /// <summary>The worst first.</summary>
@@ -148,6 +155,16 @@ internal sealed record Health
         static string Some(string[] names, bool hasMore) => string.Join(", ", names.Take(MaxNoticed))
             + (hasMore ? " and more" : names.Length > MaxNoticed ? $" and {names.Length - MaxNoticed} more" : "");
     }
+
+    /// <summary>The times that hold back others: either those that are problems, or those that are notices.</summary>
+    public IEnumerable<Problem> FindHoldups(LocalTimes times, bool areProblems) =>
+        Holdups.Where(holdup => IsProblem(holdup) == areProblems)
+            .Select(holdup => new Problem("times_waiting", holdup.Describe(times)));
+
+    /// <summary>A month that waits for its last night to end is no problem.</summary>
+    private bool IsProblem(Holdup holdup) => holdup.Root.NeedsPerson
+        || holdup.Tasks.Any(static task => task.Outstanding > 0) || Outstanding?.Runs.Any(holdup.Is) == true
+        || Failing?.Tasks.Any(task => task.TaskId == holdup.Root.TaskId) == true;
 
     private static string Seconds(MemberResponse member) =>
         Math.Abs(member.ClockOffset ?? 0).ToString("0.#", CultureInfo.InvariantCulture);

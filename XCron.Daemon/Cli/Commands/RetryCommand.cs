@@ -19,7 +19,8 @@ internal static class RetryCommand
     {
         Takes = [Task, RunCommand.Wait, At, All],
         Remarks = "By default, it retries the latest failed time that has neither succeeded nor been dismissed. A "
-            + "service that uses the run id as its idempotency key does not repeat what it has done.",
+            + "service that uses the run id as its idempotency key does not repeat what it has done. With "
+            + "in_order, it sends the time that holds back the others now, also if that is another task's.",
         Examples =
         [
             "xcron retry pay/settle --wait",
@@ -55,10 +56,25 @@ internal static class RetryCommand
         {
             Details = task.OpenFailure is null ? [] : [$"To end its failure without a run: xcron dismiss {task.Label}"],
         };
-        return await RepairAsync(cli, task, new(next.TaskId!, next.ScheduledTime) { UnlessSettled = true });
+        if (next.TaskId != task.TaskId)
+            task = await FindHolderAsync(cli, task, next);
+        return await RepairAsync(cli, task, new(task.TaskId, next.ScheduledTime) { UnlessSettled = true });
     }
 
-    private static async Task<int> RepairAsync(Invocation cli, TaskResponse task, RepairRequest request)
+    /// <summary>A person pauses a task in order to book by hand, and may not be the one who types this.</summary>
+    private static async Task<TaskResponse> FindHolderAsync(Invocation cli, TaskResponse task, TaskTime next)
+    {
+        var holder = (await cli.Api.FindByIdAsync(next.TaskId ?? ""))?.Data;
+        if (holder is null or { Paused: true })
+            throw new Holdup(next, [task]).Refuse(cli, $"{task.Label} waits for another task; nothing was sent");
+        cli.Terminal.Note($"{task.Label} waits for {cli.NameOf(next)}.");
+        return holder;
+    }
+
+    private static Task<int> RepairAsync(Invocation cli, TaskResponse task, RepairRequest request) =>
+        Holdup.ExplainAsync(cli, task, () => SendAsync(cli, task, request));
+
+    private static async Task<int> SendAsync(Invocation cli, TaskResponse task, RepairRequest request)
     {
         var reply = await PlanAsync(cli, request);
         var (plan, time) = (reply.Data, reply.Data.ScheduledTime!.Value);

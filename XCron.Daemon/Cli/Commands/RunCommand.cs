@@ -39,7 +39,12 @@ internal static class RunCommand
             throw CommandException.Usage("the id of a run needs --again or --wait, and takes no --at");
         if (named is not null && !cli.Get(Again))
             return await new RunFollower(cli, task, named.Data.RunId!).FollowAsync();
+        return await Holdup.ExplainAsync(cli, task, () => StartAsync(cli, task, named, at));
+    }
 
+    private static async Task<int> StartAsync(
+        Invocation cli, TaskResponse task, ApiReply<TaskRunResponse>? named, Moment? at)
+    {
         var plan = await LookUpAsync(cli, task, at);
         at = task.Type == 1 ? plan?.ScheduledTime ?? at : at;
         var former = cli.Get(Again) ? named?.Data ?? await FindFormerAsync(cli, task, at) : null;
@@ -51,10 +56,12 @@ internal static class RunCommand
             body["again"] = former.RunId;
         else if (at is not null)
             body["scheduled_time"] = at.ToApi();
+        if (cli.IsDryRun && Holdup.Of(task) is { } holdup)
+            cli.Terminal.Warn($"the node refuses a run for now or a later time. {holdup.Describe(cli.Times)}");
         if (cli.IsDryRun)
             return cli.ReportDryRun($"Would {(former is null ? "run" : "repeat")} {what}.", body);
 
-        if (former is null && at is null)
+        if (former is null && at is null && Holdup.Of(task) is null)
             await CheckFailureAsync(cli, task);
         if (plan is { Dismissed: true } || former is { Dismissed: true })
             await cli.ConfirmAsync(task, $"{what} was dismissed. Send it anyway?");
@@ -100,6 +107,9 @@ internal static class RunCommand
         var hasFailed = existing is { IsOpen: false, Status: not "ok" };
         if (hasFailed && existing is { Repair: not RepairWords.None } && advice is not null)
             cli.Terminal.Note(advice);
+        if (!hasFailed && (reply.Data.Existing || task.NextRepair?.ScheduledTime != reply.Data.ScheduledTime)
+            && await Holdup.ReadAsync(cli.Api, task) is { } holdup)
+            cli.Terminal.Note(holdup.Describe(cli.Times, task.TaskId));
         return cli.Get(Wait) ? await new RunFollower(cli, task, runId).FollowAsync()
             : hasFailed ? ExitCode.Failed
             : ExitCode.Ok;

@@ -14,6 +14,7 @@ internal sealed class RunFollower(Invocation cli, TaskResponse task, string runI
 
     private readonly long _began = cli.Time.GetTimestamp();
     private Moment? _scheduled;
+    private Holdup? _holdup;
     private string? _shownError;
     private (int Tenths, string? Message) _shownReport;
 
@@ -26,6 +27,8 @@ internal sealed class RunFollower(Invocation cli, TaskResponse task, string runI
             if (!run.Data.IsOpen)
                 return Finish(run);
             Show(run.Data);
+            if (_holdup is { Root.NeedsPerson: true } && (run.Data.WaitsFor is not null || _holdup.Is(run.Data)))
+                throw _holdup.Refuse(cli, $"the run {runId} stays open, but does not go on by itself");
             await Task.Delay(pause, cli.Time, cli.Interrupt);
         }
     }
@@ -37,6 +40,7 @@ internal sealed class RunFollower(Invocation cli, TaskResponse task, string runI
             ApiReply<TaskRunResponse>? run;
             try
             {
+                _holdup = await Holdup.ReadAsync(cli.Api, task);
                 run = await cli.Api.FindRunAsync(task.TaskId, runId, _scheduled);
             }
             catch (CommandException error) when (error.IsTemporary && cli.Time.GetElapsedTime(began) < MaxOutage)

@@ -38,13 +38,16 @@ internal static class RunsCommand
     /// <param name="cli">The command.</param>
     /// <param name="runs">The rows.</param>
     /// <param name="showsTask">Whether they can be of different tasks.</param>
-    public static async Task<Table> TableOfAsync(Invocation cli, Listing<TaskRunResponse> runs, bool showsTask)
+    /// <param name="onRow">Sees each row.</param>
+    public static async Task<Table> TableOfAsync(
+        Invocation cli, Listing<TaskRunResponse> runs, bool showsTask, Action<TaskRunResponse>? onRow = null)
     {
         var table = new Table(
             "SCHEDULED", new("TASK", MinCells: Words.NameCells), "STATUS", "TOOK", new("RUN ID", IsOptional: true),
             new("DETAIL", MinCells: showsTask ? 12 : 30));
         await foreach (var (run, _) in runs.ReadAsync())
         {
+            onRow?.Invoke(run);
             table.Add(
                 cli.Cell(run.ScheduledTime),
                 showsTask ? run.Name ?? run.TaskId : null,
@@ -86,8 +89,16 @@ internal static class RunsCommand
             return ExitCode.Ok;
         }
 
-        var table = await TableOfAsync(cli, runs, showsTask: task is null);
+        var behind = new List<TaskRunResponse>();
+        var table = await TableOfAsync(cli, runs, showsTask: task is null, run =>
+        {
+            if (task is null && run.Type == 1
+                && (run.WaitsFor is not null || run.NeedsRepair || run is { IsOpen: true, Error: not null }))
+                behind.Add(run);
+        });
         table.WriteTo(cli.Terminal);
+        foreach (var holdup in Holdup.Of(task) is { } own ? [own] : await Holdup.FindAsync(cli.Api, [], behind))
+            cli.Terminal.Note(Styled.Yellow(holdup.Describe(cli.Times, task?.TaskId)));
         if (table.IsEmpty)
             cli.Terminal.Note("No run matches.");
         if (runs.HasMore && cli.Get(Limit) is null)

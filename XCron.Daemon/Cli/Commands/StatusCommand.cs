@@ -13,19 +13,22 @@ internal static class StatusCommand
     public static readonly CliCommand Command = new("status", "Say whether everything is all right", RunAsync)
     {
         Remarks = "It exits with 0 if so; with 1 if a node is down, a time is outstanding, a task is failing or "
-            + "lacks its predecessor, a queue is paused or there is an incident; and with 4 if no node responds or "
-            + "there is no leader.",
+            + "lacks its predecessor, times wait for a person, a queue is paused or there is an incident; and with 4 "
+            + "if no node responds or there is no leader.",
         Examples = ["xcron status", "xcron status --url 10.0.0.1,10.0.0.2,10.0.0.3", "xcron status --json | jq .ok"],
     };
 
     private static async Task<int> RunAsync(Invocation cli)
     {
         var health = await Health.ReadAsync(cli.Api);
-        var problems = health.FindProblems(cli.Times.Short).ToList();
+        List<Problem> problems =
+            [.. health.FindHoldups(cli.Times, areProblems: true), .. health.FindProblems(cli.Times.Short)];
+        List<Problem> notices =
+            [.. health.FindHoldups(cli.Times, areProblems: false), .. health.FindNotices(cli.Times.Short)];
         if (cli.IsJson)
-            cli.Terminal.Json(JsonOf(health, problems, health.FindNotices(cli.Times.Short)).ToJsonString());
+            cli.Terminal.Json(JsonOf(health, problems, notices).ToJsonString());
         else
-            Show(cli, health, problems);
+            Show(cli, health, problems, notices);
         return problems switch
         {
             [] => ExitCode.Ok,
@@ -34,7 +37,7 @@ internal static class StatusCommand
         };
     }
 
-    private static void Show(Invocation cli, Health health, List<Problem> problems)
+    private static void Show(Invocation cli, Health health, List<Problem> problems, List<Problem> notices)
     {
         var terminal = cli.Terminal;
         terminal.Line(problems.Count == 0
@@ -45,12 +48,14 @@ internal static class StatusCommand
         if (problems.Count > shown)
             terminal.Line($"   and {problems.Count - shown} more, which a pipe or --json shows");
 
-        terminal.Pairs(
-            [.. health.FindNotices(cli.Times.Short).Select(notice => (Styled.Yellow("-"), (Styled)notice.Message))]);
-        ShowOutstanding(cli, [.. health.Outstanding?.Runs ?? []]);
+        terminal.Pairs([.. notices.Select(notice => (Styled.Yellow("-"), (Styled)notice.Message))]);
+        ShowOutstanding(cli, [.. health.Outstanding?.Runs.Where(run => !IsCounted(run)) ?? []]);
         ShowFailing(cli, [.. health.Failing?.Tasks ?? []]);
         terminal.Line();
         terminal.Pairs([.. FactsOf(cli, health).Select(fact => (Styled.Dim(fact.Label), (Styled)fact.Text))]);
+
+        bool IsCounted(TaskRunResponse run) => run.WaitsFor is not null
+            && health.Holdups.Any(holdup => holdup.Tasks.Any(task => task.TaskId == run.TaskId));
     }
 
     private static void ShowOutstanding(Invocation cli, TaskRunResponse[] runs)
@@ -125,6 +130,7 @@ internal static class StatusCommand
         ["ok"] = problems.Count == 0,
         ["problems"] = ArrayOf(problems),
         ["notices"] = ArrayOf(notices),
+        ["waits_for"] = new JsonArray([.. health.Holdups.Select(static holdup => NodeOf(holdup.Root))]),
         ["outstanding"] = NodeOf(health.Outstanding)?["runs"]?.DeepClone() ?? new JsonArray(),
         ["failing"] = new JsonArray(
         [
