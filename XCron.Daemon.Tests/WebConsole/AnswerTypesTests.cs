@@ -7,8 +7,8 @@ namespace XCron.Daemon.Tests.WebConsole;
 /// <summary>tsc checks the console against answers.d.ts. This checks its names and types against OpenAPI.</summary>
 internal sealed partial class AnswerTypesTests
 {
-    /// <summary>The console collects the first two from several calls, and keeps the others as JSON text.</summary>
-    private static readonly string[] MadeByConsole = ["chain", "runAt", "body", "expect"];
+    /// <summary>The console collects the first four from several calls, and keeps the others as JSON text.</summary>
+    private static readonly string[] MadeByConsole = ["chain", "runAt", "holdups", "grid", "body", "expect"];
 
     private static string Source =>
         File.ReadAllText(Path.Combine(DocumentsTests.Root, "XCron.Daemon", "WebConsole", "core", "answers.d.ts"));

@@ -26,10 +26,11 @@ internal sealed partial class ConsoleFilesTests
         ["pages/queues.js"],
         ["pages/door.js", "texts/door.js"],
         ["parts/form.js", "texts/fields.js"],
-        ["parts/chain.js"],
+        ["parts/chain.js", "parts/grid.js", "parts/grid.css", "parts/steps.js", "texts/grid.js"],
+        ["parts/holdups.js", "texts/holdups.js"],
         ["parts/repairs.js", "texts/repairs.js"],
         ["parts/changes.js", "parts/pause-note.js", "texts/changes.js"],
-        ["parts/days.js", "parts/outstanding.js", "texts/outstanding.js"],
+        ["parts/days.js", "parts/dismissal.js", "parts/outstanding.js", "texts/outstanding.js"],
     ];
 
     private readonly ConsoleFiles _files = new();

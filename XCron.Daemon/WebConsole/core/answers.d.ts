@@ -7,10 +7,22 @@ type TaskState = 'scheduled' | 'waiting' | 'running' | 'paused' | 'completed' | 
 
 /** Why a scheduled time is outstanding. */
 type Cause =
-  'paused' | 'queue' | 'earlier_run' | 'running' | 'retrying' | 'failed' | 'skipped' | 'cancelled' | 'late';
+  'paused' | 'queue' | 'earlier_run' | 'needs' | 'running' | 'retrying' | 'failed' | 'skipped' | 'cancelled' | 'late';
 
 /** What a scheduled time needs. */
 type Repair = 'retry' | 'make_up' | 'wait' | 'none';
+
+/** A scheduled time of a task. It has no task_id if the task is missing or the key does not see it. */
+interface TaskTime {
+  task_id?: string;
+  name?: string;
+  scheduled_time: string;
+  repair?: Repair;
+  /** Only if it holds back a task in order; so are the next two. */
+  cause?: 'missing' | Cause;
+  waiting?: number;
+  needs_person?: true;
+}
 
 interface Run {
   run_id: string | null;
@@ -21,6 +33,7 @@ interface Run {
   status: RunStatus;
   repair?: Repair;
   dismissed?: true;
+  waits_for?: TaskTime;
   /** Its work may be done, so "Retry all" leaves it out. */
   in_doubt?: true;
   http_status: number | null;
@@ -75,6 +88,8 @@ interface Task {
   calendar?: string;
   done_within?: number;
   only_latest?: boolean;
+  in_order?: boolean;
+  needs?: string[];
   /** It has done_within, or inherits it from its chain. */
   watched?: true;
   outstanding?: number;
@@ -94,7 +109,8 @@ interface Task {
   queue?: string;
   last_run: Run | null;
   open_failure?: Run;
-  next_repair?: { task_id: string, name?: string, scheduled_time: string, repair: Repair };
+  next_repair?: TaskTime;
+  waits_for?: TaskTime;
   current_run?: Run;
   /** Ids of tasks. */
   predecessor?: string;
@@ -222,6 +238,23 @@ interface Step {
   followers: Step[];
 }
 
+/** One time, and one task of each chain that it holds back. The console collects it from several calls. */
+interface Holdup {
+  root: TaskTime;
+  holder: Task | undefined;
+  tasks: Task[];
+}
+
+/** A row of the grid. The console collects it from several calls. */
+interface GridRow {
+  task: Task;
+  /** The first task of its chain. */
+  head: Task;
+  /** Of several rows for one time, the first counts. */
+  runs: Run[];
+  isComplete: boolean;
+}
+
 interface Cluster {
   leader: string | null;
   self: string;
@@ -277,6 +310,13 @@ interface Answers {
   setCalendar: { effect?: CalendarEffect };
   chain: { first: Step, time: string | undefined, times: string[], isCut: boolean };
   runAt: { unix: string, run: Run | undefined, isForgotten: boolean };
+  holdups: Holdup[];
+  grid: { rows: GridRow[], unknown: string[], isCut: boolean };
+  changeTasks: {
+    changed: number, unchanged: number, refused: number, warnings?: string[],
+    errors: { task_id: string, name?: string, message: string }[],
+  };
+  dismissRun: { dismissed: number, outstanding: number, warnings?: string[] };
   listQueues: { queues: Queue[] };
   queryTask: Task;
   retryRun: {

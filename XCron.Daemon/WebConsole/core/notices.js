@@ -59,11 +59,13 @@ export function drawNotices(lasting) {
  * @property {string | false} [other] A second choice.
  * @property {string} [refusal]
  * @property {string} [note] The label of an optional note.
+ * @property {string} [option] The label of a checkbox.
  */
 
 /**
  * Asks before something that cannot be undone.
- * @param {Prompt} prompt @returns {Promise<{ choice: string, note: string }>} The choice is "yes", "other" or empty.
+ * @param {Prompt} prompt
+ * @returns {Promise<{ choice: string, note: string, isChecked: boolean }>} The choice is "yes", "other" or empty.
  */
 export function askFirst(prompt) {
   const { title, subject, loss, lines, warning, action, isSafe, other, refusal = text.cancel, note } = prompt;
@@ -79,6 +81,7 @@ export function askFirst(prompt) {
       warning && h('p', { class: 'warning' }, warning),
       note && h('label', { class: 'field' }, note,
         h('input', { maxlength: MaxNoteLength, autocomplete: 'off', autofocus: true })),
+      prompt.option && h('label', { class: 'check' }, h('input', { type: 'checkbox' }), prompt.option),
       h('div', { class: 'buttons' },
         other && h('button', { value: 'other', class: 'plain other' }, other),
         h('button', { type: 'button', autofocus: !note, onclick: () => dialog.close() }, refusal),
@@ -91,7 +94,11 @@ export function askFirst(prompt) {
   return new Promise(resolve =>
     dialog.addEventListener('close', () => {
       dialog.remove();
-      resolve({ choice: dialog.returnValue, note: dialog.querySelector('input')?.value.trim() ?? '' });
+      resolve({
+        choice: dialog.returnValue,
+        note: dialog.querySelector('input')?.value.trim() ?? '',
+        isChecked: dialog.querySelector(':checked') !== null,
+      });
     }),
   );
 }

@@ -138,6 +138,7 @@ export function open(id) {
             may.names && text.limited(may.names)),
           input(form, 'title')),
         applies('done_within', withFormat(form.values)) && drawWatch(form, Boolean(saved.done_within)),
+        applies('in_order', withFormat(form.values)) && drawOrder(form, saved.in_order === 'true'),
         drawSuccess(form, Boolean(saved.expect || saved.ok_status || saved.job_timeout)),
         drawOptions(form, queues.data?.queues ?? [], !id),
         h('div', { key: 'buttons', class: 'buttons' },
@@ -168,6 +169,13 @@ const drawWatch = (form, isInUse) => h('details', { key: 'watch', open: isInUse 
   h('div', { class: 'options' },
     input(form, 'done_within', { placeholder: '5h' }),
     form.values.done_within && select(form, 'only_latest', ['false', 'true'], words.mustSucceed)));
+
+/** @param {Form} form @param {boolean} isInUse */
+const drawOrder = (form, isInUse) => h('details', { key: 'order', open: isInUse },
+  h('summary', {}, words.order),
+  h('div', { class: 'options' },
+    select(form, 'in_order', ['false', 'true'], words.orders),
+    input(form, 'needs', { placeholder: 'pay/reconcile' })));
 
 /** @param {Form} form @param {boolean} isInUse */
 const drawSuccess = (form, isInUse) => h('details', { key: 'success', open: isInUse },

@@ -5,7 +5,7 @@ import { h } from '../core/elements.js';
 import { now, number, text, time } from '../core/language.js';
 import { holdStill, release } from '../core/router.js';
 import { repair } from '../parts/actions.js';
-import { linkTo, needsRepair } from '../parts/runs.js';
+import { failureOf, linkTo, needsRepair } from '../parts/runs.js';
 
 /**
  * @typedef {object} Group
@@ -19,9 +19,6 @@ const Day = 86400;
 const MostRuns = 10_000;
 const NamesShown = 6;
 const GroupsShown = 100;
-
-/** Ids and times, which differ although the cause is the same. */
-const Incidental = /\b[\da-f]{8,}[\da-f-]*\b|(\d{4}-\d\d-\d\d[T ])?\d+:\d\d:\d\d[\d.]*/gi;
 
 /** Milliseconds. A retry takes a run out of the list, which only reading all pages shows. */
 const ReadAllAfter = 30_000;
@@ -57,6 +54,18 @@ export function open() {
   const question = new Failed('listRuns', 800);
   const filter = () => ({ status: 'failed', ended_since: Math.floor(now() - Day) });
 
+  const stats = new Question('stats');
+  /** @type {import('../parts/holdups.js').Holdups | undefined} */
+  let holdups;
+
+  // A run in order stays open while it fails, so it is in no group.
+  const loadHoldups = async () => {
+    if (!may.names) await stats.refresh();
+    if (!may.names && !stats.data?.failing.tasks && !holdups?.data?.length) return;
+    holdups ??= await import('../parts/holdups.js').then(part => new part.Holdups(), () => undefined);
+    await holdups?.refresh();
+  };
+
   /** @param {Run[]} runs */
   const retry = async runs => {
     await repair(async part => runs.length > 1 ? part.retryAll(runs)
@@ -67,16 +76,17 @@ export function open() {
 
   return {
     title: () => words.title,
-    refresh: () => question.refresh(filter()),
+    refresh: () => Promise.all([question.refresh(filter()), loadHoldups()]),
     draw() {
       const found = groupsOf(question.data?.runs ?? []);
       const groups = holdStill('failures', found.slice(0, GroupsShown), ({ key, runs }) => `${key} ${runs.length}`);
       return [
         h('header', { class: 'title' }, h('div', {},
           h('h1', {}, words.title),
-          question.data && h('p', { class: 'quiet' }, groups.length === 0 ? words.none
+          question.data && h('p', { class: 'quiet' }, groups.length === 0 ? !holdups?.data?.length && words.none
             : question.data.runs.length === MostRuns ? words.latest(number(MostRuns)) : words.lastDay))),
         question.error && h('p', { class: 'error', role: 'alert' }, question.error),
+        holdups?.draw(action => action.then(() => holdups?.ask())),
         h('div', { id: 'failures' }, groups.map(group => drawGroup(group, retry))),
         found.length > GroupsShown && h('p', { class: 'quiet' }, text.others(number(found.length - GroupsShown))),
         question.data?.complete === false && h('p', { class: 'quiet' }, text.runs.forgotten),
@@ -91,7 +101,7 @@ function groupsOf(runs) {
   const groups = new Map();
   for (const run of runs) {
     const target = `${run.url}/`.match(/^.*?\/\/[^/?]*[/?]/)?.[0] ?? '';
-    const key = `${target} ${`${run.error} ${run.answer}`.replace(Incidental, '')}`;
+    const key = `${target} ${failureOf(run)}`;
     /** @type {Group} */
     const group = groups.get(key) ?? { key, target, runs: [], latest: new Map() };
     groups.set(key, group);

@@ -7,7 +7,7 @@ import { ahead, clock, duration, now, number, setClock, text, time } from '../co
 import { holdStill, redraw, release } from '../core/router.js';
 import { resume, retry } from '../parts/actions.js';
 import { drawFirstTask } from '../parts/curl.js';
-import { drawHistory, drawRunList, holderOf, isHeld, linkTo, needsRepair } from '../parts/runs.js';
+import { drawHistory, drawRunList, holderOf, isBehind, isHeld, linkTo, needsRepair } from '../parts/runs.js';
 import { axisSpan, drawTimeAxis, Step } from '../parts/time-axis.js';
 
 const Rows = 6;
@@ -45,6 +45,9 @@ export function open() {
   /** @type {typeof import('../parts/changes.js') | undefined} Loaded when a task is paused. */
   let changesPart;
 
+  /** @type {import('../parts/holdups.js').Holdups | undefined} Loaded when a task in order may be behind. */
+  let holdups;
+
   /** @type {import('../parts/time-axis.js').View} */
   const view = {
     chosen: null,
@@ -60,6 +63,15 @@ export function open() {
       if (time !== view.pointed) redraw();
       view.pointed = time;
     },
+  };
+
+  /** @param {'ask' | 'refresh'} how */
+  const loadHoldups = async how => {
+    const behind = [failing, paused, next].flatMap(list => list.data?.tasks.filter(isBehind) ?? []);
+    const ids = [...behind, ...outstanding.data?.runs ?? []].map(one => one.task_id).join();
+    if (!ids && !holdups?.data?.length) return;
+    holdups ??= await import('../parts/holdups.js').then(part => new part.Holdups(), () => undefined);
+    await holdups?.[how]({ ids });
   };
 
   /** Searching costs time, so a list is read only if stats says that it has rows. @param {'ask' | 'refresh'} how */
@@ -78,6 +90,7 @@ export function open() {
       outstandingPart ??= await import('../parts/outstanding.js').catch(() => undefined);
     }
     if (paused.data?.tasks.length) changesPart ??= await import('../parts/changes.js').catch(() => undefined);
+    await loadHoldups(how);
     areProblemsKnown = Boolean(counts ?? outstanding.isAnswered);
     redraw();
   };
@@ -87,6 +100,7 @@ export function open() {
   const loadNext = async () => {
     await next.refresh({ order: 'next_run', limit: 2 * Rows });
     if (isCrowded()) await scheduled.refresh({ order: 'next_run', state: 'scheduled', limit: Rows });
+    if (!holdups && next.data?.tasks.some(isBehind)) await loadHoldups('ask');
   };
 
   const loadCluster = async () => {
@@ -124,11 +138,14 @@ export function open() {
       const times = outstanding.data?.runs ?? [];
       const timeCount = counts ? counts.outstanding?.runs ?? 0 : times.reduce((sum, run) => sum + (run.missed ?? 1), 0);
       const failingTasks = failing.data?.tasks ?? [];
+      const news = counts ? newsOfCluster(counts, lastHour.data?.steps[0], cluster.data)
+        : newsOfTeam(timeCount, outstanding.data?.next_cursor, failingTasks.length, failing.data?.next_cursor);
+      const stuck = holdups?.headline();
       return [
-        drawHeadline(counts ? newsOfCluster(counts, lastHour.data?.steps[0], cluster.data)
-          : newsOfTeam(timeCount, outstanding.data?.next_cursor, failingTasks.length, failing.data?.next_cursor)),
+        drawHeadline(news[0][0] === 'ok' && stuck ? [['failed', stuck], ...news.slice(1)] : news),
+        holdups?.draw(after),
         outstanding.error && h('p', { class: 'error' }, outstanding.error),
-        outstandingPart?.drawAllOutstanding(times, timeCount, after),
+        outstandingPart?.drawAllOutstanding(times.filter(run => !holdups?.covers(run)), timeCount, after),
         counts && h('section', { key: 'axis', 'aria-label': text.axis.label },
           drawTimeAxis(axis.data?.steps ?? [], now() - counts.uptime, view),
           axis.error && h('p', { class: 'error' }, axis.error),
@@ -228,8 +245,8 @@ function drawFailing(tasks, hasMore, count, after) {
 /** @param {Task} task @param {After} after */
 function drawRetry(task, after) {
   const run = task.next_repair;
-  return may.write && run && needsRepair(run)
-    && h('button', { onclick: () => after(retry(task, run)) }, text.action.retry);
+  return may.write && run && !isBehind(task) && needsRepair(run)
+    && h('button', { onclick: () => after(retry(task, { ...run, cause: undefined })) }, text.action.retry);
 }
 
 /**
@@ -241,7 +258,8 @@ function drawHeld(paused, heldBack, next, after, drawPause = () => text.state.pa
   /** @type {{ task: Task | HeldTask, why: Content, since?: string | null, isPaused?: true }[]} */
   const all = [
     ...heldBack.map(task => ({ task, why: text.cause.earlier_run, since: task.since })),
-    ...next.filter(task => isHeld(task) && !task.outstanding && !heldBack.some(held => held.task_id === task.task_id))
+    ...next.filter(task => isHeld(task) && !isBehind(task) && !task.outstanding
+      && !heldBack.some(held => held.task_id === task.task_id))
       .map(task => ({ task, why: holderOf(task), since: task.next_run_time })),
   ].slice(0, Rows);
   const unwatched = paused?.tasks.filter(task => !task.watched && !all.some(row => row.task.task_id === task.task_id));

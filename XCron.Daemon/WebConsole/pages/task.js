@@ -10,7 +10,9 @@ import {
 } from '../parts/actions.js';
 import { curlLine, drawCode } from '../parts/curl.js';
 import { drawJobs, drawRuns, Runs } from '../parts/run-list.js';
-import { drawSchedule, drawStatus, holderOf, isHeld, nameOf, needsRepair, uniqueNameOf } from '../parts/runs.js';
+import {
+  drawSchedule, drawStatus, holderOf, isBehind, isHeld, nameOf, needsRepair, uniqueNameOf,
+} from '../parts/runs.js';
 import { moment, requestOf, valuesOf } from '../parts/task-request.js';
 
 const Repeating = 1;
@@ -58,10 +60,18 @@ export function open(id) {
   let changesPart;
   /** @type {ReturnType<typeof import('../parts/changes.js').openChanges> | undefined} */
   let changes;
+  /** @type {import('../parts/grid.js').Grid | undefined} */
+  let grid;
+  /** @type {import('../parts/holdups.js').Holdups | undefined} */
+  let holdups;
+  const hasGrid = () => isInChain() || Boolean(question.data?.in_order);
   const isInChain = () => Boolean(question.data?.predecessor || question.data?.followers);
 
   /** These parts are loaded only for the tasks that have them. @param {'ask' | 'refresh'} how */
   const loadParts = how => Promise.all([
+    hasGrid() && import('../parts/grid.js').then(module => (grid ??= new module.Grid())[how]({ id }), () => {}),
+    question.data?.in_order && import('../parts/holdups.js')
+      .then(module => (holdups ??= new module.Holdups())[how]({ only: id }), () => {}),
     isInChain() && import('../parts/chain.js')
       .then(module => (chain ??= module.openChain(id, view)).load(how), () => {}),
     (question.data?.watched || view.chosen) && import('../parts/days.js')
@@ -101,8 +111,10 @@ export function open(id) {
    * @param {Task} task
    */
   const drawActions = task => {
-    const failed = !view.chosen && !task.outstanding && (task.next_repair ?? task.open_failure);
-    const mayHaveSeveral = Number(task.outstanding) > 1 || task.next_repair && runs.data?.complete === false
+    const next = task.next_repair ? { ...task.next_repair, cause: undefined } : task.open_failure;
+    const failed = !view.chosen && !task.outstanding && !isBehind(task) && next;
+    const mayHaveSeveral = !task.in_order
+      && (Number(task.outstanding) > 1 || task.next_repair && runs.data?.complete === false)
       || runs.data?.runs.filter(needsRepair).some((run, place) => place > 0 || Number(run.missed) > 1);
     return h('div', { class: 'buttons' },
       failed && needsRepair(failed)
@@ -111,7 +123,7 @@ export function open(id) {
         text.failures.retryAll),
       failed && h('button', {
         key: 'dismiss',
-        onclick: act(() => import('../parts/outstanding.js').then(part => part.dismiss(task, [failed]), sayFailure)),
+        onclick: act(() => import('../parts/dismissal.js').then(part => part.dismiss(task, [failed]), sayFailure)),
       }, text.action.dismiss),
       h('button', { onclick: act(() => runNow([task])) }, text.action.run),
       task.paused
@@ -133,7 +145,7 @@ export function open(id) {
 
     // The reports of workers are no events.
     get isPolled() {
-      return Boolean(question.data?.current_run) || isInChain();
+      return Boolean(question.data?.current_run) || hasGrid();
     },
 
     draw() {
@@ -159,9 +171,11 @@ export function open(id) {
             task.paused && changesPart ? h('p', { class: 'warning' }, changesPart.drawPause(task)) : drawNext(task),
             task.set && h('p', { class: 'quiet' }, text.task.managed(task.set))),
           may.write && drawActions(task)),
+        isBehind(task) && holdups?.draw(view.after, zoneOf(task)),
+        hasGrid() && grid?.draw(task, view),
         h('div', { class: 'beside' },
           h('div', {},
-            days?.draw(task, known, zoneOf(task)),
+            days?.draw(task, hasGrid() ? null : known, zoneOf(task)),
             drawJobs(known, actions, format),
             isInChain() && chain?.draw(timeZone),
             h('section', { key: 'runs' },
@@ -231,7 +245,8 @@ function drawFacts(task) {
       && h('a', { class: 'name', href: `/calendars?name=${encodeURIComponent(task.calendar)}` }, task.calendar)],
     [words.queue, task.queue && h('a', { class: 'name', href: '/queues' }, task.queue)],
     [words.doneWithin, task.done_within ? duration(task.done_within) : task.watched && words.inherited],
-    [words.mustSucceed, task.only_latest && words.onlyLatest],
+    [words.mustSucceed, task.in_order ? words.inOrder : task.only_latest && words.onlyLatest],
+    [words.needs, task.needs?.join(', ')],
     [words.dismissedUntil, time(task.dismissed_until, dateAndClock)],
     [words.timeout, duration(task.callback.timeout)],
     [words.attempts, task.retry.max_attempts],

@@ -110,14 +110,15 @@ export const resume = tasks => change('resumeTask', tasks, text.done.resumed, {
   undo: done => pause(done, task => task.pause_note), effectOf: effectOfResume,
 });
 
-/** @param {{ task: Known, missed?: number, runs_now?: string }[]} answers */
+/** @param {{ task: Known, missed?: number, runs_now?: string, warnings?: string[] }[]} answers */
 function effectOfResume(answers) {
   const missed = answers.reduce((sum, answer) => sum + (answer.missed ?? 0), 0);
   const starts = answers.flatMap(({ task, runs_now: unix }) => unix ? timeOf(task, unix) : []);
   const words = text.done;
   return (missed > 0 ? words.missed(number(missed)) : '') + (
     starts.length > 1 ? words.manyStart(number(starts.length))
-      : starts.length > 0 ? words.starts(starts[0]) : missed > 0 ? words.noneStarts : '');
+      : starts.length > 0 ? words.starts(starts[0]) : missed > 0 ? words.noneStarts : '')
+    + firstOf(answers.flatMap(answer => answer.warnings ?? [])).map(warning => ` · ${warning}`).join('');
 }
 
 /** The node lists the tasks as they are before the question, and deletes only those. @param {Known[]} tasks */
@@ -130,9 +131,11 @@ export async function remove(tasks) {
   const listed = new Set(plan.map(element => element.split(':')[0]));
   let count = 0;
   for (const task_ids of chunks(plan, TasksInOneCall)) {
+    /** @type {Answers['changeTasks'] | undefined} */
     const answer = await attempt('changeTasks', { action: 'delete', task_ids });
     if (!answer) return false;
     count += answer.changed + answer.unchanged;
+    if (answer.warnings) say(answer.warnings.join(' '), { kind: 'warning' });
     if (answer.refused === 0) continue;
     const [first] = answer.errors;
     const what = answer.refused === 1 ? nameOf(first) : text.tasks.count(number(answer.refused));

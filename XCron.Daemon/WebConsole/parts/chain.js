@@ -6,6 +6,7 @@ import { dateAndClock, number, text } from '../core/language.js';
 import { retry } from './actions.js';
 import { runAt } from './run-list.js';
 import { drawLength, drawProgress, drawStatus, needsRepair, nameOf, statusOf } from './runs.js';
+import { stepsAround } from './steps.js';
 
 /** Each step costs two calls with every refresh. */
 const MaxSteps = 30;
@@ -14,34 +15,24 @@ const MaxSteps = 30;
 class Steps extends Question {
   /** @override @param {Record<string, any>} parameters */
   async *answers({ id, chosen }) {
-    /** @type {Task[]} The task and those before it, the first one first. */
-    const line = [await get('queryTask', { task_id: id })];
-    const [own] = line;
-    while (line[0].predecessor && line.length < MaxSteps / 2) {
-      line.unshift(await get('queryTask', { task_id: line[0].predecessor }));
-    }
+    const { steps, isCut } = await stepsAround(id, MaxSteps);
+    const ends = steps.filter((step, place) => place === 0 || step.task_id === id);
 
     /** @type {Answers['listRuns'][]} */
-    const lists = await Promise.all([...new Set([line[0], own])].map(({ task_id }) => get('listRuns', { task_id })));
+    const lists = await Promise.all(ends.map(({ task_id }) => get('listRuns', { task_id })));
     const known = lists.flatMap(({ runs }) => runs.map(run => run.scheduled_time));
     const times = [...new Set(chosen ? [chosen, ...known] : known)].sort((one, other) => other - one);
     const time = chosen ?? times[0];
 
-    let room = MaxSteps - line.length;
-    let isCut = Boolean(line[0].predecessor);
-
     /** @param {Task} task @returns {Promise<Step>} */
     const stepOf = async task => {
-      const ids = task.followers?.filter(id => line.some(({ task_id }) => task_id === id) || room-- > 0) ?? [];
-      isCut ||= room < 0;
       const [found, ...followers] = await Promise.all([
         time && runAt(task.task_id, time),
-        ...ids.map(async id => stepOf(line.find(({ task_id }) => task_id === id)
-          ?? await get('queryTask', { task_id: id }))),
+        ...steps.slice(1).filter(step => step.predecessor === task.task_id).map(stepOf),
       ]);
       return { task, run: found?.run, isForgotten: Boolean(found?.isForgotten), followers };
     };
-    yield { first: await stepOf(line[0]), time, times, isCut };
+    yield { first: await stepOf(steps[0]), time, times, isCut };
   }
 }
 

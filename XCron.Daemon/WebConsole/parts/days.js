@@ -1,12 +1,13 @@
 // The scheduled times of one task: the one that the reader has chosen, a strip of days, and those that are outstanding.
 
-import { may, Question } from '../core/api.js';
+import { get, may, Question } from '../core/api.js';
 import { h } from '../core/elements.js';
 import { clock, clockWithSeconds, date, dateAndClock, now, number, text, time, zone } from '../core/language.js';
 import { holdStill, redraw, release } from '../core/router.js';
 import { words } from '../texts/outstanding.js';
 import { retry, runAgain, workOf } from './actions.js';
-import { causeOf, countOf, dismiss, drawOutstanding, drawRemedies, keyOf } from './outstanding.js';
+import { countOf, dismiss } from './dismissal.js';
+import { causeOf, drawOutstanding, drawRemedies, keyOf } from './outstanding.js';
 import { covers, runAt, Runs } from './run-list.js';
 import { drawMissed, drawStatus, isRetriable, needsRepair, statusOf } from './runs.js';
 
@@ -21,8 +22,13 @@ const Rows = 8;
 /** @extends {Question<'runAt'>} */
 class RunAt extends Question {
   /** @override @param {Record<string, any>} parameters */
-  async *answers({ id, unix }) {
-    yield runAt(id, unix);
+  async *answers({ id, unix, isInOrder }) {
+    const found = await runAt(id, unix);
+    if (isInOrder && !found.run) {
+      const { runs } = await get('listRuns', { task_id: id, status: 'due', since: unix, limit: 1 });
+      if (runs[0] && covers(runs[0], unix)) found.run = runs[0];
+    }
+    yield found;
   }
 }
 
@@ -54,13 +60,13 @@ export function openDays(view) {
 
   return {
     /** @param {Task} task @param {'ask' | 'refresh'} how */
-    load: ({ task_id: id, outstanding: count }, how) => Promise.all([
+    load: ({ task_id: id, outstanding: count, in_order }, how) => Promise.all([
       (count || outstanding.data?.runs.length)
         && outstanding[how]({ task_id: id, status: 'outstanding', limit: MaxOutstanding }),
-      view.chosen && chosen[how]({ id, unix: view.chosen }),
+      view.chosen && chosen[how]({ id, unix: view.chosen, isInOrder: in_order ? 1 : 0 }),
     ]),
 
-    /** @param {Task} task @param {Run[]} runs Its history. */
+    /** @param {Task} task @param {Run[] | null} runs Its history, unless the grid shows that. */
     draw(task, runs, timeZone = zone()) {
       const owed = task.outstanding && outstanding.data?.runs || [];
       /** @type {Act} */
@@ -70,7 +76,7 @@ export function openDays(view) {
       const isKnown = !task.outstanding || outstanding.data;
       return [
         [outstanding.error, view.chosen && chosen.error].map(error => error && h('p', { class: 'error' }, error)),
-        isKnown && task.watched && drawStrip(timesOf(runs, owed, rows), timeZone, view),
+        isKnown && task.watched && runs && drawStrip(timesOf(runs, owed, rows), timeZone, view),
         isKnown && view.chosen && chosen.data && drawChosen(task, chosen.data, owed, timeZone, view),
         drawList(task, owed, act, timeZone),
       ];
@@ -135,6 +141,7 @@ function drawChosen(task, { unix, run, isForgotten }, owed, timeZone, view) {
   // A follower gets its run from its predecessor, so a missing run is no reason to start one.
   const buttons = debt ? drawRemedies(debt, action => view.after(action(task)))
     : run?.status === 'ok' ? drawButton(runAgain, text.action.again)
+    : task.in_order && run?.repair === 'wait' ? drawButton(() => dismiss(task, [wanted]), text.action.dismiss)
     : run ? isRetriable(run) && [
       drawButton(retry, run.dismissed ? text.action.sendAnyway : text.action.retry),
       needsRepair(run) && drawButton(() => dismiss(task, [wanted]), text.action.dismiss),
@@ -148,6 +155,7 @@ function drawChosen(task, { unix, run, isForgotten }, owed, timeZone, view) {
     debt ? h('p', { class: 'error' }, causeOf(debt), ' · ', words.since, time(debt.outstanding_since, format))
       : run ? h('p', {}, drawStatus(statusOf(run)), run.error && `: ${run.error}`)
       : h('p', { class: 'quiet' }, isComing ? words.coming : isForgotten ? words.forgotten : words.noRun),
+    run?.waits_for && h('p', {}, words.waitsFor, run.waits_for.name, ' · ', time(run.waits_for.scheduled_time, format)),
     run && Number(run.missed) > 1
       && h('p', { class: 'quiet' }, words.among, drawMissed(run, format)),
     workOf(debt ? { work: debt.work } : run ?? {}).map(line => h('p', {}, line)),

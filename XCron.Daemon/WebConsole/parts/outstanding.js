@@ -3,44 +3,21 @@
 import { get, may } from '../core/api.js';
 import { h } from '../core/elements.js';
 import { dateAndClock, number, text, time } from '../core/language.js';
-import { askFirst, say, sayFailure } from '../core/notices.js';
+import { sayFailure } from '../core/notices.js';
 import { holdStill } from '../core/router.js';
 import { words } from '../texts/outstanding.js';
-import { attempt, resume, retry, timeOf, workOf } from './actions.js';
-import { drawMissed, linkTo, nameOf, needsRepair } from './runs.js';
+import { resume, retry } from './actions.js';
+import { countOf, dismiss } from './dismissal.js';
+import { drawMissed, linkTo, needsRepair } from './runs.js';
 
 const Rows = 8;
 
 /** @typedef {import('./actions.js').Known} Known */
-/** @typedef {import('./actions.js').Wanted} Wanted */
 
 /** Runs an action on the task of a row. @typedef {(action: (task: Known) => Promise<unknown>) => void} Act */
 
 /** @param {Run} run */
 export const keyOf = run => `${run.task_id} ${run.scheduled_time} ${run.cause}`;
-
-/** A row with `missed` stands for the times beyond those that a task keeps. @param {Wanted[]} runs */
-export const countOf = runs => runs.reduce((sum, run) => sum + (run.missed ?? 1), 0);
-
-/** @param {Known} task @param {Wanted[]} runs One time, or all outstanding times up to the last of these. */
-export async function dismiss(task, runs) {
-  const last = runs[runs.length - 1];
-  const isOne = runs.length === 1 && !last.missed;
-  const unix = last.missed_until ?? last.scheduled_time;
-  const { choice, note } = await askFirst({
-    title: words.dismissTitle(number(countOf(runs)), nameOf(task)),
-    loss: (isOne ? words.one : words.until)(timeOf(task, unix)) + words.changesNoRun,
-    lines: isOne ? workOf(last) : [],
-    note: words.note,
-    action: text.action.dismiss,
-  });
-  const request = { task_id: task.task_id, [isOne ? 'scheduled_time' : 'until']: unix, note: note || undefined };
-  const answer = choice === 'yes' && await attempt('dismissRun', request);
-  if (answer?.dismissed || answer && !answer.warnings) {
-    say(words.dismissed(number(answer.dismissed)) + (task.watched ? words.left(number(answer.outstanding)) : ''));
-  }
-  if (answer?.warnings) say(answer.warnings.join(' '), { kind: 'warning' });
-}
 
 /** @param {Run} run */
 export function causeOf({ cause, missed, work_detail, error }) {

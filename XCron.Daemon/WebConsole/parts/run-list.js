@@ -1,12 +1,13 @@
-// The runs of one task: the long jobs that workers have now, how long the runs took, and every attempt.
+// The runs of one task: the long jobs that workers have now, how long the runs took, and their attempts.
 
 import { get, may, Question } from '../core/api.js';
 import { h } from '../core/elements.js';
 import { duration, exact, now, text, time } from '../core/language.js';
 import { holdStill } from '../core/router.js';
-import { drawLength, drawMissed, drawProgress, drawStatus, isRetriable, statusOf } from './runs.js';
+import { drawLength, drawMissed, drawProgress, drawStatus, failureOf, isRetriable, statusOf } from './runs.js';
 
 const Columns = 20;
+const MaxLinesOfRun = 10;
 const MaxInOneCall = 1000;
 
 /** A periodic task numbers its repetitions above this, and its other runs by their time. */
@@ -14,6 +15,7 @@ const FirstRepetition = 1e15;
 
 /** @typedef {Record<'retry' | 'again' | 'cancel', (run: Run) => void>} Actions */
 /** @typedef {(unix: number) => string} Format Writes times in another zone than the reader's. */
+/** @typedef {Run & { firstAttempt?: number }} Folded Stands for the equal attempts from that one on. */
 
 /** Reads as many pages as the limit needs. @extends {Question<'listRuns'>} */
 export class Runs extends Question {
@@ -83,10 +85,11 @@ export function drawRuns(all, actions, chosen, format, changes = []) {
   const ranLater = new Set();
   let lastAnswer = '';
 
-  /** @param {Run} run @param {import('../core/elements.js').Content} [button] @param {boolean} [isEarlier] */
+  /** @param {Folded} run @param {import('../core/elements.js').Content} [button] @param {boolean} [isEarlier] */
   const drawRun = (run, button, isEarlier) => {
     const isNewAnswer = run.answer && run.answer !== lastAnswer;
     lastAnswer = run.answer ?? lastAnswer;
+    const range = run.firstAttempt ? text.task.attemptRange(run.firstAttempt, run.attempt) : '';
     return h('li', {
       key: `${keyOf(run)} ${run.attempt}`, class: isEarlier ? 'earlier' : statusOf(run),
       'aria-current': !isEarlier && chosen && covers(run, chosen) ? 'time' : null,
@@ -102,8 +105,10 @@ export function drawRuns(all, actions, chosen, format, changes = []) {
         run.work_detail && h('span', { class: 'error' }, run.work_detail, ' · '),
         h('span', { class: run.error && run.status !== 'skipped' && !run.dismissed ? 'error' : 'quiet' },
           run.error ?? (run.end_time ? run.message : null) ?? run.http_status),
+        range && h('small', { class: 'narrow-only' }, range),
         run.warning && h('span', { class: 'error' }, ' · ', run.warning)),
-      h('span', { class: 'quiet wide-only' }, (run.attempt > 1 || isEarlier) && text.task.attempt(run.attempt)),
+      h('span', { class: 'quiet wide-only' },
+        range || (run.attempt > 1 || isEarlier) && text.task.attempt(run.attempt)),
       h('span', { class: 'quiet wide-only' }, drawLength(run)),
       h('span', { class: 'quiet wide-only' }, run.node),
       button,
@@ -135,10 +140,24 @@ export function drawRuns(all, actions, chosen, format, changes = []) {
     runs.length > 0 && drawDurations(runs.slice(0, Columns)),
     h('ol', { id: 'runs', class: 'runs' }, runs.map(run => [
       drawChangesAfter(Number(run.missed ? run.scheduled_time : run.start_time ?? run.end_time ?? Infinity)),
-      drawRun(run, drawButton(run)),
-      run.earlier_attempts?.map(attempt => drawRun(attempt, null, true)),
+      fold(run).map((line, place) => drawRun(line, place === 0 && drawButton(run), place > 0)),
     ]), drawChangesAfter(0)),
   ];
+}
+
+/** A run and its earlier attempts. Those in a row with the same error and response are one line. @param {Run} run */
+function fold(run) {
+  /** @type {Folded[]} */
+  const lines = [{ ...run }];
+  for (const earlier of run.earlier_attempts ?? []) {
+    const last = lines[lines.length - 1];
+    if (earlier.attempt === (last.firstAttempt ?? last.attempt) - 1 && failureOf(earlier) === failureOf(last)) {
+      last.firstAttempt = earlier.attempt;
+    } else {
+      lines.push({ ...earlier });
+    }
+  }
+  return lines.slice(0, MaxLinesOfRun);
 }
 
 /** How long each run took, the newest on the right. The line at the top is the longest time. @param {Run[]} runs */

@@ -11,6 +11,12 @@ const IdDigits = 6;
 /** Seconds. What the page knows of a task can be this old. */
 const HeldAfter = 5;
 
+/** Ids and times, which differ although the cause is the same. */
+const Incidental = /\b[\da-f]{8,}[\da-f-]*\b|(\d{4}-\d\d-\d\d[T ])?\d+:\d\d:\d\d[\d.]*/gi;
+
+/** Equal for failures with one cause. @param {Run} run */
+export const failureOf = run => `${run.error} ${run.answer}`.replace(Incidental, '');
+
 /** The last runs as small squares, the newest on the right. @param {string[]} statuses Newest first. */
 export function drawHistory(statuses) {
   const failed = statuses.filter(status => status === 'failed').length;
@@ -26,7 +32,7 @@ export const drawStatus = status =>
   h('span', { class: `status ${status}` }, { ...text.state, ...text.outcome }[status]);
 
 /** An open run goes on although its time is dismissed. @param {Run} run */
-export const statusOf = run => run.dismissed && isRetriable(run) ? 'dismissed' : run.status;
+export const statusOf = run => run.dismissed && (isRetriable(run) || !run.run_id) ? 'dismissed' : run.status;
 
 /** @param {{ repair?: Repair }} [time] */
 export const needsRepair = time => time?.repair === 'retry' || time?.repair === 'make_up';
@@ -47,8 +53,12 @@ export const isRetriable = run => ['failed', 'cancelled', 'skipped'].includes(ru
 export const isHeld = ({ state, next_run_time: next }) =>
   next !== null && state !== 'scheduled' && Number(next) < now() - HeldAfter;
 
+/** Whether it is in order, and one time holds back the others. @param {Task} task */
+export const isBehind = task => Boolean(task.next_repair?.cause);
+
 /** What a task that is held waits for. @param {Task} task */
-export const holderOf = ({ state }) => text.cause[state === 'running' ? 'earlier_run' : 'queue'];
+export const holderOf = ({ state, waits_for }) =>
+  text.cause[waits_for || state === 'running' ? 'earlier_run' : 'queue'];
 
 /** The number and the span of a row of missed times. @param {Run} run @param {(unix: number) => string} [format] */
 export const drawMissed = ({ missed = 1, scheduled_time, missed_until }, format) => missed > 1 &&

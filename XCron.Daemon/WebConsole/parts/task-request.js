@@ -27,6 +27,8 @@ export const numbers = {
   show: (/** @type {number[]} */ value) => value.join(', '),
 };
 
+const names = { ...numbers, read: (/** @type {string} */ text) => text.split(/[,，\s]+/).filter(Boolean) };
+
 /** "name: value", one a line. A line that was not edited keeps its spaces. @type {Kind} */
 const pairs = {
   read: (text, stored = {}) => Object.fromEntries(text.split('\n').filter(line => line.trim()).map(line => {
@@ -90,6 +92,8 @@ const Fields = {
   overlap: { kind: words, usual: 'queue', applies: isRepeating },
   done_within: { kind: period, applies: takesCalendar },
   only_latest: { kind: json, usual: 'false', applies: values => takesCalendar(values) && values.done_within !== '' },
+  in_order: { kind: json, usual: 'false', applies: isRepeating },
+  needs: { kind: names, applies: isRepeating },
   deadline: { kind: amount },
   jitter: { kind: amount, applies: hasDueTimes },
   start_at: { kind: moment, applies: isRepeating },

@@ -64,7 +64,7 @@ export const chinese = {
 
   state: {
     scheduled: '等待执行',
-    waiting: '正在排队',
+    waiting: '正在等待',
     running: '执行中',
     paused: '已暂停',
     completed: '已完成',
@@ -74,8 +74,9 @@ export const chinese = {
 
   cause: {
     paused: '任务已暂停',
-    queue: '正在排队',
+    queue: '正在等待',
     earlier_run: '在等更早的执行结束',
+    needs: '在等所依赖的任务',
     running: '仍在执行',
     retrying: '在等下一次尝试',
     failed: '失败',
@@ -209,7 +210,7 @@ export const chinese = {
       '': '全部状态',
       last_run_failed: '上次执行失败',
       scheduled: '等待执行',
-      waiting: '正在排队',
+      waiting: '正在等待',
       running: '执行中',
       paused: '已暂停',
       completed: '已完成',
@@ -236,6 +237,7 @@ export const chinese = {
     once: '执行一次',
     noRuns: '还没有执行过。',
     attempt: number => `第 ${number} 次尝试`,
+    attemptRange: (first, last) => `第 ${first}–${last} 次尝试`,
     makeUp: '补跑错过的执行',
     durations: longest => `各次执行的用时，最长 ${longest}`,
     repetition: '重新执行于 ',
@@ -257,6 +259,8 @@ export const chinese = {
     heartbeat: '心跳的最长间隔',
     inherited: '随任务链',
     onlyLatest: '只需最近一次',
+    inOrder: '每个时间，按顺序',
+    needs: '依赖的任务',
     dismissedUntil: '忽略至',
     owner: '执行节点',
     counts: '执行次数',

@@ -1,0 +1,69 @@
+using System.Net;
+using XCron.Daemon.Tests.EndToEnd;
+using static Microsoft.Playwright.Assertions;
+
+namespace XCron.Daemon.Tests.WebConsole;
+
+[Category("EndToEnd")]
+[Category("Slow")]
+internal sealed class InOrderStoryTests
+{
+    [Test]
+    public async Task A_person_sees_what_holds_back_the_month_skips_a_day_and_lets_the_chain_catch_up()
+    {
+        await using var receiver = await CallbackReceiver.StartAsync();
+        receiver.Answer = static call =>
+            call.Headers["X-Xcron-Attempt"] == "4" ? HttpStatusCode.BadRequest : HttpStatusCode.BadGateway;
+        await using var daemons = new DaemonGroup();
+        var daemon = await daemons.StartOneAsync();
+        await using var page = await Browser.OpenAsync(daemon.HttpAddress);
+        page.ExpectedError = "409";
+        await ImportAsync($"{daemon.HttpAddress}", $"{receiver.Url}");
+        var cells = page.Page.Locator("#grid a.cell");
+
+        await page.GoToAsync("/");
+        await Expect(page.Page.Locator("#holdups section")).ToContainTextAsync("3 times wait for it. A person is");
+        await page.GoToAsync("/tasks/3/edit");
+        await Expect(page.Page.Locator("#needs")).ToHaveValueAsync("check");
+        await page.FillAsync("Title", "January");
+        await page.ClickAsync("Save");
+        await Expect(cells).ToHaveTextAsync(["✕", "…", "…", "…", "…", "…", "…"]);
+        Assert.That(await page.FindBarriersAsync(), Is.Empty);
+
+        await cells.Nth(1).ClickAsync();
+        await Expect(page.Page.Locator("#runs .earlier")).ToContainTextAsync("attempts 1–3");
+        await page.Page.Locator(".chosen").GetByText("Dismiss").ClickAsync();
+        await page.Page.GetByLabel("In every step").CheckAsync();
+        await page.ConfirmAsync("never sent again");
+        await page.ConfirmAsync("night will never run");
+        await page.SeesAsync("Dismissed 2");
+        receiver.Answer = static _ => HttpStatusCode.OK;
+        await page.GoToAsync("/failures");
+        await page.Page.Locator("#holdups").GetByText("Retry").ClickAsync();
+        await page.ConfirmAsync("Retry a run of night?");
+        await page.SeesAsync("Started night");
+
+        await page.GoToAsync("/tasks/3");
+        await Expect(cells).ToHaveTextAsync(["✓", "–", "✓", "✓", "–", "✓", "✓"]);
+    }
+
+    /// <summary>Three nights of January 2020 that wait, so that the test does not wait for the clock.</summary>
+    private static async Task ImportAsync(string node, string service)
+    {
+        const string Watch = """ "timezone": "UTC", "end_at": "2020-01-03T12:00:00Z", "done_within": 60 """;
+        using var http = new HttpClient();
+        using var lines = new StringContent(string.Join(
+            '\n',
+            LineOf(1, "due_time", "01T01", $""" "name": "night", "format": "0 1 * * *", {Watch} """),
+            LineOf(2, "create_time", "01T00", """ "name": "check", "format": "@after night" """),
+            LineOf(3, "due_time", "03T03", $""" "format": "0 3 3 1 *", "needs": ["check"], {Watch} """)));
+        using var response = await http.PostAsync(new Uri(new Uri(node), "/xcron/import"), lines);
+        Assert.That(response.IsSuccessStatusCode, await response.Content.ReadAsStringAsync());
+
+        string LineOf(int id, string field, string time, string task) => $$"""
+            {"task_id": "{{id}}", "{{field}}": "2020-01-{{time}}:00:00Z", "ledger": {"done_within": 60},
+            "task": {"type": 1, {{task}}, "in_order": true, "retry": {"min_backoff": 0.1, "max_backoff": 0.1},
+            "callback": {"url": "{{service}}"} } }
+            """.ReplaceLineEndings(" ");
+    }
+}

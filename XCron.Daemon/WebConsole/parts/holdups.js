@@ -1,0 +1,128 @@
+// The one time that holds back tasks in order. The node names it in next_repair; this module shows each such time once.
+
+import { ApiError, get, may, Question } from '../core/api.js';
+import { h } from '../core/elements.js';
+import { dateAndClock, number, text, time, zone } from '../core/language.js';
+import { holdStill, release } from '../core/router.js';
+import { words } from '../texts/holdups.js';
+import { resume, retry } from './actions.js';
+import { dismiss } from './dismissal.js';
+import { runAt } from './run-list.js';
+import { isBehind, linkTo, nameOf, needsRepair } from './runs.js';
+
+const MaxLookups = 30;
+const MaxShown = 5;
+const Searches = [{ last_run: 'failed' }, { state: 'waiting' }, { state: 'paused' }];
+
+/** @typedef {(action: Promise<unknown>) => Promise<unknown>} After */
+
+/** @param {TaskTime} [root] */
+const keyOf = root => `${root?.task_id} ${root?.name} ${root?.cause === 'missing' || root?.scheduled_time}`;
+
+/** @extends {Question<'holdups'>} */
+export class Holdups extends Question {
+  constructor() {
+    super('holdups', 800);
+    release('holdups');
+  }
+
+  /** @override @param {Record<string, any>} parameters `only`: one task. `ids`: tasks beside those that it finds. */
+  async *answers({ only, ids = '' }) {
+    /** @type {Answers['listTasks'][]} */
+    const lists = only ? []
+      : await Promise.all(Searches.map(filter => get('listTasks', { ...filter, type: 1, partial: 'true' })));
+    const tasks = new Map(lists.flatMap(list => list.tasks).map(task => [task.task_id, task]));
+
+    /** @param {Task} task */
+    const relatedTo = task => isBehind(task) ? [task.next_repair?.task_id, !only && task.predecessor] : [];
+    const wanted = [only, ...[...tasks.values()].flatMap(relatedTo), ...ids.split(',')];
+    let room = MaxLookups;
+    for (const task_id of wanted) {
+      if (!task_id || tasks.has(task_id) || room-- <= 0) continue;
+      try {
+        const task = await get('queryTask', { task_id });
+        tasks.set(task_id, task);
+        wanted.push(...relatedTo(task));
+      } catch (failure) {
+        if (!(failure instanceof ApiError)) throw failure; // Otherwise it was deleted meanwhile.
+      }
+    }
+
+    // All steps of a chain count the same waiting times, so the first one speaks for them.
+    const behind = [...tasks.values()].filter(task => isBehind(task)
+      && (only ? task.task_id === only : !tasks.get(task.predecessor ?? '')?.next_repair?.cause));
+    yield [...Map.groupBy(behind, task => keyOf(task.next_repair)).values()]
+      .map(same => ({ root: same[0].next_repair, holder: tasks.get(same[0].next_repair?.task_id ?? ''), tasks: same }))
+      .sort(({ root: one }, { root: other }) => Number(!one?.needs_person) - Number(!other?.needs_person)
+        || Number(one?.scheduled_time) - Number(other?.scheduled_time));
+  }
+
+  /** For a page that would otherwise say that all is well. */
+  headline() {
+    return this.data?.some(({ root }) => root.needs_person) && words.headline;
+  }
+
+  /** Whether a time is shown or counted here. @param {Run} run */
+  covers(run) {
+    return this.data?.slice(0, MaxShown).some(({ root, tasks }) => keyOf(run) === keyOf(root)
+      || (run.waits_for || run.cause === 'paused') && tasks.some(task => task.task_id === run.task_id));
+  }
+
+  /** @param {After} after @param {string} [timeZone] */
+  draw(after, timeZone = zone()) {
+    const all = this.data ?? [];
+    const shown = holdStill('holdups', all.slice(0, MaxShown), ({ root }) => `${keyOf(root)} ${root.cause}`, 'main');
+
+    /** @type {After} */
+    const act = action => after(action).then(() => release('holdups'));
+    return shown.length > 0 && h('div', { key: 'holdups', id: 'holdups' },
+      shown.map(holdup => drawHoldup(holdup, act, timeZone)),
+      all.length > MaxShown && h('p', { class: 'quiet' }, text.others(number(all.length - MaxShown))));
+  }
+}
+
+/** @param {Holdup} holdup @param {After} after @param {string} timeZone */
+function drawHoldup({ root, holder, tasks }, after, timeZone) {
+  const { cause = 'late', scheduled_time: unix } = root;
+  const waiters = tasks.filter(task => task.next_repair?.waiting);
+  const count = waiters.reduce((sum, task) => sum + Number(task.next_repair?.waiting), 0);
+  const error = holder?.open_failure?.scheduled_time === unix && holder.open_failure.error;
+  return h('section', { key: keyOf(root), class: root.needs_person ? 'job stuck' : 'job' },
+    h('h2', {},
+      root.task_id ? h('a', { href: `/tasks/${root.task_id}?at=${unix}` }, nameOf(holder ?? root))
+        : root.name ?? words.hidden,
+      ' · ',
+      cause === 'missing' ? words.missing : [
+        time(unix, moment => dateAndClock(moment, timeZone)), timeZone !== zone() && [' ', h('small', {}, timeZone)],
+        ' · ', text.cause[cause],
+      ]),
+    error && h('p', { class: 'error' }, error),
+    h('p', {}, count > 0 ? words.waiting(number(count)) : words.willWait,
+      h('strong', {}, root.needs_person ? words.person : words.trying),
+      !root.task_id && root.needs_person && (root.name ? words.create : words.askOwner)),
+    waiters.some(task => task.task_id !== root.task_id) && h('ul', { class: 'names quiet' },
+      waiters.slice(0, MaxShown).map(task => h('li', {}, linkTo(task), ` × ${task.next_repair?.waiting}`))),
+    may.write && holder && cause !== 'running' && drawButtons(root, holder, after));
+}
+
+/** @param {TaskTime} root @param {Task} holder @param {After} after */
+function drawButtons(root, holder, after) {
+  const wanted = { scheduled_time: root.scheduled_time };
+
+  /** @param {string} label @param {() => Promise<unknown>} action @param {string} [kind] */
+  const button = (label, action, kind) =>
+    h('button', { key: label, class: kind, onclick: () => after(action()) }, label);
+
+  // The question says what the service may have done.
+  const askAndDismiss = async () => {
+    const found = await runAt(holder.task_id, root.scheduled_time).catch(() => null);
+    await dismiss(holder, [{ ...found?.run, ...wanted, missed: undefined, missed_until: undefined }]);
+  };
+
+  return h('div', { class: 'buttons' },
+    root.cause === 'paused' ? button(text.action.resume, () => resume([holder]), 'primary')
+      : needsRepair(root) ? button(text.action.retry, () => retry(holder, wanted), 'primary')
+      : root.needs_person && root.cause !== 'cancelled' ? h('a', { class: 'button', href: '/queues' }, words.queue)
+      : root.cause === 'retrying' && holder.in_order && button(words.tryNow, () => retry(holder, wanted)),
+    button(text.action.dismiss, askAndDismiss));
+}
