@@ -39,7 +39,7 @@ internal sealed class DebtChecker
 
     public SimulationReport Judge()
     {
-        foreach (var step in WithoutLostWork())
+        foreach (var step in _history.StepsWithoutLostWork())
             Follow(step);
         foreach (var model in _models.Values.Where(model => !IsLost(model)))
             CheckEnd(model);
@@ -47,32 +47,7 @@ internal sealed class DebtChecker
         new AgreementChecks(_history, new RepairChecks(_history, _verdict).Check(), _verdict).Check(_alerts);
         new JournalChecks(_history, _verdict, _recoveryMs).Check();
         new StateChecks(_history, _quiet, _verdict.Wrongs.Add).Check(long.MaxValue);
-        return new SimulationReport
-        {
-            Wrongs = _verdict.Wrongs,
-            Due = _verdict.Counts.GetValueOrDefault("due times"),
-            Sent = _history.Calls.Count,
-            Operations = _history.Operations.Count,
-            InDoubt = _history.Operations.Count(static operation => operation.IsInDoubt),
-            Calls = _history.Operations.CountBy(static operation => operation.Call.Split('?')[0]).ToDictionary(),
-            Debts = _verdict.Counts,
-        };
-    }
-
-    /// <summary>A restored chain goes on from its backup, so what it did after that backup does not count.</summary>
-    private IEnumerable<DebtStep> WithoutLostWork()
-    {
-        HashSet<TaskId> restored = [];
-        foreach (var step in _history.Steps)
-        {
-            if (step.Command.Restore is not null)
-                restored.UnionWith(step.Tasks.Select(static task => task.Id));
-            yield return step with
-            {
-                Tasks = Array.FindAll(step.Tasks, task => restored.Contains(task.Id)
-                    || !(_history.BackupOf(task.Name) is { } backup && step.AtMs > backup.TakenMs)),
-            };
-        }
+        return _verdict.Report(_history);
     }
 
     /// <summary>Whether the task was deleted for a restore, which has not brought it back.</summary>
@@ -241,6 +216,17 @@ internal sealed class DebtVerdict
         if (_wrongTasks.Add(task.Name))
             Wrongs.Add($"{DateTimeOffset.FromUnixTimeMilliseconds(atMs):MM-dd HH:mm:ss.fff} {task.Name} {what}");
     }
+
+    public SimulationReport Report(History history) => new()
+    {
+        Wrongs = Wrongs,
+        Due = Counts.GetValueOrDefault("due times"),
+        Sent = history.Calls.Count,
+        Operations = history.Operations.Count,
+        InDoubt = history.Operations.Count(static operation => operation.IsInDoubt),
+        Calls = history.Operations.CountBy(static operation => operation.Call.Split('?')[0]).ToDictionary(),
+        Debts = Counts,
+    };
 
     public void Count(string what, int count = 1)
     {

@@ -18,6 +18,9 @@ internal sealed class DebtWitness(SimulationWorld world)
     private readonly Dictionary<TaskId, DebtView> _known = [];
     private long _clockMs;
 
+    /// <summary>The task as the log has it now, or null.</summary>
+    public DebtView? Find(string name) => _known.Values.FirstOrDefault(task => task.Name == name);
+
     public void After(TaskCommand command, ApplyResult result, SchedulerState state)
     {
         var nowMs = world.History.NowMs;

@@ -64,6 +64,22 @@ internal sealed class History(VirtualTime time)
     public ChainBackup? BackupOf(string name) =>
         Backups.Find(backup => name.StartsWith(backup.Prefix, StringComparison.Ordinal));
 
+    /// <summary>A restored chain goes on from its backup, so what it did after that backup does not count.</summary>
+    public IEnumerable<DebtStep> StepsWithoutLostWork()
+    {
+        HashSet<TaskId> restored = [];
+        foreach (var step in Steps)
+        {
+            if (step.Command.Restore is not null)
+                restored.UnionWith(step.Tasks.Select(static task => task.Id));
+            yield return step with
+            {
+                Tasks = Array.FindAll(step.Tasks, task => restored.Contains(task.Id)
+                    || !(BackupOf(task.Name) is { } backup && step.AtMs > backup.TakenMs)),
+            };
+        }
+    }
+
     public IEnumerable<string> Lines() => Log.Select(static happened => (happened.AtMs, Text: happened.ToString()))
         .Concat(Steps.Select(static step => (step.AtMs, Text: step.ToString())))
         .Concat(Calls.Select(static call => (AtMs: call.StartMs, Text: call.ToString())))

@@ -202,6 +202,8 @@ internal sealed class Nemesis
 
     private long ClockError() => Random.Next(8) switch
     {
+        // Tasks in order would work through the whole hour.
+        < 2 when _plan.IsOrdered => Random.NextInt64(-60 * _unitMs, 60 * _unitMs),
         0 => 3_600_000,
         1 => -3_600_000,
         < 4 => Random.NextInt64(-20 * _unitMs, 20 * _unitMs),

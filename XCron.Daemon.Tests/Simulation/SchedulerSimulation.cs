@@ -15,16 +15,18 @@ internal sealed class SchedulerSimulation
     private readonly AlertHook _alerts;
     private readonly Upgrade _upgrade;
 
-    public SchedulerSimulation(int seed, bool isWatched = false)
+    public SchedulerSimulation(int seed, WorkloadKind kind = WorkloadKind.General)
     {
         var random = new Random(seed);
-        Plan = SimulationPlan.Draw(seed, random);
-        Plan = isWatched ? Plan.Watched() : Plan;
+        Plan = kind == WorkloadKind.Ordered
+            ? SimulationPlan.DrawOrdered(seed, random)
+            : SimulationPlan.Draw(seed, random);
+        Plan = kind == WorkloadKind.Watched ? Plan.Watched() : Plan;
         _world = new SimulationWorld(Plan, random);
         _turns = new SimulationTurns(_world);
         _nemesis = new Nemesis(Plan, _world);
         _workload = new Workload(Plan, _world, _nemesis);
-        _alerts = new AlertHook(_world, TimeSpan.FromMilliseconds(isWatched ? Plan.LengthMs / 10 : 0));
+        _alerts = new AlertHook(_world, TimeSpan.FromMilliseconds(Plan.IsWatched ? Plan.LengthMs / 10 : 0));
         _upgrade = new Upgrade(Plan, _world);
     }
 
@@ -43,7 +45,10 @@ internal sealed class SchedulerSimulation
         _upgrade.Begin();
         foreach (var machine in _world.Machines)
             machine.TryStart();
-        if (Plan.IsWatched)
+        var ordered = Plan.IsOrdered ? new OrderWorkload(Plan, _world) : null;
+        if (ordered is not null)
+            ordered.Begin();
+        else if (Plan.IsWatched)
             new DebtWorkload(Plan, _world).Begin();
         else
             _workload.Begin();
@@ -55,11 +60,12 @@ internal sealed class SchedulerSimulation
         _world.History.Troubles.Add(new Trouble("end", default, History.NowMs, History.NowMs));
         _turns.GoOn(_world.Timeouts.RecoveryMs * 2);
         RequireSettled();
+        ordered?.CatchUp(_turns);
         History.EndMs = History.NowMs;
         new EqualStates(_world, _turns).Require();
         _upgrade.RequireDone();
-        var report = Plan.IsWatched
-            ? new DebtChecker(History, Plan, _world.Timeouts, _alerts.Calls).Judge()
+        var report = Plan.IsOrdered ? new OrderChecker(History, Plan, _world.Timeouts).Judge()
+            : Plan.IsWatched ? new DebtChecker(History, Plan, _world.Timeouts, _alerts.Calls).Judge()
             : new HistoryChecker(History, Plan, _world.Timeouts, _alerts.Calls).Judge();
         return Report = report with { Faults = _nemesis.Counts, Outcomes = _world.Outcomes };
     }
@@ -81,4 +87,11 @@ internal sealed class SchedulerSimulation
             _turns.GoOn(_world.Timeouts.RecoveryMs / 2);
         }
     }
+}
+
+internal enum WorkloadKind
+{
+    General,
+    Watched,
+    Ordered,
 }

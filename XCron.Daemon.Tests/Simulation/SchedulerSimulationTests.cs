@@ -48,21 +48,18 @@ internal sealed class SchedulerSimulationTests
     [TestCase(2182, 1, Category = "Slow", Description = "an interval whose calendar had no working day left")]
     public void Every_due_time_has_succeeded_was_dismissed_or_is_outstanding(int firstSeed, int seeds)
     {
-        var total = new SimulationReport { Wrongs = [] };
-        foreach (var seed in SeedsToRun(firstSeed, seeds))
-        {
-            var simulation = new SchedulerSimulation(seed, isWatched: true);
-            SimulationReport report = null!;
+        var total = Run(WorkloadKind.Watched, firstSeed, seeds);
 
-            Assert.That(() => report = simulation.Run(), Throws.Nothing, $"XCRON_SEED={seed} {simulation.Plan}");
-            Assert.That(report.Wrongs, Is.Empty, $"XCRON_SEED={seed} {simulation.Plan}: {report}");
-            total = total.Plus(report);
-        }
-
-        TestContext.Out.WriteLine(total);
         Assert.That(total.Debts.Keys, Is.SupersetOf(["outstanding", "paid late", "dismissed", "retries"]));
         Assert.That(total.Debts.Keys, Is.SupersetOf(["sent by retryRun", "sent by runFailed", "advised", "surveys"]));
     }
+
+    [TestCase(3, 1)]
+    [TestCase(4, 5, Category = "Slow")]
+    public void Times_start_in_order_after_their_needs_and_catch_up_by_themselves(int firstSeed, int seeds) =>
+        Assert.That(
+            Run(WorkloadKind.Ordered, firstSeed, seeds).Debts.Keys,
+            Is.SupersetOf(["attempts in order", "beyond max_attempts", "starts with needs", "dismissed"]));
 
     [Test]
     public async Task Until_the_version_is_raised_the_nodes_write_only_what_0_2_reads()
@@ -97,6 +94,23 @@ internal sealed class SchedulerSimulationTests
         second.Run();
 
         Assert.That(second.History.Lines(), Is.EqualTo(first.History.Lines()));
+    }
+
+    private static SimulationReport Run(WorkloadKind kind, int firstSeed, int seeds)
+    {
+        var total = new SimulationReport { Wrongs = [] };
+        foreach (var seed in SeedsToRun(firstSeed, seeds))
+        {
+            var simulation = new SchedulerSimulation(seed, kind);
+            SimulationReport report = null!;
+
+            Assert.That(() => report = simulation.Run(), Throws.Nothing, $"XCRON_SEED={seed} {simulation.Plan}");
+            Assert.That(report.Wrongs, Is.Empty, $"XCRON_SEED={seed} {simulation.Plan}: {report}");
+            total = total.Plus(report);
+        }
+
+        TestContext.Out.WriteLine(total);
+        return total;
     }
 
     private static IEnumerable<int> SeedsToRun(int first, int count) =>

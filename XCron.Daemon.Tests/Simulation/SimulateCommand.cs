@@ -11,7 +11,7 @@ namespace XCron.Daemon.Tests.Simulation;
 internal sealed class SimulateCommand
 {
     public const string Usage =
-        "usage: simulate [--seeds N] [--from S] [--step N] [--workload general|watched] [--history FILE]";
+        "usage: simulate [--seeds N] [--from S] [--step N] [--workload general|watched|ordered] [--history FILE]";
 
     private const int MaxFailuresShown = 10;
 
@@ -28,7 +28,7 @@ internal sealed class SimulateCommand
     /// <summary>Every third seed simulates weeks. "--from 1 --step 3" leaves these out, and is much faster.</summary>
     private int Step { get; set; } = 1;
 
-    private bool IsWatched { get; set; }
+    private WorkloadKind Kind { get; set; }
 
     private string? HistoryFile { get; set; }
 
@@ -63,7 +63,7 @@ internal sealed class SimulateCommand
 
     private void RunOne(int seed)
     {
-        var simulation = new SchedulerSimulation(seed, IsWatched);
+        var simulation = new SchedulerSimulation(seed, Kind);
         string? failure = null;
         SimulationReport? report = null;
         try
@@ -103,8 +103,8 @@ internal sealed class SimulateCommand
             case "--step" when int.TryParse(value, CultureInfo.InvariantCulture, out var step) && step > 0:
                 Step = step;
                 return true;
-            case "--workload" when value is "general" or "watched":
-                IsWatched = value == "watched";
+            case "--workload" when value is "general" or "watched" or "ordered":
+                Kind = Enum.Parse<WorkloadKind>(value, ignoreCase: true);
                 return true;
             case "--history":
                 HistoryFile = value;

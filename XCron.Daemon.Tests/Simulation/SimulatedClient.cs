@@ -164,7 +164,7 @@ internal sealed class SimulatedClient(SimulationWorld world)
 
     private static async Task<ApiAnswer> SendAsync(SchedulerProcess process, string call, string body)
     {
-        var isQuery = call.Contains('?', StringComparison.Ordinal);
+        var isQuery = body.Length == 0 && call.Contains('?', StringComparison.Ordinal);
         var context = ApiHost.Request(isQuery ? "GET" : "POST", "/xcron/" + call, isQuery ? null : body);
         await process.Endpoints.HandleAsync(context);
         return await ApiHost.ReadAsync(context);

@@ -44,6 +44,9 @@ internal sealed record SimulationPlan
     /// <summary>Whether <see cref="DebtWorkload"/> replaces all other clients.</summary>
     public bool IsWatched { get; init; }
 
+    /// <summary>Whether the watched tasks are those of <see cref="OrderWorkload"/> instead.</summary>
+    public bool IsOrdered { get; init; }
+
     /// <summary>For how long the members say that they run the old release. 0 if they never do.</summary>
     public long UpgradeMs { get; init; }
 
@@ -58,6 +61,19 @@ internal sealed record SimulationPlan
         var plan = isLong ? DrawLong(seed, random, Math.Min(nodes, 3)) : DrawDense(seed, random, nodes);
         return seed % 2 == 0 ? plan.WithSets() : plan;
     }
+
+    /// <summary>Three minutes around midnight, on one node or three. Every fourth seed starts at 0.4.</summary>
+    public static SimulationPlan DrawOrdered(int seed, Random random) =>
+        DrawDense(seed, random, nodes: seed % 2 == 0 ? 3 : 1) with
+        {
+            IsWatched = true,
+            IsOrdered = true,
+            StartMs = (random.Next(1, 300) * DayMs) - random.NextInt64(MinuteMs, 2 * MinuteMs),
+            LengthMs = 3 * MinuteMs,
+            UpgradeMs = seed % 4 == 0 ? MinuteMs / 2 : 0,
+            OldRelease = ClusterVersion.V04,
+            MaxTaskMemoryBytes = seed % 5 == 0 ? MemoryWorkload.LimitBytes : 1L << 32,
+        };
 
     /// <summary>The same faults and times, with watched tasks. Even seeds start at the version 0.3 or 0.4.</summary>
     public SimulationPlan Watched() => this with

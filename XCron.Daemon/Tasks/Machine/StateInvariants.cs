@@ -40,11 +40,15 @@ internal sealed class StateInvariants : IStateObserver
             Require(name.IsEmpty || tables.Names.Find(name) == id, "a task is found by its name", id);
             CheckRuns(task);
             CheckLinks(task, tables);
+            foreach (var needers in EncodedDefinition.NeedsOf(task.Definition).Select(tables.Needs.Of))
+                Require(needers.Contains(id), "a task is listed under each name that it needs", id);
             if (task.Ledger is { Debts: var debts } && IsTurnOf(debts.Length))
                 Require(Rise(debts.Select(static debt => debt.ScheduledMs)), "debts are sorted, each time once", id);
         }
 
         _changed.Clear();
+        if (!tables.Needs.IsEmpty && IsTurnOf(tables.Tasks.Count))
+            CheckNeeds(tables);
         if (IsTurnOf(tables.Incidents.Count))
             Require(tables.Incidents.IsSound(), "incidents are found by their keys, and end when all were told");
         if (tables.Journal.Entries is var journal && !ReferenceEquals(journal, _checkedJournal)
@@ -52,6 +56,17 @@ internal sealed class StateInvariants : IStateObserver
         {
             Require(Rise(journal.Select(static entry => entry.Order)), "the journal is sorted, each order once");
             _checkedJournal = journal;
+        }
+    }
+
+    private static void CheckNeeds(StateTables tables)
+    {
+        foreach (var name in tables.Needs.Names())
+        {
+            var needs = tables.Needs.Of(name).Select(id => EncodedDefinition.NeedsOf(tables.Find(id)?.Definition));
+            Require(
+                needs.DefaultIfEmpty([]).All(names => names.Contains(name)),
+                "a name is listed only with the tasks that need it");
         }
     }
 
