@@ -46,10 +46,10 @@ internal sealed class ClaimPlanner(OwnerSession self, FiringOptions options)
             return Ending(record, ClaimAction.Expire, job.Sequence, nowMs);
         if (FindLost(runs, owners, nowMs) is { } lost)
         {
-            if (ClaimRules.MaySendAgain(record, lost))
+            if (!lost.IsHeld && ClaimRules.MaySendAgain(record, lost))
                 return Claim(record, ClaimAction.Reclaim, lost.Sequence);
 
-            // The run may have been sent, and must not be sent twice, so it ends.
+            // The run may have been sent, and must not be sent twice, or not in a pause.
             return Ending(record, ClaimAction.GiveUp, lost.Sequence, nowMs);
         }
 

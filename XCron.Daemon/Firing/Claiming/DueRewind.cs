@@ -100,7 +100,7 @@ internal sealed class DueRewind(
 
     private UpdateTask? UpdateOf(TaskRecord record, long nowMs)
     {
-        var update = MoveBack(record, nowMs);
+        var update = ClockRules.HasUsedEachTime(record, nowMs) ? null : MoveBack(record, nowMs);
         if (!record.IsWatched || !tasks.Version.Has(Rule.LedgersFollowClocks))
             return update;
         if (update is null && ClockRules.Rewind(record, tasks.Find, nowMs + ClaimGaps.LeastMs).Any())

@@ -93,17 +93,20 @@ internal static class ClaimRules
 
     private static TaskRecord? Reclaim(
         TaskRecord record, ClaimRun claim, OwnerSession session, Ownership owners, long nowMs) =>
-        LostRunOf(record, claim, owners, nowMs) is { } run && MaySendAgain(record, run)
+        LostRunOf(record, claim, owners, nowMs) is { IsHeld: false } run && MaySendAgain(record, run)
             ? NextAttempt(record, WorkRules.Lose(run, nowMs), session, nowMs)
             : null;
 
     /// <summary>
     /// The run may have been sent and must not be sent twice, so it has failed. A long job waits for a report instead.
+    /// A run that a pause holds only frees its slot, and is decided after the resume.
     /// </summary>
     private static TaskRecord? GiveUp(TaskRecord record, ClaimRun claim, Ownership owners, long nowMs)
     {
-        if (LostRunOf(record, claim, owners, nowMs) is not { } run || MaySendAgain(record, run))
+        if (LostRunOf(record, claim, owners, nowMs) is not { } run || (!run.IsHeld && MaySendAgain(record, run)))
             return null;
+        if (run is { IsHeld: true, MayBeAtWork: false })
+            return record.WithRun(run with { State = RunState.GivenBack, ClaimedBy = OwnerSession.None });
 
         return run.Job is { IsRevoked: false }
             ? JobRules.Accept(record, run, nowMs)

@@ -1,3 +1,4 @@
+using XCron.Daemon.Tasks.Encodings;
 using XCron.Daemon.Tasks.Runs;
 using XCron.Daemon.Tasks.Store;
 
@@ -30,7 +31,9 @@ internal static class ClockRules
                 chain.Enqueue(find(id));
 
             var debts = ledger.Debts.RemoveAll(debt => debt.ScheduledMs > passedMs && IsNamedAgain(task, debt));
-            if (ledger.FreeUntilMs <= passedMs && debts.Length == ledger.Debts.Length)
+            var runs = task.IsInOrder ? task.Runs?.Map(run => Rewind(task, run, nowMs)) : task.Runs;
+            if (ledger.FreeUntilMs <= passedMs && debts.Length == ledger.Debts.Length
+                && (runs is null || runs.AsSpan().SequenceEqual(task.Runs!.AsSpan())))
                 continue;
 
             // Only a dismissal that was meant for the future stays there.
@@ -38,15 +41,36 @@ internal static class ClockRules
                 ledger = ledger with { DismissedUntilMs = Math.Min(ledger.DismissedUntilMs, passedMs) };
             var freeMs = Math.Min(ledger.FreeUntilMs, passedMs);
             ledger = ledger with { FreeUntilMs = freeMs, Debts = debts, NextOwedMs = 0, ChangedMs = nowMs };
-            yield return (task, task with { Revision = task.Revision + 1, Ledger = ledger });
+            yield return (task, task with { Revision = task.Revision + 1, Ledger = ledger, Runs = runs });
         }
     }
+
+    /// <summary>
+    /// Whether a task in order has left out no time from now up to its next one. Its schedule must then stay, or it
+    /// would send forgotten successes and dismissed times.
+    /// </summary>
+    public static bool HasUsedEachTime(TaskRecord task, long nowMs) => task is { IsInOrder: true, Ledger: { } ledger }
+        && task.CreateTimeMs <= nowMs && ledger.FreeUntilMs <= Math.Max(nowMs, ledger.DismissedUntilMs)
+        && !ledger.Debts.Any(debt =>
+            debt.ScheduledMs > nowMs && debt.ScheduledMs < task.NextDueMs && IsNamedAgain(task, debt));
 
     /// <summary>A run that began early and succeeds after the correction frees no time that is still to come.</summary>
     public static Ledger LimitPayment(Ledger before, Ledger paid, long nowMs) =>
         paid.FreeUntilMs > Math.Max(before.FreeUntilMs, nowMs + MaxOffsetMs)
             ? paid with { FreeUntilMs = Math.Max(before.FreeUntilMs, nowMs) }
             : paid;
+
+    /// <summary>In order, no later due time ends the wait for an attempt that the wrong clock has planned.</summary>
+    private static OpenRun Rewind(TaskRecord task, OpenRun run, long nowMs)
+    {
+        var atMs = run.IsByHand ? nowMs : Math.Max(nowMs, run.ScheduledMs);
+        var waitMs = run.State == RunState.NotBegun ? 0 : EncodedDefinition.Decode(task.Definition).MaxBackoffMs;
+        return run with
+        {
+            RetryAtMs = run.RetryAtMs > atMs + waitMs ? atMs : run.RetryAtMs,
+            DelayMs = run.NotBeforeMs > atMs && !run.IsFromSchedule ? atMs - run.ScheduledMs : run.DelayMs,
+        };
+    }
 
     private static bool IsNamedAgain(TaskRecord task, Debt debt) =>
         debt is { State: not DebtState.Dismissed, Status: null or RunStatus.Skipped } && !task.IsFollower

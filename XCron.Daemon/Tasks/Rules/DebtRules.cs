@@ -13,6 +13,9 @@ namespace XCron.Daemon.Tasks.Rules;
 /// </summary>
 internal static class DebtRules
 {
+    /// <summary>A follower in order keeps so many, because the step before it can still succeed for them.</summary>
+    private const int MaxPassedDismissals = 100;
+
     /// <summary>Starts, changes or ends the watch over a task.</summary>
     /// <param name="task">The task.</param>
     /// <param name="terms">Its own, or those that it inherits.</param>
@@ -166,9 +169,17 @@ internal static class DebtRules
         // A follower has no schedule. In order, it has passed a time when it pays a later one.
         if (task.IsFollower && version.Has(Rule.TimesInOrder))
         {
-            return !task.IsInOrder ? !IsUnused(task, debt) : task.JustEnded.Any(run =>
-                run.Status == RunStatus.Ok && run.ScheduledMs > debt.ScheduledMs && task.Ledger!.Owes(run.ScheduledMs));
+            if (!task.IsInOrder)
+                return !IsUnused(task, debt);
+            var (ledger, timeMs) = (task.Ledger!, debt.ScheduledMs);
+            return ledger.Debts.Length > MaxPassedDismissals && timeMs < ledger.Debts[^MaxPassedDismissals].ScheduledMs
+                && task.JustEnded.Any(run =>
+                    run.Status == RunStatus.Ok && run.ScheduledMs > timeMs && ledger.Owes(run.ScheduledMs));
         }
+
+        // A day off can be taken back until a later time is used.
+        if (task is { IsInOrder: true, Plan: { } plan } && debt.ScheduledMs > Math.Max(plan.UsedMs, plan.StartMs))
+            return false;
 
         var fromMs = task.QueuedDueMs != 0 ? task.QueuedDueMs : task.NextDueMs;
         return fromMs == 0 || debt.ScheduledMs < fromMs;

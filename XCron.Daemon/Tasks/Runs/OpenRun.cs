@@ -172,11 +172,11 @@ internal sealed record OpenRun
         State == RunState.Claimed && Attempt == attempt && ClaimedBy == session;
 
     /// <summary>Whether the attempt has no outcome, and no living session or worker will give it one.</summary>
-    public bool IsLost(Ownership owners, long nowMs) => !IsHeld && State switch
+    public bool IsLost(Ownership owners, long nowMs) => State switch
     {
         RunState.Claimed => !owners.IsAlive(ClaimedBy),
-        RunState.GivenBack => true,
-        RunState.Accepted => RetryAtMs != 0 && RetryAtMs <= nowMs,
+        RunState.GivenBack => !IsHeld,
+        RunState.Accepted => !IsHeld && RetryAtMs != 0 && RetryAtMs <= nowMs,
         RunState.NotBegun or RunState.AwaitingRetry or RunState.Stopping => false,
     };
 

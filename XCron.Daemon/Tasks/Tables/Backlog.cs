@@ -53,7 +53,8 @@ internal sealed record Backlog(Hold Root, TimeAccount? Time, long Waiting)
         if (task.NextDueMs != 0 && afterMs < nowMs)
         {
             count += (new ScheduleCache().FindDueTimes(task, state.Calendars)?.Count(afterMs, nowMs) ?? 1)
-                - account.Debts.Count(debt => debt.State == DebtState.Dismissed && debt.ScheduledMs <= nowMs);
+                - account.Debts.Count(debt => debt.State == DebtState.Dismissed
+                    && afterMs < debt.ScheduledMs && debt.ScheduledMs <= nowMs);
         }
 
         var maxRuns = EncodedDefinition.TermsOf(task.Definition).MaxRuns;

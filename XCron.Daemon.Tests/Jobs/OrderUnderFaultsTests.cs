@@ -1,0 +1,144 @@
+using System.Globalization;
+using System.Net;
+using System.Text.Json;
+using Microsoft.Extensions.Logging.Abstractions;
+using XCron.Daemon.Firing.Claiming;
+using static XCron.Daemon.Tests.Jobs.DebtWorld;
+
+namespace XCron.Daemon.Tests.Jobs;
+
+/// <summary>Where in_order meets lost nodes, wrong clocks, late reports and edits.</summary>
+[FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
+internal sealed class OrderUnderFaultsTests : IDisposable
+{
+    private const string Retry = """ "retry": {"max_attempts": 2, "min_backoff": 1, "max_backoff": 2} """;
+    private const string Step = $"{Retry}, \"in_order\": true";
+    private const string Nightly = $"{Step}, \"done_within\": 5";
+
+    private readonly JobWorld _world = new() { Respond = JobWorld.Always(HttpStatusCode.OK) };
+
+    [Test]
+    public async Task An_attempt_whose_node_is_lost_in_a_pause_frees_its_slot_and_waits_for_the_resume()
+    {
+        await _world.DoAsync("setQueue", """{"name": "bank", "max_concurrent": 1}""");
+        await _world.CreateAsync("job", Every10, $"{Nightly}, \"queue\": \"bank\"");
+        await _world.CreateAsync("other", "15 * * * * *", "\"queue\": \"bank\"");
+        _world.Clock.Advance(10_000);
+        await _world.SendAndHangAsync();
+        await _world.PostAsync("pauseTask", """{"name": "job"}""");
+        await _world.RestartAsync(0);
+        await _world.PassAsync(8);
+        Assert.That((Sent("job"), Sent("other")), Is.EqualTo(("10", "15")));
+
+        await _world.OnJobAsync("resumeTask");
+        await _world.PassAsync(3);
+
+        Assert.That(Sent("job"), Is.EqualTo("10 10 20"));
+    }
+
+    [Test]
+    public async Task A_queued_time_goes_before_a_later_make_up_when_the_option_is_switched_on()
+    {
+        Answer(HttpStatusCode.Accepted);
+        await _world.CreateAsync("job", Every10, "\"done_within\": 5, \"async\": {\"timeout\": 100}");
+        await _world.PassAsync(31);
+        await OnTimeAsync("retryRun", "job", 30);
+        await _world.OnJobAsync("updateTask", "\"in_order\": true");
+
+        Answer(HttpStatusCode.OK);
+        await _world.StopsAsync(_world.Calls[0], "ok");
+        await _world.PassAsync(10);
+
+        Assert.That(Sent("job"), Is.EqualTo("10 20 30 40"));
+    }
+
+    [Test]
+    public async Task A_dismissal_outlasts_a_day_off_that_is_taken_back()
+    {
+        await SetDaysOffAsync("");
+        await _world.CreateAsync("job", Every10, $"{Nightly}, \"calendar\": \"bank\", \"timezone\": \"UTC\"");
+        await DismissAsync("job", 20);
+
+        await SetDaysOffAsync("\"2027-01-15\"");
+        await SetDaysOffAsync("");
+        await _world.PassAsync(31);
+
+        Assert.That(Sent("job"), Is.EqualTo("10 30"));
+    }
+
+    [Test]
+    public async Task A_late_success_does_not_send_a_time_that_the_next_step_has_dismissed()
+    {
+        Answer(HttpStatusCode.Accepted);
+        await _world.CreateAsync("job", Every10, $"{Nightly}, \"async\": {{\"timeout\": 1}}");
+        await _world.CreateAsync("check", "@after job", Step);
+        await _world.PassAsync(11.5);
+        await DismissAsync("job", 10);
+        await DismissAsync("check", 10);
+        Answer(HttpStatusCode.OK);
+        await _world.PassAsync(10);
+
+        await _world.StopsAsync(_world.Calls[0], "ok");
+        await _world.PassAsync(10);
+
+        Assert.That(Sent("check"), Is.EqualTo("20 30"));
+    }
+
+    [Test]
+    public async Task A_corrected_clock_sends_no_forgotten_or_dismissed_time()
+    {
+        await _world.CreateAsync("job", Every10, $"{Nightly}, \"keep_runs\": 2");
+        await DismissAsync("job", 20);
+        _world.Clock.Set(JobWorld.StartMs + 60_000);
+        await _world.PassAsync(2);
+
+        await CorrectAsync(1);
+        await _world.PassAsync(70);
+
+        Assert.That(Sent("job"), Is.EqualTo("10 30 40 50 60 70"));
+    }
+
+    [Test]
+    public async Task A_corrected_clock_brings_back_a_retry_that_it_has_planned([Values("job", "check")] string name)
+    {
+        _world.Respond = call =>
+            Task.FromResult<HttpStatusCode?>(call.Task == name ? HttpStatusCode.BadGateway : HttpStatusCode.OK);
+        await _world.CreateAsync("job", Every10, Nightly);
+        await _world.CreateAsync("check", "@after job", Step);
+        _world.Clock.Set(JobWorld.StartMs + 3_600_000);
+        await _world.PassAsync(0.5);
+
+        Answer(HttpStatusCode.OK);
+        await CorrectAsync(11);
+        await _world.PassAsync(10);
+
+        Assert.That(Sent(name), Is.EqualTo("10 10 20"));
+        Assert.That(await _world.OutstandingAsync(), Is.Empty);
+    }
+
+    public void Dispose() => _world.Dispose();
+
+    private string Sent(string name) => string.Join(' ', _world.CallsOf(name).Select(static call =>
+        decimal.Parse(call.Time, CultureInfo.InvariantCulture) - (JobWorld.StartMs / 1000)));
+
+    private void Answer(HttpStatusCode status) => _world.Respond = JobWorld.Always(status);
+
+    private Task<JsonElement> DismissAsync(string name, int seconds) =>
+        OnTimeAsync("dismissRun", name, seconds, ", \"skip\": true");
+
+    private Task<JsonElement> OnTimeAsync(string call, string name, int seconds, string more = "") =>
+        _world.DoAsync(call, $$"""{"name": "{{name}}", "scheduled_time": "{{At(seconds)}}"{{more}} }""");
+
+    private Task<JsonElement> SetDaysOffAsync(string days) =>
+        _world.DoAsync("setCalendar", $$"""{"name": "bank", "off": [{{days}}]}""");
+
+    private async Task CorrectAsync(int seconds)
+    {
+        var aheadMs = _world.Clock.NowMs;
+        _world.Clock.Set(JobWorld.StartMs + (seconds * 1000L));
+        var rewind = new DueRewind(
+            _world.Tasks, _world.Proposer, static () => true, _world.Self, _world.Clock, NullLogger.Instance);
+        rewind.ClockSetBack(aheadMs);
+        await rewind.RunOnceAsync(CancellationToken.None);
+    }
+}
