@@ -85,6 +85,50 @@ internal sealed class OrderUnderFaultsTests : IDisposable
     }
 
     [Test]
+    public async Task A_step_keeps_its_dismissal_of_a_cancelled_time_when_the_option_is_switched_off()
+    {
+        Answer(HttpStatusCode.BadGateway);
+        await _world.CreateAsync("job", Every10, Nightly);
+        await _world.CreateAsync("check", "@after job", Step);
+        await _world.PassAsync(10.5);
+        await DismissAsync("check", 10);
+        await _world.DoAsync("cancelRun", $$"""{"run_id": "{{_world.Calls[0].RunId}}"}""");
+        await _world.DoAsync("updateTask", """{"name": "check", "in_order": false}""");
+
+        Answer(HttpStatusCode.OK);
+        await OnTimeAsync("retryRun", "job", 10);
+        await _world.PassAsync(11);
+
+        Assert.That(Sent("check"), Is.EqualTo("20"));
+    }
+
+    [Test]
+    public async Task A_needed_step_owes_a_dismissed_time_although_it_has_dismissed_another_of_the_same_outage()
+    {
+        await CreateNeededChainAsync("\"done_within\": 5");
+        await _world.DoAsync("dismissRun", $$"""{"name": "check", "until": "{{At(10)}}"}""");
+        await _world.RestartAsync(31);
+
+        await OnTimeAsync("dismissRun", "job", 20);
+        await _world.PassAsync(6);
+
+        Assert.That(await _world.OutstandingAsync("&name=check"), Is.EqualTo("check 20 skipped"));
+    }
+
+    [Test]
+    public async Task A_needed_step_owes_a_dismissed_time_that_waited_when_the_option_was_switched_off()
+    {
+        await CreateNeededChainAsync(Nightly);
+        await DismissAsync("job", 20);
+
+        await _world.OnJobAsync("updateTask", "\"in_order\": false");
+        await _world.RestartAsync(31);
+        await _world.PassAsync(6);
+
+        Assert.That(await _world.OutstandingAsync("&name=check"), Is.EqualTo("check 20 skipped"));
+    }
+
+    [Test]
     public async Task A_corrected_clock_sends_no_forgotten_or_dismissed_time()
     {
         await _world.CreateAsync("job", Every10, $"{Nightly}, \"keep_runs\": 2");
@@ -122,6 +166,13 @@ internal sealed class OrderUnderFaultsTests : IDisposable
         decimal.Parse(call.Time, CultureInfo.InvariantCulture) - (JobWorld.StartMs / 1000)));
 
     private void Answer(HttpStatusCode status) => _world.Respond = JobWorld.Always(status);
+
+    private async Task CreateNeededChainAsync(string options)
+    {
+        await _world.CreateAsync("job", Every10, options);
+        await _world.CreateAsync("check", "@after job");
+        await _world.CreateAsync("month", "0 * * * * *", $"{Nightly}, \"needs\": [\"check\"]");
+    }
 
     private Task<JsonElement> DismissAsync(string name, int seconds) =>
         OnTimeAsync("dismissRun", name, seconds, ", \"skip\": true");

@@ -169,7 +169,7 @@ internal static class DebtRules
         // A follower has no schedule. In order, it has passed a time when it pays a later one.
         if (task.IsFollower && version.Has(Rule.TimesInOrder))
         {
-            if (!task.IsInOrder)
+            if (!task.Skips(debt.ScheduledMs))
                 return !IsUnused(task, debt);
             var (ledger, timeMs) = (task.Ledger!, debt.ScheduledMs);
             return ledger.Debts.Length > MaxPassedDismissals && timeMs < ledger.Debts[^MaxPassedDismissals].ScheduledMs

@@ -130,6 +130,16 @@ internal sealed class Chains(StateTables tables)
         PassOn();
     }
 
+    /// <summary>After in_order is switched off, a dismissed time that waited can be missed along with others.</summary>
+    public void TimesMissed(TaskRecord before, FinishedRun skip)
+    {
+        foreach (var timeMs in new TaskAccount(before).Debts.Select(static debt => debt.ScheduledMs))
+        {
+            if (skip.Touches(timeMs, timeMs) && before.IsStillDue(timeMs) && before.Skips(timeMs))
+                _dismissed.Enqueue((before.Id, RunEnding.Skipped(timeMs, SkipReason.Dismissed, 1, skip.EndMs, 0)));
+        }
+    }
+
     public void PassOn()
     {
         if (_ended.Count + _dismissed.Count == 0 || _isPassingOn)
@@ -170,7 +180,9 @@ internal sealed class Chains(StateTables tables)
         if (!tables.Order.OwesDismissed(follower) || !FollowerRules.Takes(follower, skip.ScheduledMs))
             return;
 
-        if (new TaskAccount(follower).At(skip.ScheduledMs).Standing == Standing.Dismissed)
+        // A row of several skipped times is marked if any of them is dismissed.
+        if (new TaskAccount(follower).At(skip.ScheduledMs) is { Standing: Standing.Dismissed } time
+            && (time.Skip is not { Missed: > 1 } || follower.Ledger!.Dismisses(skip.ScheduledMs)))
         {
             _dismissed.Enqueue((follower.Id, skip));
             return;

@@ -246,6 +246,8 @@ internal sealed class StateTables(StateObservers observers, TaskIdSequence ids) 
             // In order, a dismissal ends a run that would have gone on. That is no failure for followers.
             if (!after.Followers.IsEmpty && !(run is { IsDismissed: true, Sequence: not 0 } && after.IsInOrder))
                 Chains.RunEnded(after.Id, run, hadFailed, DebtRules.DeadlineOf(owed, run, after.NextDueMs));
+            if (run.Status == RunStatus.Skipped && after is { Ledger.SkipUntilMs: not 0, IsInOrder: false })
+                Chains.TimesMissed(before, run);
         }
     }
 
