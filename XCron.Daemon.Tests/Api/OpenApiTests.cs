@@ -111,7 +111,7 @@ internal sealed class OpenApiTests
             "listTasks",
             "get",
             "state type tag name_prefix url_prefix q last_run queue calendar set order limit cursor partial "
-                + "predecessor paused_by consistency",
+                + "predecessor needs paused_by consistency",
             [1020, 1050]),
         ("previewSchedule", "get", "format! timezone count after calendar day_off working_days", [1010, 1011, 1050]),
         ("export", "get", "consistency", [1050, 1051]),

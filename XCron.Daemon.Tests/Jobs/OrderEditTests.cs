@@ -183,6 +183,15 @@ internal sealed class OrderEditTests : IDisposable
     }
 
     [Test]
+    public async Task A_switch_together_with_a_new_schedule_names_the_times_that_it_drops()
+    {
+        await ApplyAsync(Job);
+        await PauseAsync(25);
+
+        Assert.That(await ApplyAsync(TaskOf("job", "@daily", Watched)), Does.Contain("ends 2 due times"));
+    }
+
+    [Test]
     public async Task The_option_waits_for_a_dismissed_time_that_will_be_sent([Values("job", "check")] string name)
     {
         await ApplyAsync(name == "job" ? TaskOf("job", Every10, Watched) : Job, TaskOf("check", "@after job"));

@@ -21,6 +21,10 @@ internal static class Words
 
         public bool IsInOrder => task.Options.GetValueOrDefault("in_order")?.Parse().ValueKind == JsonValueKind.True;
 
+        public IEnumerable<string> Needs => task.Options.TryGetValue("needs", out var needs)
+            ? needs.Parse().EnumerateArray().Select(static name => name.GetString()!)
+            : [];
+
         /// <summary>The value of an option that is a string, or null.</summary>
         public string? Text(string option) =>
             task.Options.GetValueOrDefault(option)?.Parse() is { ValueKind: JsonValueKind.String } value

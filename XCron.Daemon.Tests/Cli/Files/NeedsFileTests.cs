@@ -30,6 +30,9 @@ internal sealed class NeedsFileTests : CommandFixture
             Assert.That((await Pipe.RunAsync("status")).Output, Does.Contain("tax/year (needs pay/monthly, tax/lost)"));
             Assert.That((await Team.RunAsync("status")).Output, Does.Not.Contain("tax"));
         }
+
+        var all = await Pipe.RunAsync("delete", "pay/nightly", "pay/reconcile", "pay/monthly", "tax/year", "--yes");
+        Assert.That(all.Exit, Is.Zero, all.Errors);
     }
 
     private Task<CommandOutcome> ApplyAsync(string file, string flag) =>

@@ -130,17 +130,21 @@ internal sealed class ChangeCommand(string verb)
         };
     }
 
-    /// <summary>A task can be deleted only after its followers. Apart from that, the order stays.</summary>
+    /// <summary>A task can be deleted only after those that follow or need it. Otherwise the order stays.</summary>
     private static List<TaskResponse> FollowersFirst(List<TaskResponse> tasks)
     {
-        var followers = tasks.ToLookup(task => task.Predecessor);
-        var ids = tasks.Select(task => task.TaskId).ToHashSet();
-        List<TaskResponse[]> levels = [[.. tasks.Where(task => !ids.Contains(task.Predecessor ?? ""))]];
-        while (levels[^1].Length > 0)
-            levels.Add([.. levels[^1].SelectMany(task => followers[task.TaskId])]);
+        var (ordered, left) = (new List<TaskResponse>(), tasks);
+        while (left.Count > 0)
+        {
+            var awaited = left.SelectMany(task => task.Needs.Append(task.Predecessor)).ToHashSet();
+            var free = left.FindAll(task => !awaited.Contains(task.TaskId) && !awaited.Contains(task.Label));
 
-        // The tasks were read one after another, so changes in between can make them look like a cycle.
-        return [.. Enumerable.Reverse(levels).SelectMany(level => level).UnionBy(tasks, task => task.TaskId)];
+            // The tasks were read one after another, so changes in between can make them look like a cycle.
+            ordered.AddRange(free.Count > 0 ? free : left);
+            left = [.. left.ExceptBy(ordered.Select(task => task.TaskId), task => task.TaskId)];
+        }
+
+        return ordered;
     }
 
     /// <summary>Deletes a task only if it is still as it was when the question came.</summary>

@@ -1,5 +1,4 @@
 using System.Globalization;
-using System.Text.Json;
 using XCron.Daemon.Cli.Output;
 using XCron.Daemon.Contract;
 
@@ -107,7 +106,7 @@ internal sealed record Health
         foreach (var queue in Queues?.Queues.Where(queue => queue.Paused) ?? [])
             yield return new("queue_paused", $"Queue {queue.Name} is paused; runs waiting: {queue.Waiting}.");
 
-        if (Blocked?.Tasks.Select(static task => $"{task.Label} (needs {string.Join(", ", NeedsOf(task))})")
+        if (Blocked?.Tasks.Select(static task => $"{task.Label} (needs {string.Join(", ", task.Needs)})")
             .ToArray() is [_, ..] blocked)
         {
             yield return new(
@@ -134,9 +133,6 @@ internal sealed record Health
         var verb = count == 1 ? "is" : "are";
         if (count > 0)
             yield return new("tasks_failing", $"{more}{Words.Count(count, "task")} {verb} failing.");
-
-        static IEnumerable<JsonElement> NeedsOf(TaskResponse task) =>
-            task.Options.TryGetValue("needs", out var needs) ? needs.Parse().EnumerateArray() : [];
 
         string Since(Moment? since) => since is { } time ? $", since {when(time)}" : "";
     }

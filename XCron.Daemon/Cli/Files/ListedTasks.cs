@@ -61,8 +61,7 @@ internal sealed class ListedTasks(Invocation cli)
         Warn(
             cli,
             "these tasks need tasks that the file lacks; in another cluster, create those first or change needs",
-            chosen.Where(task => task.Options.TryGetValue("needs", out var needs)
-                && needs.Parse().EnumerateArray().Any(need => !names.Contains(need.GetString()))));
+            chosen.Where(task => !names.IsSupersetOf(task.Needs)));
         Warn(cli, "these tasks have reached max_runs, but would run again in another cluster", chosen.Where(IsUsedUp));
         Warn(
             cli,

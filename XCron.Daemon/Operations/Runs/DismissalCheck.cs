@@ -116,7 +116,7 @@ internal sealed class DismissalCheck(StateAccess state, TaskAccount account, Dis
         return (task.IsStillDue(lastMs) || Covers(task.QueuedDueMs))
             && !(isPaused && EncodedDefinition.TermsOf(task.Definition).Misfire == Misfire.Skip)
             ? $"The schedule will still send a dismissed time{(isPaused ? " after the resume" : "")}, as set by "
-                + "misfire. To stop that, pause the task, and resume it with misfire \"skip\"."
+                + "misfire. To stop that, pause the task, and set misfire \"skip\" before the resume."
             : null;
     }
 }

@@ -64,7 +64,11 @@ internal sealed class ChangeWarnings(
         var after = update is null ? task : OrderRules.Switch(task, UpdateTaskHandler.Preview(task, update));
         after = after with { Links = task.Links };
         if (!isInOrder)
-            return BacklogWarnings.OfSwitchOff(state, after, calendars);
+        {
+            var ended = update is { ReplacesDue: true } ? BacklogWarnings.OfNewDays(state, task, after, calendars) : [];
+            return ended.Concat(BacklogWarnings.OfSwitchOff(state, after, calendars));
+        }
+
         if (!task.IsInOrder)
             return BacklogWarnings.OfSwitchOn(state, after, calendars);
 

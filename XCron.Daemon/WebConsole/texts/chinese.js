@@ -74,7 +74,7 @@ export const chinese = {
 
   cause: {
     paused: '任务已暂停',
-    queue: '正在等待',
+    queue: '正在排队',
     earlier_run: '在等更早的执行结束',
     needs: '在等所依赖的任务',
     running: '仍在执行',
