@@ -1,5 +1,4 @@
 using XCron.Daemon.Contract;
-using XCron.Daemon.Json;
 using XCron.Daemon.Tasks.Accounts;
 using XCron.Daemon.Tasks.Encodings;
 using XCron.Daemon.Tasks.Runs;

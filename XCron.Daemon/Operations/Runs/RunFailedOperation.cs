@@ -1,16 +1,10 @@
-using System.Text;
-using XCron.Daemon.Compatibility;
 using XCron.Daemon.Contract;
-using XCron.Daemon.Json;
 using XCron.Daemon.Overview;
 using XCron.Daemon.Tasks;
 using XCron.Daemon.Tasks.Accounts;
-using XCron.Daemon.Tasks.Commands;
-using XCron.Daemon.Tasks.Encodings;
 using XCron.Daemon.Tasks.Runs;
 using XCron.Daemon.Tasks.Store;
 using XCron.Daemon.Tasks.Tables;
-using XCron.Proto.Tasks;
 using XCron.Raft;
 
 namespace XCron.Daemon.Operations.Runs;

@@ -1,5 +1,4 @@
 using XCron.Daemon.Contract;
-using XCron.Daemon.Json;
 using XCron.Daemon.Schedules;
 using XCron.Daemon.Tasks.Accounts;
 using XCron.Daemon.Tasks.Encodings;

@@ -1,7 +1,6 @@
 using Google.Protobuf;
 using XCron.Daemon.Tasks.Accounts;
 using XCron.Daemon.Tasks.Rules;
-using XCron.Daemon.Tasks.Runs;
 using XCron.Daemon.Tasks.Store;
 using XCron.Daemon.Tasks.Tables;
 using XCron.Proto.Tasks;

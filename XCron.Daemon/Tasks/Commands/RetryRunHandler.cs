@@ -1,5 +1,4 @@
 using XCron.Daemon.Tasks.Accounts;
-using XCron.Daemon.Tasks.Encodings;
 using XCron.Daemon.Tasks.Rules;
 using XCron.Daemon.Tasks.Runs;
 using XCron.Daemon.Tasks.Tables;

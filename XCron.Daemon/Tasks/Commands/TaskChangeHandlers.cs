@@ -1,5 +1,4 @@
 using XCron.Daemon.Tasks.Rules;
-using XCron.Daemon.Tasks.Runs;
 using XCron.Daemon.Tasks.Store;
 using XCron.Daemon.Tasks.Tables;
 using XCron.Proto.Tasks;

@@ -1,7 +1,6 @@
 using Google.Protobuf;
 using XCron.Daemon.Tasks.Accounts;
 using XCron.Daemon.Tasks.Runs;
-using XCron.Daemon.Tasks.Store;
 
 namespace XCron.Daemon.Tasks.Rules;
 
