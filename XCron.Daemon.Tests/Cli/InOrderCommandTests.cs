@@ -71,12 +71,14 @@ internal sealed class InOrderCommandTests : CommandFixture
         var completed = await Pipe.RunAsync([.. until, "--skip", "--chain"]);
         var (first, second) = (await Pipe.RunAsync(last), await Pipe.RunAsync(last));
         var wrong = await Pipe.RunAsync("dismiss", "shop/night", "--at", "2020-01-03 10:00", "--chain");
+        var due = await Pipe.RunAsync("runs", "shop/night", "--status", "due", "--since", "2020-01-03");
         await ImportAsync("shop/month", "0 3 4 1 *", "04T03", """ "needs": ["shop/check"], """);
         await Pipe.RunAsync("resume", "shop/night");
         var caughtUp = await Pipe.RunAsync("retry", "shop/month", "--all", "--wait");
 
         using var _ = Assert.EnterMultipleScope();
         Assert.That((script.Exit, refused.Exit, wrong.Exit), Is.EqualTo((1, 1, 1)));
+        Assert.That(due.Output, Does.Contain("2020-01-03").And.Match("2020-01-04 09:00:00 +due, dismissed"));
         Assert.That(script.Errors, Does.Contain("add --skip"));
         Assert.That(agreed.Output, Does.Contain("will never run for 2020-01-01 09:00:00, 2020-01-02 09:00:00."));
         Assert.That(first.Output, Does.Contain("Dismissed shop/night, shop/check for 2020-01-04"));

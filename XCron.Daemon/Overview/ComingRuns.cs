@@ -31,7 +31,7 @@ internal sealed class ComingRuns(ITaskReader tasks, TimeProvider time) : IDispos
     /// <summary>Returns the next runs, earliest first.</summary>
     public List<TaskRun> Find(DueQuery query)
     {
-        var nowMs = time.GetUtcNow().ToUnixTimeMilliseconds();
+        var nowMs = query.MissesNothing ? 0 : time.GetUtcNow().ToUnixTimeMilliseconds();
         var found = new FirstFew<TaskRun, RunPlace>(query.Most);
         var times = new Dictionary<ScheduleKey, List<long>>();
         var terms = new byte[ScheduleKey.UsualBytes];
@@ -40,7 +40,8 @@ internal sealed class ComingRuns(ITaskReader tasks, TimeProvider time) : IDispos
         while (scan.MoveNext())
         {
             var task = new TaskFrame(scan.Frame);
-            if (task.NextDueMs == 0 || task.NextDueMs >= query.UntilMs || task.Phase == TaskPhase.Paused ||
+            if (task.NextDueMs == 0 || task.NextDueMs >= query.UntilMs ||
+                (task.Phase == TaskPhase.Paused && !query.MissesNothing) ||
                 !Offer(found, query, task, task.NextDueMs) ||
                 ScheduleKey.Of(task, terms, tasks.Calendars) is not { } key)
             {
@@ -111,6 +112,9 @@ internal sealed record DueQuery
 
     /// <summary>Only runs that wait for their queue, or for their turn in order.</summary>
     public bool OnlyWaiting { get; init; }
+
+    /// <summary>For one task in order: it also sends each time of an outage or a pause.</summary>
+    public bool MissesNothing { get; init; }
 
     public required int Most { get; init; }
 

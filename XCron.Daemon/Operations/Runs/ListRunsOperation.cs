@@ -261,6 +261,7 @@ internal sealed class ListRunsOperation(
         public DueQuery ToDueQuery(long nowMs) => new()
         {
             Only = Record?.Id,
+            MissesNothing = Record is { IsInOrder: true },
             SinceMs = SinceMs,
             UntilMs = Status == RunPresenter.Waiting ? Math.Min(UntilMs, nowMs) : UntilMs,
             After = After,
