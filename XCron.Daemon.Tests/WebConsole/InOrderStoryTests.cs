@@ -12,8 +12,7 @@ internal sealed class InOrderStoryTests
     public async Task A_person_sees_what_holds_back_the_month_skips_a_day_and_lets_the_chain_catch_up()
     {
         await using var receiver = await CallbackReceiver.StartAsync();
-        receiver.Answer = static call =>
-            call.Headers["X-Xcron-Attempt"] == "4" ? HttpStatusCode.BadRequest : HttpStatusCode.BadGateway;
+        receiver.Answer = static _ => HttpStatusCode.BadGateway;
         await using var daemons = new DaemonGroup();
         var daemon = await daemons.StartOneAsync();
         await using var page = await Browser.OpenAsync(daemon.HttpAddress);
@@ -22,25 +21,27 @@ internal sealed class InOrderStoryTests
         var cells = page.Page.Locator("#grid a.cell");
 
         await page.GoToAsync("/");
-        await Expect(page.Page.Locator("#holdups section")).ToContainTextAsync("3 times wait for it. A person is");
+        await Expect(page.Page.Locator("#holdups section")).ToContainTextAsync("3 times wait for it. xcron is");
+        await page.ClickAndConfirmAsync("Try now", "Retry a run of night?");
+        await page.SeesAsync("1 task is failing");
         await page.GoToAsync("/tasks/3/edit");
         await Expect(page.Page.Locator("#needs")).ToHaveValueAsync("check");
         await page.FillAsync("Title", "January");
         await page.ClickAsync("Save");
-        await Expect(cells).ToHaveTextAsync(["✕", "…", "…", "…", "…", "…", "…"]);
+        await Expect(cells).ToHaveTextAsync(["↻", "…", "…", "…", "…", "…", "…"]);
         Assert.That(await page.FindBarriersAsync(), Is.Empty);
 
         await cells.Nth(1).ClickAsync();
-        await Expect(page.Page.Locator("#runs .earlier")).ToContainTextAsync("attempts 1–3");
+        await Expect(page.Page.Locator("#runs")).ToContainTextAsync("attempts 1–2");
         await page.Page.Locator(".chosen").GetByText("Dismiss").ClickAsync();
         await page.Page.GetByLabel("In every step").CheckAsync();
         await page.ConfirmAsync("never sent again");
         await page.ConfirmAsync("night will never run");
         await page.SeesAsync("Dismissed 2");
+        await Expect(cells.Nth(1)).ToHaveTextAsync("–");
         receiver.Answer = static _ => HttpStatusCode.OK;
         await page.GoToAsync("/failures");
-        await page.Page.Locator("#holdups").GetByText("Retry").ClickAsync();
-        await page.ConfirmAsync("Retry a run of night?");
+        await page.ClickAndConfirmAsync("Try now", "Retry a run of night?");
         await page.SeesAsync("Started night");
 
         await page.GoToAsync("/tasks/3");
@@ -62,8 +63,8 @@ internal sealed class InOrderStoryTests
 
         string LineOf(int id, string field, string time, string task) => $$"""
             {"task_id": "{{id}}", "{{field}}": "2020-01-{{time}}:00:00Z", "ledger": {"done_within": 60},
-            "task": {"type": 1, {{task}}, "in_order": true, "retry": {"min_backoff": 0.1, "max_backoff": 0.1},
-            "callback": {"url": "{{service}}"} } }
+            "task": {"type": 1, {{task}}, "in_order": true, "callback": {"url": "{{service}}"},
+            "retry": {"max_attempts": 2, "min_backoff": 3600, "max_backoff": 3600} } }
             """.ReplaceLineEndings(" ");
     }
 }

@@ -12,6 +12,9 @@ internal sealed class Dismissal(Invocation cli, Moment time, bool isUntil, bool 
 
     private bool IsPlanned => isUntil && time.UnixMs > cli.Times.Now.UnixMs;
 
+    /// <summary>Without it, a second command could choose the next time.</summary>
+    private string Option => $"{(isUntil ? "--until" : "--at")} {cli.Times.Format(time, "yyyy-MM-ddTHH:mm:sszzz")}";
+
     public string Describe(List<TaskResponse> steps) => $"{string.Join(", ", steps.Select(step => step.Label))} "
         + $"{(isUntil ? "for all times up to" : "for")} {cli.Times.WithOffset(time)}";
 
@@ -41,7 +44,7 @@ internal sealed class Dismissal(Invocation cli, Moment time, bool isUntil, bool 
             Words.Join(" ", isDone ? $"Dismissed {Describe([task])}." : "Nothing was dismissed.", left), reply.Json);
         SayLoss("will", task, lost);
         if (lost.Count > 0 && task.Followers is not null)
-            cli.Terminal.Note("A dismissal starts no next step. To dismiss these times in all steps, add --chain.");
+            cli.Terminal.Note($"No next step starts. To dismiss them too: xcron dismiss {task.Label} {Option} --chain");
         return isDone ? ExitCode.Ok : ExitCode.Failed;
     }
 
@@ -77,9 +80,7 @@ internal sealed class Dismissal(Invocation cli, Moment time, bool isUntil, bool 
             }
             catch (Exception error) when (changed.Count > 0 && error is CommandException or OperationCanceledException)
             {
-                cli.Terminal.Note(
-                    $"Dismissed only {Describe(changed)}. To go on, repeat the command with "
-                    + $"{(isUntil ? "--until" : "--at")} {UnixTime.Format(time.UnixMs)}");
+                cli.Terminal.Note($"Dismissed only {Describe(changed)}. To go on, repeat the command with {Option}");
                 throw;
             }
         }

@@ -25,8 +25,8 @@ class RunAt extends Question {
   async *answers({ id, unix, isInOrder }) {
     const found = await runAt(id, unix);
     if (isInOrder && !found.run) {
-      const { runs } = await get('listRuns', { task_id: id, status: 'due', since: unix, limit: 1 });
-      if (runs[0] && covers(runs[0], unix)) found.run = runs[0];
+      const { runs } = await get('listRuns', { task_id: id, status: 'due', since: unix, limit: LatestTimes });
+      found.run = runs.find((/** @type {Run} */ run) => covers(run, unix));
     }
     yield found;
   }

@@ -33,6 +33,15 @@ await new Promise(resolve => {
   document.head.append(Object.assign(document.createElement('link'), link));
 });
 
+/** @type {Grid | undefined} A cell opens a new page, on which its run can be below the screen. */
+let clickedIn;
+
+function scrollToRun() {
+  const run = clickedIn && document.querySelector('.chosen');
+  run?.scrollIntoView({ block: 'nearest' });
+  if (run) clickedIn = undefined;
+}
+
 /** @extends {Question<'grid'>} */
 export class Grid extends Question {
   constructor() {
@@ -72,6 +81,7 @@ export class Grid extends Question {
   draw(task, view) {
     const own = this.data?.rows.find(row => row.task.task_id === task.task_id);
     if (!this.data || !own) return this.error && h('p', { class: 'error' }, this.error);
+    if (clickedIn && clickedIn !== this) setTimeout(scrollToRun);
     const { rows, unknown, isCut } = this.data;
     const timeZone = own.head.timezone ?? zone();
     const all = columnsOf(rows, timeZone);
@@ -89,6 +99,7 @@ export class Grid extends Question {
       return h('a', {
         class: `cell ${state}`, href: `/tasks/${row.task.task_id}?at=${unix}`, title: label, 'aria-label': label,
         'aria-current': row === own && Number(view.chosen) === Number(unix) && 'time',
+        onclick: () => { clickedIn = this; },
       }, Signs[state]);
     };
 
@@ -158,7 +169,7 @@ function windowOf(all, task) {
 const drawHeadings = (columns, timeZone) => columns.map(({ date, unix }, place) => {
   const [before, after] = [columns[place - 1]?.date, columns[place + 1]?.date];
   return h('th', { key: unix, scope: 'col', title: day(date) },
-    before?.slice(0, 7) !== date.slice(0, 7) && h('small', {}, day(date, { month: 'short' })),
+    (!after || before?.slice(0, 7) !== date.slice(0, 7)) && h('small', {}, day(date, { month: 'short' })),
     Number(date.slice(8)),
     [before, after].includes(date) && h('small', {}, (+unix % 60 > 0 ? clockWithSeconds : clock)(+unix, timeZone)));
 });

@@ -116,7 +116,8 @@ function drawButtons(root, holder, after) {
   // The question says what the service may have done.
   const askAndDismiss = async () => {
     const found = await runAt(holder.task_id, root.scheduled_time).catch(() => null);
-    await dismiss(holder, [{ ...found?.run, ...wanted, missed: undefined, missed_until: undefined }]);
+    const failure = holder.open_failure?.scheduled_time === root.scheduled_time && holder.open_failure;
+    await dismiss(holder, [{ ...failure, ...found?.run, ...wanted, missed: undefined, missed_until: undefined }]);
   };
 
   return h('div', { class: 'buttons' },

@@ -45,7 +45,7 @@ export function drawOutstanding(run, act, link, timeZone) {
   return h('li', { key: keyOf(run) },
     link,
     h('span', {}, drawMissed(run, format) || time(run.scheduled_time, format)),
-    h('span', { class: 'error', title: causeOf(run) }, causeOf(run)),
+    h('span', { class: run.waits_for ? 'quiet' : 'error', title: causeOf(run) }, causeOf(run)),
     h('span', { class: 'end' },
       link && h('small', { class: 'wide-only' }, words.since, time(run.outstanding_since)),
       drawRemedies(run, act)));
