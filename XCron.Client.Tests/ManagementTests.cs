@@ -378,6 +378,7 @@ internal sealed class ManagementTests
 
     [TestCase("02")]
     [TestCase("03")]
+    [TestCase("04")]
     [Category("EndToEnd")]
     [Category("Slow")]
     public async Task A_task_is_updated_on_the_server_of_an_earlier_release(string release)

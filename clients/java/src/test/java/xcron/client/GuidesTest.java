@@ -74,10 +74,10 @@ public class GuidesTest extends PageFixture {
         query("WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < " + 2 * MERCHANTS + ")"
             + " INSERT INTO payments SELECT i, i % " + MERCHANTS + ", 1000, '2026-05-31' FROM n");
 
-        // The test does not wait a minute for the silence.
+        // The test does not wait a minute for the silence. The attempts of an extra run must outlast the restart.
         ObjectNode faster = ApiValues.object().put("name", "pay/nightly");
         faster.putObject("async").put("heartbeat", 3);
-        faster.putObject("retry").put("min_backoff", 0.5).put("max_backoff", 1);
+        faster.putObject("retry").put("max_attempts", 100).put("min_backoff", 0.5).put("max_backoff", 1);
         new Servers(nodes.options().build()).call("updateTask", faster, true);
 
         // The worker's 101st batch takes until it is killed.
