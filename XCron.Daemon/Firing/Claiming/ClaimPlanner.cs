@@ -127,7 +127,7 @@ internal sealed class ClaimPlanner(OwnerSession self, FiringOptions options)
     private ClaimRun? PlanInOrder(TaskRecord record, in ScheduleTerms terms, ISchedule? schedule, long nowMs)
     {
         if (record.Skips(record.NextDueMs) && record.NextRunMs <= nowMs)
-            return _due.Consume(Claim(record), record, terms, schedule, nowMs);
+            return _due.Consume(Claim(record, ClaimAction.SkipDue), record, terms, schedule, nowMs);
 
         var (atMs, run) = NextStart(record);
         return atMs == 0 || atMs > nowMs ? null

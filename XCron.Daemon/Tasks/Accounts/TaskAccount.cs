@@ -180,10 +180,12 @@ internal sealed class TaskAccount(TaskRecord task, IFailedRuns? listed = null)
         },
     };
 
+    /// <summary>A watched task marks a row of several skipped times if any of them is dismissed.</summary>
     private bool IsDismissed(TimeAccount time) => time.Latest is { } latest
         ? latest.Marks.HasFlag(RunMarks.Dismissed)
         : task.Ledger?.Dismisses(time.ScheduledMs) == true
-            || (time.Skip is { IsDismissed: true } && (task.Ledger is null || !IsOwedWithoutDebt(time)));
+            || (time.Skip is { IsDismissed: true } skip
+                && (task.Ledger is null || !(IsOwedWithoutDebt(time) || (task.IsFollower && skip.Missed > 1))));
 
     /// <summary>Whether a time needs a success although the ledger does not list it.</summary>
     private bool IsOwedWithoutDebt(TimeAccount time) => task.Ledger switch

@@ -180,9 +180,7 @@ internal sealed class Chains(StateTables tables)
         if (!tables.Order.OwesDismissed(follower) || !FollowerRules.Takes(follower, skip.ScheduledMs))
             return;
 
-        // A row of several skipped times is marked if any of them is dismissed.
-        if (new TaskAccount(follower).At(skip.ScheduledMs) is { Standing: Standing.Dismissed } time
-            && (time.Skip is not { Missed: > 1 } || follower.Ledger!.Dismisses(skip.ScheduledMs)))
+        if (new TaskAccount(follower).At(skip.ScheduledMs).Standing == Standing.Dismissed)
         {
             _dismissed.Enqueue((follower.Id, skip));
             return;
