@@ -35,6 +35,7 @@ internal sealed class InOrderTests : IDisposable
         Assert.That(
             await _world.OutstandingAsync(), Is.EqualTo("job 10 retrying, job 20 earlier_run, job 30 earlier_run"));
         Assert.That(await NextRepairAsync("job"), Is.EqualTo("job 10 retrying, 2 wait, person False"));
+        Assert.That($"{(await _world.OutstandingRowsAsync())[0].GetProperty("work")}", Is.EqualTo("failed"));
         Assert.That(SecondsOf((await _world.OutstandingRowsAsync())[2].GetProperty("waits_for")), Is.EqualTo(10));
 
         await MendAsync(4);

@@ -76,7 +76,9 @@ internal sealed class UnsettledRuns(StateAccess state, RunPresenter presenter)
             row = row with { OutstandingSince = new Moment(debt.DeadlineMs), Cause = cause.Name() };
         }
 
-        return time.Latest is { IsOpen: true } ? row : row with
+        if (time.Latest?.Open is { } open)
+            return open.State == RunState.AwaitingRetry ? row with { Work = time.Work.Name() } : row;
+        return row with
         {
             Status = debt.Status is { } status ? RunPresenter.StatusName(status) : RunPresenter.Due,
             Work = time.Work.Name() ?? (debt.Status == RunStatus.Skipped ? Work.NotStarted.Name() : null),
