@@ -3,6 +3,7 @@ using System.Net;
 using System.Text.Json;
 using XCron.Daemon.Alerts;
 using XCron.Daemon.Tasks;
+using XCron.Proto.Tasks;
 using static XCron.Daemon.Tests.Jobs.DebtWorld;
 
 namespace XCron.Daemon.Tests.Jobs;
@@ -176,6 +177,52 @@ internal sealed class InOrderTests : IDisposable
     }
 
     [Test]
+    public async Task An_alert_for_a_team_names_no_task_of_another_team()
+    {
+        await CreateChainAsync();
+        await _world.CreateAsync("pay/month", Every30, $"{Nightly}, \"needs\": [\"check\"]");
+        _down.Add("check");
+        await _world.PassAsync(37);
+        Assert.That(NamePrefix.TryParse("pay/", out var team));
+
+        var line = AlertMessage.Compose(_world.Tasks.Alerts, null, new(), _world.Tasks, _world.Clock.NowMs, team)!
+            .Lines.Single(static line => line.Subject == "pay/month");
+
+        Assert.That(line.Text + line.Advice, Does.Contain("waits for another team's task").And.Not.Contain("check"));
+    }
+
+    [Test]
+    public async Task The_end_of_a_failure_says_that_the_task_is_still_paused()
+    {
+        var respond = _world.Respond;
+        _world.Respond = JobWorld.Always(HttpStatusCode.Gone);
+        await _world.CreateAsync("job", Every10, Nightly);
+        await _world.PassAsync(37);
+        _world.Respond = respond;
+
+        await OnTimeAsync("retryRun", 10);
+        await _world.PassAsync(1);
+
+        var alert = EndOf("job", IncidentKind.TaskFailing);
+        Assert.That(alert.Text(isNew: false), Does.Match("succeeds again.*paused.*A person is needed"));
+        Assert.That(alert.Command, Is.EqualTo("xcron resume job"));
+    }
+
+    [Test]
+    public async Task A_follower_has_not_caught_up_while_the_step_before_it_is_late()
+    {
+        _world.Respond = JobWorld.Always(HttpStatusCode.Accepted);
+        await _world.CreateAsync("job", Every10, $"{Nightly}, \"async\": {{\"timeout\": 60}}");
+        await _world.CreateAsync("check", "@after job", Step);
+        await _world.PassAsync(12);
+        Assert.That(EndOf("check", IncidentKind.RunsOutstanding).HasCaughtUp);
+
+        await _world.PassAsync(5);
+
+        Assert.That(EndOf("check", IncidentKind.RunsOutstanding).HasCaughtUp, Is.False);
+    }
+
+    [Test]
     public async Task A_long_job_is_sent_until_it_reports_ok_and_its_first_token_still_counts()
     {
         _world.Respond = JobWorld.Always(HttpStatusCode.Accepted);
@@ -227,6 +274,13 @@ internal sealed class InOrderTests : IDisposable
             return Task.FromResult<HttpStatusCode?>(isUp ? HttpStatusCode.OK : HttpStatusCode.InternalServerError);
         },
     };
+
+    private TaskAlert EndOf(string name, IncidentKind kind)
+    {
+        var subject = (ulong)_world.Tasks.FindByName(name)!.Id.Value;
+        var ended = new Incident { Kind = kind, Subject = subject, Name = name, Opened = 1, Closed = 2 };
+        return new TaskAlert(ended, _world.Tasks, new(), _world.Clock.NowMs, team: null);
+    }
 
     private async Task CreateChainAsync()
     {

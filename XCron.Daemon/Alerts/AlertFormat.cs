@@ -146,10 +146,10 @@ internal static class AlertFormat
         WriteIfAny("work_detail", details.WorkDetail);
         WriteIfAny("answer", details.Answer);
         WriteIfAny("command", details.Command);
-        if (details.Backlog is { } backlog && incident.Closed == 0)
+        if (details.Backlog is { } backlog)
         {
             json.WriteStartObject("next_repair"u8);
-            WriteIfAny("name", backlog.Root.Name);
+            WriteIfAny("name", details.WaitsForOtherTeam ? null : backlog.Root.Name);
             json.WriteString("scheduled_time"u8, CallbackRequest.UnixSeconds(backlog.Root.ScheduledMs));
             json.WriteNumber("waiting"u8, backlog.Waiting);
             json.WriteBoolean("needs_person"u8, backlog.NeedsPerson);

@@ -23,12 +23,13 @@ internal sealed class AlertMessage
     private readonly ITaskReader? _tasks;
     private readonly long _told;
     private readonly long _nowMs;
+    private readonly NamePrefix? _team;
 
     private AlertMessage(
         AlertOptions options, ITaskReader? tasks, IReadOnlyList<Incident> incidents, long told, long upTo,
-        long nowMs = 0)
+        long nowMs = 0, NamePrefix? team = null)
     {
-        _nowMs = nowMs;
+        (_nowMs, _team) = (nowMs, team);
         (_options, _tasks, _told, Incidents, Count, UpTo) = (options, tasks, told, incidents, incidents.Count, upTo);
         Lines = [.. incidents.Select(incident => LineOf(incident, isNew: incident.Opened > told))];
         Summary = SummaryOf(incidents, told);
@@ -67,8 +68,10 @@ internal sealed class AlertMessage
     /// <param name="options">The options of alerts.</param>
     /// <param name="tasks">Has the details of the tasks. Null for a message without them.</param>
     /// <param name="nowMs">Up to when the details count the times that wait.</param>
+    /// <param name="team">The prefix of the address. The details name no task outside it.</param>
     public static AlertMessage? Compose(
-        AlertState state, long? told, AlertOptions options, ITaskReader? tasks = null, long nowMs = 0)
+        AlertState state, long? told, AlertOptions options, ITaskReader? tasks = null, long nowMs = 0,
+        NamePrefix? team = null)
     {
         // Long lists are cut, so nodes come first, then outstanding times, and then failures.
         var news = state.Incidents
@@ -76,7 +79,7 @@ internal sealed class AlertMessage
             .OrderBy(static incident =>
                 (IsOver(incident), incident.IsOfTask(), incident.Kind == IncidentKind.TaskFailing))
             .ToArray();
-        return news.Length == 0 ? null : new AlertMessage(options, tasks, news, told ?? 0, state.News, nowMs);
+        return news.Length == 0 ? null : new AlertMessage(options, tasks, news, told ?? 0, state.News, nowMs, team);
     }
 
     /// <summary>A test message.</summary>
@@ -96,7 +99,7 @@ internal sealed class AlertMessage
 
     /// <summary>Null unless the incident is about a task.</summary>
     public TaskAlert? DetailsOf(Incident incident) =>
-        incident.IsOfTask() ? new TaskAlert(incident, _tasks, _options, _nowMs) : null;
+        incident.IsOfTask() ? new TaskAlert(incident, _tasks, _options, _nowMs, _team) : null;
 
     /// <summary>Whether the address has received this open incident before.</summary>
     public bool IsReminder(Incident incident) => incident.Closed == 0 && incident.Opened <= _told;

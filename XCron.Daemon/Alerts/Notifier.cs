@@ -96,7 +96,7 @@ internal sealed class Notifier(
             return;
         state = ReadState();
         var nowMs = time.GetUtcNow().ToUnixTimeMilliseconds();
-        if (AlertMessage.Compose(state, ToldOf(state), options, tasks, nowMs) is { } message)
+        if (AlertMessage.Compose(state, ToldOf(state), options, tasks, nowMs, to.Tasks) is { } message)
             await TellAsync(message, ToldOf(state), stopping);
     }
 

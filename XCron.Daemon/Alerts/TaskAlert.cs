@@ -27,12 +27,14 @@ internal sealed class TaskAlert
     /// <param name="tasks">Null for a message without details.</param>
     /// <param name="options">The language, and the zone for a task that has none.</param>
     /// <param name="nowMs">Up to when waiting times are counted.</param>
-    public TaskAlert(Incident incident, ITaskReader? tasks, AlertOptions options, long nowMs)
+    /// <param name="team">The prefix of the address, or null if it sees all tasks.</param>
+    public TaskAlert(Incident incident, ITaskReader? tasks, AlertOptions options, long nowMs, NamePrefix? team)
     {
         var task = tasks?.Find(new TaskId((long)incident.Subject));
         Zone = (task is null ? null : DebtCauses.ZoneOf(task, tasks!.Find)) ?? options.Zone;
         (_incident, _task, _tasks, _options) = (incident, task, tasks, options);
         Backlog = task is null ? null : Backlog.Of(task, tasks!, nowMs);
+        WaitsForOtherTeam = Backlog is { Root: var root } && team?.Covers(root.Name) == false;
         (RunSequence, Work, WorkDetail) = (incident.RunSequence, (Work)incident.Work, incident.WorkDetail);
         (Answer, Error) = (incident.Answer, incident.Detail);
         _account = task is null ? null : new TaskAccount(task, tasks!.Failures);
@@ -54,8 +56,12 @@ internal sealed class TaskAlert
     /// <summary>For a task in order that is behind; otherwise null.</summary>
     public Backlog? Backlog { get; }
 
+    /// <summary>Then the message does not name the task that holds this one back.</summary>
+    public bool WaitsForOtherTeam { get; }
+
     /// <summary>Whether the task is in order, and its chain has no time left that is late.</summary>
-    public bool HasCaughtUp => _task is { IsInOrder: true } && Backlog is null;
+    public bool HasCaughtUp => _task is { IsInOrder: true } && Backlog is null
+        && _tasks!.Order.Up(_task).All(static step => new TaskAccount(step).OutstandingCount == 0);
 
     /// <summary>0 if there is no run, or if it is forgotten.</summary>
     public long RunSequence { get; }
@@ -67,8 +73,9 @@ internal sealed class TaskAlert
     /// <summary>The beginning of the service's explanation.</summary>
     public string Answer { get; }
 
-    /// <summary>What to type first, or empty.</summary>
-    public string Command => _task is null || _incident.Closed != 0 ? ""
+    /// <summary>What to type first, or empty. A task in order can need a person after its incident has ended.</summary>
+    public string Command => _task is null || WaitsForOtherTeam ? ""
+        : _incident.Closed != 0 && Backlog is not { NeedsPerson: true } ? ""
         : Backlog is { } backlog ? CommandFor(backlog)
         : Cause is { } cause ? CommandFor(cause)
         : IsOutstanding ? ""
@@ -91,8 +98,7 @@ internal sealed class TaskAlert
 
     /// <param name="isNew">Whether the address has not heard of the incident yet.</param>
     public string Text(bool isNew) =>
-        (IsOutstanding ? TextOfOutstanding(isNew) : TextOfFailure(isNew))
-        + (_incident.Closed != 0 ? "" : TextOfBacklog());
+        (IsOutstanding ? TextOfOutstanding(isNew) : TextOfFailure(isNew)) + TextOfBacklog();
 
     /// <summary>The id if the command line or a chat could misread the name.</summary>
     private static string TargetOf(TaskRecord task) => EncodedDefinition.NameOf(task.Definition) is [var first, ..] name
@@ -117,7 +123,9 @@ internal sealed class TaskAlert
         if (Backlog is not { Root: var root, Waiting: var count } backlog)
             return "";
 
-        var name = root.Name is "" ? $"{root.Task!.Id}" : root.Name;
+        var name = WaitsForOtherTeam ? Say("another team's task", "其他团队的任务")
+            : root.Name is "" ? $"{root.Task!.Id}"
+            : root.Name;
         var time = DebtCauses.Format(root.ScheduledMs, Zone);
         var what = backlog.Cause is { } cause
             ? Say(
