@@ -11,10 +11,9 @@ internal sealed class AfterOutageTests : DaemonFixture
     public async Task All_failed_runs_of_one_task_are_repeated_once_although_two_calls_ask_at_the_same_time()
     {
         var daemon = await Daemons.StartOneAsync();
-        Receiver.Answer = static _ => HttpStatusCode.InternalServerError;
+        Receiver.Answer = static _ => HttpStatusCode.BadRequest;
         await daemon.PostAsync("/xcron/createTask", $$$"""
-            {"type":1,"format":"@every 9h","name":"a","retry":{"max_attempts":1},
-             "callback":{"url":"{{{Receiver.Url}}}"}}
+            {"type":1,"format":"@every 9h","name":"a","callback":{"url":"{{{Receiver.Url}}}"}}
             """);
         var times = Enumerable.Range(1_700_000_000, 45).ToArray();
         foreach (var (before, time) in times.Index())
