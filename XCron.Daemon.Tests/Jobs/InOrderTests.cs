@@ -77,6 +77,19 @@ internal sealed class InOrderTests : IDisposable
     }
 
     [Test]
+    public async Task A_dismissal_counts_the_times_that_are_not_listed([Values(100, 1150, 1200)] int count)
+    {
+        _down.Add("job");
+        await _world.CreateAsync("job", Every10, $"{Nightly}, \"end_at\": \"{At(12_005)}\"");
+        await _world.RestartAsync(13_000);
+
+        var answer = await _world.OnJobAsync("dismissRun", $"\"until\": \"{At(count * 10)}\"{Skip}");
+
+        Assert.That(answer.GetProperty("dismissed").GetInt32(), Is.EqualTo(count));
+        Assert.That(answer.GetProperty("outstanding").GetInt32(), Is.EqualTo(1200 - count));
+    }
+
+    [Test]
     public async Task A_pause_holds_the_retries_and_retryRun_sends_one_attempt()
     {
         await FailAsync(Nightly, 15);

@@ -119,11 +119,17 @@ internal sealed class DismissRunOperation(StateAccess state, ApiSettings setting
             return error;
 
         var result = DismissResult.Parser.ParseFrom(((ProposeOutcome.Applied)outcome).Result.Data.Span);
+
+        // The log cannot tell which of the times that a task in order only counts come after until.
+        var left = command is { UntilMs: not 0, Owed.Later: > 0 } && result.Dismissed > command.Owed.Later
+            && result.Outstanding == 0
+            ? due!.Count(timeMs, Math.Max(timeMs, nowMs - task.Ledger!.Terms.WithinMs))
+            : 0;
         return new DismissResponse
         {
             TaskId = task.Id.ToString(),
-            Dismissed = result.Dismissed,
-            Outstanding = result.Outstanding,
+            Dismissed = result.Dismissed - left,
+            Outstanding = result.Outstanding + left,
             Warnings = check.WarningsOf(result.Dismissed) is [_, ..] warnings ? warnings : null,
         };
     }
