@@ -218,6 +218,55 @@ internal sealed class RepairTests : IDisposable
         Assert.That(list.GetProperty("complete").GetBoolean(), Is.False);
     }
 
+    [Test]
+    public async Task A_run_that_is_newer_than_the_backup_of_its_task_is_retried_and_counted()
+    {
+        await RunAsync(Every10, Once, 1);
+        await _world.OnJobAsync("pauseTask");
+        var backup = await _world.BackupAsync();
+        await _world.OnJobAsync("resumeTask");
+        await _world.PassAsync(10);
+        await _world.OnJobAsync("deleteTask");
+        await _world.DoAsync("import", backup);
+        var runId = _world.Calls[0].RunId;
+
+        await _world.DoAsync("retryRun", $$"""{"run_id": "{{runId}}"}""");
+
+        Assert.That(_world.Calls.Select(static call => call.RunId), Is.EqualTo([runId, runId]));
+        Assert.That(runId, Does.EndWith($"-{_world.Tasks.FindByName("job")!.RunSequence}"));
+    }
+
+    [Test]
+    public async Task A_skipped_time_that_only_latest_does_not_list_stays_dismissed()
+    {
+        await RunAsync(Every10, $"{Watched}, \"only_latest\": true, \"paused\": true", 35);
+        await _world.OnJobAsync("resumeTask");
+        Assert.That(await RepairsAsync("&status=unsettled"), Is.EqualTo("10 make_up, 20 make_up, 30 retry"));
+
+        await OnTimeAsync("dismissRun", 20);
+
+        Assert.That(await RepairsAsync("&status=unsettled"), Does.Not.Contain("20"));
+        Assert.That(await ReasonAsync(20, ""","unless_settled": true"""), Is.EqualTo("time_settled"));
+    }
+
+    [Test]
+    public async Task A_list_is_not_complete_without_the_skipped_times_of_a_former_schedule()
+    {
+        await RunAsync(Every10, """ "paused": true, "misfire": "skip" """, 35);
+        await _world.OnJobAsync("resumeTask");
+        Assert.That(await IsCompleteAsync(0));
+
+        await _world.OnJobAsync("updateTask", """ "format": "0 1 * * *" """);
+        Assert.That((await IsCompleteAsync(0), await IsCompleteAsync(31)), Is.EqualTo((false, true)));
+
+        await _world.OnJobAsync("dismissRun", $"\"until\": {At(30)}");
+        Assert.That(await IsCompleteAsync(0));
+
+        async Task<bool> IsCompleteAsync(int since) =>
+            (await _world.GetAsync($"listRuns?name=job&status=unsettled&since={At(since)}"))
+                .GetProperty("complete").GetBoolean();
+    }
+
     public void Dispose() => _world.Dispose();
 
     private static JobWorld NewWorld(ClusterVersion version) =>

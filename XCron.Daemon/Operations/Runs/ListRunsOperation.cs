@@ -164,12 +164,13 @@ internal sealed class ListRunsOperation(
         var account = request.Record is null ? null : state.AccountOf(request.Record);
         if (request is { Status: Outstanding or Unsettled } or { Status: RunPresenter.Waiting, Record.IsInOrder: true })
         {
-            var rows = new UnsettledRuns(state, _presenter).Find(request);
+            var unsettled = new UnsettledRuns(state, _presenter);
+            var rows = unsettled.Find(request);
             return new RunListResponse
             {
                 Runs = rows.Take(request.Limit).Select(static one => one.Row),
                 Complete = account is not { Task.IsWatched: false } || request.Status == Outstanding
-                    || IsComplete(request, account),
+                    || (IsComplete(request, account) && unsettled.ListsAllSkipped(request, account)),
                 NextCursor = rows.Count > request.Limit ? WriteCursor(rows[request.Limit - 1].Place) : null,
             };
         }

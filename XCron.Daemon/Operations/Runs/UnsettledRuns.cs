@@ -48,6 +48,26 @@ internal sealed class UnsettledRuns(StateAccess state, RunPresenter presenter)
         static long TimeOf(Debt debt) => debt.ScheduledMs;
     }
 
+    /// <summary>
+    /// For a task without a ledger. False if a row of skipped times has some that the list lacks, because they are too
+    /// many or the schedule no longer tells them.
+    /// </summary>
+    public bool ListsAllSkipped(ListRunsOperation.Request request, TaskAccount account)
+    {
+        var (times, room) = (new ScheduledTimes(state, account), MaxUnnamed);
+        foreach (var row in account.Skips.Where(static row => row.Missed > 2))
+        {
+            var listed = times.Within(row).Take(room).ToList();
+            room -= listed.Count;
+            if (!row.IsDismissed && !account.Task.IsFollower && listed.Distinct().Count() < row.Missed
+                && request.Covers(
+                    row.ScheduledMs, row.LastScheduledMs, RunPlace.OfDue(row.LastScheduledMs, account.Task.Id)))
+                return false;
+        }
+
+        return true;
+    }
+
     private IEnumerable<long> UnsettledOf(TaskAccount account, bool onlyWaiting)
     {
         var times = new ScheduledTimes(state, account);
