@@ -116,6 +116,19 @@ internal sealed class RepairCommandTests : CommandFixture
         Assert.That(SentOf(id).Skip(runs.Count + 1), Is.EqualTo(runs[..^1]));
     }
 
+    [Test]
+    public async Task A_dismissal_does_not_advise_dismissing_steps_that_owe_nothing()
+    {
+        var id = await CreateAsync("head", "/fail");
+        await CreateAsync("tail");
+        await PostAsync("updateTask", """{"name": "tail", "format": "@after head"}""");
+        await RunAsync(id, Later);
+
+        var outcome = await Pipe.RunAsync("dismiss", id, "--yes");
+
+        Assert.That(outcome.Errors, Does.Contain("No next step starts.").And.No.Contain("--chain"));
+    }
+
     private async Task MoveAsync(string id, string path) =>
         await PostAsync("updateTask", $$"""{"task_id": "{{id}}", "callback": {"url": "{{Receiver.Url}}{{path}}"} }""");
 

@@ -44,7 +44,14 @@ internal sealed class Dismissal(Invocation cli, Moment time, bool isUntil, bool 
             Words.Join(" ", isDone ? $"Dismissed {Describe([task])}." : "Nothing was dismissed.", left), reply.Json);
         SayLoss("will", task, lost);
         if (lost.Count > 0 && task.Followers is not null)
-            cli.Terminal.Note($"No next step starts. To dismiss them too: xcron dismiss {task.Label} {Option} --chain");
+        {
+            // Without in_order, only a needed step owes the time, and the node warns of that.
+            var advice = task.IsInOrder || reply.Data.Warnings?.Any() == true
+                ? $"To dismiss them too: xcron dismiss {task.Label} {Option} --chain"
+                : null;
+            cli.Terminal.Note(Words.Join(" ", "No next step starts.", advice));
+        }
+
         return isDone ? ExitCode.Ok : ExitCode.Failed;
     }
 
