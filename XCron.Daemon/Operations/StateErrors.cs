@@ -48,7 +48,7 @@ internal static class StateErrors
         ResultCode.NotPaused => Conflict("the task is not paused", ApiReason.NotPaused),
         ResultCode.NotWatched => Conflict(
             "the task has no done_within, follows no task that has it, and has no failed run for this time, so there "
-            + "is nothing to dismiss",
+            + "is nothing to dismiss. Times that such a task has skipped together end together: use until",
             ApiReason.NotWatched),
         ResultCode.EarlierTimeOpen => Conflict(
             "the task is in order, and an earlier time has not succeeded; wait for it, or retry or dismiss the "
