@@ -11,9 +11,10 @@ internal sealed class AfterOutageTests : DaemonFixture
     public async Task All_failed_runs_of_one_task_are_repeated_once_although_two_calls_ask_at_the_same_time()
     {
         var daemon = await Daemons.StartOneAsync();
-        Receiver.Answer = static _ => HttpStatusCode.BadRequest;
+        Receiver.Answer = static _ => HttpStatusCode.BadGateway;
         await daemon.PostAsync("/xcron/createTask", $$$"""
-            {"type":1,"format":"@every 9h","name":"a","callback":{"url":"{{{Receiver.Url}}}"}}
+            {"type":1,"format":"@every 9h","name":"a","retry":{"max_attempts":1},
+             "callback":{"url":"{{{Receiver.Url}}}"}}
             """);
         var times = Enumerable.Range(1_700_000_000, 45).ToArray();
         foreach (var (before, time) in times.Index())
@@ -22,9 +23,11 @@ internal sealed class AfterOutageTests : DaemonFixture
             await HasEndedAsync(before + 1);
         }
 
+        // With max_attempts 1, runs whose work may be done are sent only if their error selects them.
+        const string Filter = """{"since":"1","error":"HTTP 502"}""";
         Receiver.Answer = static _ => HttpStatusCode.OK;
         var answers = await Task.WhenAll(
-            Enumerable.Range(0, 2).Select(_ => daemon.PostAsync("/xcron/runFailed", """{"since":"1"}""")));
+            Enumerable.Range(0, 2).Select(_ => daemon.PostAsync("/xcron/runFailed", Filter)));
         await HasEndedAsync(2 * times.Length);
 
         var started = answers.Sum(static answer => answer.GetProperty("data").GetProperty("started").GetInt32());
