@@ -2,6 +2,7 @@ using XCron.Daemon.Contract;
 using XCron.Daemon.Json;
 using XCron.Daemon.Tasks;
 using XCron.Daemon.Tasks.Commands;
+using XCron.Daemon.Tasks.Encodings;
 using XCron.Daemon.Tasks.Rules;
 using XCron.Proto.Tasks;
 using XCron.Raft;
@@ -123,7 +124,7 @@ internal sealed class DismissRunOperation(StateAccess state, ApiSettings setting
         // The log cannot tell which of the times that a task in order only counts come after until.
         var left = command is { UntilMs: not 0, Owed.Later: > 0 } && result.Dismissed > command.Owed.Later
             && result.Outstanding == 0
-            ? due!.Count(timeMs, Math.Max(timeMs, nowMs - task.Ledger!.Terms.WithinMs))
+            ? due!.Count(timeMs, Math.Max(timeMs, nowMs - EncodedDefinition.WatchOf(task.Definition).WithinMs))
             : 0;
         return new DismissResponse
         {
