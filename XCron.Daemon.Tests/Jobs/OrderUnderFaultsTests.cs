@@ -160,6 +160,25 @@ internal sealed class OrderUnderFaultsTests : IDisposable
         Assert.That(await _world.OutstandingAsync(), Is.Empty);
     }
 
+    [Test]
+    public async Task An_extra_run_that_waits_for_its_needs_does_not_block_earlier_times()
+    {
+        await SetDaysOffAsync("\"2027-01-15\"");
+        await _world.CreateAsync("feed", "25 * * * * *", $"{Nightly}, \"paused\": true");
+        await _world.CreateAsync(
+            "job", Every10, $"{Nightly}, \"calendar\": \"bank\", \"timezone\": \"UTC\", \"needs\": [\"feed\"]");
+        await _world.PassAsync(26);
+        await _world.OnJobAsync("runTask");
+
+        await SetDaysOffAsync("");
+        await _world.PassAsync(1);
+        Assert.That(Sent("job"), Is.EqualTo("10 20"));
+
+        await _world.DoAsync("resumeTask", """{"name": "feed"}""");
+        await _world.PassAsync(4);
+        Assert.That(Sent("job"), Is.EqualTo("10 20 26 30"));
+    }
+
     public void Dispose() => _world.Dispose();
 
     private string Sent(string name) => string.Join(' ', _world.CallsOf(name).Select(static call =>

@@ -40,10 +40,9 @@ internal sealed class Order(ITaskLookup state)
             .MinBy(static run => run.RetryAtMs) is { } next)
             return (next.RetryAtMs, next);
 
+        // All open runs are held back, also extra ones, so a due time that is free goes first.
         var (dueMs, atMs) = task.QueuedDueMs != 0 ? (task.QueuedDueMs, 1) : (task.NextDueMs, task.NextRunMs);
-        return dueMs == 0 || isPaused || !runs.All(task.Insists) || HoldOf(task, dueMs) is not null
-            ? default
-            : (atMs, null);
+        return dueMs == 0 || isPaused || HoldOf(task, dueMs) is not null ? default : (atMs, null);
     }
 
     /// <summary>Like <see cref="TaskRecord.WakeAtMs"/>, but a task that waits for another one sleeps.</summary>
