@@ -179,6 +179,19 @@ internal sealed class OrderUnderFaultsTests : IDisposable
         Assert.That(Sent("job"), Is.EqualTo("10 20 26 30"));
     }
 
+    [Test]
+    public async Task A_call_that_dismisses_nothing_does_not_free_a_needed_step()
+    {
+        await CreateNeededChainAsync("\"done_within\": 5");
+        await _world.RestartAsync(21);
+        Assert.That((await OnTimeAsync("dismissRun", "check", 10)).GetProperty("dismissed").GetInt32(), Is.Zero);
+
+        await OnTimeAsync("dismissRun", "job", 10);
+        await _world.PassAsync(6);
+
+        Assert.That(await _world.OutstandingAsync("&name=check"), Is.EqualTo("check 10 skipped"));
+    }
+
     public void Dispose() => _world.Dispose();
 
     private string Sent(string name) => string.Join(' ', _world.CallsOf(name).Select(static call =>

@@ -125,6 +125,10 @@ internal static class DismissHandler
             .Where(time => time.Standing != Standing.Succeeded && (before.IsWatched || time.Latest is not null
                 || (time.Skip is { } skip && firstMs <= skip.ScheduledMs && skip.LastScheduledMs <= lastMs)))
             .DistinctBy(static time => time.ScheduledMs).ToList();
+
+        // A follower can still come to owe a time that has not reached it, so that row stays as it is.
+        if (before is { IsFollower: true, IsWatched: true })
+            times.RemoveAll(static time => time is { Standing: Standing.NotOwed, Latest: null });
         if (times.Count == 0)
             return (after, 0);
 
