@@ -149,6 +149,9 @@ internal sealed record NodeFigures
     /// <summary>The free share of the disk with the data, 0 to 1. Null if it is unknown.</summary>
     public required Func<double?> FreeDiskShare { get; init; }
 
+    /// <summary>The services that this node cannot reach although others can, with the errors. Null if none.</summary>
+    public Func<string?> MissedServices { get; init; } = static () => null;
+
     /// <summary>Empty before this node runs.</summary>
     public required Func<IReadOnlyList<MemberHealth>> Members { get; init; }
 }

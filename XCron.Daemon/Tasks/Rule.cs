@@ -102,4 +102,19 @@ internal readonly record struct Rule(ClusterVersion Since)
 
     /// <summary>Tasks can have in_order and needs, and a follower keeps a dismissal ahead of its time.</summary>
     public static Rule TimesInOrder => new(ClusterVersion.V05);
+
+    /// <summary>Renewals name the services that a node cannot reach, and ownership follows them.</summary>
+    public static Rule Handovers => new(ClusterVersion.V05);
+
+    /// <summary>Nodes have further kinds of incidents.</summary>
+    public static Rule MoreNodeIncidents => new(ClusterVersion.V05);
+
+    /// <summary>A person can drain a node.</summary>
+    public static Rule DrainedNodes => new(ClusterVersion.V05);
+
+    /// <summary>A failed attempt stores the address that it went to.</summary>
+    public static Rule AddressesOfAttempts => new(ClusterVersion.V05);
+
+    /// <summary>An alert that one node cannot deliver is sent by another.</summary>
+    public static Rule AlertsTakeTurns => new(ClusterVersion.V05);
 }

@@ -260,7 +260,7 @@ internal sealed class IncidentTable
 
     private static void RequireKnown(IncidentKind kind)
     {
-        if (kind is < IncidentKind.TaskFailing or > IncidentKind.RunsOutstanding)
+        if (kind == IncidentKind.Unspecified || !Enum.IsDefined(kind))
             throw new InvalidDataException($"This version does not know the incident kind {(int)kind}.");
     }
 

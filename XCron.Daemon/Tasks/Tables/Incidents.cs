@@ -27,6 +27,8 @@ internal static class IncidentNames
         IncidentKind.DiskNearlyFull => "disk_nearly_full",
         IncidentKind.CalendarEnding => "calendar_ending",
         IncidentKind.RunsOutstanding => "runs_outstanding",
+        IncidentKind.NodeCannotReach => "node_cannot_reach",
+        IncidentKind.SettingsDiffer => "settings_differ",
         _ => throw new UnreachableException($"No kind of incident: {kind}."),
     };
 }
