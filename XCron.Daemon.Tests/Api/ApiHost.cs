@@ -74,6 +74,7 @@ internal sealed class ApiHost
             ChangeMembers = static (_, _, _) => Task.FromResult<MemberOutcome>(new MemberOutcome.NoLeader()),
             Sender = new TestSender
             {
+                TestOnAllNodes = static (_, _) => Task.FromResult<(string, CallbackTest)[]>([]),
                 TestCallback = static (_, _) =>
                     Task.FromResult(new CallbackTest(false, 0, "this node does not send", TimeSpan.Zero, "")),
                 AlertTargets = () => _alertTargets,

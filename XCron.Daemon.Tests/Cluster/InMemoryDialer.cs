@@ -27,6 +27,14 @@ internal sealed class InMemoryDialer : IPeerDialer
     public Task<StatusReply> StatusAsync(string address, StatusRequest request, CancellationToken cancellationToken) =>
         CallAsync<StatusReply>(address, () => throw Down(address), cancellationToken);
 
+    public Task<ProbeReply> ProbeServiceAsync(
+        string address, ProbeRequest request, CancellationToken cancellationToken) =>
+        CallAsync<ProbeReply>(address, () => throw Down(address), cancellationToken);
+
+    public Task<TestReply> TestCallbackAsync(
+        string address, TestRequest request, CancellationToken cancellationToken) =>
+        CallAsync<TestReply>(address, () => throw Down(address), cancellationToken);
+
     private static PeerCallException Down(string address) => new($"{address}: down", refused: false);
 
     private static async Task<T> CallAsync<T>(string address, Func<Task<T>> answer, CancellationToken cancellationToken)

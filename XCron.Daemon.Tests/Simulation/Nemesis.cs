@@ -182,7 +182,11 @@ internal sealed class Nemesis
                     StopOne(victim);
                 break;
             case FaultKind.Refusal:
-                _world.Target.Refuse($"ok{Random.Next(2)}.test", Random.NextInt64(20 * _unitMs));
+                var (host, lengthMs) = ($"ok{Random.Next(2)}.test", Random.NextInt64(20 * _unitMs));
+                if (lengthMs % 2 == 0)
+                    _world.Target.Refuse(host, lengthMs);
+                else
+                    _world.Target.Block(host, victim.Id, lengthMs);
                 break;
             case FaultKind.Join:
                 return _members.Join();

@@ -16,6 +16,14 @@ internal sealed class SimulatedDialer(NodeId self, SimulationWorld world) : IPee
         string address, IdentifyRequest request, CancellationToken cancellationToken) =>
         CallAsync(address, there => IdentifyAsync(there, request), cancellationToken);
 
+    public Task<ProbeReply> ProbeServiceAsync(
+        string address, ProbeRequest request, CancellationToken cancellationToken) =>
+        CallAsync(address, there => there.Scheduler.Cluster.Probe(request, CancellationToken.None), cancellationToken);
+
+    public Task<TestReply> TestCallbackAsync(
+        string address, TestRequest request, CancellationToken cancellationToken) =>
+        CallAsync(address, there => there.Scheduler.Cluster.Test(request, CancellationToken.None), cancellationToken);
+
     public Task<MemberReply> ChangeMembersAsync(
         string address, MemberRequest request, CancellationToken cancellationToken) =>
         CallAsync(

@@ -3,6 +3,7 @@ using System.Net;
 using XCron.Daemon.Callbacks;
 using XCron.Daemon.Tasks;
 using XCron.Daemon.Tests.Firing;
+using XCron.Raft;
 
 namespace XCron.Daemon.Tests.Simulation;
 
@@ -13,13 +14,35 @@ namespace XCron.Daemon.Tests.Simulation;
 internal sealed class SimulatedTarget(SimulationWorld world)
 {
     private readonly Dictionary<string, long> _refusingUntilMs = [];
+    private readonly Dictionary<(string Host, NodeId Node), (long UntilMs, bool IsSilent)> _firewalls = [];
     private readonly SimulatedWorkers _workers = new(world);
+
+    /// <summary>How many probes the nodes have made.</summary>
+    public int Probes { get; private set; }
+
+    /// <summary>The hosts that refuse half of all connections, at random.</summary>
+    public HashSet<string> Erratic { get; } = [];
 
     public HttpMessageHandler DoorOf(SchedulerProcess process) =>
         new FakeTarget((request, cancellationToken) => AnswerAsync(process, request, cancellationToken));
 
     /// <summary>The host takes no connection for so long.</summary>
     public void Refuse(string host, long ms) => _refusingUntilMs[host] = world.Time.NowMs + ms;
+
+    /// <summary>The same for one node. A silent firewall lets the connection wait for its timeout.</summary>
+    public void Block(string host, NodeId node, long ms, bool isSilent = false) =>
+        _firewalls[(host, node)] = (world.Time.NowMs + ms, isSilent);
+
+    private Task<HttpResponseMessage> ConnectAsync(bool isRefused, bool isSilent, CancellationToken cancellationToken)
+    {
+        const int TimeoutMs = 15_000;
+        var connected = new TaskCompletionSource<HttpResponseMessage>();
+        cancellationToken.Register(() => connected.TrySetCanceled(cancellationToken));
+        world.Agenda.After(isSilent ? TimeoutMs : 1, () => _ = isRefused
+            ? connected.TrySetException(new HttpRequestException("connection refused"))
+            : connected.TrySetResult(new HttpResponseMessage()));
+        return connected.Task;
+    }
 
     private Task<HttpResponseMessage> AnswerAsync(
         SchedulerProcess process, HttpRequestMessage request, CancellationToken cancellationToken)
@@ -28,7 +51,15 @@ internal sealed class SimulatedTarget(SimulationWorld world)
             return world.Alerts!.AnswerAsync(process);
 
         var host = request.RequestUri.Host.Split('.')[0].TrimEnd('0', '1', '2', '3', '4', '5', '6', '7', '8', '9');
-        var isRefused = _refusingUntilMs.GetValueOrDefault(request.RequestUri.Host) > world.Time.NowMs;
+        var firewall = _firewalls.GetValueOrDefault((request.RequestUri.Host, process.Session.Node));
+        var isBlocked = firewall.UntilMs > world.Time.NowMs;
+        var isRefused = isBlocked || _refusingUntilMs.GetValueOrDefault(request.RequestUri.Host) > world.Time.NowMs
+            || (Erratic.Contains(request.RequestUri.Host) && world.Random.Next(2) == 0);
+        if (request.Options.TryGetValue(Service.Probe, out _))
+        {
+            Probes++;
+            return ConnectAsync(isRefused, isBlocked && firewall.IsSilent, cancellationToken);
+        }
 
         // This is how the sender knows that its request may have arrived.
         var isJob = host == SimulatedWorkers.Host;
@@ -39,10 +70,7 @@ internal sealed class SimulatedTarget(SimulationWorld world)
         // Goes on in the sender's context, since that is where it is awaited.
         var answered = new TaskCompletionSource<HttpResponseMessage>();
         if (isRefused)
-        {
-            world.Agenda.After(1, () => answered.TrySetException(new HttpRequestException("connection refused")));
-            return answered.Task;
-        }
+            return ConnectAsync(isRefused, isBlocked && firewall.IsSilent, cancellationToken);
 
         var (status, delayMs) = isJob ? _workers.Take(call) : Behave(host, call.Attempt);
         cancellationToken.UnsafeRegister(

@@ -73,6 +73,34 @@ internal sealed class CallbackSender(
         nowMs => CallbackRequest.Build(notice, nowMs, options), definition: null, record: null, keepsText: true,
         stopping);
 
+    /// <summary>Does all that an attempt does before its first byte, on a new connection.</summary>
+    /// <returns>Empty if that works, or else the error. Null if this node could not try.</returns>
+    public async Task<string?> ProbeAsync(Service service, TimeSpan limit, CancellationToken stopping)
+    {
+        using var late = new CancellationTokenSource(limit, time);
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(late.Token, stopping);
+        CallbackStream.CheckBeforeFirstByte(static () => false);
+        try
+        {
+            var account = options.Accounts.Find(service.Origin, service.NamePrefix);
+            if (service.UsesToken && account?.Tokens is null)
+                return "no credentials";
+            if (service.UsesToken
+                && await GetTokenAsync(account!, service.Origin, either.Token, stopping) is { Token: null } refusal)
+                return refusal.Error;
+
+            using var request = new HttpRequestMessage(HttpMethod.Head, WrittenUrl.Parse(service.Origin));
+            request.Options.Set(Service.Probe, true);
+            using var response = await SendAsync(request, account, either.Token);
+            return "";
+        }
+        catch (Exception failure)
+        {
+            var hasTried = !stopping.IsCancellationRequested && CauseOf<ShortageException>(failure) is null;
+            return hasTried ? FailureText.Of(failure, limit) : null;
+        }
+    }
+
     public void Dispose() => _invoker.Dispose();
 
     private async Task<CallbackAnswer> SendAsync(
@@ -87,7 +115,7 @@ internal sealed class CallbackSender(
         try
         {
             var account = definition is null ? null : options.Accounts.Find(definition.Url, definition.Name);
-            var token = account?.Tokens is null || HasAuthorization(definition!)
+            var token = account?.Tokens is null || Service.HasAuthorization(definition!)
                 ? null
                 : await GetTokenAsync(account, definition!.Url, attempt.Token, stopping);
             if (token is { Token: null })
@@ -174,9 +202,6 @@ internal sealed class CallbackSender(
             return SendAsync(request, account, limit);
         }
     }
-
-    private static bool HasAuthorization(TaskDefinition definition) => definition.Headers.Any(
-        static header => header.Name.Equals("Authorization", StringComparison.OrdinalIgnoreCase));
 
     /// <summary>Returns the definition with the token among its headers, which errors do not quote.</summary>
     private static TaskDefinition Authorize(HttpRequestMessage request, TaskDefinition definition, string token)

@@ -19,6 +19,10 @@ internal sealed class ClusterPeerService(PeerOptions options, PeerIdentity ident
     // Set once, when the node has its log. Before that, this node cannot change the members.
     private volatile MemberChanges? _changes;
 
+    public required Func<ProbeRequest, CancellationToken, Task<ProbeReply>> Probe { get; init; }
+
+    public required Func<TestRequest, CancellationToken, Task<TestReply>> Test { get; init; }
+
     public void Attach(MemberChanges changes) => _changes = changes;
 
     public override Task<IdentifyReply> Identify(IdentifyRequest request, ServerCallContext context)
@@ -42,6 +46,18 @@ internal sealed class ClusterPeerService(PeerOptions options, PeerIdentity ident
         return _changes is { } changes
             ? await changes.AnswerAsync(request, cancellationToken)
             : MemberReplies.NotLeader;
+    }
+
+    public override Task<ProbeReply> ProbeService(ProbeRequest request, ServerCallContext context)
+    {
+        RequireSecret(request.SharedSecret);
+        return Probe(request, context.CancellationToken);
+    }
+
+    public override Task<TestReply> TestCallback(TestRequest request, ServerCallContext context)
+    {
+        RequireSecret(request.SharedSecret);
+        return Test(request, context.CancellationToken);
     }
 
     private void RequireSecret(string said)

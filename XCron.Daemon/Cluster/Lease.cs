@@ -94,6 +94,9 @@ internal sealed class Lease(
     /// <summary>Whether this node is not to get a vote.</summary>
     public bool StaysLearner { get; init; }
 
+    /// <summary>The nodes that may have this node's shards, because it cannot reach a service.</summary>
+    public Func<IEnumerable<NodeId>> YieldsTo { get; init; } = static () => [];
+
     /// <summary>Whether callbacks may be sent now.</summary>
     public bool MaySend => time.GetTimestamp() < Volatile.Read(ref _until) || IsAlone();
 
@@ -291,6 +294,7 @@ internal sealed class Lease(
                 Rules = ShardRules.Newest,
                 TaskMemoryBytes = TaskMemoryBytes,
                 StaysLearner = StaysLearner,
+                YieldsTo = { YieldsTo().Select(static node => node.Value) },
                 NowMs = time.GetUtcNow().ToUnixTimeMilliseconds(),
             };
 

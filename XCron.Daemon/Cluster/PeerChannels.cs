@@ -34,6 +34,14 @@ internal sealed class PeerChannels(
     public Task<StatusReply> StatusAsync(string address, StatusRequest request, CancellationToken cancellationToken) =>
         CallAsync(address, call => ClientAt(address).StatusAsync(request, call), cancellationToken);
 
+    public Task<ProbeReply> ProbeServiceAsync(
+        string address, ProbeRequest request, CancellationToken cancellationToken) =>
+        CallAsync(address, call => ClientAt(address).ProbeServiceAsync(request, call), cancellationToken);
+
+    public Task<TestReply> TestCallbackAsync(
+        string address, TestRequest request, CancellationToken cancellationToken) =>
+        CallAsync(address, call => ClientAt(address).TestCallbackAsync(request, call), cancellationToken);
+
     public void Dispose()
     {
         foreach (var channel in _channels.Values.Where(static channel => channel.IsValueCreated))
@@ -109,6 +117,10 @@ internal interface IPeerDialer
     Task<MemberReply> ChangeMembersAsync(string address, MemberRequest request, CancellationToken cancellationToken);
 
     Task<StatusReply> StatusAsync(string address, StatusRequest request, CancellationToken cancellationToken);
+
+    Task<ProbeReply> ProbeServiceAsync(string address, ProbeRequest request, CancellationToken cancellationToken);
+
+    Task<TestReply> TestCallbackAsync(string address, TestRequest request, CancellationToken cancellationToken);
 }
 
 /// <summary>The question that a member asks to learn which node is at an address.</summary>

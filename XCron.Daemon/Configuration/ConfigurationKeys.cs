@@ -133,6 +133,9 @@ internal static class ConfigurationKeys
         "How many of these callbacks go to the same host and port. This way, a slow service does not delay callbacks "
         + "to others. At most max_concurrent.");
 
+    public static readonly TypedKey<bool> HandOver = new("callback.hand_over", Defaults.Callback.HandOver,
+        ValueKinds.Flag(), "Whether this node gives its work to others if it cannot reach a service that they reach.");
+
     public static readonly TypedKey<IReadOnlyList<IPNetwork>> Allow = new("callback.allow", Defaults.Callback.Allow,
         ValueKinds.Networks(),
         "Networks that callbacks may reach, such as [\"10.0.0.0/8\"]. xcron checks the IP address that it connects to, "
@@ -288,7 +291,7 @@ internal static class ConfigurationKeys
         RaftDir, DefaultTimezone, RequestTimeout, MaxRequestBytes,
         MaxTaskMemoryBytes, OwnerTimeout, CompletedRetention, MisfireThreshold, DrainTimeout, PeerHosts, Join, Learner,
         Self, SharedSecret, ElectionTimeout, HeartbeatInterval, SegmentBytes, SnapshotLogBytes, MaxConcurrent,
-        MaxPerHost, Allow, Deny, Proxy, ProxyHosts, SigningSecrets, TargetCa, ClientCert, ClientKey,
+        MaxPerHost, HandOver, Allow, Deny, Proxy, ProxyHosts, SigningSecrets, TargetCa, ClientCert, ClientKey,
         AlertsTo, LateAfter, RemindAfter, HeartbeatUrl, ConsoleUrl, AlertLanguage,
         ApiKeys, Open, AllowedHosts, PeerCert, PeerKey, PeerCa, HttpCert, HttpKey, Level, Audit, Runs,
     ];

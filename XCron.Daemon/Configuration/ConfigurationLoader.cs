@@ -191,6 +191,7 @@ internal static class ConfigurationLoader
         {
             MaxConcurrent = values.Get(ConfigurationKeys.MaxConcurrent),
             MaxPerHost = values.Get(ConfigurationKeys.MaxPerHost),
+            HandOver = values.Get(ConfigurationKeys.HandOver),
             Allow = values.Get(ConfigurationKeys.Allow),
             Deny = values.Get(ConfigurationKeys.Deny),
             Proxy = values.Get(ConfigurationKeys.Proxy),

@@ -111,6 +111,8 @@ internal sealed class CallbackSection
 
     public int MaxPerHost { get; init; } = 64;
 
+    public bool HandOver { get; init; } = true;
+
     /// <summary>If not empty, callbacks may go only to these networks.</summary>
     public IReadOnlyList<IPNetwork> Allow { get; init; } = [];
 

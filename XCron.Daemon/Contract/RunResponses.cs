@@ -247,6 +247,36 @@ internal record CallbackTestResponse
     public string? Warning { get; init; }
 }
 
+internal sealed record ClusterTestResponse : CallbackTestResponse
+{
+    public ClusterTestResponse()
+    {
+    }
+
+    [SetsRequiredMembers]
+    public ClusterTestResponse(CallbackTestResponse test)
+        : base(test)
+    {
+    }
+
+    [Description("With all_nodes: the result of each node. The other fields are then those of the first failure.")]
+    public IReadOnlyList<NodeTest>? Nodes { get; init; }
+}
+
+internal sealed record NodeTest : CallbackTestResponse
+{
+    public NodeTest()
+    {
+    }
+
+    [SetsRequiredMembers]
+    public NodeTest(CallbackTestResponse test, string host)
+        : base(test) => Host = host;
+
+    [Description("The node that has sent it.")]
+    public required string Host { get; init; }
+}
+
 internal sealed record ReportResponse : ResponseWithWarnings
 {
     [Description("True if the worker should stop: its run was cancelled or has ended, or its attempt has failed.")]

@@ -9,6 +9,7 @@ using XCron.Daemon.Firing.Station;
 using XCron.Daemon.Http;
 using XCron.Daemon.Operations;
 using XCron.Daemon.Overview;
+using XCron.Daemon.Reach;
 using XCron.Daemon.Tasks;
 using XCron.Daemon.Tasks.Machine;
 using XCron.Daemon.Timing;
@@ -43,6 +44,8 @@ internal sealed class Scheduler : IAsyncDisposable
     private readonly ClusterView _clusterView;
     private readonly RecentRuns _runs;
     private readonly AlertStation _alerts;
+    private readonly Handover _handover;
+    private readonly TestCalls _tests;
 
     // Null until the node runs. Requests can arrive before that.
     private volatile MemberChanges? _changes;
@@ -69,7 +72,9 @@ internal sealed class Scheduler : IAsyncDisposable
         {
             IsAlone = () => _raft.IsAlone,
             IsBusy = () => _firing!.IsBusy,
-            IsUnfit = () => _firing!.IsShort || steadyTime.IsInDoubt || _liveness!.IsClockInDoubt,
+            IsUnfit = () => _firing!.IsShort || steadyTime.IsInDoubt || _liveness!.IsClockInDoubt
+                || _handover!.MissedBeforeStart is not null,
+            YieldsTo = () => _handover!.Takers,
             IsDiskFull = () => _raft.IsDiskFull,
             IsCalling = () => _firing!.Dispatcher is { InFlight: > 0, Waiting: 0 },
             RequestTimeout = options.RequestTimeout,
@@ -85,6 +90,10 @@ internal sealed class Scheduler : IAsyncDisposable
         _firing = new FiringStation(
             _state, _replica, () => _lease.MaySend && _time.Settled.IsCompleted, Session, _firingOptions, _time,
             around.FiringMetrics, _logger, around.Random.Next(), around.Targets, around.Start, around.LongestSleepMs);
+        var probes = new Probes(
+            Session.Node, LiveOthers, around.Dialer, options.Peer.SharedSecret, _firing.ProbeAsync,
+            around.LookInterval, _time);
+        _handover = HandoverOf(probes);
         _memory = new TaskMemory(
             _state,
             new EarlySweep(_state, _replica, Session, _firingOptions, _time),
@@ -96,10 +105,15 @@ internal sealed class Scheduler : IAsyncDisposable
         _clusterView = new ClusterView(
             _raft, _state, _liveness, around.Dialer, PartOptions.HttpAddress(options), options.Peer.SharedSecret,
             around.Machine, _time);
+        var figures = _clusterView.ForAlerts(_firing) with { MissedServices = () => _handover.MissedServices };
         _alerts = new AlertStation(
-            _state, _replica, Session, options.Alerts, _clusterView.ForAlerts(_firing), _firing.SendAsync, _time,
-            _logger);
-        Cluster = new ClusterPeerService(around.Peer, around.Identity, _clusterView.Own);
+            _state, _replica, Session, options.Alerts, figures, _firing.SendAsync, _time, _logger);
+        _tests = new TestCalls(_firing, _alerts, _raft, around.Dialer, around.Peer, _time);
+        Cluster = new ClusterPeerService(around.Peer, around.Identity, _clusterView.Own)
+        {
+            Probe = probes.AnswerAsync,
+            Test = _tests.AnswerAsync,
+        };
         Readiness = new Readiness(_raft, _state, _firing, _lease, _liveness, _version, _lone, Session, _time);
         _runs = new RecentRuns(_state)
         {
@@ -173,6 +187,7 @@ internal sealed class Scheduler : IAsyncDisposable
             _lone.RunAsync(stopping),
             _lease.RunAsync(stopping),
             _liveness.RunAsync(stopping),
+            _handover.RunAsync(stopping),
             _version.RunAsync(stopping),
             lost.RunAsync(stopping),
             admission.RunAsync(wasMember: identity.Told is null || mark.IsSet, mark.TrySet, stopping),
@@ -233,9 +248,24 @@ internal sealed class Scheduler : IAsyncDisposable
         _state.Observe(Api.Events);
         _raft.Changed += _lease.MembersChanged;
         _lease.Regained += _firing.GoOn;
+        _handover.Changed += _lease.Hurry;
         _liveness.TimeSettled += _firing.GoOn;
         _around.Identity.Lone = _lone;
     }
+
+    private Handover HandoverOf(Probes probes)
+    {
+        var suspects = new Suspects(_firingOptions.Sender.Accounts);
+        var called = new CalledServices(_state, suspects, _firingOptions, _time);
+        _firing.AttemptMade += suspects.AttemptEnded;
+        return new Handover(_state, Session, suspects, probes, called, _around.LookInterval, _time, _logger)
+        {
+            IsOn = _options.Callback.HandOver,
+        };
+    }
+
+    private IEnumerable<Member> LiveOthers() => _raft.Membership.Members
+        .Where(member => member.Id != Session.Node && _state.Ownership.Find(member.Id) is not null);
 
     private async Task SettleAsync()
     {
@@ -299,7 +329,7 @@ internal sealed class Scheduler : IAsyncDisposable
             Runs = _runs,
             Cluster = _clusterView,
             ChangeMembers = ChangeMembersAsync,
-            Sender = new TestCalls(_firing, _alerts, _time).ToSender(),
+            Sender = _tests.ToSender(),
             Rates = _around.Rates,
             Keys = keys,
             TimeSettled = SettleAsync(),

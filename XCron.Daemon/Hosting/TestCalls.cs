@@ -1,29 +1,87 @@
+using Google.Protobuf;
+using Grpc.Core;
 using XCron.Daemon.Alerts;
 using XCron.Daemon.Callbacks;
+using XCron.Daemon.Cluster;
 using XCron.Daemon.Firing.Station;
 using XCron.Daemon.Operations.Runs;
 using XCron.Daemon.Tasks;
+using XCron.Proto.Cluster;
 using XCron.Proto.Tasks;
+using XCron.Raft;
 
 namespace XCron.Daemon.Hosting;
 
 /// <summary>Sends the requests of testCallback and testAlert, and measures how long they take.</summary>
-internal sealed class TestCalls(FiringStation firing, AlertStation alerts, TimeProvider time)
+internal sealed class TestCalls(
+    FiringStation firing, AlertStation alerts, IRaftAccess raft, IPeerDialer dialer, PeerOptions peer,
+    TimeProvider time)
 {
+    private readonly Lock _gate = new();
+    private long _lastId;
+
     public TestSender ToSender() => new()
     {
-        TestCallback = CallAsync,
+        TestCallback = (definition, cancellationToken) => CallAsync(definition, NextId(), cancellationToken),
+        TestOnAllNodes = (definition, cancellationToken) => Task.WhenAll(raft.Membership.Members.Select(
+            async member => (member.Address, await AskAsync(member, definition, cancellationToken)))),
         AlertTargets = () => [.. alerts.Addresses.Select(TargetOf)],
     };
 
-    private async Task<CallbackTest> CallAsync(TaskDefinition definition, CancellationToken cancellationToken)
+    /// <summary>Sends a test callback for another node.</summary>
+    public async Task<TestReply> AnswerAsync(TestRequest request, CancellationToken cancellationToken)
     {
-        var started = time.GetTimestamp();
-        var nowMs = time.GetUtcNow().ToUnixTimeMilliseconds();
+        var definition = TaskDefinition.Parser.ParseFrom(request.Definition);
+        var test = await CallAsync(definition, new TaskId(request.TaskId), cancellationToken);
+        return new TestReply
+        {
+            Ok = test.IsOk,
+            HttpStatus = test.HttpStatus,
+            Error = test.Error,
+            DurationMs = (long)test.Duration.TotalMilliseconds,
+            Answer = test.Answer,
+            HungUp = test.HasHungUp,
+        };
+    }
 
-        // No task has an id as small as the time, so each test has a run id that the receiver has not seen.
-        var answer = await firing.SendTestAsync(new TaskId(nowMs), definition, nowMs, cancellationToken);
-        return TestOf(answer, started);
+    /// <summary>No task has an id as small as the time, so the receiver has not seen the run id of a test.</summary>
+    private TaskId NextId()
+    {
+        lock (_gate)
+            return new TaskId(_lastId = Math.Max(_lastId + 1, time.GetUtcNow().ToUnixTimeMilliseconds()));
+    }
+
+    private async Task<CallbackTest> CallAsync(TaskDefinition definition, TaskId id, CancellationToken aborted)
+    {
+        var (started, nowMs) = (time.GetTimestamp(), time.GetUtcNow().ToUnixTimeMilliseconds());
+        return TestOf(await firing.SendTestAsync(id, definition, nowMs, aborted), started);
+    }
+
+    private async Task<CallbackTest> AskAsync(Member member, TaskDefinition definition, CancellationToken aborted)
+    {
+        if (member.Id == raft.Self)
+            return await CallAsync(definition, NextId(), aborted);
+
+        var (started, limit) = (time.GetTimestamp(), TimeSpan.FromMilliseconds(definition.TimeoutMs));
+        using var late = new CancellationTokenSource(limit + (2 * peer.ConnectTimeout), time);
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(late.Token, aborted);
+        var request = new TestRequest
+        {
+            SharedSecret = peer.SharedSecret, Definition = definition.ToByteString(), TaskId = NextId().Value,
+        };
+        try
+        {
+            var reply = await dialer.TestCallbackAsync(member.Address, request, either.Token);
+            var duration = TimeSpan.FromMilliseconds(reply.DurationMs);
+            return new(reply.Ok, reply.HttpStatus, reply.Error, duration, reply.Answer) { HasHungUp = reply.HungUp };
+        }
+        catch (Exception failure) when (failure is PeerCallException or OperationCanceledException)
+        {
+            var error = failure.InnerException is RpcException { StatusCode: StatusCode.Unimplemented }
+                ? "that node is older than xcron 0.5, and has sent nothing"
+                : "that node has not answered";
+            return TestOf(new CallbackAnswer { IsOk = false, Error = error }, started);
+        }
     }
 
     private AlertTarget TargetOf(AlertAddress to) => new(to.ToString(), to.Hash, to.Tasks, async cancellationToken =>

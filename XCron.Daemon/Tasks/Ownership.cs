@@ -46,6 +46,9 @@ internal sealed record Ownership
     /// </summary>
     public int Rules { get; init; }
 
+    /// <summary>The owners as they would be if no session yielded. Snapshots store these.</summary>
+    public ImmutableArray<OwnerSession> Homes { get => field.IsDefault ? Owners : field; private init; }
+
     public OwnerSession Of(ShardId shard) => Owners[shard.Value];
 
     public LiveSession? Find(NodeId node)
@@ -104,7 +107,7 @@ internal sealed record Ownership
         {
             LastRenewal = live.LastRenewal, DrainsFor = live.DrainsFor, Recalled = live.Recalled,
         }));
-        header.Owners.Add(Owners.Select(owner => owner.IsNone ? -1 : Live.IndexOf(Find(owner.Node)!)));
+        header.Owners.Add(Homes.Select(owner => owner.IsNone ? -1 : Live.IndexOf(Find(owner.Node)!)));
         header.Rules = (uint)Rules;
     }
 
@@ -126,10 +129,13 @@ internal sealed record Ownership
                     DrainsFor = one.DrainsFor, Recalled = one.Recalled,
                 }),
         ];
+        ImmutableArray<OwnerSession> homes =
+            [.. header.Owners.Select(place => place < 0 ? OwnerSession.None : live[place].Session)];
         return new Ownership
         {
             Live = live,
-            Owners = [.. header.Owners.Select(place => place < 0 ? OwnerSession.None : live[place].Session)],
+            Homes = homes,
+            Owners = ShardRules.HandOver(homes, live),
             Rules = (int)header.Rules,
         };
     }
@@ -148,7 +154,7 @@ internal sealed record Ownership
 
         // Most renewals change nothing here. Assigning the same sessions again would give the same owners.
         var isSame = rules == Rules && ShardRules.MayOwn(live).AsSpan().SequenceEqual(ShardRules.MayOwn(Live));
-        var owners = isSame ? Owners : ShardRules.Assign(rules, Owners, live);
-        return this with { Live = live, Rules = rules, Owners = owners };
+        var homes = isSame ? Homes : ShardRules.Assign(rules, Homes, live);
+        return this with { Live = live, Rules = rules, Homes = homes, Owners = ShardRules.HandOver(homes, live) };
     }
 }

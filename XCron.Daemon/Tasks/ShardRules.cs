@@ -25,18 +25,48 @@ internal static class ShardRules
         };
 
     /// <summary>
-    /// The healthy sessions. If there are none, those whose only problem is a full disk. If there are none of these
-    /// either, all sessions. A session that drains is never included.
+    /// The healthy sessions, and of these the drained ones only if there are no others. If none is healthy, those whose
+    /// only problem is a full disk, or else all. A session that stops or is being removed is never included.
     /// </summary>
-    public static OwnerSession[] MayOwn(ImmutableArray<LiveSession> live)
+    public static OwnerSession[] MayOwn(ImmutableArray<LiveSession> live) => Best(Rank(live));
+
+    /// <summary>
+    /// Gives the shards of each session that yields to the healthy ones among those that it names. No other shard
+    /// moves, so the tasks of other nodes run where they would have run anyway.
+    /// </summary>
+    public static ImmutableArray<OwnerSession> HandOver(
+        ImmutableArray<OwnerSession> homes, ImmutableArray<LiveSession> live)
+    {
+        var owners = homes;
+        foreach (var giver in live.Where(Yields))
+        {
+            var takers = Best(Rank(live).Where(one => one.Fitness == Fitness.Healthy && !Yields(one.Live)
+                && giver.LastRenewal.YieldsTo.Contains(one.Live.Session.Node.Value)));
+            var given = 0;
+            if (takers.Length > 0)
+                owners = [.. owners.Select(owner => owner == giver.Session ? takers[given++ % takers.Length] : owner)];
+        }
+
+        return owners;
+
+        static bool Yields(LiveSession session) => session.LastRenewal.YieldsTo.Count > 0;
+    }
+
+    private static IEnumerable<(LiveSession Live, Fitness Fitness)> Rank(ImmutableArray<LiveSession> live)
     {
         var staying = live.Where(static session => !session.IsDraining).ToArray();
-        var bestMs = staying.Select(static session => session.LastRenewal.SlowestMs)
+
+        // A drained node is fast because it is idle. That must not make the others look slow.
+        var bestMs = staying.Where(static session => !session.IsDrained)
+            .Select(static session => session.LastRenewal.SlowestMs)
             .Where(static slowestMs => slowestMs > 0).DefaultIfEmpty(0).Min();
-        var well = staying.Where(session => !IsUnfitOrSlow(session.LastRenewal, bestMs)).ToArray();
-        var best = well.Where(static session => !session.LastRenewal.DiskFull).ToArray();
-        return [.. (best.Length > 0 ? best : well.Length > 0 ? well : staying).Select(static live => live.Session)];
+        return staying.Select(session => (session, IsUnfitOrSlow(session.LastRenewal, bestMs) ? Fitness.Unfit
+            : session.LastRenewal.DiskFull ? Fitness.DiskFull : Fitness.Healthy));
     }
+
+    private static OwnerSession[] Best(IEnumerable<(LiveSession Live, Fitness Fitness)> ranked) =>
+        ranked.GroupBy(static one => (one.Fitness, one.Live.IsDrained), static one => one.Live.Session)
+            .MinBy(static group => group.Key)?.ToArray() ?? [];
 
     private static bool IsUnfitOrSlow(RenewSession last, long bestMs) =>
         last.Unfit || (last.SlowestMs > last.OwnerTimeoutMs / 4 && last.SlowestMs > 3 * bestMs);
@@ -89,5 +119,12 @@ internal static class ShardRules
             if (place >= 0)
                 counts[place]--;
         }
+    }
+
+    private enum Fitness
+    {
+        Healthy,
+        DiskFull,
+        Unfit,
     }
 }

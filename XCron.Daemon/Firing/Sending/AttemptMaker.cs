@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using XCron.Daemon.Callbacks;
 using XCron.Daemon.Tasks.Store;
+using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Firing.Sending;
 
@@ -16,6 +17,9 @@ internal sealed class AttemptMaker(
     TimeProvider time,
     IFiringMetrics metrics)
 {
+    /// <summary>Is told of each attempt that was made. It must return at once.</summary>
+    public Action<TargetId, TaskDefinition, CallbackAnswer>? Made { get; init; }
+
     /// <returns>The outcome. If the attempt is postponed, the caller keeps the ticket and tries again later.</returns>
     /// <exception cref="OperationCanceledException">This node stopped before there was room for the result.</exception>
     public async Task<SendOutcome> MakeAsync(AttemptTicket ticket, CancellationToken stopping)
@@ -61,6 +65,7 @@ internal sealed class AttemptMaker(
         {
             case SendOutcome.Made made:
                 Measure(permit.Record, made);
+                Made?.Invoke(ticket.Target, permit.Definition, made.Answer);
                 return batcher.AddAsync(results.Of(permit.Record, permit.Definition, made), stopping);
             case SendOutcome.PastDeadline:
                 return batcher.AddAsync(results.OfSkipped(permit.Record), stopping);

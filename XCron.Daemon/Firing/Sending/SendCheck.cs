@@ -22,10 +22,11 @@ internal sealed class SendCheck(
 {
     /// <summary>
     /// Whether other nodes should send the attempts that this node has not started: it is stopping, is being removed,
-    /// or has lost its shards because its disk is full.
+    /// or has lost its shards because it is drained, cannot reach a service or has a full disk.
     /// </summary>
     public bool IsLeaving => tasks.Ownership is var owners && owners.Find(self.Node) is { } live && live.Session == self
-        && (live.IsDraining || (live.LastRenewal.DiskFull && !owners.Owners.Contains(self)));
+        && (live.IsDraining || (!owners.Owners.Contains(self)
+            && (live.IsDrained || live.LastRenewal is { DiskFull: true } or { YieldsTo.Count: > 0 })));
 
     /// <summary>Whether this session still owns the task, so that it would also make the next claim.</summary>
     public bool IsOwned(in AttemptTicket ticket) => tasks.Find(ticket.Task) is { } record && IsOwned(record);

@@ -100,9 +100,15 @@ internal sealed class FiringStation : IStateObserver, IDisposable, IAsyncDisposa
             handler ?? CallbackSender.CreateHandler(options.Sender, time, logger), options.Sender, time, logger);
         var check = new SendCheck(tasks, replica, maySend, self, time);
         var results = new AttemptResults(tasks, new RetryPolicy(new Random(seeds.Next())), options, time);
-        var maker = new AttemptMaker(check, _attempts, _sender, results, Results, time, metrics);
+        var maker = new AttemptMaker(check, _attempts, _sender, results, Results, time, metrics)
+        {
+            Made = (target, definition, answer) => AttemptMade?.Invoke(target, definition, answer),
+        };
         Dispatcher = new AttemptDispatcher(tasks, check, _attempts, maker, options, time, logger, _start);
     }
+
+    /// <inheritdoc cref="AttemptMaker.Made"/>
+    public event Action<TargetId, TaskDefinition, CallbackAnswer>? AttemptMade;
 
     public TimingLoop Timing { get; }
 
@@ -175,6 +181,10 @@ internal sealed class FiringStation : IStateObserver, IDisposable, IAsyncDisposa
     /// <inheritdoc cref="CallbackSender.SendAsync(Notice, CancellationToken)"/>
     public Task<CallbackAnswer> SendAsync(Notice notice, CancellationToken cancellationToken) =>
         _sender.SendAsync(notice, cancellationToken);
+
+    /// <inheritdoc cref="CallbackSender.ProbeAsync"/>
+    public Task<string?> ProbeAsync(Service service, TimeSpan limit, CancellationToken cancellationToken) =>
+        _sender.ProbeAsync(service, limit, cancellationToken);
 
     /// <summary>Starts the loops for claims, attempts and results.</summary>
     public void StartLoops()

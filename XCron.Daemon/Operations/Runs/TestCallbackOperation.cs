@@ -9,18 +9,19 @@ using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Operations.Runs;
 
-/// <summary>POST /xcron/testCallback: sends a callback once from this node. Nothing is stored.</summary>
+/// <summary>POST /xcron/testCallback: sends a callback once from this node, or from each. Nothing is stored.</summary>
 internal sealed class TestCallbackOperation(TestSender sender, TaskValidator validator, PrefixGuard? guard)
-    : IBodyOperation<TaskDefinition, CallbackTestResponse>
+    : IBodyOperation<TestCallbackOperation.Request, ClusterTestResponse>
 {
     private const int MostAtOnce = 8;
     private const long LongestMs = 30_000;
     private const string NameDoc = "The callback is sent as if a task had this name, and so with its credentials.";
 
-    private static readonly ObjectReader<StrongBox<TaskDraft>> Reader =
-        new ObjectReader<StrongBox<TaskDraft>>()
+    private static readonly ObjectReader<Request> Reader =
+        new ObjectReader<Request>()
             .Add(TaskFields.Callback.Describe(FieldUse.Create), ReadCallback)
-            .Add(TaskFields.Name.Describe(FieldUse.Create) with { Doc = NameDoc }, ReadName);
+            .Add(TaskFields.Name.Describe(FieldUse.Create) with { Doc = NameDoc }, ReadName)
+            .Flag("all_nodes", "Every node sends it once.", static (request, value) => request.IsForAll = value);
 
     private static readonly ApiError TooMany = new(
         ApiCode.Overloaded,
@@ -31,34 +32,46 @@ internal sealed class TestCallbackOperation(TestSender sender, TaskValidator val
 
     public static FieldTable Fields => Reader.Fields;
 
-    public ApiError? Read(ReadOnlyMemory<byte> body, out TaskDefinition? request)
+    public ApiError? Read(ReadOnlyMemory<byte> body, out Request? request)
     {
-        var box = new StrongBox<TaskDraft>(new TaskDraft());
-        ref var task = ref box.Value;
-        var error = Reader.ReadDocument(body, box) ?? validator.CompleteRest(ref task);
+        request = new Request();
+        ref var task = ref request.Value;
+        var error = Reader.ReadDocument(body, request) ?? validator.CompleteRest(ref task);
 
         // Without a name, a team would get the credentials of unnamed tasks, which it cannot have.
         if (guard is not null && !task.IsSet(TaskFields.Name))
             task.Set(TaskFields.Name, Encoding.UTF8.GetBytes(guard.Prefix.Text));
         error ??= guard?.RefuseName(TaskFields.Name.Name, task.Text(TaskFields.Name));
         task.Set(TaskFields.Timeout, Math.Min(task.Number(TaskFields.Timeout), LongestMs));
-        request = error is null ? EncodedDefinition.Decode(task.Encode()) : null;
+        request.Definition = error is null ? EncodedDefinition.Decode(task.Encode()) : null;
         return error;
     }
 
-    public async ValueTask<ApiResult<CallbackTestResponse>> RunAsync(TaskDefinition request, ICaller caller)
+    public async ValueTask<ApiResult<ClusterTestResponse>> RunAsync(Request request, ICaller caller)
     {
         var key = caller.KeyId ?? "";
         try
         {
             return _underWay.AddOrUpdate(key, 1, static (_, count) => count + 1) > MostAtOnce
                 ? TooMany
-                : (await sender.TestCallback(request, caller.Aborted)).ToResponse();
+                : await SendAsync(request, caller.Aborted);
         }
         finally
         {
             _underWay.AddOrUpdate(key, 0, static (_, count) => count - 1);
         }
+    }
+
+    private async Task<ClusterTestResponse> SendAsync(Request request, CancellationToken aborted)
+    {
+        var all = request.IsForAll ? await sender.TestOnAllNodes(request.Definition!, aborted) : [];
+        if (all.Length == 0)
+            return new ClusterTestResponse((await sender.TestCallback(request.Definition!, aborted)).ToResponse());
+
+        return new ClusterTestResponse(all.MinBy(static node => node.Test.IsOk).Test.ToResponse())
+        {
+            Nodes = [.. all.Select(static node => new NodeTest(node.Test.ToResponse(), node.Host))],
+        };
     }
 
     private static bool ReadCallback(ref StrictJson json, FieldTable table, int field, StrongBox<TaskDraft> task)
@@ -69,6 +82,13 @@ internal sealed class TestCallbackOperation(TestSender sender, TaskValidator val
 
     private static bool ReadName(ref StrictJson json, FieldTable table, int field, StrongBox<TaskDraft> task) =>
         TaskFields.Name.Read(ref json, ref task.Value);
+
+    internal sealed class Request() : StrongBox<TaskDraft>(new TaskDraft())
+    {
+        public bool IsForAll { get; set; }
+
+        public TaskDefinition? Definition { get; set; }
+    }
 }
 
 /// <summary>The result of a test callback.</summary>
