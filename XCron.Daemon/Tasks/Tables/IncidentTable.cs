@@ -37,6 +37,7 @@ internal sealed class IncidentTable
     private readonly Dictionary<(IncidentKind, ulong), long> _ended = [];
     private readonly SortedDictionary<ulong, long> _told = [];
     private readonly Queue<RecordAlert> _messages = [];
+    private AlertRoute[] _routes = [];
     private long _news;
     private int _tasks;
 
@@ -57,7 +58,7 @@ internal sealed class IncidentTable
     {
         lock (_lock)
         {
-            var state = new AlertState { News = _news };
+            var state = new AlertState { News = _news, Routes = { _routes } };
             state.Incidents.AddRange(_incidents.Values);
             foreach (var (hash, told) in _told)
                 state.Addresses.Add(new ToldAddress { Hash = hash, Told = told });
@@ -85,6 +86,7 @@ internal sealed class IncidentTable
             _told[address.Hash] = address.Told;
         foreach (var message in state.Messages)
             _messages.Enqueue(message);
+        _routes = [.. state.Routes];
         _news = state.News;
     }
 
@@ -230,9 +232,16 @@ internal sealed class IncidentTable
     {
         lock (_lock)
         {
-            if (alert.Error.Length == 0)
+            if (alert.Error.Length == 0 && alert.Address != AlertTurns.Heartbeat)
                 _told[alert.Address] = Math.Max(alert.Told, _told.GetValueOrDefault(alert.Address));
-            foreach (var forgotten in _told.Keys.Except(alert.Configured).ToArray())
+
+            // A node speaks only for itself. After an upgrade, others may not have listed their addresses yet.
+            var doubted = alert.NodeId == 0
+                ? _told.Keys.Except(alert.Configured)
+                : _routes.Select(static route => route.Address).Append(alert.Address);
+            if (alert.NodeId != 0)
+                _routes = AlertTurns.Apply(_routes, alert);
+            foreach (var forgotten in doubted.Except(_routes.Select(static route => route.Address)).ToArray())
                 _told.Remove(forgotten);
             if (alert.SentMs != 0)
             {
