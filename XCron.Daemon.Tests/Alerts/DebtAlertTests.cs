@@ -166,6 +166,7 @@ internal sealed class DebtAlertTests : IDisposable
         var options = new AlertOptions { HeartbeatUrl = "https://watch.test/ping" };
         var heartbeat = new Heartbeat(
             options, _world.Tasks, _world.Proposer, _world.Self, Send, _world.Clock, NullLogger.Instance);
+        await ListAddressesAsync(options);
 
         for (var second = 0; second < 330; second++)
         {
@@ -208,12 +209,16 @@ internal sealed class DebtAlertTests : IDisposable
         };
     }
 
+    private Task ListAddressesAsync(AlertOptions options) => new AddressWatch(
+        _world.Tasks, _world.Proposer, _world.Self, options, static _ => true, _world.Clock).TurnAsync();
+
     /// <summary>Each call has a new notifier, as if another node had taken over.</summary>
     private async Task ListenAsync(AlertOptions options, int steps, int stepMs = 1000)
     {
         var (tasks, replica, self, clock) = (_world.Tasks, _world.Proposer, _world.Self, _world.Clock);
         var notifier = new Notifier(options.To[0], tasks, replica, self, options, Hear, clock, NullLogger.Instance);
         var reminders = new Reminders(tasks, replica, self, options, clock);
+        await ListAddressesAsync(options);
         for (var step = 0; step < steps; step++)
         {
             clock.Advance(stepMs);

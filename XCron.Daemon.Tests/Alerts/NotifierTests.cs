@@ -290,13 +290,15 @@ internal sealed class NotifierTests
         Assert.That(AlertAddress.TryParse(address, out var to));
         var replica = new MemoryReplica(_log);
         var proposer = new MemoryProposer(_log, replica);
+        var options = new AlertOptions { To = [to!] };
+        var watch = new AddressWatch(replica.Tasks, proposer, self, options, static _ => true, _clock);
         var notifier = new Notifier(
-            to!, replica.Tasks, proposer, self, new AlertOptions { To = [to!] }, HearAsync, _clock,
-            NullLogger.Instance);
+            to!, replica.Tasks, proposer, self, options, HearAsync, _clock, NullLogger.Instance);
         return new TestNode(proposer, async () =>
         {
             _clock.Advance(TurnMs);
             replica.Follow();
+            await watch.TurnAsync();
             await notifier.TurnAsync(CancellationToken.None);
         });
     }

@@ -20,6 +20,7 @@ internal sealed class AlertStation
     private readonly TimeProvider _time;
     private readonly ILogger _logger;
     private readonly NodeWatch _watch;
+    private readonly AddressWatch _addresses;
     private readonly CalendarWatch _calendars;
     private readonly DebtWatch _debts;
     private readonly Reminders _reminders;
@@ -52,6 +53,8 @@ internal sealed class AlertStation
     {
         (_options, _send, _time, _logger) = (options, send, time, logger);
         _watch = new NodeWatch(tasks, replica, self, options, figures, time, logger);
+        _addresses = new AddressWatch(
+            tasks, replica, self, options, node => figures.Members().Any(member => member.Id == node), time);
         _calendars = new CalendarWatch(tasks, replica, self, options, time);
         _debts = new DebtWatch(tasks, replica, self, time);
         _reminders = new Reminders(tasks, replica, self, options, time);
@@ -83,6 +86,7 @@ internal sealed class AlertStation
     /// <summary>Runs until it is stopped. A bug in alerts is logged, and stops neither a loop nor the node.</summary>
     public Task RunAsync(TimeSpan interval, CancellationToken stopping) => Task.WhenAll(
         Guard("Watching the nodes").RepeatAsync(_watch.TurnAsync, interval, stopping),
+        Guard("Listing the alert addresses").RepeatAsync(_addresses.TurnAsync, interval, stopping),
         Guard("Watching the calendars").RepeatAsync(_calendars.TurnAsync, interval, stopping),
         Guard("Watching done_within").RepeatAsync(() => _debts.TurnAsync(stopping), interval, stopping),
         Guard("Reminding of incidents").RepeatAsync(_reminders.TurnAsync, interval, stopping),
@@ -172,7 +176,7 @@ internal sealed class AlertStation
 internal static partial class AlertTrace
 {
     [LoggerMessage(3100, LogLevel.Warning,
-        "The alert to {Address} was not delivered ({Error}). xcron tries again in {Seconds} s.")]
+        "The alert to {Address} was not delivered ({Error}). This node waits {Seconds} s before it tries again.")]
     public static partial void AlertFailed(this ILogger logger, string address, string error, double seconds);
 
     [LoggerMessage(3102, LogLevel.Warning,

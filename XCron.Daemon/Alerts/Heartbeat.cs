@@ -2,13 +2,14 @@ using XCron.Daemon.Callbacks;
 using XCron.Daemon.Tasks;
 using XCron.Daemon.Tasks.Commands;
 using XCron.Daemon.Tasks.Tables;
+using XCron.Proto.Tasks;
 using XCron.Raft;
 
 namespace XCron.Daemon.Alerts;
 
 /// <summary>
 /// Requests heartbeat_url while the cluster can write, so that a service outside can tell people when it cannot. The
-/// node that sends the alerts does this.
+/// nodes take turns as for an alert address.
 /// </summary>
 internal sealed class Heartbeat(
     AlertOptions options,
@@ -34,9 +35,10 @@ internal sealed class Heartbeat(
         // A new URL is requested at once.
         if (options.HeartbeatUrl != _url)
             (_url, _last, _isFailing) = (options.HeartbeatUrl, null, false);
-        if (_url.Length == 0 || tasks.Ownership.Of(Notifier.Shard) != self)
+        if (_url.Length == 0 || Notifier.SenderOf(AlertTurns.Heartbeat, tasks) != self)
         {
-            _last = null;
+            // If all nodes fail, the turn comes back at once.
+            _last = _isFailing ? _last : null;
             return;
         }
 
@@ -47,10 +49,19 @@ internal sealed class Heartbeat(
 
         var answer = await send(new Notice(new Uri(_url), default, "heartbeat"), stopping);
         _last = (start, answer.IsOk ? Interval : AgainAfter);
+        if (answer.IsCutOff)
+            return;
 
         // A redirect can repeat the secret of the URL, so only its status is logged.
-        if (!answer.IsOk && !answer.IsCutOff && !_isFailing)
-            logger.HeartbeatFailed(answer.HttpStatus == 0 ? answer.Error : FailureText.OfStatus(answer.HttpStatus));
+        var error = answer.IsOk || answer.HttpStatus == 0 ? answer.Error : FailureText.OfStatus(answer.HttpStatus);
+        if (!answer.IsOk && !_isFailing)
+            logger.HeartbeatFailed(error);
         _isFailing = !answer.IsOk;
+        if (tasks.Version.Has(Rule.AlertsTakeTurns)
+            && (_isFailing || AlertTurns.LastFailure(AlertTurns.Heartbeat, tasks.Alerts) is not null))
+        {
+            await replica.ProposeAsync(TaskCommands.EncodeAlert(
+                new RecordAlert { Address = AlertTurns.Heartbeat, NodeId = self.Node.Value, Error = error }));
+        }
     }
 }

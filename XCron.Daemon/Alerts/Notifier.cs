@@ -8,10 +8,9 @@ using XCron.Raft;
 namespace XCron.Daemon.Alerts;
 
 /// <summary>
-/// Sends alerts to one address. Each node has a notifier for each address, but only the owner of <see cref="Shard"/>
-/// sends messages. If it dies, another node continues. The log contains which messages an address has received. So an
-/// address gets a message twice only if a node dies or is cut off after it has sent the message and before it has
-/// recorded this.
+/// Sends alerts to one address. Each node has a notifier for each of its addresses, but only one node has the turn.
+/// If it dies or cannot deliver, another node continues. The log contains which messages an address has received. So an
+/// address gets a message twice only if the response is lost, or if a node loses the turn before it has recorded it.
 /// </summary>
 internal sealed class Notifier(
     AlertAddress to,
@@ -23,7 +22,7 @@ internal sealed class Notifier(
     TimeProvider time,
     ILogger logger)
 {
-    /// <summary>The owner of this shard sends the messages. The choice of the shard does not matter.</summary>
+    /// <summary>The owner of this shard watches the cluster. The choice of the shard does not matter.</summary>
     public static readonly ShardId Shard = new(0);
 
     /// <summary>
@@ -51,6 +50,11 @@ internal sealed class Notifier(
     // The result of the last message, until it is in the log. No other message is sent before that.
     private RecordAlert? _unrecorded;
 
+    /// <summary>The session that has the turn for an address.</summary>
+    public static OwnerSession SenderOf(ulong address, ITaskReader tasks) => tasks.Version.Has(Rule.AlertsTakeTurns)
+        ? AlertTurns.SenderOf(address, tasks.Alerts, tasks.Ownership)
+        : tasks.Ownership.Of(Shard);
+
     /// <summary>Sends a message if necessary. Call this about once a second, from one thread at a time.</summary>
     public async Task TurnAsync(CancellationToken stopping)
     {
@@ -61,9 +65,13 @@ internal sealed class Notifier(
             return;
         }
 
-        if (tasks.Ownership.Of(Shard) != self)
+        if (SenderOf(to.Hash, tasks) != self)
         {
             _newsSince = null;
+
+            // Another node has delivered, so earlier failures must not delay the next message.
+            if (_waitsSince is not null && AlertTurns.LastFailure(to.Hash, tasks.Alerts) is null)
+                (_waitsSince, _wait) = (null, TimeSpan.Zero);
             return;
         }
 
@@ -79,20 +87,25 @@ internal sealed class Notifier(
         if (AlertMessage.Compose(state, told, options) is not { } waiting)
         {
             _newsSince = null;
-            if (told is null)
-                await RecordAsync(RecordOf(state.News));
+
+            // A failure ends too if its message is no longer needed.
+            if (told is null || AlertTurns.LastFailure(to.Hash, state) is not null)
+                await RecordAsync(RecordOf(told ?? state.News));
             else if (to.Tasks is not null && told < state.News)
                 await SkipAsync(state.News);
             return;
         }
 
         _newsSince ??= time.GetTimestamp();
-        var isTime = time.GetElapsedTime(_newsSince.Value) >= Together || HasWaitedByLog(state, waiting, told ?? 0);
+        var pause = AlertTurns.LastFailure(to.Hash, state) is { } failure
+            ? TimeSpan.FromMilliseconds(failure.WaitMs)
+            : Together;
+        var isTime = time.GetElapsedTime(_newsSince.Value) >= pause || WaitedByLog(state, waiting, told ?? 0) > pause;
         if (!isTime || IsWaiting() || IsFeishuBusy())
             return;
 
         // Another node may have taken over and sent the message. Only the log shows this.
-        if (!await replica.ReadBarrierAsync(stopping) || tasks.Ownership.Of(Shard) != self)
+        if (!await replica.ReadBarrierAsync(stopping) || SenderOf(to.Hash, tasks) != self)
             return;
         state = ReadState();
         var nowMs = time.GetUtcNow().ToUnixTimeMilliseconds();
@@ -125,6 +138,7 @@ internal sealed class Notifier(
             Incidents = { incidents.OfType<Incident>() },
             Addresses = { state.Addresses },
             Messages = { state.Messages },
+            Routes = { state.Routes },
         };
     }
 
@@ -188,8 +202,12 @@ internal sealed class Notifier(
         }
         else
         {
-            var asked = TimeSpan.FromMilliseconds(answer.RetryAfterMs);
-            _waitsSince = time.GetTimestamp();
+            var asked = TimeSpan.FromMilliseconds(Math.Min(answer.RetryAfterMs, LongestWait.TotalMilliseconds));
+
+            // After a first failure without a response, the next node tries at once. Otherwise, rate limits count.
+            if (record.NodeId != 0 && (answer.HttpStatus != 0 || _wait != TimeSpan.Zero))
+                record.WaitMs = (long)Math.Max(asked.TotalMilliseconds, Together.TotalMilliseconds);
+            _newsSince = _waitsSince = time.GetTimestamp();
             _wait = _wait == TimeSpan.Zero ? Together : _wait * 2;
             _wait = TimeSpan.FromTicks(Math.Min(Math.Max(_wait.Ticks, asked.Ticks), LongestWait.Ticks));
             logger.AlertFailed(to.ToString(), answer.Error, _wait.TotalSeconds);
@@ -200,15 +218,15 @@ internal sealed class Notifier(
     }
 
     /// <summary>
-    /// Whether the oldest event and the last message are both long enough ago. This includes the time in which other
+    /// The time since the oldest event or the last message, whichever is later. This includes the time in which other
     /// nodes had the turn, so restarts do not postpone a message. The node's own timer is for clocks that are behind.
     /// </summary>
-    private bool HasWaitedByLog(AlertState state, AlertMessage message, long told)
+    private TimeSpan WaitedByLog(AlertState state, AlertMessage message, long told)
     {
         var eventMs = message.Incidents.Min(incident =>
             incident.Opened > told ? incident.BeganMs : Math.Max(incident.EndedMs, incident.RenewedMs));
         var sentMs = state.Messages.LastOrDefault(sent => sent.Address == to.Hash)?.SentMs ?? 0;
-        return time.GetUtcNow().ToUnixTimeMilliseconds() - Math.Max(eventMs, sentMs) > Together.TotalMilliseconds;
+        return TimeSpan.FromMilliseconds(time.GetUtcNow().ToUnixTimeMilliseconds() - Math.Max(eventMs, sentMs));
     }
 
     private bool IsWaiting() => _waitsSince is { } since && time.GetElapsedTime(since) < _wait;
@@ -231,7 +249,10 @@ internal sealed class Notifier(
     private RecordAlert RecordOf(long told)
     {
         var record = new RecordAlert { Address = to.Hash, Told = told };
-        record.Configured.AddRange(options.To.Select(static address => address.Hash));
+        if (tasks.Version.Has(Rule.AlertsTakeTurns))
+            record.NodeId = self.Node.Value;
+        else
+            record.Configured.AddRange(options.To.Select(static address => address.Hash));
         return record;
     }
 

@@ -6,8 +6,8 @@ using XCron.Proto.Tasks;
 namespace XCron.Daemon.Alerts;
 
 /// <summary>
-/// Makes open incidents news again: after remind_after, and if further times have become outstanding. The owner of
-/// <see cref="Notifier.Shard"/> does this. The log has the time of the last reminder, so another node can take over.
+/// Makes open incidents news again: after remind_after, and if further times have become outstanding. A node that
+/// sends alerts does this. The log has the time of the last reminder, so another node can take over.
 /// </summary>
 internal sealed class Reminders(
     ITaskReader tasks, IReplica replica, OwnerSession self, AlertOptions options, TimeProvider time)
@@ -18,7 +18,7 @@ internal sealed class Reminders(
     /// <summary>Call this about once a second. A command that fails is repeated by the next call.</summary>
     public async Task TurnAsync()
     {
-        if (options.To.Count == 0 || !tasks.Version.Has(Rule.Reminders) || tasks.Ownership.Of(Notifier.Shard) != self)
+        if (!tasks.Version.Has(Rule.Reminders) || options.To.All(to => Notifier.SenderOf(to.Hash, tasks) != self))
             return;
         var (state, nowMs) = (tasks.Alerts, time.GetUtcNow().ToUnixTimeMilliseconds());
 
