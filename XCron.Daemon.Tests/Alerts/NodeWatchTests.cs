@@ -119,6 +119,12 @@ internal sealed class NodeWatchTests
         Assert.That(_log.Tasks.Alerts.Incidents, Has.Count.EqualTo(1), "over, and not told");
 
         await _watchOfNobody.TurnAsync();
+        Assert.That(_log.Tasks.Alerts.Addresses, Is.Not.Empty, "another node may have it");
+        var watch = new AddressWatch(
+            _log.Tasks, new MemoryProposer(_log), Self, new AlertOptions(), static _ => true, _clock);
+        await watch.TurnAsync();
+        _clock.Advance((long)AddressWatch.ForgetsAfter.TotalMilliseconds);
+        await watch.TurnAsync();
 
         Assert.That(_log.Tasks.Alerts.Incidents, Is.Empty);
         Assert.That(_log.Tasks.Alerts.Addresses, Is.Empty);

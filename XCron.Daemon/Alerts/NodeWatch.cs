@@ -83,7 +83,7 @@ internal sealed class NodeWatch(
 
         // If the last address was removed from the configuration, there is no notifier, and no message is waiting any
         // more.
-        if (options.To.Count == 0 && tasks.Alerts.Addresses.Count > 0
+        if (options.To.Count == 0 && !tasks.Version.Has(Rule.AlertsTakeTurns) && tasks.Alerts.Addresses.Count > 0
             && await replica.ProposeAsync(TaskCommands.EncodeAlert(new RecordAlert())) is ProposeOutcome.Applied)
         {
             logger.AlertsOff();
