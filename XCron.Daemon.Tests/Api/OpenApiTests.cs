@@ -29,18 +29,19 @@ internal sealed class OpenApiTests
         + Marks;
 
     private const string Job =
-        "secrets! revoked in_doubt timeout! heartbeat node accept_time heartbeat_time queue progress message stopping";
+        "secrets! revoked in_doubt timeout! heartbeat node accept_time heartbeat_time queue progress message stopping "
+        + "address";
 
     private const string FinishedRun =
         "run_sequence scheduled_time attempt status! http_status error response start_time end_time node secrets "
         + "after_run_id message hung_up work progress_millionths deciding_attempt missed missed_until url_changed"
-        + Marks;
+        + Marks + " address";
 
     private const string Marks = " dismissed extra had_failed";
 
     private const string DecidingAttempt =
         "run_sequence scheduled_time attempt status! http_status error response start_time end_time node message work "
-        + "progress_millionths";
+        + "progress_millionths address";
 
     private static readonly (string Name, string Method, string Fields, int[] Codes)[] Contract =
     [
