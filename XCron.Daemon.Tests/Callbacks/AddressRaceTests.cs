@@ -46,6 +46,18 @@ internal sealed class AddressRaceTests
         Assert.That((connection.CanRead, late.CanRead), Is.EqualTo((true, false)));
     }
 
+    [TestCase("10.0.0.1", false, "10.0.0.2 fd00::1 10.0.0.1")]
+    [TestCase("10.0.0.2", false, "fd00::1 10.0.0.1 10.0.0.2")]
+    [TestCase("fd00::1", true, "fd00::1 10.0.0.1 10.0.0.2")]
+    [TestCase("10.0.0.9", true, "fd00::1 10.0.0.1 10.0.0.2")]
+    public void A_retry_goes_round_both_families_and_never_to_a_former_address(string last, bool isKept, string order)
+    {
+        var ordered = new AddressPreference(IPAddress.Parse(last), isKept, default)
+            .Order([.. "10.0.0.2 10.0.0.1 fd00::1".Split(' ').Select(IPAddress.Parse)]);
+
+        Assert.That(string.Join(' ', ordered.AsEnumerable()), Is.EqualTo(order));
+    }
+
     [TestCase(SocketError.NetworkUnreachable, SocketError.ConnectionRefused, SocketError.ConnectionRefused)]
     [TestCase(SocketError.ConnectionRefused, SocketError.AddressNotAvailable, SocketError.ConnectionRefused)]
     [TestCase(SocketError.ConnectionRefused, SocketError.TooManyOpenSockets, SocketError.TooManyOpenSockets)]
@@ -105,7 +117,7 @@ internal sealed class AddressRaceTests
     }
 
     private Task<Stream> Run(string addresses, CancellationToken token) =>
-        AddressRace.RunAsync([.. addresses.Split(' ').Select(IPAddress.Parse)], ConnectAsync, _clock, token);
+        AddressRace.RunAsync([.. addresses.Split(' ').Select(IPAddress.Parse)], null, ConnectAsync, _clock, token);
 
     private async Task<Dial> AfterHeadStartAsync(CancellationToken token)
     {

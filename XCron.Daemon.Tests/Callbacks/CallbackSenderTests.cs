@@ -71,7 +71,7 @@ internal sealed class CallbackSenderTests
         var asked = 0;
         using var sender = Sender(new SenderOptions());
         var answer = await sender.SendAsync(
-            Record(), Sample.OneShot(_target.Url), TraceParent, () => ++asked < 1, token);
+            Record(), Sample.OneShot(_target.Url), TraceParent, new(() => ++asked < 1), token);
         sender.Dispose();
         await accepted;
 
@@ -240,7 +240,7 @@ internal sealed class CallbackSenderTests
         using var sender = Sender(new SenderOptions { SigningSecrets = secrets });
 
         var serving = _target.ServeAsync(2, Ok, token);
-        await sender.SendAsync(Record(), Sample.OneShot(_target.Url), TraceParent, static () => true, token);
+        await sender.SendAsync(Record(), Sample.OneShot(_target.Url), TraceParent, new(static () => true), token);
 
         var signed = Encoding.UTF8.GetBytes("289057701458138645-3.1581823755.{}");
         var expected = texts.Select(text => Convert.ToBase64String(
@@ -455,7 +455,7 @@ internal sealed class CallbackSenderTests
         });
 
         var answer = await sender.SendAsync(
-            Record(), Sample.OneShot($"http://localhost:{_target.Port}/"), TraceParent, static () => true, token);
+            Record(), Sample.OneShot($"http://localhost:{_target.Port}/"), TraceParent, new(static () => true), token);
 
         Assert.That(answer.Error, Does.Match("^address (127.0.0.1|::1) is not allowed$"));
     }
@@ -498,7 +498,7 @@ internal sealed class CallbackSenderTests
     }
 
     private Task<CallbackAnswer> SendAsync(TaskDefinition definition, CancellationToken token) =>
-        _sender.SendAsync(Record(), definition, TraceParent, static () => true, token);
+        _sender.SendAsync(Record(), definition, TraceParent, new(static () => true), token);
 
     private CallbackSender Sender(SenderOptions options) =>
         new(

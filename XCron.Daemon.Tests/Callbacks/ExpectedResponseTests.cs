@@ -184,7 +184,7 @@ internal sealed class ExpectedResponseTests
         var record = TestRuns.TaskWith(TestRuns.Claimed(1, 1, 1));
 
         var serving = target.ServeAsync(2, respond, token);
-        var answer = await sender.SendAsync(record, definition, "00-1-2-01", static () => true, token);
+        var answer = await sender.SendAsync(record, definition, "00-1-2-01", new(static () => true), token);
         await serving;
         return answer;
     }

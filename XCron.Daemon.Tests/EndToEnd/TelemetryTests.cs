@@ -89,7 +89,7 @@ internal sealed class TelemetryTests : DaemonFixture
             && log.Body.StringValue.Contains("failed for good", StringComparison.Ordinal));
         using (Assert.EnterMultipleScope())
         {
-            Assert.That(log.Body.StringValue, Does.EndWith("failed for good after attempt 1: HTTP 502"));
+            Assert.That(log.Body.StringValue, Does.EndWith("failed for good after attempt 1: HTTP 502 at 127.0.0.1"));
             Assert.That((log.TraceId, log.SpanId), Is.EqualTo((run.TraceId, run.SpanId)));
             Assert.That(run.Status.Code, Is.EqualTo(2));
             Assert.That(_collector.Metrics, Does.Contain("xcron.run.lateness"));

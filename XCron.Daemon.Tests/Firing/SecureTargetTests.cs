@@ -1,5 +1,7 @@
+using System.Net;
 using Microsoft.Extensions.Logging.Abstractions;
 using XCron.Daemon.Callbacks;
+using XCron.Daemon.Tasks.Runs;
 using XCron.Daemon.Tests.Tls;
 using XCron.Daemon.Tls;
 
@@ -151,6 +153,41 @@ internal sealed class SecureTargetTests
         Assert.That(options.Tls.InUse.Select(static one => one.Certificate.Subject), Has.Member("CN=pay"));
     }
 
+    [Test]
+    [Platform(Exclude = "MacOsX", Reason = "its loopback has only one IPv4 address")]
+    public async Task Retries_go_round_the_allowed_addresses_despite_an_open_connection(CancellationToken token)
+    {
+        var right = TlsTarget.Showing(_authority.Issue("shop", host: "shop.test"));
+        await using var first = new TlsTarget(right);
+        var port = new Uri(first.Url).Port;
+        await using var wrong = new TlsTarget(TlsTarget.Showing(_authority.Issue("old")), new(Host(2), port));
+        await using var denied = new TlsTarget(right, new(Host(3), port));
+        await using var last = new TlsTarget(right, new(Host(4), port));
+        var options = new SenderOptions
+        {
+            Tls = new CallbackTls(new(Authority: _authority.AuthorityPath), NullLoggerFactory.Instance, _clock),
+            DeniedNetworks = [new IPNetwork(Host(3), 32)],
+            LookUp = static _ => [Host(1), Host(4), Host(3), Host(2)],
+        };
+        using var sender = new CallbackSender(
+            CallbackSender.CreateHandler(options, _clock, NullLogger.Instance), options, _clock, NullLogger.Instance);
+        var (run, definition) = (TestRuns.Claimed(1, 1000, 1), Sample.OneShot($"https://shop.test:{port}/"));
+
+        List<string> results = [];
+        foreach (var work in (Work[])[Work.Failed, Work.NotStarted, Work.Unknown, Work.Failed, Work.None, Work.None])
+        {
+            var route = new AttemptRoute(static () => true);
+            var answer = await sender.SendAsync(TestRuns.TaskWith(run), definition, "00-1-2-01", route, token);
+            results.Add($"{route.Address!.GetAddressBytes()[^1]}:{answer.HttpStatus}");
+            var failed = run.EndedAs(RunStatus.Failed, 1000) with { Address = $"{route.Address}", Work = work };
+            run = run with { LastAttempt = work == Work.None ? null : failed };
+        }
+
+        Assert.That(results, Is.EqualTo(["1:200", "2:0", "4:200", "4:200", "1:200", "1:200"]));
+
+        static IPAddress Host(byte number) => new([127, 0, 0, number]);
+    }
+
     private CallbackSender Sender(string? authority = null, (string Certificate, string Key)? own = null)
     {
         var files = new CallbackTlsFiles(own?.Certificate, own?.Key, authority);
@@ -168,6 +205,6 @@ internal sealed class SecureTargetTests
         var record = TestRuns.TaskWith(TestRuns.Claimed(1, 1_581_823_751_042, 1));
         return sender.SendAsync(
             record, new(Sample.OneShot(url)) { Name = name },
-            "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01", static () => true, token);
+            "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01", new(static () => true), token);
     }
 }

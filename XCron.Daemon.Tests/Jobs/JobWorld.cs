@@ -67,6 +67,9 @@ internal sealed class JobWorld : IDisposable
     /// <summary>If false, no connection to the service can be made.</summary>
     public bool IsReachable { get; set; } = true;
 
+    /// <summary>Those of the service. Without any, it is as if behind a proxy.</summary>
+    public IPAddress[] Addresses { get; init; } = [];
+
     public MemoryProposer Replica => _proposer;
 
     /// <summary>The session that owns all shards.</summary>
@@ -220,11 +223,13 @@ internal sealed class JobWorld : IDisposable
     {
         if (!IsReachable)
             throw new HttpRequestException(HttpRequestError.ConnectionError);
-        Assert.That(CallbackStream.PassesLastCheck());
+        var address = (((AttemptRequest)request).Preference?.Order(Addresses) ?? Addresses).FirstOrDefault();
+        Assert.That(CallbackStream.PassesLastCheck(address));
         var call = new Call(
             request.RequestUri!.AbsolutePath[1..], HeaderOf("Run-Id")!, HeaderOf("Scheduled-Time")!,
             HeaderOf("Report-Token"), HeaderOf("After-Run-Id"), Clock.NowMs - StartMs, HeaderOf("Heartbeat"))
         {
+            Address = address,
             Body = request.Content is null ? "" : await request.Content.ReadAsStringAsync(cancellationToken),
         };
         Calls.Add(call);
@@ -241,5 +246,7 @@ internal sealed class JobWorld : IDisposable
         string Task, string RunId, string Time, string? Token, string? AfterRunId, long AtMs, string? Heartbeat)
     {
         public string Body { get; init; } = "";
+
+        public IPAddress? Address { get; init; }
     }
 }

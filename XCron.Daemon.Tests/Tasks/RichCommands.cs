@@ -77,6 +77,7 @@ internal sealed class RichCommands(int seed, SchedulerState state)
         {
             attempt.Answer = attempt.Outcome == AttemptOutcome.Failed ? "<p>\"忙\" 😀\0\n" : "";
             attempt.Work = attempt.Outcome == AttemptOutcome.Failed ? 1 + (Math.Abs(attempt.HttpStatus) % 4) : 0;
+            attempt.Address = attempt.Outcome == AttemptOutcome.Failed ? "fd00::1" : "";
             attempt.HungUp = attempt.HttpStatus % 3 == 0;
             if (random.Next(10) == 0)
                 attempt.Outcome = AttemptOutcome.Returned;

@@ -70,7 +70,10 @@ internal sealed class TestAuthority : IDisposable
             uses.Add(new Oid(ClientUse));
         request.CertificateExtensions.Add(new X509EnhancedKeyUsageExtension(uses, critical: false));
         var names = new SubjectAlternativeNameBuilder();
-        names.AddIpAddress(System.Net.IPAddress.Parse(host));
+        if (System.Net.IPAddress.TryParse(host, out var address))
+            names.AddIpAddress(address);
+        else
+            names.AddDnsName(host);
         request.CertificateExtensions.Add(names.Build());
         if (issuerAt is not null)
         {

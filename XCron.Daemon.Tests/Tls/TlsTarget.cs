@@ -9,13 +9,14 @@ namespace XCron.Daemon.Tests.Tls;
 /// <summary>A target on the loopback that shows a certificate and answers every request with 200.</summary>
 internal sealed class TlsTarget : IAsyncDisposable
 {
-    private readonly TcpListener _listener = new(IPAddress.Loopback, 0);
+    private readonly TcpListener _listener;
     private readonly SslServerAuthenticationOptions _options;
     private readonly CancellationTokenSource _stopping = new();
     private readonly Task _accepting;
 
-    public TlsTarget(SslServerAuthenticationOptions options)
+    public TlsTarget(SslServerAuthenticationOptions options, IPEndPoint? at = null)
     {
+        _listener = new TcpListener(at ?? new IPEndPoint(IPAddress.Loopback, 0));
         _options = options;
         _listener.Start();
         _accepting = AcceptAsync();

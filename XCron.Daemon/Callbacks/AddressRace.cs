@@ -16,19 +16,20 @@ internal static class AddressRace
     public static readonly TimeSpan HeadStart = TimeSpan.FromMilliseconds(200);
 
     /// <param name="addresses">At least one, the preferred one first. The rules must allow all of them.</param>
+    /// <param name="preference">For a retry, it decides the order. Otherwise null.</param>
     /// <param name="connect">Connects to one address.</param>
     /// <param name="time">The clock.</param>
     /// <param name="cancellationToken">Ends all tries.</param>
     /// <exception cref="SocketException">All addresses have failed.</exception>
     /// <exception cref="ShortageException">Likewise, and this machine is to blame for one of them.</exception>
     public static async Task<Stream> RunAsync(
-        IPAddress[] addresses, Func<IPAddress, CancellationToken, Task<Stream>> connect, TimeProvider time,
-        CancellationToken cancellationToken)
+        IPAddress[] addresses, AddressPreference? preference, Func<IPAddress, CancellationToken, Task<Stream>> connect,
+        TimeProvider time, CancellationToken cancellationToken)
     {
         if (addresses is [var only])
             return await connect(only, cancellationToken);
 
-        var waiting = new Queue<IPAddress>(Interleave(addresses));
+        var waiting = new Queue<IPAddress>(preference?.Order(addresses) ?? Interleave(addresses));
         List<Entrant> racing = [];
         List<Exception> failures = [];
         try
@@ -44,7 +45,10 @@ internal static class AddressRace
                 }
 
                 var any = (Task)Task.WhenAny(racing.Select(static entrant => entrant.Connecting));
-                await any.WaitAsync(waiting.Count > 0 ? HeadStart : Timeout.InfiniteTimeSpan, time, cancellationToken)
+                var headStart = waiting.TryPeek(out var next)
+                    ? preference?.HeadStartOf(address!, next) ?? HeadStart
+                    : Timeout.InfiniteTimeSpan;
+                await any.WaitAsync(headStart, time, cancellationToken)
                     .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
                 while (racing.Find(static entrant => entrant.Connecting.IsCompleted) is { } ended)
                 {

@@ -16,6 +16,9 @@ internal sealed class CallbackConnector(
     /// <summary>How long to wait for the address of a host behind the proxy. Often, only the proxy knows it.</summary>
     private static readonly TimeSpan LookBehindProxy = TimeSpan.FromSeconds(1);
 
+    // The address of each connection that goes through no proxy.
+    private readonly ConditionalWeakTable<Stream, IPAddress> _addresses = [];
+
     // The number of open connections, including idle ones. Changed when a connection is opened or closed, and read
     // before each request.
     private int _open;
@@ -31,11 +34,14 @@ internal sealed class CallbackConnector(
         {
             var handler = newHandler();
             handler.ConnectCallback = ConnectAsync;
+            handler.PlaintextStreamFilter = (made, _) => ValueTask.FromResult<Stream>(new CallbackStream(
+                made.PlaintextStream, _addresses.TryGetValue(made.PlaintextStream, out var address) ? address : null));
             (handler.UseProxy, handler.Proxy) = (proxy is not null, proxy);
             return handler;
         },
         proxy,
-        () => Volatile.Read(ref _open) > mostKept);
+        () => Volatile.Read(ref _open) > mostKept,
+        HasChoice);
 
     /// <summary>For https with the handshake done.</summary>
     /// <exception cref="ShortageException">This machine has no free port or file descriptor.</exception>
@@ -52,16 +58,30 @@ internal sealed class CallbackConnector(
             : tls;
         try
         {
-            var connection = proxy is not null && proxy.Serves(target)
-                ? await ConnectAsync(proxy, target, cancellationToken)
-                : await ConnectAsync(endPoint, rules.Allows, cancellationToken);
-            return isEncrypted ? await own.SecureAsync(connection, endPoint.Host, cancellationToken) : connection;
+            var attempt = context.InitialRequestMessage as AttemptRequest;
+            var isDirect = proxy is null || !proxy.Serves(target);
+            var connection = isDirect
+                ? await ConnectAsync(endPoint, rules.Allows, attempt, cancellationToken)
+                : await ConnectAsync(proxy!, target, cancellationToken);
+            var stream = isEncrypted ? await own.SecureAsync(connection, endPoint.Host, cancellationToken) : connection;
+            if (isDirect)
+                _addresses.Add(stream, ((CountedStream)connection).Address);
+            return stream;
         }
         catch (Exception failure) when (ShortageException.Behind(failure) is { } shortage)
         {
             throw shortage;
         }
     }
+
+    /// <summary>
+    /// Whether the request is a retry to a host that may have several addresses. This includes one without a
+    /// preference: an attempt learns no address while it waits for a handshake that another attempt has begun.
+    /// </summary>
+    private bool HasChoice(HttpRequestMessage request) =>
+        request is AttemptRequest { IsRetry: true, RequestUri: { } url } retry
+        && url.HostNameType is not (UriHostNameType.IPv4 or UriHostNameType.IPv6) && proxy?.Serves(url) != true
+        && (names.LastOf(url.IdnHost) is { } known ? known.Count(rules.Allows) > 1 : retry.Preference is not null);
 
     /// <summary>The rules apply to the target. The proxy can have any address, because the operator chose it.</summary>
     private async ValueTask<Stream> ConnectAsync(CallbackProxy through, Uri target, CancellationToken cancellationToken)
@@ -74,7 +94,7 @@ internal sealed class CallbackConnector(
         Stream? connection = null;
         try
         {
-            connection = await ConnectAsync(through.EndPoint, static _ => true, cancellationToken);
+            connection = await ConnectAsync(through.EndPoint, static _ => true, attempt: null, cancellationToken);
             if (target.Scheme == Uri.UriSchemeHttps)
                 await through.OpenTunnelAsync(connection, target, cancellationToken);
             return connection;
@@ -109,7 +129,7 @@ internal sealed class CallbackConnector(
         IPAddress.TryParse(host, out var literal) ? [literal] : await names.FindAsync(host, cancellationToken);
 
     private async ValueTask<Stream> ConnectAsync(
-        DnsEndPoint endPoint, Predicate<IPAddress> allows, CancellationToken cancellationToken)
+        DnsEndPoint endPoint, Predicate<IPAddress> allows, AttemptRequest? attempt, CancellationToken cancellationToken)
     {
         var addresses = await FindAsync(endPoint.Host, cancellationToken);
         var allowed = Array.FindAll(addresses, allows);
@@ -118,8 +138,21 @@ internal sealed class CallbackConnector(
                 ? $"host {endPoint.Host} has no address"
                 : $"address {addresses[0]} is not allowed");
 
-        return await AddressRace.RunAsync(
-            allowed, (address, token) => ConnectAsync(address, endPoint.Port, token), time, cancellationToken);
+        // If all addresses stay silent, the attempt names the first one.
+        attempt?.Route?.NoteDialed((attempt.Preference?.Order(allowed) ?? allowed)[0]);
+        try
+        {
+            var connection = await AddressRace.RunAsync(
+                allowed, attempt?.Preference, (address, token) => ConnectAsync(address, endPoint.Port, token), time,
+                cancellationToken);
+            attempt?.Route?.NoteDialed(((CountedStream)connection).Address);
+            return connection;
+        }
+        catch (SocketException failure) when (failure.Data[nameof(IPAddress)] is IPAddress address)
+        {
+            attempt?.Route?.NoteDialed(address);
+            throw;
+        }
     }
 
     private async Task<Stream> ConnectAsync(IPAddress address, int port, CancellationToken cancellationToken)
@@ -129,7 +162,7 @@ internal sealed class CallbackConnector(
         {
             await socket.ConnectAsync(new IPEndPoint(address, port), cancellationToken);
             Interlocked.Increment(ref _open);
-            return new CountedStream(socket, () => Interlocked.Decrement(ref _open));
+            return new CountedStream(socket, address, () => Interlocked.Decrement(ref _open));
         }
         catch (SocketException none)
             when (none.SocketErrorCode == SocketError.AddressNotAvailable && IsWithinReach(address))
@@ -137,9 +170,10 @@ internal sealed class CallbackConnector(
             socket.Dispose();
             throw new ShortageException("this node has no local port left to connect from", none);
         }
-        catch
+        catch (Exception failure)
         {
             socket.Dispose();
+            failure.Data[nameof(IPAddress)] = address;
             throw;
         }
     }
@@ -162,7 +196,9 @@ internal sealed class CallbackConnector(
         }
     }
 
-    private sealed class BoundHandler(Func<HttpMessageHandler> newPool, CallbackProxy? proxy, Func<bool> areMany)
+    private sealed class BoundHandler(
+        Func<HttpMessageHandler> newPool, CallbackProxy? proxy, Func<bool> areMany,
+        Predicate<HttpRequestMessage> hasChoice)
         : DelegatingHandler(newPool())
     {
         // The pool of an account that a reload has replaced closes its idle connections, and is then collected.
@@ -174,16 +210,30 @@ internal sealed class CallbackConnector(
             if (areMany())
                 request.Headers.ConnectionClose = true;
             proxy?.Authorize(request);
+            if (hasChoice(request))
+                return SendAloneAsync(request, cancellationToken);
             return request.Options.TryGetValue(ServiceAccount.Option, out var account)
                 ? _pools.GetOrAdd(account, static (_, make) => new HttpMessageInvoker(make()), newPool)
                     .SendAsync(request, cancellationToken)
                 : base.SendAsync(request, cancellationToken);
         }
+
+        /// <summary>A shared pool would take any of its connections. This one closes when its response ends.</summary>
+        private async Task<HttpResponseMessage> SendAloneAsync(
+            HttpRequestMessage request, CancellationToken cancellationToken)
+        {
+            request.Headers.ConnectionClose = true;
+            using var pool = new HttpMessageInvoker(newPool());
+            return await pool.SendAsync(request, cancellationToken);
+        }
     }
 
-    private sealed class CountedStream(Socket socket, Action closed) : NetworkStream(socket, ownsSocket: true)
+    private sealed class CountedStream(Socket socket, IPAddress address, Action closed)
+        : NetworkStream(socket, ownsSocket: true)
     {
         private int _isClosed;
+
+        public IPAddress Address => address;
 
         protected override void Dispose(bool disposing)
         {

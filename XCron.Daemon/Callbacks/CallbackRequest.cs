@@ -27,8 +27,10 @@ internal static class CallbackRequest
         body = body.IsEmpty ? NoBody : StoredBody.ContentOf(body);
         var method = definition.Method.Length == 0 ? HttpMethod.Post : HttpMethod.Parse(definition.Method);
         var url = WrittenUrl.Parse(definition.Url);
-        var request = new HttpRequestMessage(method, url)
+        var request = new AttemptRequest(method, url)
         {
+            IsRetry = record.Run!.LastAttempt is not null,
+            Preference = AddressPreference.Of(record.Run, definition.TimeoutMs),
             Version = HttpVersion.Version11,
             VersionPolicy = HttpVersionPolicy.RequestVersionExact,
             Content = method == HttpMethod.Get ? null : new ReadOnlyMemoryContent(body),

@@ -42,20 +42,18 @@ internal sealed class CallbackSender(
         // nobody knows whether the server has read it. So this side closes them first.
         PooledConnectionIdleTimeout = TimeSpan.FromSeconds(1),
         PooledConnectionLifetime = TimeSpan.FromMinutes(2),
-        PlaintextStreamFilter = static (connection, _) =>
-            ValueTask.FromResult<Stream>(new CallbackStream(connection.PlaintextStream)),
     };
 
     /// <param name="record">The task, with the run to send as its <see cref="TaskRecord.Run"/>.</param>
     /// <param name="definition">The task's.</param>
     /// <param name="traceParent">The header.</param>
-    /// <param name="maySend">The last check, called right before the first byte is written.</param>
+    /// <param name="route">Makes the last check, and learns the address.</param>
     /// <param name="stopping">Cuts it off.</param>
     public Task<CallbackAnswer> SendAsync(
-        TaskRecord record, TaskDefinition definition, string traceParent, Func<bool> maySend,
+        TaskRecord record, TaskDefinition definition, string traceParent, AttemptRoute route,
         CancellationToken stopping)
     {
-        CallbackStream.CheckBeforeFirstByte(maySend);
+        AttemptRoute.Current = route;
         return SendAsync(
             nowMs => CallbackRequest.Build(record, definition, nowMs, options, traceParent),
             definition, record, keepsText: false, stopping);

@@ -1,3 +1,4 @@
+using System.Net;
 using System.Runtime.CompilerServices;
 
 namespace XCron.Daemon.Callbacks;
@@ -11,11 +12,8 @@ namespace XCron.Daemon.Callbacks;
 /// may have processed it. So a single attempt could send a GET four times. This stream reports an error instead.</para>
 /// <para>It keeps .NET from reusing a connection that the target is about to close: <see cref="ResponseHead"/>.</para>
 /// </summary>
-internal sealed class CallbackStream(Stream inner) : Stream
+internal sealed class CallbackStream(Stream inner, IPAddress? address = null) : Stream
 {
-    // Belongs to the request, not to its connection, which many requests use.
-    private static readonly AsyncLocal<Func<bool>?> LastCheck = new();
-
     // Set by writes and cleared by reads, because a read can be in progress while the request is sent.
     private volatile bool _isAwaited;
 
@@ -43,10 +41,10 @@ internal sealed class CallbackStream(Stream inner) : Stream
     /// Sets the last check for the request that the caller sends next. If the check returns false, the request fails
     /// with a <see cref="WithheldException"/>, and nothing is sent.
     /// </summary>
-    public static void CheckBeforeFirstByte(Func<bool> maySend) => LastCheck.Value = maySend;
+    public static void CheckBeforeFirstByte(Func<bool> maySend) => AttemptRoute.Current = new(maySend);
 
     /// <summary>Whoever writes the first byte of a request asks this first.</summary>
-    public static bool PassesLastCheck() => LastCheck.Value?.Invoke() != false;
+    public static bool PassesLastCheck(IPAddress? to = null) => AttemptRoute.Current?.MayWriteTo(to) != false;
 
     public override int Read(byte[] buffer, int offset, int count) => throw new NotSupportedException();
 
@@ -86,7 +84,7 @@ internal sealed class CallbackStream(Stream inner) : Stream
     {
         if (!_isAwaited)
         {
-            if (!PassesLastCheck())
+            if (!PassesLastCheck(address))
                 throw new WithheldException();
             _isLast = buffer.Span.IndexOf("\r\nConnection: close\r\n"u8) >= 0;
             _isAwaited = true;

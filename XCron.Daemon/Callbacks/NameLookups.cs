@@ -70,6 +70,17 @@ internal sealed class NameLookups
         }
     }
 
+    /// <summary>The result of the latest lookup, or null if there was none recently.</summary>
+    public IPAddress[]? LastOf(string name)
+    {
+        lock (_gate)
+        {
+            return _last.TryGetValue(name, out var last) && _time.GetElapsedTime(last.At) < Remembered
+                ? last.Addresses
+                : null;
+        }
+    }
+
     /// <summary>No DNS server responded in time.</summary>
     private static bool IsUnanswered(Exception failure) => failure
         is OperationCanceledException
@@ -97,16 +108,6 @@ internal sealed class NameLookups
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested && places == _places)
         {
             throw new ShortageException($"this node is already waiting for {MostAtOnce} DNS lookups");
-        }
-    }
-
-    private IPAddress[]? LastOf(string name)
-    {
-        lock (_gate)
-        {
-            return _last.TryGetValue(name, out var last) && _time.GetElapsedTime(last.At) < Remembered
-                ? last.Addresses
-                : null;
         }
     }
 

@@ -58,7 +58,11 @@ internal static class Words
                 ? run.Error
                 : Join("; ", run.Error, run.Message),
             run.Warning,
-            run.Attempt > 1 ? $"(attempt {run.Attempt})" : null);
+            run.Attempt > 1 ? $"(attempt {run.Attempt})" : null,
+            run.At);
+
+        /// <summary>Where the attempt with the error went.</summary>
+        public string? At => run is { Error: not null, Address: { } address } ? $"at {address}" : null;
     }
 
     /// <summary>The state of a task or the status of a run, in its colour.</summary>

@@ -69,6 +69,9 @@ internal record RunResponse
     [WrittenWith("attempt")]
     public string? Error { get; init; }
 
+    [Description("The IP address that the last failed attempt went to. Missing behind a proxy.")]
+    public string? Address { get; init; }
+
     [Description("The beginning of the response to a failed run, if it is text.")]
     public string? Answer { get; init; }
 

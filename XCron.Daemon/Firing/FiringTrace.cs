@@ -44,15 +44,15 @@ internal static partial class FiringTrace
     public static partial void CutOff(this ILogger logger, int inFlight, int results);
 
     [LoggerMessage(3011, LogLevel.Warning,
-        "Task {Task} ({Name}): run {Run} failed for good after attempt {Attempts}: {Error}")]
+        "Task {Task} ({Name}): run {Run} failed for good after attempt {Attempts}: {Error}{At}")]
     public static partial void RunFailed(
-        this ILogger logger, TaskId task, string name, string run, int attempts, string error);
+        this ILogger logger, TaskId task, string name, string run, int attempts, string error, string at);
 
     [LoggerMessage(3040, LogLevel.Information,
-        "Task {Task} ({Name}): run {Run} for {ScheduledTime} ended as {Status} after {Attempts} attempts. {Error}")]
+        "Task {Task} ({Name}): run {Run} for {ScheduledTime} ended as {Status} after {Attempts} attempts. {Error}{At}")]
     public static partial void RunFinished(
         this ILogger logger, TaskId task, string name, string run, string scheduledTime, string status, int attempts,
-        string error);
+        string error, string at);
 
     [LoggerMessage(3009, LogLevel.Critical, "The {Loop} loop failed. This node must stop.")]
     public static partial void LoopFailed(this ILogger logger, Exception exception, string loop);

@@ -118,7 +118,7 @@ internal static class RunTrace
         if (hasFailed)
         {
             var name = EncodedDefinition.NameOf(before.Definition);
-            logger.RunFailed(before.Id, name, RunId.Format(before.Id, run.Sequence), end.Attempt, end.Error);
+            logger.RunFailed(before.Id, name, RunId.Format(before.Id, run.Sequence), end.Attempt, end.Error, At(end));
         }
     }
 
@@ -130,9 +130,11 @@ internal static class RunTrace
         var (name, id) = (EncodedDefinition.NameOf(task.Definition), RunId.Format(task.Id, run.Sequence));
         var time = DateTimeOffset.FromUnixTimeMilliseconds(run.ScheduledMs)
             .ToString("yyyy-MM-ddTHH:mm:ss.fffZ", CultureInfo.InvariantCulture);
-        var status = run.Status.ToString().ToLowerInvariant();
-        logger.RunFinished(task.Id, name, run.Sequence == 0 ? "-" : id, time, status, run.Attempt, run.Error);
+        var (status, at) = (run.Status.ToString().ToLowerInvariant(), At(run));
+        logger.RunFinished(task.Id, name, run.Sequence == 0 ? "-" : id, time, status, run.Attempt, run.Error, at);
     }
+
+    private static string At(FinishedRun run) => run.Address.Length == 0 ? "" : $" at {run.Address}";
 
     /// <summary>The run's span.</summary>
     private static ActivityContext Of(TaskId task, long runSequence)

@@ -67,7 +67,7 @@ internal static class GetCommand
                     : next.Repair == RepairWords.Wait ? $"{Full(cli, next.ScheduledTime)}; in progress"
                     : $"{Full(cli, next.ScheduledTime)}; xcron retry {task.Label}"),
                 ("work", WorkOf(failed)),
-                ("last error", Styled.Red(failed?.Error)),
+                ("last error", Styled.Red(failed?.At is { } at ? $"{failed.Error} {at}" : failed?.Error)),
                 ("last answer", failed?.Answer),
                 ("predecessor", Styled.Red(task.PredecessorMissing ? "missing, so this task does not run" : null)),
                 ("followers", await FollowersAsync(cli.Api, [.. task.Followers ?? []])),

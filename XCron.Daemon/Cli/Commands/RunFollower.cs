@@ -60,7 +60,7 @@ internal sealed class RunFollower(Invocation cli, TaskResponse task, string runI
     private void Show(TaskRunResponse run)
     {
         if (run.Error is not null && _shownError != run.Error)
-            cli.Terminal.Note(Styled.Yellow($"An attempt failed: {run.Error}"));
+            cli.Terminal.Note(Styled.Yellow(Words.Join(" ", "An attempt failed:", run.Error, run.At)));
         _shownError = run.Error;
 
         // A log gets a line for each message and for each tenth of the work.

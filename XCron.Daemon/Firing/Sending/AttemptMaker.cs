@@ -44,14 +44,15 @@ internal sealed class AttemptMaker(
         var (startMs, started) = (time.GetUtcNow().ToUnixTimeMilliseconds(), time.GetTimestamp());
         using var span = RunTrace.StartAttempt(record, definition);
         var traceParent = RunTrace.Parent(span, record.Id, record.Run!.Sequence);
-        var answer = await sender.SendAsync(record, definition, traceParent, permit.MayWrite, stopping);
+        var route = new AttemptRoute(permit.MayWrite);
+        var answer = await sender.SendAsync(record, definition, traceParent, route, stopping);
         RunTrace.End(span, answer);
         return answer switch
         {
             { IsCutOff: true } => new SendOutcome.CutOff(),
             { IsWithheld: true } => permit.Withheld,
             { IsShortage: true } => new SendOutcome.Postponed(IsShortage: true),
-            _ => new SendOutcome.Made(answer, startMs, time.GetElapsedTime(started), permit.HasWritten),
+            _ => new SendOutcome.Made(answer, startMs, time.GetElapsedTime(started), permit.HasWritten, route.Address),
         };
     }
 

@@ -37,6 +37,8 @@ internal sealed class AttemptResults(ITaskReader tasks, RetryPolicy retries, Fir
         result.StartMs = made.StartMs;
         result.HttpStatus = answer.HttpStatus;
         result.HungUp = answer.HasHungUp && tasks.Version.Has(Rule.StoredWork);
+        if (outcome != AttemptOutcome.Succeeded && tasks.Version.Has(Rule.AddressesOfAttempts))
+            result.Address = made.Address?.ToString() ?? "";
         if (answer.IsOk)
             return result;
 

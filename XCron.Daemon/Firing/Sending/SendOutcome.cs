@@ -1,3 +1,4 @@
+using System.Net;
 using XCron.Daemon.Callbacks;
 
 namespace XCron.Daemon.Firing.Sending;
@@ -14,7 +15,9 @@ internal abstract record SendOutcome
     /// <param name="StartMs">When the attempt started, by the wall clock.</param>
     /// <param name="Took">How long it took, including the connection.</param>
     /// <param name="WasWritten">Whether the service may have received the request.</param>
-    public sealed record Made(CallbackAnswer Answer, long StartMs, TimeSpan Took, bool WasWritten = false)
+    /// <param name="Address">Where it went, if that is known.</param>
+    public sealed record Made(
+        CallbackAnswer Answer, long StartMs, TimeSpan Took, bool WasWritten = false, IPAddress? Address = null)
         : SendOutcome;
 
     /// <summary>Not sent: the attempt has ended or belongs to another session. There is nothing to record.</summary>

@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Net;
 using Google.Protobuf;
 using XCron.Daemon.Contract;
 using XCron.Daemon.Json;
@@ -52,7 +53,8 @@ internal static class RunTables
             .Doc("How many due times were skipped together.")
         .Time("missed_until", run => run.MissedUntilMs, (run, value) => run.MissedUntilMs = value)
         .Flag("url_changed", run => run.UrlChanged, (run, value) => run.UrlChanged = value)
-        .Marks(run => run.Marks, (run, value) => run.Marks = value);
+        .Marks(run => run.Marks, (run, value) => run.Marks = value)
+        .Address(run => run.Address, (run, value) => run.Address = value);
 
     public static LineTable<OpenRunMessage> Open(string prefix) => new LineTable<OpenRunMessage>(prefix)
         .Count("run_sequence", run => run.Sequence, (run, value) => run.Sequence = value).Required()
@@ -126,7 +128,8 @@ internal static class RunTables
         .Node("node", one => one.NodeId, (one, value) => one.NodeId = value)
         .Text("message", MaxMessage, one => one.Message, (one, value) => one.Message = value)
         .Choice("work", Works, one => one.Work, (one, value) => one.Work = value)
-        .Integer("progress_millionths", FinishedRun.Whole, one => one.Progress, (one, value) => one.Progress = value);
+        .Integer("progress_millionths", FinishedRun.Whole, one => one.Progress, (one, value) => one.Progress = value)
+        .Address(one => one.Address, (one, value) => one.Address = value);
 
     private static LineTable<LongJobMessage> Job(string prefix) => new LineTable<LongJobMessage>(prefix)
         .Secrets("secrets", job => job.Secrets, (job, value) => job.Secrets = value).Required()
@@ -147,7 +150,16 @@ internal static class RunTables
             .WrittenIf(job => job.HasProgress)
         .Text("message", MaxMessage, job => job.Message, (job, value) => job.Message = value)
         .Flag("stopping", job => job.Stopping, (job, value) => job.Stopping = value)
-            .Doc("Whether the run was cancelled, and waits for its worker to stop.");
+            .Doc("Whether the run was cancelled, and waits for its worker to stop.")
+        .Address(job => job.Address, (job, value) => job.Address = value);
+
+    private static LineTable<T> Address<T>(this LineTable<T> table, Func<T, string> get, Action<T, string> set)
+        where T : class, new() => table.Text("address", "an IP address", get, (target, text) =>
+        {
+            var isAddress = IPAddress.TryParse(text, out var address);
+            set(target, address?.ToString() ?? "");
+            return isAddress;
+        });
 
     private static LineTable<T> Node<T>(this LineTable<T> table, string name, Func<T, ulong> get, Action<T, ulong> set)
         where T : class, new() => table.Text(

@@ -20,7 +20,7 @@ internal sealed class TaskLineKind : ILineKind
 {
     /// <summary>A run with the longest error, response and deciding attempt, if each character is escaped.</summary>
     private const int MaxFinishedRunBytes =
-        1024 + (6 * ((4 * RunEnding.MostErrorCharacters) + RunEnding.MostAnswerCharacters));
+        1200 + (6 * ((4 * RunEnding.MostErrorCharacters) + RunEnding.MostAnswerCharacters));
 
     private const int MaxLedgerBytes = 160 * (Ledger.MaxDebts + 10);
 

@@ -21,8 +21,15 @@ internal static class FinishRules
     public static TaskRecord? Record(
         TaskRecord record, FinishAttempt attempt, OwnerSession session, ClusterVersion version)
     {
-        if (record.Runs?.Find(attempt.RunSequence) is not { } run || !run.IsAttempt(attempt.Attempt, session))
+        if (record.Runs?.Find(attempt.RunSequence) is not { } run || run.Attempt != attempt.Attempt)
             return null;
+
+        // If a report has overtaken the 202, the address is all that is new.
+        var addsAddress = attempt.Address.Length > 0 && run.Job is { Address: "" };
+        if (addsAddress)
+            run = JobRules.WithAddress(run, attempt.Address);
+        if (!run.IsAttempt(attempt.Attempt, session))
+            return addsAddress ? record.WithRun(run) : null;
 
         // A run that has ended once cannot count as skipped, so it is only given back.
         if (attempt.Outcome == AttemptOutcome.Skipped && !run.IsReopened)
@@ -42,6 +49,7 @@ internal static class FinishRules
             Status = attempt.Outcome == AttemptOutcome.Succeeded ? RunStatus.Ok : RunStatus.Failed,
             HttpStatus = attempt.HttpStatus,
             Error = RunEnding.Cut(attempt.Error, RunEnding.MostErrorCharacters),
+            Address = attempt.Address,
             Answer = RunEnding.Cut(attempt.Answer, RunEnding.MostAnswerCharacters),
             StartMs = attempt.StartMs,
             EndMs = attempt.EndMs,

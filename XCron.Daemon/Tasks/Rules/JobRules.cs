@@ -48,6 +48,15 @@ internal static class JobRules
     public static TaskRecord Accept(TaskRecord record, OpenRun run, long nowMs) =>
         record.WithRun(run.Accept(nowMs, record.Queue?.Name ?? ""));
 
+    /// <summary>Adds the address of the current attempt, whose worker may already have reported a failure.</summary>
+    public static OpenRun WithAddress(OpenRun run, string address) => run with
+    {
+        Job = run.Job! with { Address = address },
+        LastAttempt = run.LastAttempt is { } last && last.Attempt == run.Attempt
+            ? last with { Address = address }
+            : run.LastAttempt,
+    };
+
     /// <summary>The worker is silent or has used up its time. Returns null if this is not so.</summary>
     public static TaskRecord? Expire(
         TaskRecord record, OpenRun? run, long nowMs, long expireAtMs, ClusterVersion version)
@@ -76,8 +85,9 @@ internal static class JobRules
         var failure = run.EndedAs(RunStatus.Failed, nowMs) with
         {
             Error = RunEnding.Cut(error, RunEnding.MostErrorCharacters),
+            Address = run.Job!.Address,
             Work = work,
-            ProgressMillionths = (int)Math.Round((run.Job!.Progress ?? 0) * FinishedRun.Whole),
+            ProgressMillionths = (int)Math.Round((run.Job.Progress ?? 0) * FinishedRun.Whole),
         };
 
         // The state has no random numbers, so the jitter follows from the run.

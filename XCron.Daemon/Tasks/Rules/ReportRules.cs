@@ -69,6 +69,7 @@ internal static class ReportRules
         {
             Status = RunStatus.Ok,
             Error = "",
+            Address = "",
             Answer = "",
             Message = ReportToken.Mask(report.Message, ended.Secrets.Span),
             EndMs = report.NowMs,

@@ -220,7 +220,11 @@ internal static class RunEnding
     private static FinishedRun WithMarks(FinishedRun run, OpenRun open) =>
         run.Status == RunStatus.Cancelled && open.Marks.HasFlag(RunMarks.HadFailed)
         && (open.LastAttempt ?? run) is var last
-            ? run with { Marks = open.Marks, Error = last.Error, HttpStatus = last.HttpStatus, Answer = last.Answer }
+            ? run with
+            {
+                Marks = open.Marks, Error = last.Error, HttpStatus = last.HttpStatus, Answer = last.Answer,
+                Address = last.Address,
+            }
             : run with { Marks = open.Marks & ~RunMarks.HadFailed };
 
     /// <summary>Returns null unless the format is @delay and another run is allowed.</summary>

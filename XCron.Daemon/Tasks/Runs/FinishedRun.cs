@@ -21,6 +21,9 @@ internal sealed record FinishedRun
 
     public string Error { get; init; } = "";
 
+    /// <summary>The IP address that a failed attempt went to. Empty if it is unknown, as behind a proxy.</summary>
+    public string Address { get; init; } = "";
+
     /// <summary>
     /// The beginning of the response body of a failed run, if it is text. Only the latest failed run of a task has it.
     /// </summary>

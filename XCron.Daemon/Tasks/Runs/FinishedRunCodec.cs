@@ -60,6 +60,7 @@ internal static class FinishedRunCodec
             MissedUntilMs = fields.Number(FinishedRunMessage.MissedUntilMsFieldNumber),
             IsUrlChanged = fields.Flag(FinishedRunMessage.UrlChangedFieldNumber),
             Marks = StoredMarks.Read(fields.Number(FinishedRunMessage.MarksFieldNumber)),
+            Address = fields.Text(FinishedRunMessage.AddressFieldNumber),
         };
         fields.RequireEnd("a finished run");
         return run.Status is >= RunStatus.Ok and <= RunStatus.Cancelled
@@ -92,6 +93,7 @@ internal static class FinishedRunCodec
         fields.Number(FinishedRunMessage.MissedUntilMsFieldNumber, run.MissedUntilMs);
         fields.Flag(FinishedRunMessage.UrlChangedFieldNumber, run.IsUrlChanged);
         fields.Number(FinishedRunMessage.MarksFieldNumber, (int)run.Marks);
+        fields.Text(FinishedRunMessage.AddressFieldNumber, run.Address);
         fields.End(start);
     }
 }

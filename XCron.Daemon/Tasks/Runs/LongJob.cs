@@ -33,6 +33,9 @@ internal sealed record LongJob
     /// <summary>The node that sent the last attempt.</summary>
     public ulong NodeId { get; init; }
 
+    /// <summary>The IP address that has accepted the last attempt, or may have. Empty if it is unknown.</summary>
+    public string Address { get; init; } = "";
+
     /// <summary>The timeout counts from here. 0 unless a worker has the run.</summary>
     public long AcceptedMs { get; init; }
 

@@ -262,7 +262,8 @@ internal sealed record TaskRecord
         foreach (var run in Runs is null ? [] : Runs.AsSpan())
         {
             bytes += ObjectBytes + (run.Body?.Length ?? 0) + BytesOf(run.LastAttempt) + BytesOf(run.DecidingAttempt)
-                + (run.Job is { } job ? ObjectBytes + job.Secrets.Length + (sizeof(char) * job.Message.Length) : 0);
+                + (run.Job is { } job ? ObjectBytes + job.Secrets.Length + (sizeof(char) * job.Message.Length) : 0)
+                + (sizeof(char) * (run.Job?.Address.Length ?? 0));
         }
 
         return bytes;
@@ -271,7 +272,7 @@ internal sealed record TaskRecord
             run is null
                 ? 0
                 : ObjectBytes + (sizeof(char) * (run.Error.Length + run.Answer.Length + run.Message.Length))
-                    + BytesOf(run.DecidingAttempt);
+                    + (sizeof(char) * run.Address.Length) + BytesOf(run.DecidingAttempt);
     }
 
     private long EndOrSweepMs() =>
