@@ -39,6 +39,8 @@ interface Run {
   http_status: number | null;
   error: string | null;
   node: string | null;
+  /** The IP address of the last failed attempt. */
+  address?: string;
   /** The first bytes of what a failed call was answered. */
   answer?: string;
   warning?: string;
