@@ -270,6 +270,18 @@ internal sealed class CredentialsTests : IDisposable
         Assert.That(string.Concat(_shown.Select(static header => header[^1])), Is.EqualTo("112"));
     }
 
+    [TestCase("pay/", 200, "^$")]
+    [TestCase("pay/", 401, "^no token from login.test")]
+    [TestCase("shop/", 200, "^no credentials")]
+    public async Task A_probe_needs_the_token_too(string prefix, int status, string error)
+    {
+        _grant = (_, _) => Task.FromResult((status, Token()));
+
+        var probing = _sender.ProbeAsync(new("https://billing.test", prefix, true), TimeSpan.FromHours(1), default);
+
+        Assert.That(await probing, Does.Match(error));
+    }
+
     public void Dispose() => _sender.Dispose();
 
     private string Token() => $$"""{"access_token": "token-number-{{_asked.Count}}", "expires_in": {{_life}} }""";

@@ -188,6 +188,37 @@ internal sealed class SecureTargetTests
         static IPAddress Host(byte number) => new([127, 0, 0, number]);
     }
 
+    [TestCase(true, "10.0.0.0/8", "^$")]
+    [TestCase(false, "10.0.0.0/8", "certificate is not accepted")]
+    [TestCase(true, "127.0.0.0/8", "127.0.0.1 is not allowed")]
+    public async Task A_probe_obeys_the_rules_checks_the_certificate_and_sends_nothing(
+        bool hasAuthority, string denied, string error, CancellationToken token)
+    {
+        await using var target = TlsTarget.With(_authority.Issue("shop"));
+        var (time, files) = (TimeProvider.System, new CallbackTlsFiles(Authority: _authority.AuthorityPath));
+        var options = new SenderOptions
+        {
+            Tls = new CallbackTls(hasAuthority ? files : new(), NullLoggerFactory.Instance, _clock),
+            DeniedNetworks = [IPNetwork.Parse(denied)],
+        };
+        using var sender = new CallbackSender(
+            CallbackSender.CreateHandler(options, time, NullLogger.Instance), options, time, NullLogger.Instance);
+
+        Assert.That(await sender.ProbeAsync(new Service(target.Url), TimeSpan.FromHours(1), token), Does.Match(error));
+        Assert.That(target.HasGotRequest, Is.False);
+    }
+
+    [Test]
+    public async Task A_probe_fails_if_the_service_refuses_this_client_after_the_handshake(CancellationToken token)
+    {
+        var strict = TlsTarget.Showing(_authority.Issue("shop"));
+        strict.ClientCertificateRequired = true;
+        await using var target = new TlsTarget(strict);
+        using var sender = Sender(_authority.AuthorityPath);
+
+        Assert.That(await sender.ProbeAsync(new Service(target.Url), TimeSpan.FromHours(1), token), Is.Not.Empty);
+    }
+
     private CallbackSender Sender(string? authority = null, (string Certificate, string Key)? own = null)
     {
         var files = new CallbackTlsFiles(own?.Certificate, own?.Key, authority);

@@ -55,7 +55,7 @@ internal sealed class SimulatedTarget(SimulationWorld world)
         var isBlocked = firewall.UntilMs > world.Time.NowMs;
         var isRefused = isBlocked || _refusingUntilMs.GetValueOrDefault(request.RequestUri.Host) > world.Time.NowMs
             || (Erratic.Contains(request.RequestUri.Host) && world.Random.Next(2) == 0);
-        if (request.Options.TryGetValue(Service.Probe, out _))
+        if (request is ConnectionProbe)
         {
             Probes++;
             return ConnectAsync(isRefused, isBlocked && firewall.IsSilent, cancellationToken);

@@ -27,6 +27,8 @@ internal sealed class TlsTarget : IAsyncDisposable
     /// <summary>What the last caller showed.</summary>
     public string? Caller { get; private set; }
 
+    public bool HasGotRequest { get; private set; }
+
     /// <summary>Shows the certificate of these files, with those that are named beside it and no other.</summary>
     public static TlsTarget With((string Certificate, string Key) files, params X509Certificate2[] beside) =>
         new(Showing(files, beside));
@@ -70,7 +72,10 @@ internal sealed class TlsTarget : IAsyncDisposable
             Caller = stream.RemoteCertificate?.Subject;
             var buffer = new byte[16 * 1024];
             while (await stream.ReadAsync(buffer, _stopping.Token) > 0)
+            {
+                HasGotRequest = true;
                 await stream.WriteAsync("HTTP/1.1 200 OK\r\nContent-Length: 0\r\n\r\n"u8.ToArray(), _stopping.Token);
+            }
         }
         catch (Exception gone) when (gone is IOException or AuthenticationException or OperationCanceledException)
         {

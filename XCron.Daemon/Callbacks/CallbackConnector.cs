@@ -16,6 +16,8 @@ internal sealed class CallbackConnector(
     /// <summary>How long to wait for the address of a host behind the proxy. Often, only the proxy knows it.</summary>
     private static readonly TimeSpan LookBehindProxy = TimeSpan.FromSeconds(1);
 
+    private static readonly TimeSpan ProbeListens = TimeSpan.FromMilliseconds(100);
+
     // The address of each connection that goes through no proxy.
     private readonly ConditionalWeakTable<Stream, IPAddress> _addresses = [];
 
@@ -33,7 +35,7 @@ internal sealed class CallbackConnector(
         () =>
         {
             var handler = newHandler();
-            handler.ConnectCallback = ConnectAsync;
+            handler.ConnectCallback = (context, token) => ConnectAsync(context.InitialRequestMessage, token);
             handler.PlaintextStreamFilter = (made, _) => ValueTask.FromResult<Stream>(new CallbackStream(
                 made.PlaintextStream, _addresses.TryGetValue(made.PlaintextStream, out var address) ? address : null));
             (handler.UseProxy, handler.Proxy) = (proxy is not null, proxy);
@@ -41,24 +43,23 @@ internal sealed class CallbackConnector(
         },
         proxy,
         () => Volatile.Read(ref _open) > mostKept,
-        HasChoice);
+        this);
 
     /// <summary>For https with the handshake done.</summary>
     /// <exception cref="ShortageException">This machine has no free port or file descriptor.</exception>
-    public async ValueTask<Stream> ConnectAsync(
-        SocketsHttpConnectionContext context, CancellationToken cancellationToken)
+    private async ValueTask<Stream> ConnectAsync(HttpRequestMessage request, CancellationToken cancellationToken)
     {
-        var endPoint = context.DnsEndPoint;
-        var target = context.InitialRequestMessage.RequestUri!;
+        var target = request.RequestUri!;
+        var endPoint = new DnsEndPoint(target.IdnHost, target.Port);
         var isEncrypted = target.Scheme == Uri.UriSchemeHttps;
         if (isEncrypted && !OpenSsl.IsThere)
             throw new ShortageException($"https needs {OpenSsl.Missing}");
-        var own = context.InitialRequestMessage.Options.TryGetValue(ServiceAccount.Option, out var account)
+        var own = request.Options.TryGetValue(ServiceAccount.Option, out var account)
             ? account.Tls.Value
             : tls;
         try
         {
-            var attempt = context.InitialRequestMessage as AttemptRequest;
+            var attempt = request as AttemptRequest;
             var isDirect = proxy is null || !proxy.Serves(target);
             var connection = isDirect
                 ? await ConnectAsync(endPoint, rules.Allows, attempt, cancellationToken)
@@ -72,6 +73,26 @@ internal sealed class CallbackConnector(
         {
             throw shortage;
         }
+    }
+
+    /// <summary>
+    /// Listens for a moment. TLS 1.3 refuses a client only after the handshake, and so does a sidecar proxy.
+    /// </summary>
+    private async Task<HttpResponseMessage> ProbeAsync(HttpRequestMessage request, CancellationToken cancellationToken)
+    {
+        await using var connection = await ConnectAsync(request, cancellationToken);
+        using var moment = new CancellationTokenSource(ProbeListens, time);
+        try
+        {
+            if (await connection.ReadAsync(new byte[1], moment.Token) == 0)
+                throw new CallbackRefusedException("the connection was closed at once");
+        }
+        catch (OperationCanceledException)
+        {
+            // The service waits for a request.
+        }
+
+        return new HttpResponseMessage();
     }
 
     /// <summary>
@@ -197,8 +218,7 @@ internal sealed class CallbackConnector(
     }
 
     private sealed class BoundHandler(
-        Func<HttpMessageHandler> newPool, CallbackProxy? proxy, Func<bool> areMany,
-        Predicate<HttpRequestMessage> hasChoice)
+        Func<HttpMessageHandler> newPool, CallbackProxy? proxy, Func<bool> areMany, CallbackConnector connector)
         : DelegatingHandler(newPool())
     {
         // The pool of an account that a reload has replaced closes its idle connections, and is then collected.
@@ -207,10 +227,12 @@ internal sealed class CallbackConnector(
         protected override Task<HttpResponseMessage> SendAsync(
             HttpRequestMessage request, CancellationToken cancellationToken)
         {
+            if (request is ConnectionProbe)
+                return connector.ProbeAsync(request, cancellationToken);
             if (areMany())
                 request.Headers.ConnectionClose = true;
             proxy?.Authorize(request);
-            if (hasChoice(request))
+            if (connector.HasChoice(request))
                 return SendAloneAsync(request, cancellationToken);
             return request.Options.TryGetValue(ServiceAccount.Option, out var account)
                 ? _pools.GetOrAdd(account, static (_, make) => new HttpMessageInvoker(make()), newPool)

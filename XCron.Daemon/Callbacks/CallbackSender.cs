@@ -77,7 +77,6 @@ internal sealed class CallbackSender(
     {
         using var late = new CancellationTokenSource(limit, time);
         using var either = CancellationTokenSource.CreateLinkedTokenSource(late.Token, stopping);
-        CallbackStream.CheckBeforeFirstByte(static () => false);
         try
         {
             var account = options.Accounts.Find(service.Origin, service.NamePrefix);
@@ -87,8 +86,7 @@ internal sealed class CallbackSender(
                 && await GetTokenAsync(account!, service.Origin, either.Token, stopping) is { Token: null } refusal)
                 return refusal.Error;
 
-            using var request = new HttpRequestMessage(HttpMethod.Head, WrittenUrl.Parse(service.Origin));
-            request.Options.Set(Service.Probe, true);
+            using var request = new ConnectionProbe(WrittenUrl.Parse(service.Origin));
             using var response = await SendAsync(request, account, either.Token);
             return "";
         }

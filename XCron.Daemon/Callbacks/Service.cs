@@ -8,9 +8,6 @@ namespace XCron.Daemon.Callbacks;
 /// <param name="UsesToken">Whether the callback needs an access token.</param>
 internal sealed record Service(string Origin, string NamePrefix = "", bool UsesToken = false)
 {
-    /// <summary>A request with this option is not sent. Its handler only opens a connection, and closes it.</summary>
-    public static readonly HttpRequestOptionsKey<bool> Probe = new(nameof(Probe));
-
     /// <summary>Null if the URL is damaged.</summary>
     public static Service? Of(TaskDefinition definition, ServiceAccounts accounts)
     {
@@ -33,3 +30,6 @@ internal sealed record Service(string Origin, string NamePrefix = "", bool UsesT
     public static bool HasAuthorization(TaskDefinition definition) => definition.Headers.Any(
         static header => header.Name.Equals("Authorization", StringComparison.OrdinalIgnoreCase));
 }
+
+/// <summary>This request is not sent. Its handler only opens a connection, and closes it.</summary>
+internal sealed class ConnectionProbe(Uri origin) : HttpRequestMessage(HttpMethod.Head, origin);
