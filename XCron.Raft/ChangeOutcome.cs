@@ -68,7 +68,7 @@ public enum ChangeRefusal : byte
     /// <summary>There is no disk space for the log. This ends when space is freed.</summary>
     DiskFull = 12,
 
-    /// <summary>Too many of the remaining voters are silent or cannot write, so the cluster would stop.</summary>
+    /// <summary>Too many of the remaining voters are silent, cannot write, or cannot reach each other.</summary>
     NoMajority = 13,
 }
 
@@ -117,4 +117,7 @@ public enum TransferRefusal : byte
 
     /// <summary>The node is stopping.</summary>
     Stopping = 6,
+
+    /// <summary>The target has no connection to or from voters that work with this leader.</summary>
+    BrokenLink = 7,
 }

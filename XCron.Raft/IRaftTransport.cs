@@ -24,6 +24,9 @@ public interface IRaftTransport : IAsyncDisposable
     /// </summary>
     internal void Send(Message message);
 
+    /// <summary>Whether requests to this peer are dropped because connecting to it fails. Never blocks.</summary>
+    internal bool CannotReach(NodeId peer);
+
     /// <summary>
     /// Downloads a peer's snapshot into the sink, starting at an offset, until it is complete or fails. It is enough
     /// that one of the two nodes has the address of the other.

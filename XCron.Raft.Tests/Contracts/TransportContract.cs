@@ -43,7 +43,9 @@ internal abstract class TransportContract
         });
 
         Assert.That(stranger.Received, Is.All.InstanceOf<Message.VoteResponse>());
+        await UntilAsync(() => address is null || known.Transport.CannotReach(stranger.Self));
         await ConnectAsync(known, stranger);
+        Assert.That(known.Transport.CannotReach(stranger.Self), Is.False);
     }
 
     [Test]

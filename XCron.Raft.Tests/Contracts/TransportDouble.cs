@@ -43,6 +43,8 @@ internal abstract class TransportDouble(string address, Func<long> nowMs) : IRaf
             Carry(message is Message.AppendRequest ? message : WireCodec.Decode(WireCodec.Encode(message))!);
     }
 
+    public bool CannotReach(NodeId peer) => Find(peer) is not { IsRunning: true } other || !Dials(other);
+
     public void FetchSnapshot(
         NodeId from,
         LogIndex index,
@@ -59,6 +61,9 @@ internal abstract class TransportDouble(string address, Func<long> nowMs) : IRaf
     }
 
     protected abstract TransportDouble? Find(NodeId id);
+
+    /// <summary>Whether a firewall stops the connections that this process opens to the peer.</summary>
+    protected virtual bool IsBlocked(NodeId peer) => false;
 
     /// <summary>Loses the message, or delivers it to <see cref="ReceiverOf"/> when it arrives.</summary>
     protected abstract void Carry(Message message);
@@ -77,6 +82,7 @@ internal abstract class TransportDouble(string address, Func<long> nowMs) : IRaf
         _peers.TryGetValue(id, out var known) && nowMs() < known.UntilMs ? known.Address : null;
 
     private bool Dials(TransportDouble peer) => AddressOf(peer._host!.Self) == peer.Address
+        && !IsBlocked(peer._host.Self)
         && (peer._host.ClusterId, peer._host.Epoch) == (_host!.ClusterId, _host.Epoch);
 
     private byte[] ContentOf(NodeId from, LogIndex index, Term entryTerm)

@@ -23,6 +23,17 @@ internal sealed class PeerProcessesTests
     }
 
     [Test]
+    public void A_failure_to_connect_counts_until_the_peer_opens_a_stream()
+    {
+        _processes.Failed(Peer, Refusal);
+        Assert.That(_processes.HasFailed(Peer));
+
+        _processes.TryAdmit(Peer, 1);
+
+        Assert.That(_processes.HasFailed(Peer), Is.False);
+    }
+
+    [Test]
     public void A_process_has_ended_when_all_its_streams_have_and_a_connection_is_refused([Values] bool refusedFirst)
     {
         _processes.Reached(Peer, 1);

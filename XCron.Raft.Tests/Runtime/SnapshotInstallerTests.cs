@@ -132,6 +132,8 @@ internal sealed class SnapshotInstallerTests
         {
         }
 
+        bool IRaftTransport.CannotReach(NodeId peer) => false;
+
         void IRaftTransport.FetchSnapshot(
             NodeId from,
             LogIndex index,

@@ -41,7 +41,7 @@ internal sealed class NetworkFaults(NetworkPlan plan, SimulatedNetwork network, 
     private void CutSomehow(NodeId[] nodes)
     {
         random.Shuffle(nodes);
-        switch (random.Next(5))
+        switch (random.Next(6))
         {
             case 0:
                 Isolate(nodes[0], nodes, isWhole: false);
@@ -54,6 +54,11 @@ internal sealed class NetworkFaults(NetworkPlan plan, SimulatedNetwork network, 
                 break;
             case 3: // a star: all hear one, and it alone hears all
                 Keep(nodes, (left, right) => left == 0 || right == 0);
+                break;
+            case 4: // a port that takes no connections from most nodes
+                var (untilMs, _) = Begin();
+                foreach (var other in nodes.Skip(1).Where(_ => random.Next(4) != 0))
+                    network.Block(other, nodes[0], untilMs);
                 break;
             default: // two groups
                 var size = random.Next(1, Math.Max(2, nodes.Length));

@@ -13,6 +13,7 @@ internal sealed class SimulatedNetwork(NetworkPlan plan, VirtualTime time, Rando
     private readonly PriorityQueue<Parcel, (long DueMs, long Order)> _inFlight = new();
     private readonly Dictionary<(NodeId From, NodeId To), Outage> _cut = [];
     private readonly Dictionary<(NodeId From, NodeId To), int> _slowMs = [];
+    private readonly Dictionary<(NodeId From, NodeId To), long> _blockedUntilMs = [];
     private long _order;
 
     /// <summary>While set nothing is lost, doubled or late: it is merely slow.</summary>
@@ -52,7 +53,16 @@ internal sealed class SimulatedNetwork(NetworkPlan plan, VirtualTime time, Rando
         }
     }
 
-    public void HealAll() => _cut.Clear();
+    /// <summary>One node cannot connect to another for a while. It can still answer that node's requests.</summary>
+    public void Block(NodeId from, NodeId to, long untilMs = long.MaxValue) => _blockedUntilMs[(from, to)] = untilMs;
+
+    public bool IsBlocked(NodeId from, NodeId to) => _blockedUntilMs.GetValueOrDefault((from, to)) > time.NowMs;
+
+    public void HealAll()
+    {
+        _cut.Clear();
+        _blockedUntilMs.Clear();
+    }
 
     /// <summary>Delivers what is due; each delivery may send more, which waits for its own time.</summary>
     public void DeliverDue()

@@ -17,6 +17,8 @@ internal sealed class SimulatedTransport(
 
     protected override TransportDouble? Find(NodeId id) => find(id)?.Transport;
 
+    protected override bool IsBlocked(NodeId peer) => network.IsBlocked(owner.Id, peer);
+
     protected override void Carry(Message message)
     {
         watch.Sent(owner, message);

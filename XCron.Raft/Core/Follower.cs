@@ -66,6 +66,7 @@ internal sealed class Follower(RaftCore core) : Role
                     Disk = core.Disk,
                     IsHeldUp = !core.Log.HasRoom,
                     IsApplyStalled = core.IsApplyStalled,
+                    Unreached = core.Unreached,
                 });
                 break;
             case Message.TimeoutNow order:

@@ -48,6 +48,8 @@ internal sealed class Leader : Role
 
     public IReadOnlyCollection<PeerProgress> Peers => _peers.All;
 
+    public VoterLinks Links => _peers.Links;
+
     public NodeId TransferTarget => _handover.Target;
 
     private bool IsJoint => !_core.Membership.Outgoing.IsEmpty;
@@ -102,7 +104,8 @@ internal sealed class Leader : Role
             return ChangeAdmission.Refused(why);
 
         // A configuration is in force as soon as it is appended. Without a majority, it could not even be undone.
-        if (!target.Voters.SequenceEqual(current.Voters) && !Quorum.IsMajority(target, _peers.CanWrite))
+        var canWork = Quorum.IsMajority(target, _peers.CanWrite) && !Links.WouldSplit(target);
+        if (!target.Voters.SequenceEqual(current.Voters) && !canWork)
             return ChangeAdmission.Refused(ChangeRefusal.NoMajority);
 
         var begun = Append(MembershipChange.FirstStep(current, target));
@@ -127,6 +130,7 @@ internal sealed class Leader : Role
 
         _nextHeartbeatMs = nowMs + _core.Options.HeartbeatIntervalMs;
         _peers.DismissDeparted(nowMs);
+        Links.Look(nowMs);
         foreach (var peer in _peers.All)
         {
             _heartbeats.SendTo(peer);
@@ -157,7 +161,7 @@ internal sealed class Leader : Role
                 peer.AckedRound = Math.Max(peer.AckedRound, response.Round);
                 peer.KnownCommit = LogIndex.Max(peer.KnownCommit, response.Commit);
                 (peer.Disk, peer.IsHeldUp) = (response.Disk, response.IsHeldUp);
-                peer.IsApplyStalled = response.IsApplyStalled;
+                (peer.IsApplyStalled, peer.Unreached) = (response.IsApplyStalled, response.Unreached);
                 _replication.HeartbeatAnswered(peer, nowMs);
                 RepeatRefusals(peer, nowMs);
                 _reads.Confirm();

@@ -2,7 +2,7 @@ namespace XCron.Raft.Core;
 
 /// <summary>
 /// Hands the leadership over to another node: on request (thesis §3.10), because this node was removed (§4.2.2), or
-/// because its disk or state machine has a problem. Exists for one leadership.
+/// because its disk, state machine or links have a problem. Exists for one leadership.
 /// </summary>
 internal sealed class LeadershipHandover(RaftCore core, PeerSet peers)
 {
@@ -28,12 +28,16 @@ internal sealed class LeadershipHandover(RaftCore core, PeerSet peers)
             return target == NodeId.None || target == begun.Target ? null : TransferRefusal.InProgress;
         if (target == core.Self)
             return TransferRefusal.AlreadyLeader;
-        if (target == NodeId.None)
+
+        var isNamed = target != NodeId.None;
+        if (!isNamed)
             target = peers.BestSuccessor(nowMs);
         if (target == NodeId.None)
             return TransferRefusal.NoTarget;
         if (!core.Membership.Voters.Contains(target))
             return TransferRefusal.NotVoter;
+        if (isNamed ? CutsOffMore(target) : IsNoReplacement(target))
+            return TransferRefusal.BrokenLink;
 
         Begin(target, nowMs, stepsDown: false);
         return null;
@@ -57,6 +61,7 @@ internal sealed class LeadershipHandover(RaftCore core, PeerSet peers)
     {
         ResignIfRemoved(nowMs);
         ResignIfUnwell(nowMs);
+        ResignIfUnreachable(nowMs);
         OrderCampaign(nowMs);
     }
 
@@ -87,12 +92,38 @@ internal sealed class LeadershipHandover(RaftCore core, PeerSet peers)
         var successor = _transfer is null && _resignation.WantsHandOver(nowMs)
             ? peers.BestSuccessor(nowMs, mustBeWell: true)
             : NodeId.None;
-        if (successor == NodeId.None)
+        if (successor == NodeId.None || IsNoReplacement(successor))
             return;
 
         _resignation.HandOverBegan(nowMs);
         Begin(successor, nowMs, stepsDown: false);
     }
+
+    /// <summary>
+    /// Followers answer on the leader's connections, so it keeps its majority even if none can forward anything to it.
+    /// Each such handover serves more voters than before, so the leadership comes to rest.
+    /// </summary>
+    private void ResignIfUnreachable(long nowMs)
+    {
+        var links = peers.Links;
+        if (links.Broken.Length == 0 || _transfer is not null || !_resignation.MayHandOver(nowMs))
+            return;
+
+        var successor = peers.BestSuccessor(nowMs, mustBeWell: true);
+        var isBetter = peers.IsCaughtUp(successor, nowMs) && links.CountCutOff(successor) < links.CountCutOff(core.Self)
+            && links.HasMajority(successor, core.Membership);
+        if (!isBetter)
+            return;
+
+        _resignation.HandOverBegan(nowMs);
+        Begin(successor, nowMs, stepsDown: false);
+    }
+
+    private bool CutsOffMore(NodeId target) => peers.Links.CountCutOff(target) > peers.Links.CountCutOff(core.Self);
+
+    /// <summary>Whether the target would cut voters off at once, and still need this node for its majority.</summary>
+    private bool IsNoReplacement(NodeId target) =>
+        CutsOffMore(target) && !peers.Links.HasMajority(target, core.Membership, leaving: core.Self);
 
     private void OrderCampaign(long nowMs)
     {
@@ -162,12 +193,14 @@ internal sealed class Resignation(RaftCore core, PeerSet peers)
     /// If the disk hangs, this took an election timeout to notice. If it is low or full, wait for the same time. So
     /// does a hanging state machine: if a command hangs on every node, the followers have reported that by then.
     /// </summary>
-    public bool WantsHandOver(long nowMs) => nowMs >= _nextHandOverMs && Look(nowMs) switch
+    public bool WantsHandOver(long nowMs) => MayHandOver(nowMs) && Look(nowMs) switch
     {
         DiskHealth.Stalled => true,
         DiskHealth.Well => nowMs - _applyStalledSinceMs >= core.Options.ElectionTimeoutMs,
         _ => HasLasted(nowMs),
     };
+
+    public bool MayHandOver(long nowMs) => nowMs >= _nextHandOverMs;
 
     public void HandOverBegan(long nowMs) =>
         _nextHandOverMs = nowMs + (RetryTimeouts * core.Options.ElectionTimeoutMs);

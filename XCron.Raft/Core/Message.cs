@@ -140,6 +140,9 @@ internal abstract record Message
         /// <summary>Its state machine hangs, so it is a poor successor.</summary>
         public bool IsApplyStalled { get; init; }
 
+        /// <summary>The voters to which it cannot connect.</summary>
+        public NodeId[] Unreached { get; init; } = [];
+
         /// <summary>The leader does not hand over to a node with a disk problem.</summary>
         public DiskHealth Disk { get; init; }
     }

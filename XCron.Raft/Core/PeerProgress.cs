@@ -73,6 +73,9 @@ internal sealed class PeerProgress(NodeId id, LogIndex next, long nowMs)
     /// <summary>Whether its state machine hangs, as of its last answer.</summary>
     public bool IsApplyStalled { get; set; }
 
+    /// <summary>The voters to which it cannot connect, as of its last answer.</summary>
+    public NodeId[] Unreached { get; set; } = [];
+
     /// <summary>The state of its disk, as of its last answer.</summary>
     public DiskHealth Disk { get; set; }
 

@@ -15,6 +15,8 @@ internal sealed class PeerSet(RaftCore core)
 
     public IReadOnlyCollection<PeerProgress> All => _peers.Values;
 
+    public VoterLinks Links => field ??= new VoterLinks(core, id => Heard(id, core.NowMs));
+
     public bool TryGet(NodeId id, [NotNullWhen(true)] out PeerProgress? peer) => _peers.TryGetValue(id, out peer);
 
     /// <summary>Whether the disk of any peer is low or full. Disks that hang do not count.</summary>
@@ -81,7 +83,7 @@ internal sealed class PeerSet(RaftCore core)
         && core.Log.LastIndex - peer.Match <= core.Options.MaxPromotionLag;
 
     /// <summary>
-    /// The voter that is most up to date. Voters with a healthy disk and state machine are preferred.
+    /// The voter that is most up to date. Voters with a healthy disk, state machine and links are preferred.
     /// <see cref="NodeId.None"/> if no voter has been heard recently.
     /// </summary>
     public NodeId BestSuccessor(long nowMs, bool mustBeWell = false)
@@ -104,6 +106,6 @@ internal sealed class PeerSet(RaftCore core)
             ? peer
             : null;
 
-    private static (DiskHealth Disk, bool Hangs, long Behind) NeedOf(PeerProgress peer) =>
-        (peer.Disk, peer.IsApplyStalled, -peer.Match.Value);
+    private (DiskHealth Disk, bool Hangs, int CutOff, long Behind) NeedOf(PeerProgress peer) =>
+        (peer.Disk, peer.IsApplyStalled, Links.CountCutOff(peer.Id), -peer.Match.Value);
 }

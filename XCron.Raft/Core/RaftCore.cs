@@ -79,6 +79,9 @@ internal sealed class RaftCore
     /// </summary>
     public bool IsApplyStalled { get; set; }
 
+    /// <summary>The voters to which this node cannot connect. It may still answer their requests.</summary>
+    public NodeId[] Unreached { get; set; } = [];
+
     /// <summary>When to call <see cref="Tick"/> next if there is no other input.</summary>
     public long NextDeadlineMs => Role.DeadlineMs;
 

@@ -91,6 +91,9 @@ public sealed class GrpcRaftTransport : IRaftTransport
             DropForUnknown(message.To);
     }
 
+    bool IRaftTransport.CannotReach(NodeId peer) =>
+        (IsDown(peer, Lane.Control) || IsDown(peer, Lane.Replicate)) && _processes.HasFailed(peer);
+
     void IRaftTransport.FetchSnapshot(
         NodeId from,
         LogIndex index,
@@ -125,6 +128,8 @@ public sealed class GrpcRaftTransport : IRaftTransport
             await lane.DisposeAsync().ConfigureAwait(false);
         await _tasks.EndAsync().ConfigureAwait(false);
     }
+
+    private bool IsDown(NodeId peer, Lane lane) => _lanes.GetValueOrDefault((peer, lane))?.Client is null;
 
     private void DropForUnknown(NodeId peer)
     {

@@ -8,7 +8,7 @@ namespace XCron.Raft.Grpc;
 /// <summary>A separate connection to a peer over HTTP/2, with TLS if it is configured.</summary>
 internal static class PeerChannel
 {
-    public static GrpcChannel Create(string address, GrpcTransportOptions options, PeerDialer dialer)
+    public static GrpcChannel Create(string address, Lane lane, GrpcTransportOptions options, PeerDialer dialer)
     {
         var handler = new SocketsHttpHandler
         {
@@ -16,8 +16,10 @@ internal static class PeerChannel
             ConnectTimeout = options.ConnectTimeout,
             ConnectCallback = dialer.ConnectAsync,
             EnableMultipleHttp2Connections = false,
-            KeepAlivePingDelay = TimeSpan.FromSeconds(5),
-            KeepAlivePingTimeout = TimeSpan.FromSeconds(5),
+
+            // Only pings show that a firewall drops the packets. Behind entries, they can take longer.
+            KeepAlivePingDelay = TimeSpan.FromSeconds(lane == Lane.Control ? 1 : 5),
+            KeepAlivePingTimeout = TimeSpan.FromSeconds(lane == Lane.Control ? 3 : 5),
             PooledConnectionIdleTimeout = Timeout.InfiniteTimeSpan,
         };
 

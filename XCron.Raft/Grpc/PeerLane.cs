@@ -89,6 +89,7 @@ internal sealed class PeerLane : IAsyncDisposable
                 RaftTrace.PeerRefuses(_logger, _peer.Id, _location, failure.Status.Detail);
                 if (Handshake.NewerEpochOf(failure) is { } newer && newer > _host.Epoch)
                     _host.Superseded(newer);
+                _processes.Failed(_peer.Id, failure);
                 wait = RefusedRetry;
             }
             catch (Exception failure)
@@ -136,7 +137,7 @@ internal sealed class PeerLane : IAsyncDisposable
 
         _connection = null;
         former?.Channel.Dispose();
-        return _connection = Connection.To(_location, _options);
+        return _connection = Connection.To(_location, _lane, _options);
     }
 
     private async Task ConnectAndServeAsync(RaftPeer.RaftPeerClient client, CancellationToken stop)
@@ -232,10 +233,10 @@ internal sealed class PeerLane : IAsyncDisposable
     private sealed record Connection(
         string Address, PeerDialer Dialer, GrpcChannel Channel, RaftPeer.RaftPeerClient Client)
     {
-        public static Connection To(string address, GrpcTransportOptions options)
+        public static Connection To(string address, Lane lane, GrpcTransportOptions options)
         {
             var dialer = new PeerDialer(options);
-            var channel = PeerChannel.Create(address, options, dialer);
+            var channel = PeerChannel.Create(address, lane, options, dialer);
             return new Connection(address, dialer, channel, new RaftPeer.RaftPeerClient(channel));
         }
     }

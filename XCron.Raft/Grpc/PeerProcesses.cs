@@ -12,6 +12,7 @@ internal sealed class PeerProcesses(Action<NodeId> exited)
 {
     private readonly Lock _gate = new();
     private readonly Dictionary<NodeId, Process> _processes = [];
+    private readonly HashSet<NodeId> _failed = [];
 
     /// <summary>A process of the peer responded at the peer's address and opened a stream there.</summary>
     public void Reached(NodeId peer, long tag) => TryOpen(peer, tag, isOutgoing: true);
@@ -29,12 +30,24 @@ internal sealed class PeerProcesses(Action<NodeId> exited)
     });
 
     /// <summary>
-    /// A new connection to the peer has failed. This matters only if its machine refused the connection.
+    /// A new connection to the peer has failed. Only a refusal by its machine shows that the process has ended.
     /// </summary>
     public void Failed(NodeId peer, Exception failure)
     {
+        lock (_gate)
+            _failed.Add(peer);
         if (IsRefusal(failure))
             Look(peer, static process => process.IsRefused = true);
+    }
+
+    /// <summary>
+    /// Whether a connection has failed since the last stream was opened, in either direction. So a peer that has just
+    /// started does not count while this node waits for its next attempt.
+    /// </summary>
+    public bool HasFailed(NodeId peer)
+    {
+        lock (_gate)
+            return _failed.Contains(peer);
     }
 
     private static bool IsRefusal(Exception? failure) => failure switch
@@ -49,6 +62,7 @@ internal sealed class PeerProcesses(Action<NodeId> exited)
     {
         lock (_gate)
         {
+            _failed.Remove(peer);
             if (_processes.TryGetValue(peer, out var process) && process.Tag == tag)
             {
                 process.Count(isOutgoing, 1);

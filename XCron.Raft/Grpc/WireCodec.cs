@@ -47,6 +47,7 @@ internal static class WireCodec
                         Disk = (uint)response.Disk,
                         HeldUp = response.IsHeldUp,
                         ApplyStalled = response.IsApplyStalled,
+                        Unreached = { Array.ConvertAll(response.Unreached, static id => id.Value) },
                     };
                 break;
             case Message.VoteRequest request:
@@ -156,6 +157,7 @@ internal static class WireCodec
                     Disk = (DiskHealth)body.Disk,
                     IsHeldUp = body.HeldUp,
                     IsApplyStalled = body.ApplyStalled,
+                    Unreached = body.Unreached.Count == 0 ? [] : [.. body.Unreached.Select(id => new NodeId(id))],
                 },
             Envelope.BodyOneofCase.VoteRequest when envelope.VoteRequest is var body =>
                 new Message.VoteRequest

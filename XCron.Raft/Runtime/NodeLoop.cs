@@ -39,6 +39,7 @@ internal sealed class NodeLoop : Station<NodeInput>
     private Membership _membership;
     private readonly DiskWatch _disk;
     private readonly ApplyWatch _apply;
+    private readonly LinkWatch _links;
     private long _durableSequence;
     private bool _isDiskBehind;
 
@@ -54,7 +55,8 @@ internal sealed class NodeLoop : Station<NodeInput>
         _logger = logger;
         _requestTimeoutMs = (long)requestTimeout.TotalMilliseconds;
         _membership = core.Membership;
-        _changes = new OpenChanges(core, _requestTimeoutMs);
+        _links = new LinkWatch(core, parts.Transport, logger);
+        _changes = new OpenChanges(core, _links, _requestTimeoutMs);
         _disk = new DiskWatch(core.Options.ElectionTimeoutMs);
         _apply = new ApplyWatch(core.Options.ElectionTimeoutMs);
         Leadership = new ChangeLog<LeadershipChange>(new LeadershipChange(core.Role.Kind, core.Term, core.Leader));
@@ -112,6 +114,7 @@ internal sealed class NodeLoop : Station<NodeInput>
         var nowMs = _clock.NowMs;
         _isDiskBehind = _parts.Writer.Waiting >= MaxWritesWaiting;
         _core.Tick(nowMs);
+        _links.Look(nowMs);
         foreach (var input in batch)
             Take(input, nowMs);
         FollowDisk(nowMs);

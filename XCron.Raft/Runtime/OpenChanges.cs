@@ -7,7 +7,7 @@ namespace XCron.Raft.Runtime;
 /// which checks them after every turn. There are only a few, because the core accepts one change and one transfer at a
 /// time.
 /// </summary>
-internal sealed class OpenChanges(RaftCore core, long patienceMs)
+internal sealed class OpenChanges(RaftCore core, LinkWatch links, long patienceMs)
 {
     private static readonly ChangeOutcome UnknownOutcome = new ChangeOutcome.Unknown();
 
@@ -27,8 +27,11 @@ internal sealed class OpenChanges(RaftCore core, long patienceMs)
 
     public void Begin(NodeInput.TransferLeadership asked, long nowMs)
     {
-        if (core.TransferLeadership(asked.Target) is { } refusal)
-            asked.Done.TrySetResult(new TransferOutcome.Refused(refusal, core.Leader));
+        var refusal = core.TransferLeadership(asked.Target);
+        if (refusal == TransferRefusal.BrokenLink)
+            links.TransferRefused();
+        if (refusal is { } reason)
+            asked.Done.TrySetResult(new TransferOutcome.Refused(reason, core.Leader));
         else
             _transfers.Add(new Transfer(core.TransferTarget, core.Term, nowMs + patienceMs, asked.Done));
     }

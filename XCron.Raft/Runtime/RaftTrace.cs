@@ -131,6 +131,16 @@ internal static partial class RaftTrace
 
     [LoggerMessage(46, LogLevel.Information, "The state machine makes progress again")]
     public static partial void ApplyResumed(ILogger logger);
+
+    [LoggerMessage(47, LogLevel.Warning,
+        "Links between running voters are broken: {Links}. This node hands over if another leader would serve more "
+        + "voters")]
+    public static partial void LinksBroken(ILogger logger, string links);
+
+    [LoggerMessage(48, LogLevel.Error,
+        "This node keeps the leadership, because {Links}. If it stops, the others may have no leader until it is back "
+        + "or the links work")]
+    public static partial void LeadershipKept(ILogger logger, string links);
 }
 
 /// <summary>The metrics of this library. The name of the meter is "XCron.Raft".</summary>
