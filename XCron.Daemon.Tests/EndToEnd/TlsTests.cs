@@ -49,6 +49,10 @@ internal sealed class TlsTests : DaemonFixture
         await UntilSaidAsync(Daemons[0], "it does not use TLS");
         await UntilSaidAsync(Daemons[3], "Closed a connection to another node. Its certificate (CN=node0");
         await UntilSaidAsync(Daemons[4], "can act as a node of the cluster");
+        await UntilSaidAsync(Daemons[4], $"{join}: it uses TLS, and this node does not");
+        var added = await Daemons[1].PostAsync("/xcron/addPeer", $$"""{"host":"{{Daemons[4].Address}}"}""");
+        Assert.That(added.ToString(), Does.Contain("it does not use TLS, and this node does"));
+        Assert.That(Daemons[3].Output, Does.Not.Contain("does not use TLS"), "only its certificate is wrong");
 
         await ShakeHandsWithoutCertificateAsync(Daemons[0].Ports.Peer);
         await UntilSaidAsync(Daemons[0], "it has no certificate");

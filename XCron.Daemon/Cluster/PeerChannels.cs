@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using System.Net;
 using Grpc.Core;
 using Grpc.Net.Client;
 using XCron.Proto.Cluster;
@@ -22,6 +23,9 @@ internal sealed class PeerChannels(
 
     // One entry for each address in a membership, in the configuration or in an addPeer request.
     private readonly ConcurrentDictionary<string, Lazy<GrpcChannel>> _channels = new(StringComparer.Ordinal);
+
+    /// <summary>Called with the address and the reason if only one side of a call uses TLS.</summary>
+    public Action<string, string>? TlsDiffers { get; init; }
 
     public Task<IdentifyReply> IdentifyAsync(
         string address, IdentifyRequest request, CancellationToken cancellationToken) =>
@@ -49,7 +53,7 @@ internal sealed class PeerChannels(
         _channels.Clear();
     }
 
-    private static async Task<T> CallAsync<T>(
+    private async Task<T> CallAsync<T>(
         string address, Func<CallOptions, AsyncUnaryCall<T>> start, CancellationToken cancellationToken)
     {
         try
@@ -58,6 +62,8 @@ internal sealed class PeerChannels(
         }
         catch (RpcException failure)
         {
+            if (PeerCallException.TlsDifferenceOf(failure) is { } difference)
+                TlsDiffers?.Invoke(address, difference);
             throw PeerCallException.Of(address, failure);
         }
         catch (OperationCanceledException failure) when (!cancellationToken.IsCancellationRequested)
@@ -170,11 +176,24 @@ internal static class PeerProbe
 internal sealed class PeerCallException(string message, bool refused, Exception? inner = null)
     : IOException(message, inner)
 {
+    /// <summary>The error code of HTTP/2 with which a node refuses callers without TLS.</summary>
+    public const byte TlsRequired = 0xc;
+
+    private const string TlsAdvice = "set [tls] peer_cert, peer_key and peer_ca on all nodes or on none";
+
     /// <summary>Whether the peer rejected this node's secret. Then somebody must correct the configuration.</summary>
     public bool Refused { get; } = refused;
 
     public static PeerCallException Of(string address, RpcException failure) => new(
-        $"{address}: {failure.Status.Detail}",
+        $"{address}: {TlsDifferenceOf(failure) ?? failure.Status.Detail}",
         failure.StatusCode is StatusCode.PermissionDenied or StatusCode.Unauthenticated,
         failure);
+
+    public static string? TlsDifferenceOf(RpcException failure) =>
+        failure.Status.DebugException?.GetBaseException() switch
+        {
+            HttpProtocolException { ErrorCode: TlsRequired } => $"it uses TLS, and this node does not; {TlsAdvice}",
+            ProtocolViolationException => $"it does not use TLS, and this node does; {TlsAdvice}",
+            _ => null,
+        };
 }

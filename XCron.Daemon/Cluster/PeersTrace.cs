@@ -50,6 +50,9 @@ internal sealed partial class PeersTrace(ILogger<PeersTrace> logger)
     [LoggerMessage(EventId = 4011, Message = "New tasks are refused: {Why}.")]
     public partial void LoneNodeUndecided(LogLevel level, string why);
 
+    [LoggerMessage(4012, LogLevel.Error, "Cannot connect to {Address}: {Why}.")]
+    public partial void TlsDiffers(string address, string why);
+
     [LoggerMessage(4060, LogLevel.Information, "The cluster uses version {Version}.")]
     public partial void VersionInForce(string version);
 

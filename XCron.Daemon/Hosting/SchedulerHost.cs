@@ -43,7 +43,15 @@ internal sealed class SchedulerHost : IAsyncDisposable
         var directory = _directory = RaftDirectory.Open(options.RaftDir);
         var incarnation = NewIncarnation();
         _raft = new RaftAccess(directory.NodeId, options.RequestTimeout, clock);
-        _channels = new PeerChannels(peer.ConnectTimeout, tls.Peer is { } ours ? ours.ConnectAsync : null, addresses);
+        var (trace, seldom) = (new PeersTrace(loggers.CreateLogger<PeersTrace>()), new LogThrottle(clock));
+        _channels = new PeerChannels(peer.ConnectTimeout, tls.Peer is { } ours ? ours.ConnectAsync : null, addresses)
+        {
+            TlsDiffers = (address, why) =>
+            {
+                if (seldom.MaySay(address))
+                    trace.TlsDiffers(address, why);
+            },
+        };
         _machine = new MachineSampler(new MachineReader(options.RaftDir), clock, SampleInterval, _logger);
         _rates = new RateSampler(
             () => Scheduler!.State.Counters, () => Scheduler!.Readiness.ReasonNotReady() is null, clock, _logger);

@@ -1,6 +1,8 @@
+using System.IO.Pipelines;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.AspNetCore.Server.Kestrel.Https;
+using XCron.Daemon.Cluster;
 using XCron.Daemon.Tls;
 
 namespace XCron.Daemon.Hosting;
@@ -9,7 +11,16 @@ namespace XCron.Daemon.Hosting;
 internal static class TlsDoors
 {
     private const byte HandshakeRecord = 0x16;
+
+    // More than the opening of an HTTP/2 connection, and less than the opening with the headers of a call.
+    private const int FirstCallBytes = 100;
+
     private static readonly TimeSpan HandshakeLimit = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan RefusalLimit = TimeSpan.FromSeconds(1);
+
+    /// <summary>Two frames of HTTP/2 (RFC 9113): empty SETTINGS, and GOAWAY with INADEQUATE_SECURITY.</summary>
+    private static readonly byte[] TlsRequired =
+        [0, 0, 0, 4, 0, 0, 0, 0, 0, 0, 0, 8, 7, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, PeerCallException.TlsRequired];
 
     public static void Secure(this ListenOptions listen, HttpTls tls) =>
         listen.UseHttps(new TlsHandshakeCallbackOptions
@@ -44,7 +55,12 @@ internal static class TlsDoors
             var isPlain = !first.Buffer.IsEmpty && !isTls;
             input.AdvanceTo(first.Buffer.Start);
             if (isPlain)
+            {
                 tls.TellOfPlaintext(connection.RemoteEndPoint);
+                limit.CancelAfter(RefusalLimit);
+                await RefuseAsync(connection.Transport, limit.Token);
+            }
+
             if (!isTls)
                 return;
         }
@@ -54,5 +70,13 @@ internal static class TlsDoors
         }
 
         await next(connection);
+    }
+
+    /// <summary>The caller loses the reason if it comes before its call, or if this side closes first.</summary>
+    private static async Task RefuseAsync(IDuplexPipe caller, CancellationToken limit)
+    {
+        caller.Input.AdvanceTo((await caller.Input.ReadAtLeastAsync(FirstCallBytes, limit)).Buffer.End);
+        await caller.Output.WriteAsync(TlsRequired, limit);
+        await caller.Input.CopyToAsync(Stream.Null, limit);
     }
 }
