@@ -56,6 +56,39 @@ internal sealed class MemberChangesTests
         Assert.That((await changes.AnswerAsync(add, cancellationToken)).Status, Is.EqualTo(expected));
     }
 
+    /// <summary>"k" stands for keys, "s" for secrets, and null for version 0.4. The third member is down.</summary>
+    [TestCase(4, "d:1", "", "ks", "no [auth] api_keys and no [callback] signing_secrets,")]
+    [TestCase(4, "d:1", "k", null, "has no [callback] signing_secrets,")]
+    [TestCase(4, "d:1", "", "k", "has no [auth] api_keys,")]
+    [TestCase(4, "c:1", "s", "ks", "has no [auth] api_keys,")]
+    [TestCase(4, "d:1", "ks", "ks", null)]
+    [TestCase(4, "d:1", "", "", null)]
+    [TestCase(4, "d:1", null, "ks", null)]
+    [TestCase(3, "c:1", "", "ks", null)]
+    [TestCase(3, "x:1", "", "ks", null)]
+    public async Task A_new_node_needs_the_keys_and_secrets_that_the_members_have(
+        int id, string host, string? joining, string? second, string? refusal, CancellationToken cancellationToken)
+    {
+        var changes = new MemberChanges(_raft, _dialer, Options, _time, identity: Node(1, "a:1", "ks"));
+        var (node, takeIn) = (Node(id, host, joining), TakeIn((ulong)id, host));
+        (_dialer.Identities[host], _dialer.Identities["b:1"]) = (node.Reply, Node(2, "b:1", second).Reply);
+        takeIn.Protection = node.Protection;
+
+        foreach (var request in new[] { takeIn, new() { Action = MemberRequest.Types.Action.Add, Host = host } })
+        {
+            var reply = await changes.AnswerAsync(request, cancellationToken);
+            Assert.That(reply.Message, refusal is null ? Is.Empty : Does.Contain(refusal));
+            Assert.That(_raft.Membership.Find(node.Self), refusal is null ? Is.Not.Null : Is.Null);
+        }
+
+        static PeerIdentity Node(int id, string host, string? has) => new(new NodeId((ulong)id), host, [])
+        {
+            Protection = has is null
+                ? null
+                : new() { HasApiKeys = has.StartsWith('k'), HasSigningSecrets = has.EndsWith('s') },
+        };
+    }
+
     [Test]
     public async Task A_node_of_another_cluster_is_not_added(CancellationToken cancellationToken)
     {

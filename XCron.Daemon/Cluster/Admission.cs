@@ -19,11 +19,16 @@ internal sealed class Admission(
     TimeProvider timeProvider,
     Random random,
     PeersTrace trace,
-    Func<MemberRequest, CancellationToken, Task<MemberReply>>? askHere = null)
+    Func<MemberRequest, CancellationToken, Task<MemberReply>>? askHere = null,
+    PeerIdentity? identity = null)
 {
     private readonly Backoff _backoff = new(options.LeastBackoff, options.MostBackoff, random);
     private string? _told;
     private bool _isMoveTold;
+    private volatile string? _refusal; // written by the loop, read by /readyz
+
+    /// <summary>Why the leader has refused to add this node, or null.</summary>
+    public string? Refusal => _refusal;
 
     /// <param name="wasMember">Whether this node was already a member before this process started.</param>
     /// <param name="noteTakenIn">Stores that this node is a member. Called again later if it returns false.</param>
@@ -51,6 +56,8 @@ internal sealed class Admission(
                     trace.Removed(raft.Self, others);
                 isTold = !isMember && !isAsking && committed is not null;
                 wasMember |= isMember;
+                if (wasMember)
+                    _refusal = null;
                 isNoted = isNoted || (isMember && noteTakenIn());
 
                 // No event tells that a change was committed, so look again after a while.
@@ -126,7 +133,8 @@ internal sealed class Admission(
                 if (reply.Status == MemberReply.Types.Status.Done || IsOutdated(request))
                     return;
 
-                Tell(address, reply.Status == MemberReply.Types.Status.Refused ? reply.Message : "nobody leads");
+                _refusal = reply.Status == MemberReply.Types.Status.Refused ? reply.Message : null;
+                Tell(address, _refusal ?? "nobody leads");
             }
             catch (PeerCallException failure)
             {
@@ -156,6 +164,7 @@ internal sealed class Admission(
         Epoch = raft.Epoch,
         LastIndex = raft.Leader == NodeId.None ? raft.LastIndexOf(raft.Self)?.Value ?? 0 : 0,
         Version = (uint)ClusterVersions.Newest,
+        Protection = identity?.Protection,
         ClusterId = UnsafeByteOperations.UnsafeWrap(raft.Membership.ClusterId.ToByteArray()),
     };
 

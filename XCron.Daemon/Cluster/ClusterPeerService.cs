@@ -110,8 +110,8 @@ internal static class MemberReplies
         ChangeRefusal.Unchanged => Done,
         ChangeRefusal.NoVoters => Refused("the cluster would have no voter left"),
         ChangeRefusal.NoMajority => Refused(
-            "the cluster would stop, because too many of the remaining voters are down or cannot write to their disks; "
-            + "repair or remove those first"),
+            "the cluster would stop, because too many of the remaining voters are down or cannot write to their disks, "
+            + "or cannot reach each other; repair or remove those first"),
         ChangeRefusal.NotCaughtUp => Refused("it has not caught up yet"),
         ChangeRefusal.UnknownMember => Refused("it is not a member"),
         ChangeRefusal.TooManyMembers => Refused("the cluster already has the highest number of members"),

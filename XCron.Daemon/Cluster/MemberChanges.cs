@@ -15,7 +15,8 @@ internal sealed class MemberChanges(
     IPeerDialer dialer,
     PeerOptions options,
     TimeProvider timeProvider,
-    ITaskReader? tasks = null)
+    ITaskReader? tasks = null,
+    PeerIdentity? identity = null)
 {
     /// <summary>
     /// For how many renewals a drained member gets no shards. If its removal fails, it gets shards again after some
@@ -25,7 +26,7 @@ internal sealed class MemberChanges(
 
     private static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(50);
 
-    private readonly MembershipCoordinator _coordinator = new(raft, dialer, options, timeProvider, tasks);
+    private readonly MembershipCoordinator _coordinator = new(raft, dialer, options, timeProvider, tasks, identity);
 
     public ReportedMoves Moves { get; } = new(raft);
 

@@ -8,9 +8,11 @@ namespace XCron.Daemon.Cluster;
 
 /// <summary>Carries out changes of the cluster's members. Works only on the leader.</summary>
 internal sealed class MembershipCoordinator(
-    IMemberAccess raft, IPeerDialer dialer, PeerOptions options, TimeProvider timeProvider, ITaskReader? tasks)
+    IMemberAccess raft, IPeerDialer dialer, PeerOptions options, TimeProvider timeProvider, ITaskReader? tasks,
+    PeerIdentity? identity)
 {
     private readonly Removals _removals = new(raft, timeProvider);
+    private readonly ProtectionCheck _protection = new(raft, dialer, options, timeProvider, identity);
 
     /// <summary>Replies "not leader" if this node does not lead.</summary>
     public async Task<MemberReply> CarryOutAsync(MemberRequest request, CancellationToken cancellationToken)
@@ -49,7 +51,7 @@ internal sealed class MembershipCoordinator(
             return MemberReplies.Refused($"{host}: {refusal}");
 
         _removals.Removed.Forget(new NodeId(node.NodeId));
-        return await EnterAsync(new NodeId(node.NodeId), host, node.Version, cancellationToken);
+        return await EnterAsync(new NodeId(node.NodeId), host, node.Version, node.Protection, cancellationToken);
     }
 
     /// <summary>
@@ -87,7 +89,8 @@ internal sealed class MembershipCoordinator(
         // The node may have asked before it was removed, or may not know yet that it was a member.
         return _removals.Removed.Contains(new NodeId(request.NodeId))
             ? MemberReplies.Refused("it was removed recently; to add it again, call addPeer")
-            : await EnterAsync(new NodeId(request.NodeId), request.Host, request.Version, cancellationToken);
+            : await EnterAsync(
+                new NodeId(request.NodeId), request.Host, request.Version, request.Protection, cancellationToken);
     }
 
     /// <summary>
@@ -170,7 +173,7 @@ internal sealed class MembershipCoordinator(
     }
 
     private async Task<MemberReply> EnterAsync(
-        NodeId id, string host, uint version, CancellationToken cancellationToken)
+        NodeId id, string host, uint version, Protection? protection, CancellationToken cancellationToken)
     {
         var learner = new Member(id, host, Suffrage.Learner);
         var known = raft.Membership.Find(id);
@@ -181,6 +184,8 @@ internal sealed class MembershipCoordinator(
             return await MoveAsync(known, learner, cancellationToken);
         if (await RefuseOldAsync(host, version, cancellationToken) is { } refusal)
             return refusal;
+        if (await _protection.RefuseAsync(host, protection, cancellationToken) is { } unprotected)
+            return unprotected;
 
         // Two nodes cannot have the same address. The node that had it before has lost its directory, and so its
         // identity.
@@ -220,6 +225,9 @@ internal sealed class MembershipCoordinator(
                 MemberReplies.Refused($"{host} does not vote, so it cannot lead"),
             TransferOutcome.Refused { Reason: TransferRefusal.InProgress } =>
                 MemberReplies.Refused("another handover of the leadership is in progress"),
+            TransferOutcome.Refused { Reason: TransferRefusal.BrokenLink } => MemberReplies.Refused(
+                $"as the leader, {host} would cut off a voter, because a link between them is broken; "
+                + "xcron status names the link"),
             TransferOutcome.Refused => MemberReplies.NotLeader,
             TransferOutcome.Failed => MemberReplies.Refused($"{host} did not take over within an election timeout"),
             var outcome => throw new UnreachableException($"No outcome: {outcome}."),

@@ -16,6 +16,9 @@ internal sealed class PeerIdentity(NodeId self, string address, IReadOnlyList<st
     private volatile Membership? _told;
     private volatile Func<Membership?> _inForce = static () => null;
 
+    // Replaced by reloads of the configuration.
+    private volatile Protection? _protection;
+
     public NodeId Self => self;
 
     public string Address => address;
@@ -50,6 +53,12 @@ internal sealed class PeerIdentity(NodeId self, string address, IReadOnlyList<st
         set => _initial = value;
     }
 
+    public Protection? Protection
+    {
+        get => _protection;
+        set => _protection = value;
+    }
+
     /// <summary>Set before the first answer.</summary>
     public LoneNode? Lone { get; set; }
 
@@ -58,6 +67,7 @@ internal sealed class PeerIdentity(NodeId self, string address, IReadOnlyList<st
         var reply = new IdentifyReply
         {
             NodeId = self.Value, Address = address, Version = (uint)ClusterVersions.Newest, Incarnation = Incarnation,
+            Protection = _protection,
         };
         reply.PeerHosts.AddRange(peerHosts);
         if (_initial is { } initial)
