@@ -6,6 +6,7 @@ using XCron.Daemon.Firing;
 using XCron.Daemon.Http;
 using XCron.Daemon.Operations;
 using XCron.Daemon.Timing;
+using XCron.Proto.Cluster;
 using XCron.Raft;
 
 namespace XCron.Daemon.Hosting;
@@ -21,6 +22,12 @@ internal static class PartOptions
         OwnerTimeout = options.OwnerTimeout,
         DrainTimeout = options.DrainTimeout,
         RequestTimeout = options.RequestTimeout,
+    };
+
+    public static Protection Protection(XCronOptions options) => new()
+    {
+        HasApiKeys = options.Auth.ApiKeys.Count > 0,
+        HasSigningSecrets = options.Callback.SigningSecrets.Count > 0,
     };
 
     public static RaftOptions Raft(XCronOptions options) => new()

@@ -38,6 +38,9 @@ internal sealed class Readiness(
         set => _stage = value;
     }
 
+    /// <summary>Set before <see cref="Stage"/> becomes null.</summary>
+    public Admission? Admission { get; set; }
+
     public string? ReasonNotLive()
     {
         // While the node stops, the loop has ended, but callbacks can still take a long time.
@@ -56,6 +59,8 @@ internal sealed class Readiness(
             return "starting";
         if (lone.WhyUndecided is { } undecided)
             return undecided;
+        if (Admission?.Refusal is { } refusal)
+            return $"the cluster does not add this node: {refusal}";
 
         if (status.Disk == DiskHealth.Full)
             return "the log cannot be written: the disk is full, or there is no file descriptor left";

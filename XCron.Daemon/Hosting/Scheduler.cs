@@ -161,6 +161,7 @@ internal sealed class Scheduler : IAsyncDisposable
         _firingOptions.Sender.Accounts.Replace(options.Callback.Credentials, _around.CallbackTls);
         _alerts.Reload(options.Alerts);
         ApiParts.Keys.Replace(options.Auth.ApiKeys);
+        _around.Identity.Protection = PartOptions.Protection(options);
     }
 
     /// <summary>
@@ -173,13 +174,13 @@ internal sealed class Scheduler : IAsyncDisposable
         var (dialer, peer, identity, mark) = (_around.Dialer, _around.Peer, _around.Identity, _around.Mark);
         string[] hosts = [.. identity.PeerHosts, .. peer.Join];
         identity.InForce = () => _raft.Membership.WithEpoch(_raft.Epoch);
-        _changes = new MemberChanges(_raft, dialer, peer, _time, _state);
+        _changes = new MemberChanges(_raft, dialer, peer, _time, _state, identity);
         Cluster.Attach(_changes);
         var lost = new LostSenders(_raft, _state, _liveness, dialer, peer, _time);
         _firing.Claims.MayStillCall = lost.MayStillCall;
         _firing.StartLoops();
-        var admission = new Admission(
-            _raft, dialer, peer, hosts, _time, NewRandom(), _peersTrace, _changes.AnswerAsync);
+        var admission = Readiness.Admission = new Admission(
+            _raft, dialer, peer, hosts, _time, NewRandom(), _peersTrace, _changes.AnswerAsync, identity);
         var search = new MemberSearch(
             _raft, dialer, _liveness, _around.Addresses, _changes.Moves, hosts, peer, _time, NewRandom(), _peersTrace);
         Task[] loops =
@@ -251,6 +252,7 @@ internal sealed class Scheduler : IAsyncDisposable
         _handover.Changed += _lease.Hurry;
         _liveness.TimeSettled += _firing.GoOn;
         _around.Identity.Lone = _lone;
+        _around.Identity.Protection = PartOptions.Protection(_options);
     }
 
     private Handover HandoverOf(Probes probes)
