@@ -15,6 +15,8 @@ internal sealed class BrokenLinkTests
     /// <summary>"10" means that node 1 cannot connect to node 0.</summary>
     [TestCase(3, "10 20", "12")]
     [TestCase(3, "10", "012")]
+    [TestCase(3, "01", "012")]
+    [TestCase(3, "01 10", "012")]
     [TestCase(3, "20", "012")]
     [TestCase(5, "10 20 30 40", "1234")]
     [TestCase(5, "10 20 30 40 12 23", "1234")]
@@ -32,6 +34,8 @@ internal sealed class BrokenLinkTests
 
     [TestCase(2, "10")]
     [TestCase(3, "10 12")]
+    [TestCase(3, "01 21")]
+    [TestCase(3, "01 10 12")]
     [TestCase(3, "12 21")]
     [TestCase(3, "10 20 12 21")]
     [TestCase(5, "10 20 30 40 13 14 23 24")]
@@ -42,6 +46,18 @@ internal sealed class BrokenLinkTests
         _cluster.Run(3000);
 
         Assert.That((_first.Role.Kind, _first.Term), Is.EqualTo((RaftRole.Leader, term)));
+    }
+
+    [Test]
+    public void The_leadership_comes_to_rest_whichever_links_are_broken([Range(1, 20)] int seed)
+    {
+        var random = new Random(seed);
+        Break(5, string.Join(' ', Enumerable.Range(0, 7).Select(_ => $"{random.Next(5)}{random.Next(5)}")), 4000);
+        var term = _nodes.Max(node => StationCluster.StatusOf(node).Term);
+
+        _cluster.Run(3000);
+
+        Assert.That(_nodes.Max(node => StationCluster.StatusOf(node).Term), Is.EqualTo(term));
     }
 
     [Test]

@@ -67,6 +67,7 @@ internal sealed class Follower(RaftCore core) : Role
                     IsHeldUp = !core.Log.HasRoom,
                     IsApplyStalled = core.IsApplyStalled,
                     Unreached = core.Unreached,
+                    Leaderless = core.Leaderless,
                 });
                 break;
             case Message.TimeoutNow order:

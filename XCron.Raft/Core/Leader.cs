@@ -161,7 +161,8 @@ internal sealed class Leader : Role
                 peer.AckedRound = Math.Max(peer.AckedRound, response.Round);
                 peer.KnownCommit = LogIndex.Max(peer.KnownCommit, response.Commit);
                 (peer.Disk, peer.IsHeldUp) = (response.Disk, response.IsHeldUp);
-                (peer.IsApplyStalled, peer.Unreached) = (response.IsApplyStalled, response.Unreached);
+                peer.IsApplyStalled = response.IsApplyStalled;
+                (peer.Unreached, peer.Leaderless) = (response.Unreached, response.Leaderless);
                 _replication.HeartbeatAnswered(peer, nowMs);
                 RepeatRefusals(peer, nowMs);
                 _reads.Confirm();

@@ -143,6 +143,9 @@ internal abstract record Message
         /// <summary>The voters to which it cannot connect.</summary>
         public NodeId[] Unreached { get; init; } = [];
 
+        /// <inheritdoc cref="RaftCore.Leaderless"/>
+        public NodeId[] Leaderless { get; init; } = [];
+
         /// <summary>The leader does not hand over to a node with a disk problem.</summary>
         public DiskHealth Disk { get; init; }
     }

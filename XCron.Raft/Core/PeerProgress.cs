@@ -76,6 +76,9 @@ internal sealed class PeerProgress(NodeId id, LogIndex next, long nowMs)
     /// <summary>The voters to which it cannot connect, as of its last answer.</summary>
     public NodeId[] Unreached { get; set; } = [];
 
+    /// <summary>Its <see cref="RaftCore.Leaderless"/>, as of its last answer.</summary>
+    public NodeId[] Leaderless { get; set; } = [];
+
     /// <summary>The state of its disk, as of its last answer.</summary>
     public DiskHealth Disk { get; set; }
 

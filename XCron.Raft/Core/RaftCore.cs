@@ -82,6 +82,9 @@ internal sealed class RaftCore
     /// <summary>The voters to which this node cannot connect. It may still answer their requests.</summary>
     public NodeId[] Unreached { get; set; } = [];
 
+    /// <summary>The voters that look for a leader, and have connections to and from this node.</summary>
+    public NodeId[] Leaderless { get; set; } = [];
+
     /// <summary>When to call <see cref="Tick"/> next if there is no other input.</summary>
     public long NextDeadlineMs => Role.DeadlineMs;
 

@@ -1,8 +1,8 @@
 namespace XCron.Raft.Core;
 
 /// <summary>
-/// Knows which voters cannot connect to each other although the leader hears both. A voter needs both directions to
-/// its leader: one for entries, and one for its proposals and reads. Exists for one leadership.
+/// Knows which running voters cannot connect to each other. A voter needs both directions to its leader:
+/// one for entries, and one for its proposals and reads. Exists for one leadership.
 /// </summary>
 /// <param name="core">The leader's core.</param>
 /// <param name="heard">Returns a peer if it was heard recently.</param>
@@ -20,11 +20,7 @@ internal sealed class VoterLinks(RaftCore core, Func<NodeId, PeerProgress?> hear
     /// </summary>
     public void Look(long nowMs)
     {
-        (NodeId, NodeId)[] reported =
-        [
-            .. core.Membership.Voters.Where(IsPresent)
-                .SelectMany(voter => (heard(voter)?.Unreached ?? []).Where(IsPresent).Select(to => (voter, to))),
-        ];
+        (NodeId, NodeId)[] reported = [.. Reported()];
         if (!reported.SequenceEqual(_reported))
             (_reported, _reportedSinceMs) = (reported, nowMs);
         if (nowMs - _reportedSinceMs >= core.Options.ElectionTimeoutMs || reported.Length == 0)
@@ -47,6 +43,18 @@ internal sealed class VoterLinks(RaftCore core, Func<NodeId, PeerProgress?> hear
     /// <summary>Whether broken links would leave these members without a leader.</summary>
     public bool WouldSplit(Membership membership) =>
         Broken.Length > 0 && !membership.Voters.Any(voter => HasMajority(voter, membership));
+
+    private IEnumerable<(NodeId, NodeId)> Reported()
+    {
+        NodeId[] present = [.. core.Membership.Voters.Where(IsPresent)];
+
+        // The leader cannot ask these. Only their requests to other voters show that they run, and which links work.
+        NodeId[] cutOff = [.. present.SelectMany(LeaderlessAt).Except(present)];
+        return present.SelectMany(voter => (heard(voter)?.Unreached ?? []).Intersect(present)
+            .Concat(cutOff.Except(LeaderlessAt(voter))).Select(other => (voter, other)));
+    }
+
+    private NodeId[] LeaderlessAt(NodeId voter) => voter == core.Self ? core.Leaderless : heard(voter)!.Leaderless;
 
     private bool IsBroken(NodeId one, NodeId other) => Broken.Contains((one, other)) || Broken.Contains((other, one));
 

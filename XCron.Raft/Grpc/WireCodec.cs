@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using Google.Protobuf;
+using Google.Protobuf.Collections;
 using XCron.Raft.Core;
 using XCron.Raft.Grpc.Wire;
 
@@ -48,6 +49,7 @@ internal static class WireCodec
                         HeldUp = response.IsHeldUp,
                         ApplyStalled = response.IsApplyStalled,
                         Unreached = { Array.ConvertAll(response.Unreached, static id => id.Value) },
+                        Leaderless = { Array.ConvertAll(response.Leaderless, static id => id.Value) },
                     };
                 break;
             case Message.VoteRequest request:
@@ -157,7 +159,8 @@ internal static class WireCodec
                     Disk = (DiskHealth)body.Disk,
                     IsHeldUp = body.HeldUp,
                     IsApplyStalled = body.ApplyStalled,
-                    Unreached = body.Unreached.Count == 0 ? [] : [.. body.Unreached.Select(id => new NodeId(id))],
+                    Unreached = IdsOf(body.Unreached),
+                    Leaderless = IdsOf(body.Leaderless),
                 },
             Envelope.BodyOneofCase.VoteRequest when envelope.VoteRequest is var body =>
                 new Message.VoteRequest
@@ -247,4 +250,7 @@ internal static class WireCodec
             Entries = entries,
         };
     }
+
+    private static NodeId[] IdsOf(RepeatedField<ulong> ids) =>
+        ids.Count == 0 ? [] : [.. ids.Select(static id => new NodeId(id))];
 }

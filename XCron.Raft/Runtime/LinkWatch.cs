@@ -4,15 +4,25 @@ using XCron.Raft.Core;
 namespace XCron.Raft.Runtime;
 
 /// <summary>
-/// Tells the core to which voters the transport cannot connect, and logs the broken links that a leader learns of.
+/// Tells the core which links of this node work, and logs the broken links that a leader learns of.
 /// Owned by the loop.
 /// </summary>
 internal sealed class LinkWatch(RaftCore core, IRaftTransport transport, ILogger logger)
 {
+    // A voter without a leader asks for votes at least once in two election timeouts.
+    private const int LeaderlessTimeouts = 3;
+
+    private readonly Dictionary<NodeId, long> _leaderlessUntilMs = [];
     private long _nextLookMs = long.MinValue;
     private (NodeId From, NodeId To)[] _logged = [];
 
     private (NodeId From, NodeId To)[] Broken => core.Role is Leader leader ? leader.Links.Broken : [];
+
+    public void Received(Message message, long nowMs)
+    {
+        if (message is Message.VoteRequest { PreVote: true } && core.Membership.IsVoter(message.From))
+            _leaderlessUntilMs[message.From] = nowMs + (LeaderlessTimeouts * core.Options.ElectionTimeoutMs);
+    }
 
     public void Look(long nowMs)
     {
@@ -27,6 +37,13 @@ internal sealed class LinkWatch(RaftCore core, IRaftTransport transport, ILogger
 
         _nextLookMs = nowMs + core.Options.HeartbeatIntervalMs;
         core.Unreached = [.. core.Membership.Voters.Where(voter => voter != core.Self && transport.CannotReach(voter))];
+        foreach (var (voter, untilMs) in _leaderlessUntilMs)
+        {
+            if (nowMs >= untilMs || core.Unreached.Contains(voter))
+                _leaderlessUntilMs.Remove(voter); // allowed while enumerating
+        }
+
+        core.Leaderless = [.. core.Membership.Voters.Where(_leaderlessUntilMs.ContainsKey)];
     }
 
     public void TransferRefused() => RaftTrace.LeadershipKept(logger, Describe());

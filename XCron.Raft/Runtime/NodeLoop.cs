@@ -169,6 +169,7 @@ internal sealed class NodeLoop : Station<NodeInput>
                 RaftMetrics.MessagesDropped.Add(1);
                 break;
             case NodeInput.Received received:
+                _links.Received(received.Message, nowMs);
                 _core.Step(received.Message, nowMs);
                 break;
             case NodeInput.Durable durable:
