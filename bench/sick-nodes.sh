@@ -162,15 +162,18 @@ task() {
 lose_service() {
   cluster 3
   post 1 setQueue '{"name": "q", "max_concurrent": 4}'
-  task '@every 1s' https://service.test/queue '"queue": "q"'
-  for _ in $(seq 18); do task '@every 2s' https://service.test/task; done
+  # One-time tasks, because the retries of a periodic task end at its next due time.
+  while sleep 0.5; do
+    task +1s https://service.test/queue '"queue": "q"' || true
+    task +1s https://service.test/task || true
+  done &
   within 20 'the queue delivers' last_caller /queue
   local sick well failed
   sick=$(last_caller /queue)
   well=$((sick % 3 + 1))
 
   "$1" "$sick" "${@:2}"
-  within 120 'an attempt fails' holds $well stats '.runs.retries > 0'
+  within 120 'an attempt fails' holds $well listRuns 'any(.runs[]; .error // "" | length > 0)'
   failed=$(now_ms)
   within 30 "node $sick has no shards" shards $well "$sick" '== 0'
   check 'that took at most 5 s' test $(($(now_ms) - failed)) -le 5000
@@ -309,7 +312,7 @@ row_two_addresses() {
   # Whichever address comes first, it fails for one of the two.
   for address in 10.0.0.101 10.0.0.102; do task +1s http://two.test/fail/$address; done
   within 30 'both runs succeed' holds 1 stats '.runs.ok == 2'
-  check 'neither needs a third attempt' holds 1 listRuns 'all(.runs[]; .attempts | . == 1 or . == 2)'
+  check 'neither needs a third attempt' holds 1 listRuns 'all(.runs[]; .attempt | . == 1 or . == 2)'
 }
 
 row_tls() {
