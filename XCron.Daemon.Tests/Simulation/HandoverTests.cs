@@ -30,6 +30,21 @@ internal sealed class HandoverTests
     }
 
     [Test]
+    public void Runs_without_a_retry_wait_for_the_handover([Values] bool isSilent)
+    {
+        var cluster = SimulatedCluster.Form(6);
+        var ids = cluster.CreateOneShots(60, cluster.NowMs + 4000, 300, Once);
+        for (var task = 0; task < 9; task++)
+            cluster.Create("@every 1s", 1);
+        cluster.World.Target.Block("ok1.test", cluster.Followers[0].Id, Always, isSilent);
+
+        cluster.GoOn(40_000);
+
+        Assert.That(Succeeded(cluster).Where(id => ids.Contains(id)), Is.EquivalentTo(ids));
+        Assert.That(cluster.Leader.Process!.State.Counters.RunsFailed, Is.Zero);
+    }
+
+    [Test]
     public void A_service_that_is_down_or_flaps_for_all_moves_nothing([Values(0, 100, 700, 3000, Always)] long downMs)
     {
         var cluster = SimulatedCluster.Form(2);

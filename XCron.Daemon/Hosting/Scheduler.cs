@@ -250,6 +250,7 @@ internal sealed class Scheduler : IAsyncDisposable
         _raft.Changed += _lease.MembersChanged;
         _lease.Regained += _firing.GoOn;
         _handover.Changed += _lease.Hurry;
+        _firing.Maker.Watch = _handover;
         _liveness.TimeSettled += _firing.GoOn;
         _around.Identity.Lone = _lone;
         _around.Identity.Protection = PartOptions.Protection(_options);
@@ -257,10 +258,10 @@ internal sealed class Scheduler : IAsyncDisposable
 
     private Handover HandoverOf(Probes probes)
     {
-        var suspects = new Suspects(_firingOptions.Sender.Accounts);
+        var suspects = new Suspects();
         var called = new CalledServices(_state, suspects, _firingOptions, _time);
-        _firing.AttemptMade += suspects.AttemptEnded;
-        return new Handover(_state, Session, suspects, probes, called, _around.LookInterval, _time, _logger)
+        return new Handover(
+            _state, Session, suspects, probes, called, _firingOptions, _around.LookInterval, _time, _logger)
         {
             IsOn = _options.Callback.HandOver,
         };

@@ -1,6 +1,8 @@
 using System.Collections.Immutable;
 using Microsoft.Extensions.Logging;
 using XCron.Daemon.Callbacks;
+using XCron.Daemon.Firing;
+using XCron.Daemon.Firing.Sending;
 using XCron.Daemon.Tasks;
 using XCron.Daemon.Tasks.Tables;
 using XCron.Proto.Tasks;
@@ -12,8 +14,8 @@ namespace XCron.Daemon.Reach;
 /// Decides to which nodes this one yields its shards, because it cannot reach a service. Its renewals name them.
 /// </summary>
 /// <remarks>
-/// A <em>check</em> probes one service on all nodes: after a failed attempt, and again and again while it is among the
-/// <see cref="Findings"/>. A <em>survey</em> probes all services that tasks call, and no node gets work before it has
+/// A <em>check</em> probes one service on all nodes: after a failed attempt, and again and again while it is in the
+/// <see cref="ReachTable"/>. A <em>survey</em> probes all services that tasks call, and no node gets work before it has
 /// taken part in one. Nothing is stored. A process that finds the incident of its node open begins with a survey.
 /// </remarks>
 internal sealed class Handover(
@@ -22,9 +24,10 @@ internal sealed class Handover(
     Suspects suspects,
     Probes probes,
     CalledServices called,
+    FiringOptions options,
     TimeSpan second,
     TimeProvider time,
-    ILogger logger)
+    ILogger logger) : IAttemptWatch
 {
     /// <summary>Services that are known to be real have as many more.</summary>
     private const int MaxChecks = 32;
@@ -32,14 +35,19 @@ internal sealed class Handover(
     // A check keeps its slot for so many seconds after its end, which limits the rate for each service and for all.
     private const int CheckPause = 2;
     private const int SurveyPause = 10;
+    private const int MaxDecision = 5;
 
     // Only for the loop.
     private readonly Dictionary<Service, Task> _checks = [];
     private Task _survey = Task.CompletedTask;
 
     private readonly Lock _gate = new();
-    private readonly Findings _findings = new(self.Node, second, time);
+    private readonly ReachTable _table = new(self.Node, second, time);
     private readonly HashSet<NodeId> _surveyed = [];
+    private readonly HashSet<Service> _justChecked = [];
+
+    // How many attempts wait for a decision. They may take a quarter of all places.
+    private int _held;
 
     // Written under _gate, read by the lease and the alerts.
     private volatile NodeId[] _takers = [];
@@ -62,6 +70,38 @@ internal sealed class Handover(
         incident is { Kind: IncidentKind.NodeCannotReach, Closed: 0 } && incident.Subject == self.Node.Value)?.Detail;
 
     private int LiveNodes => tasks.Ownership.Live.Length;
+
+    private bool CanCompare => IsOn && LiveNodes > 1 && tasks.Version.Has(Rule.Handovers);
+
+    private bool HasYielded => _takers.Length > 0 && !tasks.Ownership.Owners.Contains(self);
+
+    /// <summary>A request that was written counts too: a firewall also silences connections that are open.</summary>
+    public void AttemptEnded(TargetId target, TaskDefinition definition, CallbackAnswer answer)
+    {
+        if (answer.HttpStatus != 0)
+            suspects.NoteResponse(target);
+        else if (CanCompare && Service.Of(definition, options.Sender.Accounts) is { } service)
+            suspects.Add(new Suspect(service, suspects.HasResponded(target), Failures: 1));
+    }
+
+    public async Task<bool> HandsOverAsync(TaskDefinition definition, CancellationToken stopping)
+    {
+        if (!CanCompare || Service.Of(definition, options.Sender.Accounts) is not { } service)
+            return false;
+
+        var (started, mayWait) = (time.GetTimestamp(), Interlocked.Increment(ref _held) <= options.MaxConcurrent / 4);
+        while (mayWait && !HasYielded && IsUndecided() && time.GetElapsedTime(started) < second * MaxDecision
+            && !stopping.IsCancellationRequested)
+            await Task.Delay(second / 50, time, CancellationToken.None);
+        Interlocked.Decrement(ref _held);
+        return HasYielded;
+
+        bool IsUndecided()
+        {
+            lock (_gate)
+                return !_justChecked.Contains(service) || _table.BetterNodes.Any();
+        }
+    }
 
     public async Task RunAsync(CancellationToken stopping)
     {
@@ -106,15 +146,12 @@ internal sealed class Handover(
 
         Service[] found;
         lock (_gate)
-            found = [.. _findings.Services];
+            found = [.. _table.Services];
 
         foreach (var service in found.Where(service => !_checks.ContainsKey(service)))
             _checks[service] = CheckAndPauseAsync(new Suspect(service), stopping);
         while (suspects.Take(CanCheck) is { } suspect)
-        {
-            if (LiveNodes > 1 && tasks.Version.Has(Rule.Handovers))
-                _checks[suspect.Service] = CheckAndPauseAsync(suspect, stopping);
-        }
+            _checks[suspect.Service] = CheckAndPauseAsync(suspect, stopping);
 
         if (found.Length > 0 && _survey.IsCompleted)
         {
@@ -129,7 +166,11 @@ internal sealed class Handover(
     private async Task CheckAndPauseAsync(Suspect suspect, CancellationToken stopping)
     {
         await CheckAsync(suspect, stopping);
+        lock (_gate)
+            _justChecked.Add(suspect.Service);
         await Task.Delay(second * CheckPause, time, stopping);
+        lock (_gate)
+            _justChecked.Remove(suspect.Service);
     }
 
     private async Task CheckAsync(Suspect suspect, CancellationToken stopping)
@@ -138,7 +179,7 @@ internal sealed class Handover(
         var sample = await probes.TakeAsync(service, hasFailed: suspect.Failures > 0, stopping);
         lock (_gate)
         {
-            if (!_findings.IsNews(service, sample))
+            if (!_table.IsNews(service, sample))
             {
                 Note(service, sample);
                 return;
@@ -160,7 +201,7 @@ internal sealed class Handover(
             await Task.Delay(second, time, stopping);
             lock (_gate)
             {
-                if (_takers.Length == 0 && _findings.BetterNodes.Any(node => tasks.Ownership.Find(node) is not null))
+                if (_takers.Length == 0 && _table.BetterNodes.Any(node => tasks.Ownership.Find(node) is not null))
                     return;
             }
         }
@@ -170,14 +211,14 @@ internal sealed class Handover(
     {
         HashSet<Service> known;
         lock (_gate)
-            known = [.. _findings.Services];
+            known = [.. _table.Services];
 
         var services = called.List(known);
         lock (_gate)
         {
-            _findings.Forget(known.Except(services));
+            _table.Forget(known.Except(services));
             Decide();
-            if (!_findings.CallForHandover)
+            if (!_table.CallForHandover)
                 return;
         }
 
@@ -188,13 +229,13 @@ internal sealed class Handover(
         {
             foreach (var (service, sample) in services.Zip(samples))
             {
-                if (_findings.IsNews(service, sample))
+                if (_table.IsNews(service, sample))
                     suspects.Add(new Suspect(service));
                 if (!sample.Reaching.Contains(self.Node))
                     continue;
 
                 // One doubt keeps work away from a node. Only a confirmed one takes it away again.
-                _findings.Note(service, sample with { Missing = sample.Missing.Except(_surveyed) }, LiveNodes);
+                _table.Note(service, sample with { Missing = sample.Missing.Except(_surveyed) }, LiveNodes);
                 heard.IntersectWith(sample.Reaching.Union(sample.Missing));
             }
 
@@ -211,16 +252,16 @@ internal sealed class Handover(
 
     private void Note(Service service, Sample sample)
     {
-        _findings.Note(service, sample, LiveNodes);
+        _table.Note(service, sample, LiveNodes);
         Decide();
     }
 
     private void Decide()
     {
-        if (!_findings.CallForHandover)
+        if (!_table.CallForHandover)
             _surveyed.Clear();
 
-        var (missed, takers) = (_findings.Describe(), _findings.BetterNodes.Intersect(_surveyed).Order().ToArray());
+        var (missed, takers) = (_table.Describe(), _table.BetterNodes.Intersect(_surveyed).Order().ToArray());
         if (missed is not null && missed != _missed)
             logger.CannotReach(missed);
         _missed = missed;

@@ -9,7 +9,7 @@ namespace XCron.Daemon.Reach;
 /// The services that wait for a probe. Those that have responded before come first, and then those with most failures,
 /// so that a flood of dead targets does not hide a real service. Thread-safe.
 /// </summary>
-internal sealed class Suspects(ServiceAccounts accounts)
+internal sealed class Suspects
 {
     private const int MaxWaiting = 1024;
 
@@ -22,14 +22,7 @@ internal sealed class Suspects(ServiceAccounts accounts)
 
     public bool HasResponded(TargetId target) => _responded[target.Host % _responded.Length] == target.Host;
 
-    /// <summary>A request that was written counts too: a firewall also silences connections that are open.</summary>
-    public void AttemptEnded(TargetId target, TaskDefinition definition, CallbackAnswer answer)
-    {
-        if (answer.HttpStatus != 0)
-            _responded[target.Host % _responded.Length] = target.Host;
-        else if (Service.Of(definition, accounts) is { } service)
-            Add(new Suspect(service, HasResponded(target), Failures: 1));
-    }
+    public void NoteResponse(TargetId target) => _responded[target.Host % _responded.Length] = target.Host;
 
     public void Add(Suspect suspect)
     {

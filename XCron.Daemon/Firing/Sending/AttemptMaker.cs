@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using XCron.Daemon.Callbacks;
+using XCron.Daemon.Tasks.Runs;
 using XCron.Daemon.Tasks.Store;
 using XCron.Proto.Tasks;
 
@@ -17,8 +18,8 @@ internal sealed class AttemptMaker(
     TimeProvider time,
     IFiringMetrics metrics)
 {
-    /// <summary>Is told of each attempt that was made. It must return at once.</summary>
-    public Action<TargetId, TaskDefinition, CallbackAnswer>? Made { get; init; }
+    /// <summary>Set before the first attempt.</summary>
+    public IAttemptWatch? Watch { get; set; }
 
     /// <returns>The outcome. If the attempt is postponed, the caller keeps the ticket and tries again later.</returns>
     /// <exception cref="OperationCanceledException">This node stopped before there was room for the result.</exception>
@@ -66,8 +67,11 @@ internal sealed class AttemptMaker(
         {
             case SendOutcome.Made made:
                 Measure(permit.Record, made);
-                Made?.Invoke(ticket.Target, permit.Definition, made.Answer);
-                return batcher.AddAsync(results.Of(permit.Record, permit.Definition, made), stopping);
+                Watch?.AttemptEnded(ticket.Target, permit.Definition, made.Answer);
+                var result = results.Of(permit.Record, permit.Definition, made);
+                return Watch is not null && result is { Work: (int)Work.NotStarted, RetryAtMs: 0 }
+                    ? FailOrGiveBackAsync(permit, result, stopping)
+                    : batcher.AddAsync(result, stopping);
             case SendOutcome.PastDeadline:
                 return batcher.AddAsync(results.OfSkipped(permit.Record), stopping);
             case SendOutcome.GivenBack:
@@ -80,6 +84,12 @@ internal sealed class AttemptMaker(
             default:
                 throw new UnreachableException($"outcome {outcome}");
         }
+    }
+
+    private async ValueTask FailOrGiveBackAsync(SendPermit permit, FinishAttempt failure, CancellationToken stopping)
+    {
+        var handsOver = await Watch!.HandsOverAsync(permit.Definition, stopping);
+        await batcher.AddAsync(handsOver ? AttemptResults.OfGivenBack(permit.Ticket) : failure, stopping);
     }
 
     private void Measure(TaskRecord record, SendOutcome.Made made)

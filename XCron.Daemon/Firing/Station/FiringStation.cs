@@ -100,15 +100,11 @@ internal sealed class FiringStation : IStateObserver, IDisposable, IAsyncDisposa
             handler ?? CallbackSender.CreateHandler(options.Sender, time, logger), options.Sender, time, logger);
         var check = new SendCheck(tasks, replica, maySend, self, time);
         var results = new AttemptResults(tasks, new RetryPolicy(new Random(seeds.Next())), options, time);
-        var maker = new AttemptMaker(check, _attempts, _sender, results, Results, time, metrics)
-        {
-            Made = (target, definition, answer) => AttemptMade?.Invoke(target, definition, answer),
-        };
-        Dispatcher = new AttemptDispatcher(tasks, check, _attempts, maker, options, time, logger, _start);
+        Maker = new AttemptMaker(check, _attempts, _sender, results, Results, time, metrics);
+        Dispatcher = new AttemptDispatcher(tasks, check, _attempts, Maker, options, time, logger, _start);
     }
 
-    /// <inheritdoc cref="AttemptMaker.Made"/>
-    public event Action<TargetId, TaskDefinition, CallbackAnswer>? AttemptMade;
+    public AttemptMaker Maker { get; }
 
     public TimingLoop Timing { get; }
 

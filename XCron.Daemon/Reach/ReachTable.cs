@@ -6,9 +6,9 @@ namespace XCron.Daemon.Reach;
 
 /// <summary>
 /// The services that some nodes reach and others do not, and what follows from them for this node. A sample changes
-/// only what it is sure of, so a finding outlasts an outage of its service. Not thread-safe.
+/// only what it is sure of, so a row outlasts an outage of its service. Not thread-safe.
 /// </summary>
-internal sealed class Findings(NodeId self, TimeSpan second, TimeProvider time)
+internal sealed class ReachTable(NodeId self, TimeSpan second, TimeProvider time)
 {
     /// <summary>More services that the same nodes miss would change no decision.</summary>
     private const int MaxAlike = 8;
@@ -18,7 +18,7 @@ internal sealed class Findings(NodeId self, TimeSpan second, TimeProvider time)
     private const int FirstProof = 10;
     private const int MaxProof = 640;
 
-    private readonly Dictionary<Service, Finding> _all = [];
+    private readonly Dictionary<Service, Row> _all = [];
     private (Service Service, int Proof, long At)? _lastHealed;
 
     public IReadOnlyCollection<Service> Services => _all.Keys;
@@ -45,10 +45,10 @@ internal sealed class Findings(NodeId self, TimeSpan second, TimeProvider time)
     /// <summary>Whether a single sample says something new. It must then be confirmed before it is noted.</summary>
     public bool IsNews(Service service, Sample sample)
     {
-        if (!_all.TryGetValue(service, out var finding))
+        if (!_all.TryGetValue(service, out var row))
             return !sample.AtFault.IsEmpty && HasRoomFor(sample);
-        return !sample.AtFault.IsSubsetOf(finding.Known.Missing)
-            || !sample.Reaching.Remove(self).IsSubsetOf(finding.Known.Reaching);
+        return !sample.AtFault.IsSubsetOf(row.Known.Missing)
+            || !sample.Reaching.Remove(self).IsSubsetOf(row.Known.Reaching);
     }
 
     /// <param name="service">What was probed.</param>
@@ -56,24 +56,24 @@ internal sealed class Findings(NodeId self, TimeSpan second, TimeProvider time)
     /// <param name="nodes">How many nodes are alive.</param>
     public void Note(Service service, Sample sample, int nodes)
     {
-        if (!_all.TryGetValue(service, out var finding))
+        if (!_all.TryGetValue(service, out var row))
         {
             if (!IsNews(service, sample))
                 return;
-            _all[service] = finding = new Finding { Proof = ProofFor(service) };
+            _all[service] = row = new Row { Proof = ProofFor(service) };
         }
 
-        var (known, wasOwn) = (finding.Known, IsOwn(finding));
-        finding.ReachedSince = sample.Reaching.Contains(self) ? finding.ReachedSince ?? time.GetTimestamp() : null;
-        var isProven = finding.ReachedSince is { } since && time.GetElapsedTime(since) >= second * finding.Proof;
+        var (known, wasOwn) = (row.Known, IsOwn(row));
+        row.ReachedSince = sample.Reaching.Contains(self) ? row.ReachedSince ?? time.GetTimestamp() : null;
+        var isProven = row.ReachedSince is { } since && time.GetElapsedTime(since) >= second * row.Proof;
         var reaching = wasOwn && !isProven ? sample.Reaching.Remove(self) : sample.Reaching;
-        finding.Known = new Sample(
+        row.Known = new Sample(
             known.Reaching.Except(sample.AtFault).Union(reaching),
             known.Missing.Except(reaching).Union(sample.AtFault),
             wasOwn ? known.OwnError : sample.OwnError);
-        finding.IsOfMost = IsOwn(finding) && (finding.IsOfMost || reaching.Count * 2 > nodes);
+        row.IsOfMost = IsOwn(row) && (row.IsOfMost || reaching.Count * 2 > nodes);
         if (wasOwn && isProven)
-            _lastHealed = (service, finding.Proof, time.GetTimestamp());
+            _lastHealed = (service, row.Proof, time.GetTimestamp());
         Forget([]);
     }
 
@@ -84,16 +84,16 @@ internal sealed class Findings(NodeId self, TimeSpan second, TimeProvider time)
             _all.Remove(service);
 
         var isLooking = CallForHandover;
-        foreach (var (service, finding) in _all)
+        foreach (var (service, row) in _all)
         {
-            if (finding.Known.Missing.IsEmpty || !(isLooking || IsOwn(finding)))
+            if (row.Known.Missing.IsEmpty || !(isLooking || IsOwn(row)))
                 _all.Remove(service);
         }
     }
 
-    private static bool IsReason(Finding finding) => finding.IsOfMost;
+    private static bool IsReason(Row row) => row.IsOfMost;
 
-    private bool IsOwn(Finding finding) => finding.Known.Missing.Contains(self);
+    private bool IsOwn(Row row) => row.Known.Missing.Contains(self);
 
     private bool HasRoomFor(Sample sample) =>
         _all.Values.Count(other => other.Known.Missing.SetEquals(sample.Missing)) < MaxAlike;
@@ -103,7 +103,7 @@ internal sealed class Findings(NodeId self, TimeSpan second, TimeProvider time)
             ? Math.Min(last.Proof * 2, MaxProof)
             : FirstProof;
 
-    private sealed class Finding
+    private sealed class Row
     {
         public required int Proof { get; init; }
 
