@@ -19,6 +19,24 @@ internal sealed record ClusterResponse
 
     [Description("All nodes.")]
     public required IEnumerable<MemberResponse> Members { get; init; }
+
+    [Description("How many more voters may fail, in the worst case, given the links that work.")]
+    public int? CanLose { get; init; }
+
+    [Description("The connections between running nodes that fail. Each direction is listed by itself.")]
+    public IEnumerable<BrokenLink>? BrokenLinks { get; init; }
+}
+
+internal sealed record BrokenLink
+{
+    [Description("The node that calls.")]
+    public required string From { get; init; }
+
+    [Description("The node that it cannot reach.")]
+    public required string To { get; init; }
+
+    [Description("Why the call fails.")]
+    public required string Error { get; init; }
 }
 
 [Schema("Member")]
@@ -71,6 +89,15 @@ internal sealed record MemberResponse
 
     [Description("Its machine.")]
     public required MachineResponse? Machine { get; init; }
+
+    [Description("Whether a person has drained it.")]
+    public bool? Drained { get; init; }
+
+    [Description("Why it is not ready, as in its /readyz.")]
+    public string? NotReady { get; init; }
+
+    [Description("The names of the settings that must agree, and in which it differs from the other nodes.")]
+    public IEnumerable<string>? SettingsDiffer { get; init; }
 }
 
 internal sealed record MachineResponse
