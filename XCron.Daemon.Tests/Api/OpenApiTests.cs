@@ -146,6 +146,7 @@ internal sealed class OpenApiTests
             [1001, 1002, 1003, 1005, 1010, 1011, 1020, 1040, 1041, 1050, 1051, 1052]),
         ("cluster", "get", "", []),
         ("stats", "get", "consistency", [1050]),
+        ("status", "get", "consistency", []),
         ("timeline", "get", "from! to! step!", []),
         ("targets", "get", "", []),
         (

@@ -27,7 +27,7 @@ internal sealed class ClusterPeerServiceTests
     public async Task SetUp()
     {
         var identity = new PeerIdentity(Server, _options.Address, PeerHosts);
-        _service = new ClusterPeerService(_options, identity, static () => new StatusReply { AppliedIndex = 7 })
+        _service = new ClusterPeerService(_options, identity, static _ => new StatusReply { AppliedIndex = 7 })
         {
             Probe = static (_, _) => Task.FromResult(new ProbeReply()),
             Test = static (_, _) => Task.FromResult(new TestReply()),

@@ -11,7 +11,8 @@ namespace XCron.Daemon.Cluster;
 /// Answers calls of other daemons. It exists as long as the process, because it says who this node is even before the
 /// node has a log.
 /// </summary>
-internal sealed class ClusterPeerService(PeerOptions options, PeerIdentity identity, Func<StatusReply> status)
+internal sealed class ClusterPeerService(
+    PeerOptions options, PeerIdentity identity, Func<StatusRequest, StatusReply> status)
     : ClusterPeer.ClusterPeerBase
 {
     private readonly SharedSecret _secret = new(options.SharedSecret);
@@ -34,7 +35,7 @@ internal sealed class ClusterPeerService(PeerOptions options, PeerIdentity ident
     public override Task<StatusReply> Status(StatusRequest request, ServerCallContext context)
     {
         RequireSecret(request.SharedSecret);
-        return Task.FromResult(status());
+        return Task.FromResult(status(request));
     }
 
     public override Task<MemberReply> ChangeMembers(MemberRequest request, ServerCallContext context) =>

@@ -108,6 +108,7 @@ internal static class ResponseJson
 [JsonSerializable(typeof(RunFailedResponse))]
 [JsonSerializable(typeof(RunListResponse))]
 [JsonSerializable(typeof(StatsResponse))]
+[JsonSerializable(typeof(StatusResponse))]
 [JsonSerializable(typeof(TargetListResponse))]
 [JsonSerializable(typeof(TaskEvent))]
 [JsonSerializable(typeof(TaskListResponse))]

@@ -41,6 +41,8 @@ internal sealed class Scheduler : IAsyncDisposable
     private readonly FiringOptions _firingOptions;
     private readonly FiringStation _firing;
     private readonly TaskMemory _memory;
+    private readonly SharedSettings _settings;
+    private readonly PeerPoll _poll;
     private readonly ClusterView _clusterView;
     private readonly RecentRuns _runs;
     private readonly AlertStation _alerts;
@@ -102,9 +104,12 @@ internal sealed class Scheduler : IAsyncDisposable
                 new TaskMemory.Limit(other.Heard.Session.LastRenewal.TaskMemoryBytes, other.Member.Address)),
             _time,
             _logger);
+        Readiness = new Readiness(_raft, _state, _firing, _lease, _liveness, _version, _lone, Session, _time);
+        _settings = new SharedSettings(options);
+        _poll = new PeerPoll(_raft, around.Dialer, options.Peer.SharedSecret, _settings, around.LookInterval, _time);
         _clusterView = new ClusterView(
-            _raft, _state, _liveness, around.Dialer, PartOptions.HttpAddress(options), options.Peer.SharedSecret,
-            around.Machine, _time);
+            _raft, _state, _liveness, Readiness, _poll, _settings, PartOptions.HttpAddress(options), around.Machine,
+            _time);
         var figures = _clusterView.ForAlerts(_firing) with { MissedServices = () => _handover.MissedServices };
         _alerts = new AlertStation(
             _state, _replica, Session, options.Alerts, figures, _firing.SendAsync, _time, _logger);
@@ -114,7 +119,6 @@ internal sealed class Scheduler : IAsyncDisposable
             Probe = probes.AnswerAsync,
             Test = _tests.AnswerAsync,
         };
-        Readiness = new Readiness(_raft, _state, _firing, _lease, _liveness, _version, _lone, Session, _time);
         _runs = new RecentRuns(_state)
         {
             MostCharacters = MemoryShares.RecentRunCharacters, Time = _time, Start = around.Start,
@@ -147,6 +151,7 @@ internal sealed class Scheduler : IAsyncDisposable
     {
         MeterWiring.Observe(metrics, node, _state, _firing, meters, machine, _liveness, _memory);
         MeterWiring.Observe(metrics, _state, _alerts);
+        MeterWiring.Observe(metrics, ApiParts, Readiness);
     }
 
     public void DropTokens() => _firingOptions.Sender.Accounts.DropTokens();
@@ -159,6 +164,7 @@ internal sealed class Scheduler : IAsyncDisposable
     {
         _firingOptions.Sender.SigningSecrets = options.Callback.SigningSecrets;
         _firingOptions.Sender.Accounts.Replace(options.Callback.Credentials, _around.CallbackTls);
+        _settings.Reload(options);
         _alerts.Reload(options.Alerts);
         ApiParts.Keys.Replace(options.Auth.ApiKeys);
         _around.Identity.Protection = PartOptions.Protection(options);
@@ -196,6 +202,8 @@ internal sealed class Scheduler : IAsyncDisposable
             new LearnerPromotion(_raft, _state, _time, _peersTrace).RunAsync(stopping),
             _memory.RunAsync(_around.LookInterval, stopping),
             _alerts.RunAsync(_around.LookInterval, stopping),
+            new TurnGuard("Asking the other nodes", _time, _logger)
+                .RepeatAsync(() => _poll.TurnAsync(stopping), _around.LookInterval, stopping),
             Api.Reports.RunAsync(stopping),
         ];
         Readiness.Stage = null;

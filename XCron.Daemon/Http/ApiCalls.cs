@@ -10,6 +10,7 @@ using XCron.Daemon.Operations.Cluster;
 using XCron.Daemon.Operations.Overview;
 using XCron.Daemon.Operations.Queues;
 using XCron.Daemon.Operations.Runs;
+using XCron.Daemon.Operations.Status;
 using XCron.Daemon.Operations.Tasks;
 using XCron.Daemon.Operations.Teams;
 using XCron.Daemon.Tasks;
@@ -375,6 +376,16 @@ internal static class ApiCalls
         {
             Binding = Pipeline.Get(StatsOperation.Parameters, static scope => scope.Stats),
             Codes = [ApiCode.NoLeader],
+        });
+
+    public static readonly ApiCall Status = Declare(
+        new("/xcron/status", ApiRole.Read, "Lists all problems and notices. It also answers without a leader.")
+        {
+            Binding = Pipeline.Get(
+                StatusOperation.Parameters,
+                static scope => new StatusOperation(
+                    scope.State, scope.Settings, scope.Parts.Runs, scope.Parts.Cluster, scope.Parts.Sender)),
+            ServesPrefix = true,
         });
 
     public static readonly ApiCall Events = Declare(

@@ -125,6 +125,7 @@ internal sealed class EveryCallWithPrefixTests
         [ApiCalls.Export] = [""],
         [ApiCalls.TestCallback] = [$"{{{Callback}}}"],
         [ApiCalls.TestAlert] = ["{}", """{"address":1}""", """{"address":2}""", """{"address":4}"""],
+        [ApiCalls.Status] = ["", "consistency=stale"],
         [ApiCalls.WhoAmI] = [""],
     };
 
