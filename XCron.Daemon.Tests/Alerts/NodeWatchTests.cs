@@ -1,6 +1,7 @@
 using Microsoft.Extensions.Logging.Abstractions;
 using XCron.Daemon.Alerts;
 using XCron.Daemon.Callbacks;
+using XCron.Daemon.Schedules;
 using XCron.Daemon.Tasks;
 using XCron.Daemon.Tasks.Commands;
 using XCron.Daemon.Tasks.Tables;
@@ -19,6 +20,8 @@ internal sealed class NodeWatchTests
     private readonly ManualClock _clock = new(1_800_000_000_000);
     private readonly NodeWatch _watch;
     private readonly NodeWatch _watchOfNobody;
+    private string? _missed;
+    private bool _isUpToDate = true;
     private long _overdueMs;
     private double? _freeDisk = 0.5;
     private MemberHealth[] _members = [new(Self.Node, "a:1", true), new(new NodeId(2), "b:1", true)];
@@ -29,6 +32,7 @@ internal sealed class NodeWatchTests
         var figures = new NodeFigures
         {
             OldestOverdueMs = () => _overdueMs, FreeDiskShare = () => _freeDisk, Members = () => _members,
+            MissedServices = () => _missed, IsUpToDate = () => _isUpToDate,
         };
         var options = new AlertOptions { To = [Address] };
         _watch = new NodeWatch(
@@ -62,6 +66,36 @@ internal sealed class NodeWatchTests
         Assert.That(await TurnAsync(), Has.Length.EqualTo(1));
         _freeDisk = 0.2;
         Assert.That(await TurnAsync(), Is.Empty);
+    }
+
+    [Test]
+    public async Task The_incident_about_missed_services_follows_them_and_has_words_in_each_language()
+    {
+        _missed = "http://pay:80 (refused)";
+        await TurnAsync();
+        _missed = "http://shop:80 (refused)";
+        Assert.That(await TurnAsync(), Is.EqualTo(new[] { $"node_cannot_reach a:1: {_missed}" }));
+        Assert.That(_log.Tasks.Alerts.Incidents.Single().HasNews);
+        Assert.That(TextIn(Language.English), Is.EqualTo($"cannot reach a service: {_missed}."));
+        Assert.That(TextIn(Language.Chinese), Is.EqualTo($"无法访问某个服务：{_missed}。"));
+        _missed = null;
+        Assert.That(await TurnAsync(), Is.Empty);
+        Assert.That(TextIn(Language.English), Does.StartWith("no longer misses"));
+
+        string TextIn(Language language) =>
+            AlertMessage.Compose(_log.Tasks.Alerts, 0, new() { Language = language })!.Lines[0].Text;
+    }
+
+    [Test]
+    public async Task A_stale_node_reports_only_its_disk_and_does_not_count_the_silence_of_that_time()
+    {
+        (_freeDisk, _members) = (0.05, [_members[0], _members[1] with { IsUp = false }]);
+        await TurnAsync();
+        _isUpToDate = false;
+        _clock.Advance(100_000);
+        Assert.That(await TurnAsync(100_000), Is.EqualTo(new[] { "disk_nearly_full a:1: 5 % are free" }));
+        _isUpToDate = true;
+        Assert.That(await TurnAsync(), Has.Length.EqualTo(1));
     }
 
     [Test]

@@ -114,7 +114,7 @@ internal sealed class AlertMessage
     public AlertMessage[] ShorterForms()
     {
         var listed = Incidents.Take(MaxListedInShort).Select(static incident =>
-            incident.Kind is IncidentKind.TaskFailing or IncidentKind.MoreFailing
+            incident.Kind is IncidentKind.TaskFailing or IncidentKind.MoreFailing or IncidentKind.NodeCannotReach
                 ? new Incident(incident) { Detail = "", WorkDetail = "", Answer = "" }
                 : incident);
         var refused = Say("this address refused an alert; see xcron status", "此地址拒收了一条告警，请查看 xcron status");
@@ -202,6 +202,10 @@ internal sealed class AlertMessage
         (IncidentKind.MemberGone, true) => Say("is back", "已恢复"),
         (IncidentKind.DiskNearlyFull, false) => Say("has a disk that is nearly full", "的磁盘即将写满"),
         (IncidentKind.DiskNearlyFull, true) => Say("has space on its disk again", "的磁盘空间已恢复"),
+        (IncidentKind.NodeCannotReach, false) => Say("cannot reach a service", "无法访问某个服务"),
+        (IncidentKind.NodeCannotReach, true) => Say("no longer misses a service", "不再有无法访问的服务"),
+        (IncidentKind.SettingsDiffer, false) => Say("has settings that differ", "的配置与其他节点不一致"),
+        (IncidentKind.SettingsDiffer, true) => Say("has the same settings as the others again", "的配置已恢复一致"),
         (IncidentKind.CalendarEnding, false) =>
             Say($"has dates only through {incident.Detail}", $"的日期只到 {incident.Detail}"),
         (IncidentKind.CalendarEnding, true) => Say("was extended, or is no longer used", "已延长或不再被使用"),

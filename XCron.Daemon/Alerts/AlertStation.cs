@@ -26,6 +26,7 @@ internal sealed class AlertStation
     private readonly Reminders _reminders;
     private readonly Heartbeat _heartbeat;
     private readonly Func<AlertAddress, Notifier> _notifierOf;
+    private readonly Func<bool> _isUpToDate;
     private readonly Lock _testsLock = new();
     private readonly Dictionary<AlertAddress, Queue<long>> _tests = [];
 
@@ -59,6 +60,7 @@ internal sealed class AlertStation
         _debts = new DebtWatch(tasks, replica, self, time);
         _reminders = new Reminders(tasks, replica, self, options, time);
         _heartbeat = new Heartbeat(options, tasks, replica, self, send, time, logger);
+        _isUpToDate = figures.IsUpToDate;
         _notifierOf = to => new Notifier(
             to, tasks, replica, self, options, (message, id, stop) => NotifyAsync(to, message, id, stop), time, logger);
     }
@@ -87,9 +89,9 @@ internal sealed class AlertStation
     public Task RunAsync(TimeSpan interval, CancellationToken stopping) => Task.WhenAll(
         Guard("Watching the nodes").RepeatAsync(_watch.TurnAsync, interval, stopping),
         Guard("Listing the alert addresses").RepeatAsync(_addresses.TurnAsync, interval, stopping),
-        Guard("Watching the calendars").RepeatAsync(_calendars.TurnAsync, interval, stopping),
-        Guard("Watching done_within").RepeatAsync(() => _debts.TurnAsync(stopping), interval, stopping),
-        Guard("Reminding of incidents").RepeatAsync(_reminders.TurnAsync, interval, stopping),
+        Guard("Watching the calendars").RepeatAsync(IfUpToDate(_calendars.TurnAsync), interval, stopping),
+        Guard("Watching done_within").RepeatAsync(IfUpToDate(() => _debts.TurnAsync(stopping)), interval, stopping),
+        Guard("Reminding of incidents").RepeatAsync(IfUpToDate(_reminders.TurnAsync), interval, stopping),
         Guard("Requesting heartbeat_url").RepeatAsync(() => _heartbeat.TurnAsync(stopping), interval, stopping),
         RunNotifiersAsync(interval, stopping));
 
@@ -168,6 +170,9 @@ internal sealed class AlertStation
             return true;
         }
     }
+
+    /// <summary>A stale node can still write to the log, and believes that it has a turn which it has lost.</summary>
+    private Func<Task> IfUpToDate(Func<Task> turn) => () => _isUpToDate() ? turn() : Task.CompletedTask;
 
     private TurnGuard Guard(string job) => new(job, _time, _logger);
 }

@@ -8,9 +8,9 @@ using XCron.Raft;
 namespace XCron.Daemon.Alerts;
 
 /// <summary>
-/// Updates the incidents of nodes. Each node reports its own late runs and its full disk. The owner of <see
-/// cref="Notifier.Shard"/> reports silent members. It always compares the current situation with the state and keeps
-/// nothing in memory. So nothing is lost if a node dies before it has reported a problem.
+/// Updates the incidents of nodes. Each node reports its own. The owner of <see cref="Notifier.Shard"/> reports silent
+/// members. It always compares the current situation with the state, so nothing is lost if a node dies before it has
+/// reported a problem. A node whose state is stale reports on nobody else, and ends no incident.
 /// </summary>
 internal sealed class NodeWatch(
     ITaskReader tasks,
@@ -30,6 +30,9 @@ internal sealed class NodeWatch(
     /// <summary>Nodes that start together get this long to hear each other.</summary>
     private static readonly TimeSpan LeastWatched = TimeSpan.FromSeconds(10);
 
+    /// <summary>Longer than it takes to change a setting on all nodes.</summary>
+    private static readonly TimeSpan DifferAfter = TimeSpan.FromMinutes(5);
+
     private const double NearlyFull = 0.10;
 
     // The limits for the end of an incident are different from those for its beginning. Otherwise, a value near the
@@ -38,6 +41,7 @@ internal sealed class NodeWatch(
     private const int OnTimeShare = 2;
 
     private readonly Dictionary<NodeId, long> _downSince = [];
+    private long? _oddSince;
 
     /// <summary>Details are stored in English. A message in another language takes the number from them.</summary>
     public static string LateDetail(TimeSpan late) =>
@@ -53,18 +57,16 @@ internal sealed class NodeWatch(
         var members = figures.Members();
         if (members.FirstOrDefault(member => member.Id == self.Node) is not { } own)
             return;
-        var open = tasks.Alerts.Incidents.Where(static incident => incident.Closed == 0)
-            .ToLookup(static incident => incident.Subject, static incident => incident.Kind);
+        var open = tasks.OpenIncidents.Where(Incidents.IsOfNode)
+            .ToDictionary(static incident => (incident.Subject, incident.Kind), static incident => incident.Detail);
+        foreach (var reading in ReadOwn())
+            await SayAsync(open, own, reading);
 
-        var late = TimeSpan.FromMilliseconds(figures.OldestOverdueMs());
-        await SayAsync(
-            open, IncidentKind.RunsLate, own, begins: late > options.LateAfter,
-            ends: late <= options.LateAfter / OnTimeShare, () => LateDetail(late));
-        if (figures.FreeDiskShare() is { } free)
+        // To a node that does not follow the log, all others seem silent.
+        if (!figures.IsUpToDate())
         {
-            await SayAsync(
-                open, IncidentKind.DiskNearlyFull, own, begins: free < NearlyFull, ends: free >= SpaceAgain,
-                () => DiskDetail(free));
+            _downSince.Clear();
+            return;
         }
 
         // Every node measures the silence, so that it does not start again when another node gets the turn.
@@ -90,16 +92,39 @@ internal sealed class NodeWatch(
         }
     }
 
-    private async Task SayWhoIsGoneAsync(ILookup<ulong, IncidentKind> open, IReadOnlyList<MemberHealth> members)
+    /// <summary>One reading for each kind of a node's own incidents, unless the answer is unknown.</summary>
+    private IEnumerable<Reading> ReadOwn()
     {
-        foreach (var member in members)
+        // A stale node waits for runs that others have long sent.
+        if (figures.IsUpToDate())
         {
-            var isGone = IsGone(member);
-            await SayAsync(open, IncidentKind.MemberGone, member, begins: isGone, ends: member.IsUp, static () => "");
+            var (late, limit) = (TimeSpan.FromMilliseconds(figures.OldestOverdueMs()), options.LateAfter);
+            yield return new(IncidentKind.RunsLate, late > limit, late <= limit / OnTimeShare, LateDetail(late));
         }
 
+        if (figures.FreeDiskShare() is { } free)
+            yield return new(IncidentKind.DiskNearlyFull, free < NearlyFull, free >= SpaceAgain, DiskDetail(free));
+        if (!tasks.Version.Has(Rule.MoreNodeIncidents))
+            yield break;
+
+        var missed = figures.MissedServices();
+        yield return new(IncidentKind.NodeCannotReach, missed is not null, missed is null, missed ?? "");
+        if (figures.OddSettings() is { } odd)
+        {
+            _oddSince = odd.Count == 0 ? null : _oddSince ?? time.GetTimestamp();
+            var hasLasted = _oddSince is { } since && time.GetElapsedTime(since) >= DifferAfter;
+            yield return new(IncidentKind.SettingsDiffer, hasLasted, odd.Count == 0, string.Join(", ", odd));
+        }
+    }
+
+    private async Task SayWhoIsGoneAsync(
+        Dictionary<(ulong Node, IncidentKind Kind), string> open, IReadOnlyList<MemberHealth> members)
+    {
+        foreach (var member in members.TakeWhile(_ => figures.IsUpToDate()))
+            await SayAsync(open, member, new(IncidentKind.MemberGone, IsGone(member), member.IsUp, ""));
+
         // A removed node no longer reports its own state.
-        foreach (var (node, kind) in tasks.Alerts.Incidents.Where(IsOfNode).Select(static i => (i.Subject, i.Kind)))
+        foreach (var (node, kind) in open.Keys.Order())
         {
             if (members.All(member => member.Id.Value != node))
                 await ProposeAsync(new() { Kind = kind, NodeId = node, Over = true, Detail = Removed });
@@ -111,24 +136,20 @@ internal sealed class NodeWatch(
         _downSince.TryGetValue(member.Id, out var since) && time.GetElapsedTime(since) is var watched
         && (watched >= GoneAfter || (watched >= LeastWatched && time.GetUtcNow() - member.LastRenewal >= GoneAfter));
 
-    private static bool IsOfNode(Incident incident) =>
-        incident.Closed == 0
-        && incident.Kind is IncidentKind.RunsLate or IncidentKind.MemberGone or IncidentKind.DiskNearlyFull;
-
-    private async Task SayAsync(
-        ILookup<ulong, IncidentKind> open, IncidentKind kind, MemberHealth node, bool begins, bool ends,
-        Func<string> detail)
+    private async Task SayAsync(Dictionary<(ulong, IncidentKind), string> open, MemberHealth node, Reading reading)
     {
-        var isOpen = open[node.Id.Value].Contains(kind);
-        if (isOpen ? !ends : !begins)
+        var isNews = open.TryGetValue((node.Id.Value, reading.Kind), out var reported)
+            ? figures.IsUpToDate() && (reading.Ends || (reading.Kind.FollowsDetail() && reading.Detail != reported))
+            : reading.Begins;
+        if (!isNews)
             return;
         await ProposeAsync(new()
         {
-            Kind = kind,
+            Kind = reading.Kind,
             NodeId = node.Id.Value,
             Host = node.Host,
-            Over = isOpen,
-            Detail = isOpen ? "" : detail(),
+            Over = reading.Ends,
+            Detail = reading.Ends ? "" : reading.Detail,
         });
     }
 
@@ -138,6 +159,9 @@ internal sealed class NodeWatch(
         report.NowMs = time.GetUtcNow().ToUnixTimeMilliseconds();
         await replica.ProposeAsync(TaskCommands.EncodeIncident(report));
     }
+
+    /// <summary>If it neither begins nor ends, the incident stays as it is.</summary>
+    private sealed record Reading(IncidentKind Kind, bool Begins, bool Ends, string Detail);
 }
 
 /// <summary>The situation of this node and the others.</summary>
@@ -151,6 +175,12 @@ internal sealed record NodeFigures
 
     /// <summary>The services that this node cannot reach although others can, with the errors. Null if none.</summary>
     public Func<string?> MissedServices { get; init; } = static () => null;
+
+    /// <summary>The names of the settings in which this node differs from the others. Null if unknown.</summary>
+    public Func<IReadOnlyList<string>?> OddSettings { get; init; } = static () => null;
+
+    /// <summary>False while the state of this node can be stale, including which shards it owns.</summary>
+    public Func<bool> IsUpToDate { get; init; } = static () => true;
 
     /// <summary>Empty before this node runs.</summary>
     public required Func<IReadOnlyList<MemberHealth>> Members { get; init; }

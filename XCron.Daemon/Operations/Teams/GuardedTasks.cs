@@ -45,6 +45,9 @@ internal sealed class GuardedTasks(ITaskReader all, PrefixGuard guard) : ITaskRe
     /// <summary>For the limit of memory, which all keys share.</summary>
     public long TaskBytes => all.TaskBytes;
 
+    public IEnumerable<Incident> OpenIncidents =>
+        all.OpenIncidents.Where(incident => incident.IsOfTask() && Find(new((long)incident.Subject)) is not null);
+
     public bool IsEmpty => Refuse<bool>();
 
     public StateCounters Counters => Refuse<StateCounters>();

@@ -38,6 +38,9 @@ internal interface ITaskReader : ITaskLookup
     /// <summary>The incidents, and which of them each address has received. Do not modify the result.</summary>
     AlertState Alerts { get; }
 
+    /// <summary>A key with a prefix gets those of its tasks.</summary>
+    IEnumerable<Incident> OpenIncidents => Alerts.Incidents.Where(static incident => incident.Closed == 0);
+
     /// <summary>The watched tasks.</summary>
     DebtTable Debts { get; }
 

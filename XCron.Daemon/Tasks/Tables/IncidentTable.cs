@@ -221,8 +221,10 @@ internal sealed class IncidentTable
             var key = (report.Kind, report.NodeId);
             if (report.Over)
                 End(key, report.NowMs, isNews: true, report.Detail);
-            else if (!_open.ContainsKey(key))
+            else if (!_open.TryGetValue(key, out var opened))
                 Put(Begin(key, report.Host, report.NowMs, report.Detail));
+            else if (report.Kind.FollowsDetail() && _incidents[opened].Detail != report.Detail)
+                Put(new Incident(_incidents[opened]) { Detail = report.Detail, HasNews = true });
         }
 
         return new ApplyResult(ResultCode.Ok);

@@ -13,6 +13,14 @@ internal static class Incidents
     /// <summary>Whether its subject is the id of a task.</summary>
     public static bool IsOfTask(this Incident incident) =>
         incident.Kind is IncidentKind.TaskFailing or IncidentKind.RunsOutstanding;
+
+    /// <summary>Whether its subject is the id of a node.</summary>
+    public static bool IsOfNode(this Incident incident) =>
+        !incident.IsOfTask() && incident.Kind is not (IncidentKind.MoreFailing or IncidentKind.CalendarEnding);
+
+    /// <summary>Whether a further report replaces the detail of an open incident.</summary>
+    public static bool FollowsDetail(this IncidentKind kind) =>
+        kind is IncidentKind.NodeCannotReach or IncidentKind.SettingsDiffer;
 }
 
 /// <summary>The names of the kinds in the API and in webhooks.</summary>
