@@ -24,10 +24,12 @@ internal sealed class ClusterEndpointTests
             "commit_index":12,"applied_index":11,"lag":1,"shards":128,"up":true,"since":"1800000000.250",
             "version":"0.2.0","clock_offset":-1.5,"clock_offset_error":0.0003,
             "machine":{"cpu":0.25,"memory_total":8,"memory_available":4,"disk_total":100,
-            "disk_free":50,"load":0.5,"process_memory":1}},{"host":"10.0.0.2:8899","http_host":null,
+            "disk_free":50,"load":0.5,"process_memory":1},"drained":false},
+            {"host":"10.0.0.2:8899","http_host":null,
             "id":"0000000000000002","role":"leader","voter":true,"term":null,"commit_index":null,
             "applied_index":null,"lag":null,"shards":128,"up":false,"since":null,"version":null,
-            "clock_offset":null,"clock_offset_error":null,"machine":null}]}
+            "clock_offset":null,"clock_offset_error":null,"machine":null,"drained":false}],
+            "can_lose":0,"broken_links":[]}
             """.ReplaceLineEndings("")));
     }
 

@@ -1,4 +1,3 @@
-using XCron.Daemon.Cli.Commands;
 using XCron.Daemon.Cli.Output;
 using XCron.Daemon.Contract;
 
@@ -45,15 +44,13 @@ internal sealed class StatusCommandTests : CommandFixture
 
     [TestCase("calendar_ending", "Calendar cn has dates only through 2030-12-31, since noon.")]
     [TestCase("of_a_later_version", "Incident of_a_later_version: cn 2030-12-31, since noon.")]
+    [TestCase("member_gone", "Node cn takes no part in the cluster, since noon.")]
+    [TestCase("task_failing", "Incident task_failing: cn 2030-12-31, since noon.")]
     public void Every_incident_is_a_problem(string kind, string message)
     {
-        var incident = new IncidentResponse { Kind = kind, Name = "cn", Since = default, Detail = "2030-12-31" };
-        var health = new Health
-        {
-            Queues = new() { Queues = [] },
-            Alerts = new() { Addresses = [], Incidents = [incident], More = 0, Messages = [] },
-        };
+        var incident = new Finding { Kind = kind, Name = "cn", Since = new Moment(1), Detail = "2030-12-31" };
+        var text = new FindingText(static _ => "noon", static _ => "", static _ => "");
 
-        Assert.That(health.FindProblems(_ => "noon"), Is.EqualTo(new[] { new Problem(kind, message) }));
+        Assert.That(text.WithMessage(Findings.Join([], [incident], []).Single()).Message, Is.EqualTo(message));
     }
 }

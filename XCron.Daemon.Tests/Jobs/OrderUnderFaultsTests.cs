@@ -85,6 +85,21 @@ internal sealed class OrderUnderFaultsTests : IDisposable
     }
 
     [Test]
+    public async Task A_cancelled_time_is_a_problem_before_anything_waits_behind_it()
+    {
+        Answer(HttpStatusCode.BadGateway);
+        await _world.CreateAsync("job", Every10, Nightly);
+        await _world.PassAsync(10.5);
+        await _world.DoAsync("cancelRun", $$"""{"run_id": "{{_world.Calls[0].RunId}}"}""");
+
+        var problems = (await _world.GetAsync("status")).GetProperty("problems").ToString();
+        await DismissAsync("job", 10);
+
+        Assert.That(problems, Does.Contain("times_waiting").And.Contain("was cancelled. Later times will wait"));
+        Assert.That((await _world.GetAsync("status")).ToString(), Does.Not.Contain("times_waiting"));
+    }
+
+    [Test]
     public async Task A_step_keeps_its_dismissal_of_a_cancelled_time_when_the_option_is_switched_off()
     {
         Answer(HttpStatusCode.BadGateway);

@@ -27,6 +27,8 @@ internal sealed class DaemonNetwork(VirtualTime time, Random random)
 
     public void Cut(NodeId from, NodeId to) => _cut.Add((from, to));
 
+    public bool IsCut(NodeId from, NodeId to) => _cut.Contains((from, to));
+
     /// <summary>What carries the log to a node does not get through to it; all else does.</summary>
     public void CutLog(NodeId to) => _withoutLog.Add(to);
 

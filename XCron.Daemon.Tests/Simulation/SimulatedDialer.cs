@@ -30,8 +30,12 @@ internal sealed class SimulatedDialer(NodeId self, SimulationWorld world) : IPee
             address, there => there.Scheduler.Cluster.ChangeMembersAsync(request, CancellationToken.None),
             cancellationToken);
 
+    /// <summary>All nodes ask all the time, so this takes no time and no chance.</summary>
     public Task<StatusReply> StatusAsync(string address, StatusRequest request, CancellationToken cancellationToken) =>
-        throw new NotSupportedException("Nobody looks.");
+        world.MachineAt(address) is { IsRunning: true, Process: { } there, Id: var id }
+            && !world.Network.IsCut(self, id) && !world.Network.IsCut(id, self)
+            ? there.Scheduler.Cluster.Status(request, null!)
+            : Task.FromException<StatusReply>(Unreachable(address));
 
     private async Task<IdentifyReply> IdentifyAsync(SchedulerProcess there, IdentifyRequest request)
     {

@@ -8,7 +8,7 @@ internal sealed record StatusResponse
     [Description("Whether there is no problem.")]
     public required bool Ok { get; init; }
 
-    [Description("What needs a person, the worst first.")]
+    [Description("What needs a person: first the nodes, then the tasks.")]
     public required IEnumerable<Finding> Problems { get; init; }
 
     [Description("What is worth knowing, but can be right.")]

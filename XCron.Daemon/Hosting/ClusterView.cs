@@ -1,5 +1,6 @@
 using XCron.Daemon.Alerts;
 using XCron.Daemon.Cluster;
+using XCron.Daemon.Contract;
 using XCron.Daemon.Diagnostics;
 using XCron.Daemon.Firing.Station;
 using XCron.Daemon.Operations;
@@ -11,15 +12,16 @@ using MachineFigures = XCron.Daemon.Diagnostics.MachineFigures;
 namespace XCron.Daemon.Hosting;
 
 /// <summary>
-/// The cluster as this node knows it: from its log, and from the other nodes, which it asks on request.
+/// The cluster as this node knows it: from its log, and from the other nodes, which it asks.
 /// </summary>
 internal sealed class ClusterView(
     ILocalNode raft,
     ITaskReader tasks,
     Liveness liveness,
-    IPeerDialer dialer,
+    Readiness readiness,
+    PeerPoll poll,
+    SharedSettings settings,
     string httpAddress,
-    string sharedSecret,
     Func<MachineFigures> machine,
     TimeProvider time)
     : IClusterView
@@ -38,10 +40,12 @@ internal sealed class ClusterView(
     {
         OldestOverdueMs = () => Math.Max(firing.OldestOverdueMs, firing.TakeLateAtStartMs()),
         FreeDiskShare = () => (double?)machine().DiskFreeBytes / machine().DiskTotalBytes,
+        IsUpToDate = () => readiness.IsUpToDate,
+        OddSettings = () => raft.IsAlone ? [] : poll.FindOddSettings(),
         Members = () =>
         [
-            .. Read().Members.Select(one => new MemberHealth(
-                one.Id, one.Host, one.IsUp,
+            .. (raft.Status?.Membership.Members ?? []).Select(one => new MemberHealth(
+                one.Id, one.Address, one.Id == raft.Self || Renews(one.Id),
                 liveness.Find(one.Id) is { } heard
                     ? DateTimeOffset.FromUnixTimeMilliseconds(heard.Session.LastRenewal.NowMs)
                     : null)),
@@ -49,7 +53,7 @@ internal sealed class ClusterView(
     };
 
     /// <summary>Returns this node's status for another node.</summary>
-    public StatusReply Own() => new()
+    public StatusReply Own(StatusRequest request) => new()
     {
         Version = DaemonVersion.Number,
         HttpAddress = httpAddress,
@@ -58,66 +62,75 @@ internal sealed class ClusterView(
         CommitIndex = raft.Status?.Commit.Value ?? 0,
         AppliedIndex = raft.Status?.Applied.Value ?? 0,
         Machine = MachineReports.Of(machine()),
+        OtherSettings = { settings.DifferentFrom(request.Settings) },
+        Condition = new NodeCondition
+        {
+            NotReady = readiness.Trouble() ?? "",
+            FollowsLog = readiness.FollowsLog,
+            Links = { poll.Links },
+            OddSettings = { poll.FindOddSettings() ?? [] },
+        },
     };
 
-    public ClusterFigures Read() => raft.Status is { } status ? Show(status, []) : Unknown();
+    public ClusterFigures Read() => raft.Status is { } status ? Show(status, poll.Answers) : Unknown();
 
     public async Task<ClusterFigures> AskAsync(CancellationToken cancellationToken)
     {
         if (raft.Status is not { } status)
             return Unknown();
 
-        var answers = await Task.WhenAll(status.Membership.Members.Select(member => member.Id == status.Self
-            ? Task.FromResult<Answer?>(new Answer(member.Id, Own(), TimeSpan.Zero, TimeSpan.Zero))
-            : AskAsync(member, cancellationToken)));
-        return Show(status, answers);
+        var results = await Task.WhenAll(status.Membership.Members.Where(member => member.Id != status.Self)
+            .Select(member => poll.AskAsync(member, Patience, cancellationToken)));
+        return Show(status, results.Select(static result => result.Answer).OfType<PeerAnswer>());
     }
 
-    private async Task<Answer?> AskAsync(Member member, CancellationToken cancellationToken)
-    {
-        using var late = new CancellationTokenSource(Patience, time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(late.Token, cancellationToken);
-        try
-        {
-            var asked = time.GetTimestamp();
-            var reply = await dialer.StatusAsync(
-                member.Address, new StatusRequest { SharedSecret = sharedSecret }, either.Token);
-
-            // The other node read its clock about halfway between the request and now (Cristian's algorithm).
-            var half = time.GetElapsedTime(asked) / 2;
-            var offset = DateTimeOffset.FromUnixTimeMilliseconds(reply.NowMs) - (time.GetUtcNow() - half);
-            return new Answer(member.Id, reply, offset, half);
-        }
-        catch (PeerCallException)
-        {
-            return null;
-        }
-        catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
-        {
-            return null;
-        }
-    }
+    /// <summary>A node that catches up hears old renewals, but it also reads the end of their session.</summary>
+    private bool Renews(NodeId id) => !liveness.IsSilent(id) && tasks.Ownership.Find(id) is not null;
 
     private ClusterFigures Unknown() =>
         new() { Self = raft.Self, Leader = NodeId.None, Term = 0, Version = tasks.Version, Members = [] };
 
-    private ClusterFigures Show(RaftStatus status, Answer?[] answers) => new()
+    private ClusterFigures Show(RaftStatus status, IEnumerable<PeerAnswer> others)
     {
-        Self = status.Self,
-        Leader = status.Leader,
-        Term = status.Term.Value,
-        Version = tasks.Version,
-        Members =
-        [
-            .. status.Membership.Members.Select(member =>
-                Show(status, member, Array.Find(answers, answer => answer?.Id == member.Id))),
-        ],
-    };
+        var answers = others.Append(new PeerAnswer(status.Self, Own(new()), TimeSpan.Zero, TimeSpan.Zero))
+            .ToDictionary(static answer => answer.Id);
+        MemberFigures[] members = [.. status.Membership.Members.Select(member => Show(status, member, answers))];
 
-    private MemberFigures Show(RaftStatus status, Member member, Answer? answer)
+        // The calls to a node that has just started have failed because it was down.
+        var broken =
+            from caller in members
+            from called in members
+            where called.IsUp && (answers.GetValueOrDefault(called.Id)?.Reply is not { } reply
+                || Math.Abs(reply.NowMs - reply.StartedMs) > poll.Delay.TotalMilliseconds)
+            let error = LinkOf(answers.GetValueOrDefault(caller.Id), called.Id)
+            where error is { Length: > 0 }
+            select new BrokenLink { From = caller.Host, To = called.Host, Error = error };
+        return new ClusterFigures
+        {
+            Self = status.Self,
+            Leader = status.Leader,
+            Term = status.Term.Value,
+            Version = tasks.Version,
+            Members = members,
+            IsUpToDate = readiness.IsUpToDate,
+            BrokenLinks = [.. broken],
+            CanLose = FailureTolerance.Of(
+                members.Count(static member => member.IsVoter),
+                [.. members.Where(static member => member.IsVoter && member.FollowsLog).Select(member => member.Id)],
+                (caller, called) => LinkOf(answers.GetValueOrDefault(caller), called) is { Length: > 0 }),
+        };
+    }
+
+    /// <summary>The error; empty if the link works, and null if that is unknown.</summary>
+    private static string? LinkOf(PeerAnswer? caller, NodeId called) =>
+        caller?.Reply.Condition?.Links.GetValueOrDefault(called.Value);
+
+    private MemberFigures Show(RaftStatus status, Member member, Dictionary<NodeId, PeerAnswer> answers)
     {
-        var heard = liveness.Find(member.Id);
-        var isUp = answer is not null || member.Id == status.Self || !liveness.IsSilent(member.Id);
+        var (heard, answer) = (liveness.Find(member.Id), answers.GetValueOrDefault(member.Id));
+        var condition = answer?.Reply.Condition;
+        var isUp = answer is not null || !liveness.IsSilent(member.Id)
+            || answers.Values.Any(other => LinkOf(other, member.Id) is "");
         return new MemberFigures
         {
             Id = member.Id,
@@ -136,6 +149,12 @@ internal sealed class ClusterView(
             ClockOffset = answer?.ClockOffset,
             ClockOffsetError = answer?.ClockOffsetError,
             Machine = answer is null ? null : LoadOf(answer.Reply.Machine),
+            IsDrained = tasks.Ownership.Find(member.Id) is { IsDrained: true },
+            FollowsLog = condition?.FollowsLog ?? Renews(member.Id),
+            NotReady = condition is not null ? ResponseValue.OrNull(condition.NotReady)
+                : isUp && readiness.IsUpToDate && !Renews(member.Id) ? "it writes nothing to the log"
+                : null,
+            OddSettings = condition?.OddSettings ?? [],
         };
     }
 
@@ -159,6 +178,4 @@ internal sealed class ClusterView(
         Load = machine.Load1M,
         ProcessResidentBytes = machine.ProcessResidentBytes,
     };
-
-    private sealed record Answer(NodeId Id, StatusReply Reply, TimeSpan ClockOffset, TimeSpan ClockOffsetError);
 }

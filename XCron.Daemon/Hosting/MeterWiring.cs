@@ -4,6 +4,8 @@ using XCron.Daemon.Configuration;
 using XCron.Daemon.Diagnostics;
 using XCron.Daemon.Firing;
 using XCron.Daemon.Firing.Station;
+using XCron.Daemon.Http;
+using XCron.Daemon.Operations.Status;
 using XCron.Daemon.Tasks.Tables;
 using XCron.Raft;
 
@@ -65,7 +67,7 @@ internal static class MeterWiring
     {
         metrics.ObserveGauge(
             "xcron.incidents", "{incident}", "Current incidents. The same on every node.",
-            () => tasks.Alerts.Incidents.Count(static incident => incident.Closed == 0));
+            () => tasks.OpenIncidents.Count());
         metrics.ObserveGauge(
             "xcron.runs.outstanding", "{run}",
             "Due times that have not succeeded within done_within. The same on every node.",
@@ -73,6 +75,18 @@ internal static class MeterWiring
         metrics.ObserveTotal(
             "xcron.alerts.sent", "{message}", "Alert messages that this node sent, by status.", "status",
             () => alerts.Sent);
+    }
+
+    public static void Observe(DaemonMetrics metrics, ApiParts api, Readiness readiness)
+    {
+        var status = new StatusOperation(api.State, api.Settings, api.Runs, api.Cluster, api.Sender);
+        metrics.ObserveGauge(
+            "xcron.problems", "{problem}", "The problems that xcron status shows.", () => status.CountProblems());
+        metrics.ObserveGauge(
+            "xcron.cluster.can_lose", "{node}", "How many more voters may fail.", () => api.Cluster.Read().CanLose);
+        metrics.ObserveGauge(
+            "xcron.up_to_date", "{node}", "0 while the state of this node can be stale, otherwise 1.",
+            () => readiness.IsUpToDate ? 1 : 0);
     }
 
     public static void Observe(DaemonMetrics metrics, Reloader reloader) => metrics.ObserveGauge(

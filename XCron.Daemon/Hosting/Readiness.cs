@@ -23,6 +23,8 @@ internal sealed class Readiness(
     /// <summary>A node that is more entries behind than this is not ready.</summary>
     private const long MostBehind = 1000;
 
+    private const string DiskHangs = "the disk hangs: writes to the log do not finish";
+
     private static readonly TimeSpan LoopStandsStill = TimeSpan.FromSeconds(10);
 
     /// <summary>A start or an election takes less time, and is not worth a warning.</summary>
@@ -40,6 +42,16 @@ internal sealed class Readiness(
 
     /// <summary>Set before <see cref="Stage"/> becomes null.</summary>
     public Admission? Admission { get; set; }
+
+    /// <summary>Whether this node has just read its own renewal in the log. If not, its state can be stale.</summary>
+    public bool IsUpToDate => lease.MaySend;
+
+    /// <summary>Whether a majority can count on this node. It can, even if the node sends no callbacks.</summary>
+    public bool FollowsLog =>
+        _stage is null && IsUpToDate && node.Status is { Disk: not (DiskHealth.Full or DiskHealth.Stalled) };
+
+    /// <summary>Also names a hanging disk that is no reason to turn clients away, as on a single node.</summary>
+    public string? Trouble() => node.Status?.Disk == DiskHealth.Stalled ? DiskHangs : ReasonNotReady();
 
     public string? ReasonNotLive()
     {
@@ -64,6 +76,8 @@ internal sealed class Readiness(
 
         if (status.Disk == DiskHealth.Full)
             return "the log cannot be written: the disk is full, or there is no file descriptor left";
+        if (status.Disk == DiskHealth.Stalled && !IsUpToDate)
+            return DiskHangs;
         var ownsShards = tasks.Ownership.Owners.Contains(self);
         if (!ownsShards && status.Disk is DiskHealth.Low or DiskHealth.Scarce)
             return "the disk is full, or there is no file descriptor left, so other nodes send the callbacks";
@@ -76,7 +90,7 @@ internal sealed class Readiness(
         if (!version.Settled.IsCompleted)
             return "this node has not compared its version with those of the other nodes yet";
         return ReasonNotLive() ?? firing.WhyNotAllRun ?? ShortageException.OfNow()?.Message
-            ?? (ownsShards ? null : "this node owns no shards: it has just started, is slow, or cannot send callbacks");
+            ?? (ownsShards ? null : WhyWithoutShards(tasks.Ownership));
     }
 
     /// <summary>
@@ -117,4 +131,9 @@ internal sealed class Readiness(
             ? $"catching up: applied {raft.Applied} of {raft.Commit}"
             : null;
     }
+
+    /// <summary>A drained node is ready, so that a rolling restart goes on.</summary>
+    private string? WhyWithoutShards(Ownership owners) => owners.Find(self.Node) is { IsDrained: true } ? null
+        : owners.Homes.Contains(self) ? "this node cannot reach a service, so other nodes send the callbacks"
+        : "this node owns no shards: it has just started, is slow, or cannot send callbacks";
 }

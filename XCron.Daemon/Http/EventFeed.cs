@@ -287,8 +287,9 @@ internal sealed class EventFeed(
     }
 
     private static string SignOf(ClusterFigures cluster) =>
-        $"{cluster.Leader} {string.Join(' ', cluster.Members.Select(static member =>
-            $"{member.Id} {member.Host} {member.Role} {member.IsUp}"))}";
+        $"{cluster.Leader} {cluster.CanLose} {cluster.BrokenLinks.Count} " + string.Join(' ', cluster.Members.Select(
+            static member => $"{member.Id} {member.Host} {member.Role} {member.IsUp} {member.IsDrained} "
+                + $"{member.NotReady is null} {member.OddSettings.Count}"));
 
     private static void Write(ArrayBufferWriter<byte> message, string name, object data)
     {

@@ -1,3 +1,4 @@
+using XCron.Daemon.Contract;
 using XCron.Daemon.Tasks;
 using XCron.Raft;
 
@@ -6,11 +7,11 @@ namespace XCron.Daemon.Operations;
 /// <summary>The cluster as one node sees it. Thread-safe.</summary>
 internal interface IClusterView
 {
-    /// <summary>Returns what is known from the log. Never blocks.</summary>
+    /// <summary>Returns what is known from the log and from the last answers of the members. Never blocks.</summary>
     ClusterFigures Read();
 
     /// <summary>
-    /// Returns the same with each member's own data. Takes half a second if a member does not answer.
+    /// Returns the same with new answers. Takes half a second if a member does not answer.
     /// </summary>
     Task<ClusterFigures> AskAsync(CancellationToken cancellationToken);
 
@@ -32,10 +33,18 @@ internal sealed record ClusterFigures
     public required ClusterVersion Version { get; init; }
 
     public required IReadOnlyList<MemberFigures> Members { get; init; }
+
+    /// <summary>False if the state of the node that was asked can be stale.</summary>
+    public bool IsUpToDate { get; init; }
+
+    /// <summary>How many more voters may fail in the worst case.</summary>
+    public int CanLose { get; init; }
+
+    public IReadOnlyList<BrokenLink> BrokenLinks { get; init; } = [];
 }
 
 /// <summary>
-/// One member. Values that only the member itself knows are null if it was not asked or did not answer.
+/// One member. Values that only the member itself knows are null if it did not answer.
 /// </summary>
 internal sealed record MemberFigures
 {
@@ -78,6 +87,17 @@ internal sealed record MemberFigures
     public TimeSpan? ClockOffsetError { get; init; }
 
     public MachineLoad? Machine { get; init; }
+
+    public bool IsDrained { get; init; }
+
+    /// <summary>Whether a majority can count on it.</summary>
+    public bool FollowsLog { get; init; }
+
+    /// <summary>Why it is not ready, or null.</summary>
+    public string? NotReady { get; init; }
+
+    /// <summary>The names of the settings in which it does not agree with most nodes.</summary>
+    public IReadOnlyList<string> OddSettings { get; init; } = [];
 }
 
 /// <summary>The load of a member's machine.</summary>

@@ -9,23 +9,10 @@ namespace XCron.Daemon.Cli.Commands;
 internal sealed record Holdup(TaskTime Root, IReadOnlyList<TaskResponse> Tasks)
 {
     private const int MaxLookups = 30;
-    private const int MaxNamed = 3;
 
     private bool IsMissing => Root.Cause == "missing";
 
     private string? Label => Root.Name ?? Root.TaskId;
-
-    private string Why => Root.Cause switch
-    {
-        "paused" => "is paused",
-        "queue" => "waits for its queue",
-        "earlier_run" => "waits for another run",
-        "running" => "is running",
-        "retrying" => "is being retried",
-        "failed" => "has failed",
-        "skipped" or "cancelled" => $"was {Root.Cause}",
-        _ => "has not started",
-    };
 
     /// <summary>Null unless the task is in order and behind.</summary>
     public static Holdup? Of(TaskResponse? task) =>
@@ -35,13 +22,11 @@ internal sealed record Holdup(TaskTime Root, IReadOnlyList<TaskResponse> Tasks)
     public static async Task<Holdup?> ReadAsync(ApiClient api, TaskResponse task) =>
         task.IsInOrder ? Of((await api.FindByIdAsync(task.TaskId))?.Data) : null;
 
-    /// <summary>What holds back these tasks and those of these rows. Each time comes once.</summary>
-    public static async Task<List<Holdup>> FindAsync(
-        ApiClient api, IEnumerable<TaskResponse> listed, IEnumerable<TaskRunResponse> rows)
+    /// <summary>What holds back the tasks of these rows. Each time comes once.</summary>
+    public static async Task<List<Holdup>> FindAsync(ApiClient api, IEnumerable<TaskRunResponse> rows)
     {
-        var tasks = listed.DistinctBy(static task => task.TaskId).ToDictionary(static task => task.TaskId);
-        var wanted = new Queue<string?>(
-            [.. tasks.Values.SelectMany(RelatedTo), .. rows.Select(static row => row.TaskId)]);
+        var tasks = new Dictionary<string, TaskResponse>();
+        var wanted = new Queue<string?>(rows.Select(static row => row.TaskId));
         for (var lookups = 0; lookups < MaxLookups && wanted.TryDequeue(out var id);)
         {
             if (id is null || tasks.ContainsKey(id))
@@ -90,35 +75,6 @@ internal sealed record Holdup(TaskTime Root, IReadOnlyList<TaskResponse> Tasks)
 
     /// <param name="times">The local zone.</param>
     /// <param name="shownId">The task that the person is already looking at.</param>
-    public string Describe(LocalTimes times, string? shownId = null)
-    {
-        var name = Label ?? "A task that your key does not see";
-        var waiters = Tasks.Where(static task => task.NextRepair!.Waiting > 0).Select(task => task.Label).ToList();
-        var whose = waiters is [var only] && only == Label
-            ? ""
-            : $" of {string.Join(", ", waiters.Take(MaxNamed))}{(waiters.Count > MaxNamed ? " and more" : "")}";
-        return Words.Join(
-            " ",
-            IsMissing
-                ? $"{name} is needed, but is missing or has no done_within."
-                : $"{name} for {times.Exact(Root.ScheduledTime)} {Why}.",
-            Root.Waiting == 0
-                ? "Later times will wait for it."
-                : $"{Words.Count(Root.Waiting, "time")}{whose} {(Root.Waiting == 1 ? "waits" : "wait")} for it.",
-            Root.NeedsPerson ? "A person is needed." : "xcron is still trying, and will catch up by itself.",
-            Advice(times, shownId));
-    }
-
-    private string? Advice(LocalTimes times, string? shownId) => Root switch
-    {
-        { TaskId: null, Name: null } => Root.NeedsPerson ? "Ask the owner of that task." : null,
-        { TaskId: null } => "Create or restore it, or take it out of needs.",
-        { NeedsPerson: true, Cause: "paused" } => $"Next: xcron resume {Label}",
-        { Repair: RepairWords.Retry or RepairWords.MakeUp } =>
-            $"Next: xcron retry {Label} --at {times.Format(Root.ScheduledTime, "yyyy-MM-ddTHH:mm:sszzz")}",
-        { NeedsPerson: true, Cause: "queue" or "retrying" } => "Next: xcron queue list",
-        _ when Root.TaskId != shownId => $"Next: xcron get {Label}",
-        { Cause: "retrying" } => $"To try now: xcron retry {Label}",
-        _ => null,
-    };
+    public string Describe(LocalTimes times, string? shownId = null) => times.Wording.OfHoldup(
+        Root, [.. Tasks.Where(static task => task.NextRepair!.Waiting > 0).Select(task => task.Label)], shownId);
 }

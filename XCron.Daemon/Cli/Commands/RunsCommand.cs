@@ -97,7 +97,7 @@ internal static class RunsCommand
                 behind.Add(run);
         });
         table.WriteTo(cli.Terminal);
-        foreach (var holdup in Holdup.Of(task) is { } own ? [own] : await Holdup.FindAsync(cli.Api, [], behind))
+        foreach (var holdup in Holdup.Of(task) is { } own ? [own] : await Holdup.FindAsync(cli.Api, behind))
             cli.Terminal.Note(Styled.Yellow(holdup.Describe(cli.Times, task?.TaskId)));
         if (table.IsEmpty)
             cli.Terminal.Note("No run matches.");

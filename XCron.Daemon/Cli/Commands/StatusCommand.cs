@@ -12,19 +12,18 @@ internal static class StatusCommand
 
     public static readonly CliCommand Command = new("status", "Say whether everything is all right", RunAsync)
     {
-        Remarks = "It exits with 0 if so; with 1 if a node is down, a time is outstanding, a task is failing or "
-            + "lacks its predecessor, times wait for a person, a queue is paused or there is an incident; and with 4 "
-            + "if no node responds or there is no leader.",
+        Remarks = "It exits with 0 if so; with 1 if a node is down or not ready, a link is broken, a time is "
+            + "outstanding, a task is failing or lacks its predecessor, times wait for a person, a queue is paused, "
+            + "alerts do not arrive or there is an incident; and with 4 if no node responds or there is no leader.",
         Examples = ["xcron status", "xcron status --url 10.0.0.1,10.0.0.2,10.0.0.3", "xcron status --json | jq .ok"],
     };
 
     private static async Task<int> RunAsync(Invocation cli)
     {
         var health = await Health.ReadAsync(cli.Api);
-        List<Problem> problems =
-            [.. health.FindHoldups(cli.Times, areProblems: true), .. health.FindProblems(cli.Times.Short)];
-        List<Problem> notices =
-            [.. health.FindHoldups(cli.Times, areProblems: false), .. health.FindNotices(cli.Times.Short)];
+        var verdict = await health.ReadVerdictAsync(cli.Api);
+        List<Finding> problems = [.. verdict.Problems.Select(cli.Times.Wording.WithMessage)];
+        List<Finding> notices = [.. verdict.Notices.Select(cli.Times.Wording.WithMessage)];
         if (cli.IsJson)
             cli.Terminal.Json(JsonOf(health, problems, notices).ToJsonString());
         else
@@ -32,12 +31,12 @@ internal static class StatusCommand
         return problems switch
         {
             [] => ExitCode.Ok,
-            [{ Kind: Health.NoLeader }, ..] => ExitCode.Unavailable,
-            _ => ExitCode.Failed,
+            [{ Kind: FindingKinds.NoLeader }, ..] => ExitCode.Unavailable,
+            _ => health.HasLeader ? ExitCode.Failed : ExitCode.Unavailable,
         };
     }
 
-    private static void Show(Invocation cli, Health health, List<Problem> problems, List<Problem> notices)
+    private static void Show(Invocation cli, Health health, List<Finding> problems, List<Finding> notices)
     {
         var terminal = cli.Terminal;
         terminal.Line(problems.Count == 0
@@ -55,7 +54,7 @@ internal static class StatusCommand
         terminal.Pairs([.. FactsOf(cli, health).Select(fact => (Styled.Dim(fact.Label), (Styled)fact.Text))]);
 
         bool IsCounted(TaskRunResponse run) => run.WaitsFor is not null
-            && health.Holdups.Any(holdup => holdup.Tasks.Any(task => task.TaskId == run.TaskId));
+            && problems.Any(found => found.WaitsFor is not null && found.Tasks!.Any(task => task.TaskId == run.TaskId));
     }
 
     private static void ShowOutstanding(Invocation cli, TaskRunResponse[] runs)
@@ -97,6 +96,7 @@ internal static class StatusCommand
             yield return ("nodes", Words.Join(
                 ", ",
                 $"{cluster.Members.Count(member => member.Up)} of {cluster.Members.Count()} up",
+                cluster.CanLose is { } spare && cluster.Members.Count() > 1 ? $"can lose {spare}" : null,
                 cluster.Leader is null ? null : $"leader {cluster.Leader}",
                 versions.Length == 0 ? null : $"version {versions}"));
         }
@@ -125,12 +125,12 @@ internal static class StatusCommand
             ? Words.Join(", ", counts.Select(each => each.Count > 0 ? $"{Words.Number(each.Count)} {each.What}" : ""))
             : "none";
 
-    private static JsonObject JsonOf(Health health, List<Problem> problems, IEnumerable<Problem> notices) => new()
+    private static JsonObject JsonOf(Health health, List<Finding> problems, IEnumerable<Finding> notices) => new()
     {
         ["ok"] = problems.Count == 0,
         ["problems"] = ArrayOf(problems),
         ["notices"] = ArrayOf(notices),
-        ["waits_for"] = new JsonArray([.. health.Holdups.Select(static holdup => NodeOf(holdup.Root))]),
+        ["waits_for"] = ArrayOf(problems.Concat(notices).Select(static found => found.WaitsFor).OfType<TaskTime>()),
         ["outstanding"] = NodeOf(health.Outstanding)?["runs"]?.DeepClone() ?? new JsonArray(),
         ["failing"] = new JsonArray(
         [
@@ -148,8 +148,7 @@ internal static class StatusCommand
         ["stats"] = NodeOf(health.Stats),
     };
 
-    private static JsonArray ArrayOf(IEnumerable<Problem> problems) =>
-        new([.. problems.Select(problem => new JsonObject { ["kind"] = problem.Kind, ["message"] = problem.Message })]);
+    private static JsonArray ArrayOf(IEnumerable<object> responses) => new([.. responses.Select(NodeOf)]);
 
     private static JsonNode? NodeOf(object? response) =>
         response is null ? null : JsonSerializer.SerializeToNode(response, ResponseJson.ContractOf(response.GetType()));

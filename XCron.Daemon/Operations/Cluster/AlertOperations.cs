@@ -32,9 +32,9 @@ internal sealed class ListAlertsOperation(
         return ResponseOf(state.Tasks.Alerts);
     }
 
-    private AlertListResponse ResponseOf(AlertState state)
+    private AlertListResponse ResponseOf(AlertState alerts)
     {
-        var open = state.Incidents.Where(static incident => incident.Closed == 0).Reverse().ToArray();
+        var open = alerts.Incidents.Where(static incident => incident.Closed == 0).Reverse().ToArray();
         var targets = sender.AlertTargets();
         return new AlertListResponse
         {
@@ -44,8 +44,8 @@ internal sealed class ListAlertsOperation(
             Incidents = open.OrderBy(static incident => incident.Kind == IncidentKind.TaskFailing).Take(MostIncidents)
                 .OrderByDescending(static incident => incident.Opened).Select(IncidentOf),
             More = Math.Max(0, open.Length - MostIncidents),
-            HeldBack = FindHeldBack(),
-            Messages = state.Messages.Reverse().Select(message => MessageOf(message, targets)),
+            HeldBack = FindHeldBack(state, settings, recentRuns),
+            Messages = alerts.Messages.Reverse().Select(message => MessageOf(message, targets)),
         };
     }
 
@@ -72,7 +72,7 @@ internal sealed class ListAlertsOperation(
     }
 
     /// <summary>Only a task with an old open run can have held another run back for long.</summary>
-    private HeldTask[] FindHeldBack()
+    public static HeldTask[] FindHeldBack(StateAccess state, ApiSettings settings, IRecentRuns recentRuns)
     {
         var lateMs = state.NowMs - (long)settings.LateAfter.TotalMilliseconds;
         var held =

@@ -40,6 +40,8 @@ internal sealed class ClusterOperation(IClusterView clusterView) : IQueryOperati
         Self = cluster.Self.ToString(),
         ClusterVersion = cluster.Version.Name(),
         Members = cluster.Members.Select(MemberOf),
+        CanLose = cluster.CanLose,
+        BrokenLinks = cluster.BrokenLinks,
     };
 
     private static MemberResponse MemberOf(MemberFigures member) => new()
@@ -60,6 +62,9 @@ internal sealed class ClusterOperation(IClusterView clusterView) : IQueryOperati
         ClockOffset = SecondsOf(member.ClockOffset),
         ClockOffsetError = SecondsOf(member.ClockOffsetError),
         Machine = member.Machine is { } machine ? MachineOf(machine) : null,
+        Drained = member.IsDrained,
+        NotReady = member.NotReady,
+        SettingsDiffer = member.OddSettings.Count == 0 ? null : member.OddSettings,
     };
 
     private static MachineResponse MachineOf(MachineLoad machine) => new()

@@ -33,15 +33,7 @@ internal sealed class RepairPresenter(StateAccess state, TaskAccount? only)
     {
         var task = account.Task;
         if (Backlog.Of(task, state.Tasks, state.NowMs) is { } backlog)
-        {
-            return Of(backlog.Root) with
-            {
-                Repair = backlog.Time is null ? RepairWords.None : NameOf(Repair.For(backlog.Time)),
-                Cause = backlog.Cause?.Name() ?? "missing",
-                Waiting = backlog.Waiting,
-                NeedsPerson = backlog.NeedsPerson,
-            };
-        }
+            return Of(backlog);
 
         return account.NextRepair is not { } time ? null : new TaskTime
         {
@@ -51,6 +43,14 @@ internal sealed class RepairPresenter(StateAccess state, TaskAccount? only)
             Repair = NameOf(Repair.For(time)),
         };
     }
+
+    public TaskTime Of(Backlog backlog) => Of(backlog.Root) with
+    {
+        Repair = backlog.Time is null ? RepairWords.None : NameOf(Repair.For(backlog.Time)),
+        Cause = backlog.Cause?.Name() ?? "missing",
+        Waiting = backlog.Waiting,
+        NeedsPerson = backlog.NeedsPerson,
+    };
 
     /// <summary>Null unless the time has come, and another one holds it back.</summary>
     public TaskTime? WaitOf(TaskRecord task, long timeMs) =>

@@ -1,3 +1,4 @@
+using XCron.Daemon.Tasks.Accounts;
 using XCron.Daemon.Tasks.Rules;
 using XCron.Daemon.Tasks.Store;
 
@@ -55,21 +56,12 @@ internal sealed class DebtTable
     }
 
     /// <summary>The tasks that have outstanding times, each with its oldest, in that order.</summary>
-    public List<(long OldestMs, TaskId Task)> FindOutstanding()
-    {
-        List<(long OldestMs, TaskId Task)> found = [];
-        lock (_lock)
-        {
-            foreach (var (task, entry) in _tasks)
-            {
-                if (entry.Outstanding > 0)
-                    found.Add((entry.OldestMs, task));
-            }
-        }
+    public List<(long OldestMs, TaskId Task)> FindOutstanding() =>
+        Find(static entry => entry.Outstanding > 0 ? entry.OldestMs : null);
 
-        found.Sort();
-        return found;
-    }
+    /// <summary>The tasks in order that have a due time which is not settled, in the same form.</summary>
+    public List<(long OldestMs, TaskId Task)> FindBehind(long nowMs) =>
+        Find(entry => entry.UnsettledMs <= nowMs ? entry.UnsettledMs : null);
 
     /// <summary>Follows a change. Null means that the task did not exist before, or is gone.</summary>
     public void TaskChanged(TaskRecord? before, TaskRecord? after)
@@ -86,10 +78,28 @@ internal sealed class DebtTable
             if (after?.Ledger is not { } ledger)
                 return;
             var deadlineMs = DebtRules.NextDeadlineMs(after, ledger);
-            _tasks.Add(id, new Entry(deadlineMs, count, oldestMs, ledger.HasDebts));
+            var unsettledMs = after.IsInOrder ? new TaskAccount(after).FirstUnsettledMs : long.MaxValue;
+            _tasks.Add(id, new Entry(deadlineMs, count, oldestMs, unsettledMs, ledger.HasDebts));
             _earliestMs = Math.Min(_earliestMs, deadlineMs);
         }
     }
 
-    private readonly record struct Entry(long DeadlineMs, long Outstanding, long OldestMs, bool HasDebts);
+    private List<(long OldestMs, TaskId Task)> Find(Func<Entry, long?> oldestOf)
+    {
+        List<(long OldestMs, TaskId Task)> found = [];
+        lock (_lock)
+        {
+            foreach (var (task, entry) in _tasks)
+            {
+                if (oldestOf(entry) is { } oldestMs)
+                    found.Add((oldestMs, task));
+            }
+        }
+
+        found.Sort();
+        return found;
+    }
+
+    private readonly record struct Entry(
+        long DeadlineMs, long Outstanding, long OldestMs, long UnsettledMs, bool HasDebts);
 }

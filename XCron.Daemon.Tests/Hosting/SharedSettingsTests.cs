@@ -1,0 +1,31 @@
+using System.Net;
+using XCron.Daemon.Callbacks;
+using XCron.Daemon.Configuration;
+using XCron.Daemon.Hosting;
+
+namespace XCron.Daemon.Tests.Hosting;
+
+internal sealed class SharedSettingsTests
+{
+    [Test]
+    public void Neither_the_order_of_a_list_nor_a_setting_that_one_node_does_not_know_is_a_difference()
+    {
+        var own = Of("one", "10.0.0.0/8", "192.168.0.0/16");
+
+        using var _ = Assert.EnterMultipleScope();
+        Assert.That(own.DifferentFrom(Of("one", "192.168.0.0/16", "10.0.0.0/8").Digests), Is.Empty);
+        Assert.That(own.DifferentFrom([]), Is.Empty);
+        Assert.That(own.DifferentFrom(Of("two").Digests), Is.EqualTo(["[[callback.credentials]]", "[callback] allow"]));
+    }
+
+    private static SharedSettings Of(string secret, params string[] allowed)
+    {
+        var client = new OAuthClient(new Uri("https://login.test/"), "xcron") { Secret = secret };
+        var callback = new CallbackSection
+        {
+            Allow = Array.ConvertAll(allowed, IPNetwork.Parse),
+            Credentials = [new(new Uri("https://pay.test/"), "") { Client = client }],
+        };
+        return new(new XCronOptions { Callback = callback });
+    }
+}

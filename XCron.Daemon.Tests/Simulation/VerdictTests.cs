@@ -1,0 +1,97 @@
+using XCron.Daemon.Alerts;
+using XCron.Daemon.Callbacks;
+using XCron.Daemon.Configuration;
+using XCron.Daemon.Contract;
+using XCron.Daemon.Operations.Cluster;
+using XCron.Daemon.Operations.Status;
+
+namespace XCron.Daemon.Tests.Simulation;
+
+/// <summary>What the nodes say about a cluster whose members are all alive.</summary>
+internal sealed class VerdictTests
+{
+    [Test]
+    public void All_nodes_name_a_broken_link_between_followers_until_it_works_again()
+    {
+        var cluster = SimulatedCluster.Form(1);
+        var (one, other) = (cluster.Followers[0], cluster.Followers[1]);
+
+        cluster.World.Network.Cut(one.Id, other.Id);
+        cluster.GoOn(5000);
+        Assert.That(VerdictOf(cluster.Leader), Is.EqualTo((2, 0)));
+        Assert.That(cluster.Followers.Select(VerdictOf), Is.All.EqualTo((1, 0)), "each knows its own direction");
+        Assert.That(
+            ViewOf(cluster.Leader).BrokenLinks!.Select(static link => (link.From, link.To)),
+            Does.Contain((one.Address, other.Address)));
+
+        cluster.World.Network.MendAll();
+        cluster.GoOn(3000);
+        Assert.That(cluster.World.Machines.Select(VerdictOf), Is.All.EqualTo((0, 1)));
+
+        cluster.Kill(one);
+        cluster.GoOn(5000);
+        Assert.That(VerdictOf(other), Is.EqualTo((1, 0)), "a node that is down has no broken links");
+    }
+
+    [TestCase(true, "the disk hangs")]
+    [TestCase(false, "the log reaches this node late")]
+    public void A_stale_node_that_had_the_turn_is_named_and_reports_on_nobody_else(bool hangs, string cause)
+    {
+        var cluster = SimulatedCluster.Form(2);
+        var watcher = cluster.Leader.Process!.State.Ownership.Of(Notifier.Shard).Node;
+        var sick = cluster.World.Machines.Single(machine => machine.Id == watcher);
+        if (sick == cluster.Leader)
+            cluster.Ask("transferLeader", 0, $$"""{"host":"{{cluster.Followers[0].Address}}"}""");
+        cluster.GoOn(3000);
+
+        if (hangs)
+            sick.FlushMs = 1_000_000;
+        else
+            cluster.World.Network.CutLog(sick.Id);
+        cluster.GoOn(100_000);
+
+        var (view, alerts) = (ViewOf(cluster.Leader), cluster.Leader.Process!.State.Alerts);
+        using var _ = Assert.EnterMultipleScope();
+        Assert.That(view.Members.Single(member => member.Host == sick.Address).NotReady, Does.StartWith(cause));
+        Assert.That(view.CanLose, Is.Zero);
+        Assert.That(alerts.News, Is.EqualTo(1), "only the sick node is gone, and only once");
+        Assert.That(VerdictOf(sick).Problems, Is.EqualTo(1));
+    }
+
+    [Test]
+    public void A_setting_that_differs_is_named_at_once_and_is_an_incident_after_five_minutes()
+    {
+        var cluster = SimulatedCluster.Form(3, stretch: 10);
+        var (odd, leader) = (cluster.Followers[0], cluster.Leader);
+        Assert.That(SigningSecret.TryParse($"whsec_{new string('A', 32)}", out var secret));
+        var signed = new XCronOptions { Callback = new() { SigningSecrets = [secret!] } };
+
+        odd.Process!.Scheduler.Reload(signed);
+        cluster.GoOn(25_000);
+        var named = ViewOf(leader).Members.Single(static member => member.SettingsDiffer is not null);
+        Assert.That(named.Host, Is.EqualTo(odd.Address));
+        cluster.GoOn(270_000);
+        Assert.That(VerdictOf(leader).Problems, Is.Zero);
+
+        cluster.GoOn(40_000);
+        Assert.That(VerdictOf(leader).Problems, Is.EqualTo(1));
+        Assert.That(
+            AlertMessage.Compose(leader.Process!.State.Alerts, 0, new())!.Lines.Single().Text,
+            Is.EqualTo("has settings that differ: [callback] signing_secrets."));
+
+        foreach (var machine in cluster.World.Machines)
+            machine.Process!.Scheduler.Reload(signed);
+        cluster.GoOn(40_000);
+        Assert.That(VerdictOf(leader).Problems, Is.Zero);
+    }
+
+    private static ClusterResponse ViewOf(SimulatedMachine machine) =>
+        ClusterOperation.ResponseOf(machine.Process!.Scheduler.ApiParts.Cluster.Read());
+
+    private static (int Problems, int CanLose) VerdictOf(SimulatedMachine machine)
+    {
+        var api = machine.Process!.Scheduler.ApiParts;
+        var status = new StatusOperation(api.State, api.Settings, api.Runs, api.Cluster, api.Sender);
+        return (status.CountProblems(), api.Cluster.Read().CanLose);
+    }
+}

@@ -1,0 +1,102 @@
+using System.Net.Sockets;
+using Google.Protobuf;
+using Google.Protobuf.Collections;
+using XCron.Daemon.Cluster;
+using XCron.Proto.Cluster;
+using XCron.Raft;
+
+namespace XCron.Daemon.Hosting;
+
+/// <summary>
+/// Asks each other member for its status, once in each interval. So this node knows which of its links work and whose
+/// settings differ, also without a leader. Thread-safe.
+/// </summary>
+internal sealed class PeerPoll(
+    IRaftAccess raft, IPeerDialer dialer, string sharedSecret, SharedSettings settings, TimeSpan interval,
+    TimeProvider time)
+{
+    /// <summary>After so many failed calls in a row, a link is broken.</summary>
+    private const int MaxFailures = 3;
+
+    // Replaced by each turn, read by requests.
+    private volatile Peer[] _peers = [];
+
+    /// <summary>How long it takes until all nodes know of a change of a link.</summary>
+    public TimeSpan Delay => MaxFailures * interval;
+
+    /// <summary>Those of the last turn.</summary>
+    public IEnumerable<PeerAnswer> Answers => _peers.Where(static peer => peer.Failures == 0).Select(one => one.Last!);
+
+    /// <summary>See <see cref="NodeCondition.Links"/>.</summary>
+    public Dictionary<ulong, string> Links => _peers.Where(static peer => peer.Failures is 0 or MaxFailures)
+        .ToDictionary(static peer => peer.Id.Value, static peer => peer.Error);
+
+    /// <summary>
+    /// The settings in which this node is not part of a majority. Null while no other member answers. A member that is
+    /// down still counts for what it agreed with, so that its restart does not put the blame on another node.
+    /// </summary>
+    public string[]? FindOddSettings()
+    {
+        var compared = Array.FindAll(
+            _peers, peer => peer.Last is { Reply.Condition: not null } last && last.Asked.Equals(settings.Digests));
+        if (Array.TrueForAll(compared, static peer => peer.Failures == MaxFailures))
+            return null;
+        return
+        [
+            .. from name in settings.Digests.Keys
+               let differs = compared.ToLookup(peer => peer.Last!.Reply.OtherSettings.Contains(name))
+               where differs[true].Count(static peer => peer.Failures < MaxFailures) > differs[false].Count()
+               select name,
+        ];
+    }
+
+    /// <summary>Call this from one thread at a time.</summary>
+    public async Task TurnAsync(CancellationToken stopping)
+    {
+        settings.Refresh();
+        _peers = await Task.WhenAll(raft.Membership.Members.Where(member => member.Id != raft.Self).Select(PollAsync));
+
+        async Task<Peer> PollAsync(Member member)
+        {
+            var before = Array.Find(_peers, peer => peer.Id == member.Id);
+            var (answer, error) = await AskAsync(member, interval, stopping);
+            var failures = answer is null ? Math.Min(MaxFailures, (before?.Failures ?? 0) + 1) : 0;
+            return new Peer(member.Id, answer ?? before?.Last, failures, error);
+        }
+    }
+
+    public async Task<(PeerAnswer? Answer, string Error)> AskAsync(
+        Member member, TimeSpan patience, CancellationToken cancellationToken)
+    {
+        using var late = new CancellationTokenSource(patience, time);
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(late.Token, cancellationToken);
+        try
+        {
+            var (asked, digests) = (time.GetTimestamp(), settings.Digests);
+            var reply = await dialer.StatusAsync(
+                member.Address, new StatusRequest { SharedSecret = sharedSecret, Settings = { digests } },
+                either.Token);
+
+            // The other node read its clock about halfway between the request and now (Cristian's algorithm).
+            var half = time.GetElapsedTime(asked) / 2;
+            var offset = DateTimeOffset.FromUnixTimeMilliseconds(reply.NowMs) - (time.GetUtcNow() - half);
+            return (new PeerAnswer(member.Id, reply, offset, half) { Asked = digests }, "");
+        }
+        catch (PeerCallException failure)
+        {
+            return (null, (failure.GetBaseException() as SocketException)?.Message ?? failure.Message);
+        }
+        catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
+        {
+            return (null, "no answer");
+        }
+    }
+
+    private sealed record Peer(NodeId Id, PeerAnswer? Last, int Failures, string Error);
+}
+
+internal sealed record PeerAnswer(NodeId Id, StatusReply Reply, TimeSpan ClockOffset, TimeSpan ClockOffsetError)
+{
+    /// <summary>The settings that the member has compared with its own.</summary>
+    public MapField<string, ByteString> Asked { get; init; } = [];
+}
