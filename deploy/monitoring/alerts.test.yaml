@@ -6,7 +6,8 @@ tests:
     input_series:
       - {series: 'up{job="xcron", instance="a:9910"}', values: '0x20'}
       - {series: 'up{job="xcron", instance="b:9910"}', values: '1x20'}
-      - {series: 'xcron_raft_has_leader{job="xcron", instance="b:9910"}', values: '0x20'}
+      - {series: 'xcron_raft_has_leader{job="xcron", instance="b:9910"}', values: '1x20'}
+      - {series: 'xcron_problems{job="xcron", instance="b:9910"}', values: '3x20'}
       - {series: 'xcron_run_oldest_overdue_seconds{job="xcron", instance="b:9910"}', values: '90x20'}
       - {series: 'xcron_runs_total{job="xcron", status="failed", instance="b:9910"}', values: '0 0 3x20'}
       - {series: 'xcron_runs_outstanding{job="xcron", instance="b:9910"}', values: '2x20'}
@@ -24,7 +25,7 @@ tests:
         eval_time: 8m
         exp_samples:
           - {labels: '{alertname="XcronNodeDown"}', value: 1}
-          - {labels: '{alertname="XcronNoLeader"}', value: 1}
+          - {labels: '{alertname="XcronProblems"}', value: 1}
           - {labels: '{alertname="XcronRunsLate"}', value: 1}
           - {labels: '{alertname="XcronRunsOutstanding"}', value: 1}
           - {labels: '{alertname="XcronRunsFailed"}', value: 1}
@@ -46,5 +47,61 @@ tests:
       - {series: 'xcron_machine_disk_total_bytes{job="xcron", instance="b:9910"}', values: '100x20'}
     promql_expr_test:
       - expr: ALERTS
+        eval_time: 8m
+        exp_samples: []
+  - name: all nodes are dead
+    interval: 30s
+    input_series:
+      - {series: 'up{job="xcron", instance="a:9910"}', values: '0x20'}
+      - {series: 'up{job="xcron", instance="b:9910"}', values: '0x20'}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing", severity="critical"})
+        eval_time: 8m
+        exp_samples:
+          - {labels: '{alertname="XcronClusterDown"}', value: 1}
+  - name: all targets are gone
+    interval: 30s
+    input_series: []
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing", severity="critical"})
+        eval_time: 8m
+        exp_samples:
+          - {labels: '{alertname="XcronClusterDown"}', value: 1}
+  - name: no leader
+    interval: 30s
+    input_series:
+      - {series: 'up{job="xcron", instance="a:9910"}', values: '1x20'}
+      - {series: 'xcron_raft_has_leader{job="xcron", instance="a:9910"}', values: '0x20'}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing", severity="critical"})
+        eval_time: 8m
+        exp_samples:
+          - {labels: '{alertname="XcronNoLeader"}', value: 1}
+  - name: a leader that cannot commit
+    interval: 30s
+    input_series:
+      - {series: 'up{job="xcron", instance="a:9910"}', values: '1x20'}
+      - {series: 'xcron_raft_has_leader{job="xcron", instance="a:9910"}', values: '1x20'}
+      - {series: 'xcron_up_to_date{job="xcron", instance="a:9910"}', values: '0x20'}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing", severity="critical"})
+        eval_time: 8m
+        exp_samples:
+          - {labels: '{alertname="XcronNoLeader"}', value: 1}
+  - name: one follower is cut off, and the disk of another hangs
+    interval: 30s
+    input_series:
+      - {series: 'up{job="xcron", instance="a:9910"}', values: '1x20'}
+      - {series: 'xcron_raft_has_leader{job="xcron", instance="a:9910"}', values: '1x20'}
+      - {series: 'xcron_up_to_date{job="xcron", instance="a:9910"}', values: '1x20'}
+      - {series: 'xcron_run_oldest_overdue_seconds{job="xcron", instance="a:9910"}', values: '0x20'}
+      - {series: 'xcron_raft_has_leader{job="xcron", instance="b:9910"}', values: '0x20'}
+      - {series: 'xcron_run_oldest_overdue_seconds{job="xcron", instance="b:9910"}', values: '90x20'}
+      - {series: 'xcron_raft_has_leader{job="xcron", instance="c:9910"}', values: '1x20'}
+      - {series: 'xcron_up_to_date{job="xcron", instance="c:9910"}', values: '0x20'}
+      - {series: 'xcron_run_oldest_overdue_seconds{job="xcron", instance="c:9910"}', values: '90x20'}
+      - {series: 'xcron_runs_outstanding{job="xcron", instance="c:9910"}', values: '1x20'}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing", severity="critical"})
         eval_time: 8m
         exp_samples: []

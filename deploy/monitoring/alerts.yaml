@@ -1,8 +1,21 @@
 # Prometheus alert rules for xcron. Prometheus scrapes every node's monitor_port under the job name "xcron".
 # Counters such as xcron_runs_total are the same on every node, so use max and not sum.
+# A node that is cut off has stale figures, so rules about runs leave it out.
 groups:
   - name: xcron
     rules:
+      - alert: XcronClusterDown
+        expr: absent(up{job="xcron"} == 1)
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "No node answers. Nothing is accepted and nothing is sent."
+      - alert: XcronProblems
+        expr: max by (job) (xcron_problems{job="xcron"}) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "xcron has problems. xcron status names them."
       - alert: XcronNodeDown
         expr: up{job="xcron"} == 0
         for: 1m
@@ -10,19 +23,19 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} does not answer. The other nodes do its work while a majority is up."
       - alert: XcronNoLeader
-        expr: max by (job) (xcron_raft_has_leader{job="xcron"}) == 0
+        expr: max by (job) (xcron_up_to_date{job="xcron"} or xcron_raft_has_leader{job="xcron"}) == 0 or max by (job) (xcron_raft_has_leader{job="xcron"}) == 0
         for: 30s
         labels: {severity: critical}
         annotations:
-          summary: "No node knows a leader. Nothing is accepted and nothing new is sent until a majority is up."
+          summary: "No node follows a leader. Nothing is accepted and nothing new is sent until a majority is up."
       - alert: XcronRunsLate
-        expr: max by (job) (xcron_run_oldest_overdue_seconds{job="xcron"}) > 60
+        expr: max by (job) (xcron_run_oldest_overdue_seconds{job="xcron"} unless on (instance) (xcron_raft_has_leader{job="xcron"} == 0 or xcron_up_to_date{job="xcron"} == 0)) > 60
         for: 1m
         labels: {severity: critical}
         annotations:
           summary: "A run has been due for {{ $value | humanizeDuration }} and has not been sent."
       - alert: XcronRunsOutstanding
-        expr: max by (job) (xcron_runs_outstanding{job="xcron"}) > 0
+        expr: max by (job) (xcron_runs_outstanding{job="xcron"} unless on (instance) (xcron_raft_has_leader{job="xcron"} == 0 or xcron_up_to_date{job="xcron"} == 0)) > 0
         labels: {severity: critical}
         annotations:
           summary: "{{ $value | printf \"%.0f\" }} scheduled times are not done in time. xcron runs --status outstanding says why."
