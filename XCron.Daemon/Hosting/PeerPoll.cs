@@ -1,4 +1,5 @@
 using System.Net.Sockets;
+using System.Security.Authentication;
 using Google.Protobuf;
 using Google.Protobuf.Collections;
 using XCron.Daemon.Cluster;
@@ -84,7 +85,12 @@ internal sealed class PeerPoll(
         }
         catch (PeerCallException failure)
         {
-            return (null, (failure.GetBaseException() as SocketException)?.Message ?? failure.Message);
+            return (null, failure.GetBaseException() switch
+            {
+                TimeoutException or OperationCanceledException => "no answer",
+                (SocketException or AuthenticationException) and var cause => cause.Message,
+                _ => failure.Message,
+            });
         }
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
         {
