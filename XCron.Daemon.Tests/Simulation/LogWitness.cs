@@ -46,7 +46,7 @@ internal sealed class LogWitness(History history)
     {
         var command = look.Command;
         if (command.KindCase is TaskCommand.KindOneofCase.Renew or TaskCommand.KindOneofCase.End
-            or TaskCommand.KindOneofCase.Drain)
+            or TaskCommand.KindOneofCase.Drain or TaskCommand.KindOneofCase.Node)
             return;
 
         if (Debts is not null)

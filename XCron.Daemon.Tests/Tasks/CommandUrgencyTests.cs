@@ -28,6 +28,7 @@ internal sealed class CommandUrgencyTests
                 [TaskCommand.KindOneofCase.Renew] = ProposalUrgency.Vital,
                 [TaskCommand.KindOneofCase.End] = ProposalUrgency.Vital,
                 [TaskCommand.KindOneofCase.Drain] = ProposalUrgency.Urgent,
+                [TaskCommand.KindOneofCase.Node] = ProposalUrgency.Elevated,
                 [TaskCommand.KindOneofCase.Raise] = ProposalUrgency.Urgent,
                 [TaskCommand.KindOneofCase.Report] = ProposalUrgency.Urgent,
                 [TaskCommand.KindOneofCase.Cancel] = ProposalUrgency.Elevated,

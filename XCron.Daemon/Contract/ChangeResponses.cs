@@ -20,13 +20,15 @@ internal sealed record JournalChange
     [Description("When the call began, by the clock of its node.")]
     public required Moment Time { get; init; }
 
-    [Description("One of create, update, pause, resume, delete, run, retry, cancel, dismiss, restore and apply.")]
+    [Description(
+        "One of create, update, pause, resume, delete, run, retry, cancel, dismiss, restore and apply. "
+        + "For a node: drain, resume, add, remove or lead.")]
     public required string Action { get; init; }
 
-    [Description("One of task, queue and calendar.")]
+    [Description("One of task, queue, calendar and node.")]
     public required string Kind { get; init; }
 
-    [Description("The name of the task, queue or calendar after the change.")]
+    [Description("The name of the task, queue or calendar after the change, or the address of the node.")]
     public string? Name { get; init; }
 
     [Description("The task's id.")]

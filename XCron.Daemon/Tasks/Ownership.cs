@@ -49,6 +49,9 @@ internal sealed record Ownership
     /// <summary>The owners as they would be if no session yielded. Snapshots store these.</summary>
     public ImmutableArray<OwnerSession> Homes { get => field.IsDefault ? Owners : field; private init; }
 
+    /// <summary>The nodes that a person has drained, whether they have a session or not.</summary>
+    public ImmutableSortedSet<NodeId> Drained { get; private init; } = [];
+
     public OwnerSession Of(ShardId shard) => Owners[shard.Value];
 
     public LiveSession? Find(NodeId node)
@@ -84,7 +87,7 @@ internal sealed record Ownership
             return With([.. others, renewed], Rules);
         }
 
-        LiveSession[] all = [.. others, new LiveSession(session, renewal)];
+        LiveSession[] all = [.. others, new(session, renewal) { IsDrained = Drained.Contains(session.Node) }];
         return With(all, Math.Max(Rules, all.Min(static one => (int)one.LastRenewal.Rules)));
     }
 
@@ -101,6 +104,9 @@ internal sealed record Ownership
         ? With([.. Without(node), live with { DrainsFor = renewals }], Rules)
         : this;
 
+    public Ownership WithDrained(ImmutableSortedSet<NodeId> nodes) => (this with { Drained = nodes })
+        .With(Live.Select(live => live with { IsDrained = nodes.Contains(live.Session.Node) }), Rules);
+
     public void WriteTo(SnapshotHeader header)
     {
         header.Live.Add(Live.Select(static live => new LiveSessionMessage
@@ -109,6 +115,7 @@ internal sealed record Ownership
         }));
         header.Owners.Add(Homes.Select(owner => owner.IsNone ? -1 : Live.IndexOf(Find(owner.Node)!)));
         header.Rules = (uint)Rules;
+        header.Drained.Add(Drained.Select(static node => node.Value));
     }
 
     /// <exception cref="InvalidDataException">The content is inconsistent, or has rules of a newer version.</exception>
@@ -124,9 +131,11 @@ internal sealed record Ownership
         ImmutableArray<LiveSession> live =
         [
             .. header.Live.Select(
-                static one => new LiveSession(SessionMessage.Read(one.LastRenewal.Session), one.LastRenewal)
+                one => new LiveSession(SessionMessage.Read(one.LastRenewal.Session), one.LastRenewal)
                 {
-                    DrainsFor = one.DrainsFor, Recalled = one.Recalled,
+                    DrainsFor = one.DrainsFor,
+                    Recalled = one.Recalled,
+                    IsDrained = header.Drained.Contains(one.LastRenewal.Session.NodeId),
                 }),
         ];
         ImmutableArray<OwnerSession> homes =
@@ -137,6 +146,7 @@ internal sealed record Ownership
             Homes = homes,
             Owners = ShardRules.HandOver(homes, live),
             Rules = (int)header.Rules,
+            Drained = [.. header.Drained.Select(static node => new NodeId(node))],
         };
     }
 

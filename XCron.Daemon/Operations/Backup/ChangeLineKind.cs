@@ -15,7 +15,10 @@ namespace XCron.Daemon.Operations.Backup;
 internal sealed class ChangeLineKind : ILineKind
 {
     private const string Name = BackupLines.ChangeKey;
-    private const int MaxNameCharacters = 128;
+
+    /// <summary>The address of a node can be longer than the name of a task.</summary>
+    private const int MaxNameCharacters = 300;
+
     private const int MaxValuesCharacters = 64 * 1024;
     private const int MaxTasks = 1000;
 

@@ -102,7 +102,8 @@ internal sealed class ListChangesOperation(StateAccess state)
 
     private bool IsVisible(ChangeEntry entry) => state.Guard is not { Prefix: var prefix }
         || entry.Kind == ChangeKind.Calendar
-        || (prefix.Covers(entry.Name) && (entry.FormerName.Length == 0 || prefix.Covers(entry.FormerName)));
+        || (entry.Kind != ChangeKind.Node && prefix.Covers(entry.Name)
+            && (entry.FormerName.Length == 0 || prefix.Covers(entry.FormerName)));
 
     internal sealed class Query
     {

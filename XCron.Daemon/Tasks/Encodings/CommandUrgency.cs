@@ -22,7 +22,7 @@ internal static class CommandUrgency
                 or TaskCommand.AlertFieldNumber or TaskCommand.ReportFieldNumber or TaskCommand.RaiseFieldNumber =>
                 ProposalUrgency.Urgent,
             TaskCommand.DeleteFieldNumber or TaskCommand.PauseFieldNumber or TaskCommand.SetQueueFieldNumber
-                or TaskCommand.IncidentFieldNumber or TaskCommand.CancelFieldNumber
+                or TaskCommand.IncidentFieldNumber or TaskCommand.CancelFieldNumber or TaskCommand.NodeFieldNumber
                 or TaskCommand.WatchFieldNumber or TaskCommand.RemindFieldNumber => ProposalUrgency.Elevated,
             TaskCommand.BatchFieldNumber => OfBatch(command),
             _ => ProposalUrgency.Ordinary,

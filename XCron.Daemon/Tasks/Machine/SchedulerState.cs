@@ -170,6 +170,7 @@ internal sealed class SchedulerState : IStateMachine, ITaskReader
             TaskCommand.KindOneofCase.Renew => tables.Owners.Apply(command.Renew),
             TaskCommand.KindOneofCase.End => tables.Owners.Apply(command.End),
             TaskCommand.KindOneofCase.Drain => tables.Owners.Apply(command.Drain),
+            TaskCommand.KindOneofCase.Node => tables.Owners.Apply(command.Node, tables.Changes),
             TaskCommand.KindOneofCase.Pause => PauseHandler.Apply(tables, command.Pause),
             TaskCommand.KindOneofCase.Resume => PauseHandler.Apply(tables, command.Resume),
             TaskCommand.KindOneofCase.Run => RunTaskHandler.Apply(tables, command.Run),

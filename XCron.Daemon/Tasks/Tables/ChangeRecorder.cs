@@ -64,7 +64,7 @@ internal sealed class ChangeRecorder(Journal journal)
     public void NoteUpdate(TaskRecord before, TaskRecord after) =>
         Note(ChangeAction.Update, after, null, before.Definition);
 
-    /// <summary>For a queue or a calendar, which is null before its create and after its delete.</summary>
+    /// <summary>For a node, a queue or a calendar. It is null before its create and after its delete.</summary>
     public void Note(ChangeKind kind, string name, ChangeAction action, IMessage? before, IMessage? after)
     {
         if (_author is null)
@@ -78,6 +78,13 @@ internal sealed class ChangeRecorder(Journal journal)
             After = after?.ToByteString() ?? ByteString.Empty,
         };
         _changes.Add(new Change(entry, null, null));
+    }
+
+    /// <summary>Removes the entries that earlier commands of the call have written.</summary>
+    public void Withdraw()
+    {
+        foreach (var (stored, _) in _author is null ? [] : FindEarlier(_author))
+            journal.Remove(stored);
     }
 
     /// <summary>Writes what was noted since <see cref="Begin"/>.</summary>

@@ -33,6 +33,26 @@ internal sealed class OwnerTable(StateObservers observers)
         return new ApplyResult(ResultCode.Ok);
     }
 
+    public ApplyResult Apply(ChangeNode command, ChangeRecorder changes)
+    {
+        var before = _current.Drained.Except(command.Gone.Select(static node => new NodeId(node)));
+        var after = command.Action switch
+        {
+            ChangeAction.Drain => before.Add(new NodeId(command.NodeId)),
+            ChangeAction.Resume => before.Remove(new NodeId(command.NodeId)),
+            _ => null,
+        };
+        Set(_current.WithDrained(after ?? before));
+        if (after?.Count == before.Count)
+            return new ApplyResult(ResultCode.Ok);
+
+        // A call may repeat its command, and still has only one entry.
+        changes.Withdraw();
+        if (!command.IsWithdrawn)
+            changes.Note(ChangeKind.Node, command.Host, command.Action, null, null);
+        return new ApplyResult(ResultCode.Ok);
+    }
+
     /// <summary>A task was deleted, or a queue paused, while these sessions may have had attempts.</summary>
     public void Recalled(Func<OwnerSession, bool> isConcerned, LogIndex index)
     {
