@@ -142,15 +142,23 @@ internal sealed partial class ConsoleFilesTests
     }
 
     [Test]
-    public void A_script_is_sent_without_comments_and_indentation_and_keeps_its_line_numbers()
+    public void Scripts_keep_their_line_numbers_and_have_no_template_of_several_lines()
     {
-        var source = SourceOf("core/api.js");
+        foreach (var (name, content) in _files.Files.Where(static file => Path.GetExtension(file.Key) == ".js"))
+        {
+            var sent = Encoding.UTF8.GetString(content).Split('\n')[..^1];
 
-        var sent = Encoding.UTF8.GetString(_files.Files["core/api.js"]).ReplaceLineEndings("\n").Split('\n')[..^1];
-
-        var code = source.Select(static line => line.TrimStart() is ['/' or '*', ..] ? "" : line.TrimStart());
-        Assert.That(sent, Is.EqualTo(code).And.Not.EqualTo(source));
+            Assert.That(sent, Has.Length.EqualTo(SourceOf(name).Length), name);
+            Assert.That(sent.Where(static line => line.AsSpan().Count('`') % 2 == 1), Is.Empty, name);
+        }
     }
+
+    [TestCase("a.js", "/**\n * It's so.\n */\n  const a = { b: c - -1 }; // d", "\n\n\nconst a={b:c - -1};")]
+    [TestCase("a.js", @"f('a\', // b', /** @type {C} */ (c), `d, ${`e, f`}`)", @"f('a\', // b',(c),`d, ${`e, f`}`)")]
+    [TestCase("a.js", "f(a, /', b/, ', ')", "f(a,/', b/, ', ')")]
+    [TestCase("a.css", "a :is(b, c) { top: calc(1% + 2%); --d: \", \" }", "a :is(b,c){top:calc(1% + 2%);--d:\", \" }")]
+    public void Only_comments_and_needless_spaces_are_left_out(string name, string source, string sent) =>
+        Assert.That(Minifier.Minify(name, source), Is.EqualTo(sent));
 
     private static string[] SourceOf(string name) =>
         File.ReadAllLines(Path.Combine(DocumentsTests.Root, "XCron.Daemon", "WebConsole", name));

@@ -55,16 +55,10 @@ internal sealed partial class ConsoleFiles
 
     private static bool IsOwn(string resource) => resource.StartsWith(Folder, StringComparison.Ordinal);
 
-    /// <summary>
-    /// Browsers get scripts without their lines of comment and without indentation. Lines keep their numbers.
-    /// </summary>
     private static byte[] Read(Assembly assembly, string name)
     {
         using var reader = new StreamReader(assembly.GetManifestResourceStream(name)!);
-        var text = reader.ReadToEnd();
-        return Encoding.UTF8.GetBytes(name.EndsWith(".js", StringComparison.Ordinal)
-            ? LeftOut().Replace(text, static part => new string('\n', part.ValueSpan.Count('\n')))
-            : text);
+        return Encoding.UTF8.GetBytes(Minifier.Minify(name, reader.ReadToEnd()));
     }
 
     private static string TypeOf(string name) => Path.GetExtension(name) switch
@@ -98,11 +92,8 @@ internal sealed partial class ConsoleFiles
             || (request.Path == "/" && !accept.Contains("json", StringComparison.OrdinalIgnoreCase));
     }
 
-    [GeneratedRegex(" from '([^']+)';")]
+    [GeneratedRegex(@"\bfrom '([^']+)';")]
     private static partial Regex Import();
-
-    [GeneratedRegex(@"^ *(?://[^\n]*|/\*(?>[\s\S]*?\*/))\r?$|^ +", RegexOptions.Multiline)]
-    private static partial Regex LeftOut();
 
     /// <summary>
     /// Lists the modules that the page needs. Otherwise the browser would find them one import after the other.
