@@ -40,6 +40,7 @@ internal sealed record ApiRequest(string Call)
         "apply" => "Run the same command with --dry-run. It shows no changes if they were made.",
         "changeTasks" or "import" => "Run the same command with --dry-run. It shows what is left to do.",
         "runTask" or "retryRun" or "cancelRun" => "\"xcron runs TASK\" shows the runs.",
+        "drainPeer" or "removePeer" or "transferLeader" => "\"xcron node list\" shows the nodes.",
         "setQueue" => "\"xcron queue list\" shows the queues.",
         "setCalendar" or "deleteCalendar" => "\"xcron calendar show NAME\" shows the calendar.",
         _ => "\"xcron get TASK\" shows the task.",

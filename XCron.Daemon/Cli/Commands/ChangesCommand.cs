@@ -11,7 +11,7 @@ internal static class ChangesCommand
     private const int TerminalRows = 20;
 
     private static readonly Argument<string> Task =
-        TaskLookup.Argument("A task, also a deleted one, a queue or a calendar. Default: all", true);
+        TaskLookup.Argument("A task, also a deleted one, a queue, calendar or node. Default: all", true);
 
     private static readonly Option<string> By = Options.Text("--by", "WHO", "Only changes by this key or address");
     private static readonly Option<string> Since = Options.Text("--since", "TIME", "Only changes from this time on");
@@ -23,8 +23,8 @@ internal static class ChangesCommand
     public static readonly CliCommand Command = new("changes", "Show who has changed what, newest first", RunAsync)
     {
         Takes = [Task, TaskFilters.Prefix, By, Since, Until, Limit],
-        Remarks = "The journal has periodic tasks, queues and calendars. It has one-time tasks only if many were "
-            + "changed with one call.",
+        Remarks = "The journal has periodic tasks, queues, calendars and nodes. It has one-time tasks only if many "
+            + "were changed with one call.",
         Examples = ["xcron changes pay/settle", "xcron changes --prefix pay/ --since 2d"],
     };
 

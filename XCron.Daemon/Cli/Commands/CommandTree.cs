@@ -28,6 +28,7 @@ internal static class CommandTree
             ChangeCommand.Resume,
             ChangeCommand.Delete,
             QueueCommand.Command,
+            NodeCommand.Command,
             PreviewCommand.Command,
             CalendarCommands.Command,
             ApplyCommand.Command,

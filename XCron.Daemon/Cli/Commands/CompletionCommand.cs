@@ -58,7 +58,7 @@ internal static class CompletionCommand
     public static readonly CliCommand Command = new("completion", "Print the script that completes words in a shell")
     {
         Takes = [Printing("bash", Bash), Printing("zsh", Zsh), Printing("fish", Fish)],
-        Remarks = "It completes commands, options and the names of tasks.",
+        Remarks = "It completes commands, options and the names of tasks and nodes.",
         Examples =
         [
             "source <(xcron completion bash)    # in ~/.bashrc",
@@ -98,11 +98,13 @@ internal static class CompletionCommand
 
         if (last.StartsWith('-'))
             return options.Select(option => option.Name);
-        if (command.Arguments is not [{ Name: TaskLookup.ArgumentName }])
+        if (command.Arguments is not [{ Name: TaskLookup.ArgumentName or NodeCommand.ArgumentName } argument])
             return command.Subcommands.Where(each => !each.Hidden).Select(each => each.Name);
 
         // The words before it may have a --url.
         using var typed = cli.With(parsed);
-        return await typed.Api.NamesAsync("name_prefix", last, NamesTimeout);
+        return argument.Name == NodeCommand.ArgumentName
+            ? await NodeCommand.HostsAsync(typed, NamesTimeout)
+            : await typed.Api.NamesAsync("name_prefix", last, NamesTimeout);
     }
 }
