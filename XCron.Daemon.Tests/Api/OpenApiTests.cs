@@ -45,9 +45,10 @@ internal sealed class OpenApiTests
 
     private static readonly (string Name, string Method, string Fields, int[] Codes)[] Contract =
     [
-        ("addPeer", "post", "host!", [1040, 1041, 1050]),
-        ("removePeer", "post", "host!", [1040, 1041, 1050]),
-        ("transferLeader", "post", "host!", [1040, 1041, 1050]),
+        ("addPeer", "post", "host! note", [1040, 1041, 1050]),
+        ("removePeer", "post", "host! note", [1040, 1041, 1050]),
+        ("drainPeer", "post", "host! drained note", [1040, 1041, 1050, 1051, 1052]),
+        ("transferLeader", "post", "host! note", [1040, 1041, 1050]),
         (
             "createTask",
             "post",

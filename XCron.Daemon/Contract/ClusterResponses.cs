@@ -124,11 +124,14 @@ internal sealed record MachineResponse
     public required long ProcessMemory { get; init; }
 }
 
-/// <summary>The data of addPeer, removePeer and transferLeader.</summary>
+/// <summary>The data of addPeer, drainPeer, removePeer and transferLeader.</summary>
 internal sealed record MemberChangeResponse
 {
     [Description("The address of the member that was changed.")]
     public required string Host { get; init; }
+
+    [Description("What you may not expect about the change.")]
+    public IReadOnlyList<string>? Warnings { get; init; }
 }
 
 internal sealed record WhoAmIResponse

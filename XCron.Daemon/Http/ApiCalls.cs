@@ -344,31 +344,30 @@ internal static class ApiCalls
     public static readonly ApiCall AddPeer = Declare(
         new("/xcron/addPeer", ApiRole.Admin, "Adds a node. It becomes a voting member when it has caught up.")
         {
-            Binding = Pipeline.Post(
-                MemberOperation.Fields,
-                static scope => new MemberOperation(scope.Parts.ChangeMembers, MemberAction.Add)),
+            Binding = Pipeline.Post(MemberOperation.Fields, static scope => scope.Members(MemberAction.Add)),
             Codes = MemberCodes,
-            ChangesNoTask = true,
         });
 
     public static readonly ApiCall RemovePeer = Declare(
         new("/xcron/removePeer", ApiRole.Admin, "Removes a member. The others take over its tasks.")
         {
-            Binding = Pipeline.Post(
-                MemberOperation.Fields,
-                static scope => new MemberOperation(scope.Parts.ChangeMembers, MemberAction.Remove)),
+            Binding = Pipeline.Post(MemberOperation.Fields, static scope => scope.Members(MemberAction.Remove)),
             Codes = MemberCodes,
-            ChangesNoTask = true,
+        });
+
+    public static readonly ApiCall DrainPeer = Declare(
+        new("/xcron/drainPeer", ApiRole.Admin, "Moves the work of a member to the others, or gives it back.")
+        {
+            Binding = Pipeline.Post(
+                DrainOperation.Fields, static scope => new DrainOperation(scope.State, scope.Parts.Cluster)),
+            Codes = [.. MemberCodes, ApiCode.Overloaded, ApiCode.DiskFull],
         });
 
     public static readonly ApiCall TransferLeader = Declare(
         new("/xcron/transferLeader", ApiRole.Admin, "Makes a member the leader.")
         {
-            Binding = Pipeline.Post(
-                MemberOperation.Fields,
-                static scope => new MemberOperation(scope.Parts.ChangeMembers, MemberAction.TransferLeader)),
+            Binding = Pipeline.Post(MemberOperation.Fields, static scope => scope.Members(MemberAction.TransferLeader)),
             Codes = MemberCodes,
-            ChangesNoTask = true,
         });
 
     public static readonly ApiCall Stats = Declare(
@@ -492,7 +491,7 @@ internal sealed record ApiCall(string Path, ApiRole Role, string Summary)
 
     public FieldTable? Body => field ??= IsJournaled && !TakesLines ? ChangeNote.AddTo(Binding.Body!) : Binding.Body;
 
-    /// <summary>Whether the call changes no task, queue or calendar, although it is a POST that needs a key.</summary>
+    /// <summary>Whether the call changes nothing, although it is a POST that needs a key.</summary>
     public bool ChangesNoTask { get; init; }
 
     /// <summary>Whether its commands have an author, and its request can have a note.</summary>
