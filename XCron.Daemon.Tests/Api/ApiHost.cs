@@ -71,7 +71,7 @@ internal sealed class ApiHost
             },
             Runs = runs,
             Cluster = Cluster,
-            ChangeMembers = static (_, _, _) => Task.FromResult<MemberOutcome>(new MemberOutcome.NoLeader()),
+            ChangeMembers = static (_, _, _) => Task.FromResult<MemberOutcome>(new MemberOutcome.Done()),
             Sender = new TestSender
             {
                 TestOnAllNodes = static (_, _) => Task.FromResult<(string, CallbackTest)[]>([]),

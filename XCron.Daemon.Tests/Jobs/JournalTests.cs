@@ -33,6 +33,10 @@ internal sealed class JournalTests : IDisposable
         ["deleteQueue"] = ("""{"name": "bank"}""", "delete bank"),
         ["setCalendar"] = ("""{"name": "cn", "off": ["2027-02-01"]}""", "update cn"),
         ["deleteCalendar"] = ("""{"name": "cn"}""", "delete cn"),
+        ["addPeer"] = ("""{"host": "10.0.0.3:8899"}""", "add 10.0.0.3:8899"),
+        ["drainPeer"] = ("""{"host": "10.0.0.2:8899", "drained": true}""", "drain 10.0.0.2:8899"),
+        ["removePeer"] = ("""{"host": "10.0.0.2:8899"}""", "remove 10.0.0.2:8899"),
+        ["transferLeader"] = ("""{"host": "10.0.0.1:8899"}""", "lead 10.0.0.1:8899"),
         ["import"] = ($$"""{"task_id": "7", "task": {{JobWorld.TaskOf("new", "@daily")}} }""", "restore 1"),
     };
 
@@ -65,9 +69,9 @@ internal sealed class JournalTests : IDisposable
     }
 
     [Test]
-    public void Only_the_calls_about_members_and_the_tests_change_no_task() => Assert.That(
+    public void Only_the_test_calls_have_no_entry() => Assert.That(
         ApiCalls.All.Where(static call => call.ChangesNoTask).Select(static call => call.Path["/xcron/".Length..]),
-        Is.EquivalentTo(["addPeer", "removePeer", "transferLeader", "testCallback", "testAlert"]));
+        Is.EquivalentTo(["testCallback", "testAlert"]));
 
     [Test]
     public async Task Calls_that_change_nothing_and_single_one_time_tasks_have_no_entry()

@@ -20,6 +20,9 @@ internal sealed class Authors(StateAccess state, ApiKeys keys, MemoryBudget budg
     // Interlocked: all requests take a number. It starts at another one on each node.
     private long _calls = state.Time.GetTimestamp() & uint.MaxValue;
 
+    /// <summary>Whether the current call has a note.</summary>
+    public bool HasNote() => _current.Value is { Note.Length: > 0 };
+
     /// <summary>The commands that the calling method proposes from now on have this author.</summary>
     public Author Begin(HttpContext context, string note, bool isBulk = false)
     {

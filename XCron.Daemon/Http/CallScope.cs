@@ -1,7 +1,9 @@
 using XCron.Daemon.Operations;
+using XCron.Daemon.Operations.Cluster;
 using XCron.Daemon.Operations.Overview;
 using XCron.Daemon.Operations.Runs;
 using XCron.Daemon.Overview;
+using XCron.Daemon.Tasks;
 
 namespace XCron.Daemon.Http;
 
@@ -25,4 +27,7 @@ internal sealed record CallScope(
     public TaskValidator Validator { get; } = new(Parts.State, Parts.Settings);
 
     public ComingRuns Coming { get; } = new(Parts.State.Tasks, Parts.State.Time);
+
+    public MemberOperation Members(MemberAction action) =>
+        new(State, Parts.Cluster, Parts.ChangeMembers, Authors.HasNote, action);
 }
