@@ -18,7 +18,7 @@ internal sealed class NodeCommandTests : CommandFixture
         var changes = (await Pipe.RunAsync("changes")).Output;
         Assert.That(drain.Errors, Does.Contain("keeps sending"));
         Assert.That(unasked.Errors, Does.Contain("Add --yes"));
-        Assert.That(refused.Code, Is.EqualTo(ExitCode.Failed));
+        Assert.That(refused.Exit, Is.EqualTo(ExitCode.Failed));
         Assert.That(changes, Does.Match(@"resume\s+node .*\n.*drain.*new kernel").And.Not.Contain("remove"));
         Assert.That(list.Output, Does.Contain("up, drained"));
     }

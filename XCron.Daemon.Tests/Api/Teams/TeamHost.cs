@@ -109,8 +109,8 @@ internal sealed partial class TeamHost
         static bool IsOwn(string name) => name.StartsWith("pay/", StringComparison.Ordinal);
     }
 
-    private static ApiKeyHash Hash(string role) =>
-        ApiKeyHash.TryParse($"{role}:pay:{ApiKeyHash.Hash(role)}:pay/", out var hash)
+    public static ApiKeyHash Hash(string role, string prefix = "pay/") =>
+        ApiKeyHash.TryParse($"{role}:pay:{ApiKeyHash.Hash(role)}:{prefix}", out var hash)
             ? hash
             : throw new FormatException();
 

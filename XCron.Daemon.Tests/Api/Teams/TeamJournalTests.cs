@@ -1,3 +1,5 @@
+using XCron.Daemon.Http;
+
 namespace XCron.Daemon.Tests.Api.Teams;
 
 internal sealed class TeamJournalTests
@@ -22,6 +24,21 @@ internal sealed class TeamJournalTests
             Is.EqualTo(["pay/moved", "30", "pay/report", "pay/settle", "pay/q", "cn"]));
         Assert.That(all.Text + ofTask.Text, Does.Not.Contain("shop"));
         Assert.That(ofTask.Data.GetProperty("changes")[0].GetProperty("by").GetString(), Is.EqualTo("pay"));
+    }
+
+    [Test]
+    public async Task A_team_sees_no_node_even_if_the_address_has_its_prefix()
+    {
+        var host = new RunningHost().Host;
+        var team = new ApiEndpoints(host.Parts with { Keys = new([TeamHost.Hash("read", "pay-")]) });
+        var request = ApiHost.Request("GET", "/xcron/listChanges");
+        request.Request.Headers["X-Api-Key"] = "read";
+
+        await host.PostAsync("/xcron/addPeer", """{"host":"pay-1:8899"}""");
+        await team.HandleAsync(request);
+
+        Assert.That((await host.GetAsync("/xcron/listChanges")).Text, Does.Contain("pay-1"));
+        Assert.That((await ApiHost.ReadAsync(request)).Data.GetProperty("changes").GetArrayLength(), Is.Zero);
     }
 
     private static Task CreateManyAsync(TeamHost host, params string[] prefixes)
