@@ -69,7 +69,7 @@ internal sealed class MemberEndpointTests
     }
 
     private static ApiEndpoints EndpointsThat(Func<MemberAction, string, MemberOutcome> answer) =>
-        new(new ApiHost().Parts with
+        new(new RunningHost().Host.Parts with
         {
             ChangeMembers = (action, host, _) => Task.FromResult(answer(action, host)),
         });

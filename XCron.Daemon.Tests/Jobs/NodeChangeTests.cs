@@ -2,7 +2,6 @@ using XCron.Daemon.Contract;
 using XCron.Daemon.Tasks;
 using XCron.Daemon.Tests.Tasks;
 using XCron.Proto.Tasks;
-using XCron.Raft;
 
 namespace XCron.Daemon.Tests.Jobs;
 
@@ -14,17 +13,16 @@ internal sealed class NodeChangeTests
     public async Task A_node_that_was_drained_while_down_owns_shards_only_when_it_is_alone()
     {
         using var world = new JobWorld();
-        await world.PassAsync(1);
-        var second = world.Self with { Node = new NodeId(2) };
+        var (first, second) = (world.Self with { Node = new(1) }, world.Self with { Node = new(2) });
         var header = new SnapshotHeader();
 
         await world.DoAsync("drainPeer", Second);
-        world.Tasks.Ownership.Renew(Sessions.Of(world.Self)).Renew(Sessions.Of(second)).WriteTo(header);
+        world.Tasks.Ownership.Renew(Sessions.Of(first)).Renew(Sessions.Of(second)).WriteTo(header);
 
         var loaded = Ownership.Read(header).Renew(Sessions.Of(second));
-        Assert.That(loaded.Owners, Is.All.EqualTo(world.Self));
-        Assert.That(loaded.End(second, 1).Renew(Sessions.Of(second)).Owners, Is.All.EqualTo(world.Self));
-        Assert.That(loaded.End(world.Self, 1).Owners, Is.All.EqualTo(second));
+        Assert.That(loaded.Owners, Is.All.EqualTo(first));
+        Assert.That(loaded.End(second, 1).Renew(Sessions.Of(second)).Owners, Is.All.EqualTo(first));
+        Assert.That(loaded.End(first, 1).Owners, Is.All.EqualTo(second));
         Assert.That(loaded.WithDrained([]).Owners.Count(second.Equals), Is.EqualTo(ShardId.Count / 2));
     }
 

@@ -18,6 +18,7 @@ internal sealed class StoredState
     {
         ["SnapshotHeader.live"] = "the processes of the old cluster",
         ["SnapshotHeader.owners"] = "the processes of the old cluster",
+        ["SnapshotHeader.drained"] = "the nodes of the old cluster",
         ["SnapshotHeader.rules"] = "the processes of the old cluster",
         ["SnapshotHeader.target_waits"] = "what the processes of the old cluster were waiting for",
         ["SnapshotHeader.version"] = "it follows from the members",

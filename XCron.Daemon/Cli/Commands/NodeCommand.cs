@@ -50,7 +50,7 @@ internal static class NodeCommand
             table.Add(
                 member.Host,
                 member.Role,
-                Words.Join(", ", member.Up ? "up" : "down", member.Drained ? "drained" : null),
+                Words.Join(", ", member.Up ? "up" : "down", member.Drained == true ? "drained" : null),
                 Words.Number(member.Shards),
                 member.Lag is { } lag ? Words.Number(lag) : Words.Nothing,
                 member.Version ?? Words.Nothing);
