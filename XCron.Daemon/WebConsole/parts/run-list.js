@@ -105,6 +105,7 @@ export function drawRuns(all, actions, chosen, format, changes = []) {
         run.work_detail && h('span', { class: 'error' }, run.work_detail, ' · '),
         h('span', { class: run.error && run.status !== 'skipped' && !run.dismissed ? 'error' : 'quiet' },
           run.error ?? (run.end_time ? run.message : null) ?? run.http_status),
+        run.address && !run.error?.includes(run.address) && h('span', { class: 'quiet' }, ' · ', run.address),
         range && h('small', { class: 'narrow-only' }, range),
         run.warning && h('span', { class: 'error' }, ' · ', run.warning)),
       h('span', { class: 'quiet wide-only' },
