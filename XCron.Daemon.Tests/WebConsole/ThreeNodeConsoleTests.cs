@@ -25,10 +25,19 @@ internal sealed class ThreeNodeConsoleTests : ThreeDaemons
         await Card(others[0]).GetByText("Make leader").ClickAsync();
         await Expect(Card(others[0]).Locator(".role")).ToHaveTextAsync("leader");
 
+        await page.SeesAsync("Keeps working if 1 more node fails");
+        await Card(leader).GetByText("Drain").ClickAsync();
+        await Expect(Card(leader).Locator("dd").First).ToHaveTextAsync("0 %");
+        await Card(leader).GetByText("Resume").ClickAsync();
+        await Expect(Card(leader).Locator(".drained")).ToHaveCountAsync(0);
+
         var added = await Daemons.StartOneAsync((await page.Page.InnerTextAsync(".adding pre")).Split(' ')[1..]);
         await Expect(Card(added).Locator(".role")).ToHaveTextAsync("follower");
 
         await others[1].KillAsync();
         await Expect(Card(others[1]).Locator(".role")).ToHaveTextAsync("down");
+        await page.SeesAsync("The next failure of a node can stop the cluster");
+        await page.GoToAsync("/");
+        await page.SeesAsync($"Node {others[1].Address} is down");
     }
 }

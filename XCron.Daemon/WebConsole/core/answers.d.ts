@@ -154,6 +154,7 @@ interface Member {
   version: string | null;
   clock_offset?: number | null;
   machine: Machine | null;
+  drained?: boolean;
 }
 
 interface Machine {
@@ -244,7 +245,7 @@ interface Step {
 interface Holdup {
   root: TaskTime;
   holder: Task | undefined;
-  tasks: Task[];
+  tasks: FoundTask[];
 }
 
 /** A row of the grid. The console collects it from several calls. */
@@ -261,6 +262,26 @@ interface Cluster {
   leader: string | null;
   self: string;
   members: Member[];
+  can_lose?: number;
+}
+
+/** A problem or a notice. Its kind says which fields it has. */
+interface Finding {
+  kind: string;
+  message?: string;
+  name?: string;
+  peer?: string;
+  detail?: string;
+  since?: string;
+  count?: number;
+  more?: true;
+  tasks?: FoundTask[];
+  waits_for?: TaskTime;
+}
+
+interface FoundTask {
+  task_id: string;
+  name?: string;
 }
 
 interface Stats {
@@ -268,14 +289,13 @@ interface Stats {
   /** Tasks whose last run failed. */
   failing: { tasks: number, since: string | null };
   outstanding?: { runs: number, tasks: number };
-  predecessor_missing?: number;
   uptime: number;
 }
 
 /** Something that people are told of, and that is not over. */
 interface Incident {
   kind: 'task_failing' | 'runs_outstanding' | 'more_failing' | 'runs_late' | 'member_gone' | 'disk_nearly_full'
-    | 'calendar_ending';
+    | 'calendar_ending' | 'node_cannot_reach' | 'settings_differ';
   /** The task's, the calendar's, or the node's address. */
   name: string | null;
   title?: string;
@@ -335,4 +355,5 @@ interface Answers {
     addresses: string[], incidents: Incident[], more: number, messages: Message[], held_back?: HeldTask[],
   };
   stats: Stats;
+  status: { problems: Finding[], notices: Finding[] };
 }

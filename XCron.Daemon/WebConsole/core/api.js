@@ -55,9 +55,6 @@ addEventListener('storage', event => {
 /** What the key may do; a page shows nothing that it may not. `names`: the prefix that it is limited to, or empty. */
 export const may = { write: false, admin: false, changeCalendars: false, names: '' };
 
-/** @param {Member} member Whether its disk needs somebody's attention. */
-export const isNearlyFull = ({ machine }) => machine !== null && machine.disk_free < machine.disk_total / 10;
-
 /** Asks for the role. @throws {ApiError} Without a fitting key. */
 export async function signIn() {
   const { role, prefix: names = '' } = await get('whoami');
@@ -144,7 +141,7 @@ export class Question {
   }
 
   /**
-   * Never fails. A late answer to an older question is ignored. @param {Parameters<typeof get>[1]} [parameters]
+   * Never fails. A late answer to an older question is ignored. @param {Record<string, any>} [parameters]
    * @param {() => void} [show] Called for every answer, including unfinished ones.
    */
   async ask(parameters = {}, show = redraw) {
@@ -163,7 +160,7 @@ export class Question {
   /**
    * Asks again for what is already shown. The router draws when all of the page is refreshed. A slow answer is
    * good for longer, so that open pages do not slow down the runs.
-   * @param {Parameters<typeof get>[1]} [parameters]
+   * @param {Record<string, any>} [parameters]
    */
   async refresh(parameters = {}) {
     if (!this.isAnswered) await this.ask(parameters);

@@ -1,37 +1,50 @@
 // Cluster: a card for each node, and what can be done to the cluster itself.
 
-import { isNearlyFull, may, Question } from '../core/api.js';
+import { may, Question } from '../core/api.js';
 import { h } from '../core/elements.js';
 import { duration, number, text, time } from '../core/language.js';
 import { confirmLoss, say } from '../core/notices.js';
 import { attempt } from '../parts/actions.js';
 import { drawCode } from '../parts/curl.js';
+import { describe, detailOf, findingsOf } from '../parts/findings.js';
 
 const Gigabyte = 1e9;
 const Unknown = '–';
+const OnCards = ['node_down', 'node_drained'];
 
 /** @returns {import('../core/router.js').Page} */
 export function open() {
   const words = text.cluster;
   const cluster = new Question('cluster');
+  const status = new Question('status', 800);
   return {
     title: () => words.title,
-    refresh: () => cluster.refresh(),
+    refresh: () => Promise.all([cluster.refresh(), status.refresh()]),
     isPolled: true,
     draw() {
       if (!cluster.data) return h('p', { class: 'error' }, cluster.error);
-      const { members, leader, self } = cluster.data;
+      const { members, leader, self, can_lose: canLose } = cluster.data;
+      const findings = findingsOf(status.data)
+        .filter(({ kind, name }) => !OnCards.includes(kind) && members.some(member => member.host === name));
+      const full = findings.filter(({ kind }) => kind === 'disk_nearly_full').map(({ name }) => name);
       const known = members.filter(member => member.up).map(member => member.host);
       const shards = members.reduce((sum, member) => sum + member.shards, 0);
       return [
         h('header', { class: 'title' }, h('div', {},
           h('h1', {}, words.title),
-          h('p', { class: 'quiet' }, leader ? words.summary(members.length, leader) : text.now.noLeader))),
+          h('p', { class: 'quiet' }, leader ? words.summary(members.length, leader) : text.findings.no_leader(),
+            leader && members.length > 1 && canLose !== undefined
+              && [' · ', h('span', { class: canLose === 0 && 'error' }, words.canLose(canLose))]))),
         h('ul', { class: 'cards' }, members.map(member =>
           h('li', { key: member.id, class: member.up ? 'card' : 'card silent' },
-            drawMember(member, member.id === self, member.shards / Math.max(1, shards)),
+            drawMember(member, member.id === self, member.shards / Math.max(1, shards), full.includes(member.host)),
             may.admin && members.length > 1 && drawActions(member)))),
-        may.admin && h('section', { class: 'adding' },
+        findings.length > 0 && h('ul', { key: 'findings', id: 'findings' }, findings.map(finding =>
+          h('li', { class: status.data?.problems.includes(finding) ? 'job stuck' : 'job' },
+            h('h2', {}, describe(finding)),
+            detailOf(finding) && h('p', { class: 'quiet' }, detailOf(finding))))),
+        status.error && h('p', { class: 'error' }, status.error),
+        may.admin && h('section', { key: 'adding', class: 'adding' },
           drawCode(words.add, `./xcron_server --peer.join ${known.join(',')}`)),
       ];
     },
@@ -43,15 +56,16 @@ export function open() {
  * @param {Member} member
  * @param {boolean} isSelf This page comes from it.
  * @param {number} share Of the work.
+ * @param {boolean} isNearlyFull Its disk.
  */
-function drawMember(member, isSelf, share) {
+function drawMember(member, isSelf, share, isNearlyFull) {
   const words = text.cluster;
   const role = member.up ? member.role : 'silent';
   const { machine } = member;
   const meters = member.up && machine ? [
     drawMeter(words.cpu, machine.cpu, `${Math.round(machine.cpu * 100)} %`),
     drawSpace(words.memory, machine.memory_available, machine.memory_total),
-    drawSpace(words.disk, machine.disk_free, machine.disk_total, isNearlyFull(member)),
+    drawSpace(words.disk, machine.disk_free, machine.disk_total, isNearlyFull),
   ] : [words.cpu, words.memory, words.disk].map(name => drawMeter(name, 0, Unknown));
   const facts = [
     [words.share, `${Math.round(100 * share)} %`],
@@ -60,7 +74,9 @@ function drawMember(member, isSelf, share) {
     [words.version, member.version],
   ];
   return [
-    h('header', {}, h('h2', {}, member.host), h('span', { class: `role ${role}` }, words.role[role])),
+    h('header', {}, h('h2', {}, member.host), h('span', {},
+      member.drained && [h('strong', { class: 'drained' }, words.isDrained), ' · '],
+      h('span', { class: `role ${role}` }, words.role[role]))),
     h('p', { class: 'quiet' }, member.up ? words.upSince : words.silentSince, time(member.since), isSelf && words.self),
     meters,
     h('dl', {}, facts.map(([name, fact]) =>
@@ -93,6 +109,12 @@ function drawActions(member) {
   const change = async (call, done) => {
     if (await attempt(call, { host: member.host })) say(done);
   };
+
+  /** @param {boolean} drained */
+  const drain = async drained => {
+    if (!await attempt('drainPeer', { host: member.host, drained })) return;
+    say((drained ? words.drained : words.resumed)(member.host), { undo: () => drain(!drained) });
+  };
   const removeMember = async () => {
     const question = { title: words.removeTitle(member.host), loss: words.removeLoss, action: words.remove };
     if (await confirmLoss(question)) await change('removePeer', words.removed(member.host));
@@ -103,5 +125,6 @@ function drawActions(member) {
       disabled: !member.up || !member.voter || member.role === 'leader',
       onclick: () => change('transferLeader', words.leads(member.host)),
     }, words.makeLeader),
+    h('button', { onclick: () => drain(!member.drained) }, member.drained ? text.action.resume : words.drain),
     h('button', { onclick: removeMember }, words.remove));
 }

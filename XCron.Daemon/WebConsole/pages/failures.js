@@ -5,6 +5,7 @@ import { h } from '../core/elements.js';
 import { now, number, text, time } from '../core/language.js';
 import { holdStill, release } from '../core/router.js';
 import { repair } from '../parts/actions.js';
+import { holdupsOf } from '../parts/findings.js';
 import { failureOf, linkTo, needsRepair } from '../parts/runs.js';
 
 /**
@@ -54,16 +55,17 @@ export function open() {
   const question = new Failed('listRuns', 800);
   const filter = () => ({ status: 'failed', ended_since: Math.floor(now() - Day) });
 
-  const stats = new Question('stats');
+  const status = new Question('status', 800);
   /** @type {import('../parts/holdups.js').Holdups | undefined} */
   let holdups;
 
   // A run in order stays open while it fails, so it is in no group.
-  const loadHoldups = async () => {
-    if (!may.names) await stats.refresh();
-    if (!may.names && !stats.data?.failing.tasks && !holdups?.data?.length) return;
+  /** @param {'ask' | 'refresh'} how */
+  const loadHoldups = async how => {
+    await status[how]();
+    if (holdupsOf(status.data).length === 0 && !holdups?.data?.length) return;
     holdups ??= await import('../parts/holdups.js').then(part => new part.Holdups(), () => undefined);
-    await holdups?.refresh();
+    await holdups?.[how]({ status: status.data });
   };
 
   /** @param {Run[]} runs */
@@ -76,7 +78,7 @@ export function open() {
 
   return {
     title: () => words.title,
-    refresh: () => Promise.all([question.refresh(filter()), loadHoldups()]),
+    refresh: () => Promise.all([question.refresh(filter()), loadHoldups('refresh')]),
     draw() {
       const found = groupsOf(question.data?.runs ?? []);
       const groups = holdStill('failures', found.slice(0, GroupsShown), ({ key, runs }) => `${key} ${runs.length}`);
@@ -86,7 +88,7 @@ export function open() {
           question.data && h('p', { class: 'quiet' }, groups.length === 0 ? !holdups?.data?.length && words.none
             : question.data.runs.length === MostRuns ? words.latest(number(MostRuns)) : words.lastDay))),
         question.error && h('p', { class: 'error', role: 'alert' }, question.error),
-        holdups?.draw(action => action.then(() => holdups?.ask())),
+        holdups?.draw(action => action.then(() => loadHoldups('ask'))),
         h('div', { id: 'failures' }, groups.map(group => drawGroup(group, retry))),
         found.length > GroupsShown && h('p', { class: 'quiet' }, text.others(number(found.length - GroupsShown))),
         question.data?.complete === false && h('p', { class: 'quiet' }, text.runs.forgotten),

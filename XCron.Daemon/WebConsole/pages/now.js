@@ -1,12 +1,13 @@
 // Now: is everything all right; if not, what is wrong, since when, and what to do; and what happens next.
-// A key with a prefix may not ask about the whole cluster, so its page is made from the lists of tasks and runs alone.
+// A key with a prefix may not ask about the whole cluster, so its page is made from its status, tasks and runs alone.
 
-import { isNearlyFull, may, Question } from '../core/api.js';
+import { may, Question } from '../core/api.js';
 import { h } from '../core/elements.js';
-import { ahead, clock, duration, now, number, setClock, text, time } from '../core/language.js';
+import { ahead, duration, now, number, setClock, text, time } from '../core/language.js';
 import { holdStill, redraw, release } from '../core/router.js';
 import { resume, retry } from '../parts/actions.js';
 import { drawFirstTask } from '../parts/curl.js';
+import { describe, detailOf, holdupsOf } from '../parts/findings.js';
 import { drawHistory, drawRunList, holderOf, isBehind, isHeld, linkTo, needsRepair } from '../parts/runs.js';
 import { axisSpan, drawTimeAxis, Step } from '../parts/time-axis.js';
 
@@ -24,6 +25,7 @@ const RowsRead = 50;
 /** @returns {import('../core/router.js').Page} */
 export function open() {
   const stats = new Question('stats');
+  const status = new Question('status', 800);
   const cluster = new Question('cluster', 2000);
   const lastHour = new Question('timeline', 5000);
   const axis = new Question('timeline');
@@ -45,7 +47,7 @@ export function open() {
   /** @type {typeof import('../parts/changes.js') | undefined} Loaded when a task is paused. */
   let changesPart;
 
-  /** @type {import('../parts/holdups.js').Holdups | undefined} Loaded when a task in order may be behind. */
+  /** @type {import('../parts/holdups.js').Holdups | undefined} Loaded when a task in order is behind. */
   let holdups;
 
   /** @type {import('../parts/time-axis.js').View} */
@@ -66,19 +68,24 @@ export function open() {
   };
 
   /** @param {'ask' | 'refresh'} how */
-  const loadHoldups = async how => {
-    const behind = [failing, paused, next].flatMap(list => list.data?.tasks.filter(isBehind) ?? []);
-    const ids = [...behind, ...outstanding.data?.runs ?? []].map(one => one.task_id).join();
-    if (!ids && !holdups?.data?.length) return;
+  const loadStatus = async how => {
+    await status[how]();
+    if (holdupsOf(status.data).length === 0 && !holdups?.data?.length) return;
     holdups ??= await import('../parts/holdups.js').then(part => new part.Holdups(), () => undefined);
-    await holdups?.[how]({ ids });
+    await holdups?.[how]({ status: status.data });
   };
 
   /** Searching costs time, so a list is read only if stats says that it has rows. @param {'ask' | 'refresh'} how */
   const loadProblems = async how => {
+    const before = stats.data;
     if (!may.names) await stats.refresh();
     const counts = stats.data;
+
+    // A slow status is asked seldom, but the headline must agree with the lists.
+    const isSame = counts?.failing.tasks === before?.failing.tasks
+      && counts?.outstanding?.runs === before?.outstanding?.runs;
     await Promise.all([
+      loadStatus(isSame ? how : 'ask'),
       (may.names || counts?.failing.tasks || failing.data?.tasks.length)
         && failing[how]({ last_run: 'failed', order: 'last_failure', limit: Rows }),
       (may.names || counts?.tasks.paused || paused.data?.tasks.length)
@@ -90,7 +97,6 @@ export function open() {
       outstandingPart ??= await import('../parts/outstanding.js').catch(() => undefined);
     }
     if (paused.data?.tasks.length) changesPart ??= await import('../parts/changes.js').catch(() => undefined);
-    await loadHoldups(how);
     areProblemsKnown = Boolean(counts ?? outstanding.isAnswered);
     redraw();
   };
@@ -100,7 +106,6 @@ export function open() {
   const loadNext = async () => {
     await next.refresh({ order: 'next_run', limit: 2 * Rows });
     if (isCrowded()) await scheduled.refresh({ order: 'next_run', state: 'scheduled', limit: Rows });
-    if (!holdups && next.data?.tasks.some(isBehind)) await loadHoldups('ask');
   };
 
   const loadCluster = async () => {
@@ -131,18 +136,19 @@ export function open() {
 
     draw() {
       const counts = stats.data;
+      const headline = drawHeadline(newsOf(status, counts, lastHour.data?.steps[0]));
+      const alarm = Boolean(status.data?.problems.length) && headline;
       if (may.names ? !outstanding.data || !failing.data : !counts) {
-        return h('p', { class: 'error' }, stats.error || outstanding.error || failing.error);
+        return [alarm, h('p', { class: 'error' }, stats.error || outstanding.error || failing.error)];
       }
-      if (counts ? !Object.values(counts.tasks).some(Boolean) : next.data?.tasks.length === 0) return drawFirstTask();
+      if (counts ? !Object.values(counts.tasks).some(Boolean) : next.data?.tasks.length === 0) {
+        return [alarm, drawFirstTask()];
+      }
       const times = outstanding.data?.runs ?? [];
       const timeCount = counts ? counts.outstanding?.runs ?? 0 : times.reduce((sum, run) => sum + (run.missed ?? 1), 0);
       const failingTasks = failing.data?.tasks ?? [];
-      const news = counts ? newsOfCluster(counts, lastHour.data?.steps[0], cluster.data)
-        : newsOfTeam(timeCount, outstanding.data?.next_cursor, failingTasks.length, failing.data?.next_cursor);
-      const stuck = holdups?.headline();
       return [
-        drawHeadline(news[0][0] === 'ok' && stuck ? [['failed', stuck], ...news.slice(1)] : news),
+        headline,
         holdups?.draw(after),
         outstanding.error && h('p', { class: 'error' }, outstanding.error),
         outstandingPart?.drawAllOutstanding(times.filter(run => !holdups?.covers(run)), timeCount, after),
@@ -163,49 +169,34 @@ export function open() {
 
 /**
  * The worst problem first. Without problems, the numbers of tasks.
- * @param {Stats} stats
+ * @param {Question<'status'>} status
+ * @param {Stats | null} stats A team has none.
  * @param {Slot | undefined} hour
- * @param {Cluster | null} cluster
+ * @returns {Line[]}
  */
-function newsOfCluster({ outstanding, failing, tasks, predecessor_missing: unlinked }, hour, cluster) {
+function newsOf({ data, error }, stats, hour) {
+  if (error || !data) return [[error ? 'late' : 'quiet', error || text.now.title]];
   const words = text.now;
   const ran = (hour?.ok ?? 0) + (hour?.failed ?? 0) + (hour?.overdue ?? 0);
-  const silent = cluster?.members.filter(member => !member.up) ?? [];
+
+  // Each time that holds back others has a box below, so one line stands for all of them.
+  const problems = data.problems.filter(problem => !problem.waits_for || problem === holdupsOf(data)[0]);
 
   /** @type {Line[]} */
-  const lines = silent.map(member => ['late', [words.silent(member.host), words.since, time(member.since, clock)]]);
-  lines.push(...(cluster?.members ?? []).filter(isNearlyFull).map(({ host }) =>
-    /** @type {Line} */ (['late', words.full(host)])));
-  if (hour?.late) lines.unshift(['late', words.late(number(hour.late), number(ran))]);
-  if (unlinked) lines.unshift(['failed', words.unlinked(number(unlinked))]);
-  if (failing.tasks > 0) {
-    lines.unshift(['failed', [words.failing(number(failing.tasks)), words.since, time(failing.since, clock)]]);
+  const lines = problems.slice(0, Rows).map(problem => ['failed', describe(problem)]);
+  if (problems[0] && detailOf(problems[0])) lines.splice(1, 0, ['failed', detailOf(problems[0])]);
+  if (problems.length > Rows) lines.push(['failed', text.others(number(problems.length - Rows))]);
+  if (hour?.late) lines.push(['late', words.late(number(hour.late), number(ran))]);
+  if (lines.length === 0) {
+    lines.push(['ok', !stats ? words.teamIsWell : ran > 0 ? words.allOnTime(number(ran)) : words.nothingRan]);
   }
-  if (outstanding?.runs) {
-    const among = outstanding.tasks > 1 && words.among(number(outstanding.tasks));
-    lines.unshift(['failed', [words.outstanding(number(outstanding.runs)), among]]);
-  }
-  if (cluster && !cluster.leader) lines.unshift(['failed', words.noLeader]);
-  if (lines.length === 0) lines.push(['ok', ran > 0 ? words.allOnTime(number(ran)) : words.nothingRan]);
-  if (lines.length === 1) {
+  if (lines.length === 1 && stats) {
+    const { tasks } = stats;
     const states = /** @type {const} */ (['running', 'scheduled', 'paused']).filter(state => tasks[state] > 0);
     lines.push(...states.map(state => /** @type {Line} */ (
       [state, words.tasks(number(tasks[state]), text.state[state])])));
   }
   if (hour?.skipped) lines.push(['late', words.tasks(number(hour.skipped), text.outcome.skipped)]);
-  return lines;
-}
-
-/**
- * @param {number} times Outstanding ones. @param {unknown} hasMoreTimes
- * @param {number} tasks Failing ones. @param {unknown} hasMoreTasks
- */
-function newsOfTeam(times, hasMoreTimes, tasks, hasMoreTasks) {
-  /** @type {Line[]} */
-  const lines = [];
-  if (times > 0) lines.push(['failed', text.now.outstanding(number(times) + (hasMoreTimes ? '+' : ''))]);
-  if (tasks > 0) lines.push(['failed', text.now.failing(number(tasks) + (hasMoreTasks ? '+' : ''))]);
-  if (lines.length === 0) lines.push(['ok', text.now.teamIsWell]);
   return lines;
 }
 
@@ -315,6 +306,6 @@ function drawNodes(members) {
     h('ul', { class: 'lines' }, members.map(member => h('li', { key: member.id },
       h('a', { class: 'name', href: '/cluster' }, member.host),
       h('span', { class: 'end' }, member.up
-        ? text.cluster.role[member.role]
+        ? [member.drained && `${text.cluster.isDrained} · `, text.cluster.role[member.role]]
         : h('span', { class: 'status failed' }, text.cluster.role.silent))))));
 }

@@ -1,4 +1,4 @@
-// The one time that holds back tasks in order. The node names it in next_repair; this module shows each such time once.
+// The one time that holds back tasks in order. The node names it in its status, and in a task's next_repair.
 
 import { ApiError, get, may, Question } from '../core/api.js';
 import { h } from '../core/elements.js';
@@ -7,17 +7,21 @@ import { holdStill, release } from '../core/router.js';
 import { words } from '../texts/holdups.js';
 import { resume, retry } from './actions.js';
 import { dismiss } from './dismissal.js';
+import { holdupsOf } from './findings.js';
 import { runAt } from './run-list.js';
 import { isBehind, linkTo, nameOf, needsRepair } from './runs.js';
 
-const MaxLookups = 30;
 const MaxShown = 5;
-const Searches = [{ last_run: 'failed' }, { state: 'waiting' }, { state: 'paused' }];
 
 /** @typedef {(action: Promise<unknown>) => Promise<unknown>} After */
 
 /** @param {TaskTime} [root] */
 const keyOf = root => `${root?.task_id} ${root?.name} ${root?.cause === 'missing' || root?.scheduled_time}`;
+
+/** @param {string} [task_id] @returns {Promise<Task | undefined>} Nothing if it was deleted meanwhile. */
+const find = async task_id => task_id && get('queryTask', { task_id }).catch(failure => {
+  if (!(failure instanceof ApiError)) throw failure;
+});
 
 /** @extends {Question<'holdups'>} */
 export class Holdups extends Question {
@@ -26,40 +30,12 @@ export class Holdups extends Question {
     release('holdups');
   }
 
-  /** @override @param {Record<string, any>} parameters `only`: one task. `ids`: tasks beside those that it finds. */
-  async *answers({ only, ids = '' }) {
-    /** @type {Answers['listTasks'][]} */
-    const lists = only ? []
-      : await Promise.all(Searches.map(filter => get('listTasks', { ...filter, type: 1, partial: 'true' })));
-    const tasks = new Map(lists.flatMap(list => list.tasks).map(task => [task.task_id, task]));
-
-    /** @param {Task} task */
-    const relatedTo = task => isBehind(task) ? [task.next_repair?.task_id, !only && task.predecessor] : [];
-    const wanted = [only, ...[...tasks.values()].flatMap(relatedTo), ...ids.split(',')];
-    let room = MaxLookups;
-    for (const task_id of wanted) {
-      if (!task_id || tasks.has(task_id) || room-- <= 0) continue;
-      try {
-        const task = await get('queryTask', { task_id });
-        tasks.set(task_id, task);
-        wanted.push(...relatedTo(task));
-      } catch (failure) {
-        if (!(failure instanceof ApiError)) throw failure; // Otherwise it was deleted meanwhile.
-      }
-    }
-
-    // All steps of a chain count the same waiting times, so the first one speaks for them.
-    const behind = [...tasks.values()].filter(task => isBehind(task)
-      && (only ? task.task_id === only : !tasks.get(task.predecessor ?? '')?.next_repair?.cause));
-    yield [...Map.groupBy(behind, task => keyOf(task.next_repair)).values()]
-      .map(same => ({ root: same[0].next_repair, holder: tasks.get(same[0].next_repair?.task_id ?? ''), tasks: same }))
-      .sort(({ root: one }, { root: other }) => Number(!one?.needs_person) - Number(!other?.needs_person)
-        || Number(one?.scheduled_time) - Number(other?.scheduled_time));
-  }
-
-  /** For a page that would otherwise say that all is well. */
-  headline() {
-    return this.data?.some(({ root }) => root.needs_person) && words.headline;
+  /** @override @param {Record<string, any>} parameters `only`: the id of one task. Or `status`: for all tasks. */
+  async *answers({ only, status }) {
+    const task = await find(only);
+    const found = task && isBehind(task) ? [{ waits_for: task.next_repair, tasks: [task] }] : holdupsOf(status);
+    yield Promise.all(found.map(async ({ waits_for: root, tasks = [] }, place) =>
+      ({ root, tasks, holder: place < MaxShown && root?.task_id !== only ? await find(root?.task_id) : task })));
   }
 
   /** Whether a time is shown or counted here. @param {Run} run */
@@ -83,9 +59,7 @@ export class Holdups extends Question {
 
 /** @param {Holdup} holdup @param {After} after @param {string} timeZone */
 function drawHoldup({ root, holder, tasks }, after, timeZone) {
-  const { cause = 'late', scheduled_time: unix } = root;
-  const waiters = tasks.filter(task => task.next_repair?.waiting);
-  const count = waiters.reduce((sum, task) => sum + Number(task.next_repair?.waiting), 0);
+  const { cause = 'late', scheduled_time: unix, waiting: count = 0 } = root;
   const error = holder?.open_failure?.scheduled_time === unix && holder.open_failure.error;
   return h('section', { key: keyOf(root), class: root.needs_person ? 'job stuck' : 'job' },
     h('h2', {},
@@ -100,8 +74,8 @@ function drawHoldup({ root, holder, tasks }, after, timeZone) {
     h('p', {}, count > 0 ? words.waiting(number(count)) : words.willWait,
       h('strong', {}, root.needs_person ? words.person : words.trying),
       !root.task_id && root.needs_person && (root.name ? words.create : words.askOwner)),
-    waiters.some(task => task.task_id !== root.task_id) && h('ul', { class: 'names quiet' },
-      waiters.slice(0, MaxShown).map(task => h('li', {}, linkTo(task), ` × ${task.next_repair?.waiting}`))),
+    count > 0 && tasks.some(task => task.task_id !== root.task_id) && h('ul', { class: 'names quiet' },
+      tasks.slice(0, MaxShown).map(task => h('li', {}, linkTo(task)))),
     may.write && holder && cause !== 'running' && drawButtons(root, holder, after));
 }
 

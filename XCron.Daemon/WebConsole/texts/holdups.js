@@ -3,7 +3,6 @@
 import { language } from '../core/language.js';
 
 const english = {
-  headline: 'A scheduled time waits for a person',
   hidden: 'A task that this key does not see',
   missing: 'is needed, but is missing or has no done_within',
   waiting: (count = '') => `${count} ${count === '1' ? 'time waits' : 'times wait'} for it. `,
@@ -18,7 +17,6 @@ const english = {
 
 /** @type {typeof english} */
 const chinese = {
-  headline: '有计划时间在等待人工处理',
   hidden: '此密钥看不到的任务',
   missing: '被依赖，但它不存在或没有 done_within',
   waiting: count => `${count} 个时间正在等待它。`,
