@@ -28,6 +28,7 @@ internal sealed class ThreeNodeConsoleTests : ThreeDaemons
         await page.SeesAsync("Keeps working if 1 more node fails");
         await Card(leader).GetByText("Drain").ClickAsync();
         await Expect(Card(leader).Locator("dd").First).ToHaveTextAsync("0 %");
+        await leader.WaitUntilReadyAsync();
         await Card(leader).GetByText("Resume").ClickAsync();
         await Expect(Card(leader).Locator(".drained")).ToHaveCountAsync(0);
 
