@@ -105,16 +105,16 @@ function drawMeter(name, share, value, isShort = false) {
 function drawActions(member) {
   const words = text.cluster;
 
-  /** @param {string} call @param {string} done */
-  const change = async (call, done) => {
-    if (await attempt(call, { host: member.host })) say(done);
+  /** @param {string} call @param {string} done @param {object} [fields] @param {() => void} [undo] */
+  const change = async (call, done, fields, undo) => {
+    const answer = await attempt(call, { host: member.host, ...fields });
+    if (answer) say(done, { undo });
+    for (const warning of answer?.warnings ?? []) say(warning, { kind: 'warning' });
   };
 
-  /** @param {boolean} drained */
-  const drain = async drained => {
-    if (!await attempt('drainPeer', { host: member.host, drained })) return;
-    say((drained ? words.drained : words.resumed)(member.host), { undo: () => drain(!drained) });
-  };
+  /** @param {boolean} drained @returns {Promise<void>} */
+  const drain = drained =>
+    change('drainPeer', (drained ? words.drained : words.resumed)(member.host), { drained }, () => drain(!drained));
   const removeMember = async () => {
     const question = { title: words.removeTitle(member.host), loss: words.removeLoss, action: words.remove };
     if (await confirmLoss(question)) await change('removePeer', words.removed(member.host));
