@@ -89,11 +89,6 @@ internal sealed class Readiness(
             return "this node's clock differs from those of most other nodes, or could not be compared with them yet";
         if (!version.Settled.IsCompleted)
             return "this node has not compared its version with those of the other nodes yet";
-
-        // A drained node still serves the API, and a rolling restart must not wait for it.
-        var isFit = ownsShards
-            || (tasks.Ownership.Find(self.Node) is { IsDrained: true, LastRenewal.Unfit: false } live
-                && live.Session == self);
         return ReasonNotLive() ?? firing.WhyNotAllRun ?? ShortageException.OfNow()?.Message
             ?? (ownsShards ? null : WhyWithoutShards(tasks.Ownership));
     }
