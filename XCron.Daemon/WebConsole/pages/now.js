@@ -168,7 +168,7 @@ export function open() {
 }
 
 /**
- * The worst problem first. Without problems, the numbers of tasks.
+ * The problems in the node's order. Without problems, the numbers of tasks.
  * @param {Question<'status'>} status
  * @param {Stats | null} stats A team has none.
  * @param {Slot | undefined} hour

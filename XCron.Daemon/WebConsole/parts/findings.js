@@ -9,10 +9,11 @@ export const findingsOf = status => status ? [...status.problems, ...status.noti
 export const holdupsOf = status => findingsOf(status).filter(finding => finding.kind === 'times_waiting');
 
 /** A kind of a later version keeps the node's own words. @param {Finding} finding */
-export function describe({ kind, message, name, peer, detail, since, count = 0, more }) {
+export function describe({ kind, message, name, peer, detail, since, count, more }) {
   const words = text.findings[/** @type {keyof typeof text.findings} */ (kind)];
   if (!words) return message;
-  return [words(name ?? number(count) + (more ? '+' : ''), peer ?? detail), since && text.now.since, time(since)];
+  const subject = name ?? (count ? number(count) + (more ? '+' : '') : '…');
+  return [words(subject, peer ?? detail), since && text.now.since, time(since)];
 }
 
 /** The error or the figures that `describe` leaves out. @param {Finding} finding */
