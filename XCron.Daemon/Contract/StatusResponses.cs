@@ -109,7 +109,7 @@ internal static class FindingKinds
     /// <summary>With tasks and count.</summary>
     public const string PredecessorMissing = "predecessor_missing";
 
-    /// <summary>With count.</summary>
+    /// <summary>With count, and with since unless the key has a prefix.</summary>
     public const string TasksFailing = "tasks_failing";
 
     /// <summary>A notice with tasks and count.</summary>

@@ -33,7 +33,8 @@ internal sealed class TaskFindings(StateAccess state, IRecentRuns recentRuns)
         .. Name(
             FindingKinds.PredecessorMissing, state.Tasks.Unlinked.All(),
             static task => EncodedDefinition.FormatOf(task.Definition)),
-        .. Findings.Of(FindingKinds.TasksFailing, CountFailing()),
+        .. Findings.Of(FindingKinds.TasksFailing, CountFailing()).Select(found =>
+            state.Guard is null ? found with { Since = Moment.OrNull(recentRuns.ReadFailing().SinceMs) } : found),
     ];
 
     /// <summary>
