@@ -162,7 +162,7 @@ task() {
 lose_service() {
   cluster 3
   post 1 setQueue '{"name": "q", "max_concurrent": 4}'
-  # One-time tasks, because the retries of a periodic task end at its next due time.
+  for _ in $(seq 9); do task '@every 2s' https://service.test/task; done
   while sleep 0.5; do
     task +1s https://service.test/queue '"queue": "q"' || true
     task +1s https://service.test/task || true

@@ -162,7 +162,7 @@ internal sealed class OpenApiTests
             "testCallback",
             "post",
             "callback! callback.url! callback.method callback.body callback.headers callback.timeout callback.text " +
-            "callback.expect callback.ok_status name",
+            "callback.expect callback.ok_status name all_nodes",
             [1003, 1005, 1041, 1051]),
     ];
 

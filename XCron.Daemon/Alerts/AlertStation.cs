@@ -88,7 +88,7 @@ internal sealed class AlertStation
     /// <summary>Runs until it is stopped. A bug in alerts is logged, and stops neither a loop nor the node.</summary>
     public Task RunAsync(TimeSpan interval, CancellationToken stopping) => Task.WhenAll(
         Guard("Watching the nodes").RepeatAsync(_watch.TurnAsync, interval, stopping),
-        Guard("Listing the alert addresses").RepeatAsync(_addresses.TurnAsync, interval, stopping),
+        Guard("Listing the alert addresses").RepeatAsync(IfUpToDate(_addresses.TurnAsync), interval, stopping),
         Guard("Watching the calendars").RepeatAsync(IfUpToDate(_calendars.TurnAsync), interval, stopping),
         Guard("Watching done_within").RepeatAsync(IfUpToDate(() => _debts.TurnAsync(stopping)), interval, stopping),
         Guard("Reminding of incidents").RepeatAsync(IfUpToDate(_reminders.TurnAsync), interval, stopping),

@@ -149,7 +149,7 @@ internal sealed class ClusterView(
             ClockOffset = answer?.ClockOffset,
             ClockOffsetError = answer?.ClockOffsetError,
             Machine = answer is null ? null : LoadOf(answer.Reply.Machine),
-            IsDrained = tasks.Ownership.Find(member.Id) is { IsDrained: true },
+            IsDrained = tasks.Ownership.Drained.Contains(member.Id),
             FollowsLog = condition?.FollowsLog ?? Renews(member.Id),
             NotReady = condition is not null ? ResponseValue.OrNull(condition.NotReady)
                 : isUp && readiness.IsUpToDate && !Renews(member.Id) ? "it writes nothing to the log"

@@ -4,6 +4,7 @@ using Google.Protobuf;
 using Google.Protobuf.Collections;
 using XCron.Daemon.Callbacks;
 using XCron.Daemon.Configuration;
+using XCron.Daemon.Diagnostics;
 
 namespace XCron.Daemon.Hosting;
 
@@ -44,20 +45,33 @@ internal sealed class SharedSettings(XCronOptions started)
         var (digests, callback) = (new MapField<string, ByteString>(), options.Callback);
         var zone = options.DefaultTimezone.Timezone.Replace("Etc/", "", StringComparison.Ordinal);
         Add(ConfigurationKeys.DefaultTimezone.Label, [zone]);
-        Add(ConfigurationKeys.ApiKeys.Label, options.Auth.ApiKeys.Select(static key => key.ToString()));
-        Add(ConfigurationKeys.SigningSecrets.Label, callback.SigningSecrets.Select(static one => one.Sign("", "", [])));
-        Add($"[[{CredentialsRules.Table}]]", callback.Credentials.Select(TextOf));
+        AddSecret(ConfigurationKeys.ApiKeys.Label, options.Auth.ApiKeys.Select(static key => key.ToString()));
+        AddSecret(ConfigurationKeys.SigningSecrets.Label, callback.SigningSecrets.Select(one => one.Sign("", "", [])));
+        AddSecret($"[[{CredentialsRules.Table}]]", callback.Credentials.Select(TextOf));
         Add(ConfigurationKeys.Allow.Label, callback.Allow.Select(static network => network.ToString()));
         Add(ConfigurationKeys.Deny.Label, callback.Deny.Select(static network => network.ToString()));
         Add(ConfigurationKeys.ProxyHosts.Label, callback.ProxyHosts.Select(static host => host.Text));
         Add(ConfigurationKeys.HandOver.Label, [callback.HandOver.ToString()]);
-        Add(ConfigurationKeys.AlertsTo.Label, options.Alerts.To.Select(static to => $"{to.Hash} {to.Secret}"));
-        Add(ConfigurationKeys.HeartbeatUrl.Label, [options.Alerts.HeartbeatUrl]);
+        AddSecret(ConfigurationKeys.AlertsTo.Label, options.Alerts.To.Select(static to => $"{to.Hash} {to.Secret}"));
+        AddSecret(ConfigurationKeys.HeartbeatUrl.Label, [options.Alerts.HeartbeatUrl]);
         return digests;
 
-        void Add(string name, IEnumerable<string> items) => digests[name] = ByteString.CopyFrom(HMACSHA256.HashData(
-            Encoding.UTF8.GetBytes(name + options.Peer.SharedSecret),
-            Encoding.UTF8.GetBytes(string.Join('\n', items.Distinct().Order(StringComparer.Ordinal)))));
+        void Add(string name, IEnumerable<string> items) =>
+            digests[name] = ByteString.CopyFromUtf8(string.Join('\n', items.Distinct().Order(StringComparer.Ordinal)));
+
+        // A node without OpenSSL cannot hash, so it compares only whether others have what it lacks.
+        void AddSecret(string name, IEnumerable<string> items)
+        {
+            Add(name, items);
+            if (digests[name] is not { IsEmpty: false } text)
+                return;
+
+            var key = Encoding.UTF8.GetBytes(name + options.Peer.SharedSecret);
+            if (OpenSsl.IsThere)
+                digests[name] = ByteString.CopyFrom(HMACSHA256.HashData(key, text.Span));
+            else
+                digests.Remove(name);
+        }
     }
 
     /// <summary>Each node may have its own paths and its own certificate.</summary>

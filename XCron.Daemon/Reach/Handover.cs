@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using Microsoft.Extensions.Logging;
 using XCron.Daemon.Callbacks;
 using XCron.Daemon.Firing;
 using XCron.Daemon.Firing.Sending;

@@ -1,4 +1,3 @@
-using System.Collections.Immutable;
 using XCron.Daemon.Callbacks;
 using XCron.Raft;
 

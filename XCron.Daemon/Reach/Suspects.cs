@@ -1,7 +1,6 @@
 using XCron.Daemon.Callbacks;
 using XCron.Daemon.Firing;
 using XCron.Daemon.Timing;
-using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Reach;
 
