@@ -37,7 +37,7 @@ internal sealed class InMemoryTasks : ITaskReader
 
     public FailureLog Failures { get; } = new();
 
-    public Journal Journal { get; } = new();
+    public Journal Journal { get; } = new(static () => ClusterVersions.Newest);
 
     public TargetWaits TargetWaits { get; } = new();
 

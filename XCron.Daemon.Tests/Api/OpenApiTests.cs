@@ -132,10 +132,10 @@ internal sealed class OpenApiTests
                 "ledger",
                 "done_within! only_latest free_until dismissed_until next_owed_time change_time older_count "
                     + "older_until later_count skip_until") +
-            "change changes after_forgotten " + Within(
+            "change changes after_forgotten gaps " + Within(
                 "change",
                 "order! time! action kind name former_name task_id run_sequence scheduled_time until by user note "
-                    + "debts summary count task_ids before after") +
+                    + "debts summary count task_ids names before after") +
             "paused note pause " + Within("pause", "time by user note") + "open_runs.held " +
             "has_followers " + Within("open_runs.job", Job) +
             Within("open_runs", OpenRun) + Within("open_runs.last_attempt", FinishedRun) +

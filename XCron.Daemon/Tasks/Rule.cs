@@ -106,6 +106,9 @@ internal readonly record struct Rule(ClusterVersion Since)
     /// <summary>Renewals name the services that a node cannot reach, and ownership follows them.</summary>
     public static Rule Handovers => new(ClusterVersion.V05);
 
+    /// <summary>The journal drops the entries of whoever has most, and its summaries have names.</summary>
+    public static Rule SharedJournal => new(ClusterVersion.V05);
+
     /// <summary>Nodes have further kinds of incidents.</summary>
     public static Rule MoreNodeIncidents => new(ClusterVersion.V05);
 

@@ -27,6 +27,7 @@ internal sealed class StoredState
         ["SnapshotHeader.alerts"] = "what the old cluster has told its addresses",
         ["SnapshotHeader.journal"] = "the restore adds an entry; JournalTests compares the others",
         ["SnapshotHeader.journal_has_forgotten"] = "as the journal",
+        ["SnapshotHeader.journal_gaps"] = "as the journal",
         ["QueueMessage.waiting"] = "the owner reports it again within a second",
         ["TaskRecordMessage.revision"] = "it only orders the changes in one log",
         ["Session.node_id"] = "a run stays claimed, but by no process",

@@ -1,4 +1,6 @@
+using System.Text.Json;
 using XCron.Daemon.Http;
+using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Tests.Api.Teams;
 
@@ -39,6 +41,38 @@ internal sealed class TeamJournalTests
 
         Assert.That((await host.GetAsync("/xcron/listChanges")).Text, Does.Contain("pay-1"));
         Assert.That((await ApiHost.ReadAsync(request)).Data.GetProperty("changes").GetArrayLength(), Is.Zero);
+    }
+
+    [Test]
+    public async Task A_task_that_was_deleted_with_many_others_is_found_by_its_name()
+    {
+        var host = await TeamHost.CreateAsync(hasOthers: false);
+        await CreateManyAsync(host, "pay/mixed/", "payroll/");
+        await host.AsOperatorAsync("changeTasks", """{"action":"delete","filter":{"name_prefix":"pay"}}""");
+
+        var own = (await host.GetAsync("listChanges?name=pay/mixed/28", "read")).Data;
+        var foreign = await host.GetAsync("listChanges?name=payroll/1", "read");
+        var byPrefix = (await host.Running.Host.GetAsync("/xcron/listChanges?name_prefix=payroll/")).Data;
+
+        Assert.That(Shown(own), Is.EqualTo(["delete 17", "create 15"]));
+        Assert.That(Shown(byPrefix), Is.EqualTo(["delete 32", "create 30"]));
+        Assert.That(foreign.Text, Does.Not.Contain("delete"));
+
+        static IEnumerable<string> Shown(JsonElement data) => data.GetProperty("changes").EnumerateArray()
+            .Select(static one => $"{one.GetProperty("action")} {one.GetProperty("count")}");
+    }
+
+    [TestCase("order/1", false)]
+    [TestCase("pay/1", true)]
+    public async Task A_summary_that_may_hide_a_task_makes_the_list_incomplete(string name, bool isComplete)
+    {
+        var host = new RunningHost().Host;
+        var summary = new ChangeEntry { IsSummary = true, Name = "order/", Count = 5, TimeMs = 1 };
+        host.Parts.State.Tasks.Journal.Add(summary);
+
+        var list = await host.GetAsync($"/xcron/listChanges?name={name}");
+
+        Assert.That(list.Data.GetProperty("complete").GetBoolean(), Is.EqualTo(isComplete));
     }
 
     private static Task CreateManyAsync(TeamHost host, params string[] prefixes)

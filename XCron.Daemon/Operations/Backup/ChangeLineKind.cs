@@ -44,6 +44,7 @@ internal sealed class ChangeLineKind : ILineKind
         .Count("count", one => one.Count, (one, value) => one.Count = value)
         .Text("task_ids", $"at most {MaxTasks} ids with spaces between them", IdsOf, TrySetIds)
             .Doc("The first periodic tasks of a summary.")
+        .Text("names", $"at most {ChangeSummary.MaxNames} names with spaces between them", NamesOf, TrySetNames)
         .Text(
             "before", MaxValuesCharacters,
             one => one.Before.ToStringUtf8(), (one, value) => one.Before = ByteString.CopyFromUtf8(value))
@@ -53,9 +54,11 @@ internal sealed class ChangeLineKind : ILineKind
 
     private static readonly LineTable<RestoreChange> Line = new LineTable<RestoreChange>("")
         .Object(Name, Entry, line => line.Entry, (line, value) => line.Entry = value).Required()
-            .Doc("An entry of the journal. It is restored only into a cluster without tasks.")
+            .Doc("An entry of the journal. ")
         .Flag("after_forgotten", line => line.HasForgotten, (line, value) => line.HasForgotten = value)
-            .Doc("Only with the oldest entry: whether there were changes before it.");
+            .Doc("Only with the oldest entry: whether there were changes before it.")
+        .Text("gaps", $"at most {Journal.MaxGaps} of PREFIX=MILLISECONDS with spaces between them", GapsOf, TrySetGaps)
+        .Doc("Only with the oldest entry: until when entries of names with each prefix were dropped.");
 
     public static ChangeLineKind Instance { get; } = new();
 
@@ -72,6 +75,7 @@ internal sealed class ChangeLineKind : ILineKind
             {
                 Entry = ChangeEntry.Parser.ParseFrom(entry),
                 HasForgotten = index == 0 && state.Header.JournalHasForgotten,
+                Gaps = { index == 0 ? state.Header.JournalGaps : [] },
             },
         });
 
@@ -96,6 +100,30 @@ internal sealed class ChangeLineKind : ILineKind
         {
             return LineContent.Of(BadValues);
         }
+    }
+
+    private static string NamesOf(ChangeEntry entry) => string.Join(' ', entry.Names);
+
+    private static bool TrySetNames(ChangeEntry entry, string names)
+    {
+        entry.Names.Add(names.Split(' ', ChangeSummary.MaxNames));
+        return entry.Names.All(static name => Names.IsName(Encoding.UTF8.GetBytes(name)));
+    }
+
+    private static string GapsOf(RestoreChange line) =>
+        string.Join(' ', line.Gaps.Select(static gap => FormattableString.Invariant($"{gap.Prefix}={gap.UntilMs}")));
+
+    private static bool TrySetGaps(RestoreChange line, string gaps)
+    {
+        foreach (var gap in gaps.Split(' ', Journal.MaxGaps))
+        {
+            if (gap.Split('=') is not [{ Length: <= MaxNameCharacters } prefix, var until]
+                || !long.TryParse(until, NumberStyles.None, CultureInfo.InvariantCulture, out var untilMs))
+                return false;
+            line.Gaps.Add(new JournalGap { Prefix = prefix, UntilMs = untilMs });
+        }
+
+        return true;
     }
 
     private static string IdsOf(ChangeEntry entry) => string.Join(' ', entry.Tasks.Select(static id => new TaskId(id)));

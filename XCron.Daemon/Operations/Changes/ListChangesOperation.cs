@@ -4,6 +4,8 @@ using System.Text;
 using XCron.Daemon.Contract;
 using XCron.Daemon.Json;
 using XCron.Daemon.Tasks;
+using XCron.Daemon.Tasks.Encodings;
+using XCron.Daemon.Tasks.Store;
 using XCron.Daemon.Tasks.Tables;
 using XCron.Proto.Tasks;
 
@@ -55,8 +57,18 @@ internal sealed class ListChangesOperation(StateAccess state)
         var (journal, taskId) = (state.Tasks.Journal, (task?.Id ?? request.Key.Id).Value);
         var entries = journal.Entries;
         var (changes, bytes, lastOrder, hasMore) = (new List<JournalChange>(), 0, 0L, false);
-        foreach (var entry in Search(entries, request, taskId))
+        var (names, isInDoubt) = (new HashSet<string> { NameOf(request, task) }, false);
+        foreach (var found in Search(entries, request, taskId))
         {
+            var isMatch = Matches(found, request, taskId);
+            if (!isMatch || Show(found, request) is not { } entry)
+            {
+                isInDoubt |= !isMatch && MayMatch(found, request, task);
+                continue;
+            }
+
+            if (request.Key != default && entry.FormerName.Length > 0)
+                names.Add(entry.FormerName);
             if (hasMore = changes.Count == request.Limit || bytes > MaxPageBytes)
                 break;
             changes.Add(JournalPresenter.Of(entry));
@@ -70,12 +82,12 @@ internal sealed class ListChangesOperation(StateAccess state)
             Changes = changes,
             NextCursor = hasMore ? lastOrder.ToString(CultureInfo.InvariantCulture) : null,
             Complete = state.Tasks.Version.Has(Rule.Journal)
-                && (!journal.HasForgotten || (!entries.IsEmpty && entries[0].Decode().TimeMs < fromMs)),
+                && !isInDoubt && !names.Any(name => journal.MayLack(name, fromMs)),
         };
     }
 
     /// <summary>Most entries are left out without decoding them.</summary>
-    private IEnumerable<ChangeEntry> Search(ImmutableList<JournalEntry> entries, Query query, long taskId)
+    private static IEnumerable<ChangeEntry> Search(ImmutableList<JournalEntry> entries, Query query, long taskId)
     {
         var text = Encoding.UTF8.GetBytes(query.Key.Name ?? query.Prefix);
         for (var index = entries.Count - 1; index >= 0; index--)
@@ -84,7 +96,8 @@ internal sealed class ListChangesOperation(StateAccess state)
             var mayMatch = stored.TaskId == 0 || stored.TaskId == taskId
                 || (query.Key.Id == default && stored.Encoded.Span.IndexOf(text) >= 0);
             if (stored.Order < query.BeforeOrder && mayMatch && stored.Decode() is var entry
-                && Matches(entry, query, taskId) && IsVisible(entry))
+                && (query.By is null || entry.By == query.By)
+                && entry.TimeMs >= query.SinceMs && entry.TimeMs < query.UntilMs)
                 yield return entry;
         }
     }
@@ -92,12 +105,39 @@ internal sealed class ListChangesOperation(StateAccess state)
     private static bool Matches(ChangeEntry entry, Query query, long taskId)
     {
         var isOfTask = taskId != 0 && (entry.TaskId == taskId || entry.Tasks.Contains(taskId));
-        var isOfName = !entry.IsSummary && (entry.Name == query.Key.Name || entry.FormerName == query.Key.Name);
-        return (query.Key == default || isOfTask || isOfName)
-            && (entry.Name.StartsWith(query.Prefix, StringComparison.Ordinal)
-                || entry.FormerName.StartsWith(query.Prefix, StringComparison.Ordinal))
-            && (query.By is null || entry.By == query.By)
-            && entry.TimeMs >= query.SinceMs && entry.TimeMs < query.UntilMs;
+        IList<string> names = entry.IsSummary ? entry.Names : [entry.Name, entry.FormerName];
+        return (query.Key == default || isOfTask || names.Any(name => name == query.Key.Name))
+            && names.Append(entry.Name).Any(name => name.StartsWith(query.Prefix, StringComparison.Ordinal));
+    }
+
+    /// <summary>Whether it is a summary that does not list all its tasks, and may have one that matches.</summary>
+    private bool MayMatch(ChangeEntry entry, Query query, TaskRecord? task)
+    {
+        var lacksSome = task is not null && EncodedDefinition.TypeOf(task.Definition) == TaskType.Periodic
+            ? entry.Count > entry.Tasks.Count && entry.Tasks.Count == ChangeSummary.MaxRemembered
+            : entry.Count > entry.Tasks.Count || (query.Key.Id == default && entry.Names.Count == 0);
+        var name = NameOf(query, task);
+        return entry.IsSummary && lacksSome && (name.StartsWith(entry.Name, StringComparison.Ordinal)
+            || (query.Key.Id != default && task is null && IsVisible(entry)));
+    }
+
+    /// <summary>What the names begin with that the query is about.</summary>
+    private string NameOf(Query query, TaskRecord? task)
+    {
+        var name = query.Key.Name ?? (task is null ? query.Prefix : EncodedDefinition.NameOf(task.Definition));
+        return state.Guard is { Prefix: var own } && !own.Covers(name) ? own.Text : name;
+    }
+
+    /// <summary>A team that asks for one of its names gets its own part of a summary of several teams.</summary>
+    private ChangeEntry? Show(ChangeEntry entry, Query query)
+    {
+        if (IsVisible(entry))
+            return entry;
+
+        var own = state.Guard!.Prefix;
+        return query.Key.Name is { } name && own.Covers(name) && entry.Names.Contains(name)
+            ? new ChangeEntry(entry) { Name = own.Text, Count = entry.Names.Count(own.Covers), Debts = 0 }
+            : null;
     }
 
     private bool IsVisible(ChangeEntry entry) => state.Guard is not { Prefix: var prefix }

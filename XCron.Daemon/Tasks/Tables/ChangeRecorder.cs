@@ -112,6 +112,8 @@ internal sealed class ChangeRecorder(Journal journal)
         if (isOneTime || _taskChanges++ > MaxEntries)
         {
             _summary.Add(action, name, debts, task.Id.Value, isOneTime);
+            if (!isOneTime)
+                _summary.AddNames(name, EncodedDefinition.NameOf(formerDefinition));
             return;
         }
 
@@ -139,6 +141,7 @@ internal sealed class ChangeRecorder(Journal journal)
             if (isMany && IsCounted(entry))
             {
                 _summary.Add(entry);
+                _summary.AddNames(EncodedDefinition.NameOf(before));
                 continue;
             }
 
@@ -158,7 +161,7 @@ internal sealed class ChangeRecorder(Journal journal)
             journal.Remove(stored);
         }
 
-        Add(_summary.Take(), author);
+        Add(_summary.Take(hasNames: journal.IsShared), author);
     }
 
     /// <summary>The entries that earlier commands of the call have written, newest first.</summary>

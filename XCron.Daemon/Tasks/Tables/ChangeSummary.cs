@@ -6,9 +6,13 @@ namespace XCron.Daemon.Tasks.Tables;
 internal sealed class ChangeSummary
 {
     /// <summary>How many of its periodic tasks the entry remembers.</summary>
-    private const int MaxRemembered = 1000;
+    public const int MaxRemembered = 1000;
+
+    /// <summary>A task that is renamed has two.</summary>
+    public const int MaxNames = 2 * MaxRemembered;
 
     private readonly HashSet<long> _seen = [];
+    private readonly SortedSet<string> _names = new(StringComparer.Ordinal);
     private ChangeEntry? _entry;
 
     public bool IsEmpty => _entry is null;
@@ -19,20 +23,27 @@ internal sealed class ChangeSummary
     public void Add(ChangeAction action, string name, long debts, long task, bool isOneTime) =>
         AddTask(Include(action, name, debts), task, isOneTime);
 
+    /// <summary>By these names the entry is found, also when its tasks are deleted.</summary>
+    public void AddNames(params IEnumerable<string> names) =>
+        _names.UnionWith(names.Where(name => name.Length > 0 && _names.Count < MaxNames));
+
     /// <param name="other">The entry of a periodic task, or a summary.</param>
     public void Add(ChangeEntry other)
     {
         var entry = Include(other.Action, other.Name, other.Debts);
         entry.Count += other.Count - other.Tasks.Count;
+        AddNames(other.IsSummary ? other.Names : [other.Name, other.FormerName]);
         foreach (var task in other.Tasks.Append(other.TaskId).Where(static task => task != 0))
             AddTask(entry, task, isOneTime: false);
     }
 
     /// <summary>Returns the entry, and begins anew.</summary>
-    public ChangeEntry Take()
+    public ChangeEntry Take(bool hasNames)
     {
         var entry = _entry!;
         _entry = null;
+        entry.Names.Add(hasNames ? _names : []);
+        _names.Clear();
         _seen.Clear();
         return entry;
     }

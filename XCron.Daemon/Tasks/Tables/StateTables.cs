@@ -42,7 +42,7 @@ internal sealed class StateTables(StateObservers observers, TaskIdSequence ids) 
 
     public DebtTable Debts { get; } = new();
 
-    public Journal Journal { get; } = new();
+    public Journal Journal => field ?? LazyInitializer.EnsureInitialized(ref field, () => new Journal(() => Version));
 
     public TargetWaits TargetWaits { get; } = new();
 
