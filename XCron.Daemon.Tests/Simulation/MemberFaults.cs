@@ -52,6 +52,14 @@ internal sealed class MemberFaults(SimulationPlan plan, SimulationWorld world)
         return true;
     }
 
+    /// <summary>Drains a node, or resumes it. It stays so: a cluster must work with any nodes drained.</summary>
+    public bool ToggleDrain(SimulatedMachine machine)
+    {
+        var drained = machine.Process?.State.Ownership.Drained.Contains(machine.Id) == true ? "false" : "true";
+        var body = $$"""{"host":"{{machine.Address}}","drained":{{drained}}}""";
+        return _client.Ask("drainPeer", 0, body, static _ => { }) is not null;
+    }
+
     /// <summary>A machine dies, and comes back to a disk that is not as it was written.</summary>
     public bool Rot(SimulatedMachine machine)
     {

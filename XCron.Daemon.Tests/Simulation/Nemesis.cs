@@ -172,7 +172,7 @@ internal sealed class Nemesis
                 victim.Clock.Drift((Random.NextDouble() - 0.5) * 0.02);
                 break;
             case FaultKind.Transfer when Random.Next(2) == 0:
-                return _members.TransferTo(victim);
+                return _world.Time.NowMs % 2 == 0 ? _members.TransferTo(victim) : _members.ToggleDrain(victim);
             case FaultKind.Transfer:
                 if (Leader()?.Process is { } process)
                     process.Context.Do(() => _ = process.Raft.TransferLeadershipAsync(NodeId.None, default));

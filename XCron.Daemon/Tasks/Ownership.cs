@@ -72,6 +72,14 @@ internal sealed record Ownership
     public bool IsAlive(OwnerSession session) => !session.IsNone && Find(session.Node)?.Session == session;
 
     /// <summary>
+    /// Whether others should send the attempts that a session has not started: it is stopping, is being removed, or has
+    /// lost its shards because it is drained, cannot reach a service or has a full disk.
+    /// </summary>
+    public bool IsLeaving(OwnerSession session) => Find(session.Node) is { } live && live.Session == session
+        && (live.IsDraining || (!Owners.Contains(session)
+            && (live.IsDrained || live.LastRenewal is { DiskFull: true } or { YieldsTo.Count: > 0 })));
+
+    /// <summary>
     /// Applies a renewal. The first renewal of a process opens its session and ends that of the node's previous
     /// process. A renewal also opens a session again that was ended because it was silent.
     /// </summary>

@@ -270,7 +270,7 @@ internal sealed class TimingLoop(
         _lastTold = time.GetTimestamp();
         if (tasks.Queues.Count > 0 && _order.Changes() is { Count: > 0 } changes)
             due.Tell(changes);
-        var isDraining = attempts.OpenCount > 0 && tasks.Ownership.Find(self.Node) is { IsDraining: true };
+        var isDraining = attempts.OpenCount > 0 && tasks.Ownership.IsLeaving(self);
         if (Agenda.FindNotes(_busy, isDraining) is { } notes)
             due.Tell(notes);
     }

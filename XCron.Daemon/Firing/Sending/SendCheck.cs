@@ -20,13 +20,8 @@ namespace XCron.Daemon.Firing.Sending;
 internal sealed class SendCheck(
     ITaskReader tasks, IReplica replica, Func<bool> maySend, OwnerSession self, TimeProvider time)
 {
-    /// <summary>
-    /// Whether other nodes should send the attempts that this node has not started: it is stopping, is being removed,
-    /// or has lost its shards because it is drained, cannot reach a service or has a full disk.
-    /// </summary>
-    public bool IsLeaving => tasks.Ownership is var owners && owners.Find(self.Node) is { } live && live.Session == self
-        && (live.IsDraining || (!owners.Owners.Contains(self)
-            && (live.IsDrained || live.LastRenewal is { DiskFull: true } or { YieldsTo.Count: > 0 })));
+    /// <inheritdoc cref="Ownership.IsLeaving"/>
+    public bool IsLeaving => tasks.Ownership.IsLeaving(self);
 
     /// <summary>Whether this session still owns the task, so that it would also make the next claim.</summary>
     public bool IsOwned(in AttemptTicket ticket) => tasks.Find(ticket.Task) is { } record && IsOwned(record);
