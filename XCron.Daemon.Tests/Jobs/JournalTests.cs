@@ -201,7 +201,7 @@ internal sealed class JournalTests : IDisposable
 
     [Test]
     [Category("Slow")]
-    public async Task A_full_journal_forgets_its_oldest_entries_and_says_so()
+    public async Task A_full_journal_forgets_entries_of_whoever_has_most_and_says_so()
     {
         await _world.CreateAsync("job", "@daily");
         Assert.That((await _world.GetAsync("listChanges")).GetProperty("complete").GetBoolean());
@@ -214,8 +214,9 @@ internal sealed class JournalTests : IDisposable
             await _world.DoAsync("setCalendar", $$"""{"name": "cn", "off": [{{off}}]}""");
         }
 
-        var found = await _world.GetAsync("listChanges?name=job");
-        Assert.That(found.ToString(), Is.EqualTo("""{"changes":[],"next_cursor":null,"complete":false}"""));
+        var found = await _world.GetAsync("listChanges?name=cn");
+        Assert.That(found.GetProperty("complete").GetBoolean(), Is.False);
+        Assert.That(await JournalAsync("&name=job"), Is.EqualTo("create job"));
         Assert.That(_world.Tasks.Journal.Bytes, Is.InRange(Journal.MaxBytes - 20_000, Journal.MaxBytes));
         Assert.That(_world.Tasks.TaskBytes, Is.GreaterThan(_world.Tasks.Journal.Bytes));
         Assert.That(

@@ -48,7 +48,7 @@ internal sealed class TeamJournalTests
     {
         var host = await TeamHost.CreateAsync(hasOthers: false);
         await CreateManyAsync(host, "pay/mixed/", "payroll/");
-        await host.AsOperatorAsync("changeTasks", """{"action":"delete","filter":{"name_prefix":"pay"}}""");
+        await host.AsOperatorAsync("changeTasks", """{"action":"delete","name_prefix":"pay"}""");
 
         var own = (await host.GetAsync("listChanges?name=pay/mixed/28", "read")).Data;
         var foreign = await host.GetAsync("listChanges?name=payroll/1", "read");
