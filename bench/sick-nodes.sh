@@ -173,7 +173,7 @@ lose_service() {
   well=$((sick % 3 + 1))
 
   "$1" "$sick" "${@:2}"
-  within 120 'an attempt fails' holds $well listRuns 'any(.runs[]; .error // "" | length > 0)'
+  within 120 'a run is in trouble' holds $well listRuns 'any(.runs[]; .error // "" | length > 0)'
   failed=$(now_ms)
   within 30 "node $sick has no shards" shards $well "$sick" '== 0'
   check 'that took at most 5 s' test $(($(now_ms) - failed)) -le 5000

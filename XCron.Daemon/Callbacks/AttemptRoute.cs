@@ -1,5 +1,6 @@
 using System.Net;
 using XCron.Daemon.Tasks.Runs;
+using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Callbacks;
 
@@ -33,6 +34,8 @@ internal sealed class AttemptRoute(Func<bool> maySend)
 internal sealed class AttemptRequest(HttpMethod method, Uri url) : HttpRequestMessage(method, url)
 {
     public AttemptRoute? Route { get; } = AttemptRoute.Current;
+
+    public required TaskDefinition Definition { get; init; }
 
     public required bool IsRetry { get; init; }
 

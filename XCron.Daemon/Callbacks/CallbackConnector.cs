@@ -3,6 +3,7 @@ using System.Net.Sockets;
 using System.Runtime.CompilerServices;
 using XCron.Daemon.Diagnostics;
 using XCron.Daemon.Tls;
+using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Callbacks;
 
@@ -11,11 +12,13 @@ namespace XCron.Daemon.Callbacks;
 /// that resolves to a different address the second time cannot get around them.
 /// </summary>
 internal sealed class CallbackConnector(
-    CallbackRules rules, NameLookups names, CallbackTls tls, CallbackProxy? proxy, TimeProvider time)
+    CallbackRules rules, NameLookups names, CallbackTls tls, CallbackProxy? proxy, TimeProvider time,
+    Action<TaskDefinition>? connectsSlowly)
 {
     /// <summary>How long to wait for the address of a host behind the proxy. Often, only the proxy knows it.</summary>
     private static readonly TimeSpan LookBehindProxy = TimeSpan.FromSeconds(1);
 
+    private static readonly TimeSpan SlowAfter = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan ProbeListens = TimeSpan.FromMilliseconds(100);
 
     // The address of each connection that goes through no proxy.
@@ -60,6 +63,9 @@ internal sealed class CallbackConnector(
         try
         {
             var attempt = request as AttemptRequest;
+            await using var slow = attempt is null || connectsSlowly is null
+                ? null
+                : time.CreateTimer(_ => connectsSlowly(attempt.Definition), null, SlowAfter, Timeout.InfiniteTimeSpan);
             var isDirect = proxy is null || !proxy.Serves(target);
             var connection = isDirect
                 ? await ConnectAsync(endPoint, rules.Allows, attempt, cancellationToken)

@@ -29,6 +29,7 @@ internal static class CallbackRequest
         var url = WrittenUrl.Parse(definition.Url);
         var request = new AttemptRequest(method, url)
         {
+            Definition = definition,
             IsRetry = record.Run!.LastAttempt is not null,
             Preference = AddressPreference.Of(record.Run, definition.TimeoutMs),
             Version = HttpVersion.Version11,

@@ -25,7 +25,8 @@ internal sealed class CallbackSender(
             new NameLookups(options.LookUp, time, logger),
             options.Tls,
             options.Proxy,
-            time).Bound(() => HandlerOf(options), options.MaxKeptConnections);
+            time,
+            options.ConnectsSlowly).Bound(() => HandlerOf(options), options.MaxKeptConnections);
 
     private static SocketsHttpHandler HandlerOf(SenderOptions options) => new()
     {

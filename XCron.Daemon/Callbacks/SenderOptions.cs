@@ -2,6 +2,7 @@ using System.Net;
 using Microsoft.Extensions.Logging.Abstractions;
 using XCron.Daemon.Diagnostics;
 using XCron.Daemon.Tls;
+using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Callbacks;
 
@@ -46,6 +47,9 @@ internal sealed class SenderOptions
         get => _signingSecrets;
         set => _signingSecrets = value;
     }
+
+    /// <summary>Is told of an attempt that has no connection after a second. Must return at once.</summary>
+    public Action<TaskDefinition>? ConnectsSlowly { get; set; }
 
     public ServiceAccounts Accounts { get; } = new();
 

@@ -65,6 +65,7 @@ internal sealed class Scheduler : IAsyncDisposable
         Session = new OwnerSession(around.Identity.Self, around.Incarnation);
         _firingOptions = PartOptions.Firing(options, around, () => _memory!.IsScarce || _raft.IsDiskFull);
         _firingOptions.Sender.Accounts.Replace(options.Callback.Credentials, around.CallbackTls);
+        _firingOptions.Sender.ConnectsSlowly = definition => _handover!.Doubt(definition);
         var taskMemory = new TaskMemory.Limit(
             options.MaxTaskMemoryBytes > 0 ? options.MaxTaskMemoryBytes : MemoryShares.Tasks, options.Peer.Self);
 

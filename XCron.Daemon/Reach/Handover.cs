@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Text;
 using XCron.Daemon.Callbacks;
 using XCron.Daemon.Firing;
 using XCron.Daemon.Firing.Sending;
@@ -79,8 +80,18 @@ internal sealed class Handover(
     {
         if (answer.HttpStatus != 0)
             suspects.NoteResponse(target);
-        else if (CanCompare && Service.Of(definition, options.Sender.Accounts) is { } service)
-            suspects.Add(new Suspect(service, suspects.HasResponded(target), Failures: 1));
+        else
+            Doubt(definition);
+    }
+
+    /// <summary>Asks for a check of the service that this task calls.</summary>
+    public void Doubt(TaskDefinition definition)
+    {
+        if (!CanCompare || Service.Of(definition, options.Sender.Accounts) is not { } service)
+            return;
+
+        var target = TargetId.OfUrl(Encoding.UTF8.GetBytes(definition.Url));
+        suspects.Add(new Suspect(service, suspects.HasResponded(target), Failures: 1));
     }
 
     public async Task<bool> HandsOverAsync(TaskDefinition definition, CancellationToken stopping)
