@@ -12,11 +12,15 @@ internal sealed class ClusterTime(TimeProvider own) : TimeProvider
     /// <summary>A smaller difference may only mean that renewals have suddenly become slow.</summary>
     private static readonly TimeSpan Tolerance = TimeSpan.FromSeconds(2);
 
+    /// <summary>How much the monotonic clock may gain or lose while no other node is heard.</summary>
+    private const double MaxDrift = 0.01;
+
     private readonly long _start = own.GetTimestamp();
     private readonly TaskCompletionSource _settled = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     // Only for the applier's thread: the last reading of each node that trusted its clock, and what it says now.
     private readonly Dictionary<NodeId, (Bounds Trusted, Bounds Current)> _others = [];
+    private TimeSpan _lastHeard;
 
     // Written by the applier's thread. Null while the other nodes that were heard are not a majority.
     private volatile Agreement? _agreed;
@@ -41,7 +45,8 @@ internal sealed class ClusterTime(TimeProvider own) : TimeProvider
             return now;
 
         var elapsed = own.GetElapsedTime(_start);
-        var isPossible = now - elapsed >= agreed.Earliest - Tolerance && now - elapsed <= agreed.Latest + Tolerance;
+        var tolerance = Tolerance + ((elapsed - agreed.Heard) * MaxDrift);
+        var isPossible = now - elapsed >= agreed.Earliest - tolerance && now - elapsed <= agreed.Latest + tolerance;
         return isPossible ? now : (now - elapsed < agreed.Earliest ? agreed.Earliest : agreed.Probable) + elapsed;
     }
 
@@ -60,7 +65,8 @@ internal sealed class ClusterTime(TimeProvider own) : TimeProvider
     /// <param name="isTrusted">Whether that node trusts its clock.</param>
     public void Heard(NodeId other, DateTimeOffset reading, TimeSpan age, bool isTrusted)
     {
-        var start = reading - own.GetElapsedTime(_start);
+        _lastHeard = own.GetElapsedTime(_start);
+        var start = reading - _lastHeard;
         var heard = new Bounds(start, start + age);
         var trusted = _others.TryGetValue(other, out var former) ? former.Trusted : heard;
         _others[other] = (isTrusted ? heard : trusted, heard.Including(trusted));
@@ -77,14 +83,16 @@ internal sealed class ClusterTime(TimeProvider own) : TimeProvider
         _agreed = heard.Length < majority ? null : new Agreement(
             heard.Select(static bounds => bounds.Earliest).OrderDescending().ElementAt(majority - 1),
             heard.Select(static bounds => bounds.Earliest).Order().ElementAt(majority - 1),
-            heard.Select(static bounds => bounds.Latest).Order().ElementAt(majority - 1));
+            heard.Select(static bounds => bounds.Latest).Order().ElementAt(majority - 1),
+            _lastHeard);
     }
 
     /// <summary>
     /// When this process started, by the clocks of the majority. A clock that is ahead is set to the probable time,
     /// which assumes that renewals take no time. The latest time would make runs early after a slow renewal.
     /// </summary>
-    private sealed record Agreement(DateTimeOffset Earliest, DateTimeOffset Probable, DateTimeOffset Latest);
+    private sealed record Agreement(
+        DateTimeOffset Earliest, DateTimeOffset Probable, DateTimeOffset Latest, TimeSpan Heard);
 
     /// <summary>What time it was when this process started, by the clock of one node.</summary>
     private sealed record Bounds(DateTimeOffset Earliest, DateTimeOffset Latest)
