@@ -11,6 +11,9 @@ internal sealed class MemoryReservation(MemoryBudget budget) : IDisposable
 {
     private long _bytes;
 
+    /// <summary>Whether it is so much that the limit must be judged by the latest state.</summary>
+    public bool IsLarge => _bytes > budget.MaxTaskBytes() / 10;
+
     /// <summary>For one task, which is accepted as long as any memory is free. Returns the error, or null.</summary>
     /// <param name="bytes">How much more memory is needed. Without any, the result is null.</param>
     /// <param name="assumedBytes">Counts as used in this check only. It can be negative.</param>

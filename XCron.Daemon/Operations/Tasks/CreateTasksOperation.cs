@@ -40,10 +40,25 @@ internal sealed class CreateTasksOperation(
     {
         request = new Batch(budget);
         request.Command = Encode(body, request, out var error);
+        request.LargeBody = request.Memory.IsLarge ? body.ToArray() : null;
         return error;
     }
 
     public async ValueTask<ApiResult<CreateManyResponse>> RunAsync(Batch request, ICaller caller)
+    {
+        if (request.LargeBody is not { } body)
+            return await CreateAsync(request, caller);
+
+        // Another node may just have accepted as much.
+        if (!await state.Replica.ReadBarrierAsync(caller.Aborted))
+            return WriteOutcome.OfBarrier;
+        request.Memory.ReleaseAll();
+        using var again = new Batch(budget);
+        again.Command = Encode(body, again, out _);
+        return await CreateAsync(again, caller);
+    }
+
+    private async ValueTask<ApiResult<CreateManyResponse>> CreateAsync(Batch request, ICaller caller)
     {
         if (request.Late.Count > 0)
             await SettleAsync(request, caller.Aborted);
@@ -186,6 +201,9 @@ internal sealed class CreateTasksOperation(
     {
         /// <summary>Creates the valid tasks. Null if there are none.</summary>
         public byte[]? Command { get; set; }
+
+        /// <summary>The request, if its tasks take a large part of the memory.</summary>
+        public byte[]? LargeBody { get; set; }
 
         /// <summary>The memory of the tasks in the command.</summary>
         public MemoryReservation Memory { get; } = new(budget);
