@@ -46,6 +46,20 @@ internal sealed class AlertTurnsTests
         Assert.That(Problems, Is.Empty);
     }
 
+    [Test]
+    public async Task An_incident_that_ends_before_the_first_turn_of_a_notifier_is_sent()
+    {
+        _log.Apply(TaskCommands.EncodeAlert(new RecordAlert { NodeId = 3, Configured = { Chat.To[0].Hash } }));
+        Report(isOver: false);
+        Report(isOver: true);
+        _members.RemoveWhere(static node => node != 3);
+
+        Start(Chat);
+        await PassAsync(30);
+
+        Assert.That(_sent.Select(static sent => sent.Node), Is.EqualTo([3]));
+    }
+
     [TestCase(0, 10)]
     [TestCase(45_000, 45)]
     public async Task All_nodes_together_keep_the_rate_limit_and_the_failure_of_all_is_a_problem(int askedMs, int gap)
@@ -118,6 +132,13 @@ internal sealed class AlertTurnsTests
 
     private async Task StartAsync(params AlertOptions[] nodes)
     {
+        Start(nodes);
+        await PassAsync(1);
+        Report(isOver: false);
+    }
+
+    private void Start(params AlertOptions[] nodes)
+    {
         var (tasks, replica, logger) = (_log.Tasks, new MemoryProposer(_log), NullLogger.Instance);
         foreach (var (node, options) in _members.Zip(nodes))
         {
@@ -134,9 +155,6 @@ internal sealed class AlertTurnsTests
                 _loops.Add((node, () => one.TurnAsync(CancellationToken.None)));
             }
         }
-
-        await PassAsync(1);
-        Report(isOver: false);
     }
 
     private Task<CallbackAnswer> HearAsync(ulong node)

@@ -234,6 +234,13 @@ internal sealed class IncidentTable
     {
         lock (_lock)
         {
+            // The first addresses are owed all events from here on, also those that end before a node has the turn.
+            if (_told.Count == 0 && alert.NodeId != 0)
+            {
+                foreach (var first in alert.Configured.Where(static address => address != AlertTurns.Heartbeat))
+                    _told[first] = 0;
+            }
+
             if (alert.Error.Length == 0 && alert.Address != AlertTurns.Heartbeat)
                 _told[alert.Address] = Math.Max(alert.Told, _told.GetValueOrDefault(alert.Address));
 
