@@ -113,7 +113,11 @@ internal sealed class ChangeRecorder(Journal journal)
         {
             _summary.Add(action, name, debts, task.Id.Value, isOneTime);
             if (!isOneTime)
-                _summary.AddNames(name, EncodedDefinition.NameOf(formerDefinition));
+            {
+                _summary.AddName(name);
+                _summary.AddName(EncodedDefinition.NameOf(formerDefinition));
+            }
+
             return;
         }
 
@@ -141,7 +145,7 @@ internal sealed class ChangeRecorder(Journal journal)
             if (isMany && IsCounted(entry))
             {
                 _summary.Add(entry);
-                _summary.AddNames(EncodedDefinition.NameOf(before));
+                _summary.AddName(EncodedDefinition.NameOf(before));
                 continue;
             }
 

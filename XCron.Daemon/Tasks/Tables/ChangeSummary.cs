@@ -23,16 +23,22 @@ internal sealed class ChangeSummary
     public void Add(ChangeAction action, string name, long debts, long task, bool isOneTime) =>
         AddTask(Include(action, name, debts), task, isOneTime);
 
-    /// <summary>By these names the entry is found, also when its tasks are deleted.</summary>
-    public void AddNames(params IEnumerable<string> names) =>
-        _names.UnionWith(names.Where(name => name.Length > 0 && _names.Count < MaxNames));
+    /// <summary>By this name the entry is found, also when its task is deleted.</summary>
+    public void AddName(string name)
+    {
+        if (name.Length > 0 && _names.Count < MaxNames)
+            _names.Add(name);
+    }
 
     /// <param name="other">The entry of a periodic task, or a summary.</param>
     public void Add(ChangeEntry other)
     {
         var entry = Include(other.Action, other.Name, other.Debts);
         entry.Count += other.Count - other.Tasks.Count;
-        AddNames(other.IsSummary ? other.Names : [other.Name, other.FormerName]);
+        AddName(other.IsSummary ? "" : other.Name);
+        AddName(other.FormerName);
+        foreach (var name in other.Names)
+            AddName(name);
         foreach (var task in other.Tasks.Append(other.TaskId).Where(static task => task != 0))
             AddTask(entry, task, isOneTime: false);
     }

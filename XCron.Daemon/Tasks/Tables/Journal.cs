@@ -10,7 +10,6 @@ namespace XCron.Daemon.Tasks.Tables;
 /// <see cref="ChangeRecorder"/> or a restore. Any thread can read it.
 /// </summary>
 internal sealed class Journal(Func<ClusterVersion> version)
-
 {
     public const int MaxBytes = 8 * 1024 * 1024;
 
@@ -106,7 +105,7 @@ internal sealed class Journal(Func<ClusterVersion> version)
         if (index >= 0)
             return false;
         _entries = _entries.Insert(~index, entry);
-        _shares.Add(entry);
+        _shares.Add(entry, change);
         Bytes += entry.Bytes;
         while (Bytes > MaxBytes)
             DropOne();

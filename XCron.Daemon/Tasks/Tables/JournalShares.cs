@@ -1,3 +1,5 @@
+using XCron.Proto.Tasks;
+
 namespace XCron.Daemon.Tasks.Tables;
 
 /// <summary>
@@ -15,9 +17,9 @@ internal sealed class JournalShares
 
     public static string FirstWordOf(string name) => string.Concat(name.TakeWhile(char.IsAsciiLetter));
 
-    public void Add(JournalEntry entry)
+    public void Add(JournalEntry entry, ChangeEntry decoded)
     {
-        var (word, by) = OwnerOf(entry);
+        var (word, by) = OwnerOf(decoded);
         if (!_words.TryGetValue(word, out var keys))
             _words[word] = keys = new(StringComparer.Ordinal);
         if (!keys.TryGetValue(by, out var share))
@@ -28,7 +30,7 @@ internal sealed class JournalShares
 
     public void Remove(JournalEntry entry)
     {
-        var (word, by) = OwnerOf(entry);
+        var (word, by) = OwnerOf(entry.Decode());
         var share = _words[word][by];
         share.Entries.Remove(entry);
         share.Bytes -= entry.Bytes;
@@ -36,11 +38,7 @@ internal sealed class JournalShares
             _words.Remove(word);
     }
 
-    private static (string Word, string By) OwnerOf(JournalEntry entry)
-    {
-        var change = entry.Decode();
-        return (FirstWordOf(change.Name), change.By);
-    }
+    private static (string Word, string By) OwnerOf(ChangeEntry change) => (FirstWordOf(change.Name), change.By);
 
     private sealed class Share
     {
