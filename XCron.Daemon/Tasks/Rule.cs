@@ -120,4 +120,10 @@ internal readonly record struct Rule(ClusterVersion Since)
 
     /// <summary>An alert that one node cannot deliver is sent by another.</summary>
     public static Rule AlertsTakeTurns => new(ClusterVersion.V05);
+
+    /// <summary>A restore can replace a task of the same name, and merges the journal.</summary>
+    public static Rule ReplacingRestores => new(ClusterVersion.V05);
+
+    /// <summary>A restore does not bring back a failure that has been repaired since.</summary>
+    public static Rule RepairsOutlastRestores => new(ClusterVersion.V05);
 }

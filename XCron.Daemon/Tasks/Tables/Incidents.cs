@@ -37,6 +37,8 @@ internal static class IncidentNames
         IncidentKind.RunsOutstanding => "runs_outstanding",
         IncidentKind.NodeCannotReach => "node_cannot_reach",
         IncidentKind.SettingsDiffer => "settings_differ",
+        IncidentKind.BackupFailing => "backup_failing",
+        IncidentKind.MemoryNearlyFull => "memory_nearly_full",
         _ => throw new UnreachableException($"No kind of incident: {kind}."),
     };
 }
