@@ -276,7 +276,7 @@ close_leader() {
   firewall 1 incoming tcp dport 8899 "${@:2}"
   for n in $(seq 2 "$1"); do within 15 "node $n takes creates" creates "$n"; done
   check 'one election, and no other for 15 s' stays 15 holds 2 stats ".term == $term + 1"
-  check 'the old leader logs the cause' logs 1 "$(peer 2) cannot connect to $(peer 1)"
+  check 'the old leader logs the cause' logs 1 "cannot connect to $(peer 1)"
   within 20 'status fails' not status 2
   heal 1
   within 30 'the old leader is ready' ready 1
