@@ -1,9 +1,11 @@
+using System.Net;
 using XCron.Daemon.Firing;
 using XCron.Daemon.Firing.Claiming;
 using XCron.Daemon.Tasks;
 using XCron.Daemon.Tasks.Commands;
 using XCron.Daemon.Tasks.Rules;
 using XCron.Daemon.Tasks.Store;
+using XCron.Daemon.Tests.Jobs;
 using XCron.Proto.Tasks;
 using XCron.Raft;
 
@@ -72,6 +74,25 @@ internal sealed class EarlySweepTests
         await SweepAsync(Self, long.MaxValue, 1000 + afterMs);
 
         Assert.That(_log.Tasks.Counters.Expired, Is.EqualTo(left));
+    }
+
+    [Test]
+    public async Task A_failed_task_stays_until_it_is_settled([Values("retryRun", "dismissRun")] string call)
+    {
+        using var world = new JobWorld { Respond = JobWorld.Always(HttpStatusCode.BadGateway) };
+        await world.CreateAsync("refund", "+1s", """ "retry": {"max_attempts": 1}""");
+        await world.PassAsync(70);
+        var sweep = new EarlySweep(world.Tasks, world.Proposer, world.Self, new FiringOptions(), world.Clock);
+
+        await sweep.RunAsync(long.MaxValue, CancellationToken.None);
+        Assert.That(await world.StateAsync("refund"), Is.EqualTo("failed"));
+
+        world.Respond = JobWorld.Always(HttpStatusCode.OK);
+        var time = (await world.RunsAsync("refund"))[0].GetProperty("scheduled_time");
+        await world.DoAsync(call, $$"""{"name": "refund", "scheduled_time": "{{time}}"}""");
+        await world.PassAsync(70);
+        await sweep.RunAsync(long.MaxValue, CancellationToken.None);
+        Assert.That(world.Tasks.FindByName("refund"), Is.Null);
     }
 
     private void Expire(long id, TaskDefinition definition, long expireAtMs)

@@ -1,4 +1,5 @@
 using XCron.Daemon.Tasks;
+using XCron.Daemon.Tasks.Accounts;
 using XCron.Daemon.Tasks.Commands;
 using XCron.Daemon.Tasks.Encodings;
 using XCron.Daemon.Tasks.Rules;
@@ -11,7 +12,7 @@ namespace XCron.Daemon.Firing.Claiming;
 
 /// <summary>
 /// Removes finished tasks early if memory is low, the oldest first. All nodes have the same tasks and choose the same
-/// ones. Each node removes those in its own shards.
+/// ones. Each node removes those in its own shards. Failed work stays, so that a person can retry it.
 /// </summary>
 internal sealed class EarlySweep(
     ITaskReader tasks, IReplica replica, OwnerSession self, FiringOptions options, TimeProvider time)
@@ -59,7 +60,7 @@ internal sealed class EarlySweep(
                 || !EncodedDefinition.SetOf(frame.Definition).IsEmpty
                 || (frame.ExpireAtMs > namesExpireMs && !EncodedDefinition.Utf8NameOf(frame.Definition).IsEmpty))
                 continue;
-            if (bytes <= 0 && newestFirst.Peek().ExpireAtMs <= frame.ExpireAtMs)
+            if ((bytes <= 0 && newestFirst.Peek().ExpireAtMs <= frame.ExpireAtMs) || NeedsRepair(frame))
                 continue;
 
             var task = new Finished(
@@ -76,6 +77,9 @@ internal sealed class EarlySweep(
             oldestFirst[i] = newestFirst.Dequeue();
         return oldestFirst;
     }
+
+    private static bool NeedsRepair(TaskFrame frame) =>
+        frame.MayHaveFailed && new TaskAccount(frame.ToRecord(queue: null)).NextRepair is not null;
 
     private readonly record struct Finished(long ExpireAtMs, TaskId Id, long Revision, long Bytes, ShardId Shard);
 }
