@@ -47,6 +47,81 @@ internal sealed class MemoryReservationTests
     }
 
     [Test]
+    public async Task Followers_count_with_the_watch_that_they_inherit(
+        [Values("createTask", "createTasks", "apply", "updateTask", "replace", "apply the watch", "link")] string way,
+        [Values] bool isChain)
+    {
+        const string Watch = """, "done_within": "1h" """;
+        var (state, host) = NewHost();
+        var followers = Enumerable.Range(1, 60).Select(number => TaskOf(
+            number, $"@after t{(isChain ? number - 1 : 0)}", """, "keep_runs": 400, "async": {"timeout": 60}"""));
+        var (watched, unwatched) = (TaskOf(0, "@daily", Watch), TaskOf(0, "@daily", ""));
+        (string Call, string Body)[] calls = way switch
+        {
+            "createTask" => [.. followers.Prepend(watched).Select(task => (way, task))],
+            "createTasks" or "apply" => [(way, All(watched))],
+            "updateTask" => [("apply", All(unwatched)), (way, $$"""{"name": "t0" {{Watch}} }""")],
+            "replace" =>
+            [
+                ("apply", All(unwatched)),
+                ("createTask", TaskOf(0, "@daily", Watch + """, "if_exists": "replace" """)),
+            ],
+            "link" =>
+            [
+                ("apply", All(unwatched)), ("createTask", TaskOf(99, "@daily", Watch)),
+                ("updateTask", """{"name": "t0", "format": "@after t99"}"""),
+            ],
+            _ => [("apply", All(unwatched)), ("apply", All(watched))],
+        };
+
+        var answers = new StringBuilder();
+        foreach (var (call, body) in calls)
+            answers.Append((await host.PostAsync($"/xcron/{call}", body)).Text);
+
+        Assert.That(answers.ToString(), Does.Contain("memory"));
+        Assert.That(state.TaskBytes, Is.LessThan(Limit * 1.05));
+
+        string All(string first) => $$"""
+            { {{(way == "createTasks" ? "" : "\"set\": \"a\",")}}
+              "tasks": [{{string.Join(',', followers.Prepend(first))}}]}
+            """;
+
+        static string TaskOf(int number, string format, string options) => $$"""
+            {"type": 1, "name": "t{{number}}", "format": "{{format}}",
+             "callback": {"url": "http://a.test"} {{options}} }
+            """;
+    }
+
+    [TestCase(0.05, true)]
+    [TestCase(0.6, false)]
+    [TestCase(0.75, false)]
+    [TestCase(0.97, false)]
+    public async Task The_note_of_a_bulk_pause_takes_no_memory_that_is_short(double share, bool isInAllTasks)
+    {
+        const string Order = """{"type": 2, "format": "+1h", "callback": {"url": "http://a.test"}}""";
+        var (note, orders) = (new string('注', 200), string.Join(',', Enumerable.Repeat(Order, 500)));
+
+        var (without, state) = (await PauseAllAsync("a"), await PauseAllAsync(note));
+
+        // The old frames that wait in the pages differ by a few percent.
+        Assert.That(state.TaskBytes, Is.LessThan(Math.Max(Limit * 0.8, without.TaskBytes) + (Limit * 0.03)));
+        var ids = Enumerable.Range(1001, (int)state.Counters.Tasks);
+        Assert.That(ids.All(id => state.Find(new(id))!.Pause!.Note == note), Is.EqualTo(isInAllTasks));
+        Assert.That(state.Journal.Entries[^1].Decode().Note, Is.EqualTo(note));
+
+        async Task<SchedulerState> PauseAllAsync(string why)
+        {
+            var (tasks, host) = NewHost();
+            while (tasks.TaskBytes < Limit * share)
+                await host.PostAsync("/xcron/createTasks", $$"""{"tasks": [{{orders}}]}""");
+            var answer = await host.PostAsync(
+                "/xcron/changeTasks", $$"""{"action": "pause", "state": "scheduled", "note": "{{why}}"}""");
+            Assert.That(answer.Data.GetProperty("changed").GetInt64(), Is.EqualTo(tasks.Counters.Tasks));
+            return tasks;
+        }
+    }
+
+    [Test]
     public async Task An_import_stops_at_the_limit_however_much_its_tasks_reserve()
     {
         var (state, host) = NewHost();

@@ -70,10 +70,23 @@ internal sealed class Authors(StateAccess state, ApiKeys keys, MemoryBudget budg
 
     private ValueTask<ProposeOutcome> ProposeAsync(ReadOnlyMemory<byte> command, Author author)
     {
-        // A pause must work when memory is full, and a million notes would not fit.
-        if (author is not { Note: "", User: "" } && budget.RefuseGrowth(0) is not null)
+        if (author is not { Note: "", User: "" } && !HasRoomForNotes(command.Span, author))
             author = new Author(author) { IsMemoryShort = true };
         byte[] authored = [.. command.Span, .. new TaskCommand { Author = author }.ToByteArray()];
         return state.Replica.ProposeAsync(authored);
+    }
+
+    /// <summary>
+    /// Each task that a command pauses keeps the user and the note, if they fit. Those of many tasks leave a fifth of
+    /// the memory free for other teams. The journal has them in any case.
+    /// </summary>
+    private bool HasRoomForNotes(ReadOnlySpan<byte> command, Author author)
+    {
+        var notes = MayPause(TaskCommand.Parser.ParseFrom(command));
+        var moreBytes = notes > 1 ? ((long)notes * author.CalculateSize()) + (budget.MaxTaskBytes() / 5) : 0;
+        return budget.RefuseGrowth(moreBytes) is null;
+
+        static int MayPause(TaskCommand one) =>
+            one.Batch?.Steps.Sum(MayPause) ?? one.Create?.Tasks.Count ?? (one.Pause is null ? 0 : 1);
     }
 }

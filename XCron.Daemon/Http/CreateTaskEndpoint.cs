@@ -4,7 +4,6 @@ using XCron.Daemon.Definitions;
 using XCron.Daemon.Operations;
 using XCron.Daemon.Operations.Tasks;
 using XCron.Daemon.Tasks.Commands;
-using XCron.Daemon.Tasks.Rules;
 using XCron.Raft;
 
 namespace XCron.Daemon.Http;
@@ -83,11 +82,11 @@ internal sealed class CreateTaskEndpoint(
         return error is null ? CreateCommandEncoder.EncodeOne(in task, nowMs) : null;
     }
 
-    private static long BytesOf(byte[] command)
+    private long BytesOf(byte[] command)
     {
         var bytes = 0L;
         foreach (var entry in new CreateCommand(command))
-            bytes += TaskGrowth.WithTask(entry.Definition);
+            bytes += GrowthEstimate.OfOnly(state.Tasks, null, entry.Definition);
         return bytes;
     }
 

@@ -68,6 +68,7 @@ internal sealed class ApplyTaskPlanner
 
         // A predecessor is defined before its followers. Deletes come last, and begin at the ends of chains.
         var changed = _tasks.Values.Where(static one => one.Task.Steps.Count > 0).ToArray();
+        var (growth, bytes) = (new GrowthEstimate(_state), 0L);
         foreach (var (item, task) in changed.OrderBy(one =>
             one.Task.Definition.IsEmpty ? (1, -DepthOf(one.Item.Name!)) : (0, DepthOf(one.Item.Name!))))
         {
@@ -77,6 +78,7 @@ internal sealed class ApplyTaskPlanner
                     _plan.Report.Refuse(item, error);
             }
 
+            bytes += growth.Add(task.Before, task.Definition.Span);
             _plan.Report.Add(ChangeOf(item, task));
             _plan.Report.WarnOfEffects(item, warnings.Of(task));
         }
@@ -84,9 +86,8 @@ internal sealed class ApplyTaskPlanner
         // A task with an error of its own would look missing.
         if (_plan.Report.Error is null)
             CheckOrder();
-        return changed.Sum(static one => one.Task.GrowthBytes)
-            + _plan.Batch.Steps.Sum(step => step.SetCalendar is { } calendar
-                && _state.Calendars.Find(calendar.Name) is null ? StoredCalendar.BytesOf(calendar) : 0);
+        return bytes + _plan.Batch.Steps.Sum(step => step.SetCalendar is { } calendar
+            && _state.Calendars.Find(calendar.Name) is null ? StoredCalendar.BytesOf(calendar) : 0);
     }
 
     /// <summary>Logs the warnings that tasks have got. Call this after the batch was applied.</summary>

@@ -4,7 +4,6 @@ using XCron.Daemon.Contract;
 using XCron.Daemon.Definitions;
 using XCron.Daemon.Json;
 using XCron.Daemon.Tasks.Commands;
-using XCron.Daemon.Tasks.Rules;
 using XCron.Raft;
 
 namespace XCron.Daemon.Operations.Tasks;
@@ -115,7 +114,7 @@ internal sealed class CreateTasksOperation(
 
     private bool EncodeEach(ref StrictJson json, ArrayBufferWriter<byte> tasks, Batch batch)
     {
-        var nowMs = state.NowMs;
+        var (nowMs, growth) = (state.NowMs, new GrowthEstimate(state.Tasks));
         while (json.NextElement())
         {
             var place = batch.Count++;
@@ -132,7 +131,7 @@ internal sealed class CreateTasksOperation(
             else if (error is { MayBeRepeatedCreate: true })
                 batch.Late.Add((place, new LateCreate(atStart.SkipValue().ToArray(), error)));
             if (error is null)
-                batch.Memory.Hold(TaskGrowth.WithTask(CreateCommandEncoder.Append(tasks, in task, nowMs)));
+                batch.Memory.Hold(growth.Add(null, CreateCommandEncoder.Append(tasks, in task, nowMs)));
             else
                 batch.Settled.Add(place, CreateOutcome.Of(error));
             if (isRead)

@@ -3,7 +3,6 @@ using XCron.Daemon.Contract;
 using XCron.Daemon.Definitions;
 using XCron.Daemon.Tasks.Accounts;
 using XCron.Daemon.Tasks.Commands;
-using XCron.Daemon.Tasks.Rules;
 using XCron.Daemon.Tasks.Store;
 using XCron.Proto.Tasks;
 
@@ -126,7 +125,4 @@ internal sealed record PlannedTask(TaskRecord? Before, ByteString Definition, Li
     public long NextDueMs { get; init; }
 
     public bool IsPaused { get; init; }
-
-    /// <summary>About how much more memory the task needs afterwards.</summary>
-    public long GrowthBytes => TaskGrowth.OfChange(Before, Definition.Span);
 }

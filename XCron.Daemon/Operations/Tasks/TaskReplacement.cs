@@ -63,7 +63,7 @@ internal sealed class TaskReplacement(
             return CreateOutcome.OfExisting(before!.Id).WithWarnings(state, warningLog, definition.Span);
 
         using var memory = new MemoryReservation(budget);
-        if (memory.AddAll(planned.GrowthBytes) is { } noMemory)
+        if (memory.AddAll(GrowthEstimate.OfOnly(state.Tasks, before, definition.Span)) is { } noMemory)
             return noMemory;
 
         // Other tasks of a createTasks are written by now, so this must be the error of one task.

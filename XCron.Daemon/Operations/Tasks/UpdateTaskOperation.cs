@@ -6,7 +6,6 @@ using XCron.Daemon.Schedules;
 using XCron.Daemon.Tasks;
 using XCron.Daemon.Tasks.Accounts;
 using XCron.Daemon.Tasks.Commands;
-using XCron.Daemon.Tasks.Rules;
 using XCron.Daemon.Tasks.Store;
 using XCron.Daemon.Tasks.Tables;
 using XCron.Proto.Tasks;
@@ -53,7 +52,7 @@ internal sealed class UpdateTaskOperation(
             return ChangePresenter.Of(record.ToChangeResult(), TaskWarnings.Of(record.Definition));
 
         using var memory = new MemoryReservation(budget);
-        if (memory.Add(TaskGrowth.OfChange(record, update.Definition.Span)) is { } noMemory)
+        if (memory.AddAll(GrowthEstimate.OfOnly(state.Tasks, record, update.Definition.Span)) is { } noMemory)
             return noMemory;
 
         var effects = ChangeWarnings.OfOnly(state, new(record, update.Definition, [new() { Update = update }])

@@ -19,6 +19,7 @@ internal static class TaskGrowth
     private const int EarlierRun = 37;
     private const int Token = 18;
     private const int AfterRun = 36;
+    private const int PauseTag = 3;
 
     /// <summary>A run that waits in a follower, with its share of the old frames in its page.</summary>
     private const int WaitingRun = 100;
@@ -46,8 +47,13 @@ internal static class TaskGrowth
         // A run with a long error must not use up what is reserved for the runs after it.
         var earlierRuns = Math.Max(0, record.RunCount + record.MissedCount - 1);
         var earlierBytes = record.History?.Earlier.Length ?? 0;
-        var later = OfPeriodic(record.Definition, record.IsFollower, earlierRuns, earlierBytes, record.Ledger);
-        return bytes + Math.Max(0, later - (record.IsFollower ? WaitingRun * (record.Runs?.Count ?? 0) : 0));
+        var later = OfPeriodic(
+            record.Definition, record.IsFollower, earlierRuns, earlierBytes, record.Ledger?.Terms,
+            record.Ledger?.Debts.Length ?? 0);
+        bytes += Math.Max(0, later - (record.IsFollower ? WaitingRun * (record.Runs?.Count ?? 0) : 0));
+
+        // A pause works when memory is full. It lives on what is reserved for the runs that it holds back.
+        return record.Pause is { } pause ? Math.Max(Timer, bytes - pause.CalculateSize() - PauseTag) : bytes;
     }
 
     /// <summary>For a task that <see cref="TaskRecord.IsNew"/>.</summary>
@@ -55,30 +61,27 @@ internal static class TaskGrowth
         Timer + FirstRun + OfPeriodic(definition, isFollower: false, earlierRuns: 0, earlierBytes: 0);
 
     /// <summary>About all the memory that a task with this definition will count for; 0 for an empty one.</summary>
-    public static long WithTask(ReadOnlySpan<byte> definition)
+    /// <param name="definition">The definition.</param>
+    /// <param name="inherited">The watch that it has from its predecessor, if it is a follower.</param>
+    public static long WithTask(ReadOnlySpan<byte> definition, WatchTerms inherited = default)
     {
         if (definition.IsEmpty)
             return 0;
         var isFollower = EncodedDefinition.TypeOf(definition) == TaskType.Periodic
             && EncodedDefinition.AfterOf(definition) is not null;
         return NewRecord + definition.Length + Timer + FirstRun
-            + OfPeriodic(definition, isFollower, earlierRuns: 0, earlierBytes: 0);
+            + OfPeriodic(definition, isFollower, earlierRuns: 0, earlierBytes: 0, isFollower ? inherited : null);
     }
 
-    /// <summary>About how much more memory a task counts for with a new definition. It can be negative.</summary>
+    /// <summary>After an update, each run that has begun keeps the old body beside the new one.</summary>
     /// <param name="before">The task, or null if it is new.</param>
     /// <param name="definition">Empty if the task is deleted.</param>
-    public static long OfChange(TaskRecord? before, ReadOnlySpan<byte> definition)
+    public static long OfKeptBodies(TaskRecord? before, ReadOnlySpan<byte> definition)
     {
-        var bytes = WithTask(definition) - WithTask(before?.Definition);
-
-        // The tasks that follow it directly will be watched too.
-        if (before is { Ledger: null, Followers.Length: > 0 and var followers } && !definition.IsEmpty)
-            bytes += (long)followers * OfLedger(EncodedDefinition.WatchOf(definition), debts: 0);
         if (before?.Runs is null || definition.IsEmpty)
-            return bytes;
+            return 0;
 
-        // Each run that has begun keeps the old body beside the new one.
+        var bytes = 0L;
         var body = EncodedDefinition.BodyOf(before.Definition);
         foreach (var run in body.SequenceEqual(EncodedDefinition.BodyOf(definition)) ? [] : before.Runs.AsSpan())
             bytes += run is { Body: null, IsUntouched: false } ? body.Length : 0;
@@ -86,14 +89,15 @@ internal static class TaskGrowth
     }
 
     private static long OfPeriodic(
-        ReadOnlySpan<byte> definition, bool isFollower, long earlierRuns, int earlierBytes, Ledger? ledger = null)
+        ReadOnlySpan<byte> definition, bool isFollower, long earlierRuns, int earlierBytes, WatchTerms? inForce = null,
+        int debts = 0)
     {
         if (EncodedDefinition.TypeOf(definition) != TaskType.Periodic)
             return 0;
 
         // Twice the size, because a task that changes often has old frames that are not removed yet.
         var (keptRuns, isAsync, hasSet, watch) = EncodedDefinition.SizeTermsOf(definition);
-        watch = ledger?.Terms ?? watch;
+        watch = inForce ?? watch;
         var run = EarlierRun + (isAsync ? Token : 0) + (isFollower ? AfterRun : 0)
             + (isAsync && watch.WithinMs != 0 ? Ledger.MaxMessageBytes : 0);
         var room = keptRuns - 1;
@@ -101,7 +105,7 @@ internal static class TaskGrowth
 
         // A follower cannot refuse the runs of its predecessor. While they wait, they leave the history as it is.
         return Math.Max(2 * ((room * run) - usedBytes), isFollower ? OpenRuns.MaxWaiting * WaitingRun : 0)
-            + (hasSet ? TableEntry : 0) + OfLedger(watch, ledger?.Debts.Length ?? 0)
+            + (hasSet ? TableEntry : 0) + OfLedger(watch, debts)
             + (watch.WithinMs != 0 || isFollower ? OfOrder(definition, isAsync) : 0);
     }
 
