@@ -12,6 +12,8 @@ switch (args)
     case ["fire", var api, var count]:
         await FireProfile.RunAsync(api, int.Parse(count, CultureInfo.InvariantCulture));
         break;
+    case ["backup", .. var options]:
+        return await BackupProfile.RunAsync(options);
     case ["burst", .. var options]:
         return await BurstProfile.RunAsync(options);
     case ["bystanders", .. var options]:

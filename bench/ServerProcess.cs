@@ -44,13 +44,13 @@ internal sealed class ServerProcess : IDisposable
     }
 
     /// <summary>Starts a cluster of daemons. Uses the JIT build if no binary is given.</summary>
-    public static ServerProcess[] Daemons(int count, string? binary = null)
+    public static ServerProcess[] Daemons(int count, string? binary = null, params string[] more)
     {
         var ports = FreePorts(count * 3);
         var peers = string.Join(',', Enumerable.Range(0, count).Select(i => $"127.0.0.1:{ports[i * 3 + 2]}"));
         var daemons = new ServerProcess[count];
         for (var i = 0; i < count; i++)
-            daemons[i] = StartDaemon(ports[(i * 3)..(i * 3 + 3)], count == 1 ? null : peers, binary);
+            daemons[i] = StartDaemon(ports[(i * 3)..(i * 3 + 3)], count == 1 ? null : peers, binary, more);
         for (var i = 0; i < count; i++)
             daemons[i].Ready($"http://127.0.0.1:{ports[i * 3 + 1]}/readyz");
         return daemons;
@@ -89,13 +89,14 @@ internal sealed class ServerProcess : IDisposable
         _directory.Delete(recursive: true);
     }
 
-    private static ServerProcess StartDaemon(int[] ports, string? peers, string? binary)
+    private static ServerProcess StartDaemon(int[] ports, string? peers, string? binary, string[] more)
     {
         var directory = NewDirectory();
         List<string> arguments =
         [
             "--http_port", $"{ports[0]}", "--monitor_port", $"{ports[1]}", "--peer_port", $"{ports[2]}",
             "--bind", "127.0.0.1", "--raft_dir", Path.Combine(directory.FullName, "data"), "--log.level", "warning",
+            .. more,
         ];
         if (peers is not null)
             arguments.AddRange(["--peer.peer_hosts", peers, "--peer.self", $"127.0.0.1:{ports[2]}"]);

@@ -21,7 +21,7 @@ internal sealed class TaskLoad(HttpClient client, string callbackUrl, int queues
     /// <summary>Creates the tasks and returns how many seconds it took.</summary>
     /// <param name="count">The number of tasks.</param>
     /// <param name="dueSeconds">Returns when the task with the given number is due, in Unix seconds.</param>
-    public async Task<double> RunAsync(int count, Func<int, long> dueSeconds)
+    public async Task<double> RunAsync(int count, Func<int, decimal> dueSeconds)
     {
         var start = TimeProvider.System.GetTimestamp();
         var next = 0;
@@ -51,7 +51,7 @@ internal sealed class TaskLoad(HttpClient client, string callbackUrl, int queues
         }
     }
 
-    private async Task CreateBatchAsync(int first, int count, Func<int, long> dueSeconds)
+    private async Task CreateBatchAsync(int first, int count, Func<int, decimal> dueSeconds)
     {
         var batch = new StringBuilder("{\"tasks\":[");
         for (var i = first; i < first + count; i++)

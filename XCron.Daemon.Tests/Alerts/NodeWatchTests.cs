@@ -1,6 +1,7 @@
 using Microsoft.Extensions.Logging.Abstractions;
 using XCron.Daemon.Alerts;
 using XCron.Daemon.Callbacks;
+using XCron.Daemon.Diagnostics;
 using XCron.Daemon.Schedules;
 using XCron.Daemon.Tasks;
 using XCron.Daemon.Tasks.Commands;
@@ -21,6 +22,7 @@ internal sealed class NodeWatchTests
     private readonly NodeWatch _watch;
     private readonly NodeWatch _watchOfNobody;
     private string? _missed;
+    private BackupFigures? _backups;
     private bool _isUpToDate = true;
     private long _overdueMs;
     private double? _freeDisk = 0.5;
@@ -32,7 +34,7 @@ internal sealed class NodeWatchTests
         var figures = new NodeFigures
         {
             OldestOverdueMs = () => _overdueMs, FreeDiskShare = () => _freeDisk, Members = () => _members,
-            MissedServices = () => _missed, IsUpToDate = () => _isUpToDate,
+            MissedServices = () => _missed, IsUpToDate = () => _isUpToDate, Backups = () => _backups,
         };
         var options = new AlertOptions { To = [Address] };
         _watch = new NodeWatch(
@@ -53,6 +55,20 @@ internal sealed class NodeWatchTests
         Assert.That(await TurnAsync(59_000), Has.Length.EqualTo(1));
         Assert.That(await TurnAsync(0), Is.Empty);
         Assert.That(_log.Tasks.Alerts.News, Is.EqualTo(2));
+    }
+
+    [TestCase(true)]
+    [TestCase(false)]
+    public async Task Two_failed_backups_are_an_incident_that_a_restart_does_not_end(bool areSwitchedOff)
+    {
+        _backups = new() { Failures = 1, Error = "no space" };
+        Assert.That(await TurnAsync(), Is.Empty);
+        _backups = _backups with { Failures = 2 };
+        Assert.That(await TurnAsync(), Is.EqualTo(["backup_failing a:1: no space"]));
+        _backups = new();
+        Assert.That(await TurnAsync(), Has.Length.EqualTo(1));
+        _backups = areSwitchedOff ? null : new() { Works = true };
+        Assert.That(await TurnAsync(), Is.Empty);
     }
 
     [Test]

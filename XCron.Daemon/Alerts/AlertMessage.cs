@@ -91,6 +91,7 @@ internal sealed class AlertMessage
         _ when incident.IsOfTask() => $"tasks/{incident.Subject}?at={UnixTime.Format(incident.ScheduledMs)}",
         IncidentKind.MoreFailing => "failures",
         IncidentKind.CalendarEnding => "calendars",
+        IncidentKind.MemoryNearlyFull => "alerts",
         _ => "cluster",
     });
 
@@ -115,6 +116,7 @@ internal sealed class AlertMessage
     {
         var listed = Incidents.Take(MaxListedInShort).Select(static incident =>
             incident.Kind is IncidentKind.TaskFailing or IncidentKind.MoreFailing or IncidentKind.NodeCannotReach
+                or IncidentKind.BackupFailing or IncidentKind.MemoryNearlyFull
                 ? new Incident(incident) { Detail = "", WorkDetail = "", Answer = "" }
                 : incident);
         var refused = Say("this address refused an alert; see xcron status", "此地址拒收了一条告警，请查看 xcron status");
@@ -183,6 +185,7 @@ internal sealed class AlertMessage
             incident.Name.Length > 0 ? incident.Name : $"{Say("task", "任务")} {incident.Subject}",
         IncidentKind.MoreFailing => Say("further tasks", "其他任务"),
         IncidentKind.CalendarEnding => $"{Say("calendar", "日历")} {incident.Name}",
+        IncidentKind.MemoryNearlyFull => Say("the memory for tasks", "任务内存"),
         _ => $"{Say("node", "节点")} {incident.Name}",
     };
 
@@ -206,6 +209,10 @@ internal sealed class AlertMessage
         (IncidentKind.NodeCannotReach, true) => Say("no longer misses a service", "不再有无法访问的服务"),
         (IncidentKind.SettingsDiffer, false) => Say("has settings that differ", "的配置与其他节点不一致"),
         (IncidentKind.SettingsDiffer, true) => Say("has the same settings as the others again", "的配置已恢复一致"),
+        (IncidentKind.BackupFailing, false) => Say("fails to write backups", "的备份失败"),
+        (IncidentKind.BackupFailing, true) => Say("no longer fails to write backups", "的备份不再失败"),
+        (IncidentKind.MemoryNearlyFull, false) => Say("is nearly full", "即将用尽"),
+        (IncidentKind.MemoryNearlyFull, true) => Say("has room again", "已恢复充足"),
         (IncidentKind.CalendarEnding, false) =>
             Say($"has dates only through {incident.Detail}", $"的日期只到 {incident.Detail}"),
         (IncidentKind.CalendarEnding, true) => Say("was extended, or is no longer used", "已延长或不再被使用"),
@@ -220,6 +227,7 @@ internal sealed class AlertMessage
             { Detail: NodeWatch.Removed } => "已不再是集群成员",
             { Kind: IncidentKind.RunsLate } => $"最久的已迟到 {number} 秒",
             { Kind: IncidentKind.DiskNearlyFull } => $"剩余 {number}%",
+            { Kind: IncidentKind.MemoryNearlyFull, Detail: not "" } => MemoryWatch.InChinese(incident.Detail),
             _ => incident.Detail,
         });
     }

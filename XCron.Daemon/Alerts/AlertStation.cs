@@ -22,6 +22,7 @@ internal sealed class AlertStation
     private readonly NodeWatch _watch;
     private readonly AddressWatch _addresses;
     private readonly CalendarWatch _calendars;
+    private readonly MemoryWatch _memory;
     private readonly DebtWatch _debts;
     private readonly Reminders _reminders;
     private readonly Heartbeat _heartbeat;
@@ -57,6 +58,7 @@ internal sealed class AlertStation
         _addresses = new AddressWatch(
             tasks, replica, self, options, node => figures.Members().Any(member => member.Id == node), time);
         _calendars = new CalendarWatch(tasks, replica, self, options, time);
+        _memory = new MemoryWatch(tasks, replica, self, figures.TaskMemoryLimit, time);
         _debts = new DebtWatch(tasks, replica, self, time);
         _reminders = new Reminders(tasks, replica, self, options, time);
         _heartbeat = new Heartbeat(options, tasks, replica, self, send, time, logger);
@@ -90,6 +92,7 @@ internal sealed class AlertStation
         Guard("Watching the nodes").RepeatAsync(_watch.TurnAsync, interval, stopping),
         Guard("Listing the alert addresses").RepeatAsync(IfUpToDate(_addresses.TurnAsync), interval, stopping),
         Guard("Watching the calendars").RepeatAsync(IfUpToDate(_calendars.TurnAsync), interval, stopping),
+        Guard("Watching the memory").RepeatAsync(IfUpToDate(_memory.TurnAsync), interval, stopping),
         Guard("Watching done_within").RepeatAsync(IfUpToDate(() => _debts.TurnAsync(stopping)), interval, stopping),
         Guard("Reminding of incidents").RepeatAsync(IfUpToDate(_reminders.TurnAsync), interval, stopping),
         Guard("Requesting heartbeat_url").RepeatAsync(() => _heartbeat.TurnAsync(stopping), interval, stopping),

@@ -1,4 +1,5 @@
 using System.Globalization;
+using XCron.Daemon.Diagnostics;
 using XCron.Daemon.Tasks;
 using XCron.Daemon.Tasks.Commands;
 using XCron.Daemon.Tasks.Tables;
@@ -34,6 +35,7 @@ internal sealed class NodeWatch(
     private static readonly TimeSpan DifferAfter = TimeSpan.FromMinutes(5);
 
     private const double NearlyFull = 0.10;
+    private const int FailedBackups = 2;
 
     // The limits for the end of an incident are different from those for its beginning. Otherwise, a value near the
     // limit would cause a message every minute.
@@ -107,6 +109,9 @@ internal sealed class NodeWatch(
         if (!tasks.Version.Has(Rule.MoreNodeIncidents))
             yield break;
 
+        var backups = figures.Backups() ?? new() { Works = true };
+        yield return new(IncidentKind.BackupFailing, backups.Failures >= FailedBackups, backups.Works, backups.Error);
+
         var missed = figures.MissedServices();
         yield return new(IncidentKind.NodeCannotReach, missed is not null, missed is null, missed ?? "");
         if (figures.OddSettings() is { } odd)
@@ -178,6 +183,12 @@ internal sealed record NodeFigures
 
     /// <summary>The names of the settings in which this node differs from the others. Null if unknown.</summary>
     public Func<IReadOnlyList<string>?> OddSettings { get; init; } = static () => null;
+
+    /// <summary>Null if this node writes no backups.</summary>
+    public Func<BackupFigures?> Backups { get; init; } = static () => null;
+
+    /// <summary>How many bytes the tasks may use: the lowest limit in the cluster.</summary>
+    public Func<long> TaskMemoryLimit { get; init; } = static () => long.MaxValue;
 
     /// <summary>False while the state of this node can be stale, including which shards it owns.</summary>
     public Func<bool> IsUpToDate { get; init; } = static () => true;

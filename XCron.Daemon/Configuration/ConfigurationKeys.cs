@@ -229,6 +229,21 @@ internal static class ConfigurationKeys
         IsReloadable = true,
     };
 
+    public static readonly TypedKey<string> BackupTo = new("backup.to", Defaults.Backup.To, ValueKinds.BackupStore(),
+        "Where this node writes backups by itself. They contain the secrets in the headers of callbacks. A bucket "
+        + "needs the variables AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, and at AWS also AWS_REGION. Empty: no "
+        + "backups.");
+
+    public static readonly TypedKey<TimeSpan> BackupEvery = new("backup.every", Defaults.Backup.Every,
+        ValueKinds.Seconds(1, 31 * 86_400), "Seconds between two backups of this node.");
+
+    public static readonly TypedKey<int> BackupKeep = new("backup.keep", Defaults.Backup.Keep,
+        ValueKinds.WholeNumber(1, 10_000),
+        "How many of its own backups this node keeps. It never deletes those of another node or cluster.");
+
+    public static readonly TypedKey<string> S3Endpoint = new("backup.s3_endpoint", Defaults.Backup.S3Endpoint,
+        ValueKinds.OptionalEndpoint(), "The URL of another store that speaks S3. Empty: AWS.");
+
     public static readonly TypedKey<IReadOnlyList<ApiKeyHash>> ApiKeys = new("auth.api_keys", Defaults.Auth.ApiKeys,
         ValueKinds.ApiKeys(),
         "Hashes of the API keys: \"ROLE:sha256:HASH\", or \"ROLE:LABEL:sha256:HASH\" with a label for [log] audit. The "
@@ -278,8 +293,9 @@ internal static class ConfigurationKeys
         "The least severe messages to log.");
 
     public static readonly TypedKey<bool> Audit = new("log.audit", Defaults.Log.Audit, ValueKinds.Flag(),
-        "Whether to log every call that can change something, at any log level. The log then has the path, the label "
-        + "of the API key, the client's address and the response, which contains the ids of the tasks.");
+        "Whether to log every call that can change something, and every download of a backup or an export, at any log "
+        + "level. The log then has the path, the label of the API key, the client's address and the response, which "
+        + "contains the ids of the tasks.");
 
     public static readonly TypedKey<bool> Runs = new("log.runs", Defaults.Log.Runs, ValueKinds.Flag(),
         "Whether to log one line for each finished run, at the level info. One node of the cluster writes it.");
@@ -293,6 +309,7 @@ internal static class ConfigurationKeys
         Self, SharedSecret, ElectionTimeout, HeartbeatInterval, SegmentBytes, SnapshotLogBytes, MaxConcurrent,
         MaxPerHost, HandOver, Allow, Deny, Proxy, ProxyHosts, SigningSecrets, TargetCa, ClientCert, ClientKey,
         AlertsTo, LateAfter, RemindAfter, HeartbeatUrl, ConsoleUrl, AlertLanguage,
+        BackupTo, BackupEvery, BackupKeep, S3Endpoint,
         ApiKeys, Open, AllowedHosts, PeerCert, PeerKey, PeerCa, HttpCert, HttpKey, Level, Audit, Runs,
     ];
 

@@ -1,5 +1,6 @@
 using System.Net;
 using XCron.Daemon.Alerts;
+using XCron.Daemon.Backups;
 using XCron.Daemon.Callbacks;
 using XCron.Daemon.Diagnostics;
 using XCron.Daemon.Schedules;
@@ -63,7 +64,7 @@ internal static class ConfigurationLoader
         if (errors.Count == 0)
             errors.AddRange(OptionsRules.Broken(values));
         if (errors.Count == 0 && recover is null)
-            errors.AddRange(MachineRules.Broken(values, environment));
+            errors.AddRange([.. MachineRules.Broken(values, environment), .. BackupRules.Broken(values, environment)]);
         if (errors.Count > 0)
             return new ConfigurationOutcome.Refused(errors);
 
@@ -209,6 +210,16 @@ internal static class ConfigurationLoader
             Language = values.Get(ConfigurationKeys.AlertLanguage),
             Env = values.Get(ConfigurationKeys.Env),
             Zone = zone,
+        },
+        Backup = new BackupOptions
+        {
+            To = values.Get(ConfigurationKeys.BackupTo) is var to && (to.Length == 0 || BackupOptions.IsBucket(to))
+                ? to
+                : Path.GetFullPath(to, environment.WorkingDirectory),
+            Every = values.Get(ConfigurationKeys.BackupEvery),
+            Keep = values.Get(ConfigurationKeys.BackupKeep),
+            S3Endpoint = values.Get(ConfigurationKeys.S3Endpoint),
+            Aws = new AwsVariables(environment.Environment),
         },
         Auth = new AuthSection
         {

@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Net;
 using System.Numerics;
 using XCron.Daemon.Alerts;
+using XCron.Daemon.Backups;
 using XCron.Daemon.Callbacks;
 using XCron.Daemon.Http;
 using XCron.Daemon.Schedules;
@@ -140,6 +141,16 @@ internal static class ValueKinds
             "empty, or an http URL without a path, such as \"http://proxy:3128\"",
             raw => raw.Text is "" || (Uri.TryCreate(raw.Text, UriKind.Absolute, out var url)
                 && url is { Scheme: "http", PathAndQuery: "/", Fragment: "", Port: > 0 }) ? raw.Text : null,
+            Quote);
+
+    public static ValueKind<string> BackupStore() =>
+        Of(BackupOptions.Expectation, raw => raw.Text is { } text && BackupOptions.IsValid(text) ? text : null, Quote);
+
+    public static ValueKind<string> OptionalEndpoint() =>
+        Of(
+            "empty, or an http or https URL without a user or a query, such as \"https://s3.example.com\"",
+            raw => raw.Text is "" || (Uri.TryCreate(raw.Text, UriKind.Absolute, out var url)
+                && url is { Scheme: "http" or "https", UserInfo: "", Query: "", Fragment: "" }) ? raw.Text : null,
             Quote);
 
     public static ValueKind<string> Prefix() =>

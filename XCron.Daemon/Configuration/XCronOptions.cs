@@ -1,5 +1,6 @@
 using System.Net;
 using XCron.Daemon.Alerts;
+using XCron.Daemon.Backups;
 using XCron.Daemon.Callbacks;
 using XCron.Daemon.Http;
 using XCron.Daemon.Schedules;
@@ -59,6 +60,8 @@ internal sealed class XCronOptions
     public CallbackSection Callback { get; init; } = new();
 
     public AlertOptions Alerts { get; init; } = new();
+
+    public BackupOptions Backup { get; init; } = new();
 
     public AuthSection Auth { get; init; } = new();
 

@@ -98,6 +98,18 @@ internal sealed record MemberResponse
 
     [Description("The names of the settings that must agree, and in which it differs from the other nodes.")]
     public IEnumerable<string>? SettingsDiffer { get; init; }
+
+    [Description("Its automatic backups, if it writes any and has answered.")]
+    public MemberBackups? Backups { get; init; }
+}
+
+internal sealed record MemberBackups
+{
+    [Description("The moment of its newest backup.")]
+    public required Moment? Newest { get; init; }
+
+    [Description("Why its last backup failed.")]
+    public string? Error { get; init; }
 }
 
 internal sealed record MachineResponse

@@ -66,6 +66,8 @@ internal sealed class FindingText(Func<Moment, string> brief, Func<Moment, strin
             "node_cannot_reach" => $"Node {name} cannot reach {detail}{end}",
             "runs_late" => $"Node {name} sends runs late ({detail}){end}",
             "disk_nearly_full" => $"The disk of {name} is nearly full ({detail}){end}",
+            "backup_failing" => $"The backups of {name} fail ({detail}){end}",
+            "memory_nearly_full" => $"The memory for tasks is nearly full{end} They use {detail}.",
             "calendar_ending" => $"Calendar {name} has dates only through {detail}{end}",
             _ => found.Message ?? $"Incident {found.Kind}: {$"{name} {detail}".Trim()}{end}",
         };

@@ -168,6 +168,15 @@ internal static partial class DaemonTrace
     [LoggerMessage(214, LogLevel.Error, "The configuration could not be reloaded because of a bug in xcron")]
     public static partial void ReloadFailed(this ILogger logger, Exception defect);
 
+    [LoggerMessage(180, LogLevel.Information, "Wrote the backup {Name} to {Store} in {Seconds:0.0} s")]
+    public static partial void BackupWritten(this ILogger logger, string name, string store, double seconds);
+
+    [LoggerMessage(181, LogLevel.Warning, "A backup to {Store} failed: {Why}")]
+    public static partial void BackupFailed(this ILogger logger, string store, string why, Exception? defect);
+
+    [LoggerMessage(182, LogLevel.Warning, "Unfinished backups, if there are any, could not be removed: {Why}")]
+    public static partial void UnfinishedBackupsStay(this ILogger logger, string why);
+
     [LoggerMessage(300, LogLevel.Error, "Request {Uuid} to {Path} failed")]
     public static partial void RequestFailed(this ILogger logger, string uuid, string path, Exception exception);
 

@@ -23,6 +23,7 @@ internal sealed class ClusterView(
     SharedSettings settings,
     string httpAddress,
     Func<MachineFigures> machine,
+    Func<BackupFigures?> backups,
     TimeProvider time)
     : IClusterView
 {
@@ -42,6 +43,7 @@ internal sealed class ClusterView(
         FreeDiskShare = () => (double?)machine().DiskFreeBytes / machine().DiskTotalBytes,
         IsUpToDate = () => readiness.IsUpToDate,
         OddSettings = () => raft.IsAlone ? [] : poll.FindOddSettings(),
+        Backups = backups,
         Members = () =>
         [
             .. (raft.Status?.Membership.Members ?? []).Select(one => new MemberHealth(
@@ -69,6 +71,9 @@ internal sealed class ClusterView(
             FollowsLog = readiness.FollowsLog,
             Links = { poll.Links },
             OddSettings = { poll.FindOddSettings() ?? [] },
+            Backups = backups() is { } own
+                ? new BackupCondition { NewestMs = own.Newest?.ToUnixTimeMilliseconds() ?? 0, Error = own.Error }
+                : null,
         },
     };
 
@@ -155,6 +160,9 @@ internal sealed class ClusterView(
                 : isUp && readiness.IsUpToDate && !Renews(member.Id) ? "it writes nothing to the log"
                 : null,
             OddSettings = condition?.OddSettings ?? [],
+            Backups = condition?.Backups is { } own
+                ? new MemberBackups { Newest = Moment.OrNull(own.NewestMs), Error = ResponseValue.OrNull(own.Error) }
+                : null,
         };
     }
 

@@ -1,4 +1,5 @@
 using XCron.Daemon.Alerts;
+using XCron.Daemon.Backups;
 using XCron.Daemon.Cluster;
 using XCron.Daemon.Configuration;
 using XCron.Daemon.Diagnostics;
@@ -87,6 +88,16 @@ internal static class MeterWiring
         metrics.ObserveGauge(
             "xcron.up_to_date", "{node}", "0 while the state of this node can be stale, otherwise 1.",
             () => readiness.IsUpToDate ? 1 : 0);
+    }
+
+    public static void Observe(DaemonMetrics metrics, BackupStation? backups, TimeProvider time)
+    {
+        metrics.ObserveGauge(
+            "xcron.backup.age", "s", "The age of this node's newest automatic backup.",
+            () => (time.GetUtcNow() - backups?.Figures.Newest)?.TotalSeconds);
+        metrics.ObserveGauge(
+            "xcron.backup.failures", "{backup}", "Automatic backups of this node that have failed in a row.",
+            () => backups?.Figures.Failures ?? 0L);
     }
 
     public static void Observe(DaemonMetrics metrics, Reloader reloader) => metrics.ObserveGauge(

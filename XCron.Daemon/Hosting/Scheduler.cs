@@ -1,4 +1,5 @@
 using XCron.Daemon.Alerts;
+using XCron.Daemon.Backups;
 using XCron.Daemon.Cluster;
 using XCron.Daemon.Configuration;
 using XCron.Daemon.Contract;
@@ -48,6 +49,9 @@ internal sealed class Scheduler : IAsyncDisposable
     private readonly AlertStation _alerts;
     private readonly Handover _handover;
     private readonly TestCalls _tests;
+
+    // Null if this node writes no backups.
+    private readonly BackupStation? _backups;
 
     // Null until the node runs. Requests can arrive before that.
     private volatile MemberChanges? _changes;
@@ -110,8 +114,11 @@ internal sealed class Scheduler : IAsyncDisposable
         _poll = new PeerPoll(_raft, around.Dialer, options.Peer.SharedSecret, _settings, around.LookInterval, _time);
         _clusterView = new ClusterView(
             _raft, _state, _liveness, Readiness, _poll, _settings, PartOptions.HttpAddress(options), around.Machine,
-            _time);
-        var figures = _clusterView.ForAlerts(_firing) with { MissedServices = () => _handover.MissedServices };
+            () => _backups?.Figures, _time);
+        var figures = _clusterView.ForAlerts(_firing) with
+        {
+            MissedServices = () => _handover.MissedServices, TaskMemoryLimit = () => _memory.LimitBytes,
+        };
         _alerts = new AlertStation(
             _state, _replica, Session, options.Alerts, figures, _firing.SendAsync, _time, _logger);
         _tests = new TestCalls(_firing, _alerts, _raft, around.Dialer, around.Peer, _time);
@@ -126,6 +133,7 @@ internal sealed class Scheduler : IAsyncDisposable
         };
         ApiParts = ApiPartsOf(options);
         Api = new ApiEndpoints(ApiParts);
+        _backups = options.Backup.To.Length > 0 ? BackupsOf(options.Backup) : null;
         Connect();
     }
 
@@ -153,6 +161,7 @@ internal sealed class Scheduler : IAsyncDisposable
         MeterWiring.Observe(metrics, node, _state, _firing, meters, machine, _liveness, _memory);
         MeterWiring.Observe(metrics, _state, _alerts);
         MeterWiring.Observe(metrics, ApiParts, Readiness);
+        MeterWiring.Observe(metrics, _backups, _time);
     }
 
     public void DropTokens() => _firingOptions.Sender.Accounts.DropTokens();
@@ -206,6 +215,7 @@ internal sealed class Scheduler : IAsyncDisposable
             new TurnGuard("Asking the other nodes", _time, _logger)
                 .RepeatAsync(() => _poll.TurnAsync(stopping), _around.LookInterval, stopping),
             Api.Reports.RunAsync(stopping),
+            .. _backups is null ? [] : (Task[])[_backups.RunAsync(_around.LookInterval, stopping)],
         ];
         Readiness.Stage = null;
         return loops;
@@ -274,6 +284,22 @@ internal sealed class Scheduler : IAsyncDisposable
         {
             IsOn = _options.Callback.HandOver,
         };
+    }
+
+    private BackupStation BackupsOf(BackupOptions backup)
+    {
+        return new BackupStation(
+            backup, Open, ApiParts.State, () => Readiness.IsUpToDate && _time.Settled.IsCompleted, _logger);
+
+        BackupSeries Open() => new(
+            BackupOptions.IsBucket(backup.To)
+                ? S3Store.Open(backup)
+                : new DirectoryStore(backup.To, _options.RaftDir, LogReserveBytes),
+            BackupName.PrefixOf(_raft.Membership.ClusterId, Session.Node),
+            _logger);
+
+        // The next snapshot, and the log until then.
+        long LogReserveBytes() => _state.TaskBytes + _options.Raft.SnapshotLogBytes + _options.Raft.SegmentBytes;
     }
 
     private IEnumerable<Member> LiveOthers() => _raft.Membership.Members

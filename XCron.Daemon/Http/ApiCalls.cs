@@ -301,7 +301,7 @@ internal static class ApiCalls
             Binding = Pipeline.Stream(
                 HttpMethods.Get,
                 ExportEndpoint.Parameters,
-                static scope => new ExportEndpoint(scope.State, scope.Settings, isBackup: false)),
+                static scope => new ExportEndpoint(scope.State, scope.Settings, scope.Audit, isBackup: false)),
             ServesPrefix = true,
             Lines = TaskLineKind.Instance.Fields,
             Codes = [ApiCode.NoLeader, ApiCode.Overloaded],
@@ -313,7 +313,7 @@ internal static class ApiCalls
             Binding = Pipeline.Stream(
                 HttpMethods.Get,
                 ExportEndpoint.Parameters,
-                static scope => new ExportEndpoint(scope.State, scope.Settings, isBackup: true)),
+                static scope => new ExportEndpoint(scope.State, scope.Settings, scope.Audit, isBackup: true)),
             Lines = BackupFormat.Fields,
             Codes = [ApiCode.NoLeader, ApiCode.Overloaded],
         });

@@ -11,7 +11,7 @@ namespace XCron.Daemon.Http;
 
 /// <summary>
 /// Logs every call that can change something, with the client, the response, the names of the tasks and of the fields
-/// that changed. The log is written before the response is sent.
+/// that changed, and every download of a backup or an export. The log is written before the response is sent.
 /// </summary>
 internal sealed partial class AuditTrail(ApiKeys keys, ILogger logger)
 {
@@ -47,6 +47,11 @@ internal sealed partial class AuditTrail(ApiKeys keys, ILogger logger)
 
         await sent.Writer.WriteAsync(answer.GetBuffer().AsMemory(0, (int)answer.Length), context.RequestAborted);
     }
+
+    /// <summary>Call this before the first byte, because a download that breaks off has shown secrets too.</summary>
+    public void NoteDownload(HttpContext context, Guid requestId) => logger.Changed(
+        context.Request.Path.Value!, keys.LabelOf(context.Request) ?? NoKey, context.Connection.RemoteIpAddress,
+        requestId, "download");
 
     private static async Task RespondAsync(HttpContext context, Guid requestId, IApiEndpoint endpoint)
     {

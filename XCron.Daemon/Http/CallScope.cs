@@ -24,6 +24,8 @@ internal sealed record CallScope(
 
     public WarningLog Warnings => Parts.Observers.Warnings;
 
+    public AuditTrail? Audit => Parts.Observers.Audit;
+
     public TaskValidator Validator { get; } = new(Parts.State, Parts.Settings);
 
     public ComingRuns Coming { get; } = new(Parts.State.Tasks, Parts.State.Time);

@@ -98,6 +98,9 @@ internal sealed record MemberFigures
 
     /// <summary>The names of the settings in which it does not agree with most nodes.</summary>
     public IReadOnlyList<string> OddSettings { get; init; } = [];
+
+    /// <summary>Null if it writes no automatic backups.</summary>
+    public MemberBackups? Backups { get; init; }
 }
 
 /// <summary>The load of a member's machine.</summary>

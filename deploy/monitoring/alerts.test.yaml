@@ -105,3 +105,14 @@ tests:
       - expr: count by (alertname) (ALERTS{alertstate="firing", severity="critical"})
         eval_time: 8m
         exp_samples: []
+  - name: one backup fails once, and those of another node keep failing
+    interval: 30s
+    input_series:
+      - {series: 'xcron_backup_failures{job="xcron", instance="a:9910"}', values: '0 1x20'}
+      - {series: 'xcron_backup_failures{job="xcron", instance="b:9910"}', values: '0 1 2x20'}
+    alert_rule_test:
+      - alertname: XcronBackupFailing
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: xcron, instance: "b:9910"}
+            exp_annotations: {summary: "The last 2 backups of b:9910 have failed. xcron status says why."}

@@ -62,6 +62,11 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Tasks take {{ $value | humanizePercentage }} of the memory they may take. At 100% new tasks are refused."
+      - alert: XcronBackupFailing
+        expr: xcron_backup_failures{job="xcron"} >= 2
+        labels: {severity: warning}
+        annotations:
+          summary: "The last {{ $value }} backups of {{ $labels.instance }} have failed. xcron status says why."
       - alert: XcronCertificateExpires
         expr: xcron_certificate_expiry_seconds{job="xcron"} < 14 * 86400
         labels: {severity: warning}

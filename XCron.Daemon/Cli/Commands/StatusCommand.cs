@@ -99,6 +99,8 @@ internal static class StatusCommand
                 cluster.CanLose is { } spare && cluster.Members.Count() > 1 ? $"can lose {spare}" : null,
                 cluster.Leader is null ? null : $"leader {cluster.Leader}",
                 versions.Length == 0 ? null : $"version {versions}"));
+            if (BackupOf(cli, cluster) is { } backup)
+                yield return ("backup", backup);
         }
         else
         {
@@ -119,6 +121,17 @@ internal static class StatusCommand
             long Total(double perSecond) => (long)Math.Round(perSecond * rates.Seconds);
         }
     }
+
+    /// <summary>Null if no node that has answered writes backups.</summary>
+    private static string? BackupOf(Invocation cli, ClusterResponse cluster) =>
+        cluster.Members.Where(static member => member.Backups is not null)
+            .MaxBy(static member => member.Backups!.Newest?.UnixMs ?? 0) switch
+        {
+            null => null,
+            { Backups.Newest: { } newest, Host: var host } => $"newest {cli.Times.Relative(newest)}, by {host}",
+            { Backups.Error: { } error } => $"none known: {error}",
+            _ => "none yet",
+        };
 
     private static string Counts(params (long Count, string What)[] counts) =>
         counts.Any(each => each.Count > 0)

@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.Text.Json.Nodes;
+using XCron.Daemon.Contract;
 
 namespace XCron.Daemon.Cli.Files;
 
@@ -13,9 +14,12 @@ internal static class BackupCommand
     private static readonly Argument<string> FileName =
         new("FILE") { Description = "Where to save it. A name that ends in .gz gets compressed" };
 
+    private static readonly Option<bool> Stale =
+        Options.Switch("--stale", "Without a majority, save what one node has");
+
     public static readonly CliCommand Command = new("backup", "Save everything that the cluster stores", RunAsync)
     {
-        Takes = [FileName],
+        Takes = [FileName, Stale],
         Remarks = "An existing file is replaced only by a whole, checked backup. The file has the secrets in the "
             + "headers of callbacks, so only you can read it.",
         Examples = ["xcron backup xcron.jsonl", "xcron backup \"/var/backups/xcron-$(date +%F).jsonl.gz\""],
@@ -24,10 +28,13 @@ internal static class BackupCommand
     private static async Task<int> RunAsync(Invocation cli)
     {
         var path = cli.Get(FileName)!;
-        var saved = await SaveAsync(cli, path);
+        var (saved, isStale) = await SaveAsync(cli, path);
+        if (isStale)
+            cli.Terminal.Warn($"this backup is stale: no majority has confirmed that {cli.Api.Node} has all changes");
         if (cli.IsJson)
         {
             var json = new JsonObject { ["file"] = path, ["dry_run"] = cli.IsDryRun, ["bytes"] = saved.Bytes };
+            json["stale"] = isStale;
             foreach (var (kind, count) in saved.Counts)
                 json[kind] = count;
             cli.Terminal.Json(json.ToJsonString());
@@ -35,22 +42,33 @@ internal static class BackupCommand
         }
 
         var counts = saved.Counts.Reverse().Select(static count => BackupWords.Count(count.Count, count.Kind));
-        cli.Terminal.Line(cli.IsDryRun ? "Would save " : "Saved ", $"{path} ({BackupWords.Size(saved.Bytes)}):");
+        var facts = BackupWords.Size(saved.Bytes) + (isStale ? ", stale" : "");
+        cli.Terminal.Line(cli.IsDryRun ? "Would save " : "Saved ", $"{path} ({facts}):");
         cli.Terminal.Line($"{string.Join(", ", counts)}.");
         return ExitCode.Ok;
     }
 
-    private static async Task<BackupFile.Summary> SaveAsync(Invocation cli, string path)
+    private static async Task<(BackupFile.Summary Saved, bool IsStale)> SaveAsync(Invocation cli, string path)
     {
         try
         {
-            return await TryNodesAsync(cli, path);
+            try
+            {
+                return (await TryNodesAsync(cli, path, isStale: false), false);
+            }
+            catch (ApiException error) when (error.Code == ApiCode.NoLeader && cli.Get(Stale))
+            {
+                return (await TryNodesAsync(cli, path, isStale: true), true);
+            }
         }
         catch (Exception error) when (
             error is CommandException or InvalidDataException or IOException or UnauthorizedAccessException)
         {
             var message = error switch
             {
+                ApiException { Code: ApiCode.NoLeader } when !cli.Get(Stale) =>
+                    "the cluster has no leader or no majority. With --stale, you get what one node has, which can lack "
+                    + "the latest changes",
                 CommandException => error.Message,
                 InvalidDataException => $"the node sent no whole backup: {error.Message}",
                 UnauthorizedAccessException => $"cannot write {path}: you may not create files in its directory",
@@ -65,14 +83,15 @@ internal static class BackupCommand
     }
 
     /// <summary>Each node has a backup of its own moment, so the next one starts from the beginning.</summary>
-    private static async Task<BackupFile.Summary> TryNodesAsync(Invocation cli, string path)
+    private static async Task<BackupFile.Summary> TryNodesAsync(Invocation cli, string path, bool isStale)
     {
         for (var tried = 1; ; tried++)
         {
             try
             {
                 return await BackupFile.SaveAsync(
-                    path, file => DownloadAsync(cli, file), saved => MayReplaceAsync(cli, path, saved), cli.Interrupt);
+                    path, file => DownloadAsync(cli, file, isStale), saved => MayReplaceAsync(cli, path, saved),
+                    cli.Interrupt);
             }
             catch (BrokenOffException error) when (tried < cli.Api.NodeCount)
             {
@@ -82,9 +101,10 @@ internal static class BackupCommand
         }
     }
 
-    private static async Task DownloadAsync(Invocation cli, Stream file)
+    private static async Task DownloadAsync(Invocation cli, Stream file, bool isStale)
     {
-        await using var backup = await cli.Api.OpenAsync(ApiRequest.Get("backup"));
+        var request = ApiRequest.Get("backup", ("consistency", isStale ? "stale" : null));
+        await using var backup = await cli.Api.OpenAsync(request);
         await using var watch = cli.Api.Watch(MaxSilence);
         var step = new byte[StepBytes];
         for (var total = 0L; await ReadAsync(cli, backup, step, watch) is > 0 and var count; total += count)

@@ -61,6 +61,7 @@ internal sealed class ClusterOperation(IClusterView clusterView) : IQueryOperati
         Drained = member.IsDrained,
         NotReady = member.NotReady,
         SettingsDiffer = member.OddSettings.Count == 0 ? null : member.OddSettings,
+        Backups = member.Backups,
     };
 
     private static MachineResponse MachineOf(MachineLoad machine) => new()

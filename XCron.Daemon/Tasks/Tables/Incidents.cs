@@ -15,12 +15,13 @@ internal static class Incidents
         incident.Kind is IncidentKind.TaskFailing or IncidentKind.RunsOutstanding;
 
     /// <summary>Whether its subject is the id of a node.</summary>
-    public static bool IsOfNode(this Incident incident) =>
-        !incident.IsOfTask() && incident.Kind is not (IncidentKind.MoreFailing or IncidentKind.CalendarEnding);
+    public static bool IsOfNode(this Incident incident) => !incident.IsOfTask()
+        && incident.Kind is not (IncidentKind.MoreFailing or IncidentKind.CalendarEnding)
+            and not IncidentKind.MemoryNearlyFull;
 
     /// <summary>Whether a further report replaces the detail of an open incident.</summary>
     public static bool FollowsDetail(this IncidentKind kind) =>
-        kind is IncidentKind.NodeCannotReach or IncidentKind.SettingsDiffer;
+        kind is IncidentKind.NodeCannotReach or IncidentKind.SettingsDiffer or IncidentKind.MemoryNearlyFull;
 }
 
 /// <summary>The names of the kinds in the API and in webhooks.</summary>

@@ -155,6 +155,7 @@ interface Member {
   clock_offset?: number | null;
   machine: Machine | null;
   drained?: boolean;
+  backups?: { newest: string | null };
 }
 
 interface Machine {
@@ -295,7 +296,7 @@ interface Stats {
 /** Something that people are told of, and that is not over. */
 interface Incident {
   kind: 'task_failing' | 'runs_outstanding' | 'more_failing' | 'runs_late' | 'member_gone' | 'disk_nearly_full'
-    | 'calendar_ending' | 'node_cannot_reach' | 'settings_differ';
+    | 'calendar_ending' | 'node_cannot_reach' | 'settings_differ' | 'backup_failing' | 'memory_nearly_full';
   /** The task's, the calendar's, or the node's address. */
   name: string | null;
   title?: string;

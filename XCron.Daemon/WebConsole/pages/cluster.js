@@ -2,7 +2,7 @@
 
 import { may, Question } from '../core/api.js';
 import { h } from '../core/elements.js';
-import { duration, number, text, time } from '../core/language.js';
+import { duration, now, number, text, time } from '../core/language.js';
 import { confirmLoss, say } from '../core/notices.js';
 import { attempt } from '../parts/actions.js';
 import { drawCode } from '../parts/curl.js';
@@ -62,6 +62,7 @@ function drawMember(member, isSelf, share, isNearlyFull) {
   const words = text.cluster;
   const role = member.up ? member.role : 'silent';
   const { machine } = member;
+  const newest = member.backups?.newest;
   const meters = member.up && machine ? [
     drawMeter(words.cpu, machine.cpu, `${Math.round(machine.cpu * 100)} %`),
     drawSpace(words.memory, machine.memory_available, machine.memory_total),
@@ -72,6 +73,7 @@ function drawMember(member, isSelf, share, isNearlyFull) {
     [words.lag, number(member.lag ?? 0)],
     [words.clock, duration(Math.abs(member.clock_offset ?? 0))],
     [words.version, member.version],
+    [words.backup, newest ? duration(Math.max(1, Math.round(now() - Number(newest)))) : Unknown],
   ];
   return [
     h('header', {}, h('h2', {}, member.host), h('span', {},

@@ -47,6 +47,8 @@ export const chinese = {
     clock_wrong: (host, seconds) => `节点 ${host} 的时钟偏差 ${seconds} 秒`,
     settings_differ: host => `节点 ${host} 的配置与其他节点不同`,
     disk_nearly_full: host => `节点 ${host} 的磁盘即将写满`,
+    backup_failing: host => `节点 ${host} 的备份失败`,
+    memory_nearly_full: () => '任务内存即将用尽',
     runs_late: host => `节点 ${host} 的执行迟到`,
     alerts_undeliverable: address => `所有节点都无法把告警发往 ${address}`,
     calendar_ending: (name, day) => `日历 ${name} 的有效期只到 ${day}`,
@@ -348,6 +350,8 @@ export const chinese = {
       calendar_ending: '日历有效期至',
       node_cannot_reach: '无法访问服务',
       settings_differ: '配置与其他节点不同',
+      backup_failing: '备份失败',
+      memory_nearly_full: '内存即将用尽',
     },
   },
 
@@ -356,6 +360,7 @@ export const chinese = {
     summary: (nodes, leader) =>
       nodes === 1 ? '只有一个节点。有三个节点时，失去一个也不受影响。' : `${nodes} 个节点，领导者为 ${leader}`,
     role: { leader: '领导者', follower: '跟随者', candidate: '竞选中', learner: '学习者', silent: '失联' },
+    backup: '最新备份距今',
     self: ' · 提供本页面',
     upSince: '启动于 ',
     silentSince: '失联始于 ',

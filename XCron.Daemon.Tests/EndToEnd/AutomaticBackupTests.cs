@@ -1,0 +1,71 @@
+using XCron.Daemon.Cli;
+using XCron.Daemon.Tests.Backups;
+using XCron.Daemon.Tests.Cli;
+
+namespace XCron.Daemon.Tests.EndToEnd;
+
+[Category("EndToEnd")]
+[Category("Slow")]
+internal sealed class AutomaticBackupTests : DaemonFixture
+{
+    [Test]
+    public async Task A_bucket_that_refuses_is_a_problem_until_it_gets_a_backup_that_restores()
+    {
+        await using var bucket = await FakeBucket.StartAsync();
+        bucket.RefusesParts = true;
+        var node = await Daemons.StartOneAsync(
+            ["--backup.to", "s3://b/", "--backup.s3_endpoint", bucket.Url, "--backup.every", "1"],
+            static daemon =>
+            {
+                daemon.Environment["AWS_EC2_METADATA_DISABLED"] = "true";
+                daemon.Environment["AWS_ACCESS_KEY_ID"] = "id";
+                daemon.Environment["AWS_SECRET_ACCESS_KEY"] = "secret";
+            });
+        await node.CreateOneShotAsync((NowMs / 1000) + 3600, node.HttpAddress);
+
+        await StatusShowsAsync(node, "fail (cannot upload: HTTP 403 AccessDenied)");
+        bucket.RefusesParts = false;
+        await StatusShowsAsync(node, "Everything is all right", "newest ");
+
+        var other = await Daemons.StartOneAsync();
+        var path = Path.Join(node.Directory, "x.jsonl.gz");
+        await File.WriteAllBytesAsync(path, bucket.Objects.Values.First());
+        var restored = await new FakeShell(other.HttpAddress).RunAsync("restore", path, "--yes", "--json");
+        Assert.That(restored.Json.GetProperty("created").GetInt32(), Is.EqualTo(1));
+    }
+
+    [Test]
+    public async Task Without_a_majority_a_stale_backup_is_offered_and_marked()
+    {
+        await Daemons.StartThreeAsync();
+        var (shell, path) = (new FakeShell(Daemons[0].HttpAddress), Path.Join(Daemons[1].Directory, "x.jsonl"));
+        await Daemons[0].CreateOneShotAsync((NowMs / 1000) + 3600, Daemons[0].HttpAddress);
+        var fresh = await shell.RunAsync("backup", path, "--stale");
+        await Daemons[1].KillAsync();
+        await Daemons[2].KillAsync();
+
+        var refused = await shell.RunAsync("backup", path);
+        var stale = await shell.RunAsync("backup", path, "--stale");
+
+        using (Assert.EnterMultipleScope())
+        {
+            Assert.That(fresh.Output, Does.Contain("1 task").And.Not.Contain("stale"));
+            Assert.That((refused.Exit, stale.Exit), Is.EqualTo((ExitCode.Unavailable, ExitCode.Ok)));
+            Assert.That(refused.Errors, Does.Contain("--stale"));
+            Assert.That(stale.Output, Does.Contain("1 task").And.Contain(", stale)"));
+            Assert.That(File.ReadLines(path).First(), Does.Contain("stale"));
+        }
+    }
+
+    private static Task StatusShowsAsync(DaemonProcess node, params string[] texts)
+    {
+        var shown = "";
+        return Eventually.HoldsAsync(
+            async () =>
+            {
+                shown = (await new FakeShell(node.HttpAddress).RunAsync("status")).Output;
+                return texts.All(text => shown.Contains(text, StringComparison.Ordinal));
+            },
+            () => shown + node.Output);
+    }
+}
