@@ -1,4 +1,6 @@
 using XCron.Daemon.Alerts;
+using XCron.Daemon.Operations;
+using XCron.Daemon.Operations.Teams;
 using XCron.Daemon.Schedules;
 using XCron.Daemon.Tasks;
 using XCron.Daemon.Tasks.Commands;
@@ -26,6 +28,16 @@ internal sealed class MemoryWatchTests
         Assert.That(await TurnAsync(log, 99), Does.StartWith("99 %"));
         Assert.That(await TurnAsync(log, 74), Is.Null);
         Assert.That(LineOf(log, Language.English), Does.StartWith("has room again"));
+    }
+
+    [Test]
+    public async Task The_key_of_a_team_does_not_see_the_incident()
+    {
+        var log = LogOf(ClusterVersion.V05, ["pay/a", "shop/a"]);
+        Assert.That(NamePrefix.TryParse("pay/", out var team));
+
+        Assert.That(await TurnAsync(log, 90), Does.Contain("shop/"));
+        Assert.That(new GuardedTasks(log.Tasks, new PrefixGuard(team!)).OpenIncidents, Is.Empty);
     }
 
     [Test]

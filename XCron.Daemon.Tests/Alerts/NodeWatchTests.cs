@@ -65,8 +65,10 @@ internal sealed class NodeWatchTests
         Assert.That(await TurnAsync(), Is.Empty);
         _backups = _backups with { Failures = 2 };
         Assert.That(await TurnAsync(), Is.EqualTo(["backup_failing a:1: no space"]));
+        _backups = _backups with { Error = "no disk" };
+        await TurnAsync();
         _backups = new();
-        Assert.That(await TurnAsync(), Has.Length.EqualTo(1));
+        Assert.That(await TurnAsync(), Is.EqualTo(["backup_failing a:1: no disk"]));
         _backups = areSwitchedOff ? null : new() { Works = true };
         Assert.That(await TurnAsync(), Is.Empty);
     }

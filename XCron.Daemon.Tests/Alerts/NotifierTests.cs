@@ -238,6 +238,7 @@ internal sealed class NotifierTests
         _log.Apply(TaskCommands.EncodeIncident(new ReportIncident { Kind = IncidentKind.MemberGone, NodeId = 2 }));
         await TurnAsync(node, 15);
         End(1, ok: true);
+        _log.Apply(TaskCommands.EncodeIncident(new() { Kind = IncidentKind.MemoryNearlyFull, Detail = "other/" }));
         await TurnAsync(node, 60);
         var kept = _log.Tasks.Alerts.Incidents.Select(static incident => incident.Name).ToArray();
         await TurnAsync(node, (int)Notifier.SkipsAfter.TotalSeconds);

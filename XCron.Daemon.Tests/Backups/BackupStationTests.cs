@@ -146,6 +146,18 @@ internal sealed class BackupStationTests : IDisposable
         Assert.That(Numbers, Is.EqualTo([1]));
     }
 
+    [Test]
+    public async Task An_error_that_repeats_has_the_same_text()
+    {
+        await CreateAsync();
+        Directory.CreateDirectory(Path.Join(_folder, new BackupName(Prefix, 1, _clock.GetUtcNow()).ToString()));
+
+        await TurnAsync();
+
+        Assert.That(_station.Figures, Has.Property("Failures").EqualTo(1).And.Property("Error").Not.Contain(Prefix));
+        Assert.That(Files, Is.Empty);
+    }
+
     private Task<ApiAnswer> CreateAsync() => _api.PostAsync(
         "/xcron/createTask", """{"type": 1, "format": "@yearly", "callback": {"url": "http://shop.test/"}}""");
 

@@ -110,7 +110,8 @@ internal sealed class NodeWatch(
             yield break;
 
         var backups = figures.Backups() ?? new() { Works = true };
-        yield return new(IncidentKind.BackupFailing, backups.Failures >= FailedBackups, backups.Works, backups.Error);
+        if (backups.Works || backups.Failures >= FailedBackups)
+            yield return new(IncidentKind.BackupFailing, !backups.Works, backups.Works, backups.Error);
 
         var missed = figures.MissedServices();
         yield return new(IncidentKind.NodeCannotReach, missed is not null, missed is null, missed ?? "");

@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Text.RegularExpressions;
 using XCron.Raft;
 
 namespace XCron.Daemon.Backups;
@@ -7,7 +8,7 @@ namespace XCron.Daemon.Backups;
 /// <param name="Prefix">What all names of one node in one cluster begin with.</param>
 /// <param name="Number">Counts the node's backups. It gives their order, because clocks can be wrong.</param>
 /// <param name="Time">The moment of the backup. The name has whole seconds.</param>
-internal sealed record BackupName(string Prefix, long Number, DateTimeOffset Time)
+internal sealed partial record BackupName(string Prefix, long Number, DateTimeOffset Time)
 {
     private const string TimeAndEnding = "yyyyMMdd'T'HHmmss'Z.jsonl.gz'";
     private const int ClusterDigits = 8;
@@ -25,7 +26,13 @@ internal sealed record BackupName(string Prefix, long Number, DateTimeOffset Tim
             ? name
             : null;
 
+    /// <summary>So an error that repeats has the same text, and is not reported as a new one.</summary>
+    public static string WithoutNames(string error) => AnyName().Replace(error, "…");
+
     public override string ToString() => string.Create(
         CultureInfo.InvariantCulture,
         $"{Prefix}{Number:00000000}-{Time.UtcDateTime.ToString(TimeAndEnding, CultureInfo.InvariantCulture)}");
+
+    [GeneratedRegex(@"\.?xcron-[0-9a-f]+-[0-9a-f]+-[0-9]+-[0-9T]+Z\.jsonl\.gz(\.partial)?")]
+    private static partial Regex AnyName();
 }

@@ -116,8 +116,9 @@ internal sealed class BackupStation(
     private void Fail(Exception error, BackupDeadline deadline)
     {
         var isOfStore = error is IOException or UnauthorizedAccessException;
+        var message = PlainText.Of(BackupName.WithoutNames(error.Message)).TrimEnd('.');
         var cause = deadline.Token.IsCancellationRequested ? deadline.Cause
-            : isOfStore ? Utf8Text.Cut(PlainText.Of(error.Message), MaxErrorBytes).TrimEnd('.')
+            : isOfStore ? Utf8Text.Cut(message, MaxErrorBytes)
             : $"{error.GetType().Name}; see the log of the node";
         logger.BackupFailed(options.To, cause, isOfStore || deadline.Token.IsCancellationRequested ? null : error);
         _figures = new BackupFigures

@@ -21,7 +21,8 @@ internal static class Incidents
 
     /// <summary>Whether a further report replaces the detail of an open incident.</summary>
     public static bool FollowsDetail(this IncidentKind kind) =>
-        kind is IncidentKind.NodeCannotReach or IncidentKind.SettingsDiffer or IncidentKind.MemoryNearlyFull;
+        kind is IncidentKind.NodeCannotReach or IncidentKind.SettingsDiffer or IncidentKind.MemoryNearlyFull
+            or IncidentKind.BackupFailing;
 }
 
 /// <summary>The names of the kinds in the API and in webhooks.</summary>
