@@ -123,7 +123,8 @@ internal sealed class OpenApiTests
             "post",
             "dry_run task_id create_time state due_time delay queued_time expire_time run_sequence run_count " +
             "fail_count missed_count runs_by_hand open_runs history body_text task queue failed_run task_type " +
-            "task_name task_title task_url task_queue unrepeated format version time xcron end queues failed_runs " +
+            "task_name task_title task_url task_queue unrepeated format version time xcron stale " +
+            "end queues failed_runs " +
             "tasks calendar calendars calendar_plan " + Within("calendar", "name! weekdays off on through") +
             Within("calendar_plan", "calendar_hash used_mark used_time queued_mark start_time first_mark") +
             "has_forgotten forgotten_until open_failure " + Within("open_failure", FinishedRun) +
