@@ -31,6 +31,20 @@ internal sealed class MemoryWatchTests
     }
 
     [Test]
+    public async Task Tasks_that_are_done_are_an_incident_only_if_they_are_not_removed_in_time()
+    {
+        var log = LogOf(ClusterVersion.V05, []);
+        var claim = new ClaimRun { TaskId = 1, Revision = 1, Action = ClaimAction.SkipDue, ScheduledMs = 1000 };
+        (claim.ExpireAtMs, claim.Reason) = (9000, SkipReason.Deadline);
+        log.Create(1, 1000, Sample.OneShot());
+        log.Apply(TaskCommands.EncodeClaims(Self, 1000, [claim]));
+
+        Assert.That(await TurnAsync(log, 92), Is.Null);
+        Assert.That(await TurnAsync(log, 97), Does.StartWith("97 %"));
+        Assert.That(await TurnAsync(log, 88), Is.Null);
+    }
+
+    [Test]
     public async Task The_key_of_a_team_does_not_see_the_incident()
     {
         var log = LogOf(ClusterVersion.V05, ["pay/a", "shop/a"]);

@@ -16,6 +16,12 @@ internal sealed class MemoryWatch(
     private const int BeginsAtPercent = 80;
     private const int EndsBelowPercent = 75;
 
+    /// <summary>
+    /// Tasks that are done make room by themselves from 90 % on, so a busy cluster can stay there for ever. They are
+    /// left out of the use, but only up to this much of the limit.
+    /// </summary>
+    private const int MaxDonePercent = 16;
+
     /// <summary>When the use has changed by this much, the tasks are looked at again.</summary>
     private const int StepPercent = 5;
 
@@ -38,9 +44,12 @@ internal sealed class MemoryWatch(
 
         var percent = (long)(100.0 * tasks.TaskBytes / limitBytes());
         var open = tasks.OpenIncidents.FirstOrDefault(static one => one.Kind == IncidentKind.MemoryNearlyFull);
-        var isOver = percent < EndsBelowPercent;
+        var counters = tasks.Counters;
+        var done = percent * (counters.Completed + counters.Expired) / Math.Max(1, counters.Tasks);
+        var lasting = percent - Math.Min(done, MaxDonePercent);
+        var isOver = lasting < EndsBelowPercent;
         var isNews = open is null
-            ? percent >= BeginsAtPercent
+            ? lasting >= BeginsAtPercent
             : isOver || Math.Abs(percent - PercentOf(open.Detail)) >= StepPercent;
         if (!isNews)
             return;
