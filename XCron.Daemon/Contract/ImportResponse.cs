@@ -35,8 +35,38 @@ internal sealed record ImportResponse : ResponseWithWarnings
     [Description("How many of the created tasks are unfinished one-time tasks. They may have been deleted since.")]
     public required long OneTime { get; init; }
 
+    [Description("How many of the created tasks have replaced a task with the same name.")]
+    public long Replaced { get; init; }
+
+    [Description("The first 100 of them.")]
+    public IReadOnlyList<ReplacedTask>? ReplacedTasks { get; init; }
+
     [Description("What a backup had besides tasks. Left out if there was nothing.")]
     public IEnumerable<ImportedKind>? Others { get; init; }
+}
+
+internal sealed record ReplacedTask
+{
+    [Description("The name of both tasks.")]
+    public required string Name { get; init; }
+
+    [Description("The id of the restored task.")]
+    public required string TaskId { get; init; }
+
+    [Description("The id of the task that is gone.")]
+    public required string ReplacedTaskId { get; init; }
+
+    [Description("Whether their definitions differ. That of the file is in force.")]
+    public bool Differs { get; init; }
+
+    [Description("How many runs the replaced task has had. The schedule does not send their times again.")]
+    public required long Runs { get; init; }
+
+    [Description("The latest 20 of these times that have succeeded or were dismissed.")]
+    public required IReadOnlyList<Moment> Settled { get; init; }
+
+    [Description("The latest 20 that wait for a retry or a dismissal by hand.")]
+    public required IReadOnlyList<Moment> Failed { get; init; }
 }
 
 internal sealed record OverdueTask
@@ -76,4 +106,10 @@ internal sealed record RejectedLine
 
     [Description("What is wrong with it.")]
     public required string Message { get; init; }
+
+    [Description("Whether its name belongs to a periodic task, which replace=true would replace.")]
+    public bool Replaceable { get; init; }
+
+    [Description("How many times its task has not settled. The cluster does not learn of them.")]
+    public long Unsettled { get; init; }
 }

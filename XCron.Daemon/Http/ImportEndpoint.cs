@@ -14,6 +14,7 @@ internal sealed class ImportEndpoint(
 {
     private const string DryRun = "dry_run";
     private const string Paused = "paused";
+    private const string Replace = "replace";
     private const string TrueOrFalse = "\"true\" or \"false\" (the default)";
 
     public static readonly FieldTable Parameters = new(
@@ -27,6 +28,10 @@ internal sealed class ImportEndpoint(
             {
                 Doc = "Creates every unfinished task paused. Nothing of it is sent until it is resumed.",
             },
+            new(Replace, FieldType.Boolean, TrueOrFalse)
+            {
+                Doc = "A periodic task replaces one that has its name and another id. Its chain is then paused.",
+            },
             ChangeNote.Field,
         ]);
 
@@ -38,7 +43,7 @@ internal sealed class ImportEndpoint(
 
     public async ValueTask<ApiError?> HandleAsync(HttpContext context, Guid requestId, QueryValues query)
     {
-        if (Array.Find([DryRun, Paused], flag => query[flag] is not (null or "true" or "false")) is { } wrong)
+        if (Array.Find([DryRun, Paused, Replace], flag => query[flag] is not (null or "true" or "false")) is { } wrong)
             return query.Refuse(wrong, query[wrong]!);
         var (note, isPaused) = (query[ChangeNote.Field.Name] ?? "", query[Paused] == "true");
         if (!ChangeNote.Fits(note))
@@ -46,6 +51,10 @@ internal sealed class ImportEndpoint(
         if ((isPaused || note.Length > 0) && await state.RefuseUntilUpgradedAsync(
             Rule.Journal, isPaused ? Paused : ChangeNote.Field.Name, context.RequestAborted) is { } tooOld)
             return tooOld;
+        var replaces = query[Replace] == "true";
+        if (replaces
+            && await state.RefuseUntilUpgradedAsync(Rule.ReplacingRestores, Replace, context.RequestAborted) is { } old)
+            return old;
 
         // The order in which tasks are written depends on the queues and tasks that exist.
         if (!await state.Replica.ReadBarrierAsync(context.RequestAborted))
@@ -53,20 +62,21 @@ internal sealed class ImportEndpoint(
 
         // The journal has the user and the note. A million tasks do not each need them.
         var author = authors.Begin(context, note, isBulk: true);
-        var pause = isPaused ? new PauseMessage { By = TaskWords.PausedByRestore, TimeMs = author.TimeMs } : null;
+        var pause = new PauseMessage { By = TaskWords.PausedByRestore, TimeMs = author.TimeMs };
+        var options = new ImportOptions(pause, isPaused, replaces);
         if (query[DryRun] == "true")
-            return await CheckAsync(context, requestId, pause);
-        await ImportAsync(context, requestId, new ClusterTarget(state, warningLog), pause);
+            return await CheckAsync(context, requestId, options);
+        await ImportAsync(context, requestId, new ClusterTarget(state, warningLog), options);
         return null;
     }
 
-    private async Task<ApiError?> CheckAsync(HttpContext context, Guid requestId, PauseMessage? pause)
+    private async Task<ApiError?> CheckAsync(HttpContext context, Guid requestId, ImportOptions options)
     {
         try
         {
             if (Interlocked.Increment(ref _dryRuns) > 1)
                 return OneDryRun;
-            await ImportAsync(context, requestId, new DryRunTarget(state), pause);
+            await ImportAsync(context, requestId, new DryRunTarget(state), options);
             return null;
         }
         finally
@@ -75,10 +85,10 @@ internal sealed class ImportEndpoint(
         }
     }
 
-    private async Task ImportAsync(HttpContext context, Guid requestId, IImportTarget target, PauseMessage? pause)
+    private async Task ImportAsync(HttpContext context, Guid requestId, IImportTarget target, ImportOptions options)
     {
         var report = new ImportReport(isDryRun: target is DryRunTarget, new ComingSends(state, settings, target));
-        using (var import = new FileImport(state, settings, budget, validator, target, report) { Pause = pause })
+        using (var import = new FileImport(state, settings, budget, validator, target, report, options))
             await import.RunAsync(context.Request.BodyReader, context.RequestAborted);
         await ResponseWriter.DataAsync(context, requestId, report.ToResponse(), report.Error);
     }

@@ -20,7 +20,7 @@ internal static class ResultCode
     /// <summary>PauseTask: the task has no future due time.</summary>
     public const int NothingToPause = 8;
 
-    /// <summary>RunTask: an attempt is in progress, and the runs of the task may not overlap.</summary>
+    /// <summary>RunTask, Restore: an attempt is in progress, and no other may overlap or replace it.</summary>
     public const int RunGoingOn = 9;
 
     /// <summary>RunTask: the task already has the highest number of open runs.</summary>
@@ -100,6 +100,9 @@ internal static class ResultCode
 
     /// <summary>SetCalendar, Restore: there is already the highest number of calendars.</summary>
     public const int TooManyCalendars = 52;
+
+    /// <summary>Restore: another task that must be written together with this one was refused.</summary>
+    public const int ChainRefused = 60;
 
     /// <summary>CreateTasks, ImportTasks: the id is not positive, or the definition is invalid.</summary>
     public const int Invalid = 1000;

@@ -22,6 +22,12 @@ internal sealed class BackupPart
     /// <summary>Those that were not asked for, and are taken because they are in the chain of one that was.</summary>
     public List<string> Relatives { get; } = [];
 
+    /// <summary>The lines of the tasks that were asked for one by one.</summary>
+    public HashSet<long> Named { get; } = [];
+
+    /// <summary>The lines of all tasks that were asked for, also by the prefix.</summary>
+    public HashSet<long> Asked { get; } = [];
+
     /// <param name="file">The whole file.</param>
     /// <param name="prefix">Takes the names that begin with this. Null for none.</param>
     /// <param name="names">Takes these names or ids too.</param>
@@ -44,9 +50,11 @@ internal sealed class BackupPart
             var task = TaskLine.Of(line);
             if (task.IsInChain)
                 chained.Add(task);
-            if (!(missing.Remove(task.Name) | missing.Remove(task.Id))
-                && (prefix is null || !task.Name.StartsWith(prefix, StringComparison.Ordinal)))
+            if (missing.Remove(task.Name) | missing.Remove(task.Id))
+                part.Named.Add(line.Number);
+            else if (prefix is null || !task.Name.StartsWith(prefix, StringComparison.Ordinal))
                 continue;
+            part.Asked.Add(line.Number);
             part.Add(task);
             if (task.IsInChain)
                 taken.Enqueue(task);

@@ -19,6 +19,9 @@ internal static class RestoreCommand
     private static readonly Option<bool> SkipConflicts =
         Options.Switch("--skip-conflicts", "Leave what exists with other content, and restore the rest");
 
+    private static readonly Option<bool> Replace =
+        Options.Switch("--replace", "Replace periodic tasks that have the same name and another id, and pause them");
+
     private static readonly Option<bool> Paused =
         Options.Switch("--paused", "Create the tasks paused, so that nothing is sent until you resume them");
 
@@ -30,14 +33,15 @@ internal static class RestoreCommand
 
     public static readonly CliCommand Command = new("restore", "Write a backup into the cluster", RunAsync)
     {
-        Takes = [FileName, Paused, Prefix, Only, SkipConflicts],
-        Remarks = "It checks the file first, and writes nothing if any line would be refused. It never overwrites "
-            + "what exists, but it brings back tasks that were deleted since the backup. Stop the old cluster first, "
-            + "or both will send the callbacks.",
+        Takes = [FileName, Paused, Replace, Prefix, Only, SkipConflicts],
+        Remarks = "It checks the file first, and writes nothing if any line would be refused. Without --replace, it "
+            + "overwrites nothing. It brings back tasks that were deleted since the backup. Stop the old cluster "
+            + "first, or both will send the callbacks.",
         Examples =
         [
             "xcron restore xcron.jsonl --dry-run",
             "xcron restore xcron.jsonl --paused",
+            "xcron restore xcron.jsonl --paused --replace",
             "xcron restore xcron.jsonl --only pay/settle --paused",
         ],
     };
@@ -55,8 +59,11 @@ internal static class RestoreCommand
 
         var result = await ImportAsync(cli, source, isDryRun: true);
         var found = result.Data;
+        if (source.Part is not null && found is { Finished: > 0, Created: 0, Unchanged: 0 })
+            throw new CommandException(ExitCode.Failed, $"{path}: these tasks have finished, so an export skips them");
         var isNeeded = found.Created > 0 || found.Others?.Any(static kind => kind.Created > 0) == true;
         Say(cli, origin);
+        WarnOfSkipped(cli, path, found.Errors);
 
         // Paused tasks send nothing, but the reader must know what their resume will send.
         var shown = source.IsPaused && found.Created > 0
@@ -73,8 +80,11 @@ internal static class RestoreCommand
                 async () => IsWithin((await ImportAsync(cli, source, isDryRun: true)).Data, found)
                     && VersionOf(file) == version);
             result = await ImportAsync(cli, source, isDryRun: false);
-            Say(cli, Styled.Green("Restored."));
-            if (cli.Get(Paused))
+            WarnOfSkipped(cli, path, result.Data.Errors.ExceptBy(found.Errors.Select(NumberOf), NumberOf));
+            Say(cli, result.Data.Failed == 0 ? Styled.Green("Restored.") : Styled.Yellow("Restored only in part."));
+            if (result.Data.Failed > 0)
+                Say(cli, LeftOut(cli, result.Data));
+            if (cli.Get(Paused) || result.Data.Replaced > 0)
                 Say(cli, "See what is paused with \"xcron list --paused-by restore\". Resume only what must run.");
         }
 
@@ -87,6 +97,10 @@ internal static class RestoreCommand
     {
         const int MaxRelatives = 10;
         yield return isNeeded ? $"To create: {Count(found, isCreated: true)}." : "There is nothing to restore.";
+        if (found.Failed > 0)
+            yield return LeftOut(cli, found);
+        foreach (var line in ReplacementsOf(cli, found))
+            yield return line;
         if (Count(found, isCreated: false) is { Length: > 0 } existing)
             yield return $"Already there: {existing}.";
         if (found.Finished > 0)
@@ -118,6 +132,59 @@ internal static class RestoreCommand
             yield return "With --paused, nothing is sent until you have looked at the tasks and resumed them.";
     }
 
+    private static IEnumerable<Styled> ReplacementsOf(Invocation cli, ImportResponse found)
+    {
+        if (found.ReplacedTasks is not { } tasks)
+            yield break;
+        yield return Styled.Yellow($"To replace, and paused with their chains: {Words.Count(found.Replaced, "task")}.");
+        foreach (var task in tasks)
+        {
+            yield return $"  {task.Name}  {task.ReplacedTaskId} becomes {task.TaskId}";
+            if (task.Differs)
+                yield return "    It gets the definition of the file, which is different.";
+            if (task.Settled.Count > 0)
+                yield return $"    Settled, and not sent again: {Times(task.Settled)}";
+            if (task.Failed.Count > 0)
+                yield return Styled.Yellow($"    Failed, for you to retry or dismiss: {Times(task.Failed)}");
+            if (task.Runs - task.Settled.Count - task.Failed.Count is > 0 and var more)
+                yield return $"    Not sent again either: the times of {Words.Count(more, "earlier run")}";
+        }
+
+        if (found.Replaced > tasks.Count)
+            yield return $"  and {Words.Number(found.Replaced - tasks.Count)} more";
+
+        string Times(IEnumerable<Moment> times) => string.Join(", ", times.Select(time => cli.Times.Exact(time)));
+    }
+
+    private static long NumberOf(RejectedLine line) => line.Line;
+
+    private static void WarnOfSkipped(Invocation cli, string path, IEnumerable<RejectedLine> lines)
+    {
+        foreach (var line in lines)
+            cli.Terminal.Warn($"{path}:{line.Line}: skipped: {WithLoss(line)}");
+    }
+
+    private static string WithLoss(RejectedLine line) =>
+        line.Unsettled == 0 ? line.Message : $"{line.Message} (it has {Words.Count(line.Unsettled, "unsettled time")})";
+
+    private static Styled LeftOut(Invocation cli, ImportResponse found) =>
+        Styled.Yellow($"Left out: {LossOf(found)}.{ReplaceAdvice(cli, found)}");
+
+    private static string LossOf(ImportResponse found) => Words.Count(found.Failed, "line")
+        + (found.Errors.Sum(static line => line.Unsettled) is > 0 and var times
+            ? $", with {Words.Count(times, "unsettled time")} that nothing will send"
+            : "");
+
+    private static string ReplaceAdvice(Invocation cli, ImportResponse found) =>
+        !cli.Get(Replace) && found.Errors.Any(static line => line.Replaceable)
+            ? " With --replace, the tasks of the file take the place of those with their names, and keep their debts."
+            : "";
+
+    /// <summary>Whether a task that was named is among the errors, or every task that was asked for.</summary>
+    private static bool LacksAsked(BackupPart? part, ImportResponse found) => part is not null
+        && (found.Errors.Any(line => part.Named.Contains(line.Line))
+            || part.Asked.IsSubsetOf(found.Errors.Select(NumberOf)));
+
     private static async Task<BackupPart?> FindPartAsync(Invocation cli, string path, FileStream file)
     {
         var (prefix, names) = (cli.Get(Prefix), cli.Get(Only) ?? []);
@@ -140,7 +207,8 @@ internal static class RestoreCommand
 
     /// <summary>Whether it creates no more than was shown. A task that was deleted since must not come back.</summary>
     private static bool IsWithin(ImportResponse now, ImportResponse shown) =>
-        now.Created <= shown.Created && now.Failed == shown.Failed && (now.Others ?? []).All(kind =>
+        now.Created <= shown.Created && now.Replaced <= shown.Replaced && now.Failed == shown.Failed
+        && (now.Others ?? []).All(kind =>
             kind.Created <= (shown.Others?.FirstOrDefault(other => other.Kind == kind.Kind)?.Created ?? 0));
 
     private static void Say(Invocation cli, Styled line)
@@ -183,7 +251,11 @@ internal static class RestoreCommand
         {
             return await cli.Api.SendAsync<ImportResponse>(new ApiRequest("import")
             {
-                Query = [("dry_run", isDryRun ? "true" : null), ("paused", isPaused ? "true" : null)],
+                Query =
+                [
+                    ("dry_run", isDryRun ? "true" : null), ("paused", isPaused ? "true" : null),
+                    ("replace", cli.Get(Replace) ? "true" : null),
+                ],
                 Body = () => ShowProgressAsync(
                     cli, file, part?.PiecesAsync(file, cli.Interrupt) ?? ReadAsync(cli, file), isDryRun),
                 IsRepeatable = true,
@@ -193,10 +265,9 @@ internal static class RestoreCommand
         }
         catch (ApiException error) when (error.Envelope.DataAs<ImportResponse>() is { } refused)
         {
-            if (!cli.Get(SkipConflicts) || !HasOnlyConflicts(error, refused))
-                throw Refusal(cli, path, error, refused);
-            foreach (var line in refused.Errors)
-                cli.Terminal.Warn($"{path}:{line.Line}: skipped: {line.Message}");
+            var maySkip = HasOnlyConflicts(error, refused) && !LacksAsked(part, refused);
+            if (!cli.Get(SkipConflicts) || !maySkip)
+                throw Refusal(cli, path, error, refused, maySkip);
             return new(refused, (JsonElement)error.Envelope.Data!);
         }
         catch (Exception error) when (!isDryRun && error is CommandException or OperationCanceledException)
@@ -214,15 +285,19 @@ internal static class RestoreCommand
 
     /// <summary>A node lists only the first errors. Those that it leaves out could be of any kind.</summary>
     private static bool HasOnlyConflicts(ApiException error, ImportResponse refused) => RefusesOnlyLines(error, refused)
-        && refused.Errors.Count(
-            static line => line is { Code: ApiCode.Conflict, Reason: not ApiReason.UpgradePending }) == refused.Failed;
+        && refused.Failed == refused.Errors.Count(static line => line is
+        {
+            Code: ApiCode.Conflict,
+            Reason: not (ApiReason.UpgradePending or ApiReason.RunInProgress or ApiReason.ConcurrentChange),
+        });
 
-    private static CommandException Refusal(Invocation cli, string path, ApiException error, ImportResponse refused)
+    private static CommandException Refusal(
+        Invocation cli, string path, ApiException error, ImportResponse refused, bool maySkip)
     {
         if (cli.IsJson)
             cli.Terminal.Json($"{error.Envelope.Data}");
         foreach (var line in refused.Errors)
-            cli.Terminal.Note($"{path}:{line.Line}: {line.Message}");
+            cli.Terminal.Note($"{path}:{line.Line}: {WithLoss(line)}");
 
         // The node's message repeats the first line, or goes on with what an import without a check would write.
         var message = error.Envelope.Message ?? "";
@@ -231,7 +306,8 @@ internal static class RestoreCommand
         else if (refused.DryRun)
             message = message.Split("; before that")[0];
         var exit = refused.DryRun && error.Code == ApiCode.BadRequest ? ExitCode.Usage : error.Exit;
-        var advice = HasOnlyConflicts(error, refused) ? " With --skip-conflicts, the other lines are restored." : "";
+        var advice = ReplaceAdvice(cli, refused)
+            + (maySkip ? $" With --skip-conflicts, the other lines are restored, without {LossOf(refused)}." : "");
         var outcome = refused.DryRun ? "Nothing was written." : Repeat;
         return new(exit, $"{path}: {message}") { Details = [outcome + advice] };
     }

@@ -15,11 +15,12 @@ namespace XCron.Daemon.Operations.Backup;
 /// </summary>
 internal sealed class FileImport(
     StateAccess state, ApiSettings settings, MemoryBudget budget, TaskValidator validator, IImportTarget target,
-    ImportReport report) : IDisposable
+    ImportReport report, ImportOptions options) : IDisposable
 {
     private const string LacksFollowers = "Other tasks ran after this one, but the file has none of them.";
 
-    private const string KeepsJournal = "The journal of the backup is left out, because this cluster has tasks.";
+    private const string KeepsJournal =
+        "The journal of the backup is left out, because this cluster has tasks, and not every node has xcron 0.5.";
 
     private static readonly ApiError MayLackOthers = ApiError.BadRequest(
         "the task was not imported, because the file is cut off and may lack tasks of its chain or jobs of its queue");
@@ -27,15 +28,20 @@ internal sealed class FileImport(
     private static readonly ApiError LacksJob = ApiError.BadRequest(
         "the task was not imported, because the line of a job that holds a slot of its queue was refused");
 
-    private readonly HeldTasks _held = new(state, budget, target);
+    private static readonly ApiError NeedsRefused = new(
+        ApiCode.Conflict, "the task was not imported, because a task that it needs could not be replaced");
+
     private readonly int _maxLineBytes = TaskLineKind.MaxLineBytes(settings.MaxRequestBytes);
     private readonly ImportBatch _batch = new(settings, budget, target, report)
     {
         Needs = new(state, budget, isDryRun: target is DryRunTarget),
+        KeepsDeclared = options.Replaces,
+        NowMs = state.NowMs,
     };
 
-    // The history of another cluster must not mix with that of the tasks here.
-    private readonly bool _takesJournal = state.Tasks.Counters.Tasks == 0;
+    // An older member would drop an entry whose order is taken.
+    private readonly bool _takesJournal =
+        state.Tasks.Version.Has(Rule.ReplacingRestores) || state.Tasks.Counters.Tasks == 0;
 
     // The lines since the first line of a backup. Null outside of a backup. A file can have several.
     private BackupFormat.LastLine? _backup;
@@ -45,8 +51,10 @@ internal sealed class FileImport(
     // Not null once the cluster was asked. The error is null if the cluster has the newest version.
     private Task<ApiError?>? _upgrade;
 
-    /// <summary>If there is one, all tasks get this pause.</summary>
-    public PauseMessage? Pause { get; init; }
+    private ChainImport Chains =>
+        field ??= new(state, target, _batch, report) { Pause = options.Replaces ? options.Pause : null };
+
+    private HeldTasks Held => field ??= new(state, budget, target, Chains);
 
     public async Task RunAsync(PipeReader file, CancellationToken cancellationToken)
     {
@@ -71,7 +79,7 @@ internal sealed class FileImport(
 
     public void Dispose()
     {
-        _held.Dispose();
+        Held.Dispose();
         _batch.Needs.Dispose();
         _batch.Dispose();
     }
@@ -113,7 +121,7 @@ internal sealed class FileImport(
         if (error is not null)
             report.Reject(line.Number, error);
         if (error is not null && key == TaskLineKind.Instance.Key)
-            _held.NoteRefused(line);
+            Held.NoteRefused(line);
         _lastLine = line.Number;
     }
 
@@ -170,14 +178,14 @@ internal sealed class FileImport(
     {
         var item = content.Item!;
         _batch.Needs.NoteRead(item.Task);
-
-        if (Pause is not null)
-            RestoredTask.Hold(item.Task, Pause);
+        Chains.NoteRead(item.Task);
+        if (options.IsPaused)
+            RestoredTask.Hold(item.Task, options.Pause);
 
         // Whether a task has to wait depends on its queue.
         if (_batch.HasQueues)
             await _batch.WriteAsync();
-        if (_held.TryHold(content, line, out var noMemory))
+        if (Held.TryHold(content, line, out var noMemory))
             return null;
         if (noMemory is null)
             return await _batch.AddAsync(TaskLineKind.Instance, item, line);
@@ -192,20 +200,48 @@ internal sealed class FileImport(
     /// </summary>
     private async Task WriteHeldAsync()
     {
-        var nowMs = state.NowMs;
-        foreach (var held in _held.InOrder().TakeWhile(_ => !report.HasStopped))
+        List<HeldTask> chain = [];
+        foreach (var held in Held.InOrder().TakeWhile(_ => !report.HasStopped))
         {
-            if (held.BeginsGroup)
-                await _batch.WriteAsync();
-            var startsAtOnce = RestoredTask.StartsAtOnce(held.Item.Task, nowMs);
-            var error = _isCutOff && (held.IsInChain || startsAtOnce) ? MayLackOthers
-                : startsAtOnce && _batch.HasRefusedJobOf(held.Item.Task) ? LacksJob
-                : held.Error ?? await _batch.AddAsync(TaskLineKind.Instance, held.Item, held.Line);
-            if (error is not null)
-                report.Reject(held.Line, error);
-            else if (held.LacksFollowers)
-                report.Warn(held.Line, [LacksFollowers]);
+            if (chain.Count > 0 && chain[0].Chain != held.Chain)
+                await ReplaceAsync(chain);
+            if (held.Chain is not null)
+                chain.Add(held);
+            else
+                await WriteAsync(held);
         }
+
+        if (chain.Count > 0)
+            await ReplaceAsync(chain);
+    }
+
+    private async Task ReplaceAsync(List<HeldTask> chain)
+    {
+        if ((_isCutOff ? MayLackOthers : chain.Find(static held => held.Error is not null).Error) is { } error)
+            chain.ForEach(held => report.Reject(held.Line, error));
+        else
+            await Chains.WriteAsync(chain, replaces: true);
+        chain.Clear();
+    }
+
+    private async Task WriteAsync(HeldTask held)
+    {
+        if (held.BeginsGroup)
+            await _batch.WriteAsync();
+        var task = held.Item.Task;
+        var startsAtOnce = RestoredTask.StartsAtOnce(task, state.NowMs);
+        var error = _isCutOff && (held.IsInChain || startsAtOnce) ? MayLackOthers
+            : startsAtOnce && _batch.HasRefusedJobOf(task) ? LacksJob
+            : Chains.NeedsRefused(task) ? NeedsRefused
+            : held.Error;
+        if (error is null && Chains.FindJoined(task.Definition.Span) is not null)
+            await Chains.WriteAsync([held], replaces: false);
+        else
+            error ??= await _batch.AddAsync(TaskLineKind.Instance, held.Item, held.Line);
+        if (error is not null)
+            report.Reject(held.Line, error);
+        else if (held.LacksFollowers)
+            report.Warn(held.Line, [LacksFollowers]);
     }
 
     private bool NeedsUpgrade(RestoreItem item, bool isInChain) => state.Tasks.Version switch
@@ -234,6 +270,7 @@ internal sealed class FileImport(
 
         error ??= await state.RefuseUntilUpgradedAsync(Rule.Backups, "a backup", cancellationToken);
         _backup = error is null ? new() : null;
+        (_batch.MayExceed, Chains.BackupMs) = (true, first.TimeMs);
         if (error is not null)
         {
             await _batch.WriteAsync();
@@ -267,3 +304,8 @@ internal sealed class FileImport(
             + $"again with curl --fail: {shown.ReplaceLineEndings("")}");
     }
 }
+
+/// <param name="Pause">The pause of the tasks that the import pauses.</param>
+/// <param name="IsPaused">Whether it pauses all unfinished tasks.</param>
+/// <param name="Replaces">Whether a periodic task replaces one that has its name and another id.</param>
+internal sealed record ImportOptions(PauseMessage Pause, bool IsPaused, bool Replaces);

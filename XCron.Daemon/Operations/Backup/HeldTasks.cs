@@ -15,10 +15,12 @@ namespace XCron.Daemon.Operations.Backup;
 /// <summary>
 /// Keeps the tasks that must not start before others are there, until the file has ended. A task of a chain is written
 /// after its followers, so that no run ends without them. A task that needs a slot of its queue is written after the
-/// long jobs that hold one. Both hold wherever the import is interrupted.
+/// long jobs that hold one. Chains that replace tasks come first, so that no task takes a replaced one for the one
+/// that it needs. All this holds wherever the import is interrupted.
 /// </summary>
 /// <remarks>The tasks are about to be stored, so they count as task memory, and what fits there fits here.</remarks>
-internal sealed partial class HeldTasks(StateAccess state, MemoryBudget budget, IImportTarget target) : IDisposable
+internal sealed partial class HeldTasks(
+    StateAccess state, MemoryBudget budget, IImportTarget target, ChainImport chains) : IDisposable
 {
     /// <summary>An element of the lists here, which double when they are full.</summary>
     private const int EntryBytes = 128;
@@ -44,6 +46,9 @@ internal sealed partial class HeldTasks(StateAccess state, MemoryBudget budget, 
     /// <summary>In the order in which tasks are written, as far as chains allow.</summary>
     private enum Rank
     {
+        /// <summary>It is in a chain that replaces tasks, and so is paused.</summary>
+        Replacing,
+
         /// <summary>A task whose job holds a slot, and the tasks after it that need none.</summary>
         Holder,
 
@@ -65,7 +70,9 @@ internal sealed partial class HeldTasks(StateAccess state, MemoryBudget budget, 
         var needsSlot = !holdsSlot && RestoredTask.HasWork(task)
             && target.Queues.Of(task.Definition.Span) is { Limits.MaxConcurrent: > 0 };
         var isExpiring = task is { Ledger: not null, ExpireAtMs: not 0 };
-        if (!isInChain && !needsSlot && !isExpiring)
+        var replaces = chains.FindReplaced(task) is not null;
+        var mayNeedReplaced = chains.Pause is not null && EncodedDefinition.NeedsOf(task.Definition.Span).Length > 0;
+        if (!isInChain && !needsSlot && !isExpiring && !replaces && !mayNeedReplaced)
             return false;
 
         // A line whose id is taken changes nothing, so it need not wait. But its chain goes through it.
@@ -79,6 +86,7 @@ internal sealed partial class HeldTasks(StateAccess state, MemoryBudget budget, 
             Name = isInChain ? EncodedDefinition.NameOf(definition) : null,
             HasFollowers = content.HasFollowers,
             IsExpiring = isExpiring,
+            Replaces = replaces && isNew,
 
             // Somebody may have taken the task out of its chain since the file was written.
             After = EncodedDefinition.AfterOf(IsSameTask(existing, task) ? existing.Definition : definition)?.Name,
@@ -108,30 +116,34 @@ internal sealed partial class HeldTasks(StateAccess state, MemoryBudget budget, 
     public IEnumerable<HeldTask> InOrder()
     {
         var ids = FindPredecessors();
-        var ranks = RankAll();
+        var replacing = FindReplacingChains();
+        var ranks = RankAll(replacing);
 
         // Kahn's algorithm: a task is ready when all its followers are written. Those of a cycle never are.
         var unwritten = _followers.ToDictionary(static one => one.Key, static one => one.Value.Count);
         var blocked = Enumerable.Range(0, _entries.Count).Where(index => FollowersOf(_entries[index]).Count > 0)
             .ToLookup(index => _entries[index].Name!);
-        var ready = new PriorityQueue<int, (Rank, int)>(Enumerable.Range(0, _entries.Count)
-            .Where(index => FollowersOf(_entries[index]).Count == 0).Select(index => (index, (ranks[index], index))));
+        var ready = new PriorityQueue<int, (Rank, int?, int)>(Enumerable.Range(0, _entries.Count)
+            .Where(index => FollowersOf(_entries[index]).Count == 0).Select(index => (index, TurnOf(index))));
         var reached = Rank.Holder;
         while (ready.TryDequeue(out var index, out _))
         {
             var entry = _entries[index];
             if (entry.Record is not null)
             {
-                yield return Take(index, ids) with { BeginsGroup = ranks[index] > reached };
+                yield return Take(index, ids) with { BeginsGroup = ranks[index] > reached, Chain = ChainOf(index) };
                 reached = ranks[index] > reached ? ranks[index] : reached;
             }
 
             foreach (var next in entry.After is { } after && --unwritten[after] == 0 ? blocked[after] : [])
-                ready.Enqueue(next, (ranks[next], next));
+                ready.Enqueue(next, TurnOf(next));
         }
 
         foreach (var index in Enumerable.Range(0, _entries.Count).Where(index => _entries[index].Record is not null))
             yield return Take(index, ids) with { Error = Cycle };
+
+        int? ChainOf(int index) => replacing.TryGetValue(index, out var first) ? first : null;
+        (Rank, int?, int) TurnOf(int index) => (ranks[index], ChainOf(index), index);
     }
 
     public void Dispose() => _memory.Dispose();
@@ -147,7 +159,7 @@ internal sealed partial class HeldTasks(StateAccess state, MemoryBudget budget, 
             || (EncodedDefinition.NameOf(existing.Definition) is not "" and var name
                 && name == EncodedDefinition.NameOf(task.Definition.Span)));
 
-    private ApiError? Reserve(long bytes) => _memory.Add(bytes, -ImportBatch.SpareBytes(budget));
+    private ApiError? Reserve(long bytes) => _memory.Add(bytes, target.UncountedBytes - ImportBatch.SpareBytes(budget));
 
     /// <summary>The ids of the tasks that have followers. A line written by hand may not say so itself.</summary>
     private Dictionary<string, long> FindPredecessors()
@@ -167,9 +179,37 @@ internal sealed partial class HeldTasks(StateAccess state, MemoryBudget budget, 
         return ids;
     }
 
-    private Rank[] RankAll()
+    /// <summary>For each task in a chain that replaces any: the index of the first task of that chain.</summary>
+    private Dictionary<int, int> FindReplacingChains()
+    {
+        var firsts = new Dictionary<int, int>();
+        if (!_entries.Exists(static entry => entry.Replaces))
+            return firsts;
+
+        var followers = _entries.SelectMany(FollowersOf).ToHashSet();
+        var names = new HashSet<string>(StringComparer.Ordinal);
+        foreach (var first in Enumerable.Range(0, _entries.Count).Where(index => !followers.Contains(index)))
+        {
+            // A name can be in the file twice.
+            List<int> chain = [first];
+            for (var step = 0; step < chain.Count; step++)
+            {
+                if (_entries[chain[step]] is { Name: { } name } entry && names.Add(name))
+                    chain.AddRange(FollowersOf(entry));
+            }
+
+            if (chain.Exists(index => _entries[index].Replaces))
+                chain.ForEach(index => firsts[index] = first);
+        }
+
+        return firsts;
+    }
+
+    private Rank[] RankAll(Dictionary<int, int> replacing)
     {
         Rank[] ranks = [.. _entries.Select(static entry => entry.IsExpiring ? Rank.Expiring : Rank.Other)];
+        foreach (var index in replacing.Keys)
+            ranks[index] = Rank.Replacing;
         var unranked = new Stack<int>(Enumerable.Range(0, _entries.Count).Where(index => _entries[index].HoldsSlot));
         while (unranked.TryPop(out var index))
         {
@@ -190,7 +230,7 @@ internal sealed partial class HeldTasks(StateAccess state, MemoryBudget budget, 
         var entry = _entries[index];
         var task = TaskRecordMessage.Parser.ParseFrom(entry.Record);
         if (entry.After is { } after)
-            task.Predecessor = ids.GetValueOrDefault(after, state.Tasks.FindByName(after)?.Id.Value ?? 0);
+            task.Predecessor = ids.GetValueOrDefault(after, target.FindByName(after)?.Id.Value ?? 0);
         task.Followers.Add(FollowersOf(entry).Select(follower => _entries[follower].Id));
         if ((entry.HasFollowers && _mayAllLackFollower) || _lackFollower.Contains(entry.Name ?? ""))
             task.Followers.Add(RefusedId);
@@ -214,6 +254,9 @@ internal sealed partial class HeldTasks(StateAccess state, MemoryBudget budget, 
 
         public bool IsExpiring { get; init; }
 
+        /// <summary>Whether a task of the cluster has its name, and may be replaced.</summary>
+        public bool Replaces { get; init; }
+
         /// <summary>The name of its predecessor, or null.</summary>
         public string? After { get; init; }
 
@@ -226,6 +269,9 @@ internal readonly record struct HeldTask(RestoreItem Item, long Line, bool IsInC
 {
     /// <summary>Whether it is the first of a later rank, and should begin a log entry.</summary>
     public bool BeginsGroup { get; init; }
+
+    /// <summary>The same for all tasks of a chain that replaces tasks, which come in a row. Otherwise null.</summary>
+    public int? Chain { get; init; }
 
     /// <summary>Whether its line says that it has followers, but neither the file nor the cluster has any.</summary>
     public bool LacksFollowers { get; init; }

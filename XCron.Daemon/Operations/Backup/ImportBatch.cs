@@ -3,6 +3,7 @@ using System.Text;
 using XCron.Daemon.Contract;
 using XCron.Daemon.Definitions;
 using XCron.Daemon.Tasks;
+using XCron.Daemon.Tasks.Accounts;
 using XCron.Daemon.Tasks.Commands;
 using XCron.Daemon.Tasks.Encodings;
 using XCron.Daemon.Tasks.Rules;
@@ -30,21 +31,35 @@ internal sealed class ImportBatch(ApiSettings settings, MemoryBudget budget, IIm
     private readonly HashSet<string> _queuesOfRefusedJobs = new(StringComparer.Ordinal);
     private int _bytes;
     private long _growthBytes;
-    private bool _hasWritten;
     private bool _hasHistory;
     private bool _hasCreated;
 
     /// <summary>Gets the tasks that are created.</summary>
     public required ImportedNeeds Needs { get; init; }
 
+    /// <summary>Whether the spare memory may be used. A backup always may, so that a repeat can finish it.</summary>
+    public bool MayExceed { get; set; }
+
+    /// <summary>Whether a queue or a calendar that exists with other content stays without an error.</summary>
+    public bool KeepsDeclared { get; init; }
+
+    /// <summary>The time of the import.</summary>
+    public required long NowMs { get; init; }
+
     /// <summary>Whether a queue is among the items that are not written yet.</summary>
     public bool HasQueues { get; private set; }
 
     /// <summary>
-    /// How far an import that has begun may exceed the limit of task memory. Otherwise the backup of a full node would
-    /// not fit into an equal one.
+    /// How far an import may exceed the limit of task memory, so that the backup of a full node fits into an equal one.
+    /// That node can be above its limit, a pause makes each task larger, and each shard can need one more page.
     /// </summary>
-    public static long SpareBytes(MemoryBudget budget) => budget.MaxTaskBytes() / 20;
+    public static long SpareBytes(MemoryBudget budget) =>
+        (budget.MaxTaskBytes() / 4) + Math.Min(budget.MaxTaskBytes() / 4, MaxGrowthBytes);
+
+    /// <summary>The error if tasks that are written together do not fit into a log entry, or null.</summary>
+    public static ApiError? RefuseSize(Restore command) => command.CalculateSize() is var bytes && bytes > MaxItemBytes
+        ? new(ApiCode.TooLarge, $"the chain and its runs have {bytes} bytes; must have at most {MaxItemBytes}")
+        : null;
 
     /// <summary>Whether the task needs a slot in a queue that lacks one of its long jobs.</summary>
     public bool HasRefusedJobOf(TaskRecordMessage task) =>
@@ -63,7 +78,7 @@ internal sealed class ImportBatch(ApiSettings settings, MemoryBudget budget, IIm
                 + "some of its open_runs");
         }
 
-        var growthBytes = bytes + (item.Task is { } task ? TaskGrowth.WithTask(task.Definition.Span) : 0);
+        var growthBytes = GrowthOf(item);
         if (_items.Count == MaxItems || _bytes + bytes > settings.MaxRequestBytes
             || _growthBytes + growthBytes > MaxGrowthBytes)
             await WriteAsync();
@@ -72,7 +87,6 @@ internal sealed class ImportBatch(ApiSettings settings, MemoryBudget budget, IIm
         _bytes += bytes;
         _growthBytes += growthBytes;
         HasQueues |= item.Queue is not null;
-        _hasHistory |= item is { Failure: not null } or { Task.LastRun: not null };
         return null;
     }
 
@@ -81,14 +95,7 @@ internal sealed class ImportBatch(ApiSettings settings, MemoryBudget budget, IIm
     {
         if (_items.Count > 0 && !report.HasStopped)
         {
-            var (codes, error) =
-                _memory.Add(_growthBytes, target.UncountedBytes - (_hasWritten ? SpareBytes(budget) : 0)) is { } full
-                    ? ([], full)
-                    : await target.WriteAsync(_items);
-            _memory.ReleaseAll();
-            _hasWritten = true;
-            if (error is not null)
-                report.Stop(_lines[0].Number, error);
+            var codes = await SendAsync(new Restore { Items = { _items } }, _lines[0].Number);
             for (var index = 0; index < codes.Count; index++)
                 Count(codes[index], _items[index], _lines[index].Kind, _lines[index].Number);
         }
@@ -96,6 +103,47 @@ internal sealed class ImportBatch(ApiSettings settings, MemoryBudget budget, IIm
         _items.Clear();
         _lines.Clear();
         (_bytes, _growthBytes, HasQueues) = (0, 0, false);
+    }
+
+    /// <summary>Writes one log entry, and returns the code of each item. Without codes, the import stops.</summary>
+    public async Task<IReadOnlyList<int>> SendAsync(Restore command, long line)
+    {
+        var assumedBytes = target.UncountedBytes - (MayExceed ? SpareBytes(budget) : 0);
+        var (codes, error) = _memory.Add(command.Items.Sum(GrowthOf), assumedBytes) is { } full
+            ? ([], full)
+            : await target.WriteAsync(command);
+        _memory.ReleaseAll();
+        MayExceed = true;
+        _hasHistory |= command.Items.Any(static item => item is { Failure: not null } or { Task.LastRun: not null });
+        if (error is not null)
+            report.Stop(line, error);
+        return codes;
+    }
+
+    /// <summary>Reports the result of an item.</summary>
+    public void Count(int code, RestoreItem item, ILineKind kind, long line)
+    {
+        _hasCreated |= code == ResultCode.Ok;
+        if (code == ResultCode.Ok && item.Task is { } task)
+        {
+            report.Warn(line, target.WarningsOf(task));
+            Needs.NoteCreated(task);
+        }
+
+        if (code == ResultCode.Ok)
+            report.CountCreated(kind, item);
+        else if (code == ResultCode.Unchanged || (code == ResultCode.IdTaken && IsThere(item.Task)))
+            report.CountUnchanged(kind);
+        else if (code == ResultCode.NameTaken && item.Task is null && KeepsDeclared)
+            Keep(kind, item, line);
+        else if (code != ResultCode.IdTaken && item.Task is not null)
+            Reject(code, item, line);
+        else
+            report.Reject(line, ErrorOf(code, item));
+
+        // If the id is taken, the task is usually there, and was edited.
+        if (code is not (ResultCode.Ok or ResultCode.Unchanged or ResultCode.IdTaken) && item.Task is { } refused)
+            _queuesOfRefusedJobs.UnionWith(RestoredTask.QueuesOfJobs(refused));
     }
 
     public async Task EndAsync()
@@ -107,6 +155,9 @@ internal sealed class ImportBatch(ApiSettings settings, MemoryBudget budget, IIm
     }
 
     public void Dispose() => _memory.Dispose();
+
+    private static long GrowthOf(RestoreItem item) =>
+        item.CalculateSize() + (item.Task is { } task ? TaskGrowth.WithTask(task.Definition.Span) : 0);
 
     private static ApiError ErrorOf(int code, RestoreItem item) => code switch
     {
@@ -137,29 +188,46 @@ internal sealed class ImportBatch(ApiSettings settings, MemoryBudget budget, IIm
             ApiCode.Conflict,
             $"\"{EncodedDefinition.NameOf(item.Task.Definition.Span)}\" was not imported, because the line of a task "
             + "that runs after it was refused; correct or remove that line, and import the file again"),
+        ResultCode.ChainRefused => new(
+            ApiCode.Conflict,
+            $"\"{EncodedDefinition.NameOf(item.Task.Definition.Span)}\" was not imported, because another line of its "
+            + "chain was refused"),
+        ResultCode.RunGoingOn => new(
+            ApiCode.Conflict,
+            $"\"{EncodedDefinition.NameOf(item.Task.Definition.Span)}\" was not imported, because a task that its "
+            + "chain replaces is running; pause that task, and wait for its run or cancel it",
+            ApiReason.RunInProgress),
+        ResultCode.Changed => new(
+            ApiCode.Conflict,
+            $"\"{EncodedDefinition.NameOf(item.Task.Definition.Span)}\" was not imported, because its chain keeps "
+            + "changing; pause the chain, and import the file again",
+            ApiReason.ConcurrentChange),
         _ => StateErrors.OfDefinition(code, item.Task is { } task ? task.Definition.Span : [])
             ?? throw new UnreachableException($"The state machine answered an import with code {code}."),
     };
 
-    private void Count(int code, RestoreItem item, ILineKind kind, long line)
+    private void Keep(ILineKind kind, RestoreItem item, long line)
     {
-        _hasCreated |= code == ResultCode.Ok;
-        if (code == ResultCode.Ok && item.Task is { } task)
+        report.CountUnchanged(kind);
+        var name = item.Queue?.Name ?? item.Calendar.Name;
+        report.Warn(line, [$"The {kind.Key} \"{name}\" differs from the one in the file, and stays as it is."]);
+    }
+
+    /// <summary>Says what is lost with the line, because a person may decide to go on without it.</summary>
+    private void Reject(int code, RestoreItem item, long line)
+    {
+        var namesake = target.FindNamesake(item.Task);
+        var record = RestoredTask.RecordOf(item.Task, null, target.Queues);
+        if (record is { IsWatched: true, NextDueMs: not 0 }
+            && EncodedDefinition.TypeOf(record.Definition) == TaskType.Periodic)
         {
-            report.Warn(line, target.WarningsOf(task));
-            Needs.NoteCreated(task);
+            var due = new ScheduleCache().FindDueTimes(record, target.Calendars);
+            record = DebtRules.Name(record, DebtPlanner.Name(record, due, namesake?.CreateTimeMs ?? NowMs));
         }
 
-        if (code == ResultCode.Ok)
-            report.CountCreated(kind, item);
-        else if (code == ResultCode.Unchanged || (code == ResultCode.IdTaken && IsThere(item.Task)))
-            report.CountUnchanged(kind);
-        else
-            report.Reject(line, ErrorOf(code, item));
-
-        // If the id is taken, the task is usually there, and was edited.
-        if (code is not (ResultCode.Ok or ResultCode.Unchanged or ResultCode.IdTaken) && item.Task is { } refused)
-            _queuesOfRefusedJobs.UnionWith(RestoredTask.QueuesOfJobs(refused));
+        var account = new TaskAccount(record);
+        var unsettled = record.IsWatched ? account.DebtCount : account.Unsettled.Count(static time => time.HasFailed);
+        report.Reject(line, ErrorOf(code, item), code == ResultCode.NameTaken && namesake is not null, unsettled);
     }
 
     /// <summary>The bytes are different, but this may only be the case of the header names.</summary>

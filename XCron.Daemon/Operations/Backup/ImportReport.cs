@@ -9,10 +9,13 @@ internal sealed class ImportReport(bool isDryRun, ComingSends sends)
 {
     private const int MaxErrors = 100;
 
+    private const int MaxReplaced = 100;
+
     private const string Empty = "The file is empty, so nothing was imported.";
 
     private readonly Dictionary<ILineKind, (long Created, long Unchanged)> _counts = [];
-    private readonly SortedList<(long Line, long Order), ApiError> _errors = [];
+    private readonly SortedList<(long Line, long Order), Rejection> _errors = [];
+    private readonly List<ReplacedTask> _firstReplaced = [];
     private readonly HashSet<string> _fileWarnings = [];
     private readonly WarningList _taskWarnings = new();
     private (long Line, ApiError Error)? _stop;
@@ -20,6 +23,7 @@ internal sealed class ImportReport(bool isDryRun, ComingSends sends)
     private long _lines;
     private long _finished;
     private long _failed;
+    private long _replaced;
 
     public bool HasStopped => _stop is not null;
 
@@ -33,11 +37,11 @@ internal sealed class ImportReport(bool isDryRun, ComingSends sends)
         },
         (_, { } line) => ApiError.BadRequest(
             $"the backup is cut off after line {line}: its last line is missing; {Written}; import the whole file"),
-        _ when _failed > 0 => _errors.Values[0] with
+        _ when _failed > 0 => _errors.Values[0].Error with
         {
             StatedReason = ApiReason.LinesRejected,
             Message = $"{_failed} of {_lines} lines were rejected; the first is line {_errors.Keys[0].Line}: "
-                + $"{_errors.Values[0].Message}; see data for the others",
+                + $"{_errors.Values[0].Error.Message}; see data for the others",
         },
         _ => null,
     };
@@ -62,12 +66,18 @@ internal sealed class ImportReport(bool isDryRun, ComingSends sends)
     public void CountUnchanged(ILineKind kind) =>
         CollectionsMarshal.GetValueRefOrAddDefault(_counts, kind, out _).Unchanged++;
 
+    public void CountReplaced(ReplacedTask task)
+    {
+        if (++_replaced <= MaxReplaced)
+            _firstReplaced.Add(task);
+    }
+
     public void CountFinished() => _finished++;
 
     /// <summary>The results of a batch come after the errors of later lines, so the errors are sorted.</summary>
-    public void Reject(long line, ApiError error)
+    public void Reject(long line, ApiError error, bool isReplaceable = false, long unsettled = 0)
     {
-        _errors.Add((line, _failed++), error);
+        _errors.Add((line, _failed++), new(error, isReplaceable, unsettled));
         if (_errors.Count > MaxErrors)
             _errors.RemoveAt(MaxErrors);
     }
@@ -94,15 +104,19 @@ internal sealed class ImportReport(bool isDryRun, ComingSends sends)
         Unchanged = Tasks.Unchanged,
         Finished = _finished,
         Failed = _failed,
+        Replaced = _replaced,
+        ReplacedTasks = _replaced == 0 ? null : _firstReplaced,
         Overdue = sends.Overdue,
         OverdueTasks = sends.FirstOverdue,
         OneTime = sends.OneTime,
         Errors = _errors.Select(static error => new RejectedLine
         {
             Line = error.Key.Line,
-            Code = error.Value.Code,
-            Reason = error.Value.Reason,
-            Message = error.Value.Message,
+            Code = error.Value.Error.Code,
+            Reason = error.Value.Error.Reason,
+            Message = error.Value.Error.Message,
+            Replaceable = error.Value.IsReplaceable,
+            Unsettled = error.Value.Unsettled,
         }),
         Others = BackupFormat.Kinds.Where(IsOther).Select(CountsOf).ToArray() is [_, ..] others ? others : null,
         Warnings = _lines == 0 && !HasStopped ? [Empty] : [.. _fileWarnings, .. _taskWarnings.ToArray()],
@@ -117,4 +131,6 @@ internal sealed class ImportReport(bool isDryRun, ComingSends sends)
     private static string OfTheRest(string message) => message
         .Replace("Nothing was written", "The rest was not written", StringComparison.Ordinal)
         .Replace("nothing was written", "the rest was not written", StringComparison.Ordinal);
+
+    private sealed record Rejection(ApiError Error, bool IsReplaceable, long Unsettled);
 }

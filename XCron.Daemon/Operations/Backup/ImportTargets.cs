@@ -3,7 +3,6 @@ using XCron.Daemon.Tasks;
 using XCron.Daemon.Tasks.Commands;
 using XCron.Daemon.Tasks.Encodings;
 using XCron.Daemon.Tasks.Store;
-using XCron.Daemon.Tasks.Tables;
 using XCron.Proto.Tasks;
 using XCron.Raft;
 
@@ -15,16 +14,28 @@ internal interface IImportTarget
     /// <summary>The queues, including those that were written.</summary>
     QueueTable Queues { get; }
 
+    CalendarTable Calendars { get; }
+
     /// <summary>The memory of what was written, if the state does not count it.</summary>
     long UncountedBytes { get; }
 
     /// <summary>Returns a <see cref="ResultCode"/> for each item, or no codes and the error.</summary>
-    Task<(IReadOnlyList<int> Codes, ApiError? Error)> WriteAsync(IReadOnlyList<RestoreItem> items);
+    Task<(IReadOnlyList<int> Codes, ApiError? Error)> WriteAsync(Restore command);
 
     /// <summary>Makes the lists of all runs show the history that was written.</summary>
     Task ShowHistoryAsync();
 
     TaskRecord? Find(TaskId id);
+
+    TaskRecord? FindByName(string name);
+
+    /// <summary>The periodic task with another id that has the name of this periodic task, or null.</summary>
+    TaskRecord? FindNamesake(TaskRecordMessage task) =>
+        EncodedDefinition.TypeOf(task.Definition.Span) == TaskType.Periodic
+        && EncodedDefinition.NameOf(task.Definition.Span) is not "" and var name && FindByName(name) is { } other
+        && other.Id.Value != task.TaskId && EncodedDefinition.TypeOf(other.Definition) == TaskType.Periodic
+            ? other
+            : null;
 
     /// <summary>The warnings of a task that was just written.</summary>
     string[] WarningsOf(TaskRecordMessage task);
@@ -35,14 +46,16 @@ internal sealed class ClusterTarget(StateAccess state, WarningLog warningLog) : 
 {
     public QueueTable Queues => state.Tasks.Queues;
 
+    public CalendarTable Calendars => state.Tasks.Calendars;
+
     public long UncountedBytes => 0;
 
-    public async Task<(IReadOnlyList<int> Codes, ApiError? Error)> WriteAsync(IReadOnlyList<RestoreItem> items)
+    public async Task<(IReadOnlyList<int> Codes, ApiError? Error)> WriteAsync(Restore command)
     {
         // The version never falls, and the import lets only such items pass that the version at that time can take.
         var outcome = await state.Replica.ProposeAsync(state.Tasks.Version.Has(Rule.Backups)
-            ? TaskCommands.EncodeRestore(new Restore { Items = { items } })
-            : TaskCommands.EncodeImport(items.Select(static item => ImportHandler.TaskOf(item)!)));
+            ? TaskCommands.EncodeRestore(command)
+            : TaskCommands.EncodeImport(command.Items.Select(static item => ImportHandler.TaskOf(item)!)));
         return outcome is ProposeOutcome.Applied applied
             ? (TaskCommands.DecodeImported(applied.Result.Data.Span), null)
             : ([], WriteOutcome.Of(outcome));
@@ -54,70 +67,41 @@ internal sealed class ClusterTarget(StateAccess state, WarningLog warningLog) : 
 
     public TaskRecord? Find(TaskId id) => state.Tasks.Find(id);
 
+    public TaskRecord? FindByName(string name) => state.Tasks.FindByName(name);
+
     public string[] WarningsOf(TaskRecordMessage task) =>
         warningLog.Report(new TaskId(task.TaskId), task.Definition.Span);
 }
 
 /// <summary>
-/// Applies the items to tables of its own, by the rules of the log. So it finds what the real import would refuse. It
-/// needs the memory that the real import would need, and stops at the same limit.
+/// Applies the items to a copy, by the rules of the log. So it finds what the real import would refuse. It needs the
+/// memory that the real import would need, and stops at the same limit.
 /// </summary>
 internal sealed class DryRunTarget : IImportTarget
 {
-    private readonly StateAccess _state;
-    private readonly StateTables _tables;
-    private readonly long _emptyBytes;
+    private readonly RestoreTrial _trial;
 
     public DryRunTarget(StateAccess state)
     {
-        _state = state;
-        _tables = new(new StateObservers(), new TaskIdSequence()) { Version = state.Tasks.Version };
-
-        // The tasks are too many to copy, so they are looked up in the real state.
+        _trial = new RestoreTrial(state.Tasks);
         using var view = state.Tasks.View();
-        foreach (var kind in BackupFormat.Kinds.Except([TaskLineKind.Instance]))
-            RestoreHandler.Restore(_tables, [.. kind.ItemsOf(view)]);
-        _emptyBytes = _tables.TaskBytes;
+        _trial.Load(view.Header);
     }
 
-    public QueueTable Queues => _tables.Queues;
+    public QueueTable Queues => _trial.Tables.Queues;
 
-    public long UncountedBytes => _tables.TaskBytes - _emptyBytes;
+    public CalendarTable Calendars => _trial.Tables.Calendars;
 
-    public Task<(IReadOnlyList<int> Codes, ApiError? Error)> WriteAsync(IReadOnlyList<RestoreItem> items) =>
-        Task.FromResult<(IReadOnlyList<int>, ApiError?)>((Restore(items), null));
+    public long UncountedBytes => _trial.Tables.TaskBytes - _trial.CopiedBytes;
+
+    public Task<(IReadOnlyList<int> Codes, ApiError? Error)> WriteAsync(Restore command) =>
+        Task.FromResult<(IReadOnlyList<int>, ApiError?)>((_trial.Apply(command), null));
 
     public Task ShowHistoryAsync() => Task.CompletedTask;
 
-    public TaskRecord? Find(TaskId id) => _state.Tasks.Find(id) ?? _tables.Tasks.Find(id);
+    public TaskRecord? Find(TaskId id) => _trial.Find(id);
+
+    public TaskRecord? FindByName(string name) => _trial.FindByName(name);
 
     public string[] WarningsOf(TaskRecordMessage task) => TaskWarnings.Of(task.Definition.Span);
-
-    private int[] Restore(IReadOnlyList<RestoreItem> items)
-    {
-        var conflicts = items.Select(item => item.Task is { } task ? ConflictOf(task) : null).ToArray();
-        var codes = new Queue<int>(
-            RestoreHandler.Restore(_tables, items.Where((_, i) => conflicts[i] is null).Select(WithoutRealFollowers)));
-        return Array.ConvertAll(conflicts, conflict => conflict ?? codes.Dequeue());
-    }
-
-    private int? ConflictOf(TaskRecordMessage task)
-    {
-        if (_state.Tasks.Find(new TaskId(task.TaskId)) is not null)
-            return ResultCode.IdTaken;
-        var name = EncodedDefinition.NameOf(task.Definition.Span);
-        return name.Length > 0 && _state.Tasks.FindByName(name) is not null ? ResultCode.NameTaken : null;
-    }
-
-    /// <summary>Followers that already wait in the real state are not in the tables here.</summary>
-    private RestoreItem WithoutRealFollowers(RestoreItem item)
-    {
-        if (item.Task is not { Followers.Count: > 0 } task)
-            return item;
-        var name = EncodedDefinition.NameOf(task.Definition.Span);
-        long[] others = [.. task.Followers.Where(id => !_state.Tasks.Unlinked.Contains(name, new TaskId(id)))];
-        task.Followers.Clear();
-        task.Followers.Add(others);
-        return item;
-    }
 }

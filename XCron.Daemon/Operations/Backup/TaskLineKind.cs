@@ -22,11 +22,15 @@ internal sealed class TaskLineKind : ILineKind
     private const int MaxFinishedRunBytes =
         1200 + (6 * ((4 * RunEnding.MostErrorCharacters) + RunEnding.MostAnswerCharacters));
 
-    private const int MaxLedgerBytes = 160 * (Ledger.MaxDebts + 10);
+    private const int MaxLedgerBytes = (160 * (Ledger.MaxDebts + 10)) + (80 * TakenTimes.MaxRanges);
 
     private static readonly LineTable<PauseMessage> Pause = new LineTable<PauseMessage>("pause.")
         .Time("time", one => one.TimeMs, (one, value) => one.TimeMs = value)
         .Person(one => (one.By, one.User, one.Note), (one, to) => (one.By, one.User, one.Note) = to);
+
+    private static readonly LineTable<TimeRange> Range = new LineTable<TimeRange>("taken_times.")
+        .Time("first_time", one => one.FirstMs, (one, value) => one.FirstMs = value).Required()
+        .Time("last_time", one => one.LastMs, (one, value) => one.LastMs = value).Required();
 
     private static readonly LineTable<TaskLine> Line = new LineTable<TaskLine>("")
         .TaskId("task_id", line => line.Record.TaskId, (line, value) => line.Record.TaskId = value).Required()
@@ -73,6 +77,8 @@ internal sealed class TaskLineKind : ILineKind
             .Doc("For a task with done_within, and for the followers of its successes.")
         .List("debts", Ledger.MaxDebts + 1, LedgerTables.Debt, line => line.Debts)
             .Doc("With ledger: the due times that have not succeeded, oldest first.")
+        .List("taken_times", TakenTimes.MaxRanges, Range, line => line.Record.TakenTimes)
+            .Doc("The times that a task had run before a restore replaced it by this one. They are not sent again.")
         .Flag("has_followers", line => line.HasFollowers, (line, value) => line.HasFollowers = value)
             .Doc("Whether other tasks run after this one. It is then imported after them, even if it is finished.")
         .Body("body_text", line => line.BodyText, (line, value) => line.BodyText = value)

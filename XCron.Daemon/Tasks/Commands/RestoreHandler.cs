@@ -1,5 +1,7 @@
 using Google.Protobuf;
+using XCron.Daemon.Tasks.Accounts;
 using XCron.Daemon.Tasks.Encodings;
+using XCron.Daemon.Tasks.Runs;
 using XCron.Daemon.Tasks.Store;
 using XCron.Daemon.Tasks.Tables;
 using XCron.Proto.Tasks;
@@ -9,14 +11,15 @@ namespace XCron.Daemon.Tasks.Commands;
 
 /// <summary>
 /// Adds the items of a backup or an export. Each has its own result. The same item again changes nothing. A different
-/// one with the same id or name is refused, because an import never overwrites anything.
+/// one with the same id or name is refused, unless the command deletes that task first.
 /// </summary>
 internal static class RestoreHandler
 {
     public static ApplyResult Apply(StateTables tables, Restore command)
     {
         tables.Observers.Restoring();
-        var result = new ImportTasksResult { Codes = { Restore(tables, command.Items) } };
+        var codes = command.Expected.Count == 0 ? Restore(tables, command.Items) : RestoreTogether(tables, command);
+        var result = new ImportTasksResult { Codes = { codes } };
         if (command.ShowsHistory)
             tables.Observers.HistoryRestored();
         return new ApplyResult(ResultCode.Ok, result.ToByteArray());
@@ -36,6 +39,24 @@ internal static class RestoreHandler
         }),
     ];
 
+    /// <summary>Replaces the expected tasks and writes all items, or changes nothing.</summary>
+    public static int[] RestoreTogether(StateTables tables, Restore command)
+    {
+        if (command.Expected.Select(expected => Refuse(tables, expected)).Max() is not ResultCode.Ok and var refusal)
+            return [.. command.Items.Select(_ => refusal)];
+
+        var trial = new RestoreTrial(tables);
+        trial.CopyFor(command);
+        var codes = Replace(trial.Tables, command);
+        return Array.TrueForAll(codes, static code => code == ResultCode.Ok)
+            ? Replace(tables, command)
+            : Array.ConvertAll(codes, static code => code == ResultCode.Ok ? ResultCode.ChainRefused : code);
+    }
+
+    /// <summary>The <see cref="ResultCode"/> of a task whose id exists.</summary>
+    public static int Compare(TaskRecordMessage task, TaskRecord known) =>
+        task.Definition.Span.SequenceEqual(known.Definition) ? ResultCode.Unchanged : ResultCode.IdTaken;
+
     public static int Restore(StateTables tables, TaskRecordMessage task)
     {
         var id = new TaskId(task.TaskId);
@@ -47,7 +68,7 @@ internal static class RestoreHandler
         if (type is not (TaskType.Periodic or TaskType.OneShot))
             throw new InvalidDataException($"Task {id} is of the type {(int)type}, unknown to this version.");
         if (tables.Tasks.Find(id) is { } known)
-            return task.Definition.Span.SequenceEqual(known.Definition) ? ResultCode.Unchanged : ResultCode.IdTaken;
+            return Compare(task, known);
         if (name.Length > 0 && tables.Names.Find(name) is not null)
             return ResultCode.NameTaken;
         if (!tables.Queues.TryFind(task.Definition.Span, out var queue))
@@ -71,6 +92,40 @@ internal static class RestoreHandler
         tables.Create(record with { Links = links, Plan = plan }, name);
         tables.Changes.Note(ChangeAction.Restore, record);
         return ResultCode.Ok;
+    }
+
+    private static int Refuse(StateTables tables, ExpectedTask expected) =>
+        tables.Find(new TaskId(expected.TaskId)) is not { } task || task.Revision != expected.Revision
+            ? ResultCode.Changed
+        : expected.Replace && task.Runs is { } runs
+            && runs.AsSpan().ToArray().Any(static run => run is { IsUnderWay: true, IsUntouched: false })
+            ? ResultCode.RunGoingOn
+        : ResultCode.Ok;
+
+    /// <summary>Other followers of a replaced task wait for its name, and join the task that takes it.</summary>
+    private static int[] Replace(StateTables tables, Restore command)
+    {
+        foreach (var expected in command.Expected.Where(static expected => expected.Replace))
+        {
+            if (tables.Find(new TaskId(expected.TaskId)) is { } replaced)
+                tables.Delete(replaced);
+        }
+
+        var codes = Restore(tables, command.Items);
+
+        // The replaced task may have settled a time that the backup lists as failed.
+        foreach (var task in command.Items.Select(item => tables.Find(new TaskId(item.Task?.TaskId ?? 0))))
+        {
+            foreach (var run in task is null ? [] : new TaskAccount(task).Runs)
+            {
+                if (run.Ended?.Status == RunStatus.Ok && tables.Failures.Find(task!.Id, run.Sequence) is not null)
+                    tables.Reopen(task.Id, run.Sequence);
+                else if (run.Ended is { IsDismissed: true })
+                    tables.Failures.Dismiss(task!.Id, run.ScheduledMs, run.ScheduledMs);
+            }
+        }
+
+        return codes;
     }
 
     /// <summary>A task that started without one of its followers would never pass those runs on.</summary>

@@ -57,6 +57,8 @@ internal static class RestoredTask
             return "open_runs has a run that is held; state must be paused";
         if (task.OpenFailure is { Status: not (int)RunStatus.Failed })
             return "open_failure.status must be failed";
+        if (task.TakenTimes.Count > 0 && !TakenTimes.AreValid(task.TakenTimes))
+            return $"taken_times must be sorted, must not overlap, and must be at most {TakenTimes.MaxRanges}";
         return (task.Ledger is null ? null : RefuseDebts(task.Ledger))
             ?? (task.OpenRun is null ? null : RefuseRuns(task, OpenRunsOf(task)));
     }

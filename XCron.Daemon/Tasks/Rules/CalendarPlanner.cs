@@ -136,7 +136,7 @@ internal sealed class CalendarPlanner
         if (terms.MaxRuns != 0 && task.CountedRuns + (task.QueuedDueMs != 0 ? 1 : 0) >= terms.MaxRuns)
             return claim;
 
-        var due = new DueTimes(Schedule, task.Id.Value, terms.StartAtMs, terms.EndAtMs, terms.JitterMs);
+        var due = DuePlanner.DueTimesOf(task, terms, Schedule);
         if (FirstUnused(plan) is not 0 and var firstMs)
             claim.NextDueMs = PassKnownRuns(task, claim, due, due.NextAfter(firstMs - 1));
         claim.NextDelayMs = claim.NextDueMs == task.NextDueMs ? task.NextDelayMs : due.DelayMs(claim.NextDueMs);

@@ -42,6 +42,9 @@ internal sealed class DuePlanner(TimeSpan misfireThreshold, Func<long, long> exp
         {
             case Misfire.Skip when nowMs - record.NextRunMs > _thresholdMs:
                 return SkipUpTo(claim, record, due, latestMs, SkipReason.Misfire, nowMs);
+            case Misfire.FireOnce or Misfire.Skip when !isInOrder && record.Taken is not null
+                && record.IsTaken(schedule!.LatestAtOrBefore(nowMs, latestMs)):
+                return SkipUpTo(claim, record, due, latestMs, SkipReason.Superseded, nowMs);
             case Misfire.FireOnce or Misfire.Skip:
                 claim.ScheduledMs = latestMs;
                 break;
@@ -147,6 +150,8 @@ internal sealed class DuePlanner(TimeSpan misfireThreshold, Func<long, long> exp
     {
         if (schedule is null)
             throw new InvalidDataException($"No schedule can be made of '{terms.Format}' in '{terms.Timezone}'.");
+        if (record.Taken is { } taken)
+            schedule = new UntakenSchedule(schedule, taken);
         return new DueTimes(schedule, record.Id.Value, terms.StartAtMs, terms.EndAtMs, terms.JitterMs);
     }
 

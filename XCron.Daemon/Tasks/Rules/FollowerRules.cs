@@ -65,7 +65,7 @@ internal static class FollowerRules
     private static TaskRecord? Open(TaskRecord follower, AfterSchedule after, FinishedRun ended, ClusterVersion version)
     {
         var account = new TaskAccount(follower);
-        var hasRun = account.Remembers(ended.ScheduledMs);
+        var hasRun = account.Remembers(ended.ScheduledMs) || follower.IsTaken(ended.ScheduledMs);
         if (hasRun && after.When == AfterWhen.Succeeds)
             return null;
 

@@ -61,6 +61,8 @@ internal static class RecordCodec
         if (record.Pause is { } pause)
             fields.PresentBytes(TaskRecordMessage.PauseFieldNumber, pause.ToByteArray());
         fields.Number(TaskRecordMessage.ForgottenMsFieldNumber, record.ForgottenMs);
+        for (var index = 0; index < record.Taken?.Ranges.Count; index++)
+            fields.PresentBytes(TaskRecordMessage.TakenTimesFieldNumber, record.Taken.Ranges[index].ToByteArray());
         fields.End(start);
         return fields.Length;
     }
@@ -124,6 +126,7 @@ internal static class RecordCodec
                 ? PauseMessage.Parser.ParseFrom(fields.Bytes(TaskRecordMessage.PauseFieldNumber))
                 : null,
             ForgottenMs = fields.Number(TaskRecordMessage.ForgottenMsFieldNumber),
+            Taken = ReadTaken(ref fields),
         };
         fields.RequireEnd("a task");
         return record;
@@ -225,6 +228,14 @@ internal static class RecordCodec
         var predecessor = new TaskId(fields.Number(TaskRecordMessage.PredecessorFieldNumber));
         var followers = MemoryMarshal.Cast<byte, TaskId>(fields.Bytes(TaskRecordMessage.FollowersFieldNumber));
         return predecessor == default && followers.IsEmpty ? null : new ChainLinks(predecessor, [.. followers]);
+    }
+
+    private static TakenTimes? ReadTaken(ref FieldReader fields)
+    {
+        List<TimeRange>? ranges = null;
+        while (fields.Has(TaskRecordMessage.TakenTimesFieldNumber))
+            (ranges ??= []).Add(TimeRange.Parser.ParseFrom(fields.Bytes(TaskRecordMessage.TakenTimesFieldNumber)));
+        return ranges is null ? null : new TakenTimes([.. ranges]);
     }
 
     private static OpenRuns? ReadRuns(ref FieldReader fields, TaskId id, OpenRun? first)

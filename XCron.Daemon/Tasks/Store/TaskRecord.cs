@@ -81,6 +81,9 @@ internal sealed record TaskRecord
     /// <summary>The latest scheduled time or end of a run that the history has dropped since 0.5, or 0.</summary>
     public long ForgottenMs { get; init; }
 
+    /// <summary>Null unless a restore has replaced another task by this one.</summary>
+    public TakenTimes? Taken { get; init; }
+
     /// <summary>Null unless the task is watched.</summary>
     public Ledger? Ledger { get; init; }
 
@@ -139,7 +142,7 @@ internal sealed record TaskRecord
     {
         Runs: null, History: null, QueuedDueMs: 0, ExpireAtMs: 0, RunSequence: 0, RunCount: 0, FailCount: 0,
         MissedCount: 0, Links: null, Plan: null, KeptFailure: null, HasForgotten: false, Ledger: null, Pause: null,
-        ForgottenMs: 0,
+        ForgottenMs: 0, Taken: null,
     };
 
     /// <summary>Whether the task is finished and will be removed.</summary>
@@ -206,7 +209,10 @@ internal sealed record TaskRecord
     public bool HasAnyFailure => FailCount != 0 || Runs is { HasFailure: true };
 
     /// <summary>Whether the schedule has yet to use this time. A paused task does that after its resume.</summary>
-    public bool IsStillDue(long timeMs) => QueuedDueMs == timeMs || (NextDueMs != 0 && NextDueMs <= timeMs);
+    public bool IsStillDue(long timeMs) =>
+        QueuedDueMs == timeMs || (NextDueMs != 0 && NextDueMs <= timeMs && !IsTaken(timeMs));
+
+    public bool IsTaken(long timeMs) => Taken?.Find(timeMs) is not null;
 
     public bool HasFailed => OpenFailure is not null;
 
@@ -258,6 +264,7 @@ internal sealed record TaskRecord
         var bytes = ObjectBytes + Definition.Length + (History?.Earlier.Length ?? 0) + BytesOf(LastRun)
             + BytesOf(KeptFailure) + (sizeof(long) * Followers.Length) + (Plan is null ? 0 : ObjectBytes)
             + (Ledger is null ? 0 : ObjectBytes + (Ledger.Debts.Length * Unsafe.SizeOf<Debt>()))
+            + (Taken is null ? 0 : ObjectBytes + (Taken.Ranges.Count * ObjectBytes / 2))
             + (Pause is null ? 0 : ObjectBytes + (sizeof(char) * Pause.CalculateSize()));
         foreach (var run in Runs is null ? [] : Runs.AsSpan())
         {
