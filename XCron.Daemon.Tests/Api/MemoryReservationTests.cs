@@ -159,10 +159,37 @@ internal sealed class MemoryReservationTests
         AssertFull(restored, other);
     }
 
-    private static (SchedulerState, ApiHost) NewHost()
+    /// <summary>The smallest tasks grow most by a pause. The second node is then above its limit.</summary>
+    [TestCase(3_000_000)]
+    [TestCase(Limit, Category = "Slow")]
+    public async Task A_full_node_can_be_restored_paused_and_so_can_that_copy(long limit)
+    {
+        const string Small = """{"type": 2, "format": "+1d", "callback": {"url": "http://a.test"}}""";
+        var (state, host) = NewHost(limit);
+        var tasks = $$"""{"tasks": [{{string.Join(',', Enumerable.Repeat(Small, 500))}}]}""";
+        for (var count = -1L; count < state.Counters.Tasks;)
+        {
+            count = state.Counters.Tasks;
+            await host.PostAsync("/xcron/createTasks", tasks);
+        }
+
+        foreach (var call in (string[])["/xcron/import?paused=true", "/xcron/import?paused=false"])
+        {
+            var backup = await BackupAsync(host);
+            (var restored, host) = NewHost(limit);
+            var dry = await host.PostAsync($"{call}&dry_run=true", backup);
+            var real = await host.PostAsync(call, backup);
+            var repeated = await host.PostAsync(call, backup);
+
+            Assert.That((dry.Code, real.Code, repeated.Code), Is.EqualTo((0, 0, 0)), dry.Text + real.Text);
+            Assert.That(restored.Counters.Paused, Is.EqualTo(state.Counters.Tasks).And.Positive);
+        }
+    }
+
+    private static (SchedulerState, ApiHost) NewHost(long limit = Limit)
     {
         var state = ApiHost.NewState();
-        return (state, new ApiHost(state: state) { MaxTaskBytes = Limit });
+        return (state, new ApiHost(state: state) { MaxTaskBytes = limit });
     }
 
     private static void AssertFull(SchedulerState state, ApiHost host)

@@ -224,7 +224,7 @@ internal sealed class JournalTests : IDisposable
     }
 
     [Test]
-    public async Task A_backup_brings_the_journal_and_the_pauses_only_into_a_cluster_without_tasks()
+    public async Task A_backup_brings_the_journal_and_the_pauses_once_into_any_cluster()
     {
         await _world.DoAsync("createTasks", TasksOf(21, "@daily"));
         await _world.DoAsync("updateTask", """{"name": "pay/1", "callback": {"body": [ "\ud800 好" ]}}""");
@@ -238,7 +238,8 @@ internal sealed class JournalTests : IDisposable
 
         await empty.DoAsync("import", backup);
         await empty.DoAsync("import", backup);
-        var result = await used.DoAsync("import", backup);
+        await used.DoAsync("import", backup);
+        await used.DoAsync("import", backup);
 
         var restored = (await empty.GetAsync("listChanges?name=pay/1")).GetProperty("changes").EnumerateArray();
         var task = await empty.GetAsync("queryTask?name=pay/1");
@@ -247,8 +248,7 @@ internal sealed class JournalTests : IDisposable
             restored.Skip(1).Select(static one => one.GetRawText()),
             Is.EqualTo((await ChangesAsync()).Select(static one => one.GetRawText())));
         Assert.That(task.GetProperty("pause_note").GetString(), Is.EqualTo("<b>对账\n"));
-        Assert.That(result.GetProperty("warnings").ToString(), Does.Contain("journal"));
-        Assert.That(used.Tasks.Journal.Entries, Has.Count.EqualTo(2));
+        Assert.That(used.Tasks.Journal.Entries, Has.Count.EqualTo(_world.Tasks.Journal.Entries.Count + 2));
     }
 
     [TestCase("""{"name": "job" , "note": "a, b" }""", "a, b")]

@@ -35,6 +35,7 @@ internal sealed class FileImport(
     private readonly ImportBatch _batch = new(settings, budget, target, report)
     {
         Needs = new(state, budget, isDryRun: target is DryRunTarget),
+        MayExceed = options.IsPaused,
         KeepsDeclared = options.Replaces,
         NowMs = state.NowMs,
     };

@@ -31,13 +31,14 @@ internal sealed class ImportBatch(ApiSettings settings, MemoryBudget budget, IIm
     private readonly HashSet<string> _queuesOfRefusedJobs = new(StringComparer.Ordinal);
     private int _bytes;
     private long _growthBytes;
+    private bool _hasWritten;
     private bool _hasHistory;
     private bool _hasCreated;
 
     /// <summary>Gets the tasks that are created.</summary>
     public required ImportedNeeds Needs { get; init; }
 
-    /// <summary>Whether the spare memory may be used. A backup always may, so that a repeat can finish it.</summary>
+    /// <summary>Whether all spare memory may be used: for a backup, and for tasks that get a pause.</summary>
     public bool MayExceed { get; set; }
 
     /// <summary>Whether a queue or a calendar that exists with other content stays without an error.</summary>
@@ -50,7 +51,7 @@ internal sealed class ImportBatch(ApiSettings settings, MemoryBudget budget, IIm
     public bool HasQueues { get; private set; }
 
     /// <summary>
-    /// How far an import may exceed the limit of task memory, so that the backup of a full node fits into an equal one.
+    /// How far a restore may exceed the limit of task memory, so that the backup of a full node fits into an equal one.
     /// That node can be above its limit, a pause makes each task larger, and each shard can need one more page.
     /// </summary>
     public static long SpareBytes(MemoryBudget budget) =>
@@ -108,12 +109,13 @@ internal sealed class ImportBatch(ApiSettings settings, MemoryBudget budget, IIm
     /// <summary>Writes one log entry, and returns the code of each item. Without codes, the import stops.</summary>
     public async Task<IReadOnlyList<int>> SendAsync(Restore command, long line)
     {
-        var assumedBytes = target.UncountedBytes - (MayExceed ? SpareBytes(budget) : 0);
-        var (codes, error) = _memory.Add(command.Items.Sum(GrowthOf), assumedBytes) is { } full
+        // Any import that has begun gets a little, because pages fill in another order than in the first node.
+        var spareBytes = MayExceed ? SpareBytes(budget) : _hasWritten ? budget.MaxTaskBytes() / 20 : 0;
+        var (codes, error) = _memory.Add(command.Items.Sum(GrowthOf), target.UncountedBytes - spareBytes) is { } full
             ? ([], full)
             : await target.WriteAsync(command);
         _memory.ReleaseAll();
-        MayExceed = true;
+        _hasWritten = true;
         _hasHistory |= command.Items.Any(static item => item is { Failure: not null } or { Task.LastRun: not null });
         if (error is not null)
             report.Stop(line, error);
