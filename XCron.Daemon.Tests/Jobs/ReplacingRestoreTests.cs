@@ -2,6 +2,9 @@ using System.Globalization;
 using System.Net;
 using System.Text.Json;
 using XCron.Daemon.Tasks;
+using XCron.Daemon.Tasks.Commands;
+using XCron.Daemon.Tasks.Tables;
+using XCron.Proto.Tasks;
 using static XCron.Daemon.Tests.Jobs.DebtWorld;
 
 namespace XCron.Daemon.Tests.Jobs;
@@ -24,6 +27,7 @@ internal sealed class ReplacingRestoreTests : IDisposable
     private readonly JobWorld _old = new();
     private readonly JobWorld _new = new();
     private string _backup = "";
+    private int _backAt = 45;
 
     public ReplacingRestoreTests() => _old.Respond = _new.Respond = call =>
     {
@@ -107,6 +111,35 @@ internal sealed class ReplacingRestoreTests : IDisposable
         await next.PassAsync(14);
 
         Assert.That((NightsOf("job"), await next.OutstandingAsync()), Is.EqualTo((run, owed)));
+    }
+
+    [Test]
+    public async Task A_night_at_the_very_moment_of_the_declaration_was_not_run()
+    {
+        _backAt = 40;
+        await LoseAsync(JobWorld.TaskOf("job", Every10, $"{Nightly}, \"keep_runs\": 1"));
+        await _new.PassAsync(22);
+
+        await _new.DoAsync(Replace, _backup);
+        await ResumeAsync(3);
+
+        Assert.That(NightsOf("job"), Is.EqualTo("50 60 20 30 40"));
+    }
+
+    [Test]
+    public async Task The_log_refuses_a_replacement_whose_task_has_run_since_it_was_computed()
+    {
+        await LoseAsync(JobWorld.TaskOf("job", Every10, Nightly));
+        var seen = _new.Tasks.FindByName("job")!;
+        await _new.PassAsync(7);
+
+        await _new.Proposer.ProposeAsync(TaskCommands.EncodeRestore(new Restore
+        {
+            Items = { new RestoreItem { Task = SnapshotFormat.MessageOf(_old.Tasks.FindByName("job")!) } },
+            Expected = { new ExpectedTask { TaskId = seen.Id.Value, Revision = seen.Revision, Replace = true } },
+        }));
+
+        Assert.That(_new.Tasks.FindByName("job")!.Id, Is.EqualTo(seen.Id));
     }
 
     [Test]
@@ -312,7 +345,7 @@ internal sealed class ReplacingRestoreTests : IDisposable
         await ApplyAsync(_old, tasks);
         await _old.PassAsync(25);
         _backup = await _old.BackupAsync();
-        await _new.RestartAsync(downSeconds: 45);
+        await _new.RestartAsync(downSeconds: _backAt);
         if (declared.Length > 0)
             await ApplyAsync(_new, declared);
         _failing.Clear();

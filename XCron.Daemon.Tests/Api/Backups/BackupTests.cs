@@ -88,9 +88,8 @@ internal sealed class BackupTests
         Assert.That(_new.State.StateHash(), Is.EqualTo(hash));
         Assert.That(again.Data.GetRawText(), Does.StartWith("""
             {"dry_run":false,"lines":8,"created":0,"unchanged":2,"finished":0,"failed":0,"errors":[],
-            "overdue":0,"overdue_tasks":[],"one_time":0,"others":[
-            {"kind":"queues","created":0,"unchanged":1},{"kind":"failed_runs","created":0,"unchanged":1}],
-            "warnings":["The journal of the backup is
+            "overdue":0,"overdue_tasks":[],"one_time":0,"others":[{"kind":"changes","created":0,"unchanged":2},
+            {"kind":"queues","created":0,"unchanged":1},{"kind":"failed_runs","created":0,"unchanged":1}]}
             """.ReplaceLineEndings("")));
     }
 
@@ -205,7 +204,9 @@ internal sealed class BackupTests
         using (Assert.EnterMultipleScope())
         {
             Assert.That(isUntouched);
-            Assert.That(dry.Data.GetRawText().Replace("true", "false"), Is.EqualTo(real.Data.GetRawText()));
+            Assert.That(
+                dry.Data.GetRawText().Replace("\"dry_run\":true", "\"dry_run\":false"),
+                Is.EqualTo(real.Data.GetRawText()));
             Assert.That(
                 errors.Select(error => error.GetProperty("line").GetInt32()), Is.EqualTo([3, 4, 5, 6, 7, 10, 11]));
             Assert.That(errors[4].GetProperty("message").GetString(), Does.Contain("\"pay\", which does not exist"));

@@ -81,9 +81,9 @@ internal static class RestoreCommand
                     && VersionOf(file) == version);
             result = await ImportAsync(cli, source, isDryRun: false);
             WarnOfSkipped(cli, path, result.Data.Errors.ExceptBy(found.Errors.Select(NumberOf), NumberOf));
-            Say(cli, result.Data.Failed == 0 ? Styled.Green("Restored.") : Styled.Yellow("Restored only in part."));
-            if (result.Data.Failed > 0)
-                Say(cli, LeftOut(cli, result.Data));
+            Say(cli, result.Data.Failed == 0
+                ? Styled.Green("Restored.")
+                : Styled.Yellow($"Restored only in part.{LossOf(result.Data)}"));
             if (cli.Get(Paused) || result.Data.Replaced > 0)
                 Say(cli, "See what is paused with \"xcron list --paused-by restore\". Resume only what must run.");
         }
@@ -168,12 +168,12 @@ internal static class RestoreCommand
         line.Unsettled == 0 ? line.Message : $"{line.Message} (it has {Words.Count(line.Unsettled, "unsettled time")})";
 
     private static Styled LeftOut(Invocation cli, ImportResponse found) =>
-        Styled.Yellow($"Left out: {LossOf(found)}.{ReplaceAdvice(cli, found)}");
+        Styled.Yellow($"Left out: {Words.Count(found.Failed, "line")}.{LossOf(found)}{ReplaceAdvice(cli, found)}");
 
-    private static string LossOf(ImportResponse found) => Words.Count(found.Failed, "line")
-        + (found.Errors.Sum(static line => line.Unsettled) is > 0 and var times
-            ? $", with {Words.Count(times, "unsettled time")} that nothing will send"
-            : "");
+    private static string LossOf(ImportResponse found) =>
+        found.Errors.Sum(static line => line.Unsettled) is > 0 and var times
+            ? $" That drops {Words.Count(times, "unsettled time")}."
+            : "";
 
     private static string ReplaceAdvice(Invocation cli, ImportResponse found) =>
         !cli.Get(Replace) && found.Errors.Any(static line => line.Replaceable)
@@ -226,7 +226,7 @@ internal static class RestoreCommand
             ", ",
             from kind in (found.Others ?? []).Prepend(tasks)
             let count = isCreated ? kind.Created : kind.Unchanged
-            where count > 0
+            where count > 0 && (isCreated || kind.Kind != $"{BackupLines.ChangeKey}s")
             select BackupWords.Count(count, kind.Kind));
     }
 
@@ -307,7 +307,7 @@ internal static class RestoreCommand
             message = message.Split("; before that")[0];
         var exit = refused.DryRun && error.Code == ApiCode.BadRequest ? ExitCode.Usage : error.Exit;
         var advice = ReplaceAdvice(cli, refused)
-            + (maySkip ? $" With --skip-conflicts, the other lines are restored, without {LossOf(refused)}." : "");
+            + (maySkip ? $" With --skip-conflicts, the other lines are restored.{LossOf(refused)}" : "");
         var outcome = refused.DryRun ? "Nothing was written." : Repeat;
         return new(exit, $"{path}: {message}") { Details = [outcome + advice] };
     }

@@ -70,15 +70,16 @@ internal sealed class ChainImport(StateAccess state, IImportTarget target, Impor
             if (codes is [ResultCode.Changed, ..] && tries < MaxTries)
                 continue;
 
-            for (var index = 0; index < chain.Count; index++)
+            var isWritten = codes is [ResultCode.Ok, ..];
+            foreach (var (index, (item, line, _)) in chain.Index())
             {
                 if (error is not null)
-                    report.Reject(chain[index].Line, error);
+                    report.Reject(line, error);
                 else if (codes.Count > 0)
-                    batch.Count(codes[index], command.Items[index], TaskLineKind.Instance, chain[index].Line);
+                    batch.Count(codes[index], isWritten ? command.Items[index] : item, TaskLineKind.Instance, line);
             }
 
-            if (codes is [ResultCode.Ok, ..])
+            if (isWritten)
                 replaced.ForEach(report.CountReplaced);
             else if (replaces)
                 _refused.UnionWith(chain.Select(static held => NameOf(held.Item.Task)));

@@ -111,7 +111,7 @@ internal sealed class Succession
 
         // A follower gets only times that its predecessor sends. Of those, it has had the ones made up by hand.
         if (task.IsFollower)
-            times = times.Where(timeMs => timeMs < Replaced.CreateTimeMs);
+            times = times.Where(timeMs => timeMs <= Replaced.CreateTimeMs);
         else if (due is not null)
             ranges = ranges.Concat(FindForgotten(task, due));
         else
@@ -138,7 +138,7 @@ internal sealed class Succession
     {
         var unusedMs = Replaced.QueuedDueMs != 0 ? Replaced.QueuedDueMs : Replaced.NextDueMs;
         var lastMs = Math.Min(_replaced.ForgottenUntilMs, unusedMs == 0 ? _nowMs : unusedMs - 1);
-        var firstMs = Math.Max(Replaced.CreateTimeMs, EncodedDefinition.TermsOf(Replaced.Definition).StartAtMs);
+        var firstMs = Math.Max(Replaced.CreateTimeMs + 1, EncodedDefinition.TermsOf(Replaced.Definition).StartAtMs);
         if (!HaveSameSchedule(task, Replaced) && _dueTimesOf(Replaced) is { } other)
         {
             for (var compared = 0; compared < MaxCompared; compared++)

@@ -107,8 +107,9 @@ internal static class RestoreHandler
     {
         foreach (var expected in command.Expected.Where(static expected => expected.Replace))
         {
+            // The journal gets no delete, because the name and the debts live on in the restored task.
             if (tables.Find(new TaskId(expected.TaskId)) is { } replaced)
-                tables.Delete(replaced);
+                tables.Sweep(replaced);
         }
 
         var codes = Restore(tables, command.Items);
