@@ -113,6 +113,47 @@ internal sealed class ReplacingRestoreTests : IDisposable
         Assert.That((NightsOf("job"), await next.OutstandingAsync()), Is.EqualTo((run, owed)));
     }
 
+    /// <summary>A person retries only what is outstanding, and so books nothing twice either.</summary>
+    [Test]
+    public async Task No_night_is_lost_or_booked_twice([Range(1, 40)] int seed)
+    {
+        var random = new Random(seed);
+        var (isInOrder, keep) = (random.Next(2) == 0, $"\"keep_runs\": {random.GetItems<int>([1, 2, 20], 1)[0]}");
+        var misfire = random.GetItems<string>(["fire_all", "fire_once", "skip"], 1)[0];
+        var options = isInOrder ? Nightly : $"{Retry}, \"done_within\": 5, \"misfire\": \"{misfire}\"";
+        string[] tasks =
+        [
+            JobWorld.TaskOf("job", Every10, $"{options}, {keep}, \"end_at\": \"{At(125)}\""),
+            JobWorld.TaskOf("check", "@after job", $"{(isInOrder ? Step : Retry)}, {keep}"),
+        ];
+        _backAt = random.Next(26, 60);
+        await LoseAsync(tasks, random.Next(4) == 0 ? tasks[..1] : tasks);
+        for (var count = random.Next(4); count > 0; count--)
+            _failing.Add($"{(random.Next(2) == 0 ? "job" : "check")} {random.Next(3, 10) * 10}");
+        await _new.PassAsync(random.Next(60));
+
+        await _new.DoAsync(Replace, _backup);
+        _failing.Clear();
+        await _new.RestartAsync(downSeconds: random.Next(30));
+        await ResumeAsync(2);
+        for (var round = 0; round < 30; round++)
+        {
+            await _new.RestartAsync(downSeconds: 6);
+            if ((await _new.OutstandingRowsAsync()).ToList().Find(NeedsPerson) is { ValueKind: not 0 } row)
+            {
+                var (name, time) = (row.GetProperty("name"), row.GetProperty("scheduled_time"));
+                await _new.DoAsync("retryRun", $$"""{"name": "{{name}}", "scheduled_time": "{{time}}"}""");
+            }
+
+            await _new.PassAsync(1);
+        }
+
+        var nights = Enumerable.Range(2, 11).Select(static night => night * 10);
+        Assert.That(_booked, Is.EquivalentTo(nights.SelectMany(static at => (string[])[$"job {at}", $"check {at}"])));
+
+        static bool NeedsPerson(JsonElement row) => $"{row.GetProperty("cause")}" is "failed" or "skipped";
+    }
+
     [Test]
     public async Task A_night_at_the_very_moment_of_the_declaration_was_not_run()
     {
