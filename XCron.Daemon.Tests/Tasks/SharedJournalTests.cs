@@ -11,7 +11,7 @@ internal sealed class SharedJournalTests
 
     [TestCase("shop/", "pay", ClusterVersion.V05, true, false)]
     [TestCase("job", "pay", ClusterVersion.V05, true, false)]
-    [TestCase("pay/other/", "other", ClusterVersion.V05, true, true)]
+    [TestCase("pay/other/", "other", ClusterVersion.V05, true, false)]
     [TestCase("shop/", "shop", ClusterVersion.V04, false, true)]
     public void A_flood_drops_its_own_entries(string prefix, string by, ClusterVersion version, bool keeps, bool lacks)
     {
@@ -23,7 +23,27 @@ internal sealed class SharedJournalTests
 
         Assert.That(loaded.Entries.Count(static one => one.Decode().Name == "pay/settle"), Is.EqualTo(keeps ? 5 : 0));
         Assert.That(loaded.MayLack("pay/settle", 0), Is.EqualTo(lacks));
-        Assert.That((loaded.MayLack("", 100), loaded.MayLack(prefix, 150)), Is.EqualTo((true, false)));
+        Assert.That((loaded.MayLack("", 100), loaded.MayLack(prefix, 191)), Is.EqualTo((true, false)));
+    }
+
+    [TestCase("team1/", "team2/", "key", "key")]
+    [TestCase("team1/", "team10/", "", "")]
+    [TestCase("org/pay/", "org/shop/", "key", "key")]
+    [TestCase("pay", "payroll", "10.0.0.1", "many")]
+    [TestCase("p", "", "pay", "other")]
+    public void A_flood_over_many_names_spares_another_team(string own, string other, string ownBy, string otherBy)
+    {
+        var (journal, random) = (NewJournal(), new Random(1));
+        for (var time = 1; time <= 300; time++)
+        {
+            journal.Add(time <= 15
+                ? Change(time, $"{own}/{time}", ownBy)
+                : Change(time, other + random.GetString("abcdefp", 8), otherBy == "many" ? $"{time}" : otherBy));
+        }
+
+        Assert.That(journal.Entries.Count(static one => one.Decode().TimeMs <= 15), Is.EqualTo(15));
+        Assert.That(journal.Entries[^1].Decode().TimeMs, Is.EqualTo(300));
+        Assert.That((journal.MayLack($"{own}/", 0), journal.MayLack(other, 0)), Is.EqualTo((false, true)));
     }
 
     [Test]

@@ -7,7 +7,7 @@ namespace XCron.Daemon.Tests.Api.Teams;
 internal sealed class TeamJournalTests
 {
     [Test]
-    public async Task A_team_sees_an_entry_if_all_its_names_are_its_own_or_if_it_is_about_a_calendar()
+    public async Task A_team_sees_its_own_entries_its_part_of_a_summary_and_all_calendars()
     {
         var host = await TeamHost.CreateAsync(hasOthers: false);
         await CreateManyAsync(host, "pay/many/", "pay/many/");
@@ -23,7 +23,7 @@ internal sealed class TeamJournalTests
         Assert.That(
             all.Data.GetProperty("changes").EnumerateArray().Select(static one =>
                 (one.TryGetProperty("name", out var name) ? name : one.GetProperty("count")).ToString()),
-            Is.EqualTo(["pay/moved", "30", "pay/report", "pay/settle", "pay/q", "cn"]));
+            Is.EqualTo(["pay/moved", "15", "30", "pay/report", "pay/settle", "pay/q", "cn"]));
         Assert.That(all.Text + ofTask.Text, Does.Not.Contain("shop"));
         Assert.That(ofTask.Data.GetProperty("changes")[0].GetProperty("by").GetString(), Is.EqualTo("pay"));
     }
@@ -57,6 +57,9 @@ internal sealed class TeamJournalTests
         Assert.That(Shown(own), Is.EqualTo(["delete 17", "create 15"]));
         Assert.That(Shown(byPrefix), Is.EqualTo(["delete 32", "create 30"]));
         Assert.That(foreign.Text, Does.Not.Contain("delete"));
+        Assert.That(Shown((await host.GetAsync("listChanges?name_prefix=pay/mixed/")).Data), Is.EqualTo(Shown(own)));
+        Assert.That((await host.GetAsync("listChanges?name_prefix=payroll/")).Text, Does.Not.Contain("delete"));
+        Assert.That((await host.GetAsync("listChanges?task_id=1021")).Text, Does.Contain("\"complete\":false"));
 
         static IEnumerable<string> Shown(JsonElement data) => data.GetProperty("changes").EnumerateArray()
             .Select(static one => $"{one.GetProperty("action")} {one.GetProperty("count")}");
@@ -73,6 +76,22 @@ internal sealed class TeamJournalTests
         var list = await host.GetAsync($"/xcron/listChanges?name={name}");
 
         Assert.That(list.Data.GetProperty("complete").GetBoolean(), Is.EqualTo(isComplete));
+    }
+
+    [Test]
+    public async Task A_list_by_id_is_incomplete_if_the_create_was_dropped()
+    {
+        var running = new RunningHost();
+        var id = await running.CreateAsync("job");
+        var journal = running.State.Journal;
+        var create = journal.Entries.Single();
+        var gap = new JournalGap { Prefix = "job", UntilMs = create.Decode().TimeMs };
+        journal.Remove(create);
+        journal.Restore(new RestoreChange { Entry = new() { Name = "other", TimeMs = 1 }, Gaps = { gap } });
+
+        var list = await running.Host.GetAsync($"/xcron/listChanges?task_id={id}");
+
+        Assert.That(list.Data.GetProperty("complete").GetBoolean(), Is.False);
     }
 
     private static Task CreateManyAsync(TeamHost host, params string[] prefixes)

@@ -57,16 +57,16 @@ internal sealed class ListChangesOperation(StateAccess state)
         var (journal, taskId) = (state.Tasks.Journal, (task?.Id ?? request.Key.Id).Value);
         var entries = journal.Entries;
         var (changes, bytes, lastOrder, hasMore) = (new List<JournalChange>(), 0, 0L, false);
-        var (names, isInDoubt) = (new HashSet<string> { NameOf(request, task) }, false);
+        var (names, isInDoubt, hasCreate) = (new HashSet<string> { NameOf(request, task) }, false, false);
         foreach (var found in Search(entries, request, taskId))
         {
-            var isMatch = Matches(found, request, taskId);
-            if (!isMatch || Show(found, request) is not { } entry)
+            if (Show(found, task) is not { } entry || !Matches(entry, request, taskId))
             {
-                isInDoubt |= !isMatch && MayMatch(found, request, task);
+                isInDoubt |= MayMatch(found, request, task, names);
                 continue;
             }
 
+            hasCreate |= entry.TimeMs <= task?.CreateTimeMs;
             if (request.Key != default && entry.FormerName.Length > 0)
                 names.Add(entry.FormerName);
             if (hasMore = changes.Count == request.Limit || bytes > MaxPageBytes)
@@ -75,8 +75,11 @@ internal sealed class ListChangesOperation(StateAccess state)
             (bytes, lastOrder) = (bytes + entry.CalculateSize(), entry.Order);
         }
 
-        // Nothing can have happened to a task before its create.
-        var fromMs = Math.Max(request.SinceMs, request.Key.Name is null ? (task?.CreateTimeMs + 1) ?? 0 : 0);
+        // Nothing can have happened to a task before its create, but the create itself may have been dropped.
+        var lacksCreate = !hasCreate && !hasMore && IsPeriodic(task)
+            && request is { By: null, BeforeOrder: long.MaxValue, UntilMs: long.MaxValue };
+        var fromMs = Math.Max(
+            request.SinceMs, request.Key.Name is null && !lacksCreate ? (task?.CreateTimeMs + 1) ?? 0 : 0);
         return new JournalResponse
         {
             Changes = changes,
@@ -110,15 +113,27 @@ internal sealed class ListChangesOperation(StateAccess state)
             && names.Append(entry.Name).Any(name => name.StartsWith(query.Prefix, StringComparison.Ordinal));
     }
 
-    /// <summary>Whether it is a summary that does not list all its tasks, and may have one that matches.</summary>
-    private bool MayMatch(ChangeEntry entry, Query query, TaskRecord? task)
+    private static bool IsPeriodic(TaskRecord? task) =>
+        task is not null && EncodedDefinition.TypeOf(task.Definition) == TaskType.Periodic;
+
+    /// <summary>Whether it is a summary that may have a matching task, although what is shown of it has none.</summary>
+    private bool MayMatch(ChangeEntry entry, Query query, TaskRecord? task, HashSet<string> names)
     {
-        var lacksSome = task is not null && EncodedDefinition.TypeOf(task.Definition) == TaskType.Periodic
-            ? entry.Count > entry.Tasks.Count && entry.Tasks.Count == ChangeSummary.MaxRemembered
-            : entry.Count > entry.Tasks.Count || (query.Key.Id == default && entry.Names.Count == 0);
-        var name = NameOf(query, task);
-        return entry.IsSummary && lacksSome && (name.StartsWith(entry.Name, StringComparison.Ordinal)
-            || (query.Key.Id != default && task is null && IsVisible(entry)));
+        if (!entry.IsSummary)
+            return false;
+
+        // Before its create, another task may have had the name. The summaries of 0.4 have no names.
+        var lacksNames = query.Key.Id == default && entry.Names.Count == 0;
+        var lacksSome = IsPeriodic(task)
+            ? (entry.Count > entry.Tasks.Count && entry.Tasks.Count == ChangeSummary.MaxRemembered)
+                || (lacksNames && entry.Tasks.Count > 0 && entry.TimeMs < task!.CreateTimeMs)
+            : entry.Count > entry.Tasks.Count || lacksNames;
+        if (lacksSome && names.Any(name => name.StartsWith(entry.Name, StringComparison.Ordinal)))
+            return true;
+
+        // Nothing says which name a deleted id had, or which team.
+        return query.Key.Id != default && task is null && Show(entry, task) is not null
+            && (lacksSome || !IsVisible(entry));
     }
 
     /// <summary>What the names begin with that the query is about.</summary>
@@ -128,16 +143,23 @@ internal sealed class ListChangesOperation(StateAccess state)
         return state.Guard is { Prefix: var own } && !own.Covers(name) ? own.Text : name;
     }
 
-    /// <summary>A team that asks for one of its names gets its own part of a summary of several teams.</summary>
-    private ChangeEntry? Show(ChangeEntry entry, Query query)
+    /// <summary>A team gets its own part of a summary of several teams. Null if it may see nothing.</summary>
+    private ChangeEntry? Show(ChangeEntry entry, TaskRecord? task)
     {
         if (IsVisible(entry))
             return entry;
 
         var own = state.Guard!.Prefix;
-        return query.Key.Name is { } name && own.Covers(name) && entry.Names.Contains(name)
-            ? new ChangeEntry(entry) { Name = own.Text, Count = entry.Names.Count(own.Covers), Debts = 0 }
-            : null;
+        string[] names = [.. entry.Names.Where(own.Covers)];
+        if (names.Length == 0)
+            return null;
+
+        var part = new ChangeEntry(entry) { Name = own.Text, Count = names.Length, Debts = 0 };
+        part.Names.Clear();
+        part.Names.Add(names);
+        part.Tasks.Clear();
+        part.Tasks.Add(entry.Tasks.Where(id => id == task?.Id.Value));
+        return part;
     }
 
     private bool IsVisible(ChangeEntry entry) => state.Guard is not { Prefix: var prefix }

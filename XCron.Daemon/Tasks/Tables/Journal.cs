@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Text;
 using Google.Protobuf;
 using XCron.Daemon.Tasks.Encodings;
 using XCron.Proto.Tasks;
@@ -13,16 +14,22 @@ internal sealed class Journal(Func<ClusterVersion> version)
 {
     public const int MaxBytes = 8 * 1024 * 1024;
 
-    /// <summary>Beyond that, the oldest gap counts for all names.</summary>
+    /// <summary>Beyond that, the two gaps with the most similar names become one.</summary>
     public const int MaxGaps = 64;
 
-    private static readonly StrictParser<ChangeEntry> Parser = new(ChangeEntry.Parser);
+    /// <summary>As long as the name of a task can be.</summary>
+    public const int MaxPrefixCharacters = 128;
 
-    private readonly JournalShares _shares = new();
+    /// <summary>Finding who has most reads all entries, so a full journal makes room for several at once.</summary>
+    private const int SpareBytes = 16 * 1024;
+
+    private static readonly StrictParser<ChangeEntry> Parser = new(ChangeEntry.Parser);
 
     // Volatile: readers on other threads get the list as it is after some change. They read the rest afterwards.
     private volatile ImmutableList<JournalEntry> _entries = [];
     private volatile bool _hasForgotten;
+
+    // Invariant: sorted by prefix, each prefix once.
     private volatile JournalGap[] _gaps = [];
 
     /// <summary>Oldest first. Invariant: sorted by order, each order once.</summary>
@@ -49,7 +56,6 @@ internal sealed class Journal(Func<ClusterVersion> version)
     public void Remove(JournalEntry entry)
     {
         _entries = _entries.RemoveAt(_entries.BinarySearch(entry, JournalEntry.ByOrder));
-        _shares.Remove(entry);
         Bytes -= entry.Bytes;
     }
 
@@ -100,19 +106,18 @@ internal sealed class Journal(Func<ClusterVersion> version)
 
     private bool Insert(ChangeEntry change)
     {
-        var entry = new JournalEntry(change.Order, change.Call, change.TaskId, change.ToByteString());
+        var entry = JournalEntry.Of(change);
         var index = IndexOf(entry.Order);
         if (index >= 0)
             return false;
         _entries = _entries.Insert(~index, entry);
-        _shares.Add(entry, change);
         Bytes += entry.Bytes;
         while (Bytes > MaxBytes)
-            DropOne();
+            MakeRoom();
         return true;
     }
 
-    private void DropOne()
+    private void MakeRoom()
     {
         if (!IsShared)
         {
@@ -122,12 +127,19 @@ internal sealed class Journal(Func<ClusterVersion> version)
         }
 
         DateForgotten();
-        var dropped = _shares.NextToDrop;
-        var change = dropped.Decode();
-        NoteGap(change.Kind == ChangeKind.Calendar ? "" : JournalShares.FirstWordOf(change.Name), change.TimeMs);
-        if (change.FormerName.Length > 0)
-            NoteGap(JournalShares.FirstWordOf(change.FormerName), change.TimeMs);
-        Remove(dropped);
+        foreach (var dropped in JournalShares.FindLargest(_entries).TakeWhile(_ => Bytes > MaxBytes - SpareBytes))
+        {
+            // Every team sees the calendars. A summary can have former names that begin in another way.
+            var change = dropped.Decode();
+            var prefix = change.Kind == ChangeKind.Calendar ? "" : change.Name;
+            foreach (var name in change.Names.Append(change.FormerName)
+                .Where(name => name.Length > 0 && !name.StartsWith(prefix, StringComparison.Ordinal)).Append(prefix))
+                NoteGap(string.Concat(name.TakeWhile(IsInPrefix).Take(MaxPrefixCharacters)), change.TimeMs);
+            Remove(dropped);
+        }
+
+        // The address of a node can have other characters, which a backup could not write.
+        static bool IsInPrefix(char next) => next is > ' ' and <= '~' and not '=';
     }
 
     /// <summary>Turns "before the oldest entry" into a time, because another entry may become the oldest.</summary>
@@ -140,12 +152,28 @@ internal sealed class Journal(Func<ClusterVersion> version)
 
     private void NoteGap(string prefix, long untilMs)
     {
-        var gaps = _gaps.Append(new JournalGap { Prefix = prefix, UntilMs = untilMs })
-            .OrderByDescending(static gap => gap.UntilMs).ThenBy(static gap => gap.Prefix, StringComparer.Ordinal)
-            .DistinctBy(static gap => gap.Prefix).ToArray();
-        if (gaps.Length > MaxGaps)
-            gaps = [.. gaps[..^2], new JournalGap { UntilMs = gaps[^2].UntilMs }];
-        _gaps = [.. gaps.DistinctBy(static gap => gap.Prefix)];
+        List<JournalGap> gaps = [.. _gaps];
+        Put(prefix, untilMs);
+        while (gaps.Count > MaxGaps)
+        {
+            var index = Enumerable.Range(1, gaps.Count - 1).MaxBy(SharedLength);
+            var (one, other, length) = (gaps[index - 1], gaps[index], SharedLength(index));
+            gaps.RemoveRange(index - 1, 2);
+            Put(one.Prefix[..length], Math.Max(one.UntilMs, other.UntilMs));
+        }
+
+        _gaps = [.. gaps];
+
+        int SharedLength(int index) => gaps[index].Prefix.AsSpan().CommonPrefixLength(gaps[index - 1].Prefix);
+
+        void Put(string name, long timeMs)
+        {
+            var index = gaps.FindLastIndex(gap => string.CompareOrdinal(gap.Prefix, name) <= 0);
+            if (index >= 0 && gaps[index].Prefix == name)
+                gaps[index] = new JournalGap { Prefix = name, UntilMs = Math.Max(timeMs, gaps[index].UntilMs) };
+            else
+                gaps.Insert(index + 1, new JournalGap { Prefix = name, UntilMs = timeMs });
+        }
     }
 }
 
@@ -159,6 +187,25 @@ internal sealed record JournalEntry(long Order, long Call, long TaskId, ByteStri
         Comparer<JournalEntry>.Create(static (one, other) => one.Order.CompareTo(other.Order));
 
     public int Bytes => ObjectBytes + Encoded.Length;
+
+    /// <summary>In UTF-8.</summary>
+    public ReadOnlySpan<byte> Name => Encoded.Span[NameRange];
+
+    /// <summary>Tells keys and addresses apart. It is the same on every node.</summary>
+    public long ByHash { get; private init; }
+
+    private Range NameRange { get; init; }
+
+    public static JournalEntry Of(ChangeEntry change)
+    {
+        var (encoded, name) = (change.ToByteString(), Encoding.UTF8.GetBytes(change.Name));
+        var start = encoded.Span.IndexOf(name);
+        return new JournalEntry(change.Order, change.Call, change.TaskId, encoded)
+        {
+            NameRange = start..(start + name.Length),
+            ByHash = change.By.Aggregate(0L, static (hash, next) => unchecked((hash * 1_000_003) + next)),
+        };
+    }
 
     public ChangeEntry Decode() => ChangeEntry.Parser.ParseFrom(Encoded);
 }
