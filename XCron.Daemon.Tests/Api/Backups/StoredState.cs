@@ -3,6 +3,7 @@ using System.Globalization;
 using Google.Protobuf;
 using Google.Protobuf.Reflection;
 using XCron.Daemon.Tasks.Machine;
+using XCron.Daemon.Tasks.Tables;
 using XCron.Daemon.Tests.Tasks;
 using XCron.Proto.Tasks;
 
@@ -51,7 +52,12 @@ internal sealed class StoredState
     public async Task<List<IMessage>> OfAsync(SchedulerState state)
     {
         using var snapshot = new MemoryStream(await StateFixture.SnapshotOf(state));
-        List<IMessage> messages = [SnapshotHeader.Parser.ParseDelimitedFrom(snapshot)];
+        var header = SnapshotHeader.Parser.ParseDelimitedFrom(snapshot);
+
+        // The repairs only protect a cluster from older backups.
+        while (header.Failures is [.., var last] && !FailureLog.IsValid(last))
+            header.Failures.RemoveAt(header.Failures.Count - 1);
+        List<IMessage> messages = [header];
         while (snapshot.Position < snapshot.Length)
             messages.Add(TaskRecordMessage.Parser.ParseDelimitedFrom(snapshot));
         messages.ForEach(Visit);

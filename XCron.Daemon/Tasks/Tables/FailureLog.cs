@@ -28,6 +28,8 @@ internal sealed class FailureLog : IFailedRuns
     // The numbers of the kept runs after which no run for the same time has ended.
     private readonly Dictionary<(long Task, long ScheduledMs), long> _unrepeated = [];
 
+    private readonly RepairedTimes _repaired = new();
+
     // The latest end of a run for which there was no room. Always 0 before the cluster version 0.4.
     private long _forgottenUntilMs;
 
@@ -71,6 +73,13 @@ internal sealed class FailureLog : IFailedRuns
             return _unrepeated.GetValueOrDefault((task, scheduledMs)) == sequence;
     }
 
+    /// <summary>When a time that had failed last succeeded, if that is remembered, or 0.</summary>
+    public long RepairedMs(TaskId task, long scheduledMs)
+    {
+        lock (_lock)
+            return _repaired.EndOf(task, scheduledMs);
+    }
+
     public void WriteTo(SnapshotHeader header)
     {
         foreach (var failed in _runs)
@@ -80,14 +89,15 @@ internal sealed class FailureLog : IFailedRuns
             header.Failures.Add(failed);
         }
 
+        header.Failures.Add(_repaired.Successes);
         header.FailuresForgottenUntilMs = _forgottenUntilMs;
     }
 
     /// <exception cref="InvalidDataException">The runs are invalid.</exception>
     public void Load(SnapshotHeader header)
     {
-        var runs = header.Failures;
-        if (runs.Count > Kept || !runs.All(IsValid)
+        var runs = header.Failures.TakeWhile(IsValid).ToList();
+        if (runs.Count > Kept || !header.Failures.Skip(runs.Count).All(_repaired.TryAdd)
             || header.Unrepeated.Any(index => index < 0 || index >= runs.Count))
             throw new InvalidDataException("The failed runs of the snapshot are invalid.");
 
@@ -139,10 +149,15 @@ internal sealed class FailureLog : IFailedRuns
                 NoteForgotten(_runs.Oldest.Run.EndMs, version);
             Add(task, run);
         }
-        else if (run.Status == RunStatus.Ok && _unrepeated.ContainsKey((task.Id.Value, run.ScheduledMs)))
+        else if (run.Status == RunStatus.Ok
+            && (task.HasAnyFailure || _unrepeated.ContainsKey((task.Id.Value, run.ScheduledMs))))
         {
             lock (_lock)
-                _unrepeated.Remove((task.Id.Value, run.ScheduledMs));
+            {
+                var isRepeat = _unrepeated.Remove((task.Id.Value, run.ScheduledMs));
+                if (version.Has(Rule.RepairsOutlastRestores))
+                    _repaired.Note(task, run, isRepeat);
+            }
         }
     }
 

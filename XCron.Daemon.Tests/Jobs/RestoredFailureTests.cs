@@ -1,0 +1,111 @@
+using System.Net;
+using XCron.Daemon.Tasks;
+using XCron.Daemon.Tasks.Accounts;
+using XCron.Daemon.Tasks.Machine;
+using XCron.Daemon.Tests.Api;
+using XCron.Daemon.Tests.Tasks;
+
+namespace XCron.Daemon.Tests.Jobs;
+
+/// <summary>A run fails, a backup is taken, and the cluster goes on before the backup is restored.</summary>
+internal sealed class RestoredFailureTests
+{
+    private const string Once = """ "retry": {"max_attempts": 1} """;
+    private const string Key = """{"name": "job"}""";
+
+    [Test]
+    public async Task A_failure_that_was_settled_since_stays_settled(
+        [Values("+5s", "5 0 * * * *", "watched")] string format,
+        [Values("retryRun", "runFailed", "dismissRun")] string call,
+        [Values] bool isRemoved)
+    {
+        using var world = await FailAsync(format);
+        var (backup, run) = (await world.BackupAsync(), world.Calls[0]);
+        await world.DoAsync(call, call switch
+        {
+            "retryRun" => $$"""{"run_id": "{{run.RunId}}"}""",
+            "runFailed" => """{"since": "-1h"}""",
+            _ => $$"""{"name": "job", "scheduled_time": "{{run.Time}}"}""",
+        });
+        await world.PassAsync(2);
+        if (isRemoved)
+            await world.DoAsync("deleteTask", Key);
+        var (calls, listed) = (world.Calls.Count, world.Tasks.Failures.Read().Length);
+
+        foreach (var _ in (int[])[1, 2])
+        {
+            var dry = await world.DoAsync("import?dry_run=true", backup);
+            var real = await world.DoAsync("import", backup);
+            Assert.That(dry.GetProperty("others").ToString(), Is.EqualTo(real.GetProperty("others").ToString()));
+        }
+
+        await world.SeededAsync();
+        await world.DoAsync("runFailed", """{"since": "-1h"}""");
+        await world.PassAsync(2);
+        var task = world.Tasks.FindByName("job")!;
+        using (Assert.EnterMultipleScope())
+        {
+            Assert.That(world.Calls, Has.Count.EqualTo(calls));
+            Assert.That(world.Tasks.Failures.Read(), Has.Length.EqualTo(listed));
+            Assert.That((task.HasFailed, new TaskAccount(task).OutstandingCount), Is.EqualTo((false, 0)));
+            Assert.That(new TaskAccount(task, world.Tasks.Failures).Unsettled, Is.Empty);
+        }
+    }
+
+    [Test]
+    public async Task A_failure_that_nobody_has_settled_comes_back_with_its_task()
+    {
+        using var world = await FailAsync("+5s");
+        var backup = await world.BackupAsync();
+        await world.DoAsync("deleteTask", Key);
+
+        await world.DoAsync("import", backup);
+
+        await world.SeededAsync();
+        var result = await world.DoAsync("runFailed", """{"since": "-1h"}""");
+        Assert.That(result.GetProperty("started").GetInt32(), Is.EqualTo(1));
+    }
+
+    [Test]
+    public async Task The_failure_of_a_task_whose_name_is_taken_is_left_out()
+    {
+        using var old = await FailAsync("+5s");
+        using var world = new JobWorld();
+        await world.PassAsync(1);
+        await world.CreateAsync("job", "@daily");
+
+        await world.PostAsync("import", await old.BackupAsync());
+
+        Assert.That(world.Tasks.Failures.Read(), Is.Empty);
+    }
+
+    [TestCase(ClusterVersion.V04, 1)]
+    [TestCase(ClusterVersion.V05, 0)]
+    public async Task A_snapshot_keeps_the_repairs_from_0_5_on(ClusterVersion version, int listed)
+    {
+        using var world = await FailAsync("+5s", version);
+        var backup = await world.BackupAsync();
+        await world.DoAsync("retryRun", $$"""{"run_id": "{{world.Calls[0].RunId}}"}""");
+        await world.PassAsync(2);
+        await world.DoAsync("deleteTask", Key);
+        var loaded = new SchedulerState();
+        using var snapshot = new MemoryStream(await StateFixture.SnapshotOf(world.State));
+        await loaded.RestoreAsync(snapshot, CancellationToken.None);
+        Assert.That(loaded.StateHash(), Is.EqualTo(world.State.StateHash()));
+
+        await new ApiHost(state: loaded).PostAsync("/xcron/import", backup);
+
+        Assert.That(loaded.Failures.Read(), Has.Length.EqualTo(listed));
+    }
+
+    private static async Task<JobWorld> FailAsync(string format, ClusterVersion version = ClusterVersions.Newest)
+    {
+        var world = new JobWorld(version) { Respond = JobWorld.Always(HttpStatusCode.InternalServerError) };
+        await (format == "watched"
+            ? world.CreateAsync("job", "5 0 * * * *", $"{Once}, \"done_within\": 1")
+            : world.CreateAsync("job", format, Once));
+        await world.PassAsync(8);
+        world.Respond = JobWorld.Always(HttpStatusCode.OK);
+        return world;
+    }
+}

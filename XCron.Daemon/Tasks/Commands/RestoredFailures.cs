@@ -1,0 +1,103 @@
+using XCron.Daemon.Tasks.Accounts;
+using XCron.Daemon.Tasks.Encodings;
+using XCron.Daemon.Tasks.Rules;
+using XCron.Daemon.Tasks.Runs;
+using XCron.Daemon.Tasks.Store;
+using XCron.Daemon.Tasks.Tables;
+using XCron.Proto.Tasks;
+
+namespace XCron.Daemon.Tasks.Commands;
+
+/// <summary>
+/// The failures in a backup are old news. What this cluster has learned about them since wins, because work that is
+/// failed again would be done twice.
+/// </summary>
+internal static class RestoredFailures
+{
+    /// <summary>Adds a failed run to the log of failures, and returns a <see cref="ResultCode"/>.</summary>
+    public static int Restore(StateTables tables, RestoreFailure restored, bool mayReplace = false) =>
+        tables.Version.Has(Rule.RepairsOutlastRestores) && IsLeftOut(tables, tables.Failures, restored, mayReplace)
+            ? ResultCode.Unchanged
+            : tables.Failures.Restore(restored, tables.Version);
+
+    /// <summary>
+    /// Whether the run has succeeded since, or its task will not be written. Failed runs come before their tasks, so a
+    /// task that is here now is not from this restore.
+    /// </summary>
+    /// <param name="tasks">Those of this cluster.</param>
+    /// <param name="log">That of this cluster.</param>
+    /// <param name="restored">The run of the backup.</param>
+    /// <param name="mayReplace">Whether its task can take the name of another one.</param>
+    public static bool IsLeftOut(ITaskLookup tasks, FailureLog log, RestoreFailure restored, bool mayReplace = false)
+    {
+        if (!FailureLog.IsValid(restored.Failed))
+            return false;
+        var (id, run) = (new TaskId(restored.Failed.TaskId), restored.Failed.Run);
+        return tasks.Find(id) is not null || IsRepaired(log, id, run.ScheduledMs, run.EndMs)
+            || (!mayReplace && EncodedDefinition.NameOf(restored.Failed.Definition.Span) is not "" and var name
+                && tasks.FindByName(name) is not null);
+    }
+
+    /// <summary>Returns a task of a backup with the repairs and dismissals that it had before it was removed.</summary>
+    public static TaskRecord Settle(StateTables tables, TaskRecord task)
+    {
+        if (!task.HasAnyFailure || !tables.Version.Has(Rule.RepairsOutlastRestores))
+            return task;
+
+        var log = tables.Failures;
+        foreach (var time in new TaskAccount(task).Unsettled.Where(static time => time.HasFailed))
+        {
+            var (timeMs, failed) = (time.ScheduledMs, time.Latest?.Ended);
+            var sequence = time.Latest?.Sequence ?? log.Between(task.Id, timeMs, timeMs).LastOrDefault().Sequence;
+
+            // An open run goes on under its own id.
+            if (time.Standing == Standing.Open)
+                continue;
+            if (IsRepaired(log, task.Id, timeMs, failed?.EndMs ?? 0))
+                task = Succeed(task, timeMs, failed, log.RepairedMs(task.Id, timeMs), tables.Version);
+            else if (log.Find(task.Id, sequence) is { IsDismissed: true })
+                task = Dismiss(task, timeMs, tables.Version);
+        }
+
+        return task;
+    }
+
+    /// <summary>A run can also fail after a success, if somebody has asked for the work again.</summary>
+    private static bool IsRepaired(FailureLog log, TaskId task, long scheduledMs, long failedMs) =>
+        log.RepairedMs(task, scheduledMs) >= Math.Max(1, failedMs);
+
+    /// <summary>The followers are told nothing, because they have heard of the real success.</summary>
+    private static TaskRecord Succeed(
+        TaskRecord task, long timeMs, FinishedRun? failed, long endMs, ClusterVersion version)
+    {
+        var success = new FinishedRun
+        {
+            Sequence = failed?.Sequence ?? 0,
+            ScheduledMs = timeMs,
+            Attempt = failed?.Attempt ?? 0,
+            AfterRun = failed?.AfterRun ?? "",
+            Status = RunStatus.Ok,
+            EndMs = endMs,
+        };
+        var isOpenFailure = task.OpenFailure?.ScheduledMs == timeMs;
+        task = task with
+        {
+            History = task.History?.Map(run => failed is not null && run.Sequence == failed.Sequence ? success : run),
+            FailCount = Math.Max(0, task.FailCount - (failed is { IsFailure: true } ? 1 : 0)),
+            JustEnded = [success],
+        };
+        task = DebtRules.Carry(isOpenFailure ? FailureRules.ReplaceDismissed(task) : task, version);
+        return task with
+        {
+            JustEnded = [],
+            Phase = task is { Phase: TaskPhase.Failed, HasFailed: false } ? TaskPhase.Completed : task.Phase,
+        };
+    }
+
+    private static TaskRecord Dismiss(TaskRecord task, long timeMs, ClusterVersion version)
+    {
+        if (task.Ledger is { } ledger)
+            task = task with { Ledger = DebtRules.Dismiss(ledger, timeMs, Math.Max(timeMs, ledger.ChangedMs)) };
+        return DebtRules.Carry(MarkRules.Dismiss(task, timeMs, timeMs), version);
+    }
+}

@@ -1,0 +1,58 @@
+using XCron.Daemon.Tasks.Encodings;
+using XCron.Daemon.Tasks.Runs;
+using XCron.Daemon.Tasks.Store;
+using XCron.Proto.Tasks;
+
+namespace XCron.Daemon.Tasks.Tables;
+
+/// <summary>
+/// The latest times that succeeded after a failure. They outlast their tasks, so that an older backup cannot make them
+/// fail again. A snapshot has them after the failed runs. Not thread-safe.
+/// </summary>
+internal sealed class RepairedTimes
+{
+    /// <summary>In place of a scheduled time. All runs of a one-time task do the same work.</summary>
+    private const long AllTimes = 0;
+
+    private readonly Queue<(long Task, long ScheduledMs)> _order = new();
+    private readonly Dictionary<(long Task, long ScheduledMs), long> _endsMs = [];
+
+    /// <summary>Oldest first.</summary>
+    public IEnumerable<FailedRun> Successes => _order.Select(time => new FailedRun
+    {
+        TaskId = time.Task,
+        Run = new() { Status = (int)RunStatus.Ok, ScheduledMs = time.ScheduledMs, EndMs = _endsMs[time] },
+    });
+
+    public long EndOf(TaskId task, long scheduledMs) => Math.Max(
+        _endsMs.GetValueOrDefault((task.Value, scheduledMs)), _endsMs.GetValueOrDefault((task.Value, AllTimes)));
+
+    /// <param name="task">A task that has had a failure, before the success.</param>
+    /// <param name="success">It repairs nothing if it is the first end of the first run of its time.</param>
+    /// <param name="isRepeat">Whether another run of its time has failed.</param>
+    public void Note(TaskRecord task, FinishedRun success, bool isRepeat)
+    {
+        if (EncodedDefinition.TypeOf(task.Definition) == TaskType.OneShot)
+            Add((task.Id.Value, AllTimes), success.EndMs);
+        else if (isRepeat || task.Runs?.Find(success.Sequence) is not { IsReopened: false })
+            Add((task.Id.Value, success.ScheduledMs), success.EndMs);
+    }
+
+    /// <summary>Returns false unless it is one of <see cref="Successes"/>.</summary>
+    public bool TryAdd(FailedRun stored)
+    {
+        if (stored.Run is not { Status: (int)RunStatus.Ok, Sequence: 0 } run)
+            return false;
+        Add((stored.TaskId, run.ScheduledMs), run.EndMs);
+        return true;
+    }
+
+    private void Add((long Task, long ScheduledMs) time, long endMs)
+    {
+        if (!_endsMs.TryGetValue(time, out var formerMs))
+            _order.Enqueue(time);
+        _endsMs[time] = Math.Max(formerMs, endMs);
+        if (_order.Count > FailureLog.Kept)
+            _endsMs.Remove(_order.Dequeue());
+    }
+}
