@@ -127,7 +127,7 @@ internal sealed class OpenApiTests
             "end queues failed_runs " +
             "tasks calendar calendars calendar_plan " + Within("calendar", "name! weekdays off on through") +
             Within("calendar_plan", "calendar_hash used_mark used_time queued_mark start_time first_mark") +
-            "replace taken_times " + Within("taken_times", "first_time! last_time!") +
+            "expect_text stored_values replace taken_times " + Within("taken_times", "first_time! last_time!") +
             "has_forgotten forgotten_until open_failure " + Within("open_failure", FinishedRun) +
             "ledger debts " + Within("debts", "scheduled_time! deadline! state status work") +
             Within(

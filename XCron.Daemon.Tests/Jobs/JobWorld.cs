@@ -3,7 +3,9 @@ using System.Text.Json;
 using Google.Protobuf;
 using XCron.Daemon.Alerts;
 using XCron.Daemon.Callbacks;
+using XCron.Daemon.Contract;
 using XCron.Daemon.Http;
+using XCron.Daemon.Operations;
 using XCron.Daemon.Operations.Runs;
 using XCron.Daemon.Overview;
 using XCron.Daemon.Tasks;
@@ -31,14 +33,15 @@ internal sealed class JobWorld : IDisposable
     private SteppedNode _node;
     private ulong _nodes;
 
-    public JobWorld(ClusterVersion version = ClusterVersions.Newest)
+    public JobWorld(
+        ClusterVersion version = ClusterVersions.Newest, int maxRequestBytes = ApiSettings.DefaultMaxRequestBytes)
     {
         _log = new MemoryLog(version);
         _replica = new MemoryReplica(_log);
         _proposer = new MemoryProposer(_log, _replica);
         _runs = new RecentRuns(_replica.Tasks) { Time = Clock };
         _replica.Observe(_runs);
-        var parts = new ApiHost().Parts;
+        var parts = new ApiHost(maxRequestBytes).Parts;
         _api = new ApiEndpoints(parts with
         {
             State = parts.State with
@@ -69,6 +72,9 @@ internal sealed class JobWorld : IDisposable
 
     /// <summary>Those of the service. Without any, it is as if behind a proxy.</summary>
     public IPAddress[] Addresses { get; init; } = [];
+
+    /// <summary>The login name that calls claim.</summary>
+    public string User { get; set; } = "";
 
     public MemoryProposer Replica => _proposer;
 
@@ -204,6 +210,7 @@ internal sealed class JobWorld : IDisposable
     private async Task<ApiAnswer> SendAsync(string method, string call, string? body)
     {
         var context = ApiHost.Request(method, $"/xcron/{call}", body);
+        context.Request.Headers[ApiLimits.UserHeader] = User;
         await _api.HandleAsync(context);
         return await ApiHost.ReadAsync(context);
     }

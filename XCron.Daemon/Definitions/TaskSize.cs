@@ -1,5 +1,7 @@
 using XCron.Daemon.Contract;
+using XCron.Daemon.Tasks.Encodings;
 using XCron.Daemon.Tasks.Runs;
+using XCron.Daemon.Tasks.Store;
 
 namespace XCron.Daemon.Definitions;
 
@@ -21,12 +23,38 @@ internal static class TaskSize
     /// <summary>The size of all field names, numbers and times of the task and its open runs.</summary>
     private const int BeyondDefinitionBytes = 16 * 1024;
 
+    /// <summary>A restore writes a task as one log entry of 4 MiB, which also needs room for its history.</summary>
+    private const int MaxBytesWithRuns = 3 * 1024 * 1024;
+
     public static int MostDefinitionBytes(int maxRequestBytes) => maxRequestBytes + BeyondRequestBytes;
 
     /// <summary>Each open run can have its own body.</summary>
     public static int MostLineBytes(int maxRequestBytes) =>
         ((MostDefinitionBytes(maxRequestBytes) + (OpenRuns.Most * maxRequestBytes)) * MostEscaped)
         + BeyondDefinitionBytes;
+
+    /// <summary>Returns an error if open runs would keep more bodies than a restore can write, or null.</summary>
+    public static ApiError? CheckUpdate(TaskRecord task, ReadOnlySpan<byte> definition)
+    {
+        if (task.Runs is not { } runs)
+            return null;
+
+        var body = EncodedDefinition.BodyOf(task.Definition);
+        var keptBytes = body.SequenceEqual(EncodedDefinition.BodyOf(definition)) ? 0 : body.Length;
+        var (beforeBytes, afterBytes) = (task.Definition.Length, definition.Length);
+        foreach (var run in runs.AsSpan())
+        {
+            beforeBytes += run.Body?.Length ?? 0;
+            afterBytes += run.Body?.Length ?? (run.IsUntouched ? 0 : keptBytes);
+        }
+
+        return afterBytes <= Math.Max(beforeBytes, MaxBytesWithRuns)
+            ? null
+            : new ApiError(
+                ApiCode.TooLarge,
+                $"the task and the bodies that its open runs keep would have {afterBytes} bytes; must have at most "
+                + $"{MaxBytesWithRuns} to fit into a restore, so wait until runs have ended, or cancel them");
+    }
 
     /// <summary>Returns an error if the definition is too large, or null.</summary>
     public static ApiError? Check(int definitionBytes, int maxRequestBytes)

@@ -104,6 +104,9 @@ internal sealed class LineReader(Stream text, int maxLineBytes) : IDisposable
     private sealed class EndSearch
     {
         private long _depth;
+
+        // The depth around the expect that is being read, or 0. 0.4 wrote it with the line breaks of its user.
+        private long _expectDepth;
         private bool _isInString;
         private bool _isEscaped;
         private byte _previous;
@@ -118,8 +121,12 @@ internal sealed class LineReader(Stream text, int maxLineBytes) : IDisposable
             for (; position < bytes.Length; position++)
             {
                 var next = bytes[position];
+                if (_depth <= _expectDepth)
+                    _expectDepth = 0;
                 if (EndsBefore(next))
                     return true;
+                if (next == '{' && _expectDepth == 0 && !_isInString && bytes[..position].EndsWith("\"expect\":"u8))
+                    _expectDepth = _depth;
                 if (_isInString)
                     (_isInString, _isEscaped) = (_isEscaped || next != '"', !_isEscaped && next == '\\');
                 else
@@ -132,7 +139,8 @@ internal sealed class LineReader(Stream text, int maxLineBytes) : IDisposable
         /// <summary>An object that begins a line is a new value, because nested objects are indented.</summary>
         private bool EndsBefore(byte next) => next == '\n'
             ? _isInString || _depth <= 0
-            : next == '{' && !_isInString && (_previous == '\n' || (_previous == '}' && _depth == 0));
+            : next == '{' && !_isInString && _expectDepth == 0
+                && (_previous == '\n' || (_previous == '}' && _depth == 0));
 
         private void Pass(byte next)
         {

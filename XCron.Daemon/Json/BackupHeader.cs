@@ -11,6 +11,7 @@ internal sealed class BackupHeader
             (_, value) => value == BackupLines.Name)
             .Required().Doc("Only in the first line of a backup, like the next four fields.")
         .Count("version", line => line.Version, (line, value) => line.Version = value).Required()
+            .WhenWritten(static (writer, line) => writer.Version = line.Version)
         .Time("time", line => line.TimeMs, (line, value) => line.TimeMs = value).Doc("The moment of the backup.")
         .Text("xcron", 128, line => line.Release, (line, value) => line.Release = value)
             .Doc("The version of xcron that wrote the backup.")

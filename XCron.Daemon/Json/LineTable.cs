@@ -71,7 +71,7 @@ internal sealed class LineTable<T>(string prefix)
 
     public LineTable<T> Text(string name, int mostCharacters, Func<T, string> get, Action<T, string> set) => Text(
         name,
-        $"a string of at most {mostCharacters} characters",
+        mostCharacters == int.MaxValue ? "a string" : $"a string of at most {mostCharacters} characters",
         get,
         (target, text) => text.Length <= mostCharacters && Set(set, target, text));
 
@@ -120,6 +120,13 @@ internal sealed class LineTable<T>(string prefix)
 
     public LineTable<T> WrittenIf(Func<T, bool> has) => Change(last => last with { Has = has });
 
+    /// <summary>Tells the writer what later lines depend on.</summary>
+    public LineTable<T> WhenWritten(Action<LineWriter, T> note) =>
+        Change(last => last with { Write = last.Write + note });
+
+    /// <summary>Only a backup of this version or a later one has the field. An import always takes it.</summary>
+    public LineTable<T> Since(int version) => Change(last => last with { Since = version });
+
     public LineTable<T> Always() => WrittenIf(static _ => true);
 
     public LineTable<T> Required() =>
@@ -133,7 +140,7 @@ internal sealed class LineTable<T>(string prefix)
         line.Json.WriteStartObject();
         foreach (var entry in _entries)
         {
-            if ((line.IsBackup || !entry.IsOnlyInBackups) && entry.Has(target))
+            if ((line.IsBackup || !entry.IsOnlyInBackups) && line.Version >= entry.Since && entry.Has(target))
                 entry.Write(line, target);
         }
 
@@ -181,5 +188,7 @@ internal sealed class LineTable<T>(string prefix)
     private sealed record Entry(Field Field, Func<T, bool> Has, Action<LineWriter, T> Write, JsonFieldReader<T> Read)
     {
         public bool IsOnlyInBackups { get; init; }
+
+        public int Since { get; init; }
     }
 }

@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.Globalization;
 using System.IO.Pipelines;
+using System.Runtime.InteropServices;
 using System.Text;
 using System.Text.Encodings.Web;
 using System.Text.Json;
@@ -26,15 +27,23 @@ internal sealed class LineWriter : IDisposable
 
     public bool IsBackup { get; }
 
+    /// <summary>The version that the first line of the backup has named. 0 in an export.</summary>
+    public long Version { get; set; }
+
     /// <returns>False if the client has left.</returns>
     public async ValueTask<bool> EndLineAsync(CancellationToken cancellationToken)
     {
         Json.Flush();
         Json.Reset();
-        if (IsBackup && !Ascii.IsValid(_line.WrittenSpan))
-            WriteAsAscii(_line.WrittenSpan);
+
+        // The JSON of a user can have line breaks between its tokens.
+        var line = MemoryMarshal.AsMemory(_line.WrittenMemory).Span;
+        line.Replace((byte)'\n', (byte)' ');
+        line.Replace((byte)'\r', (byte)' ');
+        if (IsBackup && !Ascii.IsValid(line))
+            WriteAsAscii(line);
         else
-            _destination.Write(_line.WrittenSpan);
+            _destination.Write(line);
         _destination.Write("\n"u8);
         _line.ResetWrittenCount();
         return _destination.UnflushedBytes < FlushBytes

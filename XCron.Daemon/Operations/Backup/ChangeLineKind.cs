@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text;
+using System.Text.Encodings.Web;
 using System.Text.Json;
 using Google.Protobuf;
 using XCron.Daemon.Contract;
@@ -16,11 +17,11 @@ internal sealed class ChangeLineKind : ILineKind
 {
     private const string Name = BackupLines.ChangeKey;
 
-    /// <summary>The address of a node can be longer than the name of a task.</summary>
-    private const int MaxNameCharacters = 300;
+    private const int MaxNameCharacters = Journal.MaxPrefixCharacters;
+    private const int MaxTasks = ChangeSummary.MaxRemembered;
 
-    private const int MaxValuesCharacters = 64 * 1024;
-    private const int MaxTasks = 1000;
+    /// <summary>Only the size of the line limits these texts, because no call has such a limit for them.</summary>
+    private const int AnyLength = int.MaxValue;
 
     private static readonly ApiError BadValues =
         ApiError.BadRequest($"{Name}.before and {Name}.after must be strings that contain a JSON object");
@@ -31,8 +32,8 @@ internal sealed class ChangeLineKind : ILineKind
         .Time("time", one => one.TimeMs, (one, value) => one.TimeMs = value).Required()
         .Choice("action", JournalPresenter.Actions, one => (int)one.Action, (one, to) => one.Action = (ChangeAction)to)
         .Choice("kind", JournalPresenter.Kinds, one => (int)one.Kind, (one, value) => one.Kind = (ChangeKind)value)
-        .Text("name", MaxNameCharacters, one => one.Name, (one, value) => one.Name = value)
-            .Doc("In a summary: what all names begin with.")
+        .Text("name", AnyLength, one => one.Name, (one, value) => one.Name = value)
+            .Doc("In a summary: what all names begin with. For a node: its address.")
         .Text("former_name", MaxNameCharacters, one => one.FormerName, (one, value) => one.FormerName = value)
         .TaskId("task_id", one => one.TaskId, (one, value) => one.TaskId = value).WrittenIf(one => one.TaskId != 0)
         .Count("run_sequence", one => one.RunSequence, (one, value) => one.RunSequence = value)
@@ -46,16 +47,19 @@ internal sealed class ChangeLineKind : ILineKind
             .Doc("The first periodic tasks of a summary.")
         .Text("names", $"at most {ChangeSummary.MaxNames} names with spaces between them", NamesOf, TrySetNames)
         .Text(
-            "before", MaxValuesCharacters,
+            "before", AnyLength,
             one => one.Before.ToStringUtf8(), (one, value) => one.Before = ByteString.CopyFromUtf8(value))
         .Text(
-            "after", MaxValuesCharacters,
+            "after", AnyLength,
             one => one.After.ToStringUtf8(), (one, value) => one.After = ByteString.CopyFromUtf8(value));
 
-    private static readonly LineTable<RestoreChange> Line = new LineTable<RestoreChange>("")
-        .Object(Name, Entry, line => line.Entry, (line, value) => line.Entry = value).Required()
+    private static readonly LineTable<ChangeLine> Line = new LineTable<ChangeLine>("")
+        .Object(Name, Entry, line => line.Change.Entry, (line, value) => line.Change.Entry = value).Required()
             .Doc("An entry of the journal. ")
-        .Flag("after_forgotten", line => line.HasForgotten, (line, value) => line.HasForgotten = value)
+        .Text("stored_values", AnyLength, line => line.Stored, (line, text) => line.Stored = text)
+            .Since(BackupLines.VersionOf04 + 1)
+            .Doc("before and after in the short form that xcron stores. It is ignored if it differs from them.")
+        .Flag("after_forgotten", line => line.Change.HasForgotten, (line, value) => line.Change.HasForgotten = value)
             .Doc("Only with the oldest entry: whether there were changes before it.")
         .Text("gaps", $"at most {Journal.MaxGaps} of PREFIX=MILLISECONDS with spaces between them", GapsOf, TrySetGaps)
         .Doc("Only with the oldest entry: until when entries of names with each prefix were dropped.");
@@ -81,20 +85,24 @@ internal sealed class ChangeLineKind : ILineKind
 
     public void Write(LineWriter line, RestoreItem item)
     {
-        var (before, after) = JournalPresenter.ValuesOf(item.Change.Entry);
-        var shown = new ChangeEntry(item.Change.Entry) { Before = JsonOf(before), After = JsonOf(after) };
-        Line.Write(line, new RestoreChange(item.Change) { Entry = shown });
+        var entry = item.Change.Entry;
+        var values = new ChangeEntry { Before = entry.Before, After = entry.After, LongValues = { entry.LongValues } };
+        Line.Write(line, new ChangeLine
+        {
+            Change = new(item.Change) { Entry = Shown(entry) },
+            Stored = entry.IsJson ? "" : values.ToByteString().ToBase64(),
+        });
     }
 
     public LineContent Read(ReadOnlyMemory<byte> line, LineContext context)
     {
-        if (Line.ReadLine(line, out var change) is { } error)
+        if (Line.ReadLine(line, out var read) is { } error)
             return LineContent.Of(error);
-        change.Entry.IsJson = true;
+        read.Change.Entry.IsJson = true;
         try
         {
-            JournalPresenter.ValuesOf(change.Entry);
-            return new LineContent(new RestoreItem { Change = change });
+            read.Change.Entry = Stored(Shown(read.Change.Entry), read.Stored);
+            return new LineContent(new RestoreItem { Change = read.Change });
         }
         catch (Exception exception) when (exception is JsonException or InvalidOperationException)
         {
@@ -110,17 +118,17 @@ internal sealed class ChangeLineKind : ILineKind
         return entry.Names.All(static name => Names.IsName(Encoding.UTF8.GetBytes(name)));
     }
 
-    private static string GapsOf(RestoreChange line) =>
-        string.Join(' ', line.Gaps.Select(static gap => FormattableString.Invariant($"{gap.Prefix}={gap.UntilMs}")));
+    private static string GapsOf(ChangeLine line) => string.Join(
+        ' ', line.Change.Gaps.Select(static gap => FormattableString.Invariant($"{gap.Prefix}={gap.UntilMs}")));
 
-    private static bool TrySetGaps(RestoreChange line, string gaps)
+    private static bool TrySetGaps(ChangeLine line, string gaps)
     {
         foreach (var gap in gaps.Split(' ', Journal.MaxGaps))
         {
             if (gap.Split('=') is not [{ Length: <= MaxNameCharacters } prefix, var until]
                 || !long.TryParse(until, NumberStyles.None, CultureInfo.InvariantCulture, out var untilMs))
                 return false;
-            line.Gaps.Add(new JournalGap { Prefix = prefix, UntilMs = untilMs });
+            line.Change.Gaps.Add(new JournalGap { Prefix = prefix, UntilMs = untilMs });
         }
 
         return true;
@@ -135,10 +143,46 @@ internal sealed class ChangeLineKind : ILineKind
         return !entry.Tasks.Contains(0);
     }
 
+    /// <summary>The entry with its values as JSON.</summary>
+    private static ChangeEntry Shown(ChangeEntry entry)
+    {
+        var (before, after) = JournalPresenter.ValuesOf(entry);
+        var shown = new ChangeEntry(entry) { IsJson = true, Before = JsonOf(before), After = JsonOf(after) };
+        shown.LongValues.Clear();
+        return shown;
+    }
+
+    /// <summary>As JSON, a journal takes several times the memory, and a full one would not fit again.</summary>
+    private static ChangeEntry Stored(ChangeEntry shown, string text)
+    {
+        try
+        {
+            var values = ChangeEntry.Parser.ParseFrom(Convert.FromBase64String(text));
+            var stored = new ChangeEntry(shown) { IsJson = false, Before = values.Before, After = values.After };
+            stored.LongValues.Add(values.LongValues);
+            return Shown(stored).Equals(shown) ? stored : shown;
+        }
+        catch (Exception exception) when (exception is SystemException or JsonException)
+        {
+            // These can be any bytes, and the decoders expect only what xcron has stored.
+            return shown;
+        }
+    }
+
+    /// <summary>Escapes little, so that the values stay below the 65,536 characters that 0.4 reads.</summary>
     private static ByteString JsonOf(Dictionary<string, RawJson> values)
     {
         var members = values.Select(static one =>
-            $"\"{JsonEncodedText.Encode(one.Key)}\":{Encoding.UTF8.GetString(one.Value.Utf8.Span)}");
+            $"\"{JsonEncodedText.Encode(one.Key, JavaScriptEncoder.UnsafeRelaxedJsonEscaping)}\":"
+            + Encoding.UTF8.GetString(one.Value.Utf8.Span));
         return values.Count == 0 ? ByteString.Empty : ByteString.CopyFromUtf8($"{{{string.Join(',', members)}}}");
+    }
+
+    private sealed class ChangeLine
+    {
+        public RestoreChange Change { get; init; } = new();
+
+        /// <summary>In Base64, an entry that has only the values. Empty if they are stored as JSON.</summary>
+        public string Stored { get; set; } = "";
     }
 }

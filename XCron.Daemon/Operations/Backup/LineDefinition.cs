@@ -1,3 +1,4 @@
+using System.Text;
 using System.Text.Json;
 using Google.Protobuf;
 using XCron.Daemon.Contract;
@@ -27,10 +28,29 @@ internal static class LineDefinition
     private static readonly ApiError TwoBodies =
         ApiError.BadRequest("body_text and a body in task.callback are both given; use only one of them");
 
+    private static readonly ApiError BadExpect =
+        ApiError.BadRequest("expect_text must hold a JSON object, and task.callback must then have no expect");
+
+    /// <summary>The expect of a task if a line could not keep its bytes as JSON, or null.</summary>
+    public static ByteString? ExpectTextOf(TaskRecordMessage record)
+    {
+        var task = TaskDraft.Decode(record.Definition.Memory);
+        var expect = task.Bytes(TaskFields.Expect);
+        return LineBody.HasLineBreaks(expect) || !Ascii.IsValid(expect) ? ByteString.CopyFrom(expect) : null;
+    }
+
     public static void Write(Utf8JsonWriter json, TaskLine line)
     {
+        var definition = line.Record.Definition.Memory;
+        if (line.ExpectText is not null)
+        {
+            var task = TaskDraft.Decode(definition);
+            task.Reset(TaskFields.Expect);
+            definition = task.Encode();
+        }
+
         json.WriteStartObject(Field.Name);
-        TaskJson.WriteCreate(json, line.Record.Definition.Memory, withBody: line.BodyText is null);
+        TaskJson.WriteCreate(json, definition, withBody: line.BodyText is null);
         json.WriteEndObject();
     }
 
@@ -69,6 +89,13 @@ internal static class LineDefinition
             fields.Set(TaskFields.Body, body.Memory);
         }
 
+        if (line.ExpectText is { } expect)
+        {
+            if (fields.IsSet(TaskFields.Expect) || expect.Span is not [(byte)'{', .., (byte)'}'])
+                return LineContent.Of(BadExpect);
+            fields.Set(TaskFields.Expect, expect.Memory);
+        }
+
         var nowMs = context.NowMs;
         if (record.CreateTimeMs == 0)
             record.CreateTimeMs = nowMs;
@@ -86,7 +113,9 @@ internal static class LineDefinition
 
         // As a create encodes it, so that the same task has the same bytes and the same jitter.
         record.Definition = UnsafeByteOperations.UnsafeWrap(fields.Encode());
-        if (context.Validator.CheckSize(record.Definition.Length) is { } tooLarge)
+
+        // A task of a backup was accepted once, perhaps under a higher max_request_bytes.
+        if (!context.IsBackup && context.Validator.CheckSize(record.Definition.Length) is { } tooLarge)
             return LineContent.Of(tooLarge);
         if (!hasBegun)
             (record.NextDueMs, record.Plan) = (fields.FirstDueMs, fields.Plan);

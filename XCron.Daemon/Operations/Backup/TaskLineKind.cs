@@ -84,6 +84,8 @@ internal sealed class TaskLineKind : ILineKind
         .Body("body_text", line => line.BodyText, (line, value) => line.BodyText = value)
             .Doc("The callback's body: always in a backup, and in an export if it contains line breaks. It is sent "
                 + "unchanged.")
+        .Body("expect_text", line => line.ExpectText, (line, value) => line.ExpectText = value)
+            .Doc("In a backup: task.callback.expect, if it has line breaks or characters beyond ASCII.")
         .Add(
             LineDefinition.Field,
             static _ => true,
@@ -106,7 +108,7 @@ internal sealed class TaskLineKind : ILineKind
     public IEnumerable<RestoreItem> ItemsOf(StateView state) =>
         state.Records().Select(static task => new RestoreItem { Task = SnapshotFormat.MessageOf(task) });
 
-    public void Write(LineWriter line, RestoreItem item) => Line.Write(line, TaskLine.Of(item.Task, line.IsBackup));
+    public void Write(LineWriter line, RestoreItem item) => Line.Write(line, TaskLine.Of(item.Task, line));
 
     public LineContent Read(ReadOnlyMemory<byte> line, LineContext context)
     {
@@ -153,6 +155,8 @@ internal sealed class TaskLine
 
     public ByteString? BodyText { get; set; }
 
+    public ByteString? ExpectText { get; set; }
+
     /// <summary>The JSON of the definition in a line that was read.</summary>
     public ReadOnlyMemory<byte> Task { get; set; }
 
@@ -161,7 +165,7 @@ internal sealed class TaskLine
     /// <summary>States such as "running" are no phases: they follow from the runs of a scheduled task.</summary>
     private TaskPhase Phase => (TaskPhase)Math.Max(0, Array.IndexOf(Phases, State));
 
-    public static TaskLine Of(TaskRecordMessage record, bool isBackup)
+    public static TaskLine Of(TaskRecordMessage record, LineWriter writer)
     {
         var body = EncodedDefinition.BodyOf(record.Definition.Span);
         var line = new TaskLine
@@ -169,12 +173,13 @@ internal sealed class TaskLine
             Record = record,
             HasFollowers = record.Followers.Count > 0,
             State = record is { Phase: (int)TaskPhase.Scheduled, OpenRun: not null } ? "running" : Phases[record.Phase],
-            BodyText = LineBody.NeedsText(body, isBackup) ? ByteString.CopyFrom(body) : null,
+            BodyText = LineBody.NeedsText(body, writer.IsBackup) ? ByteString.CopyFrom(body) : null,
+            ExpectText = writer.Version > BackupLines.VersionOf04 ? LineDefinition.ExpectTextOf(record) : null,
         };
         line.OpenRuns.AddRange(RestoredTask.OpenRunsOf(record));
         if (record.Ledger is { } ledger)
             line.Debts.AddRange(LedgerFormat.DebtsOf(ledger).Select(static debt => new DebtLine { Debt = debt }));
-        if (isBackup && record.LastRun is { } last)
+        if (writer.IsBackup && record.LastRun is { } last)
             line.History.AddRange([last, .. RunHistoryMessage.Parser.ParseFrom(record.EarlierRuns).Runs]);
         return line;
     }
