@@ -127,7 +127,8 @@ internal sealed class Journal(Func<ClusterVersion> version)
         }
 
         DateForgotten();
-        foreach (var dropped in JournalShares.FindLargest(_entries).TakeWhile(_ => Bytes > MaxBytes - SpareBytes))
+        foreach (var dropped in JournalShares.FindLargest(_entries)
+            .TakeWhile(next => Bytes > MaxBytes || Bytes - next.Bytes >= MaxBytes - SpareBytes))
         {
             // Every team sees the calendars. A summary can have former names that begin in another way.
             var change = dropped.Decode();
