@@ -356,6 +356,35 @@ internal sealed class ReplacingRestoreTests : IDisposable
         }
     }
 
+    [Test]
+    public async Task RunFailed_finds_the_failures_of_both_tasks_once()
+    {
+        await LoseAsync(JobWorld.TaskOf("job", Every10, Once));
+        _failing.Add("job 50");
+        await _new.PassAsync(7);
+        _failing.Clear();
+        await _new.DoAsync(Replace, _backup);
+
+        var result = await _new.DoAsync("runFailed", """{"since": "1", "error": "HTTP 502", "same_id": true}""");
+        await _new.PassAsync(2);
+
+        Assert.That(CountOf(result, "started"), Is.EqualTo(2), $"{result}");
+        Assert.That(NightsOf("job").Split(' '), Is.EquivalentTo(["20", "50"]));
+    }
+
+    [TestCase(1, true)]
+    [TestCase(20, false)]
+    public async Task A_make_up_that_may_be_forgotten_is_named(int keptRuns, bool warns)
+    {
+        await LoseAsync(JobWorld.TaskOf("job", Every10, $"{Once}, \"keep_runs\": {keptRuns}"));
+        await _new.DoAsync("runTask", $$"""{"name": "job", "scheduled_time": "{{(JobWorld.StartMs / 1000) + 30}}"}""");
+        await _new.PassAsync(17);
+
+        var result = await _new.DoAsync($"{Replace}&dry_run=true", _backup);
+
+        Assert.That($"{result}".Contains("runs by hand", StringComparison.Ordinal), Is.EqualTo(warns));
+    }
+
     public void Dispose()
     {
         _old.Dispose();

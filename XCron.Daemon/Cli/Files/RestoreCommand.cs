@@ -236,6 +236,7 @@ internal static class RestoreCommand
         {
             return await BackupFile.ReadFirstLineAsync(file, cli.Interrupt) is { } first
                 ? $"Backup of {cli.Times.Full(new Moment(first.TimeMs))}, by xcron {first.Release}."
+                    + (first.IsStale ? " It is stale, so it can lack changes from before that time." : "")
                 : "This is an export. It has no last line, so lines that are missing cannot be noticed.";
         }
         catch (InvalidDataException error)

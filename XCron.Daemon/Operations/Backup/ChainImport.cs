@@ -121,6 +121,12 @@ internal sealed class ChainImport(StateAccess state, IImportTarget target, Impor
             task = succession.PassTo(task);
             Expect(command, replaced, isReplaced: true);
             shown.Add(Describe(task, replaced, succession));
+            if (succession.MayLackMakeUps)
+            {
+                report.Warn(
+                    $"\"{NameOf(line)}\" has had runs by hand, and no longer remembers all its runs. If one made up a "
+                    + "time from before the task was declared again, dismiss that time before you resume the task.");
+            }
         }
 
         if (joined is not null)

@@ -41,9 +41,10 @@ internal sealed class FailureLineKind : ILineKind
     public IEnumerable<RestoreItem> ItemsOf(StateView state)
     {
         var (header, unrepeated) = (state.Header, state.Header.Unrepeated.ToHashSet());
-        var failures = header.Failures.TakeWhile(FailureLog.IsValid).ToList();
-        return failures.Select((failed, index) => ItemOf(
-            failed, unrepeated.Contains(index), index == failures.Count - 1 ? header.FailuresForgottenUntilMs : 0));
+        return header.Failures.Select((failed, index) => ItemOf(
+            failed,
+            unrepeated.Contains(index),
+            index == header.Failures.Count - 1 ? header.FailuresForgottenUntilMs : 0));
     }
 
     public void Write(LineWriter line, RestoreItem item) => Line.Write(line, new Failure

@@ -153,6 +153,7 @@ internal sealed class FileImport(
             report.CountFinished();
         if (content.Item is not { } item)
             return content.Error;
+        item.Failure?.MayReplace = options.Replaces;
         if (content.IsOnlyIfNeeded)
             return _batch.Needs.Keep(content, line.Number);
         if (NeedsUpgrade(item, content.IsInChain)

@@ -47,6 +47,9 @@ internal sealed class Succession
 
     public long RunCount => Replaced.RunCount;
 
+    /// <summary>Whether it may have made up times from before its create, and forgotten which.</summary>
+    public bool MayLackMakeUps => Replaced.History is { ByHand: > 0 } && _replaced.ForgottenUntilMs != 0;
+
     private TaskRecord Replaced => _replaced.Task;
 
     public TaskRecord PassTo(TaskRecord task)

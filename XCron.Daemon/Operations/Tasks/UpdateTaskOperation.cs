@@ -165,6 +165,7 @@ internal sealed class TaskUpdate(TaskValidator validator, ITaskReader tasks)
         // A task that was created with a higher max_request_bytes can be updated if it does not grow.
         if (update.Definition.Length > record.Definition.Length)
             error = validator.CheckSize(update.Definition.Length);
+        error ??= TaskSize.CheckUpdate(record, update.Definition.Span);
         if (error is not null)
             return null;
         if (keepsDue)

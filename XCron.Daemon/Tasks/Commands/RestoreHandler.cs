@@ -1,7 +1,5 @@
 using Google.Protobuf;
-using XCron.Daemon.Tasks.Accounts;
 using XCron.Daemon.Tasks.Encodings;
-using XCron.Daemon.Tasks.Runs;
 using XCron.Daemon.Tasks.Store;
 using XCron.Daemon.Tasks.Tables;
 using XCron.Proto.Tasks;
@@ -33,7 +31,7 @@ internal static class RestoreHandler
             RestoreItem.KindOneofCase.Task => Restore(tables, item.Task),
             RestoreItem.KindOneofCase.Queue => Restore(tables, item.Queue),
             RestoreItem.KindOneofCase.Calendar => CalendarHandlers.Restore(tables, item.Calendar),
-            RestoreItem.KindOneofCase.Failure => tables.Failures.Restore(item.Failure, tables.Version),
+            RestoreItem.KindOneofCase.Failure => RestoredFailures.Restore(tables, item.Failure),
             RestoreItem.KindOneofCase.Change => tables.Journal.Restore(item.Change),
             _ => throw new InvalidDataException("An item is of a kind that this version does not know."),
         }),
@@ -85,7 +83,7 @@ internal static class RestoreHandler
         if (RefuseChain(tables, task, comesLater) is not ResultCode.Ok and var code)
             return code;
 
-        var record = RestoredTask.RecordOf(task, queue, tables.Queues);
+        var record = RestoredFailures.Settle(tables, RestoredTask.RecordOf(task, queue, tables.Queues));
         var links = ChainLinks.Of(
             comesLater ? record.Predecessor : predecessor,
             record.Followers.Distinct().Where(follower => tables.Tasks.Find(follower)?.Predecessor == id));
@@ -105,25 +103,20 @@ internal static class RestoreHandler
     /// <summary>Other followers of a replaced task wait for its name, and join the task that takes it.</summary>
     private static int[] Replace(StateTables tables, Restore command)
     {
-        foreach (var expected in command.Expected.Where(static expected => expected.Replace))
-        {
-            // The journal gets no delete, because the name and the debts live on in the restored task.
-            if (tables.Find(new TaskId(expected.TaskId)) is { } replaced)
-                tables.Sweep(replaced);
-        }
+        TaskRecord[] replaced =
+        [
+            .. command.Expected.Where(static expected => expected.Replace).DistinctBy(static one => one.TaskId)
+                .Select(expected => tables.Find(new TaskId(expected.TaskId))).OfType<TaskRecord>(),
+        ];
 
+        // The journal gets no delete, because the name and the debts live on. Each removal changes its chain.
+        foreach (var task in replaced)
+            tables.Sweep(tables.Find(task.Id)!);
         var codes = Restore(tables, command.Items);
-
-        // The replaced task may have settled a time that the backup lists as failed.
-        foreach (var task in command.Items.Select(item => tables.Find(new TaskId(item.Task?.TaskId ?? 0))))
+        foreach (var task in replaced)
         {
-            foreach (var run in task is null ? [] : new TaskAccount(task).Runs)
-            {
-                if (run.Ended?.Status == RunStatus.Ok && tables.Failures.Find(task!.Id, run.Sequence) is not null)
-                    tables.Reopen(task.Id, run.Sequence);
-                else if (run.Ended is { IsDismissed: true })
-                    tables.Failures.Dismiss(task!.Id, run.ScheduledMs, run.ScheduledMs);
-            }
+            if (tables.FindByName(EncodedDefinition.NameOf(task.Definition)) is { } successor)
+                RestoredFailures.Relist(tables, successor, task.Id);
         }
 
         return codes;

@@ -68,7 +68,11 @@ internal sealed class RestoreTrial(ITaskLookup real)
     private void CopyFor(RestoreItem item)
     {
         if (item.Failure?.Failed is { } failed)
+        {
             CopyChain(real.Find(new TaskId(failed.TaskId)));
+            CopyChain(real.FindByName(EncodedDefinition.NameOf(failed.Definition.Span)));
+        }
+
         if (item.Task is not { } task || !EncodedDefinition.TryRead(task.Definition.Span, out _, out _, out _))
             return;
 

@@ -15,27 +15,30 @@ namespace XCron.Daemon.Tasks.Commands;
 internal static class RestoredFailures
 {
     /// <summary>Adds a failed run to the log of failures, and returns a <see cref="ResultCode"/>.</summary>
-    public static int Restore(StateTables tables, RestoreFailure restored, bool mayReplace = false) =>
-        tables.Version.Has(Rule.RepairsOutlastRestores) && IsLeftOut(tables, tables.Failures, restored, mayReplace)
+    public static int Restore(StateTables tables, RestoreFailure restored) =>
+        tables.Version.Has(Rule.RepairsOutlastRestores) && IsLeftOut(tables, restored)
             ? ResultCode.Unchanged
             : tables.Failures.Restore(restored, tables.Version);
 
-    /// <summary>
-    /// Whether the run has succeeded since, or its task will not be written. Failed runs come before their tasks, so a
-    /// task that is here now is not from this restore.
-    /// </summary>
-    /// <param name="tasks">Those of this cluster.</param>
-    /// <param name="log">That of this cluster.</param>
-    /// <param name="restored">The run of the backup.</param>
-    /// <param name="mayReplace">Whether its task can take the name of another one.</param>
-    public static bool IsLeftOut(ITaskLookup tasks, FailureLog log, RestoreFailure restored, bool mayReplace = false)
+    /// <summary>Makes the log of failures agree with a task that has the runs of the one it has replaced.</summary>
+    public static void Relist(StateTables tables, TaskRecord task, TaskId replaced)
     {
-        if (!FailureLog.IsValid(restored.Failed))
-            return false;
-        var (id, run) = (new TaskId(restored.Failed.TaskId), restored.Failed.Run);
-        return tasks.Find(id) is not null || IsRepaired(log, id, run.ScheduledMs, run.EndMs)
-            || (!mayReplace && EncodedDefinition.NameOf(restored.Failed.Definition.Span) is not "" and var name
-                && tasks.FindByName(name) is not null);
+        var (log, account) = (tables.Failures, new TaskAccount(task));
+        foreach (var run in account.Runs.Select(static run => run.Ended).OfType<FinishedRun>().Reverse())
+        {
+            var isListed = log.Find(task.Id, run.Sequence) is not null;
+            if (log.Find(replaced, run.Sequence) is not null)
+            {
+                tables.Reopen(replaced, run.Sequence);
+                if (!isListed && account.At(run.ScheduledMs).IsUnsettled)
+                    log.RunEnded(task, run, tables.Version);
+            }
+
+            if (run.Status == RunStatus.Ok && isListed)
+                tables.Reopen(task.Id, run.Sequence);
+            else if (run.IsDismissed)
+                log.Dismiss(task.Id, run.ScheduledMs, run.ScheduledMs);
+        }
     }
 
     /// <summary>Returns a task of a backup with the repairs and dismissals that it had before it was removed.</summary>
@@ -60,6 +63,20 @@ internal static class RestoredFailures
         }
 
         return task;
+    }
+
+    /// <summary>
+    /// Whether the run has succeeded since, or its task will not be written. Failed runs come before their tasks, so a
+    /// task that is here now is not from this restore.
+    /// </summary>
+    private static bool IsLeftOut(StateTables tables, RestoreFailure restored)
+    {
+        if (!FailureLog.IsValid(restored.Failed))
+            return false;
+        var (id, run) = (new TaskId(restored.Failed.TaskId), restored.Failed.Run);
+        return tables.Find(id) is not null || IsRepaired(tables.Failures, id, run.ScheduledMs, run.EndMs)
+            || (!restored.MayReplace && EncodedDefinition.NameOf(restored.Failed.Definition.Span) is not "" and var name
+                && tables.FindByName(name) is not null);
     }
 
     /// <summary>A run can also fail after a success, if somebody has asked for the work again.</summary>

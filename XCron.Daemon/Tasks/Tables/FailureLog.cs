@@ -89,15 +89,15 @@ internal sealed class FailureLog : IFailedRuns
             header.Failures.Add(failed);
         }
 
-        header.Failures.Add(_repaired.Successes);
+        header.RepairedTimes.Add(_repaired.All);
         header.FailuresForgottenUntilMs = _forgottenUntilMs;
     }
 
     /// <exception cref="InvalidDataException">The runs are invalid.</exception>
     public void Load(SnapshotHeader header)
     {
-        var runs = header.Failures.TakeWhile(IsValid).ToList();
-        if (runs.Count > Kept || !header.Failures.Skip(runs.Count).All(_repaired.TryAdd)
+        var runs = header.Failures;
+        if (runs.Count > Kept || !runs.All(IsValid)
             || header.Unrepeated.Any(index => index < 0 || index >= runs.Count))
             throw new InvalidDataException("The failed runs of the snapshot are invalid.");
 
@@ -106,6 +106,7 @@ internal sealed class FailureLog : IFailedRuns
         foreach (var index in header.Unrepeated)
             _unrepeated[KeyOf(runs[index])] = runs[index].Run.Sequence;
         _forgottenUntilMs = header.FailuresForgottenUntilMs;
+        _repaired.Load(header.RepairedTimes);
     }
 
     /// <summary>For the switch from 0.3, which did not store what it forgot.</summary>

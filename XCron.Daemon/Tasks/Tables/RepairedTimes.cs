@@ -7,7 +7,7 @@ namespace XCron.Daemon.Tasks.Tables;
 
 /// <summary>
 /// The latest times that succeeded after a failure. They outlast their tasks, so that an older backup cannot make them
-/// fail again. A snapshot has them after the failed runs. Not thread-safe.
+/// fail again. Not thread-safe.
 /// </summary>
 internal sealed class RepairedTimes
 {
@@ -18,11 +18,8 @@ internal sealed class RepairedTimes
     private readonly Dictionary<(long Task, long ScheduledMs), long> _endsMs = [];
 
     /// <summary>Oldest first.</summary>
-    public IEnumerable<FailedRun> Successes => _order.Select(time => new FailedRun
-    {
-        TaskId = time.Task,
-        Run = new() { Status = (int)RunStatus.Ok, ScheduledMs = time.ScheduledMs, EndMs = _endsMs[time] },
-    });
+    public IEnumerable<RepairedTime> All => _order.Select(time =>
+        new RepairedTime { TaskId = time.Task, ScheduledMs = time.ScheduledMs, EndMs = _endsMs[time] });
 
     public long EndOf(TaskId task, long scheduledMs) => Math.Max(
         _endsMs.GetValueOrDefault((task.Value, scheduledMs)), _endsMs.GetValueOrDefault((task.Value, AllTimes)));
@@ -38,13 +35,10 @@ internal sealed class RepairedTimes
             Add((task.Id.Value, success.ScheduledMs), success.EndMs);
     }
 
-    /// <summary>Returns false unless it is one of <see cref="Successes"/>.</summary>
-    public bool TryAdd(FailedRun stored)
+    public void Load(IEnumerable<RepairedTime> times)
     {
-        if (stored.Run is not { Status: (int)RunStatus.Ok, Sequence: 0 } run)
-            return false;
-        Add((stored.TaskId, run.ScheduledMs), run.EndMs);
-        return true;
+        foreach (var time in times)
+            Add((time.TaskId, time.ScheduledMs), time.EndMs);
     }
 
     private void Add((long Task, long ScheduledMs) time, long endMs)
