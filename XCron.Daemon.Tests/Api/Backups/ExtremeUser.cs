@@ -79,11 +79,14 @@ internal sealed partial class ExtremeUser(JobWorld world, int seed, int maxReque
             "1,\"format\":\"*/5 * * * * *\"",
             $"1,\"format\":\"*/5 * * * * *\"{Any(",\"done_within\":2", Ordered, ",\"overlap\":\"allow\"")}",
             "1,\"format\":\"*/7 * * * * *\",\"calendar\":\"c\"",
-            $"1,\"format\":\"*/5 * * * * *\"{Ordered},\"needs\":[\"{Any(Names)}\"]",
+            $"1,\"format\":\"*/5 * * * * *\"{Ordered}",
             $"1,\"format\":\"@after {Any(Names)}{Any("", "", " ends", " fails")}\"",
             $"1,\"format\":{ValueOf(TaskFields.Format)}",
             $"2,\"format\":\"{Any("+2s", Any(Times))}\"");
         List<(TaskField, string)> given = [(TaskFields.Url, "\"http://a.test/\"")];
+        var watched = Array.Find(Names, name => world.Tasks.FindByName(name) is { IsWatched: true });
+        if (watched is not null && schedule.EndsWith(Ordered, StringComparison.Ordinal))
+            given.Add((TaskFields.Needs, $"[\"{watched}\"]"));
         if (_random.Next(3) == 0)
             given.Add((TaskFields.JobTimeout, "20"));
         if (_random.Next(2) == 0)
