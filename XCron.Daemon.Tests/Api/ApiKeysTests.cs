@@ -145,14 +145,14 @@ internal sealed class ApiKeysTests
     }
 
     [Test]
-    public async Task An_export_changes_nothing_so_the_audit_trail_does_not_contain_its_secrets()
+    public async Task The_audit_trail_has_an_export_without_its_content()
     {
         var told = new List<string>();
         var host = new ApiHost(state: ApiHost.NewState(), audit: told);
 
         await host.Endpoints.HandleAsync(ApiHost.Request("GET", "/xcron/export"));
 
-        Assert.That(told, Is.Empty);
+        Assert.That(told.Single(), Does.Match("^/xcron/export by no key from .*, request [-0-9a-f]+: download$"));
     }
 
     [Test]

@@ -3,6 +3,9 @@ namespace XCron.Daemon.Contract;
 /// <summary>The limits of requests that clients must know in order to split their work.</summary>
 internal static class ApiLimits
 {
+    /// <summary>The largest command. It has room for the largest task that a request can make, and its runs.</summary>
+    public const int MaxEntryBytes = 8 * 1024 * 1024;
+
     /// <summary>A client says in this header who uses it. A longer name is cut.</summary>
     public const string UserHeader = "X-Xcron-User";
 

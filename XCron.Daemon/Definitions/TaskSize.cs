@@ -23,8 +23,8 @@ internal static class TaskSize
     /// <summary>The size of all field names, numbers and times of the task and its open runs.</summary>
     private const int BeyondDefinitionBytes = 16 * 1024;
 
-    /// <summary>A restore writes a task as one log entry of 4 MiB, which also needs room for its history.</summary>
-    private const int MaxBytesWithRuns = 3 * 1024 * 1024;
+    /// <summary>A restore writes a task as one log entry, which also needs room for its history.</summary>
+    private const int MaxBytesWithRuns = ApiLimits.MaxEntryBytes - (2 * 1024 * 1024);
 
     public static int MostDefinitionBytes(int maxRequestBytes) => maxRequestBytes + BeyondRequestBytes;
 

@@ -1,6 +1,7 @@
 using XCron.Daemon.Callbacks;
 using XCron.Daemon.Cluster;
 using XCron.Daemon.Configuration;
+using XCron.Daemon.Contract;
 using XCron.Daemon.Diagnostics;
 using XCron.Daemon.Firing;
 using XCron.Daemon.Http;
@@ -37,6 +38,7 @@ internal static class PartOptions
         RequestTimeout = options.RequestTimeout,
         SegmentBytes = options.Raft.SegmentBytes,
         SnapshotLogBytes = options.Raft.SnapshotLogBytes,
+        MaxEntryBytes = ApiLimits.MaxEntryBytes,
         MaxUncommittedBytes = MemoryShares.UncommittedLog,
     };
 

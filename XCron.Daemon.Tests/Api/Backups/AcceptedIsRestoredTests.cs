@@ -94,7 +94,7 @@ internal sealed class AcceptedIsRestoredTests
             {"type":1,"name":"a","format":"* * * * * *","overlap":"allow","async":{"timeout":60},
              "callback":{{callback}} }
             """);
-        await world.PassAsync(5);
+        await world.PassAsync(7);
 
         var other = await world.PostAsync("updateTask", """{"name":"a","title":"A"}""");
         var body = await world.PostAsync("updateTask", """{"name":"a","callback":{"text":"y"}}""");
@@ -140,8 +140,7 @@ internal sealed class AcceptedIsRestoredTests
 
     private static async Task RunAsync(int seed)
     {
-        // Close to 4 MiB, a task and its history no longer fit into the one log entry that restores them.
-        var limit = seed % 41 == 0 ? 3_000_000 : RequestLimits[seed % RequestLimits.Length];
+        var limit = seed % 41 == 0 ? 4 * 1024 * 1024 : RequestLimits[seed % RequestLimits.Length];
         using var world = new JobWorld(maxRequestBytes: limit);
         var user = new ExtremeUser(world, seed, limit);
         for (var call = 1; call <= Calls; call++)

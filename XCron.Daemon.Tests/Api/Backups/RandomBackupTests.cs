@@ -16,8 +16,8 @@ internal sealed class RandomBackupTests
     private const int SeedsWithoutOrder = 10;
     private const int CommandCount = 500;
 
-    /// <summary>Random commands make too few failures to fill their log.</summary>
-    private static readonly byte[] ForgetFailures = TaskCommands.EncodeRestore(new Restore
+    /// <summary>Random commands make too few failures to fill their log, and replace no task.</summary>
+    private static readonly byte[] RareItems = TaskCommands.EncodeRestore(new Restore
     {
         Items =
         {
@@ -27,6 +27,17 @@ internal sealed class RandomBackupTests
                 {
                     Failed = new() { TaskId = 1, Run = new() { Status = (int)RunStatus.Failed, EndMs = 2 } },
                     ForgottenUntilMs = 1,
+                },
+            },
+            new RestoreItem
+            {
+                Task = new()
+                {
+                    TaskId = 77,
+                    CreateTimeMs = 1000,
+                    Definition = Tests.Firing.Sample.Periodic("@daily").ToByteString(),
+                    NextDueMs = 1_900_022_400_000,
+                    TakenTimes = { new TimeRange { FirstMs = 1000, LastMs = 2000 } },
                 },
             },
         },
@@ -53,7 +64,7 @@ internal sealed class RandomBackupTests
         foreach (var command in RichCommands.Beginning)
             log.Apply(command);
         if (seed % 2 == 0)
-            log.Apply(ForgetFailures);
+            log.Apply(RareItems);
         var (last, random) = ("", new Random(seed));
         for (var i = 0; i < CommandCount; i++)
         {

@@ -3,7 +3,6 @@ using System.Globalization;
 using Google.Protobuf;
 using Google.Protobuf.Reflection;
 using XCron.Daemon.Tasks.Machine;
-using XCron.Daemon.Tasks.Tables;
 using XCron.Daemon.Tests.Tasks;
 using XCron.Proto.Tasks;
 
@@ -29,6 +28,7 @@ internal sealed class StoredState
         ["SnapshotHeader.journal"] = "the restore adds an entry; JournalTests compares the others",
         ["SnapshotHeader.journal_has_forgotten"] = "as the journal",
         ["SnapshotHeader.journal_gaps"] = "as the journal",
+        ["SnapshotHeader.repaired_times"] = "they protect a cluster from its own older backups",
         ["QueueMessage.waiting"] = "the owner reports it again within a second",
         ["TaskRecordMessage.revision"] = "it only orders the changes in one log",
         ["Session.node_id"] = "a run stays claimed, but by no process",
@@ -53,10 +53,6 @@ internal sealed class StoredState
     {
         using var snapshot = new MemoryStream(await StateFixture.SnapshotOf(state));
         var header = SnapshotHeader.Parser.ParseDelimitedFrom(snapshot);
-
-        // The repairs only protect a cluster from older backups.
-        while (header.Failures is [.., var last] && !FailureLog.IsValid(last))
-            header.Failures.RemoveAt(header.Failures.Count - 1);
         List<IMessage> messages = [header];
         while (snapshot.Position < snapshot.Length)
             messages.Add(TaskRecordMessage.Parser.ParseDelimitedFrom(snapshot));

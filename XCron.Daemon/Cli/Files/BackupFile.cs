@@ -95,7 +95,7 @@ internal static class BackupFile
     {
         try
         {
-            return JsonDocument.Parse(line.Bytes);
+            return JsonDocument.Parse(line.Bytes, new() { MaxDepth = ResponseJson.MaxDepth });
         }
         catch (JsonException)
         {

@@ -9,7 +9,6 @@ using XCron.Daemon.Tasks.Encodings;
 using XCron.Daemon.Tasks.Rules;
 using XCron.Daemon.Tasks.Store;
 using XCron.Proto.Tasks;
-using XCron.Raft;
 
 namespace XCron.Daemon.Operations.Backup;
 
@@ -23,7 +22,7 @@ internal sealed class ImportBatch(ApiSettings settings, MemoryBudget budget, IIm
     private const int MaxGrowthBytes = 1024 * 1024;
 
     /// <summary>Leaves room for the tags and lengths around an item, and for the author.</summary>
-    private static readonly int MaxItemBytes = new RaftOptions().MaxEntryBytes - ApiLimits.MaxAuthorBytes;
+    private const int MaxItemBytes = ApiLimits.MaxEntryBytes - ApiLimits.MaxAuthorBytes;
 
     private readonly List<RestoreItem> _items = [];
     private readonly List<(ILineKind Kind, long Number)> _lines = [];

@@ -13,6 +13,9 @@ namespace XCron.Daemon.Tasks.Store;
 /// </summary>
 internal sealed record TaskRecord
 {
+    // Every record pays for each field, and few have any of these.
+    private readonly RareFields? _rare;
+
     public required TaskId Id { get; init; }
 
     public required long CreateTimeMs { get; init; }
@@ -82,13 +85,21 @@ internal sealed record TaskRecord
     public long ForgottenMs { get; init; }
 
     /// <summary>Null unless a restore has replaced another task by this one.</summary>
-    public TakenTimes? Taken { get; init; }
+    public TakenTimes? Taken
+    {
+        get => _rare?.Taken;
+        init => _rare = RareFields.Of(Pause, value);
+    }
 
     /// <summary>Null unless the task is watched.</summary>
     public Ledger? Ledger { get; init; }
 
     /// <summary>Null unless the task is paused, and it is known by whom. Do not modify it.</summary>
-    public PauseMessage? Pause { get; init; }
+    public PauseMessage? Pause
+    {
+        get => _rare?.Pause;
+        init => _rare = RareFields.Of(value, Taken);
+    }
 
     /// <summary>
     /// The runs that a rule has just ended, oldest first. The history may have no room for all of them. This is empty
@@ -286,6 +297,12 @@ internal sealed record TaskRecord
         IsFollower && !IsFinished ? FollowerEndMs(EncodedDefinition.TermsOf(Definition))
         : IsNeverSwept ? 0
         : ExpireAtMs;
+
+    private sealed record RareFields(PauseMessage? Pause, TakenTimes? Taken)
+    {
+        public static RareFields? Of(PauseMessage? pause, TakenTimes? taken) =>
+            pause is null && taken is null ? null : new(pause, taken);
+    }
 }
 
 internal enum TaskPhase
