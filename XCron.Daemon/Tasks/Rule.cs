@@ -126,4 +126,13 @@ internal readonly record struct Rule(ClusterVersion Since)
 
     /// <summary>A restore does not bring back a failure that has been repaired since.</summary>
     public static Rule RepairsOutlastRestores => new(ClusterVersion.V05);
+
+    /// <summary>A task can have @manual, several cron expressions, must_report, and a text as its expect.</summary>
+    public static Rule ManualTasks => new(ClusterVersion.V05);
+
+    /// <summary>A run by hand can have a body of its own.</summary>
+    public static Rule OwnBodies => new(ClusterVersion.V05);
+
+    /// <summary>Runs store their worker and its log, and the latest success its answer.</summary>
+    public static Rule RunDetails => new(ClusterVersion.V05);
 }
