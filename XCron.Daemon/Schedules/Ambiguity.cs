@@ -28,7 +28,7 @@ internal sealed record Ambiguity(Verdict Verdict, string Cause, IReadOnlyList<Re
     }
 
     /// <summary>Only such words can be <see cref="Verdict.RefusedIfNew"/>.</summary>
-    public static bool LookLikeAws(string[] words) =>
+    private static bool LookLikeAws(string[] words) =>
         words.Length == 6 && (words[CrontabLine.Hour] == "?" || words[CrontabLine.Month] == "?");
 
     private string AdviceFor(Reading reading, int index)

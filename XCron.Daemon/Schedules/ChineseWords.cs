@@ -15,11 +15,16 @@ internal static class ChineseWords
     private static readonly string[] Weekdays = ["周日", "周一", "周二", "周三", "周四", "周五", "周六", "周日"];
     private static readonly string[] Nth = ["最后一", "第一", "第二", "第三", "第四", "第五"];
 
-    public static string Describe(CrontabFields fields, WorkRule? rule)
+    public static string Describe(IReadOnlyList<CrontabFields> lines, WorkRule? rule)
     {
-        var outline = new Outline(fields);
-        var words = WithTimes(Days(fields, outline, rule), outline);
-        return rule is null || outline.IsSaidByDays(rule) ? words : words + OnDaysOff(rule.DayOff);
+        var sentences =
+            from fields in lines
+            let outline = new Outline(fields)
+            select WithTimes(Days(fields, outline, rule), outline);
+        var words = string.Join('；', sentences.Distinct());
+        return rule is null || Outline.AreSaidByDays(lines, rule) ? words
+            : lines.Count == 1 ? words + OnDaysOff(rule.DayOff)
+            : $"{words}；以上各项{OnDaysOff(rule.DayOff)[1..]}";
     }
 
     public static string OnDaysOff(DayOff dayOff) => dayOff switch

@@ -31,6 +31,12 @@ internal sealed class CrontabCalendar(CrontabFields fields, WorkRule? rule = nul
     private readonly int _lastOfDay = (BitOperations.Log2(fields.Hours) * 60
         + BitOperations.Log2(fields.Minutes)) * 60 + BitOperations.Log2(fields.Seconds);
 
+    // No day from this one on matches. Beside other lines, a line that has ended is asked again and again. Any thread
+    // can write it, because each value is true.
+    private int _endDay = int.MaxValue;
+
+    public CrontabFields Fields => fields;
+
     /// <summary>
     /// Returns the first matching time since 1970 at or after the given one; None if there is none within 400 years.
     /// </summary>
@@ -84,6 +90,20 @@ internal sealed class CrontabCalendar(CrontabFields fields, WorkRule? rule = nul
     public ulong DueDaysOf(int year, int month) => IsIn(fields.Months, month) && fields.Years?.Contains(year) != false
         ? fields.DaysOf(new DateOnly(year, month, 1).DayOfWeek, DateTime.DaysInMonth(year, month))
         : 0;
+
+    /// <summary>Returns all matching days of a month, with day n as bit n.</summary>
+    public ulong DaysOf(int year, int month)
+    {
+        if (rule is null)
+            return DueDaysOf(year, month);
+
+        var number = (uint)(year * 12 + month);
+        ref var entry = ref _knownMonths[month % _knownMonths.Length];
+        var known = Volatile.Read(ref entry);
+        if (known >> 32 != number)
+            Volatile.Write(ref entry, known = (ulong)number << 32 | rule.RunDays(year, month, DueDaysOf));
+        return (uint)known;
+    }
 
     /// <summary>
     /// Returns how many days match from <paramref name="from"/> (inclusive) to <paramref name="end"/> (exclusive).
@@ -157,6 +177,8 @@ internal sealed class CrontabCalendar(CrontabFields fields, WorkRule? rule = nul
 
     private int DayAtOrAfter(int day)
     {
+        if (day >= _endDay)
+            return -1;
         var (year, month, dayOfMonth) = DateOnly.FromDayNumber(day + EpochDay);
         for (var searched = 0; searched <= MonthsToSearch; searched++)
         {
@@ -166,6 +188,7 @@ internal sealed class CrontabCalendar(CrontabFields fields, WorkRule? rule = nul
             dayOfMonth = 1;
         }
 
+        _endDay = day;
         return -1;
     }
 
@@ -183,20 +206,6 @@ internal sealed class CrontabCalendar(CrontabFields fields, WorkRule? rule = nul
         }
 
         return -1;
-    }
-
-    /// <summary>Returns all matching days of a month, with day n as bit n.</summary>
-    private ulong DaysOf(int year, int month)
-    {
-        if (rule is null)
-            return DueDaysOf(year, month);
-
-        var number = (uint)(year * 12 + month);
-        ref var entry = ref _knownMonths[month % _knownMonths.Length];
-        var known = Volatile.Read(ref entry);
-        if (known >> 32 != number)
-            Volatile.Write(ref entry, known = (ulong)number << 32 | rule.RunDays(year, month, DueDaysOf));
-        return (uint)known;
     }
 
     private static bool IsIn(ulong set, int value) => (set >> value & 1) != 0;

@@ -67,13 +67,15 @@ internal sealed class CrontabFields
 
     /// <summary>Returns whether both have the same local times, however they are written.</summary>
     public bool HasTimesOf(CrontabFields other) =>
-        (Seconds, Minutes, Hours, Months) == (other.Seconds, other.Minutes, other.Hours, other.Months)
-        && (Years == other.Years || (Years ?? []).SetEquals(other.Years ?? []))
+        (Seconds, Minutes, Hours) == (other.Seconds, other.Minutes, other.Hours) && HasDatesOf(other);
+
+    /// <summary>Returns whether both have the same dates, however they are written.</summary>
+    public bool HasDatesOf(CrontabFields other) =>
+        Months == other.Months && (Years == other.Years || (Years ?? []).SetEquals(other.Years ?? []))
         && ((DaysOfMonth, DaysOfWeek, Signs, DayMatchesBoth)
             == (other.DaysOfMonth, other.DaysOfWeek, other.Signs, other.DayMatchesBoth) || HasDaysOf(other));
 
-    public string Describe(Language language, WorkRule? rule = null) =>
-        language == Language.Chinese ? ChineseWords.Describe(this, rule) : EnglishWords.Describe(this, rule);
+    public string Describe(Language language) => new CrontabSchedule([this], Zone.Utc).Describe(language);
 
     private bool HasDaysOf(CrontabFields other) => Enum.GetValues<DayOfWeek>().All(first =>
         Enumerable.Range(28, 4).All(length => DaysOf(first, length) == other.DaysOf(first, length)));

@@ -3,11 +3,12 @@ using System.Diagnostics;
 namespace XCron.Daemon.Schedules;
 
 /// <summary>
-/// A crontab line in a time zone. The rules of cron(8) for daylight saving time apply to every change of a zone's
-/// offset. A job that follows the clock runs whenever the clock shows one of its times. Any other job runs once for
-/// each of its times: when the clock shows that time for the first time, or a later time if the clock skips it.
+/// Crontab lines in a time zone. The rules of cron(8) for daylight saving time apply to every change of a zone's
+/// offset. A line that follows the clock is due whenever the clock shows one of its times. Any other line is due once
+/// for each of its times: when the clock shows that time for the first time, or a later time if the clock skips it.
+/// A moment at which several lines are due is one due time.
 /// </summary>
-internal sealed class CrontabSchedule(CrontabFields fields, Zone zone, WorkRule? rule = null) : ISchedule
+internal sealed class CrontabSchedule(IReadOnlyList<CrontabFields> lines, Zone zone, WorkRule? rule = null) : ISchedule
 {
     private const long None = CrontabCalendar.None;
 
@@ -20,9 +21,9 @@ internal sealed class CrontabSchedule(CrontabFields fields, Zone zone, WorkRule?
     // Four centuries and a week. After that, both the calendar and the last rules of a time zone repeat.
     private const long Horizon = (146_097 + 7) * 86_400L;
 
-    private readonly CrontabCalendar _calendar = new(fields, rule);
+    public IReadOnlyList<CrontabFields> Lines => lines;
 
-    public CrontabFields Fields => fields;
+    public CrontabUnion LocalTimes { get; } = new(lines, rule);
 
     public long NextAfter(long afterUnixMs)
     {
@@ -30,7 +31,13 @@ internal sealed class CrontabSchedule(CrontabFields fields, Zone zone, WorkRule?
         if (after >= Latest)
             return 0;
 
-        var next = fields.FollowsClock ? NextOnClock(zone.Clock, after) : NextOnce(zone.Clock, after);
+        var (clock, next) = (zone.Clock, None);
+        foreach (var line in LocalTimes.Calendars)
+        {
+            next = CrontabUnion.Earlier(
+                next, line.Fields.FollowsClock ? NextOnClock(line, clock, after) : NextOnce(line, clock, after));
+        }
+
         if (next == None)
             return 0;
 
@@ -47,7 +54,14 @@ internal sealed class CrontabSchedule(CrontabFields fields, Zone zone, WorkRule?
         if (at <= notBefore)
             return 0;
 
-        var latest = fields.FollowsClock ? LatestOnClock(zone.Clock, at, notBefore) : LatestOnce(zone.Clock, at);
+        var (clock, latest) = (zone.Clock, None);
+        foreach (var line in LocalTimes.Calendars)
+        {
+            latest = Math.Max(
+                latest,
+                line.Fields.FollowsClock ? LatestOnClock(line, clock, at, notBefore) : LatestOnce(line, clock, at));
+        }
+
         return latest == None || latest <= notBefore ? 0 : latest * 1000;
     }
 
@@ -55,57 +69,52 @@ internal sealed class CrontabSchedule(CrontabFields fields, Zone zone, WorkRule?
     {
         var moment = Math.Max(Earliest, ToSeconds(afterUnixMs)) + 1;
         var last = Math.Min(Latest, ToSeconds(upToUnixMs));
-        var clock = zone.Clock;
+        var (clock, all, onClock) = (zone.Clock, LocalTimes.All, LocalTimes.OnClock);
         var shown = clock.LatestShown(moment - 1);
         var count = 0L;
         while (moment <= last)
         {
             var segment = clock.At(moment);
             var (first, end) = (moment + segment.Offset, Math.Min(segment.End, last + 1) + segment.Offset);
-            if (fields.FollowsClock)
-            {
-                count += _calendar.Count(first, end);
-            }
-            else
-            {
-                // All times that the clock skips run once together, right after the gap. A time that is repeated does
-                // not count again.
-                if (_calendar.Count(shown + 1, first) > 0 && _calendar.Count(first, first + 1) == 0)
-                    count++;
-                count += _calendar.Count(Math.Max(first, shown + 1), end);
-                shown = Math.Max(shown, end - 1);
-            }
 
+            // Times that the clock skips run once together, right after the gap. Times that it repeats count again
+            // only for lines that follow the clock.
+            if (LocalTimes.Count(all & ~onClock, shown + 1, first) > 0 && LocalTimes.Count(all, first, first + 1) == 0)
+                count++;
+            var unseen = Math.Clamp(shown + 1, first, end);
+            count += LocalTimes.Count(onClock, first, unseen) + LocalTimes.Count(all, unseen, end);
+            shown = Math.Max(shown, end - 1);
             moment = segment.End;
         }
 
         return count;
     }
 
-    public string Describe(Language language) => fields.Describe(language, rule);
+    public string Describe(Language language) =>
+        language == Language.Chinese ? ChineseWords.Describe(lines, rule) : EnglishWords.Describe(lines, rule);
 
     private static long ToSeconds(long unixMs) => Math.DivRem(unixMs, 1000, out var ms) - (ms < 0 ? 1 : 0);
 
-    private long NextOnce(ZoneClock clock, long after)
+    private static long NextOnce(CrontabCalendar line, ZoneClock clock, long after)
     {
-        var wall = _calendar.AtOrAfter(clock.LatestShown(after) + 1);
+        var wall = line.AtOrAfter(clock.LatestShown(after) + 1);
         return wall == None ? None : clock.FirstReached(wall);
     }
 
-    private long LatestOnce(ZoneClock clock, long at)
+    private static long LatestOnce(CrontabCalendar line, ZoneClock clock, long at)
     {
-        var wall = _calendar.AtOrBefore(clock.LatestShown(at));
+        var wall = line.AtOrBefore(clock.LatestShown(at));
         return wall == None ? None : clock.FirstReached(wall);
     }
 
-    private long NextOnClock(ZoneClock clock, long after)
+    private static long NextOnClock(CrontabCalendar line, ZoneClock clock, long after)
     {
         var moment = after + 1;
         while (moment <= after + Horizon)
         {
             var segment = clock.At(moment);
             var from = moment + segment.Offset;
-            var wall = _calendar.AtOrAfter(from);
+            var wall = line.AtOrAfter(from);
             if (wall == None)
                 return None;
             if (wall < segment.WallEnd)
@@ -121,14 +130,14 @@ internal sealed class CrontabSchedule(CrontabFields fields, Zone zone, WorkRule?
         return None;
     }
 
-    private long LatestOnClock(ZoneClock clock, long at, long notBefore)
+    private static long LatestOnClock(CrontabCalendar line, ZoneClock clock, long at, long notBefore)
     {
         var moment = at;
         while (moment > notBefore)
         {
             var segment = clock.At(moment);
             var upTo = moment + segment.Offset;
-            var wall = _calendar.AtOrBefore(upTo);
+            var wall = line.AtOrBefore(upTo);
             if (wall == None)
                 return None;
             if (wall >= segment.WallStart)

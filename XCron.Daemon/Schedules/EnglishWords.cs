@@ -11,15 +11,11 @@ internal static class EnglishWords
 {
     private static readonly string[] Nth = ["last", "first", "second", "third", "fourth", "fifth"];
 
-    public static string Describe(CrontabFields fields, WorkRule? rule)
+    public static string Describe(IReadOnlyList<CrontabFields> lines, WorkRule? rule)
     {
-        var outline = new Outline(fields);
-        var days = Days(fields, outline, rule) + Years(fields);
-
-        // "Every 5 minutes" already implies every day.
-        var isAroundTheClock = outline.IsEveryHour || outline.Rhythm is { Windows: [] };
-        var words = isAroundTheClock && days == "every day" ? $"{Times(outline)}." : $"{Times(outline)}, {days}.";
-        return rule is null || outline.IsSaidByDays(rule) ? words : $"{words} {OnDaysOff(rule.DayOff)}";
+        var words = string.Join(' ', lines.Select(fields => Sentence(fields, rule)).Distinct().Select(
+            static (line, index) => index == 0 ? line : $"Also {char.ToLowerInvariant(line[0])}{line[1..]}"));
+        return rule is null || Outline.AreSaidByDays(lines, rule) ? words : $"{words} {OnDaysOff(rule.DayOff)}";
     }
 
     public static string OnDaysOff(DayOff dayOff) => dayOff switch
@@ -44,6 +40,16 @@ internal static class EnglishWords
         3 => "rd",
         _ => "th",
     };
+
+    private static string Sentence(CrontabFields fields, WorkRule? rule)
+    {
+        var outline = new Outline(fields);
+        var days = Days(fields, outline, rule) + Years(fields);
+
+        // "Every 5 minutes" already implies every day.
+        var isAroundTheClock = outline.IsEveryHour || outline.Rhythm is { Windows: [] };
+        return isAroundTheClock && days == "every day" ? $"{Times(outline)}." : $"{Times(outline)}, {days}.";
+    }
 
     private static string Times(Outline outline)
     {

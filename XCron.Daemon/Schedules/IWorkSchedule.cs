@@ -18,7 +18,7 @@ internal interface IWorkSchedule : ISchedule
     long FirstUnused(long mark, long lastDueUnixMs);
 }
 
-/// <summary>A crontab line on working days: the same times of day as without a calendar, on other days.</summary>
+/// <summary>Crontab lines on working days: the same times of day as without a calendar, on other days.</summary>
 internal sealed class WorkCrontabSchedule : IWorkSchedule
 {
     private const int SecondsPerDay = 86_400;
@@ -30,14 +30,14 @@ internal sealed class WorkCrontabSchedule : IWorkSchedule
 
     private readonly Zone _zone;
     private readonly WorkRule _rule;
-    private readonly CrontabCalendar _times;
+    private readonly CrontabUnion _times;
     private readonly CrontabSchedule _schedule;
 
-    public WorkCrontabSchedule(CrontabFields fields, Zone zone, WorkRule rule)
+    public WorkCrontabSchedule(IReadOnlyList<CrontabFields> lines, Zone zone, WorkRule rule)
     {
         (_zone, _rule) = (zone, rule);
-        _times = new CrontabCalendar(fields, rule);
-        _schedule = new CrontabSchedule(fields, zone, rule);
+        _schedule = new CrontabSchedule(lines, zone, rule);
+        _times = _schedule.LocalTimes;
     }
 
     public long NextAfter(long afterUnixMs) => _schedule.NextAfter(afterUnixMs);

@@ -83,6 +83,9 @@ internal sealed class Outline
     /// <summary>Returns whether words such as "every working day" say all that the rule does.</summary>
     public bool IsSaidByDays(WorkRule rule) => Days == DayRule.All && rule.DayOff == DayOff.Skip;
 
+    public static bool AreSaidByDays(IEnumerable<CrontabFields> lines, WorkRule rule) =>
+        lines.All(fields => new Outline(fields).IsSaidByDays(rule));
+
     private Rhythm? FindRhythm()
     {
         List<(int First, int Last)> eachHour = [.. Hours.Select(static hour => (hour, hour))];

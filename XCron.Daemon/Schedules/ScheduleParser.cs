@@ -4,13 +4,13 @@ namespace XCron.Daemon.Schedules;
 
 /// <summary>
 /// Parses the "format" of a periodic task: the fields of a cron expression, the same in the wrapper of a dialect, a
-/// macro, or an interval. A time zone can be in front of it.
+/// macro, an interval, or an <see cref="ExpressionList"/>. A time zone can be in front of it.
 /// </summary>
 internal static class ScheduleParser
 {
     private const int LongestExpression = 1024;
     private const string Macros =
-        "@yearly, @annually, @monthly, @weekly, @daily, @midnight, @hourly, @every, @delay and @after";
+        "@yearly, @annually, @monthly, @weekly, @daily, @midnight, @hourly, @every, @delay, @after and @manual";
 
     private static readonly char[] Spaces = [' ', '\t'];
 
@@ -30,14 +30,23 @@ internal static class ScheduleParser
         var rest = expression.AsSpan().Trim(Spaces);
         var prefix = TakeZonePrefix(ref rest);
         var timezone = prefix.IsEmpty ? defaultTimezone : prefix[(prefix.IndexOf('=') + 1)..].ToString();
-        if (!ZoneCatalog.TryFind(timezone, out var zone))
-            return RefuseTimezone(timezone);
+        return ZoneCatalog.TryFind(timezone, out var zone)
+            ? Parse(rest, zone, startUnixMs, prefix)
+            : RefuseTimezone(timezone);
+    }
+
+    /// <summary>Reads what follows the time zone. Messages repeat its prefix.</summary>
+    public static ScheduleParse Parse(
+        ReadOnlySpan<char> rest, Zone zone, long startUnixMs, ReadOnlySpan<char> prefix = default)
+    {
         if (rest.IsEmpty)
         {
             return Refuse(
                 $"is empty; must be five fields ({CrontabLine.FiveFields}), six (second first), or one of {Macros}");
         }
 
+        if (rest.Contains(ExpressionList.Separator))
+            return new ExpressionList(rest.ToString()).Parse(zone, startUnixMs);
         if (rest[0] == '@')
             return ParseMacro(rest, zone, startUnixMs);
         return WrapperOf(rest) is { } wrapper
@@ -46,12 +55,20 @@ internal static class ScheduleParser
     }
 
     /// <summary>Returns the meanings of an expression that other schedulers read differently; otherwise null.</summary>
-    public static Ambiguity? FindAmbiguity(string expression) => ReadBare(expression)?.Ambiguity;
+    public static Ambiguity? FindAmbiguity(string expression)
+    {
+        var rest = expression.AsSpan().Trim(Spaces);
+        var prefix = TakeZonePrefix(ref rest);
+        return expression.Length > LongestExpression ? null
+            : rest.Contains(ExpressionList.Separator)
+                ? new ExpressionList(rest.ToString()).FindAmbiguity(prefix.ToString())
+            : rest is ['@', ..] ? null
+            : BareExpression.Of(rest, prefix).Ambiguity;
+    }
 
     /// <summary>Returns the refusal of an expression that only tasks which already have it may keep, or null.</summary>
     public static BadExpression? RefuseIfNew(string expression) =>
-        ReadBare(expression) is { } bare && Ambiguity.LookLikeAws(bare.Words)
-        && bare.Ambiguity is { Verdict: Verdict.RefusedIfNew } ambiguity
+        expression.Contains('?') && FindAmbiguity(expression) is { Verdict: Verdict.RefusedIfNew } ambiguity
             ? ambiguity.Refusal
             : null;
 
@@ -87,6 +104,9 @@ internal static class ScheduleParser
     public static AfterSchedule? ReadAfter(string expression) =>
         TryTakeMacro(expression, "@after", out var rest) ? AfterSchedule.Of(WordsOf(rest)) : null;
 
+    /// <summary>Returns whether the expression is a valid @manual. Needs no time zone.</summary>
+    public static bool IsManual(string expression) => TryTakeMacro(expression, "@manual", out var rest) && rest.IsEmpty;
+
     /// <summary>Returns 0 unless the expression is a valid @delay. Needs no time zone.</summary>
     public static long ReadDelayMs(string expression) =>
         TryTakeMacro(expression, "@delay", out var rest) && IntervalParser.Read("@delay", rest, out var delayMs) is null
@@ -102,13 +122,6 @@ internal static class ScheduleParser
 
     public static string[] WordsOf(ReadOnlySpan<char> text) =>
         text.ToString().Split(Spaces, StringSplitOptions.RemoveEmptyEntries);
-
-    private static BareExpression? ReadBare(string expression)
-    {
-        var rest = expression.AsSpan().Trim(Spaces);
-        var prefix = TakeZonePrefix(ref rest);
-        return expression.Length > LongestExpression || rest is ['@', ..] ? null : BareExpression.Of(rest, prefix);
-    }
 
     private static bool TryTakeMacro(string expression, string macro, out ReadOnlySpan<char> rest)
     {
@@ -133,16 +146,19 @@ internal static class ScheduleParser
                 return AfterSchedule.Of(WordsOf(rest)) is { } after
                     ? new Parsed(after, zone)
                     : Refuse($"has {Quote(rest)} after @after; must be a task's name, alone or with fails or ends");
+            case "@manual":
+                return rest.IsEmpty ? new Parsed(new ManualSchedule(), zone) : RefuseRest(rest, macro);
             case "@reboot":
                 return Refuse("has @reboot, which xcron does not support because a cluster does not reboot; use times");
         }
 
         if (FieldsOfMacro(lower) is not { } fields)
             return Refuse($"has the unknown macro {Quote(macro)}; must be one of {Macros}");
-        return rest.IsEmpty
-            ? ParseBare(BareExpression.Of(fields, ""), zone, startUnixMs)
-            : Refuse($"has {Quote(rest)} after {macro}; must be only the macro");
+        return rest.IsEmpty ? ParseBare(BareExpression.Of(fields, ""), zone, startUnixMs) : RefuseRest(rest, macro);
     }
+
+    private static BadExpression RefuseRest(ReadOnlySpan<char> rest, string macro) =>
+        Refuse($"has {Quote(rest)} after {macro}; must be only the macro");
 
     private static string? FieldsOfMacro(string macro) => macro switch
     {
@@ -183,7 +199,12 @@ internal static class ScheduleParser
         }
 
         if (dialect == Dialect.Spring && words is [['@', ..] macro])
-            return ParseMacro(macro, zone, startUnixMs);
+        {
+            return IsManual(macro)
+                ? Refuse("has @manual in spring(); write it without the wrapper")
+                : ParseMacro(macro, zone, startUnixMs);
+        }
+
         return CrontabLine.Read(words, dialect, out var refusal) is { } line
             ? ScheduleOf(line, zone, startUnixMs)
             : refusal!;
@@ -209,7 +230,7 @@ internal static class ScheduleParser
     private static ScheduleParse ScheduleOf(CrontabLine line, Zone zone, long startUnixMs)
     {
         // A schedule with years ends. It must still be readable at its last due time, and after that.
-        var schedule = new CrontabSchedule(line.Fields, zone);
+        var schedule = new CrontabSchedule([line.Fields], zone);
         if (schedule.NextAfter(line.Fields.Years is null ? startUnixMs : 0) != 0)
             return new Parsed(schedule, zone);
 

@@ -31,8 +31,14 @@ internal sealed class WorkRule(WorkCalendar calendar, DayOff dayOff, IReadOnlyLi
             return "day_off is given, but working_days never names a day off; leave one of them out";
         return schedule switch
         {
-            CrontabSchedule crontab when Positions.Count > 0 && new Outline(crontab.Fields).Days != DayRule.All =>
+            CrontabSchedule { Lines: var lines } when Positions.Count > 0 && !Outline.AreSaidByDays(lines, this) =>
                 "working_days is given, but format also limits the days; write * as day-of-month and day-of-week",
+
+            // A task remembers only its last moved run. Runs from different days can overtake each other when they
+            // move, so a change of the calendar could then lose one.
+            CrontabSchedule { Lines: var lines } when dayOff != DayOff.Skip && !lines.All(lines[0].HasDatesOf) =>
+                "day_off moves runs, but the expressions of format have different days; give them the same days, or "
+                + "use one task for each",
             CrontabSchedule => null,
             IntervalSchedule when Positions.Count == 0 && dayOff == DayOff.Skip => null,
             IntervalSchedule => "an interval can only skip days off; use a cron expression to move runs or to count "
@@ -43,7 +49,7 @@ internal sealed class WorkRule(WorkCalendar calendar, DayOff dayOff, IReadOnlyLi
 
     /// <summary>Returns the schedule on working days. <see cref="Check"/> must have accepted it.</summary>
     public IWorkSchedule Apply(ScheduleParse.Parsed parsed) => parsed.Schedule is CrontabSchedule crontab
-        ? new WorkCrontabSchedule(crontab.Fields, parsed.Zone, this)
+        ? new WorkCrontabSchedule(crontab.Lines, parsed.Zone, this)
         : new WorkIntervalSchedule((IntervalSchedule)parsed.Schedule, parsed.Zone, calendar);
 
     /// <summary>Returns the day on which the due times of a day run; null if they do not run.</summary>
