@@ -35,6 +35,7 @@ internal sealed class EveryCallTests
         let field = table.Fields[number]
         where value.Type != field.Type && !(field.Type == FieldType.Number && value.Json == "7")
         where !(field.Type == FieldType.ObjectOrArray && value.Type is FieldType.Object or FieldType.Array)
+        where !(field.Type == FieldType.ObjectOrText && value.Type is FieldType.Object or FieldType.Text)
         where !(field.TakesNumber && value.Type is FieldType.Integer or FieldType.Number)
         where !(field.Type == FieldType.Integer && value.Type == FieldType.Number && field.Name == "type")
         select new object[] { table.Path(number), Put(table, field.Name, value.Json), value.Json };

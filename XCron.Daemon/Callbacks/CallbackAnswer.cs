@@ -14,7 +14,7 @@ internal sealed record CallbackAnswer
     /// <summary>The kind of the failure if no response came. Spans export it as error.type.</summary>
     public string ErrorType { get; init; } = "_OTHER";
 
-    /// <summary>The beginning of the response body, if it is text and the attempt failed or was a test.</summary>
+    /// <summary>The beginning of the response body, if it is text. Empty for a success of a one-time task.</summary>
     public string Text { get; init; } = "";
 
     /// <summary>The shortest wait before the next attempt that the target requested, or 0.</summary>
@@ -25,6 +25,9 @@ internal sealed record CallbackAnswer
 
     /// <summary>Whether the failure comes from <see cref="InDoubt"/>.</summary>
     public bool IsInDoubt { get; init; }
+
+    /// <summary>Whether the failure comes from <see cref="Unreported"/>.</summary>
+    public bool IsUnreported { get; init; }
 
     /// <summary>The target returned 410 (Gone). A periodic task is then paused.</summary>
     public bool IsGone { get; init; }
@@ -59,5 +62,14 @@ internal sealed record CallbackAnswer
     public CallbackAnswer InDoubt(string why) => this with
     {
         IsOk = false, IsFinal = true, IsInDoubt = true, Error = $"may have been sent: {why}; not sent again",
+    };
+
+    /// <summary>A task with must_report got a 2xx other than 202. Nobody knows who has responded.</summary>
+    public CallbackAnswer Unreported() => this with
+    {
+        IsOk = false,
+        IsUnreported = true,
+        Error = $"HTTP {HttpStatus} instead of 202, and no report (async.must_report); a login filter or a proxy may "
+            + "have responded in place of the job",
     };
 }

@@ -57,7 +57,7 @@ internal sealed class CallbackSender(
         AttemptRoute.Current = route;
         return SendAsync(
             nowMs => CallbackRequest.Build(record, definition, nowMs, options, traceParent),
-            definition, record, keepsText: false, stopping);
+            definition, record, keepsText: definition.Type == TaskType.Periodic, stopping);
     }
 
     /// <summary>Like an attempt, but also keeps the text of a successful response.</summary>
@@ -128,12 +128,15 @@ internal sealed class CallbackSender(
             if (token is not null)
                 account!.Tokens!.Note(token, definition!.Url, response.StatusCode, time);
             var answer = Judge(request, response, definition);
-            if (response.StatusCode == HttpStatusCode.Accepted && record?.Run!.Job is { IsRevoked: false })
+            var hasToken = record?.Run!.Job is { IsRevoked: false };
+            if (hasToken && response.StatusCode == HttpStatusCode.Accepted)
             {
                 var leftMs = Math.Max(0, timeoutMs - (long)time.GetElapsedTime(started).TotalMilliseconds);
                 return answer with { Rest = DiscardAsync(response, leftMs, stopping) };
             }
 
+            if (hasToken && response.IsSuccessStatusCode && definition!.AsyncMustReport)
+                answer = answer.Unreported() with { IsFinal = IsNoRetry(response) };
             using (response)
                 answer = await ReadAsync(answer, response, definition, keepsText, attempt.Token, stopping);
             return token is null
@@ -213,7 +216,8 @@ internal sealed class CallbackSender(
         CallbackAnswer answer, HttpResponseMessage response, TaskDefinition? definition, bool keepsText,
         CancellationToken attempt, CancellationToken stopping)
     {
-        var isExpecting = response.IsSuccessStatusCode && definition is { Expect.IsEmpty: false };
+        var isSuccess = answer.IsOk && response.IsSuccessStatusCode;
+        var isExpecting = isSuccess && definition is { Expect.IsEmpty: false };
         var keptBytes = isExpecting ? ResponseBody.MaxBytes
             : keepsText || !answer.IsOk ? ResponseBody.MaxShownBytes : 0;
         var body = await ResponseBody.ReadAsync(response, keptBytes, attempt);
@@ -227,8 +231,7 @@ internal sealed class CallbackSender(
             if (!answer.IsOk && IsNoRetry(response))
                 answer = answer with { IsFinal = true };
         }
-        else if (response.IsSuccessStatusCode && definition is not null
-            && (isStopped || body.End == ResponseEnd.Broken))
+        else if (isSuccess && definition is not null && (isStopped || body.End == ResponseEnd.Broken))
         {
             // A script can send 2xx before it works. For an alert, and for ok_status, the status says everything.
             var cause = isStopped ? "the node stopped" : "the connection broke";

@@ -1,5 +1,6 @@
 using System.Text;
 using System.Text.Json;
+using XCron.Daemon.Tasks.Encodings;
 using XCron.Daemon.Tasks.Rules;
 using XCron.Daemon.Text;
 using XCron.Proto.Tasks;
@@ -19,6 +20,8 @@ internal static class ExpectedResponse
     {
         if (body.WhyUnknown is { } why)
             return InDoubt(answer, why);
+        if (StoredBody.IsText(definition.Expect.Span))
+            return JudgeText(answer, body, definition);
 
         var json = Encoding.UTF8.GetBytes(body.Decode());
         try
@@ -42,6 +45,23 @@ internal static class ExpectedResponse
             // Half of a surrogate pair, or an exponent that no number type can hold.
             return InDoubt(answer, "has a value that cannot be compared");
         }
+    }
+
+    private static CallbackAnswer JudgeText(CallbackAnswer answer, ResponseBody body, TaskDefinition definition)
+    {
+        var expected = Encoding.UTF8.GetString(StoredBody.ContentOf(definition.Expect.Memory).Span);
+        var found = body.Decode().Trim();
+        if (found == expected)
+            return answer;
+        if (body.HasUnknownCoding)
+            return InDoubt(answer, ResponseBody.Compressed);
+
+        // A cut in the middle of a character leaves a replacement character.
+        if (body.MayBeCut && expected.StartsWith(found.TrimEnd('\uFFFD'), StringComparison.Ordinal))
+            return InDoubt(answer, "is cut off");
+        var shown = found.Length == 0 ? "empty" : $"\"{Shown(FailureText.WithoutSecrets(found, definition))}\"";
+        var error = $"the response is {shown}; expected \"{Shown(expected)}\"";
+        return answer with { IsOk = false, Error = PlainText.Of(error) };
     }
 
     private static CallbackAnswer InDoubt(CallbackAnswer answer, string why) =>
@@ -70,8 +90,8 @@ internal static class ExpectedResponse
         return null;
     }
 
-    private static string Shown(string json) =>
-        json.Length <= MaxShownCharacters ? json : $"{RunEnding.Cut(json, MaxShownCharacters)}…";
+    private static string Shown(string text) =>
+        text.Length <= MaxShownCharacters ? text : $"{RunEnding.Cut(text, MaxShownCharacters)}…";
 
     private static bool IsBeginningOfJson(ReadOnlySpan<byte> json)
     {

@@ -17,6 +17,8 @@ internal static class CommandsOf03
     private static readonly MessageShape Definition = new(35, unused: [28, 32, 33])
     {
         [TaskDefinition.TypeFieldNumber] = new(2),
+        [TaskDefinition.FormatFieldNumber] = new(0) { IsNewText = TextsOf04.IsNewFormat },
+        [TaskDefinition.ExpectFieldNumber] = new(0) { IsNewText = TextsOf04.IsNewExpect },
         [TaskDefinition.HeadersFieldNumber] = new(2),
         [TaskDefinition.MisfireFieldNumber] = new(2),
         [TaskDefinition.TagsFieldNumber] = new(2),

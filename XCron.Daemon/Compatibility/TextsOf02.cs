@@ -17,7 +17,7 @@ internal static partial class TextsOf02
 
     public static bool IsNewFormat(string format) =>
         format.Length > 0 && !TimestampOrDelay().IsMatch(format) && !IsDate(format)
-        && ScheduleParser.HasNewSyntax(format);
+        && (TextsOf04.IsNewFormat(format) || ScheduleParser.HasNewSyntax(format));
 
     /// <summary>0.2 has no built-in zones. It asks .NET, which knows only the files of this machine.</summary>
     public static bool IsNewTimezone(string timezone) =>

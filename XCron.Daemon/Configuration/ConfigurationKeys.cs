@@ -35,6 +35,15 @@ internal static class ConfigurationKeys
         "The path under which a reverse proxy offers the API and the console. Needed only if the proxy does not send "
         + "it in the header X-Forwarded-Prefix.");
 
+    public static readonly TypedKey<string> LogUrl = new("log_url", Defaults.LogUrl, ValueKinds.OptionalLogUrl(),
+        "A link from each run to the logs of your services, for example in Kibana or Grafana. xcron fills in the id of "
+        + "the run, the name of its task, and the times between which it ran. Everybody who can read runs sees the "
+        + "link. Empty: no links.");
+
+    public static readonly TypedKey<bool> TaskMetrics = new("task_metrics", Defaults.TaskMetrics, ValueKinds.Flag(),
+        "Whether /metrics has the last success and the outstanding times of up to 1000 watched tasks, by name. "
+        + "monitor_port needs no key, so everybody who reaches it then sees these names.");
+
     public static readonly TypedKey<string> RaftDir = new("raft_dir", Defaults.RaftDir, ValueKinds.Text(1, 1024),
         "The directory for all data of this node. Relative paths start at the working directory. Each node needs its "
         + "own directory.");
@@ -303,7 +312,7 @@ internal static class ConfigurationKeys
     /// <summary>All keys in the order of the file: first those without a section, then section by section.</summary>
     public static IReadOnlyList<ConfigurationKey> All { get; } =
     [
-        Env, HttpPort, MonitorPort, PeerPort, Bind, PathPrefix,
+        Env, HttpPort, MonitorPort, PeerPort, Bind, PathPrefix, LogUrl, TaskMetrics,
         RaftDir, DefaultTimezone, RequestTimeout, MaxRequestBytes,
         MaxTaskMemoryBytes, OwnerTimeout, CompletedRetention, MisfireThreshold, DrainTimeout, PeerHosts, Join, Learner,
         Self, SharedSecret, ElectionTimeout, HeartbeatInterval, SegmentBytes, SnapshotLogBytes, MaxConcurrent,

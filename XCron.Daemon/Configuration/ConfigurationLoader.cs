@@ -173,6 +173,8 @@ internal static class ConfigurationLoader
         CompletedRetention = values.Get(ConfigurationKeys.CompletedRetention),
         MisfireThreshold = values.Get(ConfigurationKeys.MisfireThreshold),
         DrainTimeout = values.Get(ConfigurationKeys.DrainTimeout),
+        LogUrl = values.Get(ConfigurationKeys.LogUrl),
+        TaskMetrics = values.Get(ConfigurationKeys.TaskMetrics),
         Peer = new PeerSection
         {
             PeerHosts = values.Get(ConfigurationKeys.PeerHosts),

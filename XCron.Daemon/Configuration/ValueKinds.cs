@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Net;
 using System.Numerics;
+using System.Text.RegularExpressions;
 using XCron.Daemon.Alerts;
 using XCron.Daemon.Backups;
 using XCron.Daemon.Callbacks;
@@ -11,7 +12,7 @@ using XCron.Daemon.WebConsole;
 namespace XCron.Daemon.Configuration;
 
 /// <summary>The kinds of values that settings have.</summary>
-internal static class ValueKinds
+internal static partial class ValueKinds
 {
     private const int MaxListItems = 255;
 
@@ -19,6 +20,8 @@ internal static class ValueKinds
     private const int MaxSigningSecrets = 2;
 
     private const int MaxAlertAddresses = 16;
+
+    private const int MaxLogUrlCharacters = 2048;
 
     private static readonly (string Name, LogLevel Level)[] Levels =
     [
@@ -135,6 +138,16 @@ internal static class ValueKinds
                 && (url.Scheme == Uri.UriSchemeHttps || url.Scheme == Uri.UriSchemeHttp)) ? raw.Text : null,
             Quote);
 
+    /// <summary>A link for browsers with placeholders, or an empty text.</summary>
+    public static ValueKind<string> OptionalLogUrl() =>
+        Of(
+            $"empty, or an http or https URL of at most {MaxLogUrlCharacters} characters, without spaces or a user, "
+            + "whose only placeholders are {run_id}, {name}, {from} and {to}, after the host",
+            raw => raw.Text is "" || (raw.Text is { Length: <= MaxLogUrlCharacters } text && LogUrl().IsMatch(text)
+                && !UnknownPlaceholder().IsMatch(text) && Uri.TryCreate(text, UriKind.Absolute, out _))
+                ? raw.Text : null,
+            Quote);
+
     /// <summary>The URL of an HTTP proxy, kept as text, or an empty text.</summary>
     public static ValueKind<string> OptionalProxy() =>
         Of(
@@ -240,6 +253,13 @@ internal static class ValueKinds
             write);
 
     private static string Quote(string text) => $"\"{text}\"";
+
+    [GeneratedRegex(@"^https?://[^/?#@{}\\\s]+(?:[/?#][^\s\p{Cc}]*)?\z")]
+    private static partial Regex LogUrl();
+
+    /// <summary>Other braces are allowed, because the links of Grafana have JSON in them.</summary>
+    [GeneratedRegex(@"\{(?!(?:run_id|name|from|to)\})[\w-]+\}")]
+    private static partial Regex UnknownPlaceholder();
 }
 
 /// <summary>A kind of value.</summary>

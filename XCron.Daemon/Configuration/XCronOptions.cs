@@ -47,6 +47,10 @@ internal sealed class XCronOptions
 
     public TimeSpan DrainTimeout { get; init; } = TimeSpan.FromSeconds(70);
 
+    public string LogUrl { get; init; } = "";
+
+    public bool TaskMetrics { get; init; }
+
     /// <summary>Not a setting. Calculated from the limit of open files.</summary>
     public int MaxHttpConnections { get; init; } = FileDescriptors.MostClients;
 

@@ -47,7 +47,14 @@ internal static class OneShotTime
         Parse(format).HasOffsetOf(timezone) == true;
 
     /// <summary>Reads a format. Returns the error, or null.</summary>
-    public static ApiError? Read(ReadOnlySpan<byte> format, ReadOnlySpan<byte> timezone, long nowMs, out long dueMs)
+    /// <param name="format">The format.</param>
+    /// <param name="timezone">Empty for none.</param>
+    /// <param name="nowMs">The current time.</param>
+    /// <param name="dueMs">The time that it means.</param>
+    /// <param name="retention">With if_past: completed_retention. A task that was due within it is still known if it
+    /// has run, so a repeated create finds it.</param>
+    public static ApiError? Read(
+        ReadOnlySpan<byte> format, ReadOnlySpan<byte> timezone, long nowMs, out long dueMs, TimeSpan? retention = null)
     {
         var time = TimeParser.Parse(format, nowMs).InZone(timezone.IsEmpty ? null : Encoding.UTF8.GetString(timezone));
         dueMs = DueMs(time);
@@ -62,12 +69,16 @@ internal static class OneShotTime
 
         // Most timestamps have no fraction, so compare them with the current time in whole seconds.
         var pastSeconds = (nowMs / MsPerSecond) - (dueMs / MsPerSecond);
-        if (pastSeconds <= PastToleranceSeconds)
+        if (pastSeconds <= PastToleranceSeconds || nowMs - dueMs < retention?.TotalMilliseconds)
             return null;
+        var rule = retention is { } kept
+            ? $"even with if_past it must be within completed_retention, {(long)kept.TotalSeconds} seconds, because "
+                + "its task may have run and been removed"
+            : $"must not be more than {PastToleranceSeconds} seconds in the past";
         return new ApiError(
             ApiCode.PastTimestamp,
-            $"format is {Encoding.UTF8.GetString(format)}, which was {pastSeconds} seconds ago; must not be " +
-            $"more than {PastToleranceSeconds} seconds in the past (now is {nowMs / MsPerSecond})")
+            $"format is {Encoding.UTF8.GetString(format)}, which was {pastSeconds} seconds ago; {rule} "
+            + $"(now is {nowMs / MsPerSecond})")
         {
             MayBeRepeatedCreate = true,
         };

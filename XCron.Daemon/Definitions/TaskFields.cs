@@ -26,7 +26,8 @@ internal static class TaskFields
         FormatFieldNumber,
         "a string: for type 1 a cron expression, for type 2 a unix timestamp, a date and time, or a delay")
     {
-        Doc = "When the task runs. For type 1 also @every, @delay, or @after with the name of another task.",
+        Doc = "When the task runs. For type 1 also up to 8 cron expressions joined by \";\", @every, @delay, @manual, "
+            + "or @after with the name of another task.",
         TakesNumber = true,
         IsRequired = true,
     };
@@ -65,9 +66,10 @@ internal static class TaskFields
         IsAlwaysShown = true,
     };
 
-    public static readonly JsonField Expect = new("expect", ExpectFieldNumber)
+    public static readonly ExpectField Expect = new("expect", ExpectFieldNumber)
     {
-        Doc = "A 2xx response is a success only if its body is JSON and has these fields with these values.",
+        Doc = "A 2xx response is a success only if its body is JSON and has the fields of this object with these "
+            + "values, or is this text without the white space around it.",
     };
 
     public static readonly OkStatusField OkStatus = new("ok_status", OkStatusFieldNumber)
@@ -257,10 +259,16 @@ internal static class TaskFields
             Doc = "The attempt fails if no report comes for this long. By default only timeout counts.",
         };
 
-    public static readonly ObjectField Async = new("async", "an object of timeout and heartbeat", JobTimeout, Heartbeat)
+    public static readonly FlagField MustReport = new("must_report", AsyncMustReportFieldNumber, byDefault: false)
     {
-        Doc = "Makes runs long jobs: the service responds with 202, and reports the outcome with reportRun.",
+        Doc = "Only a report makes a run a success. Any 2xx response other than 202 fails the attempt.",
     };
+
+    public static readonly ObjectField Async =
+        new("async", "an object of timeout, heartbeat and must_report", JobTimeout, Heartbeat, MustReport)
+        {
+            Doc = "Makes runs long jobs: the service responds with 202, and reports the outcome with reportRun.",
+        };
 
     public static readonly IntegerField KeepRuns = new("keep_runs", KeepRunsFieldNumber, 1, RunHistory.MaxKept)
     {
@@ -280,6 +288,12 @@ internal static class TaskFields
     {
         Doc = "What a create does if a different task has the name.",
         NotInUpdate = "it is an option of a create",
+    };
+
+    public static readonly ChoiceField IfPast = new("if_past", TaskField.NotStored, "error", "run")
+    {
+        Doc = "For type 2: whether a time that has passed is refused, or runs at once with that scheduled time.",
+        NotInUpdate = IfExists.NotInUpdate,
     };
 
     public static readonly TextField TaskId = new("task_id", TaskField.NotStored, Names.ExpectedId)
@@ -322,6 +336,7 @@ internal static class TaskFields
             Tags,
             Paused,
             IfExists,
+            IfPast,
             TaskId,
         ]);
 

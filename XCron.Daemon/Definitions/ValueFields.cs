@@ -194,20 +194,3 @@ internal sealed class TypeField(string name, int number)
     public override void Write(Utf8JsonWriter json, in TaskDraft task, TaskView view) =>
         json.WriteNumberValue(task.Number(this));
 }
-
-/// <summary>A JSON object of the user, which is stored and shown byte for byte.</summary>
-internal sealed class JsonField(string name, int number)
-    : TaskField(name, number, FieldType.Object, $"a JSON object, at most {StrictJson.MaxObjectDepth} levels deep")
-{
-    public override bool Read(ref StrictJson json, ref TaskDraft task)
-    {
-        if (!json.Object(Table, Position) || !json.RawValue(Table, Position, out var raw))
-            return false;
-        task.Set(this, raw);
-        return true;
-    }
-
-    // The value was checked when it was read.
-    public override void Write(Utf8JsonWriter json, in TaskDraft task, TaskView view) =>
-        json.WriteRawValue(task.Bytes(this), skipInputValidation: true);
-}

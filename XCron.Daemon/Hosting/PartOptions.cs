@@ -77,6 +77,7 @@ internal static class PartOptions
         Version = DaemonVersion.Number,
         CompletedRetention = options.CompletedRetention,
         MaxRequestBytes = options.MaxRequestBytes,
+        LogUrl = options.LogUrl,
         RequestTimeout = options.RequestTimeout,
     };
 

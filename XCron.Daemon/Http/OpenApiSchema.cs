@@ -118,7 +118,7 @@ internal static class OpenApiSchema
     private static void WriteType(Utf8JsonWriter json, Field field)
     {
         // Generators of clients handle a value of any type better than a list of types.
-        if (field.Type == FieldType.ObjectOrArray)
+        if (field.Type is FieldType.ObjectOrArray or FieldType.ObjectOrText)
             return;
         if (field.Type == FieldType.Integer)
             json.WriteString("format"u8, "int64"u8);

@@ -138,4 +138,5 @@ internal enum FieldType
     Object,
     Array,
     ObjectOrArray,
+    ObjectOrText,
 }

@@ -45,6 +45,8 @@ internal ref struct StrictJson
 
     public readonly bool IsNull => _reader.TokenType == JsonTokenType.Null;
 
+    public readonly bool IsString => _reader.TokenType == JsonTokenType.String;
+
     /// <summary>Starts reading the document, which must be one object.</summary>
     public bool OpenDocument()
     {

@@ -28,6 +28,9 @@ internal sealed record ApiSettings
 
     public required TimeSpan RequestTimeout { get; init; }
 
+    /// <summary>The setting log_url, with {run_id}, {name}, {from} and {to} still in it. Empty for no links.</summary>
+    public string LogUrl { get; init; } = "";
+
     /// <summary>When a task that finishes now is removed.</summary>
     public long ExpireAtMs(long nowMs) => nowMs + (long)CompletedRetention.TotalMilliseconds;
 }

@@ -38,6 +38,10 @@ internal sealed class TaskValidator(StateAccess state, ApiSettings settings, Cal
         "timezone is given, but a one-time task has no time zone unless its format is a date and time without an "
         + "offset; leave it out");
 
+    private static readonly ApiError PeriodicIfPast = ApiError.BadRequest(
+        "if_past is \"run\", but a periodic task begins with its next due time; leave it out, and use runTask with "
+        + "scheduled_time for a past one");
+
     private readonly CallbackUrls _urls = new(settings.RefuseTarget);
 
     // The tasks of a batch mostly have the same schedule.
@@ -115,7 +119,8 @@ internal sealed class TaskValidator(StateAccess state, ApiSettings settings, Cal
     /// <summary>Checks everything that does not depend on the current time.</summary>
     public ApiError? CompleteRest(ref TaskDraft task) =>
         CheckCallback(in task) ?? CheckObjects(in task) ?? CheckName(in task) ?? CheckUpdatedFollower(in task)
-        ?? CheckWatch(in task) ?? OrderOptions.Check(in task) ?? CompleteRetry(ref task);
+        ?? ManualOptions.Check(in task) ?? CheckWatch(in task) ?? OrderOptions.Check(in task)
+        ?? CheckMustReport(in task) ?? CompleteRetry(ref task);
 
     /// <summary>Checks the size of tasks that were not created by a single request.</summary>
     public ApiError? CheckSize(int definitionBytes) => TaskSize.Check(definitionBytes, settings.MaxRequestBytes);
@@ -163,10 +168,15 @@ internal sealed class TaskValidator(StateAccess state, ApiSettings settings, Cal
             ? UpgradeCheck.ErrorOf("this format", "the cluster version is 0.2") with { MayBeRepeatedCreate = true }
             : null;
 
-    private static ApiError? CompleteOneShot(ref TaskDraft task, long nowMs)
+    private ApiError? CompleteOneShot(ref TaskDraft task, long nowMs)
     {
+        // The command does not show if_past, so VersionGuard cannot refuse it.
+        var runsIfPast = task.IsSet(TaskFields.IfPast);
+        if (runsIfPast && state.Tasks.Version is var version && !version.Has(Rule.ManualTasks))
+            return UpgradeCheck.ErrorOf(TaskFields.IfPast.Path, $"the cluster version is {version.Name()}");
         var error = OneShotTime.Read(
-            task.Bytes(TaskFields.Format), task.Bytes(TaskFields.Timezone), nowMs, out var dueMs);
+            task.Bytes(TaskFields.Format), task.Bytes(TaskFields.Timezone), nowMs, out var dueMs,
+            runsIfPast ? settings.CompletedRetention : null);
         task.FirstDueMs = task.DueMs != 0 ? task.DueMs : dueMs;
         task.MostDelayMs = task.Number(TaskFields.Jitter);
         return error ?? CheckOneShot(ref task);
@@ -174,6 +184,8 @@ internal sealed class TaskValidator(StateAccess state, ApiSettings settings, Cal
 
     private ApiError? CompletePeriodic(ref TaskDraft task, long nowMs)
     {
+        if (task.IsSet(TaskFields.IfPast))
+            return PeriodicIfPast;
         var (startAtMs, endAtMs) = (task.Number(TaskFields.StartAt), task.Number(TaskFields.EndAt));
         if (CheckWindow(startAtMs, endAtMs, nowMs) is { } error)
             return error;
@@ -195,6 +207,8 @@ internal sealed class TaskValidator(StateAccess state, ApiSettings settings, Cal
             return wrong;
         if (parsed.Schedule is AfterSchedule)
             return FollowerOptions.Check(in task);
+        if (parsed.Schedule is ManualSchedule)
+            return null;
 
         // If this node does not have the calendar yet, the log decides whether it exists, and the owner makes the plan.
         var planner = terms is { } work && Calendars.Find(work.Name) is { } calendar
@@ -237,6 +251,20 @@ internal sealed class TaskValidator(StateAccess state, ApiSettings settings, Cal
                 ? "a task with @delay has no fixed due times; remove it, or use @every"
             : null;
         return why is null ? null : ApiError.BadRequest($"done_within is set, but {why}");
+    }
+
+    /// <summary>These two options judge a response, which then decides nothing.</summary>
+    private static ApiError? CheckMustReport(in TaskDraft task)
+    {
+        var other = !task.IsSet(TaskFields.MustReport) ? null
+            : task.IsSet(TaskFields.OkStatus) ? TaskFields.OkStatus
+            : task.IsSet(TaskFields.Expect) ? (TaskField)TaskFields.Expect
+            : null;
+        return other is null
+            ? null
+            : ApiError.BadRequest(
+                $"{other.Path} is set, but with async.must_report only a report makes a run a success; remove one of "
+                + "them");
     }
 
     private static ApiError? CheckWindow(long startAtMs, long endAtMs, long nowMs)

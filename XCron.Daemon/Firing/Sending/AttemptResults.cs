@@ -40,16 +40,19 @@ internal sealed class AttemptResults(ITaskReader tasks, RetryPolicy retries, Fir
         if (outcome != AttemptOutcome.Succeeded && tasks.Version.Has(Rule.AddressesOfAttempts))
             result.Address = made.Address?.ToString() ?? "";
         if (answer.IsOk)
+        {
+            if (answer.Text.Length > 0 && tasks.Version.Has(Rule.RunDetails) && !options.IsSpaceScarce())
+                result.Answer = WithoutSecrets(answer.Text, definition, job);
             return result;
+        }
 
         result.Work = tasks.Version.Has(Rule.StoredWork) ? (int)WorkOf(made) : 0;
         var isScarce = options.IsSpaceScarce();
         result.Error = isScarce ? RunEnding.Cut(answer.Error, ShortErrorCharacters) : answer.Error;
-        result.Answer = isScarce ? "" : FailureText.WithoutSecrets(answer.Text, definition);
+        result.Answer = isScarce ? "" : WithoutSecrets(answer.Text, definition, job);
         if (job is not null)
         {
             result.Error = ReportToken.Mask(result.Error, job.Secrets.Span);
-            result.Answer = ReportToken.Mask(result.Answer, job.Secrets.Span);
             result.InDoubt = answer.HttpStatus == 0 && made.WasWritten;
         }
 
@@ -69,12 +72,18 @@ internal sealed class AttemptResults(ITaskReader tasks, RetryPolicy retries, Fir
         return result;
     }
 
+    private static string WithoutSecrets(string text, TaskDefinition definition, LongJob? job)
+    {
+        text = FailureText.WithoutSecrets(text, definition);
+        return job is null ? text : ReportToken.Mask(text, job.Secrets.Span);
+    }
+
     /// <summary>A gateway responds with 502 or 504 if it does not know what the service has done.</summary>
     private static Work WorkOf(SendOutcome.Made failed) => failed.Answer switch
     {
         { IsInDoubt: true } => Work.InDoubt,
         { HttpStatus: 0 } => failed.WasWritten ? Work.Unknown : Work.NotStarted,
-        { HttpStatus: 502 or 504 } => Work.Unknown,
+        { HttpStatus: 502 or 504 } or { IsUnreported: true } => Work.Unknown,
         _ => Work.Failed,
     };
 

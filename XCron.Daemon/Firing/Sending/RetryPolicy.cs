@@ -31,7 +31,10 @@ internal sealed class RetryPolicy(Random random)
         ClusterVersion version = ClusterVersions.Newest)
     {
         var run = record.Run!;
-        return answer.IsFinal || RunEnding.HasNextCome(record, run, version)
+
+        // Each such attempt may have done the work, so a run in order must not repeat it for ever.
+        var isLast = answer.IsUnreported && run.Failures + 1 >= definition.MaxAttempts;
+        return answer.IsFinal || isLast || RunEnding.HasNextCome(record, run, version)
             || (!version.Has(Rule.OvertakenRuns) && ShowsLaterDueTime(record, run, endMs))
             ? 0
             : RetryTime.Of(definition, record, run, endMs, Chance(), answer.RetryAfterMs);

@@ -168,7 +168,7 @@ internal sealed class ChainImport(StateAccess state, IImportTarget target, Impor
     {
         var first = Up(task)[^1];
         return EncodedDefinition.TypeOf(first.Definition) != TaskType.Periodic || first.IsFollower
-            || EncodedDefinition.DelayOf(first.Definition) != 0
+            || EncodedDefinition.DelayOf(first.Definition) != 0 || EncodedDefinition.IsManual(first.Definition)
                 ? null
                 : _schedules.FindDueTimes(task.IsFollower ? first with { Taken = null } : first, target.Calendars);
     }

@@ -36,7 +36,9 @@ internal static class LineDefinition
     {
         var task = TaskDraft.Decode(record.Definition.Memory);
         var expect = task.Bytes(TaskFields.Expect);
-        return LineBody.HasLineBreaks(expect) || !Ascii.IsValid(expect) ? ByteString.CopyFrom(expect) : null;
+        return expect is [(byte)'{', ..] && (LineBody.HasLineBreaks(expect) || !Ascii.IsValid(expect))
+            ? ByteString.CopyFrom(expect)
+            : null;
     }
 
     public static void Write(Utf8JsonWriter json, TaskLine line)

@@ -62,7 +62,7 @@ internal static class PassedTimes
 
     private static bool Has(DueTimes? due, long timeMs) => due?.NextAfter(timeMs - 1) == timeMs;
 
-    /// <summary>Null for @after and @delay, which have no times of their own.</summary>
+    /// <summary>Null for @after, @manual and @delay, which have no times of their own.</summary>
     private static DueTimes? NewTimesOf(
         UpdateTask update, in TaskDraft task, TaskRecord record, CalendarTable calendars)
     {

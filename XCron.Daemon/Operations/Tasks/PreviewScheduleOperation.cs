@@ -87,7 +87,7 @@ internal sealed class PreviewScheduleOperation(StateAccess state, ApiSettings se
             return wrong;
         var schedule = calendar?.Schedule ?? parsed.Schedule;
         var times = TimesOf(schedule, afterMs, count);
-        if (times.Count == 0 && parsed.Schedule is not AfterSchedule)
+        if (times.Count == 0 && parsed.Schedule is not (AfterSchedule or ManualSchedule))
             return new ApiError(ApiCode.BadExpression, "format: the expression never fires again");
 
         response = new PreviewResponse

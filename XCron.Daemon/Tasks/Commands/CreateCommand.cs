@@ -185,6 +185,7 @@ internal static class CreateTasksHandler
         if (!isChecked && OrderCheck.Refuses(tables, null, entry.Definition))
             return new(ResultCode.BreaksOrder, default, false);
 
+        var hasFuture = entry.FirstDueMs != 0 || predecessor != default || EncodedDefinition.IsManual(entry.Definition);
         var id = tables.NewId(entry.CreateTimeMs);
         var record = new TaskRecord
         {
@@ -193,11 +194,10 @@ internal static class CreateTasksHandler
             Definition = entry.Definition.ToArray(),
             Queue = queue,
             Revision = 1,
-            Phase = entry.FirstDueMs == 0 && predecessor == default ? TaskPhase.Completed
-                : isPaused ? TaskPhase.Paused : TaskPhase.Scheduled,
+            Phase = !hasFuture ? TaskPhase.Completed : isPaused ? TaskPhase.Paused : TaskPhase.Scheduled,
             Links = predecessor == default ? null : new ChainLinks(predecessor, []),
             Plan = plan,
-            Pause = isPaused && (entry.FirstDueMs != 0 || predecessor != default) ? tables.Changes.Pause : null,
+            Pause = isPaused && hasFuture ? tables.Changes.Pause : null,
             NextDueMs = entry.FirstDueMs,
             NextDelayMs = (int)Jitter.DelayMs(id.Value, entry.FirstDueMs, entry.MostDelayMs),
         };

@@ -71,7 +71,8 @@ internal static class UpdateTaskHandler
         if (!EncodedDefinition.TryRead(definition, out var type, out _, out _)
             || type != EncodedDefinition.TypeOf(record.Definition)
             || !DueChange.IsValid(command.NextDueMs, command.NextDelayMs, 0)
-            || (command is { ReplacesDue: true, NextDueMs: 0 } && EncodedDefinition.AfterOf(definition) is null))
+            || (command is { ReplacesDue: true, NextDueMs: 0 } && EncodedDefinition.AfterOf(definition) is null
+                && !EncodedDefinition.IsManual(definition)))
             return ResultCode.Invalid;
         if (!record.IsInOrder && EncodedDefinition.IsInOrder(definition) && HasSettledTimeToCome(record, command))
             return ResultCode.SettledTimeToCome;

@@ -149,6 +149,10 @@ internal static class EncodedDefinition
     public static long DelayOf(ReadOnlySpan<byte> definition) =>
         FormatWith("@delay"u8, definition) is { } format ? ScheduleParser.ReadDelayMs(format) : 0;
 
+    /// <summary>Whether the format is @manual. Such a task has no due times, and never finishes.</summary>
+    public static bool IsManual(ReadOnlySpan<byte> definition) =>
+        FormatWith("@manual"u8, definition) is { } format && ScheduleParser.IsManual(format);
+
     /// <summary>Null for a task without a calendar.</summary>
     public static CalendarTerms? CalendarOf(ReadOnlySpan<byte> definition) =>
         Bytes(definition, DefinitionTag.Calendar) is [_, ..] name
@@ -222,7 +226,7 @@ internal static class EncodedDefinition
     {
         var format = Bytes(definition, DefinitionTag.Format);
         var rest = format[Math.Max(0, format.IndexOf((byte)'@'))..];
-        return rest.Length > word.Length && Ascii.EqualsIgnoreCase(rest[..word.Length], word)
+        return rest.Length >= word.Length && Ascii.EqualsIgnoreCase(rest[..word.Length], word)
             ? Encoding.UTF8.GetString(format)
             : null;
     }

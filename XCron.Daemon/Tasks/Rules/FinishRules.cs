@@ -63,8 +63,13 @@ internal static class FinishRules
         var isRetried = attempt is { Outcome: AttemptOutcome.Failed, Pause: false } && attempt.RetryAtMs != 0
             && !RunEnding.HasNextCome(record, run, version);
 
+        // With must_report, a 2xx is no word of a worker: it may be from a login filter, or a report may be on its way.
+        var isUnreported = version.Has(Rule.ManualTasks)
+            && attempt is { HttpStatus: >= 200 and < 300, Work: (int)Work.Unknown };
+
         // A worker may have the job, so it keeps its slot and no other run starts beside it.
-        if (run.Job is { IsRevoked: false } job && (attempt.InDoubt || (job.IsInDoubt && !IsFromService(attempt))))
+        if (run.Job is { IsRevoked: false } job
+            && (attempt.InDoubt || (job.IsInDoubt && (isUnreported || !IsFromService(attempt)))))
         {
             // After max_attempts it is left to expire, so that a run in order does not keep its slot for ever.
             isRetried &= !record.IsInOrder || run.Failures + 1 < EncodedDefinition.MaxAttemptsOf(record.Definition);
@@ -72,9 +77,9 @@ internal static class FinishRules
             return record.WithRun(presumed with { RetryAtMs = isRetried ? attempt.RetryAtMs : 0 });
         }
 
+        var mayBeAccepted = attempt.HttpStatus == 0 || isUnreported;
         return isRetried
-            ? record.WithRun(
-                WorkRules.Fail(run, report).AwaitRetry(attempt.RetryAtMs, mayBeAccepted: attempt.HttpStatus == 0))
+            ? record.WithRun(WorkRules.Fail(run, report).AwaitRetry(attempt.RetryAtMs, mayBeAccepted))
             : End(record, report, attempt, version);
     }
 

@@ -142,7 +142,8 @@ internal static class RunEnding
     /// <param name="expireAtMs">When it is then swept.</param>
     public static TaskRecord Settle(TaskRecord record, TaskPhase phase, long expireAtMs)
     {
-        if (record is not { Runs: null, NextDueMs: 0, QueuedDueMs: 0, IsFollower: false })
+        if (record is not { Runs: null, NextDueMs: 0, QueuedDueMs: 0, IsFollower: false }
+            || EncodedDefinition.IsManual(record.Definition))
             return record;
 
         // A one-time task that was restored paused during its run has nothing to resume.

@@ -191,9 +191,9 @@ internal sealed record TaskRecord
         };
     }
 
-    /// <summary>Whether more runs can come: it has a due time, or its runs depend on the ends of other runs.</summary>
-    public bool HasFuture => NextDueMs != 0 || QueuedDueMs != 0
-        || (!IsFinished && (IsFollower || EncodedDefinition.DelayOf(Definition) != 0));
+    /// <summary>Whether more runs can come: from a due time, from the ends of other runs, or with @manual.</summary>
+    public bool HasFuture => NextDueMs != 0 || QueuedDueMs != 0 || (!IsFinished
+        && (IsFollower || EncodedDefinition.DelayOf(Definition) != 0 || EncodedDefinition.IsManual(Definition)));
 
     /// <summary>Whether the task is paused, and not just by a restore, whose pause anybody can take over.</summary>
     public bool IsPausedOnPurpose => Phase == TaskPhase.Paused && Pause?.By != TaskWords.PausedByRestore;
