@@ -22,7 +22,7 @@ internal static class CallbackRequest
         TaskRecord record, TaskDefinition definition, long nowMs, SenderOptions options, string traceParent)
     {
         var run = record.Run!;
-        ReadOnlyMemory<byte> body = run.Body is { } kept ? kept : definition.Body.Memory;
+        var body = record.BodyOf(run) ?? definition.Body.Memory;
         var contentType = StoredBody.IsText(body.Span) ? "text/plain; charset=utf-8" : "application/json";
         body = body.IsEmpty ? NoBody : StoredBody.ContentOf(body);
         var method = definition.Method.Length == 0 ? HttpMethod.Post : HttpMethod.Parse(definition.Method);

@@ -72,13 +72,13 @@ internal record RunResponse
     [Description("The IP address that the last failed attempt went to. Missing behind a proxy.")]
     public string? Address { get; init; }
 
-    [Description("The beginning of the response to a failed run, if it is text.")]
+    [Description("The beginning of the response, if it is text: of the latest failed run and the latest success.")]
     public string? Answer { get; init; }
 
     [Description("Says that xcron hung up, because the response was still open at the timeout.")]
     public string? Warning { get; init; }
 
-    [Description("The address of the node that sent it.")]
+    [Description("The address of the xcron node that sent it.")]
     [WrittenWith("attempt")]
     public string? Node { get; init; }
 
@@ -93,6 +93,19 @@ internal record RunResponse
 
     [Description("The last message of the worker. Older runs keep it only if the task is watched.")]
     public string? Message { get; init; }
+
+    [Description("The instance that has or had the long job, as its reports name it.")]
+    public string? Worker { get; init; }
+
+    [Description("The last log of the worker, for open runs, the latest run and the open failure. Only in calls about "
+        + "one task.")]
+    public string? Log { get; init; }
+
+    [Description("The setting log_url, filled in for this run.")]
+    public string? LogUrl { get; init; }
+
+    [Description("True if runTask has given the run a body of its own.")]
+    public bool OwnBody { get; init; }
 
     [Description("The id of the run that this one follows.")]
     public string? AfterRunId { get; init; }

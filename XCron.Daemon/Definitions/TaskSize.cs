@@ -41,11 +41,12 @@ internal static class TaskSize
 
         var body = EncodedDefinition.BodyOf(task.Definition);
         var keptBytes = body.SequenceEqual(EncodedDefinition.BodyOf(definition)) ? 0 : body.Length;
-        var (beforeBytes, afterBytes) = (task.Definition.Length, definition.Length);
+        var ownBytes = task.OwnBodies?.BodyBytes ?? 0;
+        var (beforeBytes, afterBytes) = (task.Definition.Length + ownBytes, definition.Length + ownBytes);
         foreach (var run in runs.AsSpan())
         {
             beforeBytes += run.Body?.Length ?? 0;
-            afterBytes += run.Body?.Length ?? (run.IsUntouched ? 0 : keptBytes);
+            afterBytes += run.Body?.Length ?? (run.IsUntouched || run.HasOwnBody ? 0 : keptBytes);
         }
 
         return afterBytes <= Math.Max(beforeBytes, MaxBytesWithRuns)
@@ -54,6 +55,18 @@ internal static class TaskSize
                 ApiCode.TooLarge,
                 $"the task and the bodies that its open runs keep would have {afterBytes} bytes; must have at most "
                 + $"{MaxBytesWithRuns} to fit into a restore, so wait until runs have ended, or cancel them");
+    }
+
+    /// <summary>Like <see cref="CheckUpdate"/>, for a new run with a body of its own.</summary>
+    public static ApiError? CheckRun(TaskRecord task, int bodyBytes)
+    {
+        var bytes = task.Definition.Length + (task.OwnBodies?.BodyBytes ?? 0) + bodyBytes;
+        foreach (var run in task.Runs is null ? [] : task.Runs.AsSpan())
+            bytes += run.Body?.Length ?? 0;
+        return bytes <= MaxBytesWithRuns ? null : new ApiError(
+            ApiCode.TooLarge,
+            $"the task and the bodies that it keeps for its runs would have {bytes} bytes; must have at most "
+            + $"{MaxBytesWithRuns} to fit into a restore");
     }
 
     /// <summary>Returns an error if the definition is too large, or null.</summary>

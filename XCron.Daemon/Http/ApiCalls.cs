@@ -137,7 +137,7 @@ internal static class ApiCalls
         new("/xcron/runTask", ApiRole.Write, "Starts one extra run of a task. Its schedule does not change.")
         {
             Binding = Pipeline.Post(
-                TaskKeyBody.RunFields, static scope => new RunTaskOperation(scope.State, scope.Budget)),
+                RunTaskOperation.Fields, static scope => new RunTaskOperation(scope.State, scope.Budget)),
             ServesPrefix = true,
             NeedsTime = true,
             Codes = ChangeCodes,
@@ -250,7 +250,7 @@ internal static class ApiCalls
         {
             Binding = Pipeline.Get(
                 QueryTaskOperation.Parameters,
-                static scope => new QueryTaskOperation(scope.State, scope.Parts.Cluster)),
+                static scope => new QueryTaskOperation(scope.State, scope.Parts.Cluster, scope.Settings)),
             ServesPrefix = true,
             Codes = [ApiCode.NoSuchTask, ApiCode.NoLeader],
         });
@@ -260,7 +260,8 @@ internal static class ApiCalls
         {
             Binding = Pipeline.Get(
                 ListTasksOperation.Parameters,
-                static scope => new ListTasksOperation(scope.State, scope.Parts.Runs, scope.Parts.Cluster)),
+                static scope => new ListTasksOperation(
+                    scope.State, scope.Parts.Runs, scope.Parts.Cluster, scope.Settings)),
             ServesPrefix = true,
             Codes = [ApiCode.BadType, ApiCode.NoLeader],
         });
@@ -271,7 +272,7 @@ internal static class ApiCalls
             Binding = Pipeline.Get(
                 ListRunsOperation.Parameters,
                 static scope => new ListRunsOperation(
-                    scope.State, scope.Parts.Runs, scope.Coming, scope.Parts.Cluster)),
+                    scope.State, scope.Parts.Runs, scope.Coming, scope.Parts.Cluster, scope.Settings)),
             ServesPrefix = true,
             Codes = [ApiCode.NoSuchTask, ApiCode.NoLeader],
         });

@@ -43,7 +43,7 @@ internal sealed class ApiEndpoints
         _stats = new StatsOperation(parts.State, parts.Settings, parts.Runs, parts.Cluster, parts.Rates);
         Reports = new ReportThrottle(parts.State.Replica, parts.State.Time);
         Events = new EventFeed(
-            parts.State, parts.Cluster, parts.Keys, _stats.Current,
+            parts.State, parts.Cluster, parts.Settings, parts.Keys, _stats.Current,
             exception => parts.Observers.ReportDefect(Guid.Empty, ApiCalls.Events.Path, exception));
         _routes = RoutesOn(parts);
         _unknownPath = new ApiError(

@@ -23,7 +23,7 @@ namespace XCron.Daemon.Http;
 /// Thread-safe.
 /// </summary>
 internal sealed class EventFeed(
-    StateAccess state, IClusterView clusterView, ApiKeys keys, Func<StatsResponse> readStats,
+    StateAccess state, IClusterView clusterView, ApiSettings settings, ApiKeys keys, Func<StatsResponse> readStats,
     Action<Exception> reportDefect) : IStateObserver
 {
     /// <summary>For each API key, so that no key can take the streams of the others.</summary>
@@ -49,7 +49,7 @@ internal sealed class EventFeed(
     private static readonly byte[] Reset = ResetWith(waitSeconds: 0);
     private static readonly byte[] Alive = "event: alive\ndata: {}\n\n"u8.ToArray();
 
-    private readonly RunPresenter _runPresenter = new(state, clusterView);
+    private readonly RunPresenter _runPresenter = new(state, clusterView, settings);
     private readonly Lock _lock = new();
 
     // The following fields are guarded by the lock.

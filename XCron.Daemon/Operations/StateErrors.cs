@@ -56,6 +56,13 @@ internal static class StateErrors
             ApiReason.EarlierTimeOpen),
         ResultCode.Settled => Conflict(
             "this time has succeeded, was dismissed or is no longer owed; nothing was sent", ApiReason.TimeSettled),
+        ResultCode.BodyForgotten => Conflict(
+            "this run had a body of its own, and the task has forgotten the run or its body, or has the method GET "
+            + "now; nothing was sent. To do its work, call runTask with that body",
+            ApiReason.BodyForgotten),
+        ResultCode.TakesNoBody => ApiError.BadRequest(
+            "body or text is given, but the task is a one-time task or has the method GET; leave it out, or create a "
+            + "task for this work"),
         ResultCode.RunGoingOn => Conflict(
             "a run of the task is in progress; wait until it has ended, or set overlap to \"allow\"",
             ApiReason.RunInProgress),
@@ -129,6 +136,10 @@ internal static class StateErrors
         ResultCode.SettledTimeToCome => Conflict(
             "in_order cannot be switched on yet, because the task has yet to send a time that is dismissed or from "
             + "before done_within; set it after that run. If the task is paused, resume it first"),
+        ResultCode.BodyStillNeeded => Conflict(
+            "callback.method cannot become GET while a run with a body of its own is open; wait until that run has "
+            + "ended, or cancel it",
+            ApiReason.RunInProgress),
         ResultCode.TooManyQueues => Conflict(
             $"there are already {QueueTable.Most} queues, which is the limit; delete one first",
             ApiReason.LimitReached),

@@ -111,18 +111,19 @@ internal sealed record TaskRun
 
     [return: NotNullIfNotNull(nameof(run))]
     public static FinishedRun? Shorten(FinishedRun? run, int mostCharacters) =>
-        run is null || run.Answer.Length + run.Message.Length <= mostCharacters ? run : run with
+        run is null || (run.Answer.Length + run.Message.Length <= mostCharacters && run.Log is "") ? run : run with
         {
+            Log = "",
             Answer = RunEnding.Cut(run.Answer, mostCharacters),
             Message = RunEnding.Cut(run.Message, mostCharacters),
         };
 
-    /// <summary>Returns the run without its body, and with at most so much of each long text.</summary>
+    /// <summary>Returns the run without its body and its log, and with at most so much of each long text.</summary>
     public TaskRun Shorten(int mostCharacters)
     {
         // Every node does this twice for every run, and there is rarely anything to cut.
-        if (Url.Length <= mostCharacters && Ended is null or { Answer: "", Message: "" }
-            && Open is null or { Body: null, LastAttempt: null, Job: null or { Message: "" } })
+        if (Url.Length <= mostCharacters && Ended is null or { Answer: "", Message: "", Log: "" }
+            && Open is null or { Body: null, LastAttempt: null, Job: null or { Message: "", Log: "" } })
             return this;
         return this with
         {
@@ -131,7 +132,9 @@ internal sealed record TaskRun
             {
                 Body = null,
                 LastAttempt = Shorten(Open.LastAttempt is { } last ? last with { Message = "" } : null, mostCharacters),
-                Job = Open.Job is { } job ? job with { Message = RunEnding.Cut(job.Message, mostCharacters) } : null,
+                Job = Open.Job is { } job
+                    ? job with { Message = RunEnding.Cut(job.Message, mostCharacters), Log = "" }
+                    : null,
             },
             Ended = Shorten(Ended, mostCharacters),
         };

@@ -92,6 +92,15 @@ internal static class ResultCode
     /// <summary>UpdateTask: in_order cannot begin while a time that owes nothing has yet to be sent.</summary>
     public const int SettledTimeToCome = 46;
 
+    /// <summary>RunTask, RetryRun: the run had a body of its own, which the task can no longer send.</summary>
+    public const int BodyForgotten = 47;
+
+    /// <summary>RunTask with a body: the task is a one-time task, or has the method GET.</summary>
+    public const int TakesNoBody = 48;
+
+    /// <summary>UpdateTask: the method cannot become GET while a run with a body of its own is open.</summary>
+    public const int BodyStillNeeded = 49;
+
     /// <summary>CreateTasks, UpdateTask, Restore, DeleteCalendar: the calendar does not exist.</summary>
     public const int NoSuchCalendar = 50;
 

@@ -13,4 +13,16 @@ internal static class Utf8Text
         _ = Utf8.FromUtf16(text, bytes, out _, out var length);
         return Encoding.UTF8.GetString(bytes, 0, length);
     }
+
+    /// <summary>Like <see cref="Cut"/>, but keeps the end.</summary>
+    public static string CutToEnd(string text, int maxBytes)
+    {
+        var bytes = Encoding.UTF8.GetBytes(text).AsSpan();
+        var start = Math.Max(0, bytes.Length - maxBytes);
+
+        // The bytes that continue a character begin with the bits 10.
+        while (start < bytes.Length && (bytes[start] & 0xC0) == 0x80)
+            start++;
+        return Encoding.UTF8.GetString(bytes[start..]);
+    }
 }

@@ -54,7 +54,15 @@ internal static class RunTables
         .Time("missed_until", run => run.MissedUntilMs, (run, value) => run.MissedUntilMs = value)
         .Flag("url_changed", run => run.UrlChanged, (run, value) => run.UrlChanged = value)
         .Marks(run => run.Marks, (run, value) => run.Marks = value)
-        .Address(run => run.Address, (run, value) => run.Address = value);
+        .Address(run => run.Address, (run, value) => run.Address = value)
+        .Text("worker", ReportRules.MaxWorkerBytes, run => run.Worker, (run, value) => run.Worker = value)
+        .Text("log", ReportRules.MaxLogBytes, run => run.Log, (run, value) => run.Log = value);
+
+    public static LineTable<OwnBodyMessage> OwnBody(string prefix) => new LineTable<OwnBodyMessage>(prefix)
+        .Time("scheduled_time", own => own.ScheduledMs, (own, value) => own.ScheduledMs = value).Required()
+        .Body("body_text", own => own.Body, (own, value) => own.Body = value).Required()
+        .Object("failure", Finished($"{prefix}failure."), own => own.Failure, (own, value) => own.Failure = value)
+            .Doc("Its last failed run, unless that is repaired or dismissed.");
 
     public static LineTable<OpenRunMessage> Open(string prefix) => new LineTable<OpenRunMessage>(prefix)
         .Count("run_sequence", run => run.Sequence, (run, value) => run.Sequence = value).Required()
@@ -108,6 +116,7 @@ internal static class RunTables
     {
         table = Add("dismissed", RunMarks.Dismissed).Doc("Whether its scheduled time was dismissed.");
         table = Add("extra", RunMarks.Extra).Doc("Whether it is a run of a watched task that pays no debt.");
+        table = Add("own_body", RunMarks.OwnBody).Doc("Whether runTask has given it a body of its own.");
         return Add("had_failed", RunMarks.HadFailed).Doc("Whether it had failed before it was opened again.");
 
         LineTable<T> Add(string name, RunMarks mark) => table.Flag(
@@ -129,7 +138,8 @@ internal static class RunTables
         .Text("message", MaxMessage, one => one.Message, (one, value) => one.Message = value)
         .Choice("work", Works, one => one.Work, (one, value) => one.Work = value)
         .Integer("progress_millionths", FinishedRun.Whole, one => one.Progress, (one, value) => one.Progress = value)
-        .Address(one => one.Address, (one, value) => one.Address = value);
+        .Address(one => one.Address, (one, value) => one.Address = value)
+        .Text("worker", ReportRules.MaxWorkerBytes, one => one.Worker, (one, value) => one.Worker = value);
 
     private static LineTable<LongJobMessage> Job(string prefix) => new LineTable<LongJobMessage>(prefix)
         .Secrets("secrets", job => job.Secrets, (job, value) => job.Secrets = value).Required()
@@ -151,7 +161,9 @@ internal static class RunTables
         .Text("message", MaxMessage, job => job.Message, (job, value) => job.Message = value)
         .Flag("stopping", job => job.Stopping, (job, value) => job.Stopping = value)
             .Doc("Whether the run was cancelled, and waits for its worker to stop.")
-        .Address(job => job.Address, (job, value) => job.Address = value);
+        .Address(job => job.Address, (job, value) => job.Address = value)
+        .Text("worker", ReportRules.MaxWorkerBytes, job => job.Worker, (job, value) => job.Worker = value)
+        .Text("log", ReportRules.MaxLogBytes, job => job.Log, (job, value) => job.Log = value);
 
     private static LineTable<T> Address<T>(this LineTable<T> table, Func<T, string> get, Action<T, string> set)
         where T : class, new() => table.Text("address", "an IP address", get, (target, text) =>

@@ -64,7 +64,9 @@ internal sealed class Succession
             .. _times.Where(time =>
                 own.At(time.ScheduledMs).Standing is not (Standing.Succeeded or Standing.Dismissed)),
         ];
-        task = TakeDebts(task, times, due);
+        task = TakeDebts(task, times.FindAll(static time => !time.HasOwnBody), due);
+        foreach (var body in Replaced.OwnBodies?.All ?? [])
+            task = task with { OwnBodies = OwnBodies.Add(task.OwnBodies, body, task.Runs) };
         task = TakeRuns(task, times);
         var maxRuns = EncodedDefinition.TermsOf(task.Definition).MaxRuns;
         return maxRuns == 0 || task.CountedRuns < maxRuns ? task : DebtRules.EndSchedule(
@@ -98,7 +100,8 @@ internal sealed class Succession
     }
 
     private static RunMarks MarksOf(TaskRecord task, TimeAccount time, FinishedRun run) =>
-        run.Status == RunStatus.Ok ? RunMarks.None : (run.Marks & RunMarks.HadFailed)
+        run.Status == RunStatus.Ok ? run.Marks & RunMarks.OwnBody
+        : (run.Marks & (RunMarks.HadFailed | RunMarks.OwnBody))
             | (time.IsSettled ? RunMarks.Dismissed : RunMarks.None)
             | (task.Ledger?.Owes(run.ScheduledMs) == false ? RunMarks.Extra : RunMarks.None);
 
@@ -108,7 +111,7 @@ internal sealed class Succession
 
     private TakenTimes? FindTaken(TaskRecord task, DueTimes? due)
     {
-        var times = _times.Where(IsUsed).Select(static time => time.ScheduledMs);
+        var times = _times.Where(time => !time.HasOwnBody && IsUsed(time)).Select(static time => time.ScheduledMs);
         var ranges = (task.Taken?.Ranges ?? []).Concat(Replaced.Taken?.Ranges ?? [])
             .Select(static range => (range.FirstMs, range.LastMs));
 
@@ -215,7 +218,12 @@ internal sealed class Succession
                 run => time.Standing == Standing.Succeeded && run.Ended?.Status == RunStatus.Ok) ?? time.Latest!;
             foreach (var row in rows[run.Sequence])
                 task = task with { History = task.History!.Without(row), RunCount = Math.Max(0, task.RunCount - 1) };
-            task = run.Ended is { } ended
+
+            // A run that waits must not be sent without its body.
+            var isBodyLost = run.HasOwnBody && (!task.TakesOwnBodies || task.OwnBodies?.Find(run.ScheduledMs) is null);
+            var result = run.Ended
+                ?? (isBodyLost ? run.Open!.EndedAs(RunStatus.Cancelled, _nowMs) with { Marks = run.Marks } : null);
+            task = result is { } ended
                 ? task.WithEnded(ended with { Secrets = ByteString.Empty, Marks = MarksOf(task, time, ended) })
                 : task.WithRun(run.Open!);
         }

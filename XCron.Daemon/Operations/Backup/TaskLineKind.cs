@@ -20,7 +20,13 @@ internal sealed class TaskLineKind : ILineKind
 {
     /// <summary>A run with the longest error, response and deciding attempt, if each character is escaped.</summary>
     private const int MaxFinishedRunBytes =
-        1200 + (6 * ((4 * RunEnding.MostErrorCharacters) + RunEnding.MostAnswerCharacters));
+        1250 + (6 * ((4 * RunEnding.MostErrorCharacters) + RunEnding.MostAnswerCharacters))
+        + (6 * 2 * ReportRules.MaxWorkerBytes);
+
+    /// <summary>An open run has two logs. The last run, the open failure and one of the own bodies have one.</summary>
+    private const int MaxLogsBytes = ((2 * OpenRuns.MostOfFollower) + 3) * 6 * ReportRules.MaxLogBytes;
+
+    private const int MaxOwnBodiesBytes = OwnBodies.MaxKept * ((6 * OwnBodies.MaxBodyBytes) + MaxFinishedRunBytes);
 
     private const int MaxLedgerBytes = (160 * (Ledger.MaxDebts + 10)) + (80 * TakenTimes.MaxRanges);
 
@@ -79,6 +85,8 @@ internal sealed class TaskLineKind : ILineKind
             .Doc("With ledger: the due times that have not succeeded, oldest first.")
         .List("taken_times", TakenTimes.MaxRanges, Range, line => line.Record.TakenTimes)
             .Doc("The times that a task had run before a restore replaced it by this one. They are not sent again.")
+        .List("own_bodies", OwnBodies.MaxKept, RunTables.OwnBody("own_bodies."), line => line.Record.OwnBodies)
+            .Doc("The bodies that runTask has given to extra runs, oldest first.")
         .Flag("has_followers", line => line.HasFollowers, (line, value) => line.HasFollowers = value)
             .Doc("Whether other tasks run after this one. It is then imported after them, even if it is finished.")
         .Body("body_text", line => line.BodyText, (line, value) => line.BodyText = value)
@@ -102,7 +110,7 @@ internal sealed class TaskLineKind : ILineKind
 
     /// <summary>No task that max_request_bytes allows has a longer line.</summary>
     public static int MaxLineBytes(int maxRequestBytes) =>
-        TaskSize.MostLineBytes(maxRequestBytes) + MaxLedgerBytes
+        TaskSize.MostLineBytes(maxRequestBytes) + MaxLedgerBytes + MaxLogsBytes + MaxOwnBodiesBytes
         + ((RunHistory.MaxKept + OpenRuns.MostOfFollower + 1) * MaxFinishedRunBytes);
 
     public IEnumerable<RestoreItem> ItemsOf(StateView state) =>

@@ -16,7 +16,7 @@ namespace XCron.Daemon.Operations.Runs;
 /// the others from new to old.
 /// </summary>
 internal sealed class ListRunsOperation(
-    StateAccess state, IRecentRuns recentRuns, ComingRuns comingRuns, IClusterView clusterView)
+    StateAccess state, IRecentRuns recentRuns, ComingRuns comingRuns, IClusterView clusterView, ApiSettings settings)
     : IQueryOperation<ListRunsOperation.Request, RunListResponse>
 {
     private const string Due = RunPresenter.Due;
@@ -55,7 +55,7 @@ internal sealed class ListRunsOperation(
             ReadConsistency.Parameter,
         ]);
 
-    private readonly RunPresenter _presenter = new(state, clusterView);
+    private readonly RunPresenter _presenter = new(state, clusterView, settings);
 
     public ApiError? Read(QueryValues query, out Request? request)
     {
@@ -189,7 +189,7 @@ internal sealed class ListRunsOperation(
             Runs = runs.Take(request.Limit).Select(run => repairs.With(
                 account is null && HasFormerUrl(run, urls)
                     ? _presenter.Of(run) with { UrlChanged = true }
-                    : _presenter.Of(run, attempts?[run.Place.Sequence]),
+                    : _presenter.Of(run, account, attempts?[run.Place.Sequence]),
                 run)),
             Complete = IsComplete(request, account),
             NextCursor = runs.Count > request.Limit ? WriteCursor(runs[request.Limit - 1].Place) : null,

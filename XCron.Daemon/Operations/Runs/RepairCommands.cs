@@ -29,14 +29,15 @@ internal sealed class RepairCommands(StateAccess state, bool unlessSettled)
                 UnlessSettled = IsGuarded,
             });
 
-    public byte[] MakeUp(TaskAccount account, long timeMs) => Encode(account, new() { ScheduledMs = timeMs });
+    public byte[] MakeUp(TaskAccount account, long timeMs) =>
+        Encode(account, new() { ScheduledMs = timeMs, HadOwnBody = account.At(timeMs).HasOwnBody });
 
     /// <summary>A repetition has a new id.</summary>
     public byte[] Repeat(TaskAccount account, FinishedRun run)
     {
         // The task was read before the log of failures, which is then at least as new.
         var task = account.Task;
-        var command = new RunTask { Again = RunId.Format(task.Id, run.Sequence) };
+        var command = new RunTask { Again = RunId.Format(task.Id, run.Sequence), HadOwnBody = run.HasOwnBody };
         if (run.ScheduledMs <= state.NowMs
             && state.Tasks.Failures.IsUnrepeated(task.Id.Value, run.ScheduledMs, run.Sequence))
             (command.ScheduledMs, command.UnrepeatedAt) = (run.ScheduledMs, task.RunCount + task.MissedCount);

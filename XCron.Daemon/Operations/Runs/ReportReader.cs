@@ -19,6 +19,8 @@ internal static class ReportReader
     private const string Token = "token";
     private const string Status = "status";
     private const string Message = "message";
+    private const string Worker = "worker";
+    private const string Log = "log";
 
     private const string ExpectedToken = "the header X-Xcron-Report-Token of the callback";
 
@@ -39,6 +41,19 @@ internal static class ReportReader
                 Doc = "What the worker is doing, or why it failed. Lists and alerts show it. A longer one is cut.",
             },
             static (report, message) => report.Message = message)
+        .Text(
+            new(Worker, FieldType.Text, $"a string of at most {ReportRules.MaxWorkerBytes} bytes")
+            {
+                Doc = "The instance that does the work, such as its host name. A longer one is cut.",
+            },
+            static (report, worker) => report.Worker = worker)
+        .Text(
+            new(Log, FieldType.Text, $"a string of at most {ReportRules.MaxLogBytes} bytes")
+            {
+                Doc = "The last lines of the worker's log, or a stack trace. It replaces the previous one, and is "
+                    + "never part of an alert. Of a longer one, the end is kept.",
+            },
+            static (report, log) => report.Log = log)
         .Flag(
             "retry", "For failed: false fails the run for good. By default it is retried like any failed run.",
             static (report, mayRetry) => report.NoRetry = !mayRetry);
@@ -49,7 +64,7 @@ internal static class ReportReader
 
     public static FieldTable Fields => Reader.Fields;
 
-    /// <summary>Returns the error, or null if the report counts. Its message is cut to the given size.</summary>
+    /// <summary>Returns the error, or null if the report counts. Its texts are cut to fit the memory.</summary>
     public static ApiError? Read(
         ReadOnlyMemory<byte> body, int maxMessageBytes, out ReportRun report, out string[] warnings)
     {
@@ -61,8 +76,7 @@ internal static class ReportReader
         if (error is not null && !TrySalvage(body.Span, report = new ReportRun(), faults))
             return error;
 
-        if (report.HasMessage)
-            FitMessage(report, maxMessageBytes, faults);
+        FitTexts(report, maxMessageBytes, faults);
         warnings = faults.Count == 0 && error is not null ? [error.Message] : [.. faults.Distinct().Take(MaxWarnings)];
         return null;
     }
@@ -118,8 +132,17 @@ internal static class ReportReader
     /// <summary>Returns a report with only this field, or null if its value is wrong.</summary>
     private static ReportRun? ReadAlone(int field, string value, List<string> faults)
     {
-        if (Fields.Names[field] == Message && value.StartsWith('"'))
-            return new ReportRun { Message = LooseJson.Unescape(value) };
+        if (Fields.Names[field] is Message or Worker or Log && value.StartsWith('"'))
+        {
+            var text = LooseJson.Unescape(value);
+            return Fields.Names[field] switch
+            {
+                Message => new ReportRun { Message = text },
+                Worker => new ReportRun { Worker = text },
+                _ => new ReportRun { Log = text },
+            };
+        }
+
         var part = new ReportRun();
         var alone = Encoding.UTF8.GetBytes($"{{\"{Fields.Names[field]}\":{value}}}");
         if (Reader.ReadGivenFields(alone, part, out _) is null)
@@ -128,19 +151,34 @@ internal static class ReportReader
         return null;
     }
 
-    private static void FitMessage(ReportRun report, int maxBytes, List<string> faults)
+    /// <summary>While memory is short, a worker is cut like a message, and a log is dropped.</summary>
+    private static void FitTexts(ReportRun report, int maxMessageBytes, List<string> faults)
     {
-        // The state masks only whole tokens, and the cut can go through one.
-        var message = ReportToken.Mask(report.Message, report.Secret.Span);
-        report.Message = Utf8Text.Cut(message, maxBytes);
-        if (Encoding.UTF8.GetByteCount(message) is var bytes && bytes > maxBytes)
+        var isScarce = maxMessageBytes < ReportRules.MaxMessageBytes;
+        var maxWorkerBytes = Math.Min(maxMessageBytes, ReportRules.MaxWorkerBytes);
+        if (report.HasLog)
+            report.Log = Fit(Log, report.Log, isScarce ? 0 : ReportRules.MaxLogBytes, Utf8Text.CutToEnd);
+        if (report.HasWorker)
+            report.Worker = Fit(Worker, report.Worker, maxWorkerBytes, Utf8Text.Cut);
+        if (report.HasMessage)
+            report.Message = Fit(Message, report.Message, maxMessageBytes, Utf8Text.Cut);
+
+        string Fit(string name, string text, int maxBytes, Func<string, int, string> cut)
         {
-            var why = maxBytes < ReportRules.MaxMessageBytes ? " while the memory for tasks is short" : "";
-            faults.Insert(0, $"cut: message has {bytes} bytes; must have at most {maxBytes}{why}");
-        }
-        else if (report.Message != message)
-        {
-            faults.Add("message has half of a surrogate pair, which was replaced");
+            // The state masks only whole tokens, and the cut can go through one.
+            text = ReportToken.Mask(text, report.Secret.Span);
+            var fitting = cut(text, maxBytes);
+            if (Encoding.UTF8.GetByteCount(text) is var bytes && bytes > maxBytes)
+            {
+                var why = isScarce ? " while the memory for tasks is short" : "";
+                faults.Insert(0, $"cut: {name} has {bytes} bytes; must have at most {maxBytes}{why}");
+            }
+            else if (fitting != text)
+            {
+                faults.Add($"{name} has half of a surrogate pair, which was replaced");
+            }
+
+            return fitting;
         }
     }
 }

@@ -58,6 +58,14 @@ internal sealed class ReportRunOperation(
     {
         report.NowMs = state.NowMs;
         report.ExpireAtMs = settings.ExpireAtMs(report.NowMs);
+        throttle.AddWaitingDetails(report);
+
+        // A report always counts, so it does not wait for an upgrade.
+        if (!state.Tasks.Version.Has(Rule.RunDetails))
+        {
+            report.ClearWorker();
+            report.ClearLog();
+        }
 
         // This node may be behind, so only the current state can show that a report changes nothing.
         var (code, after) = Judge(report);

@@ -46,6 +46,20 @@ internal sealed class ReportThrottle(IReplica replica, TimeProvider time)
         }
     }
 
+    /// <summary>Gives a report the worker and the log of one that waits, because it may overtake that one.</summary>
+    public void AddWaitingDetails(ReportRun report)
+    {
+        lock (_gate)
+        {
+            if (_runs.GetValueOrDefault(new Guid(report.Secret.Span)).Waiting is not { } waiting)
+                return;
+            if (waiting.HasWorker && !report.HasWorker)
+                report.Worker = waiting.Worker;
+            if (waiting.HasLog && !report.HasLog)
+                report.Log = waiting.Log;
+        }
+    }
+
     public async Task RunAsync(CancellationToken stopping)
     {
         while (true)

@@ -70,6 +70,8 @@ internal sealed class RetryRunOperation(StateAccess state, MemoryBudget budget)
         var account = state.AccountOf(task);
         if (request.Run is { } run)
         {
+            if (account.FindRun(run.Sequence) is { HasOwnBody: true } own && !account.At(own.ScheduledMs).HasOwnBody)
+                return state.ErrorOf(ResultCode.BodyForgotten, request.Key)!;
             return account.OfRun(run.Sequence) is { } ofRun
                 ? await RepairAsync(request, account, ofRun)
                 : state.ErrorOf(ResultCode.NothingToRetry, request.Key)!;
@@ -86,7 +88,10 @@ internal sealed class RetryRunOperation(StateAccess state, MemoryBudget budget)
         var task = account.Task;
         if (request.UnlessSettled && time.IsSettled)
             return state.ErrorOf(ResultCode.Settled, request.Key)!;
-        if (time.Latest is null && (task.IsStillDue(time.ScheduledMs) || time.ScheduledMs > state.NowMs))
+        if (time.IsBodyForgotten)
+            return state.ErrorOf(ResultCode.BodyForgotten, request.Key)!;
+        if (time is { Latest: null, HasOwnBody: false }
+            && (task.IsStillDue(time.ScheduledMs) || time.ScheduledMs > state.NowMs))
         {
             var isHeld = state.Tasks.Order.HoldOf(task, time.ScheduledMs) is not null;
             return state.ErrorOf(isHeld ? ResultCode.EarlierTimeOpen : ResultCode.StillDue, request.Key)!;

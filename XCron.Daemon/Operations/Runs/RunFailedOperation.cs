@@ -159,6 +159,8 @@ internal sealed class RunFailedOperation(StateAccess state, IRecentRuns recentRu
     {
         if (account?.OfRun(run.Ended!.Sequence) is not { } time)
             tally.Refuse(run, account is null ? ResultCode.UnknownTask : ResultCode.UnknownRun);
+        else if (run.Ended.HasOwnBody && time is not { HasOwnBody: true, IsBodyForgotten: false } && !time.IsSettled)
+            tally.Refuse(run, ResultCode.BodyForgotten);
         else if (Repair.ForNamed(time) is not Repair.Retry { Run: var latest }
             || (latest.Sequence, latest.Attempt) != (run.Ended!.Sequence, run.Ended.Attempt))
             tally.Existing++;

@@ -1,6 +1,7 @@
 using XCron.Daemon.Contract;
 using XCron.Daemon.Overview;
 using XCron.Daemon.Tasks;
+using XCron.Daemon.Tasks.Accounts;
 using XCron.Daemon.Tasks.Runs;
 using XCron.Daemon.Tasks.Store;
 using XCron.Raft;
@@ -8,7 +9,7 @@ using XCron.Raft;
 namespace XCron.Daemon.Operations.Runs;
 
 /// <summary>Shows a run.</summary>
-internal sealed class RunPresenter(StateAccess state, IClusterView clusterView)
+internal sealed class RunPresenter(StateAccess state, IClusterView clusterView, ApiSettings settings)
 {
     public const string Running = "running";
     public const string Waiting = "waiting";
@@ -18,10 +19,13 @@ internal sealed class RunPresenter(StateAccess state, IClusterView clusterView)
         "xcron hung up, because the response was still open at the timeout; this may have ended the work";
 
     /// <summary>A run with the fields of its task, and with those of the attempts that came before its last.</summary>
-    public TaskRunResponse Of(TaskRun run, IEnumerable<FinishedRun>? attempts = null)
+    /// <param name="run">The run.</param>
+    /// <param name="only">The account of its task if the call is about one task. Only such calls show logs.</param>
+    /// <param name="attempts">Those that this node remembers.</param>
+    public TaskRunResponse Of(TaskRun run, TaskAccount? only = null, IEnumerable<FinishedRun>? attempts = null)
     {
-        var shown = run.Open is { } open ? Of(run.Task, open)
-            : run.Ended is { } ended ? Of(run.Task, ended)
+        var shown = run.Open is { } open ? Of(run.Task, run.Name, open, only)
+            : run.Ended is { } ended ? Of(run.Task, run.Name, ended, only)
             : OfDue(run);
 
         // This node may have forgotten attempts, but the state has the one that decides the work.
@@ -36,11 +40,11 @@ internal sealed class RunPresenter(StateAccess state, IClusterView clusterView)
             Name = ResponseValue.OrNull(run.Name),
             Title = run.Title,
             Queue = run.Queue == TaskQueue.Default ? null : run.Queue,
-            EarlierAttempts = earlier.Length == 0 ? null : earlier.Select(attempt => Of(run.Task, attempt)),
+            EarlierAttempts = earlier.Length == 0 ? null : earlier.Select(attempt => Of(run.Task, run.Name, attempt)),
         };
     }
 
-    public RunResponse Of(TaskId task, FinishedRun run) => new()
+    public RunResponse Of(TaskId task, string name, FinishedRun run, TaskAccount? only = null) => Link(name, new()
     {
         // Skipped due times had no run, so they have no id.
         RunId = run.Sequence == 0 ? null : RunId.Format(task, run.Sequence),
@@ -68,8 +72,11 @@ internal sealed class RunPresenter(StateAccess state, IClusterView clusterView)
         Node = NameOf(new NodeId(run.NodeId)),
         Progress = run.Progress,
         Message = ResponseValue.OrNull(run.Message),
+        Worker = ResponseValue.OrNull(run.Worker),
+        Log = LogOf(run.Log, run.Sequence, only),
+        OwnBody = run.HasOwnBody,
         AfterRunId = ResponseValue.OrNull(run.AfterRun),
-    };
+    });
 
     /// <summary>The address of a node, or its id if the address is unknown, or null.</summary>
     public string? NameOf(NodeId node) =>
@@ -89,11 +96,11 @@ internal sealed class RunPresenter(StateAccess state, IClusterView clusterView)
         run.State == RunState.Stopping ? StatusName(RunStatus.Cancelled) : run.IsWaiting ? Waiting : Running;
 
     /// <summary>A run in progress, with the result of its last failed attempt if there is one.</summary>
-    public RunResponse Of(TaskId task, OpenRun run)
+    public RunResponse Of(TaskId task, string name, OpenRun run, TaskAccount? only)
     {
         var last = run.LastAttempt;
         var isWaiting = !run.IsUnderWay;
-        return new RunResponse
+        return Link(name, new RunResponse
         {
             RunId = RunId.Format(task, run.Sequence),
             ScheduledTime = new Moment(run.ScheduledMs),
@@ -111,9 +118,18 @@ internal sealed class RunPresenter(StateAccess state, IClusterView clusterView)
             HeartbeatTime = Moment.OrNull(run.Job?.HeardMs ?? 0),
             Progress = run.Job?.Progress,
             Message = ResponseValue.OrNull(run.Job?.Message ?? ""),
+            Worker = ResponseValue.OrNull((isWaiting ? last?.Worker : run.Job?.Worker) ?? ""),
+            Log = LogOf(run.Job is { Log: not "" } job ? job.Log : last?.Log ?? "", run.Sequence, only),
+            OwnBody = run.HasOwnBody,
             AfterRunId = ResponseValue.OrNull(run.AfterRun),
-        };
+        });
     }
+
+    private static string? LogOf(string log, long sequence, TaskAccount? only) =>
+        only is null ? null : ResponseValue.OrNull(log.Length > 0 ? log : only.KeptLogOf(sequence));
+
+    private RunResponse Link(string name, RunResponse run) =>
+        LogLink.Of(settings.LogUrl, name, run) is { } url ? run with { LogUrl = url } : run;
 
     private RunResponse OfDue(TaskRun run)
     {

@@ -40,7 +40,7 @@ internal sealed class UnsettledRuns(StateAccess state, RunPresenter presenter)
 
         return found.Take().ConvertAll(one =>
         {
-            var row = RowOf(one.Account, one.Account.At(one.TimeMs));
+            var row = RowOf(one.Account, one.Account.At(one.TimeMs), isOnlyTask: request.Record is not null);
             row = isWaiting ? row with { Status = RunPresenter.Waiting } : row;
             return (RunPlace.OfDue(one.TimeMs, one.Account.Task.Id), row);
         });
@@ -78,11 +78,11 @@ internal sealed class UnsettledRuns(StateAccess state, RunPresenter presenter)
             .Select(static time => time.ScheduledMs).Distinct();
     }
 
-    private TaskRunResponse RowOf(TaskAccount account, TimeAccount time)
+    private TaskRunResponse RowOf(TaskAccount account, TimeAccount time, bool isOnlyTask)
     {
         var (task, older) = (account.Task, account.OlderDebts);
         var isOlder = time.Debt is not null && time.ScheduledMs <= older.UntilMs;
-        var row = _repairs.With(presenter.Of(TaskRun.Of(task, time)), task, time) with
+        var row = _repairs.With(presenter.Of(TaskRun.Of(task, time), isOnlyTask ? account : null), task, time) with
         {
             ScheduledTime = new Moment(time.ScheduledMs),
             Missed = isOlder ? older.Count : 0,

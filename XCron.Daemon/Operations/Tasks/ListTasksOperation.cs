@@ -14,7 +14,8 @@ using XCron.Daemon.Tasks.Tables;
 namespace XCron.Daemon.Operations.Tasks;
 
 /// <summary>GET /xcron/listTasks: returns matching tasks, page by page.</summary>
-internal sealed class ListTasksOperation(StateAccess state, IRecentRuns recentRuns, IClusterView clusterView)
+internal sealed class ListTasksOperation(
+    StateAccess state, IRecentRuns recentRuns, IClusterView clusterView, ApiSettings settings)
     : IQueryOperation<ListTasksRequest, TaskListResponse>
 {
     private const string Order = "order";
@@ -49,7 +50,7 @@ internal sealed class ListTasksOperation(StateAccess state, IRecentRuns recentRu
             },
         ]);
 
-    private readonly TaskPresenter _presenter = new(state, clusterView);
+    private readonly TaskPresenter _presenter = new(state, clusterView, settings);
 
     public ApiError? Read(QueryValues query, out ListTasksRequest? request)
     {

@@ -4,13 +4,13 @@ using XCron.Daemon.Json;
 namespace XCron.Daemon.Operations.Tasks;
 
 /// <summary>GET /xcron/queryTask.</summary>
-internal sealed class QueryTaskOperation(StateAccess state, IClusterView clusterView)
+internal sealed class QueryTaskOperation(StateAccess state, IClusterView clusterView, ApiSettings settings)
     : IQueryOperation<QueryTaskRequest, TaskResponse>
 {
     public static readonly FieldTable Parameters =
         new("", [TaskKey.IdField, TaskKey.NameField, ReadConsistency.Parameter]);
 
-    private readonly TaskPresenter _presenter = new(state, clusterView);
+    private readonly TaskPresenter _presenter = new(state, clusterView, settings);
 
     public ApiError? Read(QueryValues query, out QueryTaskRequest request)
     {
@@ -26,7 +26,7 @@ internal sealed class QueryTaskOperation(StateAccess state, IClusterView cluster
         if (await request.Consistency.AwaitAsync(state, caller.Aborted) is { } error)
             return error;
         return request.Key.FindIn(state.Tasks) is { } record
-            ? _presenter.Of(record, caller.Audience)
+            ? _presenter.Of(record, caller.Audience, showsLogs: true)
             : request.Key.NotFound();
     }
 }

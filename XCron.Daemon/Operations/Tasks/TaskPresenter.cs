@@ -8,16 +8,17 @@ using XCron.Daemon.Tasks.Store;
 namespace XCron.Daemon.Operations.Tasks;
 
 /// <summary>Shows a task.</summary>
-internal sealed class TaskPresenter(StateAccess state, IClusterView clusterView)
+internal sealed class TaskPresenter(StateAccess state, IClusterView clusterView, ApiSettings settings)
 {
-    private readonly RunPresenter _runs = new(state, clusterView);
+    private readonly RunPresenter _runs = new(state, clusterView, settings);
     private readonly RepairPresenter _repairs = new(state, null);
 
-    public TaskResponse Of(TaskRecord record, Audience audience)
+    public TaskResponse Of(TaskRecord record, Audience audience, bool showsLogs = false)
     {
         var definition = EncodedDefinition.Decode(record.Definition);
         TaskId[] followers = [.. record.Followers.Where(state.Shows)];
         var account = state.AccountOf(record);
+        var (name, only) = (definition.Name, showsLogs ? account : null);
         var isUnlinked = state.Tasks.Unlinked.Contains(record);
         return new TaskResponse
         {
@@ -35,14 +36,16 @@ internal sealed class TaskPresenter(StateAccess state, IClusterView clusterView)
             PauseTime = Moment.OrNull(record.Pause?.TimeMs ?? 0),
             PauseUser = ResponseValue.OrNull(record.Pause?.User ?? ""),
             PauseNote = ResponseValue.OrNull(record.Pause?.Note ?? ""),
-            LastRun = record.LastRun is { } last ? _runs.Of(record.Id, last) : null,
-            OpenFailure = record.OpenFailure is { } failure ? _runs.Of(record.Id, failure) : null,
+            LastRun = record.LastRun is { } last ? _runs.Of(record.Id, name, last, only) : null,
+            OpenFailure = record.OpenFailure is { } failure ? _runs.Of(record.Id, name, failure, only) : null,
             NextRepair = _repairs.NextRepairOf(account),
             WaitsFor = _repairs.WaitOf(record, record.Runs?.FindNotBegun()?.ScheduledMs ?? record.NextDueMs),
             Watched = record.IsWatched,
             Outstanding = account.OutstandingCount,
             DismissedUntil = account.DismissedUntilMs > state.NowMs ? new Moment(account.DismissedUntilMs) : null,
-            CurrentRun = record.Runs?.FindFirstToExpire(outageEndMs: 0) is { } job ? _runs.Of(record.Id, job) : null,
+            CurrentRun = record.Runs?.FindFirstToExpire(outageEndMs: 0) is { } job
+                ? _runs.Of(record.Id, name, job, only)
+                : null,
             Predecessor = record.IsFollower && !isUnlinked && state.Shows(record.Predecessor)
                 ? record.Predecessor.ToString()
                 : null,

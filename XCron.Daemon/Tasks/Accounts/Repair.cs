@@ -15,11 +15,12 @@ internal abstract record Repair
     /// <summary>The answer for lists, alerts and calls about many runs. It never sends a settled time.</summary>
     public static Repair For(TimeAccount time) => time.IsUnsettled ? ForNamed(time) : new Nothing(time.Standing);
 
-    /// <summary>The answer for a person who names the time. Only a known success keeps it from being sent.</summary>
+    /// <summary>The answer for a person who names the time. A known success or a lost body stops it.</summary>
     public static Repair ForNamed(TimeAccount time) => time switch
     {
         { Standing: Standing.Succeeded } => new Nothing(time.Standing),
         { Standing: Standing.Coming } or { Latest.IsOpen: true } => new Wait(time.Standing),
+        { IsBodyForgotten: true } => new Nothing(time.Standing),
         { Latest.Ended: { } run } => new Retry(run),
         _ => new MakeUp(time.ScheduledMs),
     };

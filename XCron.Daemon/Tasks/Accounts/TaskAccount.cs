@@ -39,7 +39,8 @@ internal sealed class TaskAccount(TaskRecord task, IFailedRuns? listed = null)
 
     /// <summary>The latest failed time that is not settled, also during its retry; null for none.</summary>
     public TimeAccount? NextRepair => task.HasAnyFailure
-        ? Times.Reverse().Select(At).FirstOrDefault(static time => time is { HasFailed: true, IsUnsettled: true })
+        ? Times.Reverse().Select(At).FirstOrDefault(static time =>
+            time is { HasFailed: true, IsUnsettled: true, IsBodyForgotten: false })
         : null;
 
     /// <summary>The debts whose deadline has passed, oldest first.</summary>
@@ -90,7 +91,7 @@ internal sealed class TaskAccount(TaskRecord task, IFailedRuns? listed = null)
     /// <summary>When the newest failed run ended that the task knows; 0 if there is none.</summary>
     public long LastFailureMs => Math.Max(
         (task.LastRun is { IsFailure: true } last ? last : Rows.Find(static run => run.IsFailure))?.EndMs ?? 0,
-        task.KeptFailure?.EndMs ?? 0);
+        Math.Max(task.KeptFailure?.EndMs ?? 0, task.OwnBodies?.LatestFailure?.EndMs ?? 0));
 
     /// <summary>The latest due time that was used: by an open or ended run, by the waiting one, or by a skip.</summary>
     public long LastDueMs => Runs.Where(static run => run.Open is { IsByHand: false })
@@ -117,22 +118,36 @@ internal sealed class TaskAccount(TaskRecord task, IFailedRuns? listed = null)
     /// <summary>All runs of a one-time task do the same work, whatever their scheduled time.</summary>
     public bool IsOneTime => EncodedDefinition.TypeOf(task.Definition) == TaskType.OneShot;
 
+    private IEnumerable<FinishedRun> KeptFailures =>
+        (task.OwnBodies?.Failures ?? []).Prepend(task.KeptFailure).OfType<FinishedRun>();
+
     private ILookup<long, RunAccount> ByTime => field ??= Runs.ToLookup(static run => run.ScheduledMs);
 
     /// <summary>The newest rows, without decoding the others.</summary>
     public List<FinishedRun> NewestRows(int count) => task.History?.ToList(count) ?? [];
 
-    /// <summary>Whether the task remembers a run with exactly this time.</summary>
-    public bool Remembers(long timeMs) => Runs.Exists(run => run.ScheduledMs == timeMs);
+    /// <summary>The log that an open failure keeps for a run whose row has lost it, or empty.</summary>
+    public string KeptLogOf(long sequence) => KeptFailures.FirstOrDefault(run => run.Sequence == sequence)?.Log ?? "";
+
+    /// <summary>Whether the task remembers a run of its own work with exactly this time.</summary>
+    public bool Remembers(long timeMs) => Runs.Exists(run => run.ScheduledMs == timeMs && !run.HasOwnBody);
 
     public RunAccount? FindRun(long sequence) => Runs.Find(run => run.Sequence == sequence) ?? FindListed(sequence);
 
     /// <summary>The runs that do the work of a time. The highest number comes first.</summary>
-    public List<RunAccount> RunsAt(long timeMs) =>
-    [
-        .. (IsOneTime ? Runs.Concat(Listed(0, long.MaxValue)) : ByTime[timeMs].Concat(Listed(timeMs, timeMs)))
-            .OrderByDescending(static run => run.Sequence),
-    ];
+    public List<RunAccount> RunsAt(long timeMs)
+    {
+        List<RunAccount> runs =
+        [
+            .. (IsOneTime ? Runs.Concat(Listed(0, long.MaxValue)) : ByTime[timeMs].Concat(Listed(timeMs, timeMs)))
+                .OrderByDescending(static run => run.Sequence),
+        ];
+
+        // A predecessor or a new schedule can bring the very millisecond that a run with its own body has taken.
+        if (task.Ledger?.Find(timeMs) is not null || runs.Exists(static run => !run.HasOwnBody))
+            runs.RemoveAll(static run => run.HasOwnBody);
+        return runs;
+    }
 
     /// <summary>The time of a run, or null if the state does not have that run.</summary>
     public TimeAccount? OfRun(long sequence) => FindRun(sequence) is { } run ? At(run.ScheduledMs) : null;
@@ -142,8 +157,12 @@ internal sealed class TaskAccount(TaskRecord task, IFailedRuns? listed = null)
         var (runs, entry) = (RunsAt(timeMs), task.Ledger?.Find(timeMs));
         var latest = runs.Find(static run => run.IsOpen) ?? runs.FirstOrDefault();
         var skip = latest is null ? Skips.Find(row => row.Touches(timeMs, timeMs)) : null;
+        var body = task.OwnBodies?.Find(timeMs);
+        var hasOwnBody = latest?.HasOwnBody ?? skip?.HasOwnBody ?? (body is not null && entry is null);
         var time = new TimeAccount(latest?.ScheduledMs ?? timeMs)
         {
+            HasOwnBody = hasOwnBody,
+            IsBodyForgotten = hasOwnBody && (body is null || !task.TakesOwnBodies),
             Latest = latest,
             Skip = skip,
             Debt = entry is { State: not DebtState.Dismissed } ? entry : null,
@@ -193,11 +212,12 @@ internal sealed class TaskAccount(TaskRecord task, IFailedRuns? listed = null)
         // Such a row of a follower only says that its predecessor has had no run.
         _ when task.IsFollower && time.Skip is { Sequence: 0 } => false,
         null => true,
+        _ when time.HasOwnBody => true,
         { Terms.OnlyLatest: true } ledger => time.ScheduledMs > ledger.SettledUntilMs,
         var ledger => ledger.IsAmongOlder(time.ScheduledMs) || time.Latest?.Marks.HasFlag(RunMarks.Extra) == true,
     };
 
-    private bool IsKeptFailure(FinishedRun run) => ReferenceEquals(run, task.KeptFailure);
+    private bool IsKeptFailure(FinishedRun run) => KeptFailures.Contains(run, ReferenceEqualityComparer.Instance);
 
     private RunAccount? FindListed(long sequence) =>
         listed?.Find(task.Id, sequence) is { } run ? new(null, run) { IsOnlyListed = true } : null;
@@ -214,8 +234,12 @@ internal sealed class TaskAccount(TaskRecord task, IFailedRuns? listed = null)
         foreach (var run in task.Runs is null ? [] : task.Runs.AsSpan())
             runs.Add(new(run, null));
         runs.AddRange(from row in Rows where row.Status != RunStatus.Skipped select new RunAccount(null, row));
-        if (task.KeptFailure is { } failure && !runs.Exists(run => run.Sequence == failure.Sequence))
-            runs.Add(new(null, failure));
+        foreach (var failure in task.HasAnyFailure || task.KeptFailure is not null ? KeptFailures : [])
+        {
+            if (!runs.Exists(run => run.Sequence == failure.Sequence))
+                runs.Add(new(null, failure));
+        }
+
         runs.Sort(static (one, other) => other.Sequence.CompareTo(one.Sequence));
         return runs;
     }

@@ -22,6 +22,12 @@ internal sealed record TimeAccount(long ScheduledMs)
     /// <summary>Whether a run of it has failed, whatever has happened since.</summary>
     public bool HasFailed { get; init; }
 
+    /// <summary>Whether it is the time of an extra run with a body of its own, and no work of the schedule.</summary>
+    public bool HasOwnBody { get; init; }
+
+    /// <summary>Whether the task can no longer send that body. Nothing may then be sent for this time.</summary>
+    public bool IsBodyForgotten { get; init; }
+
     public bool IsSettled => Standing is Standing.Succeeded or Standing.Dismissed or Standing.NotOwed;
 
     public bool IsUnsettled => !IsSettled && Standing != Standing.Unknown;
@@ -68,6 +74,8 @@ internal sealed record RunAccount(OpenRun? Open, FinishedRun? Ended)
     public string AfterRun => Open?.AfterRun ?? Ended!.AfterRun;
 
     public RunMarks Marks => Open?.Marks ?? Ended!.Marks;
+
+    public bool HasOwnBody => Marks.HasFlag(RunMarks.OwnBody);
 
     public Work Work => Open?.Work ?? Ended!.Work;
 

@@ -95,13 +95,15 @@ internal static class RestoredFailures
             AfterRun = failed?.AfterRun ?? "",
             Status = RunStatus.Ok,
             EndMs = endMs,
+            Marks = task.OwnBodies?.Find(timeMs) is not null || failed?.HasOwnBody == true ? RunMarks.OwnBody : default,
         };
-        var isOpenFailure = task.OpenFailure?.ScheduledMs == timeMs;
+        var isOpenFailure = task.ScheduledFailure?.ScheduledMs == timeMs;
         task = task with
         {
             History = task.History?.Map(run => failed is not null && run.Sequence == failed.Sequence ? success : run),
             FailCount = Math.Max(0, task.FailCount - (failed is { IsFailure: true } ? 1 : 0)),
             JustEnded = [success],
+            OwnBodies = task.OwnBodies?.NoteEnd(success),
         };
         task = DebtRules.Carry(isOpenFailure ? FailureRules.ReplaceDismissed(task) : task, version);
         return task with

@@ -59,7 +59,7 @@ internal static class RestoredTask
             return "open_failure.status must be failed";
         if (task.TakenTimes.Count > 0 && !TakenTimes.AreValid(task.TakenTimes))
             return $"taken_times must be sorted, must not overlap, and must be at most {TakenTimes.MaxRanges}";
-        return (task.Ledger is null ? null : RefuseDebts(task.Ledger))
+        return (task.Ledger is null ? null : RefuseDebts(task.Ledger)) ?? RefuseOwnBodies(task)
             ?? (task.OpenRun is null ? null : RefuseRuns(task, OpenRunsOf(task)));
     }
 
@@ -99,6 +99,29 @@ internal static class RestoredTask
             && (!hasOlder || debts is [{ State: not DebtState.Dismissed }, ..])
             ? null
             : "ledger.older_count needs ledger.older_until and a first debt that is not dismissed";
+    }
+
+    private static string? RefuseOwnBodies(TaskRecordMessage task)
+    {
+        if (task is { OwnBodies.Count: 0, OpenRun: null })
+            return null;
+        var times = task.OwnBodies.Select(static own => own.ScheduledMs).ToHashSet();
+        if (times.Count != task.OwnBodies.Count || times.Count > OwnBodies.MaxKept)
+            return $"own_bodies must have each scheduled_time once, and at most {OwnBodies.MaxKept}";
+        foreach (var own in task.OwnBodies)
+        {
+            if (own.Body.Length is 0 or > OwnBodies.MaxBodyBytes)
+                return $"own_bodies.body_text has {own.Body.Length} bytes; must have 1 to {OwnBodies.MaxBodyBytes}";
+            if (own.Failure is { } failure && (failure.Status != (int)RunStatus.Failed
+                || failure.ScheduledMs != own.ScheduledMs || !HasOwnBody(failure.Marks)))
+                return "own_bodies.failure must be a failed run with own_body and the same scheduled_time";
+        }
+
+        return Array.Find(OpenRunsOf(task), run => HasOwnBody(run.Marks) && !times.Contains(run.ScheduledMs)) is { } bad
+            ? $"run {bad.Sequence} has own_body; own_bodies must have its scheduled_time"
+            : null;
+
+        static bool HasOwnBody(int marks) => ((RunMarks)marks).HasFlag(RunMarks.OwnBody);
     }
 
     private static string? RefuseRuns(TaskRecordMessage task, OpenRunMessage[] runs)

@@ -22,7 +22,10 @@ internal static class RetryRunHandler
         if (account.FindRun(command.RunSequence) is not { } named)
             return new ApplyResult(ResultCode.NothingToRetry);
 
-        var (time, latest) = (account.At(named.ScheduledMs), account.RunsAt(named.ScheduledMs)[0]);
+        var time = account.At(named.ScheduledMs);
+        if (named.HasOwnBody && time is not { HasOwnBody: true, IsBodyForgotten: false })
+            return new ApplyResult(ResultCode.BodyForgotten);
+        var latest = account.RunsAt(named.ScheduledMs)[0];
         if (command.UnlessSettled && time.IsSettled)
             return new ApplyResult(ResultCode.Settled);
 

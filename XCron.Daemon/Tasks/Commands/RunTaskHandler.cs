@@ -1,3 +1,4 @@
+using Google.Protobuf;
 using XCron.Daemon.Tasks.Accounts;
 using XCron.Daemon.Tasks.Encodings;
 using XCron.Daemon.Tasks.Rules;
@@ -27,7 +28,11 @@ internal static class RunTaskHandler
         var account = new TaskAccount(record, tables.Failures);
         var runs = account.Runs;
         if (command is { ScheduledMs: 0, Again: "" })
-            return Open(tables, account, FreeTime(record, runs, command.NowMs, tables.Version), "", command);
+        {
+            return command.Body.IsEmpty || record.TakesOwnBodies
+                ? Open(tables, account, FreeTime(account, command, tables.Version), "", command.Body, command)
+                : new ApplyResult(ResultCode.TakesNoBody);
+        }
 
         var former = runs.Find(run => RunId.Format(record.Id, run.Sequence) == command.Again);
         if (command.Again.Length > 0 && former is null)
@@ -42,23 +47,32 @@ internal static class RunTaskHandler
         }
 
         var scheduledMs = former?.ScheduledMs ?? command.ScheduledMs;
-        if (command.UnlessSettled && account.At(scheduledMs).IsSettled)
+        var time = account.At(scheduledMs);
+        if (command.UnlessSettled && time.IsSettled)
             return new ApplyResult(ResultCode.Settled);
+        var hasOwnBody = former?.HasOwnBody ?? (command.HadOwnBody || time.HasOwnBody);
+        var body = hasOwnBody && record.TakesOwnBodies ? record.OwnBodies?.Find(scheduledMs)?.Body : null;
+        if (hasOwnBody && body is null)
+            return new ApplyResult(ResultCode.BodyForgotten);
 
-        var known = runs.Find(run => run.ScheduledMs == scheduledMs
+        var known = runs.Find(run => run.ScheduledMs == scheduledMs && run.HasOwnBody == hasOwnBody
             && (run.Sequence > (former?.Sequence ?? 0) || (run.IsOpen && run == former)));
         if (known is not null)
             return Ok(new ChangeResult(record.Id, known.Sequence) { Running = known.IsOpen, Existing = true });
-        return !command.OffSchedule && record.IsStillDue(scheduledMs)
+
+        // The id of a run with its own body does not follow from its time, so a receiver would take this for new work.
+        if (hasOwnBody && command.Again.Length == 0 && time.Skip is null)
+            return new ApplyResult(ResultCode.BodyForgotten);
+        return !hasOwnBody && !command.OffSchedule && record.IsStillDue(scheduledMs)
             ? new ApplyResult(IsBehind(tables, record, scheduledMs) ? ResultCode.EarlierTimeOpen : ResultCode.StillDue)
-            : Open(tables, account, scheduledMs, former?.AfterRun ?? "", command);
+            : Open(tables, account, scheduledMs, former?.AfterRun ?? "", body ?? ByteString.Empty, command);
     }
 
     /// <summary>
     /// Runs that are waiting for a retry also wait until this run has ended, unless runs may overlap.
     /// </summary>
     private static ApplyResult Open(
-        StateTables tables, TaskAccount account, long scheduledMs, string afterRun, RunTask command)
+        StateTables tables, TaskAccount account, long scheduledMs, string afterRun, ByteString body, RunTask command)
     {
         // The repair of a debt waits for the earlier ones. A person who asks for a run is told of them.
         var (record, nowMs) = (account.Task, command.NowMs);
@@ -79,18 +93,21 @@ internal static class RunTaskHandler
         if (record.Runs?.Count >= OpenRuns.Most)
             return new ApplyResult(ResultCode.TooManyRuns);
 
-        var sequence = command.Again.Length > 0
+
+        // With the id of its time, a run with its own body could come back with the task's body once it is forgotten.
+        var sequence = command.Again.Length > 0 || !body.IsEmpty
             ? RunSequences.OfRepetition(record, scheduledMs, nowMs, tables.Version)
             : RunSequences.Next(record, scheduledMs, nowMs, tables.Version);
         var run = OpenRun.New(sequence, scheduledMs, nowMs - scheduledMs, nowMs, tables.Version) with
         {
             IsByHand = true,
             AfterRun = afterRun,
+            Marks = body.IsEmpty ? RunMarks.None : RunMarks.OwnBody,
         };
         if (tables.Version.Has(Rule.StoredDismissals) && command is not { ScheduledMs: 0, Again: "" }
             && account.At(scheduledMs) is var time && time.ScheduledMs == scheduledMs
             && time is not { Result: null, Debt: null })
-            run = run with { Marks = MarksOf(time, isRepetition: sequence != scheduledMs) };
+            run = run with { Marks = run.Marks | MarksOf(time, isRepetition: sequence != scheduledMs) };
         if (command.ScheduledMs != 0 && tables.Version.Has(Rule.RetriesById))
         {
             // A forgotten failure is open again if its id comes back.
@@ -105,9 +122,12 @@ internal static class RunTaskHandler
             Phase = record.IsFinished ? TaskPhase.Scheduled : record.Phase,
             ExpireAtMs = 0,
             History = RunHistory.AddByHand(record.History, 1),
+            OwnBodies = body.IsEmpty || record.OwnBodies?.Find(scheduledMs) is not null
+                ? record.OwnBodies
+                : OwnBodies.Add(record.OwnBodies, new OwnBody(scheduledMs, body), record.Runs),
         };
         tables.Change(record, after);
-        tables.Changes.Note(ChangeAction.Run, record, new() { RunSequence = sequence, ScheduledMs = scheduledMs });
+        tables.Changes.NoteRun(record, run, body);
         if (!waits)
             tables.Observers.AttemptGranted(owner, after);
         return Ok(new ChangeResult(record.Id, sequence) { Running = true });
@@ -125,13 +145,16 @@ internal static class RunTaskHandler
         : RunMarks.None;
 
     /// <summary>The time is the id of the run, so it must not be that of another run or of the next due time.</summary>
-    private static long FreeTime(TaskRecord record, List<RunAccount> runs, long nowMs, ClusterVersion version)
+    private static long FreeTime(TaskAccount account, RunTask command, ClusterVersion version)
     {
-        var freeMs = nowMs;
+        var (record, freeMs) = (account.Task, command.NowMs);
         while (version.Has(Rule.IdsOfTimes) && EncodedDefinition.TypeOf(record.Definition) == TaskType.Periodic
             && (freeMs == record.NextDueMs || freeMs == record.QueuedDueMs
-                || runs.Exists(run => run.Sequence == freeMs)))
+                || account.Runs.Exists(run => run.Sequence == freeMs) || IsOtherWork(account.At(freeMs))))
             freeMs--;
         return freeMs;
+
+        bool IsOtherWork(TimeAccount time) =>
+            time.HasOwnBody || (!command.Body.IsEmpty && time is not { Latest: null, Debt: null });
     }
 }

@@ -76,6 +76,8 @@ internal static class UpdateTaskHandler
             return ResultCode.Invalid;
         if (!record.IsInOrder && EncodedDefinition.IsInOrder(definition) && HasSettledTimeToCome(record, command))
             return ResultCode.SettledTimeToCome;
+        if (record.Runs is { HasOwnBody: true } && !(record with { Definition = definition.ToArray() }).TakesOwnBodies)
+            return ResultCode.BodyStillNeeded;
         return command.ReplacesDue && type == TaskType.OneShot && record.NextDueMs == 0
             ? ResultCode.TimeIsOver
             : ResultCode.Ok;
@@ -149,11 +151,12 @@ internal static class UpdateTaskHandler
         Runs = task.Runs?.Map(static run => run with { IsUrlChanged = run.Attempt > 0 }),
         History = task.History?.Map(static run => run with { IsUrlChanged = true }),
         KeptFailure = task.KeptFailure is null ? null : task.KeptFailure with { IsUrlChanged = true },
+        OwnBodies = task.OwnBodies?.MapFailures(static run => run with { IsUrlChanged = true }),
     };
 
     /// <summary>A follower has no due time, and neither has a task with @delay while a run is open.</summary>
     private static TaskRecord WaitForEnds(TaskRecord task) =>
-        task.IsFollower || (task.Runs is not null && EncodedDefinition.DelayOf(task.Definition) != 0)
+        task.IsFollower || (task.Runs is { HaveAllOwnBodies: false } && EncodedDefinition.DelayOf(task.Definition) != 0)
             ? task with { NextDueMs = 0, NextDelayMs = 0, QueuedDueMs = 0 }
             : task;
 
@@ -166,7 +169,7 @@ internal static class UpdateTaskHandler
         var (kept, mayTake) = (body.ToArray(), version.Has(Rule.WaitingRunsTakeUpdates));
         var after = runs.AsSpan().ToArray();
         foreach (ref var run in after.AsSpan())
-            run = run with { Body = mayTake && run.IsUntouched ? null : run.Body ?? kept };
+            run = run with { Body = run.HasOwnBody || (mayTake && run.IsUntouched) ? null : run.Body ?? kept };
         return OpenRuns.Of(after);
     }
 }

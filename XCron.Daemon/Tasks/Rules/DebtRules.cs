@@ -129,7 +129,9 @@ internal static class DebtRules
     /// <param name="run">A run that has ended.</param>
     /// <param name="nextDueMs">The next due time of the task.</param>
     public static long DeadlineOf(Ledger? ledger, FinishedRun run, long nextDueMs) =>
-        ledger is null || run.Status != RunStatus.Ok ? 0 : IDebtModel.Of(ledger).DeadlineOf(ledger, run, nextDueMs);
+        ledger is null || run.Status != RunStatus.Ok || run.HasOwnBody
+            ? 0
+            : IDebtModel.Of(ledger).DeadlineOf(ledger, run, nextDueMs);
 
     /// <summary>Brings the ledger up to date with the runs that a rule has just ended.</summary>
     public static TaskRecord Carry(TaskRecord task, ClusterVersion version)
@@ -137,7 +139,11 @@ internal static class DebtRules
         if (task.Ledger is not { } ledger)
             return task;
         foreach (var run in task.JustEnded)
-            ledger = run.Status == RunStatus.Ok ? Pay(ledger, run, version) : NoteEnd(ledger, run);
+        {
+            if (!run.HasOwnBody)
+                ledger = run.Status == RunStatus.Ok ? Pay(ledger, run, version) : NoteEnd(ledger, run);
+        }
+
 
         var debts = ledger.Debts.RemoveAll(debt => debt.State == DebtState.Dismissed && IsPassed(task, debt, version));
         return ReferenceEquals(ledger, task.Ledger) && debts.Length == ledger.Debts.Length
@@ -220,7 +226,8 @@ internal static class DebtRules
             var ended = account.Rows;
             for (var older = ended.Count - 1; older >= 0; older--)
             {
-                if (ended[older] is not { Status: not RunStatus.Skipped } run || run.ScheduledMs != debt.ScheduledMs)
+                if (ended[older] is not { Status: not RunStatus.Skipped, HasOwnBody: false } run
+                    || run.ScheduledMs != debt.ScheduledMs)
                     continue;
                 if (run.Status == RunStatus.Ok || run.IsDismissed)
                     return;

@@ -8,7 +8,8 @@ namespace XCron.Daemon.Tasks.Rules;
 
 /// <summary>
 /// Decides whether a task is failing. A failure stays open until it is dismissed, or a run for the same or a later
-/// scheduled time succeeds. Neither the order in which runs end nor the length of the history matters. Pure functions.
+/// scheduled time succeeds. Neither the order in which runs end nor the length of the history matters. Each of
+/// the <see cref="OwnBodies"/> has a failure apart from this. Pure functions.
 /// </summary>
 internal static class FailureRules
 {
@@ -18,7 +19,14 @@ internal static class FailureRules
         if (!before.HasAnyFailure && !after.HasAnyFailure)
             return after;
         if (!after.JustEnded.IsEmpty)
-            after = after with { KeptFailure = FindKept(after, before.OpenFailure, after.JustEnded) };
+        {
+            after = after with
+            {
+                KeptFailure = FindKept(after, before.ScheduledFailure, after.JustEnded),
+                OwnBodies = after.JustEnded.Aggregate(after.OwnBodies, static (own, run) => own?.NoteEnd(run)),
+            };
+        }
+
         return after is { Phase: TaskPhase.Completed, HasFailed: true }
             ? after with { Phase = TaskPhase.Failed }
             : after;
@@ -37,14 +45,14 @@ internal static class FailureRules
     {
         foreach (var run in ended)
         {
-            if (run is { Status: RunStatus.Ok or RunStatus.Failed, IsDismissed: false }
+            if (run is { Status: RunStatus.Ok or RunStatus.Failed, IsDismissed: false, HasOwnBody: false }
                 && (open is null || Replaces(run, open, task)))
                 open = run.Status == RunStatus.Failed ? run : null;
         }
 
-        return open is null || open.Sequence == task.History!.FailureAtEnd()?.Sequence
-            ? null
-            : open with { Answer = "", Message = "" };
+        if (open is null || task.History!.FailureAtEnd() is not { } shown || shown.Sequence != open.Sequence)
+            return open is null ? null : open with { Answer = "", Message = "" };
+        return shown.Log == open.Log ? null : shown with { Log = open.Log };
     }
 
     /// <summary>

@@ -50,7 +50,9 @@ internal static class FinishRules
             HttpStatus = attempt.HttpStatus,
             Error = RunEnding.Cut(attempt.Error, RunEnding.MostErrorCharacters),
             Address = attempt.Address,
-            Answer = RunEnding.Cut(attempt.Answer, RunEnding.MostAnswerCharacters),
+            Answer = KeepsAnswer(record, attempt, version)
+                ? RunEnding.Cut(attempt.Answer, RunEnding.MostAnswerCharacters)
+                : "",
             StartMs = attempt.StartMs,
             EndMs = attempt.EndMs,
             NodeId = session.Node.Value,
@@ -83,13 +85,20 @@ internal static class FinishRules
             : End(record, report, attempt, version);
     }
 
+    /// <summary>There are millions of one-time tasks, so their successes keep none.</summary>
+    private static bool KeepsAnswer(TaskRecord record, FinishAttempt attempt, ClusterVersion version) =>
+        attempt is not { Outcome: AttemptOutcome.Succeeded, Answer: not "" } || !version.Has(Rule.RunDetails)
+        || EncodedDefinition.TypeOf(record.Definition) == TaskType.Periodic;
+
     /// <summary>Without a status, or with that of a gateway, a failure says nothing about an earlier attempt.</summary>
     private static bool IsFromService(FinishAttempt attempt) => attempt.HttpStatus is not (0 or 502 or 503 or 504);
 
     private static TaskRecord End(TaskRecord record, FinishedRun report, FinishAttempt attempt, ClusterVersion version)
     {
+        // For a run with its own body, 410 is about what that body names.
         var isPaused = report.Status == RunStatus.Failed && attempt.Pause && record.Phase == TaskPhase.Scheduled
-            && record.HasFuture && EncodedDefinition.TypeOf(record.Definition) == TaskType.Periodic;
+            && record.HasFuture && EncodedDefinition.TypeOf(record.Definition) == TaskType.Periodic
+            && !record.Runs!.Find(report.Sequence)!.HasOwnBody;
         if (isPaused)
         {
             record = record with

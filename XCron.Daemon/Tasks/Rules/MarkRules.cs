@@ -18,8 +18,9 @@ internal static class MarkRules
                 ? run with { Marks = run.Marks | RunMarks.Dismissed }
                 : run),
             History = task.History?.Map(run => IsMeant(run) ? Dismiss(run) : run),
+            OwnBodies = task.OwnBodies?.MapFailures(run => IsMeant(run) ? null : run),
         };
-        return task.OpenFailure?.Touches(firstMs, lastMs) == true ? FailureRules.ReplaceDismissed(after) : after;
+        return task.ScheduledFailure?.Touches(firstMs, lastMs) == true ? FailureRules.ReplaceDismissed(after) : after;
 
         // Only a ledger can tell which other times of a row are still owed.
         bool IsMeant(FinishedRun run) =>

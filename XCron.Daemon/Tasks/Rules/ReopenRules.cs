@@ -36,7 +36,7 @@ internal static class ReopenRules
             ExpireAtMs = 0,
             Runs = OpenRuns.With(record.Runs, run),
             History = record.History?.Without(ended),
-            KeptFailure = staysFailed && record.OpenFailure is { } open && open.Sequence == ended.Sequence ? open
+            KeptFailure = staysFailed && record.ScheduledFailure is { } open && open.Sequence == ended.Sequence ? open
                 : record.KeptFailure?.Sequence == ended.Sequence ? null
                 : record.KeptFailure,
 

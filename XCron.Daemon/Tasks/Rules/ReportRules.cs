@@ -12,6 +12,8 @@ namespace XCron.Daemon.Tasks.Rules;
 internal static class ReportRules
 {
     public const int MaxMessageBytes = 1024;
+    public const int MaxWorkerBytes = 128;
+    public const int MaxLogBytes = 8 * 1024;
 
     /// <returns>A <see cref="ResultCode"/>, and the task after the report, or null if it changes nothing.</returns>
     public static (int Code, TaskRecord? After) Judge(TaskRecord? record, ReportRun report, ClusterVersion version)
@@ -23,6 +25,7 @@ internal static class ReportRules
         }
 
         var ended = record?.History is null ? null : new TaskAccount(record).Rows.Append(record.KeptFailure)
+            .Concat(record.OwnBodies?.Failures ?? [])
             .FirstOrDefault(run => run is not null && ReportToken.IsAmong(report.Secret.Span, run.Secrets.Span));
         return ended is null ? (ResultCode.UnknownRun, null) : OfEnded(record!, ended, report);
     }
@@ -31,13 +34,25 @@ internal static class ReportRules
         TaskRecord record, OpenRun run, LongJob job, ReportRun report, ClusterVersion version)
     {
         var message = report.HasMessage ? ReportToken.Mask(report.Message, job.Secrets.Span) : null;
+        var isNewest = ReportToken.IsAmong(report.Secret.Span, job.NewestSecret);
+
+        // The success of an earlier worker must not get the name or the log of the current one.
+        run = run with
+        {
+            Job = job with
+            {
+                Worker = report.HasWorker ? ReportToken.Mask(report.Worker, job.Secrets.Span)
+                    : isNewest ? job.Worker : "",
+                Log = report.HasLog ? ReportToken.Mask(report.Log, job.Secrets.Span) : isNewest ? job.Log : "",
+            },
+        };
         if (report.Status == ReportStatus.Ok)
         {
             var success = run.EndedAs(RunStatus.Ok, report.NowMs) with { Message = message ?? "" };
             return (ResultCode.Ok, RunEnding.End(record, success, report.ExpireAtMs));
         }
 
-        if (job.IsRevoked || !ReportToken.IsAmong(report.Secret.Span, job.NewestSecret))
+        if (job.IsRevoked || !isNewest)
             return (ResultCode.Stop, null);
 
         // The report may have overtaken the 202, or the 202 was lost.
@@ -65,6 +80,7 @@ internal static class ReportRules
     /// <summary>The work is done after all. The run ends a second time, as the newest one.</summary>
     private static TaskRecord Succeed(TaskRecord record, FinishedRun ended, ReportRun report)
     {
+        var isNewest = ReportToken.IsAmong(report.Secret.Span, ended.Secrets.Span[^ReportToken.SecretBytes..]);
         var success = WorkRules.WithoutWork(ended) with
         {
             Status = RunStatus.Ok,
@@ -73,7 +89,10 @@ internal static class ReportRules
             Answer = "",
             Message = ReportToken.Mask(report.Message, ended.Secrets.Span),
             EndMs = report.NowMs,
-            Marks = RunMarks.None,
+            Marks = ended.Marks & RunMarks.OwnBody,
+            Worker = report.HasWorker ? ReportToken.Mask(report.Worker, ended.Secrets.Span)
+                : isNewest ? ended.Worker : "",
+            Log = ReportToken.Mask(report.Log, ended.Secrets.Span),
         };
         var without = record with
         {

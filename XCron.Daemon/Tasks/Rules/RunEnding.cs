@@ -26,6 +26,8 @@ internal static class RunEnding
             run = run with { IsUrlChanged = true };
         if (open is { Marks: not RunMarks.None } && run.Status != RunStatus.Ok)
             run = WithMarks(run, open);
+        else if (open is { HasOwnBody: true })
+            run = run with { Marks = RunMarks.OwnBody };
         return record.WithEnded(run) with
         {
             Runs = OpenRuns.Without(record.Runs, run.Sequence),
@@ -47,7 +49,7 @@ internal static class RunEnding
         {
             Sequence = run.Sequence,
             Attempt = run.Attempt,
-            Marks = run.Marks & RunMarks.Dismissed,
+            Marks = run.Marks & (RunMarks.Dismissed | RunMarks.OwnBody),
         };
 
         // An update can make a run count as unsent although an earlier attempt was made.
@@ -142,6 +144,9 @@ internal static class RunEnding
     /// <param name="expireAtMs">When it is then swept.</param>
     public static TaskRecord Settle(TaskRecord record, TaskPhase phase, long expireAtMs)
     {
+        // A delay does not wait for runs with their own body.
+        if (record is { NextDueMs: 0, QueuedDueMs: 0, Phase: TaskPhase.Scheduled, Runs.HaveAllOwnBodies: true })
+            return AfterDelay(record) ?? record;
         if (record is not { Runs: null, NextDueMs: 0, QueuedDueMs: 0, IsFollower: false }
             || EncodedDefinition.IsManual(record.Definition))
             return record;
@@ -224,7 +229,7 @@ internal static class RunEnding
             ? run with
             {
                 Marks = open.Marks, Error = last.Error, HttpStatus = last.HttpStatus, Answer = last.Answer,
-                Address = last.Address,
+                Address = last.Address, Worker = last.Worker, Log = last.Log,
             }
             : run with { Marks = open.Marks & ~RunMarks.HadFailed };
 

@@ -40,9 +40,9 @@ internal static class TaskGrowth
     {
         var bytes = Timer + (record.LastRun is null ? FirstRun : 0L) + (record.Plan is null ? 0 : TableEntry);
 
-        // If the worker fails or goes silent, its last message is stored with the failed attempt too.
+        // If the worker fails or goes silent, its last texts are stored with the failed attempt too.
         foreach (var run in record.Runs is null ? [] : record.Runs.AsSpan())
-            bytes += run.IsWithWorker ? Encoding.UTF8.GetByteCount(run.Job!.Message) : 0;
+            bytes += run.IsWithWorker ? BytesOfTexts(run.Job!) : 0;
 
         // A run with a long error must not use up what is reserved for the runs after it.
         var earlierRuns = Math.Max(0, record.RunCount + record.MissedCount - 1);
@@ -84,9 +84,12 @@ internal static class TaskGrowth
         var bytes = 0L;
         var body = EncodedDefinition.BodyOf(before.Definition);
         foreach (var run in body.SequenceEqual(EncodedDefinition.BodyOf(definition)) ? [] : before.Runs.AsSpan())
-            bytes += run is { Body: null, IsUntouched: false } ? body.Length : 0;
+            bytes += run is { Body: null, IsUntouched: false, HasOwnBody: false } ? body.Length : 0;
         return bytes;
     }
+
+    private static int BytesOfTexts(LongJob job) => Encoding.UTF8.GetByteCount(job.Message)
+        + Encoding.UTF8.GetByteCount(job.Worker) + Encoding.UTF8.GetByteCount(job.Log);
 
     private static long OfPeriodic(
         ReadOnlySpan<byte> definition, bool isFollower, long earlierRuns, int earlierBytes, WatchTerms? inForce = null,

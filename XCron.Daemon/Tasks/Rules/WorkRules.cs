@@ -68,6 +68,7 @@ internal static class WorkRules
             Message = RunEnding.Cut(attempt.Message, RunEnding.MostErrorCharacters),
             Secrets = ByteString.Empty,
             AfterRun = "",
+            Log = "",
             HasHungUp = false,
             DecidingAttempt = null,
         };

@@ -9,6 +9,9 @@ internal sealed record FinishedRun
     /// <summary>The <see cref="ProgressMillionths"/> of work that is complete.</summary>
     public const int Whole = 1_000_000;
 
+    // Every run pays for each field, and few have any of these.
+    private readonly RareFields? _rare;
+
     public required long Sequence { get; init; }
 
     public required long ScheduledMs { get; init; }
@@ -22,10 +25,28 @@ internal sealed record FinishedRun
     public string Error { get; init; } = "";
 
     /// <summary>The IP address that a failed attempt went to. Empty if it is unknown, as behind a proxy.</summary>
-    public string Address { get; init; } = "";
+    public string Address
+    {
+        get => _rare?.Address ?? "";
+        init => _rare = RareFields.Of(value, Worker, Log);
+    }
+
+    /// <summary>The instance that had the long job, as it has named itself.</summary>
+    public string Worker
+    {
+        get => _rare?.Worker ?? "";
+        init => _rare = RareFields.Of(Address, value, Log);
+    }
+
+    /// <summary>The last log of its worker. Only the newest run and the open failure have it.</summary>
+    public string Log
+    {
+        get => _rare?.Log ?? "";
+        init => _rare = RareFields.Of(Address, Worker, value);
+    }
 
     /// <summary>
-    /// The beginning of the response body of a failed run, if it is text. Only the latest failed run of a task has it.
+    /// The beginning of the response body, if it is text. Only the latest failed run and the latest success have it.
     /// </summary>
     public string Answer { get; init; } = "";
 
@@ -74,6 +95,8 @@ internal sealed record FinishedRun
 
     public bool IsDismissed => Marks.HasFlag(RunMarks.Dismissed);
 
+    public bool HasOwnBody => Marks.HasFlag(RunMarks.OwnBody);
+
     /// <summary>Whether it has failed. Cancelling its retry does not undo that.</summary>
     public bool IsFailure => Status == RunStatus.Failed || Marks.HasFlag(RunMarks.HadFailed);
 
@@ -85,6 +108,12 @@ internal sealed record FinishedRun
         CultureInfo.InvariantCulture,
         $"attempt {attempt.Attempt}{(attempt.Progress is { } done ? $", at {(int)Math.Round(done * 100)} %" : "")}: "
         + $"{attempt.Error}");
+
+    private sealed record RareFields(string Address, string Worker, string Log)
+    {
+        public static RareFields? Of(string address, string worker, string log) =>
+            address.Length + worker.Length + log.Length == 0 ? null : new(address, worker, log);
+    }
 }
 
 internal enum RunStatus

@@ -61,6 +61,8 @@ internal static class FinishedRunCodec
             IsUrlChanged = fields.Flag(FinishedRunMessage.UrlChangedFieldNumber),
             Marks = StoredMarks.Read(fields.Number(FinishedRunMessage.MarksFieldNumber)),
             Address = fields.Text(FinishedRunMessage.AddressFieldNumber),
+            Worker = fields.Text(FinishedRunMessage.WorkerFieldNumber),
+            Log = fields.Text(FinishedRunMessage.LogFieldNumber),
         };
         fields.RequireEnd("a finished run");
         return run.Status is >= RunStatus.Ok and <= RunStatus.Cancelled
@@ -94,6 +96,8 @@ internal static class FinishedRunCodec
         fields.Flag(FinishedRunMessage.UrlChangedFieldNumber, run.IsUrlChanged);
         fields.Number(FinishedRunMessage.MarksFieldNumber, (int)run.Marks);
         fields.Text(FinishedRunMessage.AddressFieldNumber, run.Address);
+        fields.Text(FinishedRunMessage.WorkerFieldNumber, run.Worker);
+        fields.Text(FinishedRunMessage.LogFieldNumber, run.Log);
         fields.End(start);
     }
 }

@@ -50,6 +50,12 @@ internal sealed record LongJob
 
     public string Message { get; init; } = "";
 
+    /// <summary>The instance that has the attempt, as it has named itself.</summary>
+    public string Worker { get; init; } = "";
+
+    /// <summary>The last log that it has reported.</summary>
+    public string Log { get; init; } = "";
+
     public ReadOnlySpan<byte> NewestSecret => Secrets.Span[^ReportToken.SecretBytes..];
 
     public long SilentSinceMs => Math.Max(AcceptedMs, HeardMs);

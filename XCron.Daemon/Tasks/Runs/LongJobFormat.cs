@@ -25,6 +25,8 @@ internal static class LongJobFormat
             HeardMs = job.HeardMs,
             Queue = job.Queue,
             Message = job.Message,
+            Worker = job.Worker,
+            Log = job.Log,
             Stopping = run.State == RunState.Stopping,
         };
         if (job.Progress is { } progress)
@@ -56,5 +58,7 @@ internal static class LongJobFormat
         Queue = message.Queue,
         Progress = message.HasProgress ? message.Progress : null,
         Message = message.Message,
+        Worker = message.Worker,
+        Log = message.Log,
     };
 }

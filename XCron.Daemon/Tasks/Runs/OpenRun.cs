@@ -95,6 +95,8 @@ internal sealed record OpenRun
 
     public RunMarks Marks { get; init; }
 
+    public bool HasOwnBody => Marks.HasFlag(RunMarks.OwnBody);
+
     /// <summary>Whether a due time opened the run, and neither a user nor the run of another task.</summary>
     public bool IsFromSchedule => !IsByHand && AfterRun.Length == 0;
 
@@ -258,5 +260,7 @@ internal sealed record OpenRun
         EndMs = nowMs,
         NodeId = Job?.NodeId ?? ClaimedBy.Node.Value,
         Message = Job?.Message ?? "",
+        Worker = Job?.Worker ?? "",
+        Log = Job?.Log ?? "",
     };
 }

@@ -29,6 +29,10 @@ internal sealed class OpenRuns : IEquatable<OpenRuns>
 
     public bool AreHeldByPause => Array.TrueForAll(_runs, static run => run.IsHeldBy(isPaused: true));
 
+    public bool HaveAllOwnBodies => Array.TrueForAll(_runs, static run => run.HasOwnBody);
+
+    public bool HasOwnBody => Array.Exists(_runs, static run => run.HasOwnBody);
+
     public bool HasFailure => Array.Exists(_runs, static run => run.Marks.HasFlag(RunMarks.HadFailed));
 
     public ReadOnlySpan<OpenRun> AsSpan() => _runs;

@@ -45,13 +45,18 @@ internal sealed class RunHistory : IEquatable<RunHistory>
 
         if (last.Message.Length > 0)
             last = last with { Message = Utf8Text.Cut(last.Message, messageBytes) };
+        if (last.Log.Length > 0)
+            last = last with { Log = "" };
         var earlierBefore = before._earlier;
-        if (run.IsFailure)
+        if (run.IsFailure || run.Status == RunStatus.Ok)
         {
-            // Only the latest failed run keeps its response. This is the last run or an earlier one.
-            if (last.Status != RunStatus.Failed)
-                earlierBefore = WithoutAnswers(earlierBefore);
-            last = last with { Answer = "" };
+            // Only the latest success and the latest failed run keep their responses. The run whose place this one
+            // takes is the last run or an earlier one.
+            var isOk = run.Status == RunStatus.Ok;
+            if (last.Status != (isOk ? RunStatus.Ok : RunStatus.Failed))
+                earlierBefore = WithoutAnswers(earlierBefore, isOk);
+            if (last.Answer.Length > 0 && (last.Status == RunStatus.Ok) == isOk)
+                last = last with { Answer = "" };
         }
 
         var kept = earlierBefore.AsSpan(0, LengthOf(earlierBefore, keptRuns - 2));
@@ -111,12 +116,13 @@ internal sealed class RunHistory : IEquatable<RunHistory>
         return runs;
     }
 
-    /// <summary>The newest run that succeeded or failed, if it failed. Dismissed runs do not count.</summary>
+    /// <summary>The newest run that succeeded or failed, if it failed. Not dismissed runs, or own bodies.</summary>
     public FinishedRun? FailureAtEnd()
     {
         var run = Last;
         var fields = new FieldReader(_earlier);
-        while (run is { Status: RunStatus.Skipped or RunStatus.Cancelled } or { IsDismissed: true })
+        while (run is { Status: RunStatus.Skipped or RunStatus.Cancelled } or { IsDismissed: true }
+            or { HasOwnBody: true })
             run = FinishedRunCodec.Read(ref fields, RunsField);
         return run is { Status: RunStatus.Failed } ? run : null;
     }
@@ -139,12 +145,14 @@ internal sealed class RunHistory : IEquatable<RunHistory>
 
     public override int GetHashCode() => HashCode.Combine(Last, _earlier.Length, ByHand);
 
-    private static byte[] WithoutAnswers(byte[] earlier)
+    private static byte[] WithoutAnswers(byte[] earlier, bool ofSuccesses)
     {
         var message = RunHistoryMessage.Parser.ParseFrom(earlier);
-        if (message.Runs.All(static run => run.Answer.Length == 0))
+        var answered = message.Runs
+            .Where(run => run.Answer.Length > 0 && (run.Status == (int)RunStatus.Ok) == ofSuccesses).ToList();
+        if (answered.Count == 0)
             return earlier;
-        foreach (var run in message.Runs)
+        foreach (var run in answered)
             run.Answer = "";
         return message.ToByteArray();
     }

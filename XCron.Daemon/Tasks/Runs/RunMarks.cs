@@ -17,13 +17,16 @@ internal enum RunMarks
 
     /// <summary>The run has used up its attempts, and gets more. It is still open, or was cancelled.</summary>
     HadFailed = 4,
+
+    /// <summary>The run is no work of the schedule. See <see cref="OwnBodies"/>. A success keeps this mark.</summary>
+    OwnBody = 8,
 }
 
 internal static class StoredMarks
 {
     /// <exception cref="InvalidDataException">The number is of a newer version.</exception>
     public static RunMarks Read(long stored) =>
-        stored is >= 0 and <= (int)(RunMarks.Dismissed | RunMarks.Extra | RunMarks.HadFailed)
+        stored is >= 0 and <= (int)(RunMarks.Dismissed | RunMarks.Extra | RunMarks.HadFailed | RunMarks.OwnBody)
             ? (RunMarks)stored
             : throw new InvalidDataException($"This version does not know the marks {stored} of a run.");
 }

@@ -63,6 +63,8 @@ internal static class RecordCodec
         fields.Number(TaskRecordMessage.ForgottenMsFieldNumber, record.ForgottenMs);
         for (var index = 0; index < record.Taken?.Ranges.Count; index++)
             fields.PresentBytes(TaskRecordMessage.TakenTimesFieldNumber, record.Taken.Ranges[index].ToByteArray());
+        foreach (var own in record.OwnBodies is null ? [] : record.OwnBodies.All.AsSpan())
+            Write(ref fields, TaskRecordMessage.OwnBodiesFieldNumber, own);
         fields.End(start);
         return fields.Length;
     }
@@ -127,6 +129,7 @@ internal static class RecordCodec
                 : null,
             ForgottenMs = fields.Number(TaskRecordMessage.ForgottenMsFieldNumber),
             Taken = ReadTaken(ref fields),
+            OwnBodies = ReadOwnBodies(ref fields),
         };
         fields.RequireEnd("a task");
         return record;
@@ -236,6 +239,32 @@ internal static class RecordCodec
         while (fields.Has(TaskRecordMessage.TakenTimesFieldNumber))
             (ranges ??= []).Add(TimeRange.Parser.ParseFrom(fields.Bytes(TaskRecordMessage.TakenTimesFieldNumber)));
         return ranges is null ? null : new TakenTimes([.. ranges]);
+    }
+
+    private static void Write(ref FieldWriter fields, int field, OwnBody own)
+    {
+        var start = fields.Begin(field);
+        fields.Number(OwnBodyMessage.ScheduledMsFieldNumber, own.ScheduledMs);
+        fields.Bytes(OwnBodyMessage.BodyFieldNumber, own.Body.Span);
+        if (own.Failure is { } failure)
+            FinishedRunCodec.Write(ref fields, OwnBodyMessage.FailureFieldNumber, failure);
+        fields.End(start);
+    }
+
+    private static OwnBodies? ReadOwnBodies(ref FieldReader outer)
+    {
+        List<OwnBody>? all = null;
+        while (outer.Has(TaskRecordMessage.OwnBodiesFieldNumber))
+        {
+            var fields = new FieldReader(outer.Bytes(TaskRecordMessage.OwnBodiesFieldNumber));
+            (all ??= []).Add(new OwnBody(
+                fields.Number(OwnBodyMessage.ScheduledMsFieldNumber),
+                ByteString.CopyFrom(fields.Bytes(OwnBodyMessage.BodyFieldNumber)),
+                FinishedRunCodec.Read(ref fields, OwnBodyMessage.FailureFieldNumber)));
+            fields.RequireEnd("the body of a run");
+        }
+
+        return all is null ? null : new OwnBodies([.. all]);
     }
 
     private static OpenRuns? ReadRuns(ref FieldReader fields, TaskId id, OpenRun? first)

@@ -73,8 +73,8 @@ internal sealed record TaskRecord
     public CalendarPlan? Plan { get; init; }
 
     /// <summary>
-    /// The <see cref="OpenFailure"/> if the history does not show it, because that run is forgotten or open again, or
-    /// an earlier time has a newer result. Otherwise null.
+    /// The <see cref="ScheduledFailure"/> if the history does not show it, because that run is forgotten or open again,
+    /// an earlier time has a newer result, or its row has lost its log. Otherwise null.
     /// </summary>
     public FinishedRun? KeptFailure { get; init; }
 
@@ -88,7 +88,14 @@ internal sealed record TaskRecord
     public TakenTimes? Taken
     {
         get => _rare?.Taken;
-        init => _rare = RareFields.Of(Pause, value);
+        init => _rare = RareFields.Of(Pause, value, OwnBodies);
+    }
+
+    /// <summary>Null unless runTask has given a run a body of its own.</summary>
+    public OwnBodies? OwnBodies
+    {
+        get => _rare?.OwnBodies;
+        init => _rare = RareFields.Of(Pause, Taken, value);
     }
 
     /// <summary>Null unless the task is watched.</summary>
@@ -98,7 +105,7 @@ internal sealed record TaskRecord
     public PauseMessage? Pause
     {
         get => _rare?.Pause;
-        init => _rare = RareFields.Of(value, Taken);
+        init => _rare = RareFields.Of(value, Taken, OwnBodies);
     }
 
     /// <summary>
@@ -118,7 +125,7 @@ internal sealed record TaskRecord
     public bool IsInOrder => Ledger is not null && EncodedDefinition.IsInOrder(Definition);
 
     /// <summary>Whether the run is for a debt of a task in order, and so is retried until it succeeds.</summary>
-    public bool Insists(OpenRun run) => IsInOrder && Ledger!.Owes(run.ScheduledMs);
+    public bool Insists(OpenRun run) => IsInOrder && !run.HasOwnBody && Ledger!.Owes(run.ScheduledMs);
 
     /// <summary>Whether a due time gets no run, because it was dismissed while the task was in order.</summary>
     public bool Skips(long timeMs) =>
@@ -153,7 +160,7 @@ internal sealed record TaskRecord
     {
         Runs: null, History: null, QueuedDueMs: 0, ExpireAtMs: 0, RunSequence: 0, RunCount: 0, FailCount: 0,
         MissedCount: 0, Links: null, Plan: null, KeptFailure: null, HasForgotten: false, Ledger: null, Pause: null,
-        ForgottenMs: 0, Taken: null,
+        ForgottenMs: 0, Taken: null, OwnBodies: null,
     };
 
     /// <summary>Whether the task is finished and will be removed.</summary>
@@ -165,6 +172,12 @@ internal sealed record TaskRecord
         || (other is not null && TaskFrame.ToBytes(this).AsSpan().SequenceEqual(TaskFrame.ToBytes(other)));
 
     public override int GetHashCode() => HashCode.Combine(Id, Revision);
+
+    /// <summary>The body that an open run sends in place of the task's, or null.</summary>
+    public ReadOnlyMemory<byte>? BodyOf(OpenRun run) =>
+        run.HasOwnBody ? OwnBodies!.Find(run.ScheduledMs)!.Body.Memory
+        : run.Body is { } kept ? kept
+        : default(ReadOnlyMemory<byte>?);
 
     public bool HasFollower(TaskId task) => Followers.BinarySearch(task) >= 0;
 
@@ -214,10 +227,18 @@ internal sealed record TaskRecord
         || (IsFollower && IsInOrder);
 
     /// <summary>The failed run that makes the task a failing one, or null. See <c>FailureRules</c>.</summary>
-    public FinishedRun? OpenFailure => HasAnyFailure ? KeptFailure ?? History?.FailureAtEnd() : null;
+    public FinishedRun? OpenFailure => ScheduledFailure ?? OwnBodies?.LatestFailure;
+
+    /// <summary>The open failure among the runs that send the task's body, or null.</summary>
+    public FinishedRun? ScheduledFailure => HasAnyFailure ? KeptFailure ?? History?.FailureAtEnd() : null;
+
+    /// <summary>Whether runTask can give a run a body. All runs of a one-time task do the same work.</summary>
+    public bool TakesOwnBodies =>
+        EncodedDefinition.Decode(Definition) is { Type: TaskType.Periodic, Method: not "GET" };
 
     /// <summary>False spares most tasks a look at their history.</summary>
-    public bool HasAnyFailure => FailCount != 0 || Runs is { HasFailure: true };
+    public bool HasAnyFailure =>
+        FailCount != 0 || Runs is { HasFailure: true } || OwnBodies?.LatestFailure is not null;
 
     /// <summary>Whether the schedule has yet to use this time. A paused task does that after its resume.</summary>
     public bool IsStillDue(long timeMs) =>
@@ -281,8 +302,12 @@ internal sealed record TaskRecord
         {
             bytes += ObjectBytes + (run.Body?.Length ?? 0) + BytesOf(run.LastAttempt) + BytesOf(run.DecidingAttempt)
                 + (run.Job is { } job ? ObjectBytes + job.Secrets.Length + (sizeof(char) * job.Message.Length) : 0)
-                + (sizeof(char) * (run.Job?.Address.Length ?? 0));
+                + (sizeof(char) * (run.Job is { } named ? named.Address.Length + named.Worker.Length : 0))
+                + (sizeof(char) * (run.Job?.Log.Length ?? 0));
         }
+
+        foreach (var own in OwnBodies is null ? [] : OwnBodies.All.AsSpan())
+            bytes += ObjectBytes + own.Body.Length + BytesOf(own.Failure);
 
         return bytes;
 
@@ -290,7 +315,8 @@ internal sealed record TaskRecord
             run is null
                 ? 0
                 : ObjectBytes + (sizeof(char) * (run.Error.Length + run.Answer.Length + run.Message.Length))
-                    + (sizeof(char) * run.Address.Length) + BytesOf(run.DecidingAttempt);
+                    + (sizeof(char) * (run.Address.Length + run.Worker.Length + run.Log.Length))
+                    + BytesOf(run.DecidingAttempt);
     }
 
     private long EndOrSweepMs() =>
@@ -298,10 +324,10 @@ internal sealed record TaskRecord
         : IsNeverSwept ? 0
         : ExpireAtMs;
 
-    private sealed record RareFields(PauseMessage? Pause, TakenTimes? Taken)
+    private sealed record RareFields(PauseMessage? Pause, TakenTimes? Taken, OwnBodies? OwnBodies)
     {
-        public static RareFields? Of(PauseMessage? pause, TakenTimes? taken) =>
-            pause is null && taken is null ? null : new(pause, taken);
+        public static RareFields? Of(PauseMessage? pause, TakenTimes? taken, OwnBodies? ownBodies) =>
+            pause is null && taken is null && ownBodies is null ? null : new(pause, taken, ownBodies);
     }
 }
 

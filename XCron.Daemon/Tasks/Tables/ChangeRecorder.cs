@@ -1,6 +1,7 @@
 using Google.Protobuf;
 using XCron.Daemon.Tasks.Encodings;
 using XCron.Daemon.Tasks.Rules;
+using XCron.Daemon.Tasks.Runs;
 using XCron.Daemon.Tasks.Store;
 using XCron.Proto.Tasks;
 
@@ -60,6 +61,17 @@ internal sealed class ChangeRecorder(Journal journal)
     /// <param name="details">The fields that only this action has.</param>
     public void Note(ChangeAction action, TaskRecord task, ChangeEntry? details = null) =>
         Note(action, task, details, formerDefinition: null);
+
+    /// <param name="task">Before the change.</param>
+    /// <param name="run">A manual run.</param>
+    /// <param name="body">Its own, or empty.</param>
+    public void NoteRun(TaskRecord task, OpenRun run, ByteString body)
+    {
+        var entry = new ChangeEntry { RunSequence = run.Sequence, ScheduledMs = run.ScheduledMs };
+        if (!body.IsEmpty)
+            DefinitionChanges.Describe(entry, null, new TaskDefinition { Body = body }.ToByteArray());
+        Note(ChangeAction.Run, task, entry);
+    }
 
     public void NoteUpdate(TaskRecord before, TaskRecord after) =>
         Note(ChangeAction.Update, after, null, before.Definition);

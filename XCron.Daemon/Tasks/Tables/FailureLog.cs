@@ -222,7 +222,8 @@ internal sealed class FailureLog : IFailedRuns
         {
             TaskId = task.Id.Value,
             Definition = shown.ToByteString(),
-            Run = FinishedRunCodec.MessageOf(run with { Answer = "", Message = "", Secrets = ByteString.Empty }),
+            Run = FinishedRunCodec.MessageOf(
+                run with { Answer = "", Message = "", Log = "", Secrets = ByteString.Empty }),
         };
         lock (_lock)
         {

@@ -93,7 +93,7 @@ internal sealed class IncidentTable
     /// <summary>A run of the task was made and is over.</summary>
     /// <param name="task">The task after it.</param>
     /// <param name="run">The result. A failed run is not retried.</param>
-    /// <param name="wasFailing">Whether the run before it failed too.</param>
+    /// <param name="wasFailing">Whether the run before it failed too. Never for one with its own body.</param>
     /// <param name="version">That of the cluster.</param>
     public void RunEnded(TaskRecord task, FinishedRun run, bool wasFailing, ClusterVersion version)
     {
@@ -104,11 +104,11 @@ internal sealed class IncidentTable
             return;
         lock (_lock)
         {
-            if (FailsQuietly(task))
+            if (run.Status == RunStatus.Ok)
+                End(key, run.EndMs, isNews: run.HasOwnBody || !FailsQuietly(task));
+            else if (FailsQuietly(task))
                 End(key, run.EndMs, isNews: false);
-            else if (run.Status == RunStatus.Ok)
-                End(key, run.EndMs, isNews: true);
-            else
+            else if (run.HasOwnBody || task.Ledger is not { Terms.OnlyLatest: true })
                 Fail(key, task, run, wasFailing, version);
         }
     }
@@ -138,9 +138,9 @@ internal sealed class IncidentTable
             {
                 End(key, nowMs, isNews: false);
             }
-            else if (after.OpenFailure is { } failure)
+            else if (AlertedFailureOf(after) is { } failure)
             {
-                if (failure.Sequence != before.OpenFailure?.Sequence)
+                if (failure.Sequence != AlertedFailureOf(before)?.Sequence)
                     Put(Describe(_incidents[opened].Clone(), failure, version));
             }
             else if (before.HasFailed)
@@ -270,9 +270,12 @@ internal sealed class IncidentTable
         return new ApplyResult(ResultCode.Ok);
     }
 
-    /// <summary>Whether a failure alone sends no alert.</summary>
-    public static bool FailsQuietly(TaskRecord task) =>
-        EncodedDefinition.IsWithoutAlert(task.Definition) || task.Ledger is { Terms.OnlyLatest: true };
+    /// <summary>Whether a failure alone sends no alert. No later run makes up for one with its own body.</summary>
+    public static bool FailsQuietly(TaskRecord task) => EncodedDefinition.IsWithoutAlert(task.Definition)
+        || task is { Ledger.Terms.OnlyLatest: true, OwnBodies: null or { LatestFailure: null } };
+
+    private static FinishedRun? AlertedFailureOf(TaskRecord task) =>
+        task.Ledger is { Terms.OnlyLatest: true } ? task.OwnBodies?.LatestFailure : task.OpenFailure;
 
     private static (IncidentKind, ulong) KeyOf(TaskId id) => (IncidentKind.TaskFailing, (ulong)id.Value);
 
@@ -318,8 +321,9 @@ internal sealed class IncidentTable
         var wasOpen = _open.ContainsKey(key);
         var incident = Describe(Take(key, task, run.EndMs, wasFailing), run, version);
 
-        // The last message may have said that xcron is still trying, and now a person is needed.
-        if (wasOpen && task.IsInOrder)
+        // The last message may have said that xcron is still trying, and now a person is needed. Or it was about
+        // other work, because one of the two runs has its own body.
+        if (wasOpen && (task.IsInOrder || (!wasFailing && task.OwnBodies is not null)))
             (incident.Renewed, incident.RenewedMs) = (++_news, run.EndMs);
         incident.Count++;
         incident.Final = incident.IsOfTask() && task.IsFinished;

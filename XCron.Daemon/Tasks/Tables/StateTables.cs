@@ -145,8 +145,8 @@ internal sealed class StateTables(StateObservers observers, TaskIdSequence ids) 
         if (!ended.IsEmpty)
             TellEnded(before, after, ended, owed, corrected);
         if (OrderRules.FindFailure(before, after) is { } failure)
-            Incidents.KeepsFailing(after, failure, before.HasFailed, Version);
-        else if (before.HasAnyFailure && (ended.IsEmpty || ended[0].IsDismissed)
+            Incidents.KeepsFailing(after, failure, before.ScheduledFailure is not null, Version);
+        else if (before.HasAnyFailure && (ended.IsEmpty || ended[0].IsDismissed || after.OwnBodies is not null)
             && Version.Has(Rule.IncidentsFollowTasks))
             Incidents.FailureChanged(before, after, Changes.TimeMs, Version);
         TellDebts(before, after);
@@ -239,12 +239,11 @@ internal sealed class StateTables(StateObservers observers, TaskIdSequence ids) 
             observers.EndWithdrawn(after.Id, corrected.Sequence);
         foreach (var run in ended)
         {
-            Incidents.RunEnded(after, run, before.HasFailed, Version);
+            Incidents.RunEnded(after, run, !run.HasOwnBody && before.ScheduledFailure is not null, Version);
             Failures.RunEnded(before, run, Version);
             observers.RunEnded(before, run);
 
-            // In order, a dismissal ends a run that would have gone on. That is no failure for followers.
-            if (!after.Followers.IsEmpty && !(run is { IsDismissed: true, Sequence: not 0 } && after.IsInOrder))
+            if (!after.Followers.IsEmpty && ConcernsFollowers(after, run))
                 Chains.RunEnded(after.Id, run, hadFailed, DebtRules.DeadlineOf(owed, run, after.NextDueMs));
             if (run.Status == RunStatus.Skipped && after is { Ledger.SkipUntilMs: not 0, IsInOrder: false })
                 Chains.TimesMissed(before, run);
@@ -261,6 +260,14 @@ internal sealed class StateTables(StateObservers observers, TaskIdSequence ids) 
         return account.Times.Where(timeMs => account.At(timeMs) is { Standing: Standing.NotOwed, Latest: not null })
             .ToList().Aggregate(after, (task, timeMs) => Dismiss(task, timeMs, timeMs));
     }
+
+    /// <summary>
+    /// In order, a dismissal ends a run that would have gone on, which is no failure for followers. A run with its own
+    /// body does only a part of the work, unless the task has no other runs than manual ones.
+    /// </summary>
+    private static bool ConcernsFollowers(TaskRecord task, FinishedRun run) =>
+        !(run is { IsDismissed: true, Sequence: not 0 } && task.IsInOrder)
+        && (!run.HasOwnBody || EncodedDefinition.FormatOf(task.Definition) == "@manual");
 
     /// <summary>All that <see cref="Order"/> reads of another task, beside its definition.</summary>
     private static (bool, long, long?, TaskId, int) HoldingOf(TaskRecord task) => (
