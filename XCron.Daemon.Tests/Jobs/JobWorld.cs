@@ -34,7 +34,8 @@ internal sealed class JobWorld : IDisposable
     private ulong _nodes;
 
     public JobWorld(
-        ClusterVersion version = ClusterVersions.Newest, int maxRequestBytes = ApiSettings.DefaultMaxRequestBytes)
+        ClusterVersion version = ClusterVersions.Newest, int maxRequestBytes = ApiSettings.DefaultMaxRequestBytes,
+        Func<ApiParts, ApiParts>? adapt = null)
     {
         _log = new MemoryLog(version);
         _replica = new MemoryReplica(_log);
@@ -42,6 +43,7 @@ internal sealed class JobWorld : IDisposable
         _runs = new RecentRuns(_replica.Tasks) { Time = Clock };
         _replica.Observe(_runs);
         var parts = new ApiHost(maxRequestBytes).Parts;
+        parts = adapt?.Invoke(parts) ?? parts;
         _api = new ApiEndpoints(parts with
         {
             State = parts.State with

@@ -82,6 +82,8 @@ internal static class RandomJobs
             Status = (ReportStatus)random.Next(1, 4),
             Progress = random.Next(3) / 2.0,
             Message = "第 \"1\" 批",
+            Worker = "机器-\"1\"",
+            Log = "at Settle()\n\t\0第 2 行",
             NowMs = nowMs,
             ExpireAtMs = nowMs,
         };

@@ -71,11 +71,13 @@ internal sealed class RichCommands(int seed, SchedulerState state)
             update.Definition = WithOptions(update.Definition, random);
         if (command.Run is { } run)
             run.Waits = random.Next(2) == 0;
+        if (command.Run is { ScheduledMs: 0, Again: "" } extra && extra.NowMs % 2 == 0)
+            extra.Body = ByteString.CopyFromUtf8("{\"商户\":\n7}");
         if (command.SetQueue is { } queue && random.Next(4) == 0)
             queue.Paused = true;
         foreach (var attempt in command.Finish?.Attempts ?? [])
         {
-            attempt.Answer = attempt.Outcome == AttemptOutcome.Failed ? "<p>\"忙\" 😀\0\n" : "";
+            attempt.Answer = attempt.Outcome == AttemptOutcome.Failed ? "<p>\"忙\" 😀\0\n" : "done";
             attempt.Work = attempt.Outcome == AttemptOutcome.Failed ? 1 + (Math.Abs(attempt.HttpStatus) % 4) : 0;
             attempt.Address = attempt.Outcome == AttemptOutcome.Failed ? "fd00::1" : "";
             attempt.HungUp = attempt.HttpStatus % 3 == 0;

@@ -79,11 +79,14 @@ internal sealed class TaskAlert
         : Backlog is { } backlog ? CommandFor(backlog)
         : Cause is { } cause ? CommandFor(cause)
         : IsOutstanding ? ""
-        : CommandFor(_account!.NextRepair);
+        : CommandFor(TimeOfOwnBody ?? _account!.NextRepair);
 
     private string Error { get; }
 
     private bool IsOutstanding => _incident.Kind == IncidentKind.RunsOutstanding;
+
+    /// <summary>Null unless the failed run had a body of its own.</summary>
+    private TimeAccount? TimeOfOwnBody => _account?.OfRun(RunSequence) is { HasOwnBody: true } time ? time : null;
 
     private bool IsChinese => _options.Language == Language.Chinese;
 
@@ -145,7 +148,7 @@ internal sealed class TaskAlert
         DebtCause.Late => "xcron status",
         DebtCause.EarlierRun or DebtCause.Needs or DebtCause.Running or DebtCause.Retrying => $"xcron get {Target}",
         DebtCause.Failed or DebtCause.Skipped or DebtCause.Cancelled =>
-            CommandFor(_account!.NextRepair ?? _account.At(_incident.ScheduledMs)),
+            CommandFor(_account!.NextRepair is { HasOwnBody: false } next ? next : _account.At(_incident.ScheduledMs)),
     };
 
     /// <summary>The command names its time, so it means the same whenever somebody types it.</summary>
@@ -180,6 +183,7 @@ internal sealed class TaskAlert
         var attempts = _incident.Attempts == 1 ? "1 attempt" : $"{_incident.Attempts} attempts";
         var due = DebtCauses.Format(_incident.ScheduledMs, Zone);
         return often + error + Say($" ({attempts}, due {due}).", $"（尝试 {_incident.Attempts} 次，计划时间 {due}）。")
+            + (TimeOfOwnBody is null ? "" : Say(" It was an extra run with its own body.", "这是一次自带请求体的额外执行。"))
             + WorkAndAnswer() + (isOver ? Say(" It succeeds again.", "现已恢复。") + StillOpen() : "");
     }
 

@@ -45,7 +45,7 @@ internal sealed partial class ExtremeUser(JobWorld world, int seed, int maxReque
             8 => PostAsync(Any("pauseTask", "deleteTask", "deleteTask"), key),
             9 => PostAsync("resumeTask", key),
             10 => PostAsync("changeTasks", $"\"action\":\"{Any("pause", "resume", "resume")}\",\"type\":{Any(1, 2)}"),
-            11 => PostAsync("runTask", Any(key, $"{key},\"scheduled_time\":\"{Any(Times)}\"")),
+            11 => PostAsync("runTask", key + RunFields()),
             12 => PostAsync("dismissRun", $"{key},\"{Any("until", "scheduled_time")}\":\"{Any(Times)}\""),
             < 16 => RepairAsync(key, new TaskAccount(task!)),
             < 18 => ChangeServiceAsync(),
@@ -152,6 +152,10 @@ internal sealed partial class ExtremeUser(JobWorld world, int seed, int maxReque
         return $"{{{string.Join(',', entries)}}}";
     }
 
+    private string RunFields() => Any(
+        "", $",\"scheduled_time\":\"{Any(Times)}\"", $",\"body\":{Json()}",
+        $",\"text\":{Quote(Text(Any(0, 5, 490, 10_000)))}");
+
     private async Task ApplyAsync()
     {
         var tasks = Enumerable.Range(0, Any(0, 2, 22)).Select(number =>
@@ -205,6 +209,7 @@ internal sealed partial class ExtremeUser(JobWorld world, int seed, int maxReque
             return;
         var message = Quote(Any(Text(Any(100, 1024, 2000)), Repeat(Any(jobs).Token!, 30)));
         var more = $",\"message\":{message},\"progress\":{Any("0", "1", "1e-300", "0.9999999")}";
+        more += $",\"worker\":{Quote(Text(Any(5, 200)))},\"log\":{Quote(Text(Any(0, 20, 9000)))}";
         if ((await world.ReportAsync(Any(jobs), Any("ok", "failed", "failed", "running"), more)).Code == 0)
             Accepted.Add("reportRun");
     }

@@ -37,11 +37,19 @@ internal sealed class TaskAccount(TaskRecord task, IFailedRuns? listed = null)
     public IEnumerable<TimeAccount> Unsettled => Times.Select(At).Where(static time => time.IsUnsettled)
         .DistinctBy(static time => time.ScheduledMs);
 
-    /// <summary>The latest failed time that is not settled, also during its retry; null for none.</summary>
-    public TimeAccount? NextRepair => task.HasAnyFailure
-        ? Times.Reverse().Select(At).FirstOrDefault(static time =>
-            time is { HasFailed: true, IsUnsettled: true, IsBodyForgotten: false })
-        : null;
+    /// <summary>
+    /// The latest failed time that is not settled, also during its retry; null for none. Runs with their own body come
+    /// after those of the schedule.
+    /// </summary>
+    public TimeAccount? NextRepair
+    {
+        get
+        {
+            var failed = (task.HasAnyFailure ? Times : []).Reverse().Select(At)
+                .Where(static time => time is { HasFailed: true, IsUnsettled: true, IsBodyForgotten: false });
+            return (task.OwnBodies is null ? failed : failed.OrderBy(static time => time.HasOwnBody)).FirstOrDefault();
+        }
+    }
 
     /// <summary>The debts whose deadline has passed, oldest first.</summary>
     public IEnumerable<Debt> Outstanding => task.Ledger?.Outstanding ?? [];

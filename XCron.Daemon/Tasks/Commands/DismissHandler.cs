@@ -135,6 +135,15 @@ internal static class DismissHandler
         var others = times.Count(time => time is { Debt: null, Standing: not Standing.Dismissed }
             && (time.Latest is not null || time.IsUnsettled) && time.ScheduledMs > account.OlderDebts.UntilMs);
         (firstMs, lastMs) = account.IsOneTime ? (0, long.MaxValue) : (firstMs, times[^1].ScheduledMs);
-        return (tables.Dismiss(after, firstMs, lastMs), others);
+
+        // With only_latest, one time stands for others, but not for those of runs with their own body.
+        foreach (var own in times.Where(time =>
+            time.HasOwnBody && command.UntilMs == 0 && time.ScheduledMs != command.ScheduledMs))
+        {
+            after = firstMs < own.ScheduledMs ? tables.Dismiss(after, firstMs, own.ScheduledMs - 1) : after;
+            firstMs = own.ScheduledMs + 1;
+        }
+
+        return (firstMs <= lastMs ? tables.Dismiss(after, firstMs, lastMs) : after, others);
     }
 }

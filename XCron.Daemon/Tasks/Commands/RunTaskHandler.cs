@@ -37,6 +37,9 @@ internal static class RunTaskHandler
         var former = runs.Find(run => RunId.Format(record.Id, run.Sequence) == command.Again);
         if (command.Again.Length > 0 && former is null)
         {
+            if (RunId.Parse(command.Again) is { } id && id.Task == record.Id
+                && account.OfRun(id.Sequence) is { IsBodyForgotten: true })
+                return new ApplyResult(ResultCode.BodyForgotten);
             if (command.UnrepeatedAt == 0)
                 return new ApplyResult(ResultCode.UnknownRun);
 
