@@ -30,18 +30,18 @@ internal sealed class OpenApiTests
 
     private const string Job =
         "secrets! revoked in_doubt timeout! heartbeat node accept_time heartbeat_time queue progress message stopping "
-        + "address";
+        + "address worker log";
 
     private const string FinishedRun =
         "run_sequence scheduled_time attempt status! http_status error response start_time end_time node secrets "
         + "after_run_id message hung_up work progress_millionths deciding_attempt missed missed_until url_changed"
-        + Marks + " address";
+        + Marks + " address worker log";
 
-    private const string Marks = " dismissed extra had_failed";
+    private const string Marks = " dismissed extra own_body had_failed";
 
     private const string DecidingAttempt =
         "run_sequence scheduled_time attempt status! http_status error response start_time end_time node message work "
-        + "progress_millionths address";
+        + "progress_millionths address worker";
 
     private static readonly (string Name, string Method, string Fields, int[] Codes)[] Contract =
     [
@@ -81,7 +81,7 @@ internal sealed class OpenApiTests
                 + Within("queues", "name! max_concurrent max_per_second paused")
                 + Within("calendars", "name! weekdays off on through holiday_cn").TrimEnd(),
             [1001, 1002, 1003, 1005, 1010, 1011, 1020, 1040, 1041, 1050, 1051, 1052]),
-        ("runTask", "post", "task_id name scheduled_time again note", [1030, 1040, 1041, 1050, 1051, 1052]),
+        ("runTask", "post", "task_id name scheduled_time again body text note", [1030, 1040, 1041, 1050, 1051, 1052]),
         (
             "listRuns",
             "get",
@@ -93,7 +93,7 @@ internal sealed class OpenApiTests
             "since until ended_since url_prefix queue error run_ids set same_id note",
             [1040, 1041, 1050, 1051, 1052]),
         ("dismissRun", "post", "task_id name scheduled_time until skip note", [1030, 1040, 1041, 1050, 1051, 1052]),
-        ("reportRun", "post", "token! status! progress message retry", [1030, 1040, 1041, 1050, 1051, 1052]),
+        ("reportRun", "post", "token! status! progress message worker log retry", [1030, 1040, 1041, 1050, 1051, 1052]),
         ("retryRun", "post", "run_id attempt task_id name scheduled_time unless_settled dry_run note",
             [1030, 1040, 1041, 1050, 1051, 1052]),
         ("cancelRun", "post", "run_id! note", [1030, 1040, 1041, 1050, 1051, 1052]),
@@ -129,6 +129,8 @@ internal sealed class OpenApiTests
             Within("calendar_plan", "calendar_hash used_mark used_time queued_mark start_time first_mark") +
             "expect_text stored_values replace taken_times " + Within("taken_times", "first_time! last_time!") +
             "has_forgotten forgotten_until open_failure " + Within("open_failure", FinishedRun) +
+            "own_bodies " + Within("own_bodies", "scheduled_time! body_text! failure") +
+            Within("own_bodies.failure", FinishedRun) + Within("own_bodies.failure.deciding_attempt", DecidingAttempt) +
             "ledger debts " + Within("debts", "scheduled_time! deadline! state status work") +
             Within(
                 "ledger",

@@ -1,11 +1,14 @@
 using System.Net;
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using Google.Protobuf;
 using XCron.Daemon.Alerts;
 using XCron.Daemon.Contract;
 using XCron.Daemon.Operations;
 using XCron.Daemon.Tasks;
+using XCron.Daemon.Tasks.Commands;
 using XCron.Daemon.Tasks.Runs;
+using XCron.Proto.Tasks;
 using static XCron.Daemon.Tests.Jobs.DebtWorld;
 
 namespace XCron.Daemon.Tests.Jobs;
@@ -139,6 +142,40 @@ internal sealed class OwnBodyTests : IDisposable
         Assert.That(await OpenFailureAsync(), Is.EqualTo(_world.Calls[0].RunId));
         Assert.That(_world.CallsOf("check"), Is.Empty);
         Assert.That(_world.CallsOf("always").Select(static call => call.Time).Distinct(), Is.EqualTo([At(10)]));
+    }
+
+    [Test]
+    public async Task For_a_manual_task_it_starts_the_followers()
+    {
+        await _world.CreateAsync("job", "@daily");
+        await _world.CreateAsync("check", "@after job");
+        var task = _world.Tasks.FindByName("job")!;
+        var manual = new TaskDefinition(TaskDefinition.Parser.ParseFrom(task.Definition)) { Format = "@manual" };
+        await _world.Proposer.ProposeAsync(TaskCommands.EncodeUpdate(
+            new() { TaskId = task.Id.Value, Revision = task.Revision, Definition = manual.ToByteString() }));
+
+        var own = await RunAsync(Seven);
+        await _world.PassAsync(1);
+
+        Assert.That(
+            _world.CallsOf("check").Select(static call => (call.AfterRunId, call.Body)),
+            Is.EqualTo([(own.RunId, Whole)]));
+    }
+
+    [Test]
+    public async Task One_that_has_missed_its_deadline_is_made_up_for_with_its_body()
+    {
+        await _world.DoAsync("setQueue", """{"name": "pay", "paused": true}""");
+        await _world.CreateAsync("job", "@daily", """ "queue": "pay", "deadline": 1 """);
+        await _world.OnJobAsync("runTask", $"\"body\": {Seven}");
+        await _world.PassAsync(3);
+        await _world.DoAsync("setQueue", """{"name": "pay", "paused": false}""");
+        await _world.PassAsync(1);
+        Assert.That(await _world.StatusesAsync("job"), Is.EqualTo("skipped"));
+
+        await _world.OnJobAsync("retryRun", $"\"scheduled_time\": \"{At(0)}\"");
+
+        Assert.That(Bodies, Is.EqualTo([Seven]));
     }
 
     [Test]
