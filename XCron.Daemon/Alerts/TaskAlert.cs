@@ -183,7 +183,7 @@ internal sealed class TaskAlert
         var attempts = _incident.Attempts == 1 ? "1 attempt" : $"{_incident.Attempts} attempts";
         var due = DebtCauses.Format(_incident.ScheduledMs, Zone);
         return often + error + Say($" ({attempts}, due {due}).", $"（尝试 {_incident.Attempts} 次，计划时间 {due}）。")
-            + (TimeOfOwnBody is null ? "" : Say(" It was an extra run with its own body.", "这是一次自带请求体的额外执行。"))
+            + (TimeOfOwnBody is null ? "" : Say(" The run had its own body.", "这次执行自带请求体。"))
             + WorkAndAnswer() + (isOver ? Say(" It succeeds again.", "现已恢复。") + StillOpen() : "");
     }
 
