@@ -45,6 +45,32 @@ internal sealed class ExpectedResponseTests
         }));
     }
 
+    [TestCase("OK", "Content-Length: 6\r\n\r\n\tOK \r\n", "")]
+    [TestCase("库", "Content-Type: a/b; charset=gbk\r\n\r\n\u00BF\u00E2", "")]
+    [TestCase("", "Content-Length: 0\r\n\r\n", "")]
+    [TestCase("OK", "\r\nNOT OK", "the response is \"NOT OK\"; expected \"OK\"")]
+    [TestCase("OK", "\r\nok", "the response is \"ok\"; expected \"OK\"")]
+    [TestCase("OK", "\r\ntoken-of-a-header", "the response is \"***\"; expected \"OK\"")]
+    [TestCase("OK", "Content-Length: 0\r\n\r\n", "the response is empty; expected \"OK\"")]
+    [TestCase("OK", "Content-Length: 1\r\n\r\nO", "the response is \"O\"; expected \"OK\"")]
+    public async Task A_text_must_be_the_whole_response(string text, string rest, string error, CancellationToken token)
+    {
+        var answer = await AnswerAsync($"\"{text}\"", $"200 OK\r\n{rest}", token);
+
+        Assert.That((answer.IsOk, answer.Error, answer.IsFinal), Is.EqualTo((error.Length == 0, error, false)));
+    }
+
+    [TestCase("\r\nO", "is cut off")]
+    [TestCase("Content-Length: 9\r\n\r\nOK", "is cut off")]
+    [TestCase("Content-Encoding: zstd\r\n\r\n(\u00B5/\u00FD", "is compressed")]
+    public async Task A_text_that_cannot_be_judged_ends_the_run(string rest, string why, CancellationToken token)
+    {
+        var answer = await AnswerAsync("\"OK\"", $"200 OK\r\n{rest}", token);
+
+        Assert.That(answer.Error, Does.StartWith($"may have been sent: the response {why}"));
+        Assert.That((answer.IsOk, answer.IsFinal), Is.EqualTo((false, true)));
+    }
+
     [TestCase("200 OK\r\nContent-Type: a/b; charset=gbk\r\n\r\n{\"a\":\"\u00BF\u00E2\"}", "")]
     [TestCase("200 OK\r\n\r\n\u00EF\u00BB\u00BF{\"a\":\"\\u5E93\"}", "")]
     [TestCase("200 OK\r\n\r\n{\"a\":\"\\u5E93\",\"undeclared\":\"\u00BF\u00E2\"}", "")]

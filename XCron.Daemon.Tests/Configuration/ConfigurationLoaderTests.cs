@@ -43,6 +43,23 @@ internal sealed class ConfigurationLoaderTests
         }
     }
 
+    [TestCase("https://logs.test/s?q={run_id}&job={name}#(from:{from},to:{to})", true)]
+    [TestCase("http://grafana.test:3000/explore?left={\"expr\":\"{app=\"pay\"}|=`{run_id}`\"}", true)]
+    [TestCase("https://logs.test/?q={runId}", false)]
+    [TestCase("https://{name}.logs.test/", false)]
+    [TestCase("https://me:secret@logs.test/", false)]
+    [TestCase("https://logs.test/?q=a {name}", false)]
+    [TestCase("javascript:alert({name})", false)]
+    public void A_log_url_is_a_web_address_with_known_placeholders(string url, bool isValid)
+    {
+        using var configuration = new LoadedConfiguration().WithFile($"log_url = '{url}'\ntask_metrics = true");
+
+        if (isValid)
+            Assert.That((configuration.Options().LogUrl, configuration.Options().TaskMetrics), Is.EqualTo((url, true)));
+        else
+            Assert.That(configuration.Error(), Does.Contain("log_url").And.Contains("{run_id}"));
+    }
+
     [Test]
     public void Every_key_of_the_file_reaches_its_option()
     {

@@ -1,10 +1,15 @@
 using System.Diagnostics.Metrics;
+using System.Net;
 using System.Text;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
+using OpenTelemetry.Exporter;
 using XCron.Daemon.Diagnostics;
+using XCron.Daemon.Hosting;
+using XCron.Daemon.Overview;
+using XCron.Daemon.Tests.Jobs;
 using XCron.Raft;
 
 namespace XCron.Daemon.Tests.Diagnostics;
@@ -46,6 +51,49 @@ internal sealed class DaemonMetricsTests
             Assert.That(text, Does.Contain("dotnet_process_memory_working_set_bytes"));
             Assert.That(text, Does.Match("target_info\\{.*deployment_environment_name=\"test\""));
         }
+    }
+
+    [Test]
+    public async Task Watched_tasks_are_exported_by_name_while_they_exist()
+    {
+        const string Watched = """ "done_within": 2, "keep_runs": 2, "retry": {"max_attempts": 1} """;
+        using var world = new JobWorld { Respond = JobWorld.Always(HttpStatusCode.OK) };
+        using var metrics = new DaemonMetrics();
+        await using var exporter = new Exporter();
+        MeterWiring.Observe(metrics, new WatchedFigures(world.Tasks));
+        await world.CreateAsync("pay", DebtWorld.Every10, Watched);
+        await world.CreateAsync("plain", DebtWorld.Every10);
+        Assert.That(await LinesAsync(), Is.EqualTo(["outstanding{name=\"pay\"} 0"]));
+
+        await world.PassAsync(15);
+        world.Respond = JobWorld.Always(HttpStatusCode.BadRequest);
+        await world.PassAsync(10);
+        Assert.That(await LinesAsync(), Is.EqualTo(
+            ["last_success_timestamp_seconds{name=\"pay\"} 1800000010", "outstanding{name=\"pay\"} 1"]));
+        await world.PassAsync(10);
+        Assert.That(await LinesAsync(), Does.Contain("last_success_timestamp_seconds{name=\"pay\"} 0"));
+
+        await world.DoAsync("deleteTask", """{"name": "pay"}""");
+        Assert.That(await LinesAsync(), Is.Empty);
+
+        async Task<IEnumerable<string>> LinesAsync() => (await exporter.ScrapeAsync()).Split('\n')
+            .Where(static line => line.StartsWith("xcron_task_", StringComparison.Ordinal))
+            .Select(static line => line["xcron_task_".Length..]).Order(StringComparer.Ordinal);
+    }
+
+    [Test]
+    public async Task Names_that_come_and_go_do_not_use_up_the_series_of_a_metric()
+    {
+        using var metrics = new DaemonMetrics();
+        await using var exporter = new Exporter();
+        var (round, text) = (0, "");
+        metrics.ObserveByTag("xcron.task.outstanding", "{run}", "A test.", "name", () =>
+            Enumerable.Range(0, WatchedFigures.MaxTasks).Select(task => ($"{round}/{task}", 1L)));
+
+        for (; round < 4; round++)
+            text = await exporter.ScrapeAsync();
+
+        Assert.That(text.Split('\n'), Has.Exactly(1000).Contains("name=\"3/"));
     }
 
     [Test]
@@ -142,6 +190,8 @@ internal sealed class DaemonMetricsTests
         {
             var builder = Host.CreateEmptyApplicationBuilder(null);
             TelemetryExport.Add(builder, "test", "10.0.0.1:8899");
+            builder.Services.ConfigureAll<PrometheusAspNetCoreOptions>(
+                static options => options.ScrapeResponseCacheDurationMilliseconds = 0);
             _services = builder.Services.BuildServiceProvider();
             TelemetryExport.Start(_services);
             var app = new ApplicationBuilder(_services);

@@ -43,6 +43,7 @@ internal sealed class CronFuzzer : ApiFuzzer
         "*/5 8-17 * * mon-fri", "0 30 2 29 feb ?", "CRON_TZ=Europe/Berlin 30 2 25-31 3,10 7", "1-59/7 0,12 1,15 * 0-6",
         "@every 1h30m10s", "TZ=Asia/Tokyo @weekly", "@every 2w", "0 9 L-3,LW,15W * *", "0 0 9 ? * fri#3 2030-2040/2",
         "quartz(0 0 9 ? * 6L)", "spring(0 0 12 1-7 * MON)", "cron(0 10 * * ? *)", "rate(5 minutes)", "@delay 10s",
+        "30 9 * * *; quartz(0 0 15 ? * 2);@daily",
     ]);
 
     protected override async Task<string> TryAsync(int sample, byte[] input)

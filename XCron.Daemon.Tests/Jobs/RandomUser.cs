@@ -51,6 +51,7 @@ internal sealed class RandomUser(JobWorld world, int seed)
         var follows = !isOnce && name != Names[0] && version >= ClusterVersion.V03 && _random.Next(2) == 0;
         var format = isOnce ? "+3s"
             : follows ? $"@after {Any(Names)}{Any("", "", "", " ends", " fails")}"
+            : version.Has(Rule.ManualTasks) && _random.Next(6) == 0 ? Any("@manual", "*/10 * * * * *; */15 * * * * *")
             : Any("*/5 * * * * *", "*/10 * * * * *", "*/10 * * * * *", "@every 7s", "@delay 6s");
         var task = JsonNode.Parse(JobWorld.TaskOf(name, format))!.AsObject();
         task["callback"]!["body"] = new JsonObject { ["n"] = _random.Next(3) };
@@ -67,8 +68,10 @@ internal sealed class RandomUser(JobWorld world, int seed)
 
         Add(2, "keep_runs", Any(1, 2, 4, 30));
         Add(3, "async", new JsonObject { ["timeout"] = Any(8, 60) });
+        if (version.Has(Rule.ManualTasks) && task["async"] is { } job)
+            job["must_report"] = _random.Next(2) == 0;
         Add(format[0] == '*' ? 5 : 0, "calendar", "office");
-        if (version >= ClusterVersion.V04 && !isOnce && !follows && _random.Next(4) > 0)
+        if (version >= ClusterVersion.V04 && !isOnce && !follows && format != "@manual" && _random.Next(4) > 0)
         {
             task["done_within"] = Any(2, 15);
             Add(4, "only_latest", true);

@@ -14,12 +14,13 @@ internal sealed class CrontabBruteForceTests
         "0 0 1-31 * 1", "0 0 1 * */2", "30 1 * 11 sun", "30 2 8-14 3 *", "0 2 8-14 3 */7", "*/5 2 8-14 3 */7",
         "0 0 29 2 *", "0 12 31 * *", "0 0 1 jan,JUL *", "0 9-17 * * mon-fri", "0 0 * * fri-sun", "0 0 * * 5-7",
         "0 0 * * 7", "30/10 1/6 * * *", "? ? ? ? ?", "* 2 * * *", "1 ? 4 11 ?", "0 0 28-31 * 0",
+        "30 9 * * *; 0 15 * * *", "30 2 * * *; 0 * * * *", "30 1,2 * * *; */20 1-3 * * 0; 0 3 1-15 * *; 0 0 * * *",
     ];
 
     private static readonly string[] WithSeconds =
     [
         "*/10 30 2 * * *", "0 30 1 * * *", "5 * * * * *", "*/7 */20 1-3 * * *", "59 59 0,1,2,23 * * *",
-        "* 0 2,3 * * *", "30 0,30 * * * *", "0/15 0 0 * * *",
+        "* 0 2,3 * * *", "30 0,30 * * * *", "0/15 0 0 * * *", "*/10 30 1,2 * * *; */15 * * * * *; 5 0 3 * * *",
     ];
 
     [TestCase("UTC", 2025)]
@@ -92,9 +93,28 @@ internal sealed class CrontabBruteForceTests
             RequireAgreement(expression, walk, 200);
     }
 
+    [TestCase("America/New_York", "2026-03-05")]
+    [TestCase("America/New_York", "2026-10-29")]
+    [TestCase("Australia/Lord_Howe", "2026-09-30")]
+    [TestCase("Pacific/Apia", "2011-12-27")]
+    public void Random_lists_of_expressions_agree(string timezone, string from)
+    {
+        var start = DateTime.Parse(from, System.Globalization.CultureInfo.InvariantCulture);
+        var walk = new NaiveCron.ZoneWalk(timezone, start, start.AddDays(6), 60);
+        var random = new Random(start.DayOfYear);
+
+        for (var i = 0; i < 40; i++)
+            RequireAgreement(string.Join("; ", Enumerable.Range(0, random.Next(2, 9)).Select(_ => Line())), walk, 60);
+
+        // Most hours are near those in which clocks change.
+        string Line() => $"{random.Field(0, 59)} {random.Field(0, random.Next(3) == 0 ? 23 : 3)} "
+            + (random.Next(2) == 0 ? "* * *" : $"{random.Field(1, 28)} * {random.Field(0, 6)}");
+    }
+
     private static void RequireAgreement(string expression, NaiveCron.ZoneWalk walk, int samples)
     {
-        var expected = new NaiveCron(expression).Occurrences(walk);
+        var expected = expression.Split("; ").SelectMany(line => new NaiveCron(line).Occurrences(walk))
+            .Distinct().Order().ToList();
         var parsed = ScheduleParser.Parse(expression, walk.Timezone, walk.Start * 1000);
         if (parsed is ScheduleParse.NeverFires && expected.Count == 0)
             return;

@@ -95,7 +95,7 @@ internal sealed class DialectTests
             foreach (var reading in ambiguity?.Readings ?? [])
             {
                 Assert.That(
-                    TimesOf(reading.Format), Is.EqualTo(TimesOf(new CrontabSchedule([reading.Fields], Zone.Utc))),
+                    TimesOf(reading.Format), Is.EqualTo(TimesOf(new CrontabSchedule(new([reading.Fields]), Zone.Utc))),
                     $"{reading.Format} for {expression}, seed {seed}");
             }
         }

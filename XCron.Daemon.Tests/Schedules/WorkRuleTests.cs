@@ -15,6 +15,9 @@ internal sealed class WorkRuleTests
         "At 09:00, on the 3rd working day of every month.", "每月第 3 个工作日 09:00")]
     [TestCase("0 9 * * *", DayOff.Skip, "-1 1", "09-30 10-08 10-29",
         "At 09:00, on the first and the last working day of every month.", "每月第 1 个和最后一个工作日 09:00")]
+    [TestCase("0 9 1 * *; 0 9 1 * *;0 9 1 * ?", DayOff.Next, "", "10-08 11-01 12-01",
+        "At 09:00, on the 1st of every month. A run on a day off moves to the next working day.",
+        "每月 1 日 09:00；以上各项遇休息日顺延至下一个工作日")]
     [TestCase("0 9 1,2 * *", DayOff.Next, "", "10-08 11-01 11-02",
         "At 09:00, on the 1st and 2nd of every month. A run on a day off moves to the next working day.",
         "每月 1 日和 2 日 09:00，遇休息日顺延至下一个工作日")]
@@ -52,7 +55,12 @@ internal sealed class WorkRuleTests
     [Test]
     public void Random_calendars_agree_with_a_look_at_every_day([Range(1, 4)] int seed)
     {
-        string[] formats = ["0 9 * * *", "0 9,17 25,L * *", "15 23 1 */3 *", "0 0 * * sat", "@every 7h", "@every 9d"];
+        const string OtherDays = "0 9 * * sat; 0 8,9 1-9 * *; 0 7 * * sun";
+        string[] formats =
+        [
+            "0 9 * * *", "30 9 * * *; 0 15 * * *; 30 9,8 * * *", "0 9,17 25,L * *", "15 23 1 */3 *", "0 0 * * sat",
+            "@every 7h", "@every 9d", "0 9 25,L * *; 30 8 L,25 * *", OtherDays,
+        ];
         var random = new Random(seed);
         for (var i = 0; i < 40; i++)
         {
@@ -62,8 +70,8 @@ internal sealed class WorkRuleTests
                 .Select(First.AddDays).Except(on).ToHashSet();
             var through = First.AddDays(random.Next(500, 900));
             var format = formats[random.Next(formats.Length)];
-            var dayOff = format[0] == '@' ? DayOff.Skip : (DayOff)random.Next(3);
-            int[] positions = format == formats[0] && dayOff == DayOff.Skip
+            var dayOff = format[0] == '@' || format == OtherDays ? DayOff.Skip : (DayOff)random.Next(3);
+            int[] positions = formats[..2].Contains(format) && dayOff == DayOff.Skip
                 ? [.. random.GetItems<int>([1, 3, 15, 22, -1, -2, -10, -22], random.Next(4))]
                 : [];
             var parsed = Parse(format, i % 3 == 0 ? "America/New_York" : "Asia/Shanghai");
@@ -98,6 +106,8 @@ internal sealed class WorkRuleTests
     [TestCase("0 9 * * *", DayOff.Skip, "0", "must have 1 to 31")]
     [TestCase("0 9 * * *", DayOff.Next, "1", "leave one of them out")]
     [TestCase("0 9 * * mon", DayOff.Skip, "1", "write *")]
+    [TestCase("0 9 * * *; 0 9 * * mon", DayOff.Skip, "1", "write *")]
+    [TestCase("0 15 * * sat; 0 8 * * sun", DayOff.Previous, "", "have different days")]
     [TestCase("@every 2w", DayOff.Previous, "", "use a cron expression")]
     public void A_rule_that_does_not_fit_is_refused(string format, DayOff dayOff, string positions, string message) =>
         Assert.That(

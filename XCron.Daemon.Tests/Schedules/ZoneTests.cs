@@ -111,7 +111,7 @@ internal sealed class ZoneTests
     {
         var zone = Zone.Open("Asia/Tokyo", _directory.FullName)!;
         var fields = CrontabLine.Read(["0", "12", "*", "*", "*"], Dialect.Cron, out _)!.Fields;
-        var schedule = new CrontabSchedule([fields], zone);
+        var schedule = new CrontabSchedule(new([fields]), zone);
         Assert.That(schedule.Next("2027-07-01", 1), Is.EqualTo(["2027-07-01 03:00:00"]));
 
         Write("Asia/Tokyo", FileOf("JST-10"));

@@ -70,11 +70,20 @@ internal static class TaskSamples
         """ "async":{"timeout":60} """,
     ];
 
+    private static readonly string[] Of05 =
+    [
+        .. Periodic("@manual", $"TZ={Zone} @Manual", "30 9 1 1 *; 0 15 1 1 *", "@yearly ; @monthly"),
+        """ "callback":{"expect":"OK"} """,
+        """ "async":{"timeout":60,"must_report":true} """,
+        """ "type":2,"format":"9999999999","if_past":"run" """,
+    ];
+
     public static IReadOnlyList<TaskSample> All { get; } =
     [
         .. Of02.Concat(Of03).Select(static (fields, index) =>
             new TaskSample($"sample-{index}", index < Of02.Length ? ClusterVersion.V02 : ClusterVersion.V03, fields)),
         new("sample-of-04", ClusterVersion.V04, """ "callback":{"ok_status":[302]} """),
+        .. Of05.Select(static (fields, index) => new TaskSample($"sample-of-05-{index}", ClusterVersion.V05, fields)),
     ];
 
     private static IEnumerable<string> Once(params string[] formats) =>

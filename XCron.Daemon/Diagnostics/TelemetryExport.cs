@@ -24,6 +24,9 @@ internal static class TelemetryExport
     /// <summary>The metrics of the Raft library: flushes, batches, refused and dropped messages.</summary>
     private const string RaftMeter = "XCron.Raft";
 
+    /// <summary>How many different names the metrics of single tasks can have while the process runs.</summary>
+    private const int MaxTaskNames = 20_000;
+
     /// <param name="builder">The host of the process. Its configuration gets only OpenTelemetry's environment
     /// variables.</param>
     /// <param name="env">The label of the installation.</param>
@@ -41,6 +44,8 @@ internal static class TelemetryExport
                 .AddEnvironmentVariableDetector())
             .WithMetrics(metrics => metrics
                 .AddMeter(DaemonMetrics.MeterName, RaftMeter, RuntimeMeter)
+                .AddView("xcron.task.last_success_timestamp", ByTaskName())
+                .AddView("xcron.task.outstanding", ByTaskName())
                 .AddPrometheusExporter(exporter => exporter.ScopeInfoEnabled = false));
         var endpoints = variables.Endpoints;
         if (endpoints.Length == 0)
@@ -68,6 +73,9 @@ internal static class TelemetryExport
         services.GetService<ExportFailures>();
         services.GetRequiredService<MeterProvider>();
     }
+
+    /// <summary>The library never frees the place of a name, and by default has 2,000 for each metric.</summary>
+    private static MetricStreamConfiguration ByTaskName() => new() { CardinalityLimit = MaxTaskNames };
 
     /// <summary>
     /// Returns the settings of one signal's exporter, or null if the signal is not exported. The library can read the

@@ -7,6 +7,7 @@ using XCron.Daemon.Firing;
 using XCron.Daemon.Firing.Station;
 using XCron.Daemon.Http;
 using XCron.Daemon.Operations.Status;
+using XCron.Daemon.Overview;
 using XCron.Daemon.Tasks.Tables;
 using XCron.Raft;
 
@@ -76,6 +77,16 @@ internal static class MeterWiring
         metrics.ObserveTotal(
             "xcron.alerts.sent", "{message}", "Alert messages that this node sent, by status.", "status",
             () => alerts.Sent);
+    }
+
+    public static void Observe(DaemonMetrics metrics, WatchedFigures watched)
+    {
+        metrics.ObserveByTag(
+            "xcron.task.last_success_timestamp", "s", "When the latest success of a watched task has ended.", "name",
+            watched.LastSuccesses);
+        metrics.ObserveByTag(
+            "xcron.task.outstanding", "{run}", "Due times of a task that have not succeeded within done_within.",
+            "name", watched.Outstanding);
     }
 
     public static void Observe(DaemonMetrics metrics, ApiParts api, Readiness readiness)

@@ -162,6 +162,8 @@ internal sealed class Scheduler : IAsyncDisposable
         MeterWiring.Observe(metrics, _state, _alerts);
         MeterWiring.Observe(metrics, ApiParts, Readiness);
         MeterWiring.Observe(metrics, _backups, _time);
+        if (_options.TaskMetrics)
+            MeterWiring.Observe(metrics, new WatchedFigures(_state));
     }
 
     public void DropTokens() => _firingOptions.Sender.Accounts.DropTokens();

@@ -75,7 +75,7 @@ internal sealed class CrontabFields
         && ((DaysOfMonth, DaysOfWeek, Signs, DayMatchesBoth)
             == (other.DaysOfMonth, other.DaysOfWeek, other.Signs, other.DayMatchesBoth) || HasDaysOf(other));
 
-    public string Describe(Language language) => new CrontabSchedule([this], Zone.Utc).Describe(language);
+    public string Describe(Language language) => new CrontabUnion([this]).Describe(language);
 
     private bool HasDaysOf(CrontabFields other) => Enum.GetValues<DayOfWeek>().All(first =>
         Enumerable.Range(28, 4).All(length => DaysOf(first, length) == other.DaysOf(first, length)));

@@ -18,6 +18,9 @@ internal sealed record CrontabLine(CrontabFields Fields, string[] Words, bool Ha
     public const int DayOfWeek = 5;
     public const int Year = 6;
 
+    /// <summary>Kept, because many tasks share one line. Threads that race make equal values.</summary>
+    public CrontabUnion LocalTimes => field ??= new([Fields]);
+
     /// <summary>If the dialect does not accept the words, returns null and the refusal.</summary>
     public static CrontabLine? Read(string[] written, Dialect dialect, out ScheduleParse.Refusal? refusal)
     {

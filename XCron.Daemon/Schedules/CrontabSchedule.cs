@@ -8,7 +8,7 @@ namespace XCron.Daemon.Schedules;
 /// for each of its times: when the clock shows that time for the first time, or a later time if the clock skips it.
 /// A moment at which several lines are due is one due time.
 /// </summary>
-internal sealed class CrontabSchedule(IReadOnlyList<CrontabFields> lines, Zone zone, WorkRule? rule = null) : ISchedule
+internal sealed class CrontabSchedule(CrontabUnion times, Zone zone) : ISchedule
 {
     private const long None = CrontabCalendar.None;
 
@@ -21,9 +21,7 @@ internal sealed class CrontabSchedule(IReadOnlyList<CrontabFields> lines, Zone z
     // Four centuries and a week. After that, both the calendar and the last rules of a time zone repeat.
     private const long Horizon = (146_097 + 7) * 86_400L;
 
-    public IReadOnlyList<CrontabFields> Lines => lines;
-
-    public CrontabUnion LocalTimes { get; } = new(lines, rule);
+    public IReadOnlyList<CrontabFields> Lines => times.Lines;
 
     public long NextAfter(long afterUnixMs)
     {
@@ -32,7 +30,7 @@ internal sealed class CrontabSchedule(IReadOnlyList<CrontabFields> lines, Zone z
             return 0;
 
         var (clock, next) = (zone.Clock, None);
-        foreach (var line in LocalTimes.Calendars)
+        foreach (var line in times.Calendars)
         {
             next = CrontabUnion.Earlier(
                 next, line.Fields.FollowsClock ? NextOnClock(line, clock, after) : NextOnce(line, clock, after));
@@ -55,7 +53,7 @@ internal sealed class CrontabSchedule(IReadOnlyList<CrontabFields> lines, Zone z
             return 0;
 
         var (clock, latest) = (zone.Clock, None);
-        foreach (var line in LocalTimes.Calendars)
+        foreach (var line in times.Calendars)
         {
             latest = Math.Max(
                 latest,
@@ -69,7 +67,7 @@ internal sealed class CrontabSchedule(IReadOnlyList<CrontabFields> lines, Zone z
     {
         var moment = Math.Max(Earliest, ToSeconds(afterUnixMs)) + 1;
         var last = Math.Min(Latest, ToSeconds(upToUnixMs));
-        var (clock, all, onClock) = (zone.Clock, LocalTimes.All, LocalTimes.OnClock);
+        var (clock, all, onClock) = (zone.Clock, times.All, times.OnClock);
         var shown = clock.LatestShown(moment - 1);
         var count = 0L;
         while (moment <= last)
@@ -79,10 +77,10 @@ internal sealed class CrontabSchedule(IReadOnlyList<CrontabFields> lines, Zone z
 
             // Times that the clock skips run once together, right after the gap. Times that it repeats count again
             // only for lines that follow the clock.
-            if (LocalTimes.Count(all & ~onClock, shown + 1, first) > 0 && LocalTimes.Count(all, first, first + 1) == 0)
+            if (times.Count(all & ~onClock, shown + 1, first) > 0 && times.Count(all, first, first + 1) == 0)
                 count++;
             var unseen = Math.Clamp(shown + 1, first, end);
-            count += LocalTimes.Count(onClock, first, unseen) + LocalTimes.Count(all, unseen, end);
+            count += times.Count(onClock, first, unseen) + times.Count(all, unseen, end);
             shown = Math.Max(shown, end - 1);
             moment = segment.End;
         }
@@ -90,8 +88,7 @@ internal sealed class CrontabSchedule(IReadOnlyList<CrontabFields> lines, Zone z
         return count;
     }
 
-    public string Describe(Language language) =>
-        language == Language.Chinese ? ChineseWords.Describe(lines, rule) : EnglishWords.Describe(lines, rule);
+    public string Describe(Language language) => times.Describe(language);
 
     private static long ToSeconds(long unixMs) => Math.DivRem(unixMs, 1000, out var ms) - (ms < 0 ? 1 : 0);
 

@@ -15,14 +15,16 @@ internal sealed class CrontabUnion
 
     private static readonly int EpochDay = new DateOnly(1970, 1, 1).DayNumber;
 
+    private readonly WorkRule? _rule;
     private readonly CrontabCalendar[] _calendars;
 
     // For each set of lines, how many times of day it has, or 0 until that is needed. Threads write the same values.
     private readonly int[] _timesPerDay;
 
-    public CrontabUnion(IReadOnlyList<CrontabFields> lines, WorkRule? rule)
+    public CrontabUnion(IReadOnlyList<CrontabFields> lines, WorkRule? rule = null)
     {
         ArgumentOutOfRangeException.ThrowIfGreaterThan(lines.Count, MaxLines);
+        (Lines, _rule) = (lines, rule);
         _calendars = new CrontabCalendar[lines.Count];
         _timesPerDay = lines.Count == 1 ? [] : new int[1 << lines.Count];
         for (var line = 0; line < lines.Count; line++)
@@ -31,6 +33,8 @@ internal sealed class CrontabUnion
             OnClock |= lines[line].FollowsClock ? 1 << line : 0;
         }
     }
+
+    public IReadOnlyList<CrontabFields> Lines { get; }
 
     public ReadOnlySpan<CrontabCalendar> Calendars => _calendars;
 
@@ -86,6 +90,9 @@ internal sealed class CrontabUnion
 
         return count;
     }
+
+    public string Describe(Language language) =>
+        language == Language.Chinese ? ChineseWords.Describe(Lines, _rule) : EnglishWords.Describe(Lines, _rule);
 
     private static bool Has(long set, int value) => (set >> value & 1) != 0;
 

@@ -32,7 +32,7 @@ internal sealed class ExpressionList(string text)
             lines.AddRange(crontab.Lines);
         }
 
-        return new Parsed(new CrontabSchedule(lines, zone), zone);
+        return new Parsed(new CrontabSchedule(new CrontabUnion(lines), zone), zone);
     }
 
     /// <summary>

@@ -36,8 +36,8 @@ internal sealed class WorkCrontabSchedule : IWorkSchedule
     public WorkCrontabSchedule(IReadOnlyList<CrontabFields> lines, Zone zone, WorkRule rule)
     {
         (_zone, _rule) = (zone, rule);
-        _schedule = new CrontabSchedule(lines, zone, rule);
-        _times = _schedule.LocalTimes;
+        _times = new CrontabUnion(lines, rule);
+        _schedule = new CrontabSchedule(_times, zone);
     }
 
     public long NextAfter(long afterUnixMs) => _schedule.NextAfter(afterUnixMs);

@@ -230,7 +230,7 @@ internal static class ScheduleParser
     private static ScheduleParse ScheduleOf(CrontabLine line, Zone zone, long startUnixMs)
     {
         // A schedule with years ends. It must still be readable at its last due time, and after that.
-        var schedule = new CrontabSchedule([line.Fields], zone);
+        var schedule = new CrontabSchedule(line.LocalTimes, zone);
         if (schedule.NextAfter(line.Fields.Years is null ? startUnixMs : 0) != 0)
             return new Parsed(schedule, zone);
 

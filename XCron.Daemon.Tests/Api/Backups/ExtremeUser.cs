@@ -119,6 +119,7 @@ internal sealed partial class ExtremeUser(JobWorld world, int seed, int maxReque
     {
         _ when field == TaskFields.Format => Quote(Any(
             "*/3 * * * * *", "@every 7s", "@delay 2s", "@every 365d", "0 0 29 2 *", $"@after {Any(Names)}", Any(Times),
+            "@manual", "*/3 * * * * *; */4 * * * * *",
             "CRON_TZ=Pacific/Kiritimati 0 0 L * *", $"{Repeat("1,", 100)}2 *\t* * *")),
         _ when field == TaskFields.Url => Quote($"http://a.test/{Bytes(Any(10, 480, 8170), Printable)}"),
         _ when field == TaskFields.Timezone => Quote(Any("UTC", "Europe/Berlin", "Etc/GMT+12")),
@@ -128,7 +129,8 @@ internal sealed partial class ExtremeUser(JobWorld world, int seed, int maxReque
         FlagField => Any("true", "false"),
         NumberField => Range().Match(field.Expected).Groups[Any(1, 2)].Value,
         TimeField => Quote(Any(Times)),
-        BodyField or JsonField => Json(),
+        BodyField => Json(),
+        ExpectField => Any(Json(), Quote($"a{Bytes(Any(1, 1000), [.. Printable, .. Controls])}a")),
         BodyTextField => Quote(Bytes(BodyBytes(), [.. Printable, .. Controls])),
         HeadersField => Map(64, Repeat(Any("+", "'", "&", "`"), Any(1, 200, 254)), Repeat(Any("\"", "\t"), Any(0, 99))),
         TagsField => Map(16, Bytes(126, [.. Printable, "\u0085"]), Bytes(256, [.. Printable, "\u0085"])),

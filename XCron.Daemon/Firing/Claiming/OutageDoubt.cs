@@ -22,7 +22,7 @@ internal sealed class OutageDoubt(TimeSpan patience, ITaskReader tasks, TimeProv
     /// <summary>Call this for each task that is read from the store.</summary>
     public void Look(in TaskFrame task, TaskQueue? queue, long nowMs)
     {
-        if (_hasSeenOutage || task.NextDueMs == 0 || nowMs - task.NextRunMs < LongOutageMs)
+        if (_hasSeenOutage || task.NextDueMs == 0 || nowMs - Math.Max(task.NextRunMs, task.CreateTimeMs) < LongOutageMs)
             return;
 
         // These can be overdue without an outage.

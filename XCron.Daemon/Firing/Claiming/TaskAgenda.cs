@@ -125,6 +125,10 @@ internal sealed class TaskAgenda
     public void ChangeNew(in TaskFrame task, TaskQueue? queue)
     {
         var wakeMs = task.Phase == TaskPhase.Paused ? 0 : task.NextRunMs;
+
+        // With if_past, a task is not overdue for the time before its create. In a queue it keeps its place.
+        if (wakeMs != 0 && queue is null)
+            wakeMs = Math.Max(wakeMs, Math.Min(task.CreateTimeMs, _nowMs));
         if (Leave(task.Id.Value, latest: null) && Owns(task.Id, queue) && !TryPutOff(task.Id.Value, wakeMs))
             Enter(task.Id.Value, task.Definition, queue, needsPlace: true, wakeMs);
     }

@@ -84,7 +84,7 @@ internal sealed class AttemptDispatcher(
 
             // If its queue held it back, the time counts from its turn.
             var isFromDue = run is { Attempt: 1, IsFromSchedule: true } && record.Queue is null;
-            var dueMs = isFromDue ? run.NotBeforeMs : Math.Max(run.ClaimedMs, run.NotBeforeMs);
+            var dueMs = Math.Max(run.NotBeforeMs, isFromDue ? record.CreateTimeMs : run.ClaimedMs);
             oldestMs = Math.Max(oldestMs, nowMs - dueMs);
         }
 

@@ -94,11 +94,11 @@ internal sealed class AttemptMaker(
 
     private void Measure(TaskRecord record, SendOutcome.Made made)
     {
-        // If its queue held the run back, the lateness counts from its turn.
+        // If its queue held the run back, the lateness counts from its turn. With if_past, it counts from the create.
         var run = record.Run!;
         var dueMs = record.Queue is null && run.AfterRun.Length == 0 ? run.ScheduledMs + run.DelayMs : run.ClaimedMs;
         if (run.Attempt == 1)
-            metrics.Lateness((made.StartMs - dueMs) / 1000.0);
+            metrics.Lateness((made.StartMs - Math.Max(dueMs, record.CreateTimeMs)) / 1000.0);
         metrics.AttemptFinished(made.Answer.IsOk, made.Took.TotalSeconds);
     }
 }

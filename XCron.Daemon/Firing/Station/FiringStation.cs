@@ -276,7 +276,7 @@ internal sealed class FiringStation : IStateObserver, IDisposable, IAsyncDisposa
             return;
 
         _attempts.Offer(record, run);
-        var lateMs = _startMs - run.NotBeforeMs;
+        var lateMs = _startMs - Math.Max(run.NotBeforeMs, record.CreateTimeMs);
         if (lateMs > Volatile.Read(ref _lateAtStartMs) && run is { Attempt: 1, IsFromSchedule: true }
             && run.ClaimedMs - _startMs < CatchingUpMs && record.Queue is not { Limits.AreNone: false })
             Volatile.Write(ref _lateAtStartMs, lateMs);

@@ -24,7 +24,6 @@ internal readonly ref struct TaskFrame
     private const uint NextDelayTag = (TaskRecordMessage.NextDelayMsFieldNumber << 3) | WireTag.Varint;
 
     private readonly ReadOnlySpan<byte> _message;
-    private readonly long _createTimeMs;
 
     /// <param name="frames">One or more frames. Reads the first one.</param>
     /// <exception cref="InvalidDataException">The bytes end too early.</exception>
@@ -40,7 +39,7 @@ internal readonly ref struct TaskFrame
                     Id = new TaskId((long)reader.ReadVarint());
                     break;
                 case CreateTimeTag:
-                    _createTimeMs = (long)reader.ReadVarint();
+                    CreateTimeMs = (long)reader.ReadVarint();
                     break;
                 case DefinitionTag:
                     Definition = reader.ReadBytes();
@@ -93,6 +92,8 @@ internal readonly ref struct TaskFrame
 
     public ReadOnlySpan<byte> Definition { get; }
 
+    public long CreateTimeMs { get; }
+
     public long Revision { get; }
 
     public TaskPhase Phase { get; }
@@ -126,7 +127,7 @@ internal readonly ref struct TaskFrame
     /// </summary>
     public bool IsCanonicalNew =>
         IsNew && Phase is >= TaskPhase.Scheduled and <= TaskPhase.Expired && NextDelayMs is >= 0 and <= int.MaxValue
-        && SizeOfNew(Id, _createTimeMs, Definition.Length, Revision, Phase, NextDueMs, NextDelayMs)
+        && SizeOfNew(Id, CreateTimeMs, Definition.Length, Revision, Phase, NextDueMs, NextDelayMs)
         == _message.Length;
 
     /// <summary>The task has no run before this time. 0 if a run is open or waits; the maximum if none comes.</summary>

@@ -55,6 +55,9 @@ internal sealed class DebtTable
         return [.. over.Select(static one => one.Task)];
     }
 
+    /// <summary>All watched tasks, in the order of their ids.</summary>
+    public IEnumerable<TaskId> FindWatched() => Find(static _ => 0).Select(static one => one.Task);
+
     /// <summary>The tasks that have outstanding times, each with its oldest, in that order.</summary>
     public List<(long OldestMs, TaskId Task)> FindOutstanding() =>
         Find(static entry => entry.Outstanding > 0 ? entry.OldestMs : null);
