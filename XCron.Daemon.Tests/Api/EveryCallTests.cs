@@ -252,7 +252,7 @@ internal sealed class EveryCallTests
         "token" => $"\"1.{new string('0', 32)}\"",
         "status" => "\"ok\"",
         "action" => "\"pause\"",
-        "if_exists" => "\"error\"",
+        "if_exists" or "if_past" => "\"error\"",
         "run_id" => "\"1-1\"",
         "run_ids" => "[\"1-1\"]",
         "host" => "\"127.0.0.1:1\"",

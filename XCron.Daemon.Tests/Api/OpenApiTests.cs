@@ -16,7 +16,8 @@ internal sealed class OpenApiTests
         "callback.text callback.expect callback.ok_status " +
         "calendar day_off working_days title set done_within only_latest in_order needs " +
         "timezone retry retry.max_attempts retry.min_backoff retry.max_backoff misfire tags deadline overlap jitter " +
-        "start_at end_at max_runs paused alert queue async async.timeout! async.heartbeat keep_runs if_exists";
+        "start_at end_at max_runs paused alert queue async async.timeout! async.heartbeat async.must_report " +
+        "keep_runs if_exists if_past";
 
     /// <summary>Calls of the contract that are still to come.</summary>
     private static readonly string[] CallsToCome =
@@ -63,7 +64,7 @@ internal sealed class OpenApiTests
         (
             "updateTask",
             "post",
-            "task_id note " + Task.Replace("!", "").Replace(" paused", "").Replace(" if_exists", ""),
+            "task_id note " + Task.Replace("!", "").Replace(" paused", "").Replace(" if_exists if_past", ""),
             [1001, 1002, 1003, 1005, 1010, 1011, 1020, 1030, 1040, 1041, 1050, 1051, 1052]),
         ("pauseTask", "post", "task_id name note", [1030, 1040, 1041, 1050, 1051, 1052]),
         ("resumeTask", "post", "task_id name note", [1030, 1040, 1041, 1050, 1051, 1052]),

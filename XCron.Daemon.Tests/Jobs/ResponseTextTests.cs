@@ -9,7 +9,7 @@ internal sealed class ResponseTextTests
     [TestCase("@every 1s", ClusterVersion.V05, "booked with ***")]
     [TestCase("@every 1s", ClusterVersion.V04, "")]
     [TestCase("+1s", ClusterVersion.V05, "")]
-    public async Task The_log_gets_the_response_of_a_periodic_success(string format, ClusterVersion version, string text)
+    public async Task The_log_gets_the_answer_of_a_periodic_success(string format, ClusterVersion version, string text)
     {
         using var world = new JobWorld(version) { Respond = JobWorld.Always(HttpStatusCode.OK) };
         world.Content = static _ => new StringContent("booked with token-of-a-header");

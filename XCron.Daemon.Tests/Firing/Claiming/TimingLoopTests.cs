@@ -322,6 +322,19 @@ internal sealed class TimingLoopTests
     }
 
     [Test]
+    public void A_task_that_was_created_after_its_time_is_overdue_only_since_its_create()
+    {
+        _log.AssignAll(Self);
+        _log.Create(1, StartMs - 3_600_000, Sample.OneShot(), createTimeMs: StartMs);
+
+        Assert.That(NextPiece(), Is.EqualTo([1]));
+        _clock.Advance(5000);
+
+        Assert.That(NextPiece(), Is.Empty);
+        Assert.That(_loop.OldestOverdueMs, Is.EqualTo(5000));
+    }
+
+    [Test]
     public void A_task_for_another_target_is_in_the_next_command_although_it_is_the_last_of_its_millisecond()
     {
         _loop = LoopOf(new FiringOptions { MaxPerHost = 100_000 });
