@@ -58,7 +58,7 @@ internal sealed class GrowthEstimate(ITaskLookup tasks)
     }
 
     private WatchTerms WatchOf(TaskRecord? task) =>
-        task is null ? default : _inherited.GetValueOrDefault(task.Id, task.Ledger?.Terms ?? default);
+        task is null ? default : _inherited.GetValueOrDefault(task.Id, task.Watch);
 
     private WatchTerms WatchFor(ReadOnlySpan<byte> definition)
     {

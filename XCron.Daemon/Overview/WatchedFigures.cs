@@ -21,9 +21,11 @@ internal sealed class WatchedFigures(ITaskReader tasks)
     public IEnumerable<(string Name, long Count)> Outstanding() =>
         from one in Named() select (one.Name, new TaskAccount(one.Task).OutstandingCount);
 
-    private static long LastSuccessMs(TaskRecord task) => task.LastRun is { Status: RunStatus.Ok } last
-        ? last.EndMs
-        : new TaskAccount(task).Rows.Find(static run => run.Status == RunStatus.Ok)?.EndMs ?? 0;
+    private static long LastSuccessMs(TaskRecord task) =>
+        (IsSuccess(task.LastRun!) ? task.LastRun : new TaskAccount(task).Rows.Find(IsSuccess))?.EndMs ?? 0;
+
+    /// <summary>A run with its own body has not done the work of the schedule.</summary>
+    private static bool IsSuccess(FinishedRun run) => run is { Status: RunStatus.Ok, HasOwnBody: false };
 
     /// <summary>The oldest tasks come first, so a new one never pushes another out.</summary>
     private IEnumerable<(string Name, TaskRecord Task)> Named() =>

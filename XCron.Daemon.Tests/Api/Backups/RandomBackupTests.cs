@@ -16,7 +16,7 @@ internal sealed class RandomBackupTests
     private const int SeedsWithoutOrder = 10;
     private const int CommandCount = 500;
 
-    /// <summary>Random commands make too few failures to fill their log, and replace no task.</summary>
+    /// <summary>Random commands make too few failures to fill their log, and no items of these kinds.</summary>
     private static readonly byte[] RareItems = TaskCommands.EncodeRestore(new Restore
     {
         Items =
@@ -35,7 +35,10 @@ internal sealed class RandomBackupTests
                 {
                     TaskId = 77,
                     CreateTimeMs = 1000,
-                    Definition = Tests.Firing.Sample.Periodic("@daily").ToByteString(),
+                    Definition = new TaskDefinition(Tests.Firing.Sample.Periodic("@daily"))
+                    {
+                        AsyncTimeoutMs = 60_000, AsyncMustReport = true,
+                    }.ToByteString(),
                     NextDueMs = 1_900_022_400_000,
                     TakenTimes = { new TimeRange { FirstMs = 1000, LastMs = 2000 } },
                 },

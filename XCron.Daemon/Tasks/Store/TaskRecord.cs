@@ -179,6 +179,9 @@ internal sealed record TaskRecord
         : run.Body is { } kept ? kept
         : default(ReadOnlyMemory<byte>?);
 
+    /// <summary>Its own watch or that of its chain. The default if it is not watched.</summary>
+    public WatchTerms Watch => Ledger?.Terms ?? default;
+
     public bool HasFollower(TaskId task) => Followers.BinarySearch(task) >= 0;
 
     /// <summary>Returns the record with the given run as <see cref="Run"/>, or null if the run is not open.</summary>

@@ -267,7 +267,7 @@ internal sealed class StateTables(StateObservers observers, TaskIdSequence ids) 
     /// </summary>
     private static bool ConcernsFollowers(TaskRecord task, FinishedRun run) =>
         !(run is { IsDismissed: true, Sequence: not 0 } && task.IsInOrder)
-        && (!run.HasOwnBody || EncodedDefinition.FormatOf(task.Definition) == "@manual");
+        && (!run.HasOwnBody || EncodedDefinition.IsManual(task.Definition));
 
     /// <summary>All that <see cref="Order"/> reads of another task, beside its definition.</summary>
     private static (bool, long, long?, TaskId, int) HoldingOf(TaskRecord task) => (
