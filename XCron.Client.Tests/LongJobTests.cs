@@ -1,6 +1,8 @@
 using System.Collections.Concurrent;
 using System.Globalization;
 using System.Net;
+using System.Reflection;
+using System.Runtime.CompilerServices;
 using System.Text;
 using System.Text.Json.Nodes;
 using System.Threading.Channels;
@@ -53,6 +55,7 @@ internal sealed class LongJobTests
         {
             options.Servers = ["http://one.test", "http://two.test"];
             options.SigningSecrets = [Secret];
+            options.Worker = "shop-1";
         }).ConfigurePrimaryHttpMessageHandler(() => new PlayedServer(RespondAsync));
         _application = builder.Build();
         _application.MapXCron("/jobs").MapPost("/{bank}", SettleAsync).AsLongJob();
@@ -88,6 +91,38 @@ internal sealed class LongJobTests
     }
 
     [Test]
+    public async Task Reports_have_the_worker_and_new_lines_and_a_failure_has_its_root_cause()
+    {
+        await Scenario(["call A 1", "started 1"]);
+        foreach (var merchant in Enumerable.Range(1, 1000))
+            _work.Run.Log($"商户 {merchant}");
+        var running = await NextAsync(static report => $"{report["log"]}".EndsWith("1000", StringComparison.Ordinal));
+        var unchanged = await NextAsync(static _ => true);
+
+        await Scenario(["end wrapped no bank"]);
+        var failed = await NextAsync(static report => $"{report["status"]}" == "failed");
+
+        using var _ = Assert.EnterMultipleScope();
+        Assert.That($"{running["worker"]} {running["status"]} {failed["worker"]}", Is.EqualTo("shop-1 running shop-1"));
+        Assert.That(unchanged["log"], Is.Null);
+        Assert.That($"{failed["message"]}", Is.EqualTo("IOException: no bank (wrapped in FormatException: day 7)"));
+        Assert.That($"{failed["log"]}", Does.Match("(?s)^商户 .*商户 1000\nIOException: no bank\n.*CallBank"));
+        Assert.That(
+            new[] { running, failed }.Select(static report => Encoding.UTF8.GetByteCount($"{report["log"]}")),
+            Is.All.InRange(8100, 8192));
+    }
+
+    [Test]
+    public async Task The_reason_to_try_again_is_shown_during_the_wait_and_after_it()
+    {
+        await Scenario(["call A 1", "started 1", "end much-later bank is closed"]);
+
+        await NextAsync(static report => $"{report["status"]} {report["message"]}" == "running bank is closed");
+
+        await Scenario(["stop", "outcome A retry bank is closed"]);
+    }
+
+    [Test]
     public async Task A_long_job_outside_the_group_is_refused()
     {
         await using var application = WebApplication.CreateSlimBuilder().Build();
@@ -96,6 +131,15 @@ internal sealed class LongJobTests
         Assert.That(
             () => ((IEndpointRouteBuilder)application).DataSources.Single().Endpoints,
             Throws.InvalidOperationException.With.Message.Contains("MapXCron"));
+    }
+
+    private static TargetInvocationException Wrapped(string message)
+    {
+        var root = Assert.Throws<IOException>(CallBank);
+        return new TargetInvocationException(new AggregateException(new FormatException("day 7", root)));
+
+        [MethodImpl(MethodImplOptions.NoInlining)]
+        void CallBank() => throw new IOException(message);
     }
 
     private static string TextOf(string[] words) => words is [var word] && word.Split('*') is [var part, var times]
@@ -201,8 +245,10 @@ internal sealed class LongJobTests
         return how switch
         {
             "throw" => throw new InvalidOperationException(text),
+            "wrapped" => throw Wrapped(text),
+            "much-later" => XCronOutcome.TryAgainAfter(TimeSpan.FromHours(1), text),
             "give-up" or "give-up-anyway" => XCronOutcome.GiveUp(text),
-            "later" => XCronOutcome.TryAgainAfter(TimeSpan.FromSeconds(1)),
+            "later" => XCronOutcome.TryAgainAfter(TimeSpan.FromSeconds(1), text),
             _ => text.Length == 0 ? XCronOutcome.Done : Results.Text(text),
         };
     }

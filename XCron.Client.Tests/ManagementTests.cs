@@ -1,4 +1,3 @@
-using System.Collections.Concurrent;
 using System.Net;
 using System.Text.Json.Nodes;
 using Microsoft.Extensions.Configuration;
@@ -27,10 +26,11 @@ internal sealed class ManagementTests
         JobHeartbeat = Hour, Expect = new { }, KeepRuns = 1, Calendar = "c", DayOff = XCronDayOff.Next,
         WorkingDays = [1], DoneWithin = Hour, OnlyLatest = true, Alert = false, Jitter = Hour,
         StartAt = DateTimeOffset.UnixEpoch, EndAt = DateTimeOffset.UnixEpoch, MaxRuns = 1, Paused = true, Set = "s",
-        Method = HttpMethod.Put, Text = "x", OkStatus = [302], InOrder = true, Needs = ["n"],
+        Method = HttpMethod.Put, Text = "x", OkStatus = [302], InOrder = true, Needs = ["n"], MustReport = true,
+        RunIfPast = true,
     };
 
-    private readonly Log _log = new();
+    private readonly WarningLog _log = new();
     private DaemonProcess _server = null!;
     private ServiceProvider _services = null!;
 
@@ -101,6 +101,24 @@ internal sealed class ManagementTests
         Assert.That(kept.Concat(reset).Append("amount").Where((await JsonAsync()).Contains), Is.Empty);
 
         async Task<string> JsonAsync() => (await Client.QueryAsync("options"))!.Json.GetRawText();
+    }
+
+    [Test]
+    public async Task The_options_of_0_5_reach_the_server_and_must_report_is_reset()
+    {
+        var past = TimeProvider.System.GetUtcNow() - Hour;
+
+        await Client.ScheduleAtAsync("past", past, "/a", options: new() { RunIfPast = true, Expect = "OK" });
+        await Client.ScheduleCronAsync("manual", "@manual", "/a", null, new() { JobTimeout = Hour, MustReport = true });
+        var strict = (await Client.QueryAsync("manual"))!;
+        await Client.ScheduleAsync(XCronTask.Manual("manual", "/a", null, new() { JobTimeout = Hour }));
+        var late = await UntilAsync(new() { TaskName = "past" }, static run => run.Attempt > 0);
+
+        using var _ = Assert.EnterMultipleScope();
+        Assert.That(late.ScheduledTime, Is.InRange(past, past.AddSeconds(1)));
+        Assert.That((await Client.QueryAsync("past"))!.Json.GetRawText(), Does.Contain("\"expect\":\"OK\""));
+        Assert.That(strict.Json.GetProperty("async").Is("must_report"));
+        Assert.That((await Client.QueryAsync("manual"))!.Json.GetProperty("async").Is("must_report"), Is.False);
     }
 
     [Test]
@@ -340,6 +358,7 @@ internal sealed class ManagementTests
         [
             () => client.CancelRunAsync("1-1"), () => client.ScheduleAsync(replacing),
             () => client.ScheduleManyAsync([replacing]), () => client.RunAsync("a"), () => client.RetryRunAsync("1-1"),
+            () => client.RunWithBodyAsync("a", "text"),
         ];
 
         foreach (var call in calls)
@@ -428,23 +447,5 @@ internal sealed class ManagementTests
                 return run;
             await Task.Delay(TimeSpan.FromMilliseconds(50), TimeProvider.System, limit.Token);
         }
-    }
-
-    private sealed class Log : ILoggerProvider, ILogger
-    {
-        public ConcurrentQueue<string> Warnings { get; } = [];
-
-        public ILogger CreateLogger(string categoryName) => this;
-
-        public bool IsEnabled(LogLevel logLevel) => logLevel == LogLevel.Warning;
-
-        public IDisposable? BeginScope<TState>(TState state)
-            where TState : notnull => null;
-
-        void ILogger.Log<TState>(
-            LogLevel level, EventId id, TState state, Exception? failure, Func<TState, Exception?, string> format) =>
-            Warnings.Enqueue(format(state, failure));
-
-        public void Dispose() => Warnings.Clear();
     }
 }

@@ -21,10 +21,8 @@ internal sealed partial class ReadmeTests
         var secret = CallbackSignatureTests.NewSecret(9);
         await using var server = new DaemonProcess(
             directory.CreateSubdirectory("data").FullName, Ports.Free(), "--callback.signing_secrets", secret);
-        server.Start();
 
         await BuildAsync(directory);
-        await server.WaitUntilReadyAsync();
         var url = $"http://127.0.0.1:{FreePorts.Take(1)[0]}";
         var start = new ProcessStartInfo("dotnet", ["out/shop.dll", "--urls", url])
         {
@@ -34,32 +32,47 @@ internal sealed partial class ReadmeTests
         start.Environment["XCron__Servers__0"] = server.HttpAddress;
         start.Environment["XCron__CallbackUrl"] = url;
         start.Environment["XCron__SigningSecrets__0"] = secret;
+        start.Environment["PayWithin"] = "00:00:01";
         using var shop = Process.Start(start)!;
         try
         {
             using var limit = new CancellationTokenSource(Limit);
+            using var customer = new HttpClient { BaseAddress = new Uri(url) };
+            List<string> lines = [];
+
+            // The shop starts and sells while xcron is down.
             await ReadUntilAsync("Application started.");
-            using var customer = new HttpClient();
-            using var ordered = await customer.PostAsync(new Uri($"{url}/orders/1001"), null);
-            ordered.EnsureSuccessStatusCode();
-            await server.PostAsync("/xcron/runTask", """{"name":"order/1001/cancel"}""");
-            await ReadUntilAsync("order 1001 was not paid");
-            await server.PostAsync("/xcron/runTask", """{"name":"settlement"}""");
-            await ReadUntilAsync("settling batch 3");
+            await PostAsync("/orders/1");
+            await PostAsync("/orders/2");
+            Assert.That(await PostAsync("/orders/2/paid"), Is.EqualTo("paid"));
+            await ReadUntilAsync("order 1 is left to the sweep");
+
+            server.Start();
+            await ReadUntilAsync("The set shop is declared.");
+            await server.PostAsync("/xcron/runTask", """{"name":"order/sweep"}""");
+            await ReadUntilAsync("order 1 has expired");
+            await server.PostAsync("/xcron/pauseTask", """{"name":"order/sweep"}""");
+            await PostAsync("/orders/3");
+            await ReadUntilAsync("order 3 has expired");
+            await server.PostAsync("/xcron/runTask", """{"name":"pay/settle"}""");
             await ReadUntilAsync("reconciling");
-            using var paid = await customer.PostAsync(new Uri($"{url}/orders/1001/paid"), null);
-            var task = await server.GetAsync("/xcron/queryTask?name=order/1001/cancel");
-            Assert.That(task.GetProperty("code").GetInt32(), Is.EqualTo(1030));
+            Assert.That(await PostAsync("/orders/1/paid"), Is.EqualTo("refund"));
+            Assert.That(lines, Has.None.Contains("order 2 has expired"));
+
+            async Task<string> PostAsync(string path)
+            {
+                using var response = await customer.PostAsync(new Uri(path, UriKind.Relative), null, limit.Token);
+                return await response.EnsureSuccessStatusCode().Content.ReadAsStringAsync(limit.Token);
+            }
 
             async Task ReadUntilAsync(string expected)
             {
-                string? line;
-                do
+                while (!lines.Exists(line => line.Contains(expected)))
                 {
-                    line = await shop.StandardOutput.ReadLineAsync(limit.Token);
-                    Assert.That(line, Is.Not.Null, $"The shop ended before it printed '{expected}'.");
+                    var next = await shop.StandardOutput.ReadLineAsync(limit.Token);
+                    Assert.That(next, Is.Not.Null, $"The shop ended before it printed '{expected}'.");
+                    lines.Add(next!);
                 }
-                while (!line!.Contains(expected));
             }
         }
         finally

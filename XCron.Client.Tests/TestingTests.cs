@@ -19,6 +19,7 @@ internal sealed class TestingTests : IDisposable
     private readonly CancellationTokenSource _stop = new();
     private WebApplication _application = null!;
     private HttpClient _http = null!;
+    private int _failures;
 
     private FakeXCronClient Fake => _application.Services.GetRequiredService<FakeXCronClient>();
 
@@ -35,7 +36,26 @@ internal sealed class TestingTests : IDisposable
         _application = builder.Build();
         _application.MapPost("/orders/{id}", static (string id, IXCronClient xcron) =>
             xcron.ScheduleAfterAsync($"order/{id}", Hour, "/jobs/cancel", new Order(id, 12.50m)));
+        _application.Use(async (context, next) =>
+        {
+            try
+            {
+                await next(context);
+            }
+            catch (AggregateException)
+            {
+                _failures++;
+                throw;
+            }
+        });
+        _application.MapPost("/fail", static string () => throw new IOException("secret"));
         var jobs = _application.MapXCron("/jobs");
+        jobs.MapPost("/fail", static (XCronRun run) =>
+        {
+            foreach (var merchant in Enumerable.Range(1, 500))
+                run.Log($"merchant {merchant}");
+            throw new AggregateException(new IOException("no bank"));
+        });
         jobs.MapPost("/cancel", static (Order order, XCronRun run) => $"{order.Amount} {run.TaskName} {run.Id}");
         jobs.MapPut("/later", static ([FromHeader(Name = "X-Wait")] int seconds) =>
             XCronOutcome.TryAgainAfter(TimeSpan.FromSeconds(seconds)));
@@ -54,6 +74,7 @@ internal sealed class TestingTests : IDisposable
             await Task.Delay(Hour, TimeProvider.System, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             return Enumerable.Range(0, count).ToArray();
         }).AsLongJob();
+        jobs.MapPost("/pay", static (Order order) => order.Id).AsJob("pay", options: new() { MaxAttempts = 7 });
         await _application.StartAsync();
         _http = new HttpClient { BaseAddress = new Uri(_application.Urls.Single()) };
     }
@@ -75,6 +96,45 @@ internal sealed class TestingTests : IDisposable
 
         Assert.That((task.Delay, task.Body), Is.EqualTo(((TimeSpan?)Hour, (object)new Order("7", 12.50m))));
         Assert.That(result, Is.EqualTo(new XCronCallResult(IsOk: true, MayRetry: false, "12.50 order/7 9-1")));
+    }
+
+    [Test]
+    public async Task The_fake_has_the_jobs_and_the_tasks_that_name_them()
+    {
+        await Fake.ScheduleAfterAsync("pay/1", Hour, "pay", new Order("1", 1));
+        await Fake.RunWithBodyAsync("pay", new Order("2", 1));
+
+        var named = await Caller.CallAsync(_http, Fake.Tasks["pay/1"]);
+        var own = await Caller.CallAsync(_http, Fake.Tasks["pay"], new() { Body = Fake.Calls[^1].Body });
+
+        Assert.That((named.Message, own.Message, Fake.Tasks["pay/1"].Options.MaxAttempts), Is.EqualTo(("1", "2", 7)));
+    }
+
+    [Test]
+    public async Task A_short_handler_does_not_settle_a_task_that_must_report()
+    {
+        var options = new XCronTaskOptions { JobTimeout = Hour, MustReport = true };
+
+        var result = await Caller.CallAsync(_http, XCronTask.Manual("a", "/jobs/cancel", new Order("1", 1), options));
+
+        Assert.That(result.IsOk, Is.False);
+        Assert.That(result.Message, Does.Contain("must report"));
+    }
+
+    [Test]
+    public async Task A_short_handler_answers_with_its_cause_after_the_middleware_has_seen_it()
+    {
+        var result = await Caller.CallAsync(_http, XCronTask.Manual("a", "/jobs/fail"));
+        var seen = _failures;
+        using var unsigned = await _http.PostAsync(new Uri("/jobs/fail", UriKind.Relative), null);
+        using var other = await _http.PostAsync(new Uri("/fail", UriKind.Relative), null);
+
+        using var _ = Assert.EnterMultipleScope();
+        Assert.That((result.IsOk, result.MayRetry, seen), Is.EqualTo((false, true, 1)));
+        Assert.That(result.Message, Does.StartWith("IOException: no bank").And.EndWith("\nmerchant 500"));
+        Assert.That(result.Message, Does.Contain($"\nworker: {Environment.MachineName} (pid {Environment.ProcessId})"));
+        Assert.That(await unsigned.Content.ReadAsStringAsync(), Does.StartWith("webhook-timestamp"));
+        Assert.That(((int)other.StatusCode, await other.Content.ReadAsStringAsync()), Is.EqualTo((500, "")));
     }
 
     [Test]
@@ -141,7 +201,7 @@ internal sealed class TestingTests : IDisposable
         Assert.That((same.IsExisting, moved.IsReplaced), Is.EqualTo((true, true)));
         Assert.That(other[0].Error?.Reason, Is.EqualTo("name_taken"));
         Assert.That((paused.Id, paused.Schedule), Is.EqualTo((first.TaskId, "+7200s")));
-        Assert.That(Fake.Tasks, Is.Empty);
+        Assert.That(Fake.Tasks.Keys, Is.EqualTo(["pay"]));
         Assert.That(Fake.Calls[^2], Is.EqualTo(new XCronRecordedCall("Pause", "a")));
         Assert.That(() => Fake.PauseAsync("a"), Throws.TypeOf<XCronException>().With.Property("Code").EqualTo(1030));
         Assert.That(() => Fake.ScheduleAfterAsync("a@b.c", Hour, "/a"), Throws.TypeOf<XCronException>());
@@ -159,7 +219,7 @@ internal sealed class TestingTests : IDisposable
 
         Assert.That(applied.Changes.Select(static change => change.Action + change.Name), Is.EqualTo(["deleteb"]));
         await Assert.ThatAsync(() => Fake.DeleteAsync("a"), Throws.Exception.SameAs(Fake.Failure));
-        Assert.That(Fake.Tasks.Keys, Is.EquivalentTo(["a", "other"]));
+        Assert.That(Fake.Tasks.Keys, Is.EquivalentTo(["pay", "a", "other"]));
     }
 
     [Test]

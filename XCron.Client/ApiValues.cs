@@ -7,6 +7,12 @@ namespace XCron.Client;
 /// <summary>Reads and writes the values of the API. A field that is missing reads like one that is null.</summary>
 internal static class ApiValues
 {
+    private const int MaxListed = 20;
+
+    /// <summary>The first names, for a message.</summary>
+    public static string ListOf(IEnumerable<string> names, string separator) => string.Join(
+        separator, names.Take(MaxListed + 1).Select(static (name, index) => index < MaxListed ? name : "…"));
+
     public static string? TextOf(DateTimeOffset? time) =>
         (time?.ToUnixTimeMilliseconds() / 1000m)?.ToString(CultureInfo.InvariantCulture);
 

@@ -27,4 +27,11 @@ internal static partial class ClientTrace
 
     [LoggerMessage(7, LogLevel.Warning, "xcron refused task {Task}: {Error}")]
     public static partial void TaskRefused(this ILogger logger, string task, string error);
+
+    [LoggerMessage(EventId = 8, Message = "{State}")]
+    public static partial void DeclarationChanged(this ILogger logger, LogLevel level, string state);
+
+    [LoggerMessage(9, LogLevel.Warning,
+        "Task {Task} is scheduled without must_report, as all tasks of jobs are until all servers have 0.5.")]
+    public static partial void MustReportLeftOut(this ILogger logger, string task);
 }

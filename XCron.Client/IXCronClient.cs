@@ -20,8 +20,9 @@ public interface IXCronClient
     /// <param name="name">A unique name, such as <c>order/1001/cancel</c>, with 1 to 128 characters of
     /// <c>A-Za-z0-9._:/-</c>. If the same task already exists under this name, nothing changes. If a different one
     /// exists, the call fails with code 1040, unless you set <see cref="XCronTaskOptions.Replace"/>.</param>
-    /// <param name="at">The time, which can be at most 5 seconds in the past.</param>
-    /// <param name="path">Added to <see cref="XCronOptions.CallbackUrl"/>; or an absolute URL.</param>
+    /// <param name="at">The time, which can be at most 5 seconds in the past without <c>RunIfPast</c>.</param>
+    /// <param name="path">Added to <see cref="XCronOptions.CallbackUrl"/>; or an absolute URL; or the name of a job
+    /// from <see cref="XCronCallbacks.AsJob"/>.</param>
     /// <param name="body">The body, which is serialized with the JSON options of minimal APIs. It must result in a JSON
     /// object. Null: <c>{}</c>.</param>
     /// <param name="options">null: the server's defaults.</param>
@@ -62,7 +63,8 @@ public interface IXCronClient
     /// <param name="cron">A cron expression such as <c>0 1 * * *</c> or <c>@every 1h30m</c>. Or
     /// <c>@after settlement</c>, to run when a run of the task with this name has succeeded. Or <c>@delay 10s</c>, to
     /// run this long after the previous run has ended.</param>
-    /// <param name="path">Added to <see cref="XCronOptions.CallbackUrl"/>; or an absolute URL.</param>
+    /// <param name="path">Added to <see cref="XCronOptions.CallbackUrl"/>; or an absolute URL; or the name of a job
+    /// from <see cref="XCronCallbacks.AsJob"/>.</param>
     /// <param name="body">The body of each callback, as in <see cref="ScheduleAtAsync"/>.</param>
     /// <param name="options">null: the server's defaults.</param>
     /// <param name="cancellationToken">Cancels the wait. The task may have been created or changed anyway.</param>
@@ -91,8 +93,9 @@ public interface IXCronClient
         IEnumerable<XCronTask> tasks, string? note = null, CancellationToken cancellationToken = default);
 
     /// <summary>
-    /// Makes the cluster match a set of periodic tasks. It changes everything or nothing, so you can call it each time
-    /// your application starts. A task that an operator has paused stays paused.
+    /// Makes the cluster match a set of periodic tasks. It changes everything or nothing. A task that an operator has
+    /// paused stays paused. At the start of an application, use <see cref="XCronServices.DeclareXCron"/> instead, which
+    /// does not wait for xcron.
     /// </summary>
     Task<XCronApplied> ApplyAsync(
         XCronTaskSet taskSet, string? note = null, CancellationToken cancellationToken = default);
@@ -148,6 +151,14 @@ public interface IXCronClient
         DateTimeOffset? scheduledTime = null,
         string? note = null,
         CancellationToken cancellationToken = default);
+
+    /// <summary>
+    /// Starts an extra run with its own body: an object is sent as JSON, and a string as text. The run makes up for no
+    /// scheduled time. The client does not repeat a call that a server may have received.
+    /// </summary>
+    Task<XCronStarted> RunWithBodyAsync(
+        string name, object body, string? note = null, CancellationToken cancellationToken = default) =>
+        throw new NotSupportedException($"{GetType().Name} does not implement {nameof(RunWithBodyAsync)}.");
 
     /// <summary>
     /// Opens a failed or cancelled run again with its own id, so your idempotency key protects what it has done. Give

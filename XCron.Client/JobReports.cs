@@ -11,6 +11,9 @@ internal sealed record JobProgress(double? Share, string? Message);
 /// <summary>How the handler of a long job has ended.</summary>
 internal sealed record JobOutcome(bool IsOk, bool MayRetry, string Message)
 {
+    /// <summary>The last lines of the handler, and its exception.</summary>
+    public string Log { get; init; } = "";
+
     /// <summary>What xcron makes of a response.</summary>
     /// <param name="status">Its status.</param>
     /// <param name="noRetry">Its header X-Xcron-No-Retry.</param>
@@ -36,9 +39,11 @@ internal interface IReportTarget
 /// <param name="Token">From the header X-Xcron-Report-Token.</param>
 /// <param name="Attempt">The number of the attempt that brought it.</param>
 /// <param name="Interval">The longest time between two reports.</param>
-internal sealed record JobReports(string Token, int Attempt, TimeSpan Interval)
+/// <param name="Worker">The name of this process.</param>
+internal sealed record JobReports(string Token, int Attempt, TimeSpan Interval, string Worker)
 {
-    private const int MaxMessageBytes = 1024;
+    public const int MaxMessageBytes = 1024;
+    public const int MaxWorkerBytes = 128;
 
     /// <summary>A cancelled job learns of it within this time.</summary>
     private const double MaxIntervalSeconds = 10;
@@ -60,17 +65,17 @@ internal sealed record JobReports(string Token, int Attempt, TimeSpan Interval)
             ? Math.Min(heartbeatSeconds / ReportsPerHeartbeat, MaxIntervalSeconds)
             : MaxIntervalSeconds);
 
-    /// <summary>Returns as many whole characters as a message can have.</summary>
-    public static string Cut(string message)
+    /// <summary>Returns as many whole characters as fit into so many bytes of UTF-8, which are a few KiB.</summary>
+    public static string Cut(string text, int maxBytes = MaxMessageBytes)
     {
-        Span<byte> bytes = stackalloc byte[MaxMessageBytes];
-        _ = Utf8.FromUtf16(message, bytes, out _, out var length);
+        Span<byte> bytes = stackalloc byte[maxBytes];
+        _ = Utf8.FromUtf16(text, bytes, out _, out var length);
         return Encoding.UTF8.GetString(bytes[..length]);
     }
 
-    public JsonObject Of(JobProgress? progress)
+    public JsonObject Of(JobProgress? progress, string log)
     {
-        var report = Of("running", progress?.Message);
+        var report = Of("running", progress?.Message, log);
         if (progress?.Share is { } share)
             report["progress"] = share;
         return report;
@@ -78,17 +83,17 @@ internal sealed record JobReports(string Token, int Attempt, TimeSpan Interval)
 
     public JsonObject Of(JobOutcome outcome)
     {
-        var report = Of(outcome.IsOk ? "ok" : "failed", outcome.Message);
+        var report = Of(outcome.IsOk ? "ok" : "failed", outcome.Message, outcome.Log);
         if (!outcome.IsOk)
             report["retry"] = outcome.MayRetry;
         return report;
     }
 
-    private JsonObject Of(string status, string? message)
+    private JsonObject Of(string status, string? message, string log)
     {
         var report = new JsonObject { ["token"] = Token, ["status"] = status };
         if (message is not null)
             report["message"] = Cut(message);
-        return report;
+        return report.With("worker", Cut(Worker, MaxWorkerBytes)).With("log", log.Length > 0 ? log : null);
     }
 }

@@ -31,6 +31,9 @@ internal sealed class LongJob(
     /// <summary>The longest timeout that a job can have. Its outcome is offered to xcron for this long.</summary>
     public static readonly TimeSpan MaxTimeout = TimeSpan.FromDays(7);
 
+    /// <summary>How long a handler waits for the verdict on the first report, if no server responds.</summary>
+    private static readonly TimeSpan MaxStartDelay = TimeSpan.FromSeconds(2);
+
     private readonly Lock _gate = new();
 
     // Guarded by _gate.
@@ -86,6 +89,9 @@ internal sealed class LongJob(
             else if (await TryReportAsync(reports.Of(_outcome!), reports, stopped) is { } wasIgnored)
             {
                 _mayStart |= !_outcome!.IsOk && !wasIgnored;
+
+                // Thousands of jobs are remembered, and xcron has the log now.
+                _outcome = wasIgnored ? _outcome : _outcome with { Log = "" };
             }
             else if (time.GetElapsedTime(_endedAt) < MaxTimeout)
             {
@@ -112,24 +118,35 @@ internal sealed class LongJob(
     {
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(stopping);
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(stopped);
-        var heartbeats = Task.Run(() => SendHeartbeatsAsync(callback.Run, stop, ended.Token), CancellationToken.None);
+        var (run, asked) = (callback.Run, new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously));
+        var heartbeats = Task.Run(() => SendHeartbeatsAsync(run, asked, stop, ended.Token), CancellationToken.None);
         try
         {
+            // A callback can be old, for example if this process was frozen, and its run may have succeeded elsewhere.
+            await asked.Task.WaitAsync(MaxStartDelay, time, stop.Token)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             var outcome = await callback.HandleAsync(scopes, stop.Token);
-            if (outcome.MayRetry)
+            if (outcome.MayRetry && callback.RetryAfter > TimeSpan.Zero)
+            {
+                run.ReportProgress(null, outcome.Message);
                 await PauseAsync(callback.RetryAfter, stop.Token);
-            return outcome;
+            }
+
+            return outcome with { Log = run.Lines.Tail() };
         }
         catch (OperationCanceledException) when (stop.IsCancellationRequested)
         {
             var why = stopping.IsCancellationRequested ? ApplicationStops : "xcron told it to stop";
             log.Stopped(runId, why);
-            return new JobOutcome(IsOk: false, MayRetry: true, why);
+            return new JobOutcome(IsOk: false, MayRetry: true, why) { Log = run.Lines.Tail() };
         }
         catch (Exception failure)
         {
             log.HandlerFailed(failure, runId);
-            return new JobOutcome(IsOk: false, MayRetry: true, $"{failure.GetType().Name}: {failure.Message}");
+            return new JobOutcome(IsOk: false, MayRetry: true, JobReports.Cut(FailureText.CauseOf(failure)))
+            {
+                Log = FailureText.LogOf(failure, run.Lines),
+            };
         }
         finally
         {
@@ -140,26 +157,32 @@ internal sealed class LongJob(
 
     /// <summary>
     /// The first report is sent at once, because it accepts the run if the 202 is lost. The reports go on after a stop,
-    /// because they keep the slot of a cancelled run until the handler has ended.
+    /// because they keep the slot of a cancelled run until the handler has ended. <paramref name="asked"/> completes
+    /// when the servers were asked about the newest attempt, and their stop has taken effect.
     /// </summary>
-    private async Task SendHeartbeatsAsync(XCronRun run, CancellationTokenSource stop, CancellationToken ended)
+    private async Task SendHeartbeatsAsync(
+        XCronRun run, TaskCompletionSource asked, CancellationTokenSource stop, CancellationToken ended)
     {
-        (JobReports? Reports, JobProgress? Progress, long At) heard = default;
+        (JobReports? Reports, JobProgress? Progress, string? Log, long At) heard = default;
         Task? cancelling = null;
         while (!ended.IsCancellationRequested)
         {
             JobReports reports;
             lock (_gate)
                 reports = _reports;
-            var (progress, now) = (run.Progress, time.GetTimestamp());
-            var isDue = (reports, progress) != (heard.Reports, heard.Progress)
+            var (progress, lines, now) = (run.Progress, run.Lines.Tail(), time.GetTimestamp());
+            var hasNews = (reports, lines) != (heard.Reports, heard.Log);
+            var isDue = hasNews || progress != heard.Progress
                 || time.GetElapsedTime(heard.At, now) + (reports.Pause / 2) >= reports.Interval;
-            if (isDue && await TryReportAsync(reports.Of(progress), reports, ended) is { } mustStop)
-            {
-                heard = (reports, progress, now);
-                if (mustStop && TryEndAttempt(reports))
-                    cancelling ??= stop.CancelAsync();
-            }
+            var mustStop = isDue
+                ? await TryReportAsync(reports.Of(progress, hasNews ? lines : ""), reports, ended)
+                : null;
+            if (mustStop is not null)
+                heard = (reports, progress, lines, now);
+            if (mustStop == true && TryEndAttempt(reports))
+                cancelling ??= stop.CancelAsync();
+            if (mustStop != true || cancelling is not null)
+                asked.TrySetResult();
 
             await PauseAsync(reports.Pause - time.GetElapsedTime(now), ended);
         }

@@ -3,6 +3,7 @@ using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Options;
 
 namespace XCron.Client;
 
@@ -11,7 +12,11 @@ namespace XCron.Client;
 /// handlers and waits for their last reports, for as long as the host allows. Thread-safe.
 /// </summary>
 internal sealed class LongJobs(
-    IReportTarget servers, IServiceScopeFactory scopes, TimeProvider time, ILogger<LongJobs> log)
+    IReportTarget servers,
+    IServiceScopeFactory scopes,
+    IOptions<XCronOptions> options,
+    TimeProvider time,
+    ILogger<LongJobs> log)
     : IHostedLifecycleService, IDisposable
 {
     private const int MaxRemembered = 10_000;
@@ -37,7 +42,8 @@ internal sealed class LongJobs(
 
         _ = double.TryParse(headers["X-Xcron-Heartbeat"], CultureInfo.InvariantCulture, out var heartbeat);
         var callback = new DetachedCallback(context, handler);
-        if (TryOffer(callback, new JobReports(token, callback.Run.Attempt, JobReports.IntervalOf(heartbeat))))
+        var interval = JobReports.IntervalOf(heartbeat);
+        if (TryOffer(callback, new JobReports(token, callback.Run.Attempt, interval, options.Value.Worker)))
         {
             context.Response.StatusCode = StatusCodes.Status202Accepted;
             return Task.CompletedTask;

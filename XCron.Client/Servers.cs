@@ -57,6 +57,10 @@ internal sealed class Servers(IHttpClientFactory clients, XCronOptions options, 
         return InsistAsync(path, body: null, isRepeatable: true, cancellationToken);
     }
 
+    /// <summary>Makes a dry run whose warnings were logged before.</summary>
+    public Task<JsonElement> PlanAsync(string call, JsonObject fields, CancellationToken cancellationToken) =>
+        InsistAsync(call, BytesOf(fields), isRepeatable: true, cancellationToken);
+
     /// <summary>Makes a call that changes something, and logs its warnings.</summary>
     /// <param name="call">The name of the call.</param>
     /// <param name="fields">Its body.</param>
@@ -74,13 +78,12 @@ internal sealed class Servers(IHttpClientFactory clients, XCronOptions options, 
     /// <summary>Asks each server at most once. A proxy can send any status, so only the body counts.</summary>
     public async Task<bool> ReportAsync(JsonObject report, TimeSpan attemptLimit, CancellationToken cancellationToken)
     {
-        var body = BytesOf(report);
         var server = _server;
         for (var attempt = 1; ; attempt++)
         {
             try
             {
-                var data = await SendAsync(server, "reportRun", body, attemptLimit, cancellationToken);
+                var data = await SendReportAsync(server, report, attemptLimit, cancellationToken);
                 return data.TryGetProperty("stop", out var stop)
                     ? stop.ValueKind == JsonValueKind.True
                     : throw new XCronException($"{options.Servers[server]} responded without a verdict of xcron");
@@ -103,6 +106,23 @@ internal sealed class Servers(IHttpClientFactory clients, XCronOptions options, 
             HttpRequestError: HttpRequestError.NameResolutionError or HttpRequestError.ConnectionError
                 or HttpRequestError.SecureConnectionError or HttpRequestError.ProxyTunnelError,
         };
+
+    private async Task<JsonElement> SendReportAsync(
+        int server, JsonObject report, TimeSpan atMost, CancellationToken cancellationToken)
+    {
+        try
+        {
+            return await SendAsync(server, "reportRun", BytesOf(report), atMost, cancellationToken);
+        }
+        catch (XCronException refusal) when (refusal.Code is BadRequest or TooLarge)
+        {
+            // A server of 0.3 refuses fields that it does not know, and any server can have a low max_request_bytes.
+            var plain = report.DeepClone().AsObject();
+            plain.Remove("worker");
+            plain.Remove("log");
+            return await SendAsync(server, "reportRun", BytesOf(plain), atMost, cancellationToken);
+        }
+    }
 
     private async Task<JsonElement> InsistAsync(
         string call, byte[]? body, bool isRepeatable, CancellationToken cancellationToken)
@@ -178,9 +198,11 @@ internal sealed class Servers(IHttpClientFactory clients, XCronOptions options, 
             if (code < BadRequest)
                 throw new JsonException($"{code} is no code of xcron");
             var message = $"{json.RootElement.GetProperty("message").GetString()} (code {code} from {url})";
-            string[] errors = json.RootElement.Find("data") is { } data ? ErrorsIn(data) : [];
-            throw new XCronException(string.Join('\n', [message, .. errors]), code, json.RootElement.Text("reason"))
+            var data = json.RootElement.Find("data") ?? default;
+            var text = string.Join('\n', [message, .. ErrorsIn(data)]);
+            throw new XCronException(text, code, json.RootElement.Text("reason"))
             {
+                Fields = [.. data.Items("errors").Select(static error => error.Text("field"))],
                 IsPassing = status is HttpStatusCode.TooManyRequests or HttpStatusCode.ServiceUnavailable,
             };
         }

@@ -11,15 +11,18 @@ internal sealed class TaskCreation(Servers servers, TaskFields fields)
     /// <summary>Below the default of max_request_bytes, with room for a note.</summary>
     private const int MaxBatchBytes = 250_000;
 
-    private static readonly string[] OrderFields = ["in_order", "needs"];
+    private static readonly string[] FieldsOf05 = ["in_order", "needs", "must_report"];
 
     /// <summary>The fields that each version has added, newest first. Older servers refuse them even as null.</summary>
     private static readonly string[][] NewFields =
     [
-        OrderFields,
+        FieldsOf05,
         ["done_within", "only_latest", "ok_status"],
         ["async", "keep_runs", "title", "calendar", "day_off", "working_days", "expect", "text"],
     ];
+
+    /// <summary>Concurrent calls can both warn, which is harmless.</summary>
+    private volatile bool _hasWarned;
 
     /// <param name="task">The task.</param>
     /// <param name="kept">The fields that an update does not reset.</param>
@@ -28,14 +31,14 @@ internal sealed class TaskCreation(Servers servers, TaskFields fields)
     public async Task<XCronScheduled> CreateAsync(
         XCronTask task, string[] kept, string? note, CancellationToken cancellationToken)
     {
+        task = fields.Resolve(task);
         try
         {
-            var request = fields.ToCreate(task).With("note", note);
-            return Read(task, await servers.CallAsync("createTask", request, task.IsRepeatable, cancellationToken));
+            return await CreateOrUpdateAsync(task, kept, note, cancellationToken);
         }
-        catch (XCronException refusal) when (NeedsUpdate(task, refusal))
+        catch (XCronException refusal) when (MayBeTooNew(task, refusal))
         {
-            return await UpdateAsync(task, kept, note, refusal, cancellationToken);
+            return await CreateOnOlderAsync(task, kept, note, cancellationToken);
         }
     }
 
@@ -45,7 +48,7 @@ internal sealed class TaskCreation(Servers servers, TaskFields fields)
         List<XCronScheduled> results = [];
         List<(XCronTask Task, JsonObject Fields)> batch = [];
         var batchBytes = 0;
-        foreach (var task in tasks)
+        foreach (var task in tasks.Select(fields.Resolve))
         {
             var request = fields.ToCreate(task);
             var bytes = Servers.BytesOf(request).Length + 1;
@@ -66,6 +69,11 @@ internal sealed class TaskCreation(Servers servers, TaskFields fields)
     private static bool NeedsUpdate(XCronTask task, XCronException refusal) =>
         task is { Schedule: not null, Options.Replace: false } && refusal.MayBeConflict("name_taken");
 
+    /// <summary>A job works with older servers too, which refuse its must_report.</summary>
+    private static bool MayBeTooNew(XCronTask task, XCronException refusal) =>
+        task is { NamesJob: true, Options: { MustReport: true, OkStatus: null } }
+        && (refusal.Code == Servers.BadRequest || refusal.Reason == "upgrade_pending");
+
     private static XCronScheduled Read(XCronTask task, JsonElement data) => new()
     {
         Name = task.Name,
@@ -74,6 +82,31 @@ internal sealed class TaskCreation(Servers servers, TaskFields fields)
         IsReplaced = data.Is("replaced"),
         Warnings = data.Texts("warnings"),
     };
+
+    private async Task<XCronScheduled> CreateOrUpdateAsync(
+        XCronTask task, string[] kept, string? note, CancellationToken cancellationToken)
+    {
+        try
+        {
+            var request = fields.ToCreate(task).With("note", note);
+            return Read(task, await servers.CallAsync("createTask", request, task.IsRepeatable, cancellationToken));
+        }
+        catch (XCronException refusal) when (NeedsUpdate(task, refusal))
+        {
+            return await UpdateAsync(task, kept, note, refusal, cancellationToken);
+        }
+    }
+
+    /// <summary>If the refusal had another cause than must_report, it comes again.</summary>
+    private async Task<XCronScheduled> CreateOnOlderAsync(
+        XCronTask task, string[] kept, string? note, CancellationToken cancellationToken)
+    {
+        var result = await CreateOrUpdateAsync(task.WithoutMustReport(), kept, note, cancellationToken);
+        if (!_hasWarned)
+            servers.Log.MustReportLeftOut(task.Name);
+        _hasWarned = true;
+        return result;
+    }
 
     private async Task CreateBatchAsync(
         List<(XCronTask Task, JsonObject Fields)> batch,
@@ -105,6 +138,12 @@ internal sealed class TaskCreation(Servers servers, TaskFields fields)
             await CreateBatchAsync(batch[(batch.Count / 2)..], note, results, cancellationToken);
             return;
         }
+        catch (XCronException refusal) when (batch.Exists(one => MayBeTooNew(one.Task, refusal)))
+        {
+            var older = batch.Select(one => MayBeTooNew(one.Task, refusal) ? one.Task.WithoutMustReport() : one.Task);
+            results.AddRange(await CreateManyAsync(older, note, cancellationToken));
+            return;
+        }
 
         foreach (var ((task, _), result) in batch.Zip(data.Items("results")))
             results.Add(await ResultOfAsync(task, result, note, cancellationToken));
@@ -120,6 +159,8 @@ internal sealed class TaskCreation(Servers servers, TaskFields fields)
         {
             if (NeedsUpdate(task, refusal))
                 return await UpdateAsync(task, [], note, refusal, cancellationToken);
+            if (MayBeTooNew(task, refusal))
+                return await CreateOnOlderAsync(task, [], note, cancellationToken);
         }
         catch (XCronException failure) when (!failure.IsPassing)
         {
@@ -155,9 +196,10 @@ internal sealed class TaskCreation(Servers servers, TaskFields fields)
             catch (XCronException invalid) when (invalid.Reason == "invalid_request")
             {
                 // A server of 0.4 refuses these nulls. They can be left out only if they would change nothing.
-                var query = new JsonObject { ["name"] = task.Name };
-                if (!TaskFields.RemoveNulls(request, OrderFields)
-                    || (await servers.GetAsync("queryTask", query, cancellationToken)).Is("in_order"))
+                if (!TaskFields.RemoveNulls(request, FieldsOf05))
+                    throw;
+                var stored = await servers.GetAsync("queryTask", new() { ["name"] = task.Name }, cancellationToken);
+                if (stored.Is("in_order") || stored.Find("async")?.Is("must_report") == true)
                     throw;
             }
         }

@@ -6,7 +6,8 @@ namespace XCron.Client;
 /// <summary>Writes tasks in the fields of the API. Thread-safe.</summary>
 /// <param name="callbackUrl">The URL of this application, if it is configured.</param>
 /// <param name="json">For the objects of the application.</param>
-internal sealed class TaskFields(string? callbackUrl, JsonSerializerOptions json)
+/// <param name="jobs">The jobs that a task can name.</param>
+internal sealed class TaskFields(string? callbackUrl, JsonSerializerOptions json, JobCatalog? jobs = null)
 {
     private const int Periodic = 1;
     private const int OneTime = 2;
@@ -24,6 +25,17 @@ internal sealed class TaskFields(string? callbackUrl, JsonSerializerOptions json
         return hasRemoved;
     }
 
+    /// <inheritdoc cref="JobCatalog.Resolve"/>
+    public XCronTask Resolve(XCronTask task) => jobs?.Resolve(task) ?? task;
+
+    /// <summary>A string needs no entry in the application's JSON context.</summary>
+    public JsonNode? JsonOf(object? value) => value switch
+    {
+        null => null,
+        string text => text,
+        _ => JsonSerializer.SerializeToNode(value, json.GetTypeInfo(value.GetType())),
+    };
+
     /// <summary>Has no null, because createTask of xcron 0.2 refuses it.</summary>
     public JsonObject ToCreate(XCronTask task)
     {
@@ -33,6 +45,8 @@ internal sealed class TaskFields(string? callbackUrl, JsonSerializerOptions json
             fields["paused"] = true;
         if (task.Options.Replace)
             fields["if_exists"] = "replace";
+        if (task.Options.RunIfPast)
+            fields["if_past"] = "run";
         return fields;
     }
 
@@ -40,6 +54,7 @@ internal sealed class TaskFields(string? callbackUrl, JsonSerializerOptions json
     public JsonObject ToUpdate(XCronTask task)
     {
         var options = task.Options;
+        var isShort = options is { JobTimeout: null, JobHeartbeat: null, MustReport: not true };
         var fields = new JsonObject
         {
             ["type"] = task.Schedule is null ? OneTime : Periodic,
@@ -57,10 +72,11 @@ internal sealed class TaskFields(string? callbackUrl, JsonSerializerOptions json
                 ["min_backoff"] = options.MinBackoff?.TotalSeconds,
                 ["max_backoff"] = options.MaxBackoff?.TotalSeconds,
             },
-            ["async"] = options is { JobTimeout: null, JobHeartbeat: null } ? null : new JsonObject
+            ["async"] = isShort ? null : new JsonObject
             {
                 ["timeout"] = options.JobTimeout?.TotalSeconds,
                 ["heartbeat"] = options.JobHeartbeat?.TotalSeconds,
+                ["must_report"] = options.MustReport == true ? true : null,
             },
             ["timezone"] = options.TimeZone,
             ["deadline"] = options.Deadline?.TotalSeconds,
@@ -99,9 +115,6 @@ internal sealed class TaskFields(string? callbackUrl, JsonSerializerOptions json
         ["expect"] = JsonOf(task.Options.Expect),
         ["ok_status"] = ArrayOf(task.Options.OkStatus),
     };
-
-    private JsonNode? JsonOf(object? value) =>
-        value is null ? null : JsonSerializer.SerializeToNode(value, json.GetTypeInfo(value.GetType()));
 
     private string UrlOf(string path)
     {

@@ -32,6 +32,8 @@ public static class XCronCallbacks
         var signature = new CallbackSignature(
             options.SigningSecrets, endpoints.ServiceProvider.GetRequiredService<TimeProvider>());
 
+        endpoints.ServiceProvider.GetRequiredService<JobCatalog>().Watch(endpoints);
+
         // The signature authenticates the caller, so the application's authorization policies for users do not apply.
         var group = endpoints.MapGroup(prefix).AllowAnonymous();
         ((IEndpointConventionBuilder)group).Add(endpoint =>
@@ -68,6 +70,32 @@ public static class XCronCallbacks
             }
         });
         return builder;
+    }
+
+    /// <summary>
+    /// Makes a handler of a <see cref="MapXCron"/> group a <see cref="AsLongJob">long job</see> with a task of its own,
+    /// which is declared in the background once the application listens. Other tasks can give the name of the job in
+    /// place of a path, and then get its URL and its options for callbacks and retries.
+    /// </summary>
+    /// <param name="builder">A handler whose route has no parameters.</param>
+    /// <param name="name">The name of its task, with 1 to 128 characters of <c>A-Za-z0-9._:/-</c>.</param>
+    /// <param name="schedule">A cron expression, or <c>@after NAME</c>. Null: it runs only when it is started.</param>
+    /// <param name="options">The defaults differ from the server's: <c>JobTimeout</c> is 2 hours, <c>JobHeartbeat</c>
+    /// 1 minute, <c>MustReport</c> true, <c>MaxAttempts</c> 30 and <c>MinBackoff</c> 10 seconds.</param>
+    public static TBuilder AsJob<TBuilder>(
+        this TBuilder builder, string name, string? schedule = null, XCronTaskOptions? options = null)
+        where TBuilder : IEndpointConventionBuilder
+    {
+        if (!XCronTask.IsName(name) || XCronTask.IsPathOrUrl(name))
+        {
+            throw new ArgumentException(
+                $"The name of a job is '{name}'; must be 1 to 128 of A-Za-z0-9._:/-, and not a path or a URL.",
+                nameof(name));
+        }
+
+        var job = new JobMetadata(name, schedule ?? XCronTask.ManualSchedule, options ?? new XCronTaskOptions());
+        builder.Add(endpoint => endpoint.Metadata.Add(job));
+        return builder.AsLongJob();
     }
 
     private static async Task ReceiveAsync(HttpContext context, CallbackSignature signature, RequestDelegate handler)
@@ -117,6 +145,15 @@ public sealed class XCronRun : IBindableFromHttpContext<XCronRun>
 
     /// <summary>Null until the handler reports. The handler writes it, and the loop of heartbeats reads it.</summary>
     internal JobProgress? Progress => Volatile.Read(ref _progress);
+
+    internal RunLog Lines { get; } = new();
+
+    /// <summary>
+    /// Adds a line to the log that xcron shows with the run, to all its readers. It returns at once. A long job sends
+    /// its last 8 KiB about once a second. Another handler sends its last lines only with an exception. Thread-safe.
+    /// </summary>
+    /// <param name="line">The first 1 KiB is kept.</param>
+    public void Log(string? line) => Lines.Add(line ?? "");
 
     /// <summary>
     /// Tells xcron how far a long job is. It returns at once, so call it as often as you like: the latest values are
@@ -177,11 +214,17 @@ public sealed class XCronOutcome : IResult
     /// cref="XCronTaskOptions.MaxBackoff"/>. This counts as an attempt. A long job waits in your application instead,
     /// and stays running until the delay or its <see cref="XCronTaskOptions.JobTimeout"/> has passed.
     /// </summary>
-    public static XCronOutcome TryAgainAfter(TimeSpan delay)
+    public static XCronOutcome TryAgainAfter(TimeSpan delay) => TryAgainAfter(delay, null);
+
+    /// <inheritdoc cref="TryAgainAfter(TimeSpan)"/>
+    /// <param name="delay">The shortest wait.</param>
+    /// <param name="reason">The reason. The console shows the first 1 KiB.</param>
+    public static XCronOutcome TryAgainAfter(TimeSpan delay, string? reason)
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(delay, TimeSpan.Zero);
         var seconds = Math.Ceiling(delay.TotalSeconds).ToString("F0", CultureInfo.InvariantCulture);
-        return new XCronOutcome(StatusCodes.Status503ServiceUnavailable, header: ("Retry-After", seconds));
+        reason = string.IsNullOrEmpty(reason) ? $"the handler asked to try again after {seconds} s" : reason;
+        return new XCronOutcome(StatusCodes.Status503ServiceUnavailable, reason, ("Retry-After", seconds));
     }
 
     /// <summary>The run failed and is not tried again. Later runs of a periodic task are not affected.</summary>

@@ -85,14 +85,16 @@ public sealed class XCronClient : IXCronClient
         var request = new JsonObject
         {
             ["set"] = taskSet.Name,
-            ["tasks"] = new JsonArray([.. taskSet.Tasks.Select(_fields.ToCreate)]),
+            ["tasks"] = new JsonArray([.. taskSet.Tasks.Select(_fields.Resolve).Select(_fields.ToCreate)]),
             ["queues"] = new JsonArray([.. taskSet.Queues.Select(static queue => queue.ToJson())]),
             ["calendars"] = new JsonArray([.. taskSet.Calendars.Select(static calendar => calendar.ToJson())]),
             ["prune"] = taskSet.Prune,
             ["adopt"] = taskSet.Adopt,
             ["dry_run"] = taskSet.DryRun,
         };
-        return XCronApplied.Read(await PostAsync("apply", request, note, cancellationToken));
+        return XCronApplied.Read(await (taskSet.IsQuiet
+            ? _servers.PlanAsync("apply", request, cancellationToken)
+            : PostAsync("apply", request, note, cancellationToken)));
     }
 
     /// <inheritdoc/>
@@ -172,6 +174,15 @@ public sealed class XCronClient : IXCronClient
         var request = Named(name).With("scheduled_time", ApiValues.TextOf(scheduledTime));
         return XCronStarted.Read(
             await PostAsync("runTask", request, note, isRepeatable: scheduledTime is not null, cancellationToken));
+    }
+
+    /// <inheritdoc/>
+    public async Task<XCronStarted> RunWithBodyAsync(
+        string name, object body, string? note = null, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(body);
+        var request = Named(name).With(body is string ? "text" : "body", _fields.JsonOf(body));
+        return XCronStarted.Read(await PostAsync("runTask", request, note, isRepeatable: false, cancellationToken));
     }
 
     /// <inheritdoc/>

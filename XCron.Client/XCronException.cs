@@ -29,6 +29,9 @@ public sealed class XCronException : Exception
     /// <summary>Another server, or the same one a little later, may give a different result.</summary>
     internal bool IsPassing { get; init; }
 
+    /// <summary>The fields that an apply has refused.</summary>
+    internal IReadOnlyList<string?> Fields { get; init; } = [];
+
     /// <summary>A server older than 0.4 gives no reason, so any of its conflicts can be this one.</summary>
     internal bool MayBeConflict(string reason) => Code == Servers.Conflict && (Reason ?? reason) == reason;
 }

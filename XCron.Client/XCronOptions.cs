@@ -1,3 +1,4 @@
+using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Http.Json;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
@@ -31,6 +32,21 @@ public sealed class XCronOptions
 
     /// <summary>How long a call can take, including its retries. The default is 30 seconds.</summary>
     public TimeSpan Timeout { get; set; } = TimeSpan.FromSeconds(30);
+
+    /// <summary>
+    /// The set to which the jobs of this application belong. No other application may use it. The default is the name
+    /// of the application.
+    /// </summary>
+    public string? Set { get; set; }
+
+    /// <inheritdoc cref="XCronTaskSet.Prune"/>
+    public bool Prune { get; set; }
+
+    /// <inheritdoc cref="XCronTaskSet.Adopt"/>
+    public bool Adopt { get; set; }
+
+    /// <summary>How runs name this instance, in up to 128 bytes. The default is its host and process id.</summary>
+    public string Worker { get; set; } = $"{Environment.MachineName} (pid {Environment.ProcessId})";
 }
 
 /// <summary>Registers xcron in an application.</summary>
@@ -62,14 +78,47 @@ public static class XCronServices
             provider.GetRequiredService<Servers>(),
             new TaskFields(
                 provider.GetRequiredService<IOptions<XCronOptions>>().Value.CallbackUrl,
-                provider.GetRequiredService<IOptions<JsonOptions>>().Value.SerializerOptions)));
+                provider.GetRequiredService<IOptions<JsonOptions>>().Value.SerializerOptions,
+                provider.GetRequiredService<JobCatalog>())));
         services.TryAddSingleton<IXCronClient>(static provider => provider.GetRequiredService<XCronClient>());
         services.TryAddSingleton<IReportTarget>(static provider => provider.GetRequiredService<Servers>());
         services.TryAddSingleton<LongJobs>();
         services.AddHostedService(static provider => provider.GetRequiredService<LongJobs>());
+        services.TryAddSingleton<JobCatalog>();
+        services.TryAddEnumerable(ServiceDescriptor.Singleton<IStartupFilter, JobCatalog>(
+            static provider => provider.GetRequiredService<JobCatalog>()));
+        services.TryAddEnumerable(ServiceDescriptor.Singleton<IStartupFilter, FailureAnswers>());
+        services.TryAddSingleton<Declaration>();
+        services.AddHostedService(static provider => provider.GetRequiredService<Declaration>());
         services.PostConfigure<HttpClientFactoryOptions>(
             nameof(XCronClient), static http => http.HttpMessageHandlerBuilderActions.Add(RemoveResilience));
         return services.AddHttpClient(nameof(XCronClient));
+    }
+
+    /// <summary>
+    /// Declares tasks, queues and calendars in the background, once the application listens, and until it works. The
+    /// jobs from <see cref="XCronCallbacks.AsJob"/> join this set. An application has one set. It needs
+    /// <see cref="AddXCron"/>.
+    /// </summary>
+    public static IServiceCollection DeclareXCron(this IServiceCollection services, XCronTaskSet taskSet)
+    {
+        ArgumentNullException.ThrowIfNull(taskSet);
+        if (taskSet.DryRun)
+            throw new ArgumentException($"The set {taskSet.Name} has DryRun; use ApplyAsync for it.", nameof(taskSet));
+        if (services.Any(static service => service.ServiceType == typeof(Declaration.OwnSet)))
+            throw new InvalidOperationException($"{taskSet.Name} is the second set of this application; merge them.");
+        return services.AddHostedService(static provider => provider.GetRequiredService<Declaration>())
+            .AddSingleton(new Declaration.OwnSet(taskSet));
+    }
+
+    /// <summary>
+    /// Adds the health check <c>xcron</c>. It is unhealthy only if the servers have refused the set of this
+    /// application. It is degraded while the set is pending, has leftovers, or differs from the code.
+    /// </summary>
+    public static IHealthChecksBuilder AddXCronCheck(this IHealthChecksBuilder checks)
+    {
+        ArgumentNullException.ThrowIfNull(checks);
+        return checks.AddCheck<Declaration>("xcron");
     }
 
     /// <summary>It goes by the names of the types, because this package does not depend on theirs.</summary>
@@ -98,6 +147,10 @@ public static class XCronServices
                 faults.Add($"XCron:SigningSecrets has a wrong secret; must be {CallbackSignature.ExpectedSecret}");
             if (options.Timeout <= TimeSpan.Zero)
                 faults.Add($"XCron:Timeout is {options.Timeout}; must be more than 0, such as 00:00:30");
+            if (options.Set is { } set && !XCronTask.IsName(set))
+                faults.Add($"XCron:Set is '{set}'; must be 1 to 128 of A-Za-z0-9._:/-");
+            if (string.IsNullOrWhiteSpace(options.Worker))
+                faults.Add("XCron:Worker is empty; must be left out, or be a name such as shop-1");
             return faults.Count == 0 ? ValidateOptionsResult.Success : ValidateOptionsResult.Fail(faults);
         }
 

@@ -38,6 +38,21 @@ public sealed record XCronStoredRun
     /// <summary>The last message of a long job.</summary>
     public string? Message { get; init; }
 
+    /// <summary>The instance of your application that has reported the long job.</summary>
+    public string? Worker { get; init; }
+
+    /// <summary>The beginning of your service's response, for the latest failure and the latest success.</summary>
+    public string? Answer { get; init; }
+
+    /// <summary>The last lines of a long job, and its stack trace. Only in calls about one task.</summary>
+    public string? Log { get; init; }
+
+    /// <summary>A link to your own logs of the run, if the servers have a <c>log_url</c>.</summary>
+    public string? LogUrl { get; init; }
+
+    /// <summary>Whether it was started with a body of its own.</summary>
+    public bool HasOwnBody { get; init; }
+
     /// <summary>For missed times: how many this row stands for, from <see cref="ScheduledTime"/> on.</summary>
     public long Missed { get; init; }
 
@@ -66,6 +81,11 @@ public sealed record XCronStoredRun
         Error = run.Text("error"),
         Progress = run.Find("progress")?.GetDouble(),
         Message = run.Text("message"),
+        Worker = run.Text("worker"),
+        Answer = run.Text("answer"),
+        Log = run.Text("log"),
+        LogUrl = run.Text("log_url"),
+        HasOwnBody = run.Is("own_body"),
         Missed = run.Count("missed"),
         MissedUntil = run.Time("missed_until"),
         OutstandingSince = run.Time("outstanding_since"),

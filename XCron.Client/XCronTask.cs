@@ -3,6 +3,8 @@ namespace XCron.Client;
 /// <summary>A task to schedule: its name, its time and its callback. Immutable.</summary>
 public sealed class XCronTask
 {
+    internal const string ManualSchedule = "@manual";
+
     private XCronTask(string name, string path, object? body, XCronTaskOptions? options)
     {
         ArgumentNullException.ThrowIfNull(path);
@@ -20,10 +22,10 @@ public sealed class XCronTask
     /// <summary>Only for a task from <see cref="After"/>.</summary>
     public TimeSpan? Delay { get; private init; }
 
-    /// <summary>Only for a task from <see cref="Cron"/>.</summary>
+    /// <summary>Only for a task from <see cref="Cron"/> or <see cref="Manual"/>.</summary>
     public string? Schedule { get; private init; }
 
-    /// <summary>A path in this application, or an absolute URL.</summary>
+    /// <summary>A path in this application, an absolute URL, or the name of a job.</summary>
     public string Path { get; }
 
     /// <summary>The object that was given, before it is serialized.</summary>
@@ -34,6 +36,9 @@ public sealed class XCronTask
 
     /// <summary>With a delay, a second replace would start the delay again, and could cause a second run.</summary>
     internal bool IsRepeatable => Delay is null || !Options.Replace;
+
+    /// <summary>Whether it has got its path and options from a job.</summary>
+    internal bool NamesJob { get; private init; }
 
     /// <summary>A task that runs once, at the given time, rounded up to a full second.</summary>
     /// <inheritdoc cref="IXCronClient.ScheduleAtAsync" path="/param"/>
@@ -57,6 +62,24 @@ public sealed class XCronTask
         ArgumentNullException.ThrowIfNull(cron);
         return new(name, path, body, options) { Schedule = cron };
     }
+
+    /// <summary>A task without due times. It runs when it is started, and can have followers.</summary>
+    public static XCronTask Manual(string name, string path, object? body = null, XCronTaskOptions? options = null) =>
+        Cron(name, ManualSchedule, path, body, options);
+
+    internal static bool IsOfName(char character) =>
+        char.IsAsciiLetterOrDigit(character) || "._:/-".Contains(character);
+
+    internal static bool IsName(string text) => text is { Length: > 0 and <= 128 } && text.All(IsOfName);
+
+    internal static bool IsPathOrUrl(string text) =>
+        text.StartsWith('/') || text.Contains("://", StringComparison.Ordinal);
+
+    internal XCronTask With(string path, XCronTaskOptions options, bool namesJob = false) =>
+        new(Name, path, Body, options) { Time = Time, Delay = Delay, Schedule = Schedule, NamesJob = namesJob };
+
+    /// <summary>Its form for servers that are older than 0.5.</summary>
+    internal XCronTask WithoutMustReport() => With(Path, Options.WithoutMustReport());
 }
 
 /// <summary>The result of scheduling one task.</summary>

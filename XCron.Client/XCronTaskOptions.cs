@@ -3,6 +3,10 @@ namespace XCron.Client;
 /// <summary>Options of a task. Those that you do not set have the server's default.</summary>
 public sealed class XCronTaskOptions
 {
+    // These two change only in a fresh copy.
+    private XCronTaskOptions? _defaults;
+    private bool? _mustReport;
+
     /// <summary>A name for people: one line of up to 200 characters in any language.</summary>
     public string? Title { get; init; }
 
@@ -17,24 +21,24 @@ public sealed class XCronTaskOptions
     /// <summary>
     /// How long an attempt can take, including the connection: 0.1 to 1800 seconds. The default is 30.
     /// </summary>
-    public TimeSpan? Timeout { get; init; }
+    public TimeSpan? Timeout { get => field ?? _defaults?.Timeout; init; }
 
     /// <summary>
     /// The number of attempts, including the first one: 1 to 100. The default is 5. With 1, a run is sent at most once,
     /// even if a server dies.
     /// </summary>
-    public int? MaxAttempts { get; init; }
+    public int? MaxAttempts { get => field ?? _defaults?.MaxAttempts; init; }
 
     /// <summary>
     /// The wait before the second attempt. It doubles for each further attempt. The default is 1 second.
     /// </summary>
-    public TimeSpan? MinBackoff { get; init; }
+    public TimeSpan? MinBackoff { get => field ?? _defaults?.MinBackoff; init; }
 
     /// <summary>
-    /// The longest wait between two attempts, including waits by <see cref="XCronOutcome.TryAgainAfter"/>. The default
-    /// is 300 seconds.
+    /// The longest wait between two attempts, including waits by <see cref="XCronOutcome.TryAgainAfter(TimeSpan)"/>.
+    /// The default is 300 seconds.
     /// </summary>
-    public TimeSpan? MaxBackoff { get; init; }
+    public TimeSpan? MaxBackoff { get => field ?? _defaults?.MaxBackoff; init; }
 
     /// <summary>A run is skipped if it cannot start within this time. By default, no run is skipped.</summary>
     public TimeSpan? Deadline { get; init; }
@@ -57,29 +61,42 @@ public sealed class XCronTaskOptions
     /// The queue whose limits apply to the task's callbacks. It must exist. The default is <c>default</c>, which has no
     /// limits.
     /// </summary>
-    public string? Queue { get; init; }
+    public string? Queue { get => field ?? _defaults?.Queue; init; }
 
     /// <summary>Extra headers of the callback.</summary>
-    public IReadOnlyDictionary<string, string>? Headers { get; init; }
+    public IReadOnlyDictionary<string, string>? Headers { get => field ?? _defaults?.Headers; init; }
 
     /// <summary>Up to 16 tags, by which you can find the task in the console.</summary>
-    public IReadOnlyDictionary<string, string>? Tags { get; init; }
+    public IReadOnlyDictionary<string, string>? Tags { get => field ?? _defaults?.Tags; init; }
 
     /// <summary>
     /// Makes the runs long jobs, whose work can take this long: 1 second to 7 days. Map their handler with
     /// <see cref="XCronCallbacks.AsLongJob"/>.
     /// </summary>
-    public TimeSpan? JobTimeout { get; init; }
+    public TimeSpan? JobTimeout { get => field ?? _defaults?.JobTimeout; init; }
 
     /// <summary>
     /// For long jobs: the attempt fails if no report comes for this long, at least 1 second. Without it, xcron notices
     /// the death of your application only at the end of <see cref="JobTimeout"/>.
     /// </summary>
-    public TimeSpan? JobHeartbeat { get; init; }
+    public TimeSpan? JobHeartbeat { get => field ?? _defaults?.JobHeartbeat; init; }
+
+    /// <summary>
+    /// For long jobs: only a report makes a run a success, so the 200 of a login page does not. The handler must be a
+    /// long job, and the task cannot have <see cref="OkStatus"/>.
+    /// </summary>
+    public bool? MustReport { get => _mustReport ?? _defaults?.MustReport; init => _mustReport = value; }
+
+    /// <summary>
+    /// For one-time tasks: if the time has passed, the task runs at once and is not refused. <see cref="Deadline"/>
+    /// still applies, and a time older than the server's <c>completed_retention</c> is still refused.
+    /// </summary>
+    public bool RunIfPast { get; init; }
 
     /// <summary>
     /// The fields that a 2xx response must have to count as a success, such as <c>new { code = 0 }</c>. It is
-    /// serialized like the body. It does not apply to the 202 of a long job.
+    /// serialized like the body. A string is the whole text of the response, such as <c>"OK"</c>. It does not
+    /// apply to the 202 of a long job.
     /// </summary>
     public object? Expect { get; init; }
 
@@ -123,7 +140,7 @@ public sealed class XCronTaskOptions
     public IReadOnlyList<string>? Needs { get; init; }
 
     /// <summary>Whether xcron sends alerts about the task. The default is true.</summary>
-    public bool? Alert { get; init; }
+    public bool? Alert { get => field ?? _defaults?.Alert; init; }
 
     /// <summary>Delays each run by a part of this time, which is at most an hour.</summary>
     public TimeSpan? Jitter { get; init; }
@@ -144,7 +161,7 @@ public sealed class XCronTaskOptions
     public string? Set { get; init; }
 
     /// <summary>POST, which is the default, PUT, PATCH, DELETE or GET. GET has no body.</summary>
-    public HttpMethod? Method { get; init; }
+    public HttpMethod? Method { get => field ?? _defaults?.Method; init; }
 
     /// <summary>
     /// A text to send instead of a JSON body. For a form or XML, set <c>Content-Type</c> in <see cref="Headers"/>.
@@ -153,6 +170,21 @@ public sealed class XCronTaskOptions
 
     /// <summary>Statuses from 300 to 499 that mean success too. xcron follows no redirect.</summary>
     public IReadOnlyList<int>? OkStatus { get; init; }
+
+    /// <summary>Returns a copy that takes what it lacks for its callback and its retries from other options.</summary>
+    internal XCronTaskOptions Or(XCronTaskOptions defaults)
+    {
+        var copy = (XCronTaskOptions)MemberwiseClone();
+        copy._defaults = _defaults?.Or(defaults) ?? defaults;
+        return copy;
+    }
+
+    internal XCronTaskOptions WithoutMustReport()
+    {
+        var copy = (XCronTaskOptions)MemberwiseClone();
+        copy._mustReport = false;
+        return copy;
+    }
 }
 
 /// <summary>What happens to a run that is due on a day off.</summary>

@@ -8,7 +8,7 @@ public sealed record XCronTaskSet
     /// <summary>Written like the name of a task. No other application may use it.</summary>
     public required string Name { get; init; }
 
-    /// <summary>Up to 2000 tasks from <see cref="XCronTask.Cron"/>, in any order.</summary>
+    /// <summary>Up to 2000 tasks from <see cref="XCronTask.Cron"/> and <c>Manual</c>, in any order.</summary>
     public IReadOnlyList<XCronTask> Tasks { get; init; } = [];
 
     /// <summary>They belong to no set, so <see cref="Prune"/> never deletes them.</summary>
@@ -28,6 +28,9 @@ public sealed record XCronTaskSet
 
     /// <summary>Returns the changes, and writes nothing.</summary>
     public bool DryRun { get; init; }
+
+    /// <summary>For a dry run that is repeated all the time: its warnings are not logged.</summary>
+    internal bool IsQuiet { get; init; }
 }
 
 /// <summary>The result of <see cref="IXCronClient.ApplyAsync"/>.</summary>

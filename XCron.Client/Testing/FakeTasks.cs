@@ -22,6 +22,7 @@ internal sealed class FakeTasks(TaskFields fields)
 
     public XCronScheduled Add(XCronTask task)
     {
+        task = fields.Resolve(task);
         if (FindFault(task.Name) is { } fault)
             return new XCronScheduled { Name = task.Name, Error = fault };
         var known = _entries.GetValueOrDefault(task.Name);
@@ -45,6 +46,7 @@ internal sealed class FakeTasks(TaskFields fields)
     /// <summary>Returns the changes of tasks, without their fields.</summary>
     public List<XCronChange> Apply(XCronTaskSet taskSet)
     {
+        taskSet = taskSet with { Tasks = [.. taskSet.Tasks.Select(fields.Resolve)] };
         List<XCronChange> changes = [];
         foreach (var task in taskSet.Tasks)
         {
@@ -92,7 +94,7 @@ internal sealed class FakeTasks(TaskFields fields)
     }
 
     private static XCronException? FindFault(string name) =>
-        name is { Length: > 0 and <= 128 } && name.All(static c => char.IsAsciiLetterOrDigit(c) || "._:/-".Contains(c))
+        XCronTask.IsName(name)
             ? null
             : new($"name is '{name}'; must be 1 to 128 of A-Za-z0-9._:/-", Servers.BadRequest, "invalid_request");
 

@@ -20,11 +20,12 @@ public sealed class FakeXCronClient : IXCronClient
 
     /// <summary>Serializes bodies with the default JSON options of minimal APIs.</summary>
     public FakeXCronClient()
-        : this(new JsonOptions().SerializerOptions)
+        : this(new JsonOptions().SerializerOptions, jobs: null)
     {
     }
 
-    internal FakeXCronClient(JsonSerializerOptions json) => _tasks = new FakeTasks(new TaskFields("", json));
+    internal FakeXCronClient(JsonSerializerOptions json, JobCatalog? jobs) =>
+        _tasks = new FakeTasks(new TaskFields("", json, jobs));
 
     /// <summary>The tasks that exist now, by name.</summary>
     public IReadOnlyDictionary<string, XCronTask> Tasks
@@ -166,8 +167,15 @@ public sealed class FakeXCronClient : IXCronClient
         DateTimeOffset? scheduledTime = null,
         string? note = null,
         CancellationToken cancellationToken = default) =>
-        DoAsync(
-            new("Run", name, scheduledTime), () => new XCronStarted($"{_tasks.Get(name).Id}-{_calls.Count}", false));
+        DoAsync(new("Run", name, scheduledTime), () => Start(name));
+
+    /// <inheritdoc/>
+    public Task<XCronStarted> RunWithBodyAsync(
+        string name, object body, string? note = null, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(body);
+        return DoAsync(new("RunWithBody", name) { Body = body }, () => Start(name));
+    }
 
     /// <inheritdoc/>
     public Task<XCronStarted> RetryRunAsync(
@@ -255,6 +263,8 @@ public sealed class FakeXCronClient : IXCronClient
             : (filter.Status ?? run.Status) == run.Status)
         && !(run.ScheduledTime < filter.Since) && !(run.ScheduledTime > filter.Until);
 
+    private XCronStarted Start(string name) => new($"{_tasks.Get(name).Id}-{_calls.Count}", false);
+
     private XCronDismissed Dismiss(string name) => new(0, _tasks.Get(name).Outstanding, []);
 
     private XCronStoredQueue SetQueue(XCronQueue queue) => _queues[queue.Name] =
@@ -291,4 +301,8 @@ public sealed class FakeXCronClient : IXCronClient
 /// <param name="Method">Such as <c>Pause</c>. It is <c>Schedule</c> for all four methods that take one task.</param>
 /// <param name="Target">The name or run id that it was given, or the action of <c>ChangeMany</c>.</param>
 /// <param name="Time">The time of a run or a dismissal.</param>
-public sealed record XCronRecordedCall(string Method, string Target, DateTimeOffset? Time = null);
+public sealed record XCronRecordedCall(string Method, string Target, DateTimeOffset? Time = null)
+{
+    /// <summary>The body of a <c>RunWithBody</c>.</summary>
+    public object? Body { get; init; }
+}

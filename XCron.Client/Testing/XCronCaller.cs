@@ -49,6 +49,9 @@ public sealed class XCronCaller : IReportTarget
                 return await job.Ended.Task.WaitAsync(cancellationToken);
 
             var status = (int)response.StatusCode;
+            if (task.Options.MustReport == true && response.IsSuccessStatusCode)
+                return new(IsOk: false, MayRetry: true, $"HTTP {status}, but the task must report; use AsLongJob");
+
             var outcome = JobOutcome.Of(
                 task.Options.OkStatus?.Contains(status) == true ? (int)HttpStatusCode.OK : status,
                 response.Headers.TryGetValues("X-Xcron-No-Retry", out var values) ? values.First() : null,
@@ -77,14 +80,15 @@ public sealed class XCronCaller : IReportTarget
     {
         var (options, now) = (task.Options, _time.GetUtcNow());
         var method = options.Method ?? HttpMethod.Post;
+        var (text, value) = run.Body is null ? (options.Text, task.Body) : (run.Body as string, run.Body);
         var body = method == HttpMethod.Get ? []
-            : options.Text is { } text ? Encoding.UTF8.GetBytes(text)
-            : task.Body is { } value ? JsonSerializer.SerializeToUtf8Bytes(value, _json.GetTypeInfo(value.GetType()))
+            : text is not null ? Encoding.UTF8.GetBytes(text)
+            : value is not null ? JsonSerializer.SerializeToUtf8Bytes(value, _json.GetTypeInfo(value.GetType()))
             : "{}"u8.ToArray();
         var (id, timestamp) = (run.Id ?? $"0-{token}", now.ToUnixTimeSeconds().ToString(CultureInfo.InvariantCulture));
         var headers = new Dictionary<string, string?>(StringComparer.OrdinalIgnoreCase)
         {
-            ["Content-Type"] = options.Text is null ? "application/json" : "text/plain; charset=utf-8",
+            ["Content-Type"] = text is null ? "application/json" : "text/plain; charset=utf-8",
             ["webhook-id"] = id,
             ["webhook-timestamp"] = timestamp,
             ["webhook-signature"] = _signature.Sign(id, timestamp, body),
@@ -133,6 +137,9 @@ public sealed record XCronTestRun
 
     /// <summary>For a follower: the id of the run that it follows.</summary>
     public string? AfterRunId { get; init; }
+
+    /// <summary>In place of the task's body, as in <see cref="IXCronClient.RunWithBodyAsync"/>.</summary>
+    public object? Body { get; init; }
 
     /// <summary>When it is cancelled, a long job is told to stop, as if somebody had cancelled its run.</summary>
     public CancellationToken Stop { get; init; }

@@ -11,8 +11,8 @@ public static class XCronTestServices
 {
     /// <summary>
     /// Registers a <see cref="FakeXCronClient"/> as the <see cref="IXCronClient"/>, and an <see cref="XCronCaller"/>.
-    /// The application then needs no configuration for xcron, and calls no server. It works before and after
-    /// <see cref="XCronServices.AddXCron"/>.
+    /// The application then needs no configuration for xcron, and calls no server. Its jobs are in the fake when it has
+    /// started. It works before and after <see cref="XCronServices.AddXCron"/>.
     /// </summary>
     public static IServiceCollection AddFakeXCron(this IServiceCollection services)
     {
@@ -20,11 +20,13 @@ public static class XCronTestServices
         services.PostConfigure<XCronOptions>(static options =>
         {
             options.Servers = ["http://xcron.invalid"];
+            options.CallbackUrl ??= "http://application.invalid";
             if (options.SigningSecrets.Length == 0)
                 options.SigningSecrets = [$"whsec_{Convert.ToBase64String(RandomNumberGenerator.GetBytes(32))}"];
         });
         services.TryAddSingleton(static provider => new FakeXCronClient(
-            provider.GetRequiredService<IOptions<JsonOptions>>().Value.SerializerOptions));
+            provider.GetRequiredService<IOptions<JsonOptions>>().Value.SerializerOptions,
+            provider.GetRequiredService<JobCatalog>()));
         services.TryAddSingleton(static provider => new XCronCaller(
             provider.GetRequiredService<IOptions<XCronOptions>>().Value,
             provider.GetRequiredService<IOptions<JsonOptions>>().Value.SerializerOptions,

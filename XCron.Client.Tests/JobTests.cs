@@ -1,0 +1,308 @@
+using System.Collections.Concurrent;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Hosting;
+using Microsoft.AspNetCore.Routing;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Diagnostics.HealthChecks;
+using Microsoft.Extensions.Logging;
+using XCron.Daemon.Tests.EndToEnd;
+
+namespace XCron.Client.Tests;
+
+/// <summary>Applications that declare their jobs, beside a real server.</summary>
+[Parallelizable]
+internal sealed class JobTests
+{
+    private const string Yearly = "0 0 1 1 *";
+
+    private static readonly TimeSpan Limit = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan Hour = TimeSpan.FromHours(1);
+    private static readonly string Secret = CallbackSignatureTests.NewSecret(11);
+
+    private DaemonProcess _server = null!;
+
+    [OneTimeSetUp]
+    public async Task Start()
+    {
+        var directory = Directory.CreateTempSubdirectory("xcron-client-").FullName;
+        _server = NewServer(directory, "--log_url", "http://logs.test/{run_id}");
+        _server.Start();
+        await _server.WaitUntilReadyAsync();
+    }
+
+    [OneTimeTearDown]
+    public async Task Stop()
+    {
+        await _server.DisposeAsync();
+        Directory.Delete(_server.Directory, recursive: true);
+    }
+
+    [Test]
+    public async Task A_job_is_declared_with_its_defaults_and_its_failure_shows_where_and_why()
+    {
+        await using var shop = new Shop(_server, "pay");
+        var options = new XCronTaskOptions { TimeZone = "Asia/Shanghai", DoneWithin = 5 * Hour, InOrder = true };
+        shop.Jobs.MapPost("/settle", static () => "settled").AsJob("pay/settle", Yearly, options);
+        shop.Jobs.MapPut("/对账", shop.Receive).AsJob("pay/check", "@after pay/redo");
+        shop.Jobs.MapPost("/redo", static (Order order, XCronRun run) =>
+        {
+            run.Log($"merchant {order.Id}");
+            return order.Id == "7" ? "done" : throw new AggregateException(new IOException("no bank"));
+        }).AsJob("pay/redo", options: new() { MaxAttempts = 1 });
+        await shop.StartAsync(HealthStatus.Healthy, "The set pay is declared.");
+
+        var settle = (await shop.Client.QueryAsync("pay/settle"))!.Json.GetRawText();
+        var started = await shop.Client.RunWithBodyAsync("pay/redo", new Order("8", 1));
+        var failed = await shop.RunOfAsync("pay/redo", XCronRunStatus.Failed);
+        await shop.Client.RunWithBodyAsync("pay/redo", new Order("7", 1));
+        await shop.RunOfAsync("pay/check", XCronRunStatus.Ok);
+
+        using var _ = Assert.EnterMultipleScope();
+        Assert.That(settle, Does.Contain("""async":{"timeout":7200,"heartbeat":60,"must_report":true}""")
+            .And.Contain("""max_attempts":30,"min_backoff":10""").And.Contain("""in_order":true"""));
+        Assert.That((failed.Message, failed.Worker), Is.EqualTo(("IOException: no bank", "w")));
+        Assert.That(failed.HasOwnBody);
+        Assert.That(failed.Log, Does.StartWith("merchant 8\nIOException: no bank").And.Contain(nameof(JobTests)));
+        Assert.That(failed.LogUrl, Is.EqualTo($"http://logs.test/{started.RunId}"));
+    }
+
+    [Test]
+    public async Task A_task_that_names_a_job_gets_its_callback_but_not_its_schedule()
+    {
+        var taskSet = new XCronTaskSet { Name = "mail", Queues = [new() { Name = "mail/q" }] };
+        await using var shop = new Shop(_server, "mail", add: services => services.DeclareXCron(taskSet));
+        shop.Application.MapGroup("/api").MapXCron("/v1").MapPost("/send", shop.Receive)
+            .AsJob("mail/send", Yearly, new() { Queue = "mail/q", DoneWithin = Hour, MaxAttempts = 9 });
+        await shop.StartAsync(HealthStatus.Healthy, "declared");
+
+        await shop.Client.ScheduleAfterAsync("mail/1", TimeSpan.Zero, "mail/send", null, new() { MaxAttempts = 3 });
+        await shop.RunOfAsync("mail/1", XCronRunStatus.Ok);
+
+        Assert.That(
+            (await shop.Client.QueryAsync("mail/1"))!.Json.GetRawText(),
+            Does.Contain("/api/v1/send").And.Contain("mail/q").And.Contain("""max_attempts":3,"min_backoff":10""")
+                .And.Contain("must_report").And.Not.Contain("done_within"));
+        await Assert.ThatAsync(
+            () => shop.Client.ScheduleAfterAsync("mail/2", Hour, "mail/sned"),
+            Throws.ArgumentException.With.Message.Contains("name of a job: mail/send"));
+    }
+
+    [Test]
+    public async Task A_job_can_be_named_before_the_start_and_a_short_handler_shows_its_cause()
+    {
+        await using var shop = new Shop(_server, "early");
+        shop.Jobs.MapPost("/a", shop.Receive).AsJob("early/job");
+        shop.Jobs.MapPost("/short", static string () => throw new IOException("no bank"));
+
+        await shop.Client.ScheduleManyAsync([XCronTask.After("early/1", Hour, "early/job")]);
+        await shop.StartAsync(HealthStatus.Healthy, "declared");
+        await shop.Client.ScheduleAfterAsync("early/2", TimeSpan.Zero, "/jobs/short", null, new() { MaxAttempts = 1 });
+
+        Assert.That((await shop.Client.QueryAsync("early/1"))!.Url, Does.EndWith("/jobs/a"));
+        Assert.That((await shop.RunOfAsync("early/2", XCronRunStatus.Failed)).Answer, Does.Contain("no bank"));
+    }
+
+    [Test]
+    public async Task An_application_starts_without_xcron_and_declares_when_it_is_back()
+    {
+        await using var server = NewServer(Path.Combine(_server.Directory, "late"));
+        await using var shop = new Shop(server, set: null, static options => options.Timeout = TimeSpan.FromSeconds(2));
+        shop.Jobs.MapPost("/a", shop.Receive).AsJob("a", Yearly);
+
+        await shop.StartAsync(HealthStatus.Degraded, $"is pending: {server.HttpAddress}");
+        server.Start();
+
+        await shop.UntilAsync(HealthStatus.Healthy, $"The set {shop.Application.Environment.ApplicationName} is");
+        Assert.That(await shop.Client.QueryAsync("a"), Is.Not.Null);
+    }
+
+    [Test]
+    public async Task A_refusal_is_unhealthy_until_its_cause_is_gone()
+    {
+        await using var shop = new Shop(_server, "refused");
+        shop.Jobs.MapPost("/a", shop.Receive).AsJob("refused/a", Yearly, new() { Queue = "refused/q" });
+
+        await shop.StartAsync(HealthStatus.Unhealthy, "refused/q");
+        await shop.Client.SetQueueAsync(new() { Name = "refused/q" });
+
+        await shop.UntilAsync(HealthStatus.Healthy, "declared");
+    }
+
+    [Test]
+    public async Task A_wrong_manual_job_is_refused_and_not_taken_for_an_older_server()
+    {
+        await using var shop = new Shop(_server, "wrong");
+        shop.Jobs.MapPost("/a", shop.Receive).AsJob("wrong/a", options: new() { MustReport = true, OkStatus = [302] });
+
+        await shop.StartAsync(HealthStatus.Unhealthy, "ok_status");
+    }
+
+    [Test]
+    public async Task An_old_instance_that_restarts_deletes_nothing_and_the_new_one_shows_what_it_has_done()
+    {
+        await using var current = new Shop(_server, "roll");
+        current.Jobs.MapPost("/a", current.Receive).AsJob("roll/a", Yearly);
+        current.Jobs.MapPost("/b", current.Receive).AsJob("roll/new", Yearly);
+        await current.StartAsync(HealthStatus.Healthy, "declared");
+        await using var old = new Shop(_server, "roll");
+        old.Jobs.MapPost("/a", old.Receive).AsJob("roll/a", "0 0 2 1 *");
+        old.Jobs.MapPost("/b", old.Receive).AsJob("roll/old", Yearly);
+
+        await old.StartAsync(HealthStatus.Degraded, "xcron delete roll/new");
+        await current.UntilAsync(HealthStatus.Degraded, "xcron delete roll/old");
+        await current.UntilAsync(HealthStatus.Degraded, "has changed roll/a (");
+
+        Assert.That(current.Log.Warnings, Has.Some.Contains("xcron delete roll/old"));
+        Assert.That((await current.Client.QueryAsync("roll/a"))!.Schedule, Is.EqualTo("0 0 2 1 *"));
+        await current.Client.DeleteAsync("roll/new");
+        await current.UntilAsync(HealthStatus.Degraded, "roll/new (missing)");
+    }
+
+    [Test]
+    public async Task Leftovers_of_an_application_without_jobs_are_shown_or_pruned([Values] bool prunes)
+    {
+        var set = $"gone/{prunes}";
+        await using var shop = new Shop(_server, set, options => options.Prune = prunes);
+        await shop.Client.ApplyAsync(new() { Name = set, Tasks = [XCronTask.Cron(set, Yearly, "/a")] });
+
+        await shop.StartAsync(prunes ? HealthStatus.Healthy : HealthStatus.Degraded, "is declared");
+
+        Assert.That(await shop.Client.QueryAsync(set), prunes ? Is.Null : Is.Not.Null);
+    }
+
+    [TestCase("/b", "a", true, "/jobs/a and /jobs/b are both named a")]
+    [TestCase("/b/{id}", "b", true, "must have no parameters")]
+    [TestCase("/b", "b", false, "XCron:CallbackUrl is not set")]
+    public async Task A_mistake_stops_the_start(string route, string name, bool hasUrl, string expected)
+    {
+        await using var shop = new Shop(_server, "x", options => options.CallbackUrl = hasUrl ? "http://a.test" : null);
+        shop.Jobs.MapPost("/a", shop.Receive).AsJob("a");
+        shop.Jobs.MapPost(route, shop.Receive).AsJob(name);
+
+        await Assert.ThatAsync(
+            () => shop.Application.StartAsync(), Throws.InvalidOperationException.With.Message.Contains(expected));
+    }
+
+    [TestCase("03")]
+    [TestCase("04")]
+    [Category("EndToEnd")]
+    [Category("Slow")]
+    public async Task Jobs_work_on_an_earlier_release_and_get_their_full_form_after_the_upgrade(string release)
+    {
+        if (Environment.GetEnvironmentVariable($"XCRON_TEST_SERVER_{release}") is not { Length: > 0 } program)
+        {
+            Assert.Ignore($"XCRON_TEST_SERVER_{release} is not set");
+            return;
+        }
+
+        await using var server = NewServer(Path.Combine(_server.Directory, release));
+        server.Program = program.EndsWith(".dll", StringComparison.Ordinal) ? ["dotnet", program] : [program];
+        server.Start();
+        await using var shop = new Shop(server, "old");
+        shop.Jobs.MapPost("/a", shop.Receive).AsJob("cron", Yearly);
+        shop.Jobs.MapPost("/b", shop.Receive).AsJob("manual");
+
+        await shop.StartAsync(HealthStatus.Degraded, "without must_report");
+        await shop.Client.RunAsync("cron");
+        await shop.Client.ScheduleAfterAsync("one", TimeSpan.Zero, "manual");
+        await shop.Client.ScheduleManyAsync([XCronTask.After("many", TimeSpan.Zero, "manual")]);
+        await shop.Client.ScheduleCronAsync("periodic", Yearly, "manual");
+        await shop.Client.ScheduleCronAsync("periodic", "0 0 2 1 *", "manual");
+        foreach (var name in new[] { "cron", "one", "many" })
+            await shop.RunOfAsync(name, XCronRunStatus.Ok);
+        await server.KillAsync();
+        server.Program = DaemonProcess.ThisVersion;
+        server.Start();
+        await shop.UntilAsync(HealthStatus.Healthy, "declared");
+
+        Assert.That(shop.Received, Is.EquivalentTo(["cron", "one", "many"]));
+        Assert.That((await shop.Client.QueryAsync("manual"))!.Json.GetRawText(), Does.Contain("must_report"));
+    }
+
+    private static DaemonProcess NewServer(string directory, params string[] more) =>
+        new(directory, Ports.Free(), ["--callback.signing_secrets", Secret, .. more]);
+
+    private sealed class Shop : IAsyncDisposable
+    {
+        public Shop(
+            DaemonProcess server,
+            string? set,
+            Action<XCronOptions>? configure = null,
+            Action<IServiceCollection>? add = null)
+        {
+            var url = $"http://127.0.0.1:{FreePorts.Take(1)[0]}";
+            var builder = WebApplication.CreateSlimBuilder();
+            builder.Logging.ClearProviders().AddProvider(Log);
+            builder.WebHost.UseUrls(url);
+            builder.Services.AddSingleton<TimeProvider>(new ShortPauses()).AddHealthChecks().AddXCronCheck();
+            builder.Services.AddXCron(options =>
+            {
+                (options.Servers, options.SigningSecrets) = ([server.HttpAddress], [Secret]);
+                (options.CallbackUrl, options.Set, options.Worker) = (url, set, "w");
+                configure?.Invoke(options);
+            });
+            add?.Invoke(builder.Services);
+            Application = builder.Build();
+            Jobs = Application.MapXCron("/jobs");
+        }
+
+        public WarningLog Log { get; } = new();
+
+        public ConcurrentQueue<string> Received { get; } = [];
+
+        public WebApplication Application { get; }
+
+        public RouteGroupBuilder Jobs { get; }
+
+        public IXCronClient Client => Application.Services.GetRequiredService<IXCronClient>();
+
+        public void Receive(XCronRun run)
+        {
+            run.Log("received");
+            Received.Enqueue(run.TaskName);
+        }
+
+        public async Task StartAsync(HealthStatus status, string text)
+        {
+            await Application.StartAsync();
+            await UntilAsync(status, text);
+        }
+
+        public Task<HealthReportEntry> UntilAsync(HealthStatus status, string text) => EventuallyAsync(
+            async () => (await Application.Services.GetRequiredService<HealthCheckService>().CheckHealthAsync())
+                .Entries["xcron"],
+            check => check.Status == status && check.Description!.Contains(text),
+            static check => check.Description);
+
+        public async Task<XCronStoredRun> RunOfAsync(string task, XCronRunStatus status) => (await EventuallyAsync(
+            async () => await Client.ListRunsAsync(new() { TaskName = task }).FirstOrDefaultAsync(),
+            run => run?.Status == status,
+            static run => run?.Json))!;
+
+        public async ValueTask DisposeAsync()
+        {
+            await Application.DisposeAsync();
+            Log.Dispose();
+        }
+
+        private static async Task<T> EventuallyAsync<T>(Func<Task<T>> read, Func<T, bool> holds, Func<T, object?> show)
+        {
+            var start = TimeProvider.System.GetTimestamp();
+            while (true)
+            {
+                var value = await read();
+                if (holds(value))
+                    return value;
+                Assert.That(TimeProvider.System.GetElapsedTime(start), Is.LessThan(Limit), $"{show(value)}");
+                await Task.Delay(TimeSpan.FromMilliseconds(20), TimeProvider.System);
+            }
+        }
+    }
+
+    /// <summary>The minutes between two looks at the set pass at once.</summary>
+    private sealed class ShortPauses : TimeProvider
+    {
+        public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period) =>
+            base.CreateTimer(callback, state, dueTime.TotalMinutes >= 1 ? TimeSpan.FromSeconds(0.1) : dueTime, period);
+    }
+}

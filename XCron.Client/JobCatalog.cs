@@ -1,0 +1,111 @@
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Hosting;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Routing;
+using Microsoft.AspNetCore.Routing.Patterns;
+using Microsoft.Extensions.DependencyInjection;
+
+namespace XCron.Client;
+
+/// <summary>What <see cref="XCronCallbacks.AsJob"/> says about an endpoint.</summary>
+internal sealed record JobMetadata(string Name, string Schedule, XCronTaskOptions Options);
+
+/// <summary>
+/// The jobs of this application. It reads them from the endpoints before the application listens, so a mistake in them
+/// stops the start. Thread-safe once the endpoints are mapped.
+/// </summary>
+internal sealed class JobCatalog : IStartupFilter
+{
+    private const int MaxAttempts = 30;
+
+    private static readonly TimeSpan JobTimeout = TimeSpan.FromHours(2);
+    private static readonly TimeSpan JobHeartbeat = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan MinBackoff = TimeSpan.FromSeconds(10);
+
+    private readonly HashSet<IEndpointRouteBuilder> _routes = [];
+
+    /// <summary>Written once by the start, and read by all calls.</summary>
+    private volatile Dictionary<string, XCronTask>? _started;
+
+    /// <summary>The task of each job.</summary>
+    public IEnumerable<XCronTask> Tasks => Jobs.Values.Select(static job => job.With(job.Path, Complete(job.Options)));
+
+    /// <summary>Before the start, only the outermost builder knows the whole path of an endpoint.</summary>
+    private Dictionary<string, XCronTask> Jobs => _started ?? Read(
+        from routes in _routes
+        where routes is not RouteGroupBuilder
+        from source in routes.DataSources
+        from endpoint in source.Endpoints
+        select endpoint);
+
+    /// <summary>Notes where callbacks are mapped. The endpoints of other applications are never read.</summary>
+    public void Watch(IEndpointRouteBuilder routes) => _routes.Add(routes);
+
+    public Action<IApplicationBuilder> Configure(Action<IApplicationBuilder> next) => application =>
+    {
+        next(application);
+        var all = _routes.Count == 0 ? null : application.ApplicationServices.GetService<EndpointDataSource>();
+        _started = Read(all?.Endpoints ?? []);
+    };
+
+    /// <summary>A task that names a job gets its path and its options. Any other is returned as it is.</summary>
+    public XCronTask Resolve(XCronTask task)
+    {
+        if (XCronTask.IsPathOrUrl(task.Path))
+            return task;
+        var jobs = Jobs;
+        if (jobs.TryGetValue(task.Path, out var job))
+            return task.With(job.Path, Complete(task.Options.Or(job.Options)), namesJob: true);
+        return jobs.Count == 0 ? task : throw new ArgumentException(
+            $"The path of task {task.Name} is '{task.Path}'; must begin with /, be a URL, or be the name of a job: "
+            + ApiValues.ListOf(jobs.Keys, ", "),
+            nameof(task));
+    }
+
+    /// <summary>Adds the defaults of a job. They give way to options that the server would refuse with them.</summary>
+    private static XCronTaskOptions Complete(XCronTaskOptions own) => own.Or(new XCronTaskOptions
+    {
+        JobTimeout = JobTimeout,
+        JobHeartbeat = own.JobTimeout < JobHeartbeat ? own.JobTimeout : JobHeartbeat,
+        MustReport = own.OkStatus is null,
+        MaxAttempts = MaxAttempts,
+        MinBackoff = own.MaxBackoff < MinBackoff ? own.MaxBackoff : MinBackoff,
+    });
+
+    private static XCronTask TaskOf(RouteEndpoint endpoint, JobMetadata job)
+    {
+        var route = endpoint.RoutePattern;
+        if (route.Parameters.Count > 0)
+        {
+            throw new InvalidOperationException(
+                $"The route of job {job.Name} is {route.RawText}; must have no parameters, because a job has one URL. "
+                + "Pass values in the body.");
+        }
+
+        var segments = route.PathSegments.Select(
+            static segment => Uri.EscapeDataString(((RoutePatternLiteralPart)segment.Parts[0]).Content));
+        var methods = endpoint.Metadata.GetMetadata<IHttpMethodMetadata>()?.HttpMethods ?? [];
+        var method = methods.Count == 0 || methods.Any(HttpMethods.IsPost) ? null : HttpMethod.Parse(methods[0]);
+        return XCronTask.Cron(
+            job.Name, job.Schedule, $"/{string.Join('/', segments)}", null, job.Options.Or(new() { Method = method }));
+    }
+
+    private static Dictionary<string, XCronTask> Read(IEnumerable<Endpoint> endpoints)
+    {
+        var jobs = new Dictionary<string, XCronTask>(StringComparer.Ordinal);
+        foreach (var endpoint in endpoints.OfType<RouteEndpoint>())
+        {
+            foreach (var metadata in endpoint.Metadata.GetOrderedMetadata<JobMetadata>())
+            {
+                var job = TaskOf(endpoint, metadata);
+                if (!jobs.TryAdd(job.Name, job))
+                {
+                    throw new InvalidOperationException(
+                        $"The jobs at {jobs[job.Name].Path} and {job.Path} are both named {job.Name}; rename one.");
+                }
+            }
+        }
+
+        return jobs;
+    }
+}
