@@ -132,7 +132,7 @@ internal sealed class JobTests
     public async Task A_wrong_manual_job_is_refused_and_not_taken_for_an_older_server()
     {
         await using var shop = new Shop(_server, "wrong");
-        shop.Jobs.MapPost("/a", shop.Receive).AsJob("wrong/a", options: new() { MustReport = true, OkStatus = [302] });
+        shop.Jobs.MapPost("/a", shop.Receive).AsJob("wrong/a", options: new() { OkStatus = [302] });
 
         await shop.StartAsync(HealthStatus.Unhealthy, "ok_status");
     }
@@ -168,6 +168,22 @@ internal sealed class JobTests
         await shop.StartAsync(prunes ? HealthStatus.Healthy : HealthStatus.Degraded, "is declared");
 
         Assert.That(await shop.Client.QueryAsync(set), prunes ? Is.Null : Is.Not.Null);
+    }
+
+    [Test]
+    public async Task A_leftover_that_cannot_be_pruned_yet_holds_back_no_job()
+    {
+        await using var shop = new Shop(_server, "held", static options => options.Prune = true);
+        shop.Jobs.MapPost("/a", shop.Receive).AsJob("held/new", Yearly);
+        await shop.Client.ApplyAsync(new() { Name = "held", Tasks = [XCronTask.Cron("held/old", Yearly, "/a")] });
+        await shop.Client.ScheduleCronAsync("held/follower", "@after held/old", "/a");
+
+        await shop.StartAsync(HealthStatus.Degraded, "held/follower");
+        Assert.That(await shop.Client.QueryAsync("held/new"), Is.Not.Null);
+        await shop.Client.DeleteAsync("held/follower");
+
+        await shop.UntilAsync(HealthStatus.Healthy, "declared");
+        Assert.That(await shop.Client.QueryAsync("held/old"), Is.Null);
     }
 
     [TestCase("/b", "a", true, "/jobs/a and /jobs/b are both named a")]

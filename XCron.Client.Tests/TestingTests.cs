@@ -132,7 +132,7 @@ internal sealed class TestingTests : IDisposable
         using var _ = Assert.EnterMultipleScope();
         Assert.That((result.IsOk, result.MayRetry, seen), Is.EqualTo((false, true, 1)));
         Assert.That(result.Message, Does.StartWith("IOException: no bank").And.EndWith("\nmerchant 500"));
-        Assert.That(result.Message, Does.Contain($"\nworker: {Environment.MachineName} (pid {Environment.ProcessId})"));
+        Assert.That(result.Message, Does.Contain($"\nworker: {Environment.MachineName}/{Environment.ProcessId}"));
         Assert.That(await unsigned.Content.ReadAsStringAsync(), Does.StartWith("webhook-timestamp"));
         Assert.That(((int)other.StatusCode, await other.Content.ReadAsStringAsync()), Is.EqualTo((500, "")));
     }

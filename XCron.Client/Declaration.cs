@@ -28,8 +28,9 @@ internal sealed class Declaration(
     /// <summary>The loop writes it, and health checks read it.</summary>
     private volatile State _state = new(HealthStatus.Healthy, "This application declares no tasks.");
 
-    /// <summary>What was accepted: the set, or its form for older servers. Only the loop uses it.</summary>
+    // Only the loop uses these. What was accepted is the set, or its form for older servers.
     private XCronTaskSet? _accepted;
+    private bool _owesPrune;
 
     public Task<HealthCheckResult> CheckHealthAsync(HealthCheckContext context, CancellationToken cancellationToken)
     {
@@ -47,7 +48,8 @@ internal sealed class Declaration(
         if (ReadSet() is { } set)
         {
             _state = new State(HealthStatus.Degraded, $"The set {set.Name} is pending.");
-            _loop = LoopAsync(services.GetRequiredService<IXCronClient>(), set, _stopping.Token);
+            _owesPrune = set.Prune;
+            _loop = LoopAsync(services.GetRequiredService<IXCronClient>(), set with { Prune = false }, _stopping.Token);
         }
 
         return Task.CompletedTask;
@@ -69,11 +71,28 @@ internal sealed class Declaration(
         _stopping.Dispose();
     }
 
-    /// <summary>A server of 0.5 refuses must_report only together with ok_status, or without a timeout.</summary>
-    private static bool IsTooNew(XCronTaskSet set, XCronException refusal) =>
-        refusal.Reason == "upgrade_pending"
-        || (refusal.Fields.Contains("async.must_report") && set.Tasks.All(static task =>
-            task.Options is { MustReport: not true } or { OkStatus: null, JobTimeout: not null }));
+    /// <summary>A server of 0.5 blames the other field if it refuses must_report together with one.</summary>
+    private static bool IsTooNew(XCronException refusal) =>
+        refusal.Reason == "upgrade_pending" || refusal.Fields.Contains("async.must_report");
+
+    /// <summary>Instances that start together can collide, which is no fault of the set.</summary>
+    private static bool IsRefusal(Exception failure) => failure is XCronException
+    {
+        IsPassing: false, Code: not null, Reason: not ("concurrent_change" or "internal_error"),
+    };
+
+    private static XCronTaskSet ForOlderServers(XCronTaskSet set) => set with
+    {
+        Tasks =
+        [
+            .. set.Tasks.Where(static task => task.Schedule != XCronTask.ManualSchedule)
+                .Select(static task => task.WithoutMustReport()),
+        ],
+    };
+
+    private static async Task<IReadOnlyList<XCronChange>> PlanAsync(
+        IXCronClient client, XCronTaskSet set, CancellationToken stop) =>
+        (await client.ApplyAsync(set with { DryRun = true, IsQuiet = true }, note: null, stop)).Changes;
 
     /// <summary>Returns null if the application declares nothing.</summary>
     private XCronTaskSet? ReadSet()
@@ -112,8 +131,7 @@ internal sealed class Declaration(
             TimeSpan pause;
             try
             {
-                var isFresh = !ReferenceEquals(_accepted, set) && await TryApplyAsync(client, set, stop);
-                Show(await CompareAsync(client, set, isFresh, stop));
+                Show(await LookAsync(client, set, stop));
                 (pause, backoff) = (ComparisonPause, MinBackoff);
             }
             catch (Exception failure)
@@ -121,9 +139,9 @@ internal sealed class Declaration(
                 // The application's own HTTP handlers can throw anything.
                 if (stop.IsCancellationRequested)
                     return;
-                var isRefusal = failure is XCronException { IsPassing: false, Code: not null };
+                var isRefusal = IsRefusal(failure);
                 var (status, what) =
-                    _accepted is not null ? (HealthStatus.Degraded, "is declared, but cannot be checked now")
+                    _accepted is not null ? (HealthStatus.Degraded, "is declared, but a later call has failed")
                     : isRefusal ? (HealthStatus.Unhealthy, "was refused")
                     : (HealthStatus.Degraded, "is pending");
                 Show(new State(status, $"The set {set.Name} {what}: {failure.Message}"));
@@ -135,59 +153,63 @@ internal sealed class Declaration(
         }
     }
 
-    /// <returns>False if the servers are still older, and have their form of the set already.</returns>
-    private async Task<bool> TryApplyAsync(IXCronClient client, XCronTaskSet set, CancellationToken stop)
+    /// <summary>Applies the set, unless somebody has changed it since it was accepted. Returns those changes.</summary>
+    private async Task<IReadOnlyList<XCronChange>> DeclareAsync(
+        IXCronClient client, XCronTaskSet set, CancellationToken stop)
     {
+        var changes = _accepted is null ? [] : await PlanAsync(client, _accepted, stop);
+        if (ReferenceEquals(_accepted, set))
+            return changes;
         try
         {
-            await client.ApplyAsync(set, note: null, stop);
+            // After an upgrade of the servers, another instance may have been the first to apply the full form.
+            if (changes.Count > 0)
+                changes = await PlanAsync(client, set, stop);
+            else
+                await client.ApplyAsync(set, note: null, stop);
             _accepted = set;
         }
-        catch (XCronException refusal) when (IsTooNew(set, refusal))
+        catch (XCronException refusal) when (IsTooNew(refusal))
         {
-            if (_accepted is not null)
-                return false;
-            var older = set with
+            if (_accepted is null)
             {
-                Tasks =
-                [
-                    .. set.Tasks.Where(static task => task.Schedule != XCronTask.ManualSchedule)
-                        .Select(static task => task.WithoutMustReport()),
-                ],
-            };
-            await client.ApplyAsync(older, note: null, stop);
-            _accepted = older;
+                var older = ForOlderServers(set);
+                await client.ApplyAsync(older, note: null, stop);
+                _accepted = older;
+            }
         }
 
-        return true;
+        return changes;
     }
 
-    private async Task<State> CompareAsync(IXCronClient client, XCronTaskSet set, bool isFresh, CancellationToken stop)
+    private async Task<State> LookAsync(IXCronClient client, XCronTaskSet set, CancellationToken stop)
     {
-        var accepted = _accepted!;
         List<string> notes = [];
-        if (!ReferenceEquals(accepted, set))
-            notes.Add("Until all servers have 0.5, it is declared without must_report and without its manual tasks.");
-
-        var leftovers = await client.ListAsync(new() { Set = set.Name }, stop)
-            .Select(static task => task.Name ?? task.Id)
-            .Except(accepted.Tasks.Select(static task => task.Name).ToAsyncEnumerable()).ToListAsync(stop);
-        if (leftovers.Count > 0)
-        {
-            notes.Add(
-                "It still has tasks that this code does not declare. Unless a newer version "
-                + $"of the application declares them, delete them: xcron delete {ApiValues.ListOf(leftovers, " ")}");
-        }
-
-        var plan = accepted with { DryRun = true, Prune = false, IsQuiet = true };
-        if (!isFresh && (await client.ApplyAsync(plan, note: null, stop)).Changes is { Count: > 0 } changes)
+        if (await DeclareAsync(client, set, stop) is { Count: > 0 } changes)
         {
             var items = changes.Select(static change =>
                 $"{change.Name} ({(change.Action == "create" ? "missing" : string.Join(", ", change.Fields))})");
-            notes.Insert(
-                0,
+            notes.Add(
                 $"Since then, a person, a restore or another version has changed {ApiValues.ListOf(items, ", ")}. "
                 + "To declare the set again, restart an instance.");
+        }
+        else if (_owesPrune)
+        {
+            // A call of its own, because a leftover whose job is at work must not hold back the other tasks.
+            await client.ApplyAsync(_accepted! with { Prune = true, IsQuiet = true }, note: null, stop);
+            _owesPrune = false;
+        }
+
+        if (!ReferenceEquals(_accepted, set))
+            notes.Add("Until all servers have 0.5, it is declared without must_report and without its manual tasks.");
+
+        var stored = await client.ListAsync(new() { Set = set.Name }, stop).ToListAsync(stop);
+        var names = stored.Select(static task => task.Name ?? task.Id);
+        if (names.Except(_accepted!.Tasks.Select(static task => task.Name)).ToArray() is [_, ..] leftovers)
+        {
+            notes.Add(
+                "It still has tasks that this code does not declare. Unless a newer version of the application "
+                + $"declares them, delete them: xcron delete {ApiValues.ListOf(leftovers, " ")}");
         }
 
         return new State(

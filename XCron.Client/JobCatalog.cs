@@ -62,12 +62,12 @@ internal sealed class JobCatalog : IStartupFilter
             nameof(task));
     }
 
-    /// <summary>Adds the defaults of a job. They give way to options that the server would refuse with them.</summary>
+    /// <summary>Adds the defaults of a job. They stay within the limits that its own options set.</summary>
     private static XCronTaskOptions Complete(XCronTaskOptions own) => own.Or(new XCronTaskOptions
     {
         JobTimeout = JobTimeout,
         JobHeartbeat = own.JobTimeout < JobHeartbeat ? own.JobTimeout : JobHeartbeat,
-        MustReport = own.OkStatus is null,
+        MustReport = true,
         MaxAttempts = MaxAttempts,
         MinBackoff = own.MaxBackoff < MinBackoff ? own.MaxBackoff : MinBackoff,
     });

@@ -57,8 +57,8 @@ internal sealed class Servers(IHttpClientFactory clients, XCronOptions options, 
         return InsistAsync(path, body: null, isRepeatable: true, cancellationToken);
     }
 
-    /// <summary>Makes a dry run whose warnings were logged before.</summary>
-    public Task<JsonElement> PlanAsync(string call, JsonObject fields, CancellationToken cancellationToken) =>
+    /// <summary>Makes a repeatable call whose warnings were logged before.</summary>
+    public Task<JsonElement> CallQuietlyAsync(string call, JsonObject fields, CancellationToken cancellationToken) =>
         InsistAsync(call, BytesOf(fields), isRepeatable: true, cancellationToken);
 
     /// <summary>Makes a call that changes something, and logs its warnings.</summary>

@@ -71,7 +71,7 @@ internal sealed class TaskCreation(Servers servers, TaskFields fields)
 
     /// <summary>A job works with older servers too, which refuse its must_report.</summary>
     private static bool MayBeTooNew(XCronTask task, XCronException refusal) =>
-        task is { NamesJob: true, Options: { MustReport: true, OkStatus: null } }
+        task is { NamesJob: true, Options: { MustReport: true, OkStatus: null, Expect: null } }
         && (refusal.Code == Servers.BadRequest || refusal.Reason == "upgrade_pending");
 
     private static XCronScheduled Read(XCronTask task, JsonElement data) => new()

@@ -93,7 +93,7 @@ public sealed class XCronClient : IXCronClient
             ["dry_run"] = taskSet.DryRun,
         };
         return XCronApplied.Read(await (taskSet.IsQuiet
-            ? _servers.PlanAsync("apply", request, cancellationToken)
+            ? _servers.CallQuietlyAsync("apply", request, cancellationToken)
             : PostAsync("apply", request, note, cancellationToken)));
     }
 

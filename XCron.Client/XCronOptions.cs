@@ -46,7 +46,7 @@ public sealed class XCronOptions
     public bool Adopt { get; set; }
 
     /// <summary>How runs name this instance, in up to 128 bytes. The default is its host and process id.</summary>
-    public string Worker { get; set; } = $"{Environment.MachineName} (pid {Environment.ProcessId})";
+    public string Worker { get; set; } = $"{Environment.MachineName}/{Environment.ProcessId}";
 }
 
 /// <summary>Registers xcron in an application.</summary>

@@ -83,7 +83,7 @@ public sealed class XCronTaskOptions
 
     /// <summary>
     /// For long jobs: only a report makes a run a success, so the 200 of a login page does not. The handler must be a
-    /// long job, and the task cannot have <see cref="OkStatus"/>.
+    /// long job, and the task cannot have <see cref="OkStatus"/> or <see cref="Expect"/>.
     /// </summary>
     public bool? MustReport { get => _mustReport ?? _defaults?.MustReport; init => _mustReport = value; }
 

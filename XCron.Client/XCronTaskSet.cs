@@ -29,7 +29,7 @@ public sealed record XCronTaskSet
     /// <summary>Returns the changes, and writes nothing.</summary>
     public bool DryRun { get; init; }
 
-    /// <summary>For a dry run that is repeated all the time: its warnings are not logged.</summary>
+    /// <summary>Whether its warnings were logged by an earlier apply.</summary>
     internal bool IsQuiet { get; init; }
 }
 
