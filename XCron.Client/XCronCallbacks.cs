@@ -223,8 +223,7 @@ public sealed class XCronOutcome : IResult
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(delay, TimeSpan.Zero);
         var seconds = Math.Ceiling(delay.TotalSeconds).ToString("F0", CultureInfo.InvariantCulture);
-        reason = string.IsNullOrEmpty(reason) ? $"the handler asked to try again after {seconds} s" : reason;
-        return new XCronOutcome(StatusCodes.Status503ServiceUnavailable, reason, ("Retry-After", seconds));
+        return new XCronOutcome(StatusCodes.Status503ServiceUnavailable, reason ?? "", ("Retry-After", seconds));
     }
 
     /// <summary>The run failed and is not tried again. Later runs of a periodic task are not affected.</summary>
