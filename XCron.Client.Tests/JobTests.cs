@@ -199,6 +199,30 @@ internal sealed class JobTests
             () => shop.Application.StartAsync(), Throws.InvalidOperationException.With.Message.Contains(expected));
     }
 
+    [Test]
+    public async Task During_an_upgrade_of_the_servers_jobs_do_without_what_is_new()
+    {
+        var upgraded = new TaskCompletionSource();
+        await using var shop = new Shop(_server, "mixed", add: services =>
+            services.AddHttpClient(nameof(XCronClient)).AddHttpMessageHandler(() => new MixedCluster(upgraded.Task)));
+        shop.Jobs.MapPost("/a", shop.Receive).AsJob("mixed/cron", Yearly);
+        shop.Jobs.MapPost("/b", shop.Receive).AsJob("mixed/manual");
+
+        await shop.StartAsync(HealthStatus.Degraded, "without must_report");
+        await shop.Client.ScheduleAfterAsync("mixed/one", Hour, "mixed/manual");
+        await shop.Client.ScheduleManyAsync([XCronTask.After("mixed/many", Hour, "mixed/manual")]);
+        var before = await MustReportAsync();
+        upgraded.SetResult();
+        await shop.UntilAsync(HealthStatus.Healthy, "declared");
+
+        Assert.That(before, Is.EquivalentTo(["cron False", "one False", "many False"]));
+        Assert.That(await MustReportAsync(), Is.EquivalentTo(["cron True", "manual True", "one False", "many False"]));
+
+        ValueTask<List<string>> MustReportAsync() => shop.Client.ListAsync(new() { NamePrefix = "mixed/" })
+            .Select(static task => $"{task.Name![6..]} {task.Json.GetProperty("async").Is("must_report")}")
+            .ToListAsync();
+    }
+
     [TestCase("03")]
     [TestCase("04")]
     [Category("EndToEnd")]
@@ -312,6 +336,19 @@ internal sealed class JobTests
                 Assert.That(TimeProvider.System.GetElapsedTime(start), Is.LessThan(Limit), $"{show(value)}");
                 await Task.Delay(TimeSpan.FromMilliseconds(20), TimeProvider.System);
             }
+        }
+    }
+
+    /// <summary>Refuses what a cluster refuses while it has a member of 0.4.</summary>
+    private sealed class MixedCluster(Task upgraded) : DelegatingHandler
+    {
+        protected override async Task<HttpResponseMessage> SendAsync(
+            HttpRequestMessage request, CancellationToken cancellationToken)
+        {
+            var body = request.Content is { } content ? await content.ReadAsStringAsync(cancellationToken) : "";
+            return !upgraded.IsCompleted && (body.Contains("must_report") || body.Contains("@manual"))
+                ? new() { Content = new StringContent("""{"code":1040,"reason":"upgrade_pending","message":"no"}""") }
+                : await base.SendAsync(request, cancellationToken);
         }
     }
 
