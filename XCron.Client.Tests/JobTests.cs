@@ -10,7 +10,7 @@ using XCron.Daemon.Tests.EndToEnd;
 namespace XCron.Client.Tests;
 
 /// <summary>Applications that declare their jobs, beside a real server.</summary>
-[Parallelizable]
+[Parallelizable(ParallelScope.All)]
 internal sealed class JobTests
 {
     private const string Yearly = "0 0 1 1 *";
