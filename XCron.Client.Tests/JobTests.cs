@@ -5,6 +5,7 @@ using Microsoft.AspNetCore.Routing;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Options;
 using XCron.Daemon.Tests.EndToEnd;
 
 namespace XCron.Client.Tests;
@@ -105,12 +106,14 @@ internal sealed class JobTests
     [Test]
     public async Task An_application_starts_without_xcron_and_declares_when_it_is_back()
     {
-        await using var server = NewServer(Path.Combine(_server.Directory, "late"));
-        await using var shop = new Shop(server, set: null, static options => options.Timeout = TimeSpan.FromSeconds(2));
+        var nobody = $"http://127.0.0.1:{FreePorts.Take(1)[0]}";
+        await using var shop = new Shop(
+            _server, set: null, options => (options.Servers, options.Timeout) = ([nobody], TimeSpan.FromSeconds(1)));
         shop.Jobs.MapPost("/a", shop.Receive).AsJob("a", Yearly);
 
-        await shop.StartAsync(HealthStatus.Degraded, $"is pending: {server.HttpAddress}");
-        server.Start();
+        await shop.StartAsync(HealthStatus.Degraded, $"is pending: {nobody}");
+        var settings = shop.Application.Services.GetRequiredService<IOptions<XCronOptions>>().Value;
+        (settings.Timeout, settings.Servers) = (Limit, [_server.HttpAddress]);
 
         await shop.UntilAsync(HealthStatus.Healthy, $"The set {shop.Application.Environment.ApplicationName} is");
         Assert.That(await shop.Client.QueryAsync("a"), Is.Not.Null);
