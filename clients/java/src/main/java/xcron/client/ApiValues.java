@@ -6,7 +6,12 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import com.fasterxml.jackson.databind.util.RawValue;
 import java.math.BigDecimal;
+import java.nio.ByteBuffer;
+import java.nio.CharBuffer;
+import java.nio.charset.CodingErrorAction;
+import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -43,6 +48,21 @@ final class ApiValues {
         } catch (JsonProcessingException failure) {
             throw new IllegalArgumentException("cannot write a " + value.getClass().getName() + " as JSON", failure);
         }
+    }
+
+    /** A tree would change numbers such as 12.50, and xcron sends the bytes that it gets. */
+    static ObjectNode putJson(ObjectNode fields, String name, Object value, ObjectMapper mapper) {
+        return value == null
+            ? fields
+            : fields.putRawValue(name, new RawValue(new String(bytesOf(mapper, value), StandardCharsets.UTF_8)));
+    }
+
+    /** Returns as many whole characters as fit into so many bytes of UTF-8. */
+    static String cut(String text, int maxBytes) {
+        ByteBuffer bytes = ByteBuffer.allocate((int) Math.min(maxBytes, 3L * text.length()));
+        StandardCharsets.UTF_8.newEncoder().onMalformedInput(CodingErrorAction.REPLACE)
+            .encode(CharBuffer.wrap(text), bytes, true);
+        return new String(bytes.array(), 0, bytes.position(), StandardCharsets.UTF_8);
     }
 
     static String textOf(Instant time) {

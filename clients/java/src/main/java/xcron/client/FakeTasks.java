@@ -140,7 +140,7 @@ final class FakeTasks {
 
     private ObjectNode fieldsOf(XCronTask task) {
         ObjectNode fields = task.toCreate("", mapper);
-        fields.remove(Arrays.asList("if_exists", "paused"));
+        fields.remove(Arrays.asList("if_exists", "if_past", "paused"));
         try {
             return (ObjectNode) ApiValues.JSON.readTree(ApiValues.bytesOf(ApiValues.JSON, fields));
         } catch (IOException failure) {

@@ -3,6 +3,7 @@ package xcron.client;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import java.nio.charset.StandardCharsets;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -22,6 +23,7 @@ import java.util.stream.StreamSupport;
  * clock, runs nothing, and does not check schedules, bodies, options or chains. Thread-safe.
  */
 public final class FakeXCronClient implements XCronClient {
+    private final ObjectMapper mapper;
     private final FakeTasks tasks;
     private final List<String> calls = new ArrayList<>();
     private final Map<String, ObjectNode> queues = new TreeMap<>();
@@ -36,6 +38,7 @@ public final class FakeXCronClient implements XCronClient {
 
     /** Serializes bodies with the mapper of your application. */
     public FakeXCronClient(ObjectMapper mapper) {
+        this.mapper = mapper;
         tasks = new FakeTasks(mapper);
     }
 
@@ -144,6 +147,19 @@ public final class FakeXCronClient implements XCronClient {
     public synchronized XCronStarted run(String name, Instant scheduledTime) {
         record("run", name, scheduledTime);
         return started(tasks.get(name).getId() + "-" + scheduledTime.toEpochMilli());
+    }
+
+    @Override
+    public synchronized XCronStarted runWithBody(String name, Object body) {
+        byte[] json = ApiValues.bytesOf(mapper, Objects.requireNonNull(body, "body"));
+        record("runWithBody", name, new String(json, StandardCharsets.UTF_8));
+        return started(tasks.get(name).getId() + "-" + calls.size());
+    }
+
+    @Override
+    public synchronized XCronStarted runWithText(String name, String text) {
+        record("runWithText", name, Objects.requireNonNull(text, "text"));
+        return started(tasks.get(name).getId() + "-" + calls.size());
     }
 
     @Override

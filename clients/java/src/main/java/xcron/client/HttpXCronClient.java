@@ -105,6 +105,18 @@ final class HttpXCronClient implements XCronClient {
     }
 
     @Override
+    public XCronStarted runWithBody(String name, Object body) {
+        Objects.requireNonNull(body, "body");
+        ObjectNode request = ApiValues.putJson(named(name), "body", body, options.mapper);
+        return new XCronStarted(post("runTask", request, false));
+    }
+
+    @Override
+    public XCronStarted runWithText(String name, String text) {
+        return new XCronStarted(post("runTask", named(name).put("text", Objects.requireNonNull(text, "text")), false));
+    }
+
+    @Override
     public XCronStarted retryRun(String runId) {
         return new XCronStarted(post("retryRun", ApiValues.object().put("run_id", runId), false));
     }

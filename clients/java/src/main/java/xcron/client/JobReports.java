@@ -1,15 +1,13 @@
 package xcron.client;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import java.nio.ByteBuffer;
-import java.nio.CharBuffer;
-import java.nio.charset.CodingErrorAction;
-import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 
 /** The token of an attempt, and the reports that are made with it. Immutable. */
 final class JobReports {
-    private static final int MAX_MESSAGE_BYTES = 1024;
+    static final int MAX_MESSAGE_BYTES = 1024;
+
+    private static final int MAX_WORKER_BYTES = 128;
 
     /** A cancelled job learns of it within this time. */
     private static final long MAX_INTERVAL_MILLIS = 10_000;
@@ -31,8 +29,11 @@ final class JobReports {
     /** How long a server has to respond. One that hangs must leave time for the next one. */
     final Duration attemptLimit;
 
-    JobReports(String token, XCronRun run) {
+    private final String worker;
+
+    JobReports(String token, XCronRun run, String worker) {
         this.token = token;
+        this.worker = ApiValues.cut(worker, MAX_WORKER_BYTES);
         attempt = run.getAttempt();
         long heartbeat = run.number("X-Xcron-Heartbeat").movePointRight(3).longValue();
         long millis = heartbeat < SECOND_MILLIS
@@ -43,23 +44,17 @@ final class JobReports {
         attemptLimit = Duration.ofMillis(Math.max(SECOND_MILLIS, Math.min(millis, Servers.ATTEMPT_LIMIT.toMillis())));
     }
 
-    /** Returns as many whole characters as a message can have. */
-    static String cut(String message) {
-        ByteBuffer bytes = ByteBuffer.allocate(MAX_MESSAGE_BYTES);
-        StandardCharsets.UTF_8.newEncoder().onMalformedInput(CodingErrorAction.REPLACE)
-            .encode(CharBuffer.wrap(message), bytes, true);
-        return new String(bytes.array(), 0, bytes.position(), StandardCharsets.UTF_8);
-    }
-
     ObjectNode of(ObjectNode progress) {
-        ObjectNode report = ApiValues.object().put("token", token).put("status", "running");
-        report.setAll(progress);
-        return report;
+        return begin("running").setAll(progress);
     }
 
-    ObjectNode of(XCronOutcome outcome) {
-        ObjectNode report = ApiValues.object().put("token", token).put("status", outcome.isOk() ? "ok" : "failed")
-            .put("message", cut(outcome.getMessage()));
-        return outcome.isOk() ? report : report.put("retry", outcome.mayRetry());
+    ObjectNode of(XCronOutcome outcome, String log) {
+        ObjectNode report = begin(outcome.isOk() ? "ok" : "failed")
+            .put("message", ApiValues.cut(outcome.getMessage(), MAX_MESSAGE_BYTES));
+        return ApiValues.with(outcome.isOk() ? report : report.put("retry", outcome.mayRetry()), "log", log);
+    }
+
+    private ObjectNode begin(String status) {
+        return ApiValues.object().put("token", token).put("status", status).put("worker", worker);
     }
 }

@@ -26,6 +26,9 @@ final class LongJob {
     /** A run in order can have any number of attempts. xcron keeps no more tokens either. */
     private static final int MAX_TOKENS = 100;
 
+    /** How long the handler waits for the answer to the first report. */
+    private static final Duration MAX_START_DELAY = Duration.ofSeconds(2);
+
     final String runId;
 
     private final Servers servers;
@@ -43,8 +46,9 @@ final class LongJob {
     private boolean stopping;
     private Thread loop;
 
-    // Only the loop uses these.
+    // Only the loop uses these, once it has started.
     private XCronOutcome outcome;
+    private String log;
     private long endedNanos;
     private boolean mayStart = true;
 
@@ -72,6 +76,17 @@ final class LongJob {
             Thread thread = Threads.daemon("xcron-job-" + runId, this::runLoop);
             thread.start();
             loop = thread;
+        }
+    }
+
+    /** For a new job whose handler has succeeded within the request. Only if xcron is not reached, the loop starts. */
+    void reportSuccess(XCronRun run, XCronOutcome success, JobReports offered) {
+        outcome = success;
+        log = run.logText();
+        endedNanos = System.nanoTime();
+        mayStart = false;
+        if (!tryReport(offered.of(outcome, log), offered).isPresent()) {
+            offer(null, null, offered);
         }
     }
 
@@ -117,6 +132,7 @@ final class LongJob {
             }
             if (run != null) {
                 outcome = work(run, handler);
+                log = run.logText();
                 endedNanos = System.nanoTime();
                 mayStart = outcome.mayRetry();
             } else {
@@ -126,9 +142,11 @@ final class LongJob {
     }
 
     private void reportOutcome(JobReports current) {
-        Optional<Boolean> ignored = tryReport(current.of(outcome), current);
+        Optional<Boolean> ignored = tryReport(current.of(outcome, log), current);
         if (ignored.isPresent()) {
             mayStart |= !outcome.isOk() && !ignored.get();
+            // Thousands of ended jobs are remembered. Only an outcome that was ignored must bring its log again.
+            log = ignored.get() && !mayStart ? log : null;
         } else if (System.nanoTime() - endedNanos < MAX_TIMEOUT.toNanos()) {
             synchronized (this) {
                 owesOutcome = true;
@@ -138,10 +156,13 @@ final class LongJob {
     }
 
     private XCronOutcome work(XCronRun run, XCronHandler handler) {
+        CountDownLatch confirmed = new CountDownLatch(1);
         CountDownLatch ended = new CountDownLatch(1);
         try {
-            Threads.daemon("xcron-heartbeat-" + runId, () -> sendHeartbeats(run, ended)).start();
+            Threads.daemon("xcron-heartbeat-" + runId, () -> sendHeartbeats(run, confirmed, ended)).start();
             XCronOutcome result = run.call(same -> {
+                // A process that was frozen finds old callbacks in its sockets. A cancellation ends the wait.
+                confirmed.await(MAX_START_DELAY.toMillis(), TimeUnit.MILLISECONDS);
                 same.throwIfCancelled();
                 return handler.handle(same);
             });
@@ -160,7 +181,7 @@ final class LongJob {
      * The first report is sent at once, because it accepts the run if the 202 is lost. The reports go on after a stop,
      * because they keep the slot of a cancelled run until the handler has ended.
      */
-    private void sendHeartbeats(XCronRun run, CountDownLatch ended) {
+    private void sendHeartbeats(XCronRun run, CountDownLatch confirmed, CountDownLatch ended) {
         JobReports heard = null;
         ObjectNode heardProgress = null;
         long heardNanos = 0;
@@ -178,6 +199,8 @@ final class LongJob {
             }
             if (mustStop.orElse(false)) {
                 endAttempt(run, current);
+            } else if (mustStop.isPresent()) {
+                confirmed.countDown();
             }
             Threads.pause(ended, current.pause.minusNanos(System.nanoTime() - now));
         }

@@ -54,6 +54,9 @@ final class TaskCreation {
 
     /** Older servers refuse newer fields even as null. Returns whether the request has lost such a field. */
     private boolean removeNewNulls(XCronTask task, ObjectNode request, XCronException refusal) {
+        if (request.path("async").isObject() && removeNull((ObjectNode) request.get("async"), "must_report")) {
+            return true;
+        }
         boolean removed = removeNull(request, "in_order") | removeNull(request, "needs");
         if (refusal.getReason() == null) {
             return removed | removeNull(request, "done_within") | removeNull(request, "only_latest")

@@ -7,6 +7,7 @@ import java.util.Collections;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.concurrent.CountDownLatch;
 import java.util.function.Function;
 
@@ -36,32 +37,49 @@ public final class XCronCallbacks implements AutoCloseable {
         this.options = options;
         servers = new Servers(options);
         signature = new CallbackSignature(options.signingSecrets);
+
+        // Starts to look for the default name, so that it is known when the first job comes.
+        options.worker.get();
     }
 
     /**
-     * Checks the signature, and calls the handler on this thread.
+     * Checks the signature, and calls the handler on this thread. If the task is a long job, a success is reported and
+     * the response is 202, because {@link XCronTask.Builder#mustReport} accepts nothing else.
      *
      * @param headers those of the request, in any case. A value is a string or a list of strings
      * @param body the bytes of the request as they came, or null if it has none
      */
     public XCronResponse handle(Map<String, ?> headers, byte[] body, XCronHandler handler) {
-        return receive(headers, body, run -> XCronResponse.of(run.call(handler)));
+        return receive(headers, body, run -> {
+            XCronOutcome outcome = run.attempt(handler);
+            Optional<JobReports> reports = reportsOf(run);
+            if (!outcome.isOk() || !reports.isPresent()) {
+                return XCronResponse.of(outcome);
+            }
+            LongJob job = new LongJob(run.getId(), servers, stopped);
+            job.reportSuccess(run, outcome, reports.get());
+            if (!job.isIdle()) {
+                remember(job);
+            }
+            return new XCronResponse(HttpURLConnection.HTTP_ACCEPTED, "");
+        });
     }
 
     /**
      * Like {@link #handle}, but responds with 202 at once, and calls the handler on a thread of its own. xcron gets
-     * heartbeats, and then the handler's outcome. A run that arrives again does not start twice in this process. The
-     * task needs a {@link XCronTask.Builder#jobTimeout}. Otherwise the handler runs within the request.
+     * heartbeats, and then the handler's outcome. The handler first waits up to 2 seconds to hear whether the run has
+     * ended elsewhere. A run that arrives again does not start twice in this process. The task needs a {@link
+     * XCronTask.Builder#jobTimeout}. Otherwise the handler runs within the request.
      */
     public XCronResponse longJob(Map<String, ?> headers, byte[] body, XCronHandler handler) {
         return receive(headers, body, run -> {
-            String token = run.getHeader("X-Xcron-Report-Token").orElse("");
-            if (token.isEmpty()) {
+            Optional<JobReports> reports = reportsOf(run);
+            if (!reports.isPresent()) {
                 Servers.LOG.warning("Run " + run.getId()
                     + " is for a long job, but its task has no jobTimeout (async), so it runs within the request.");
-                return XCronResponse.of(run.call(handler));
+                return XCronResponse.of(run.attempt(handler));
             }
-            return tryOffer(run, handler, new JobReports(token, run))
+            return tryOffer(run, handler, reports.get())
                 ? new XCronResponse(HttpURLConnection.HTTP_ACCEPTED, "")
                 : new XCronResponse(HttpURLConnection.HTTP_UNAVAILABLE, LongJob.APPLICATION_STOPS);
         });
@@ -100,27 +118,32 @@ public final class XCronCallbacks implements AutoCloseable {
             .orElseGet(() -> respond.apply(run));
     }
 
+    private Optional<JobReports> reportsOf(XCronRun run) {
+        return run.getHeader("X-Xcron-Report-Token").filter(token -> !token.isEmpty())
+            .map(token -> new JobReports(token, run, options.worker.get()));
+    }
+
     private synchronized boolean tryOffer(XCronRun run, XCronHandler handler, JobReports reports) {
         LongJob job = jobs.get(run.getId());
         if (stopped.getCount() == 0 || stopping && job == null) {
             return false;
         }
         if (job == null) {
-            forgetOldest();
             job = new LongJob(run.getId(), servers, stopped);
-            jobs.put(job.runId, job);
+            remember(job);
         }
         job.offer(run, handler, reports);
         return true;
     }
 
-    /** Looks at two jobs for each new one, so the number falls again after many were at work. */
-    private void forgetOldest() {
+    /** Looks at the two oldest jobs for each new one, so the number falls again after many were at work. */
+    private synchronized void remember(LongJob job) {
         for (int count = 0; count < 2 && jobs.size() >= MAX_REMEMBERED; count++) {
             LongJob oldest = jobs.remove(jobs.keySet().iterator().next());
             if (!oldest.isIdle()) {
                 jobs.put(oldest.runId, oldest);
             }
         }
+        jobs.put(job.runId, job);
     }
 }

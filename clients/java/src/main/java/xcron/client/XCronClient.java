@@ -44,8 +44,8 @@ public interface XCronClient {
     List<XCronScheduled> scheduleMany(Iterable<XCronTask> many);
 
     /**
-     * Makes the cluster match a set of periodic tasks. It changes everything or nothing, so you can call it each time
-     * your application starts. A task that an operator has paused stays paused.
+     * Makes the cluster match a set of periodic tasks. It changes everything or nothing. A task that an operator has
+     * paused stays paused. When your application starts, use {@link XCronDeclaration}, which does not wait for xcron.
      */
     XCronApplied apply(XCronTaskSet set);
 
@@ -84,6 +84,20 @@ public interface XCronClient {
 
     /** Makes up for the run of a past scheduled time. Each time has only one run. */
     XCronStarted run(String name, Instant scheduledTime);
+
+    /**
+     * Starts an extra run whose attempts send this body instead of the task's. Jackson must write it as a JSON object
+     * or array. The run makes up for no scheduled time. The client does not repeat a call that a server may have
+     * received. Needs xcron 0.5.
+     */
+    default XCronStarted runWithBody(String name, Object body) {
+        throw new UnsupportedOperationException(getClass().getName() + " does not implement runWithBody");
+    }
+
+    /** Like {@link #runWithBody}, with a text instead of JSON. */
+    default XCronStarted runWithText(String name, String text) {
+        throw new UnsupportedOperationException(getClass().getName() + " does not implement runWithText");
+    }
 
     /**
      * Opens a failed or cancelled run again with its own id, so your idempotency key protects what it has done. The

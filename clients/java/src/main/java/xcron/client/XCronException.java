@@ -9,6 +9,8 @@ public final class XCronException extends RuntimeException {
     static final int NOT_FOUND = 1030;
     static final int CONFLICT = 1040;
     static final int TOO_LARGE = 1041;
+    static final int UNAVAILABLE = 1050;
+    static final int INTERNAL = 1099;
 
     private static final long serialVersionUID = 1L;
 

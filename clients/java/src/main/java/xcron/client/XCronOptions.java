@@ -10,6 +10,7 @@ import java.util.Collections;
 import java.util.List;
 import java.util.Objects;
 import java.util.function.Consumer;
+import java.util.function.Supplier;
 import java.util.stream.Collectors;
 
 /** The options of {@link XCronClient} and {@link XCronCallbacks}. Immutable. */
@@ -20,6 +21,7 @@ public final class XCronOptions {
     final String callbackUrl;
     final List<String> signingSecrets;
     final String apiKey;
+    final Supplier<String> worker;
     final Duration timeout;
     final Duration shutdownTimeout;
     final ObjectMapper mapper;
@@ -30,6 +32,7 @@ public final class XCronOptions {
         callbackUrl = builder.callbackUrl;
         signingSecrets = builder.signingSecrets;
         apiKey = builder.apiKey;
+        worker = builder.worker;
         timeout = builder.timeout;
         shutdownTimeout = builder.shutdownTimeout;
         mapper = builder.mapper == null ? defaultMapper() : builder.mapper;
@@ -67,6 +70,7 @@ public final class XCronOptions {
         private String callbackUrl;
         private List<String> signingSecrets = Collections.emptyList();
         private String apiKey;
+        private Supplier<String> worker = ProcessName::get;
         private Duration timeout = DEFAULT_TIMEOUT;
         private Duration shutdownTimeout = DEFAULT_TIMEOUT;
         private ObjectMapper mapper;
@@ -95,6 +99,15 @@ public final class XCronOptions {
                 throw new IllegalArgumentException("apiKey has a control character, such as a line break");
             }
             apiKey = key;
+            return this;
+        }
+
+        /**
+         * The name of this instance, which xcron shows at the long jobs that it does. The first 128 bytes are sent. The
+         * default, also for null or an empty name, is the host and the process, such as {@code shop-2/4711}.
+         */
+        public Builder worker(String name) {
+            worker = name == null || name.trim().isEmpty() ? ProcessName::get : () -> name;
             return this;
         }
 

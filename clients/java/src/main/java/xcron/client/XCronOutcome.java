@@ -6,6 +6,9 @@ import java.util.Optional;
 
 /** How an attempt has ended. Immutable. */
 public final class XCronOutcome {
+    /** What xcron shows for a response that only asks it to wait. */
+    static final String NO_REASON = "HTTP 503";
+
     private static final XCronOutcome DONE = done("");
 
     private final boolean ok;
@@ -40,8 +43,13 @@ public final class XCronOutcome {
      * maxBackoff}. A long job waits in your application instead, and stays running meanwhile.
      */
     public static XCronOutcome tryAgainAfter(Duration delay) {
+        return tryAgainAfter(delay, null);
+    }
+
+    /** Like {@link #tryAgainAfter(Duration)}, with a reason that xcron shows. */
+    public static XCronOutcome tryAgainAfter(Duration delay, String reason) {
         long seconds = ApiValues.wholeSecondsOf(ApiValues.notNegative("delay", delay));
-        return new XCronOutcome(false, true, "HTTP 503", Duration.ofSeconds(seconds));
+        return new XCronOutcome(false, true, reason == null ? NO_REASON : reason, Duration.ofSeconds(seconds));
     }
 
     /** The run has failed, and is not tried again. Later runs of a periodic task are not affected. */

@@ -31,8 +31,9 @@ public final class XCronResponse {
         if (!outcome.mayRetry()) {
             return new XCronResponse(UNPROCESSABLE, outcome.getMessage()).with("X-Xcron-No-Retry", "true");
         }
+        String reason = XCronOutcome.NO_REASON.equals(outcome.getMessage()) ? "" : outcome.getMessage();
         return outcome.getRetryAfter()
-            .map(delay -> new XCronResponse(HttpURLConnection.HTTP_UNAVAILABLE, "")
+            .map(delay -> new XCronResponse(HttpURLConnection.HTTP_UNAVAILABLE, reason)
                 .with("Retry-After", Long.toString(delay.getSeconds())))
             .orElse(new XCronResponse(HttpURLConnection.HTTP_INTERNAL_ERROR, outcome.getMessage()));
     }

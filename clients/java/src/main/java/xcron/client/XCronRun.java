@@ -15,16 +15,20 @@ import java.util.TreeMap;
 import java.util.concurrent.CancellationException;
 import java.util.concurrent.CountDownLatch;
 import java.util.logging.Level;
+import java.util.logging.Logger;
 
 /** The run that a callback belongs to. Thread-safe. */
 public final class XCronRun {
+    private static final Logger LINES = Logger.getLogger("xcron.client.run");
+
     private final Map<String, String> headers = new TreeMap<>(String.CASE_INSENSITIVE_ORDER);
     private final byte[] body;
     private final ObjectMapper mapper;
     private final CountDownLatch cancelled = new CountDownLatch(1);
+    private final RunLog log = new RunLog();
 
     // Guarded by this.
-    private ObjectNode progress = ApiValues.object();
+    private final ObjectNode progress = ApiValues.object();
     private Thread worker;
     private String whyCancelled;
 
@@ -92,8 +96,30 @@ public final class XCronRun {
      * @param message what the job is doing. The first 1 KiB is sent. Null keeps the last
      */
     public synchronized void reportProgress(double share, String message) {
-        ObjectNode next = message == null ? progress : progress.deepCopy().put("message", JobReports.cut(message));
-        progress = Double.isNaN(share) ? next : next.deepCopy().put("progress", Math.max(0, Math.min(share, 1)));
+        if (message != null) {
+            progress.put("message", ApiValues.cut(message, JobReports.MAX_MESSAGE_BYTES));
+        }
+        if (!Double.isNaN(share)) {
+            progress.put("progress", Math.max(0, Math.min(share, 1)));
+        }
+    }
+
+    /**
+     * Adds a line of up to 1 KiB to the log of this attempt, and returns at once. For a long job, xcron gets the last
+     * 8 KiB about once a second and shows them to all its readers. In any handler, the line also goes to the logger
+     * {@code xcron.client.run} of {@code java.util.logging}, with the id of the run.
+     */
+    public void log(String line) {
+        log.add(String.valueOf(line));
+        LINES.info(() -> "Run " + getId() + ": " + line);
+    }
+
+    /**
+     * Like {@link #log(String)}. Each <code>{}</code> stands for the next value, as in <code>log("page {} of 100",
+     * page)</code>. Further values are added at the end.
+     */
+    public void log(String format, Object... values) {
+        log(RunLog.format(String.valueOf(format), values == null ? new Object[] {null} : values));
     }
 
     /**
@@ -111,9 +137,14 @@ public final class XCronRun {
         }
     }
 
-    /** The value is never changed, only replaced. */
+    /** A copy of what a heartbeat says. */
     synchronized ObjectNode progress() {
-        return progress;
+        return ApiValues.with(progress.deepCopy(), "log", logText());
+    }
+
+    /** Null if nothing was logged. */
+    String logText() {
+        return log.text();
     }
 
     /** 0 if the header is missing or wrong. */
@@ -148,8 +179,18 @@ public final class XCronRun {
         }
     }
 
+    /** Like {@link #call}, and an Error such as OutOfMemoryError is a failed attempt too. */
+    XCronOutcome attempt(XCronHandler handler) {
+        try {
+            return call(handler);
+        } catch (Error failure) {
+            return outcomeOf(failure);
+        }
+    }
+
     synchronized XCronOutcome outcomeOf(Throwable failure) {
-        if (isCancelled() && (failure instanceof CancellationException || failure instanceof InterruptedException)) {
+        Causes causes = new Causes(failure);
+        if (isCancelled() && (causes.has(CancellationException.class) || causes.has(InterruptedException.class))) {
             Servers.LOG.info("The handler of run " + getId() + " was cancelled: " + whyCancelled + ".");
             return XCronOutcome.tryAgain(whyCancelled);
         }
@@ -157,7 +198,8 @@ public final class XCronRun {
             Thread.currentThread().interrupt();
         }
         Servers.LOG.log(Level.SEVERE, "The handler of run " + getId() + " failed.", failure);
-        return XCronOutcome.tryAgain(failure.getClass().getSimpleName() + ": " + failure.getMessage());
+        causes.trace().forEach(log::add);
+        return XCronOutcome.tryAgain(causes.summary());
     }
 
     private synchronized void setWorker(Thread thread) {

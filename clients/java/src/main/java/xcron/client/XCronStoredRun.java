@@ -100,6 +100,34 @@ public final class XCronStoredRun extends XCronData {
         return ApiValues.text(json, "message");
     }
 
+    /** The instance that has reported its last attempt: see {@link XCronOptions.Builder#worker}. */
+    public Optional<String> getWorker() {
+        return ApiValues.text(json, "worker");
+    }
+
+    /** The beginning of what your service responded, if xcron has kept it. */
+    public Optional<String> getAnswer() {
+        return ApiValues.text(json, "answer");
+    }
+
+    /**
+     * The last lines of {@link XCronRun#log(String)}, and the stack trace of a failure. Only a call about one task
+     * returns it, and only for its open runs, its latest run and its open failure.
+     */
+    public Optional<String> getLog() {
+        return ApiValues.text(json, "log");
+    }
+
+    /** A link into your log system, if the servers have the setting {@code log_url}. */
+    public Optional<String> getLogUrl() {
+        return ApiValues.text(json, "log_url");
+    }
+
+    /** Whether it was started by {@link XCronClient#runWithBody} or {@link XCronClient#runWithText}. */
+    public boolean hasOwnBody() {
+        return json.path("own_body").asBoolean();
+    }
+
     /** For missed times: how many this row stands for, from its scheduled time on. */
     public long getMissed() {
         return json.path("missed").asLong();

@@ -3,8 +3,6 @@ package xcron.client;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import com.fasterxml.jackson.databind.util.RawValue;
-import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.ZoneId;
@@ -18,6 +16,7 @@ import java.util.concurrent.TimeUnit;
 public final class XCronTask {
     private static final int PERIODIC = 1;
     private static final int ONE_TIME = 2;
+    private static final int JOB_ATTEMPTS = 30;
 
     /** What an update resets if the task does not have it. A task stays in its set, and keeps its pause. */
     private static final String[] OPTIONS = {
@@ -25,7 +24,7 @@ public final class XCronTask {
         "day_off", "working_days", "done_within", "only_latest", "alert", "queue", "async", "keep_runs", "tags",
         "callback.method", "callback.body", "callback.text", "callback.headers", "callback.timeout", "callback.expect",
         "callback.ok_status", "retry.max_attempts", "retry.min_backoff", "retry.max_backoff", "async.heartbeat",
-        "in_order", "needs",
+        "async.must_report", "in_order", "needs",
     };
 
     private final ObjectNode fields;
@@ -65,6 +64,15 @@ public final class XCronTask {
         PREVIOUS
     }
 
+    private XCronTask(XCronTask task, ObjectNode fields) {
+        this.fields = fields;
+        path = task.path;
+        time = task.time;
+        delay = task.delay;
+        body = task.body;
+        expect = task.expect;
+    }
+
     private XCronTask(Builder builder) {
         fields = builder.fields.deepCopy();
         path = builder.path;
@@ -82,7 +90,8 @@ public final class XCronTask {
      * Begins a task that runs once.
      *
      * @param name a unique name, such as {@code order/1001/cancel}, with 1 to 128 characters of {@code A-Za-z0-9._:/-}
-     * @param time rounded up to a full second. It can be at most 5 seconds in the past
+     * @param time rounded up to a full second. It can be at most 5 seconds in the past, unless you call {@link
+     *     Builder#runIfPast}
      * @param path added to {@link XCronOptions.Builder#callbackUrl}; or an absolute URL
      */
     public static Builder at(String name, Instant time, String path) {
@@ -106,6 +115,14 @@ public final class XCronTask {
         return new Builder(PERIODIC, Objects.requireNonNull(cron, "cron"), name, path, null, null);
     }
 
+    /**
+     * Begins a task without due times, which runs only by {@link XCronClient#run(String)} or {@link
+     * XCronClient#runWithBody}. It counts as periodic. The name and the path are as in {@link #at}. Needs xcron 0.5.
+     */
+    public static Builder manual(String name, String path) {
+        return cron(name, "@manual", path);
+    }
+
     /** Identifies the task in all calls. */
     public String getName() {
         return fields.get("name").asText();
@@ -121,7 +138,7 @@ public final class XCronTask {
         return Optional.ofNullable(delay);
     }
 
-    /** Only for a task from {@link #cron}. */
+    /** Only for a task from {@link #cron} or {@link #manual}. */
     public Optional<String> getSchedule() {
         return fields.get("type").asInt() == PERIODIC ? ApiValues.text(fields, "format") : Optional.empty();
     }
@@ -155,6 +172,16 @@ public final class XCronTask {
         return delay == null || !replaces();
     }
 
+    /** Returns this task if it has no such option, or if a new server refuses it too: that mistake must show. */
+    XCronTask withoutMustReport() {
+        if (!fields.path("async").has("must_report") || fields.path("callback").has("ok_status")) {
+            return this;
+        }
+        ObjectNode reduced = fields.deepCopy();
+        partOf(reduced, "async").remove("must_report");
+        return new XCronTask(this, reduced);
+    }
+
     ObjectNode toCreate(String callbackUrl, ObjectMapper mapper) {
         if (path.startsWith("/") && callbackUrl == null) {
             throw new IllegalStateException(
@@ -162,15 +189,15 @@ public final class XCronTask {
         }
         ObjectNode request = fields.deepCopy();
         ObjectNode callback = partOf(request, "callback").put("url", path.startsWith("/") ? callbackUrl + path : path);
-        putJson(callback, "body", body, mapper);
-        putJson(callback, "expect", expect, mapper);
+        ApiValues.putJson(callback, "body", body, mapper);
+        ApiValues.putJson(callback, "expect", expect, mapper);
         return request;
     }
 
     /** Turns a create into an update, in which an option that is not set is null. */
     static ObjectNode toUpdate(ObjectNode create) {
         ObjectNode request = create.deepCopy();
-        request.remove(Arrays.asList("paused", "if_exists"));
+        request.remove(Arrays.asList("paused", "if_exists", "if_past"));
         for (String option : OPTIONS) {
             String[] names = option.split("\\.");
             if (!request.path(names[0]).isNull()) {
@@ -179,14 +206,6 @@ public final class XCronTask {
             }
         }
         return request;
-    }
-
-    /** A tree would change numbers such as 12.50, and xcron sends the bytes that it gets. */
-    private static void putJson(ObjectNode callback, String name, Object value, ObjectMapper mapper) {
-        if (value != null) {
-            String json = new String(ApiValues.bytesOf(mapper, value), StandardCharsets.UTF_8);
-            callback.putRawValue(name, new RawValue(json));
-        }
     }
 
     /** The IANA names of fixed offsets have the opposite sign. The server refuses offsets with minutes. */
@@ -264,6 +283,17 @@ public final class XCronTask {
         /** The fields that a 2xx response must have to count as a success. It is serialized like the body. */
         public Builder expect(Object value) {
             expect = value;
+            partOf(fields, "callback").remove("expect");
+            return this;
+        }
+
+        /**
+         * The text that a 2xx response must be to count as a success, without the white space around it. It replaces
+         * {@link #expect}. Needs xcron 0.5.
+         */
+        public Builder expectText(String text) {
+            expect = null;
+            partOf(fields, "callback").put("expect", text);
             return this;
         }
 
@@ -292,6 +322,15 @@ public final class XCronTask {
          */
         public Builder replace(boolean replace) {
             fields.put("if_exists", replace ? "replace" : null);
+            return this;
+        }
+
+        /**
+         * For one-time tasks: if the time has passed, the task runs at once with that scheduled time. A time before the
+         * {@code completed_retention} of the servers is still refused. Needs xcron 0.5.
+         */
+        public Builder runIfPast() {
+            fields.put("if_past", "run");
             return this;
         }
 
@@ -383,6 +422,25 @@ public final class XCronTask {
         public Builder jobHeartbeat(Duration time) {
             partOf(fields, "async").put("heartbeat", ApiValues.secondsOf(time));
             return this;
+        }
+
+        /**
+         * For long jobs: whether only a report makes a run a success. A login page that answers 200 then fails the
+         * attempt. Not with {@link #okStatus}. Needs xcron 0.5; {@link XCronDeclaration} leaves it out until then.
+         */
+        public Builder mustReport(boolean mustReport) {
+            partOf(fields, "async").put("must_report", mustReport ? Boolean.TRUE : null);
+            return this;
+        }
+
+        /**
+         * Makes the runs long jobs that outlast a deployment: a {@link #jobTimeout} of 2 hours, a {@link #jobHeartbeat}
+         * of 1 minute, {@link #mustReport}, 30 {@link #maxAttempts}, and a {@link #minBackoff} of 10 seconds. Call it
+         * first, and then set what you want to be different.
+         */
+        public Builder asJob() {
+            return jobTimeout(Duration.ofHours(2)).jobHeartbeat(Duration.ofMinutes(1)).mustReport(true)
+                .maxAttempts(JOB_ATTEMPTS).minBackoff(Duration.ofSeconds(10));
         }
 
         /**

@@ -24,6 +24,15 @@ public final class XCronTaskSet {
         dryRun = builder.dryRun;
     }
 
+    /** Returns a builder that has all of this set, but other tasks. */
+    Builder with(List<XCronTask> others) {
+        Builder builder = new Builder(name).prune(prune).adopt(adopt).dryRun(dryRun);
+        others.forEach(builder::task);
+        queues.forEach(builder::queue);
+        calendars.forEach(builder::calendar);
+        return builder;
+    }
+
     /** Begins with its name, which is written like that of a task. No other application may use it. */
     public static Builder named(String name) {
         return new Builder(Objects.requireNonNull(name, "name"));
@@ -43,7 +52,7 @@ public final class XCronTaskSet {
             this.name = name;
         }
 
-        /** Adds one of up to 2000 tasks from {@link XCronTask#cron}. */
+        /** Adds one of up to 2000 tasks from {@link XCronTask#cron} or {@link XCronTask#manual}. */
         public Builder task(XCronTask task) {
             tasks.add(task);
             return this;

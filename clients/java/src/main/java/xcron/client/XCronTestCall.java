@@ -6,19 +6,23 @@ import java.nio.charset.StandardCharsets;
 import java.time.Instant;
 import java.util.LinkedHashMap;
 import java.util.Map;
+import java.util.Objects;
 import java.util.UUID;
 
 /** For tests: a callback as xcron would send it, with the body and the headers of its task. Not thread-safe. */
 public final class XCronTestCall {
-    private final XCronTask task;
     private final Map<String, String> headers = new LinkedHashMap<>();
     private ObjectMapper mapper = XCronOptions.defaultMapper();
+    private final JsonNode callback;
+    private Object body;
+    private String text;
     private boolean cancelled;
+    private String log;
 
     private XCronTestCall(XCronTask task) {
-        this.task = task;
-        JsonNode callback = task.getOptions().path("callback");
-        headers.put("Content-Type", callback.has("text") ? "text/plain; charset=utf-8" : "application/json");
+        callback = task.getOptions().path("callback");
+        body = task.getBody();
+        text = callback.path("text").textValue();
         JsonNode given = callback.path("headers");
         given.fieldNames().forEachRemaining(name -> headers.put(name, given.get(name).asText()));
         headers.put("X-Xcron-Task-Name", task.getName());
@@ -55,6 +59,20 @@ public final class XCronTestCall {
         return this;
     }
 
+    /** Gives the run a body of its own, like {@link XCronClient#runWithBody}. */
+    public XCronTestCall body(Object value) {
+        body = Objects.requireNonNull(value, "value");
+        text = null;
+        return this;
+    }
+
+    /** Gives the run a text of its own, like {@link XCronClient#runWithText}. */
+    public XCronTestCall text(String value) {
+        text = Objects.requireNonNull(value, "value");
+        body = null;
+        return this;
+    }
+
     /** Uses the mapper of your application for the body. */
     public XCronTestCall objectMapper(ObjectMapper objectMapper) {
         mapper = objectMapper;
@@ -67,13 +85,23 @@ public final class XCronTestCall {
         return this;
     }
 
-    /** Calls a handler on this thread, also that of a long job. An exception becomes a failed attempt. */
+    /**
+     * Calls a handler on this thread, also that of a long job. An exception becomes a failed attempt. An Error, such as
+     * a failed assertion, reaches your test.
+     */
     public XCronOutcome call(XCronHandler handler) {
-        XCronRun run = new XCronRun(headers, getBody(), mapper);
+        XCronRun run = new XCronRun(allHeaders(), getBody(), mapper);
         if (cancelled) {
             run.cancel("xcron told it to stop");
         }
-        return run.call(handler);
+        XCronOutcome outcome = run.call(handler);
+        log = run.logText();
+        return outcome;
+    }
+
+    /** The log that a long job would have reported after the last {@link #call}, with the trace of a failure. */
+    public String getLog() {
+        return Objects.toString(log, "");
     }
 
     /**
@@ -81,7 +109,7 @@ public final class XCronTestCall {
      * the request.
      */
     public Map<String, String> getHeaders(String signingSecret) {
-        Map<String, String> signed = new LinkedHashMap<>(headers);
+        Map<String, String> signed = allHeaders();
         String timestamp = Long.toString(Instant.now().getEpochSecond());
         byte[] key = CallbackSignature.keyOf(signingSecret);
         signed.put("webhook-timestamp", timestamp);
@@ -91,11 +119,17 @@ public final class XCronTestCall {
 
     /** The body that belongs to the headers. */
     public byte[] getBody() {
-        JsonNode callback = task.getOptions().path("callback");
-        if (task.getBody() != null) {
-            return ApiValues.bytesOf(mapper, task.getBody());
+        if (body != null) {
+            return ApiValues.bytesOf(mapper, body);
         }
         String none = "GET".equalsIgnoreCase(callback.path("method").asText()) ? "" : "{}";
-        return ApiValues.text(callback, "text").orElse(none).getBytes(StandardCharsets.UTF_8);
+        return Objects.toString(text, none).getBytes(StandardCharsets.UTF_8);
+    }
+
+    private Map<String, String> allHeaders() {
+        Map<String, String> all = new LinkedHashMap<>();
+        all.put("Content-Type", text == null ? "application/json" : "text/plain; charset=utf-8");
+        all.putAll(headers);
+        return all;
     }
 }
