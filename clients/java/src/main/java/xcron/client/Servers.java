@@ -6,6 +6,7 @@ import java.io.UnsupportedEncodingException;
 import java.net.URLEncoder;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.Collections;
 import java.util.List;
 import java.util.logging.Logger;
@@ -55,8 +56,8 @@ final class Servers {
     }
 
     /**
-     * Asks each server at most once, and returns whether the worker must stop. A proxy can send any status, so only the
-     * body counts.
+     * Asks the servers in turn until one has a verdict, and returns whether the worker must stop. A proxy can send any
+     * status, so only the body counts.
      */
     boolean report(ObjectNode report, Duration attemptLimit) {
         byte[] body = ApiValues.bytesOf(ApiValues.JSON, report);
@@ -72,6 +73,11 @@ final class Servers {
             } catch (XCronException failure) {
                 if (failure.getCode() == XCronException.NOT_FOUND || failure.getCode() == XCronException.CONFLICT) {
                     return true;
+                }
+                if ((failure.getCode() == XCronException.BAD_REQUEST || failure.getCode() == XCronException.TOO_LARGE)
+                    && report.has("worker")) {
+                    // A server of 0.3 refuses unknown fields, and any server can have a low max_request_bytes.
+                    return report(report.deepCopy().remove(Arrays.asList("worker", "log")), attemptLimit);
                 }
                 if (attempt == options.servers.size()) {
                     throw failure;

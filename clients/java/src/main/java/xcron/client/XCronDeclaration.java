@@ -99,14 +99,20 @@ public final class XCronDeclaration implements AutoCloseable {
         thread.interrupt();
     }
 
-    /** Codes from 1050 to 1059 say that the cluster cannot write now, and 1099 is a bug of the server. */
+    /** Codes from 1050 to 1059 say that the cluster cannot write now. Instances that start together can collide. */
     private static boolean isRefusal(Throwable failure) {
         if (!(failure instanceof XCronException)) {
             // Such as a path without a callbackUrl, or a body that is not JSON.
             return true;
         }
         int code = ((XCronException) failure).getCode();
-        return code != 0 && code / 10 != XCronException.UNAVAILABLE / 10 && code != XCronException.INTERNAL;
+        return code != 0 && code / 10 != XCronException.UNAVAILABLE / 10 && code != XCronException.INTERNAL
+            && !"concurrent_change".equals(((XCronException) failure).getReason());
+    }
+
+    /** No code says that a server is older. If it takes the same tasks without must_report, that was the cause. */
+    private static boolean mayBeOlder(XCronException refusal) {
+        return refusal.getCode() == XCronException.BAD_REQUEST || "upgrade_pending".equals(refusal.getReason());
     }
 
     private static String listOf(List<String> items, String separator) {
@@ -153,7 +159,23 @@ public final class XCronDeclaration implements AutoCloseable {
     }
 
     private List<String> findChanged() {
-        return client.apply(set.with(declared).prune(false).dryRun(true).build()).getChanges().stream()
+        List<String> changed = changesFor(declared);
+        if (!changed.isEmpty() && !declared.equals(set.tasks)) {
+            // After an upgrade of the servers, another instance may have been the first to add must_report.
+            try {
+                changed = changesFor(set.tasks);
+                declared = set.tasks;
+            } catch (XCronException refusal) {
+                if (!mayBeOlder(refusal)) {
+                    throw refusal;
+                }
+            }
+        }
+        return changed;
+    }
+
+    private List<String> changesFor(List<XCronTask> tasks) {
+        return client.apply(set.with(tasks).prune(false).dryRun(true).build()).getChanges().stream()
             .map(XCronChange::getName).collect(Collectors.toList());
     }
 
@@ -170,7 +192,7 @@ public final class XCronDeclaration implements AutoCloseable {
             declare(owesPrune);
             owesPrune = false;
         } catch (XCronException refusal) {
-            if (!owesPrune || refusal.getCode() != XCronException.CONFLICT) {
+            if (!owesPrune || refusal.getCode() != XCronException.CONFLICT || !isRefusal(refusal)) {
                 throw refusal;
             }
             declare(false);
@@ -178,15 +200,12 @@ public final class XCronDeclaration implements AutoCloseable {
         }
     }
 
-    /** No code says that a server is older. If it takes the same tasks without must_report, that was the cause. */
     private void declare(boolean prune) {
         try {
             apply(set.tasks, prune);
         } catch (XCronException refusal) {
             List<XCronTask> reduced = set.tasks.stream().map(XCronTask::withoutMustReport).collect(Collectors.toList());
-            boolean mayBeOlder =
-                refusal.getCode() == XCronException.BAD_REQUEST || "upgrade_pending".equals(refusal.getReason());
-            if (!mayBeOlder || reduced.equals(set.tasks)) {
+            if (!mayBeOlder(refusal) || reduced.equals(set.tasks)) {
                 throw refusal;
             }
             apply(reduced, prune);
@@ -225,8 +244,8 @@ public final class XCronDeclaration implements AutoCloseable {
         if (!next.leftovers.isEmpty() && !next.leftovers.equals(last.leftovers)) {
             List<String> commands =
                 next.leftovers.stream().map(name -> "xcron delete " + name).collect(Collectors.toList());
-            Servers.LOG.warning("Set " + set.name + " has tasks that this application does not declare, and they still"
-                + " run. Unless a newer version declares them, delete them: " + listOf(commands, "; "));
+            Servers.LOG.warning("Set " + set.name + " has tasks that this application does not declare. They are still"
+                + " scheduled. Unless a newer version declares them, delete them: " + listOf(commands, "; "));
         }
         status = next;
     }

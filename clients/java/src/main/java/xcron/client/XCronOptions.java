@@ -51,7 +51,7 @@ public final class XCronOptions {
     }
 
     static ObjectMapper defaultMapper() {
-        return new ObjectMapper().findAndRegisterModules()
+        return new ObjectMapper().registerModule(IsoTimes.module()).findAndRegisterModules()
             .disable(DeserializationFeature.FAIL_ON_UNKNOWN_PROPERTIES)
             .enable(DeserializationFeature.USE_BIG_DECIMAL_FOR_FLOATS)
             .disable(SerializationFeature.WRITE_DATES_AS_TIMESTAMPS);
@@ -128,7 +128,7 @@ public final class XCronOptions {
 
         /**
          * Writes and reads the bodies of callbacks. The default has Jackson's modules from the class path, and ignores
-         * unknown fields.
+         * unknown fields. Without Jackson's module for {@code java.time}, it writes and reads those types as ISO text.
          */
         public Builder objectMapper(ObjectMapper objectMapper) {
             mapper = objectMapper;

@@ -74,13 +74,14 @@ public class ManagementTest {
             .overlap(XCronTask.Overlap.SKIP).header("a", "b").tag("a", "b").jobTimeout(HOUR).jobHeartbeat(HOUR)
             .expect("e").keepRuns(1).calendar("c").dayOff(XCronTask.DayOff.NEXT).workingDays(1).doneWithin(HOUR)
             .onlyLatest(true).alert(false).jitter(HOUR).startAt(Instant.EPOCH).endAt(Instant.EPOCH).maxRuns(1)
-            .paused(true).set("s").method("PUT").text("x").okStatus(302).inOrder(true).needs("n");
+            .paused(true).set("s").method("PUT").text("x").okStatus(302).inOrder(true).needs("n")
+            .mustReport(true).runIfPast();
 
         Set<String> sent = pathsOf(all.build().toCreate("", ApiValues.JSON), "");
         sent.addAll(pathsOf(all.text(null).body("b").build().toCreate("", ApiValues.JSON), ""));
         Set<String> reset =
             pathsOf(XCronTask.toUpdate(cron("a").jobTimeout(HOUR).build().toCreate("", ApiValues.JSON)), "");
-        reset.addAll(Arrays.asList("if_exists", "paused", "set"));
+        reset.addAll(Arrays.asList("if_exists", "if_past", "paused", "set"));
 
         assertEquals(pathsOf(schema, "/properties"), sent);
         assertEquals(sent, reset);
