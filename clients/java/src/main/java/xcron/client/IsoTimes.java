@@ -38,7 +38,7 @@ import java.util.function.Function;
 
 /**
  * Writes and reads the types of java.time as ISO text, in forms that Jackson's own module reads. Register it first,
- * because a later module takes precedence. Jackson writes the keys of maps with toString.
+ * because a later module takes precedence.
  */
 final class IsoTimes {
     private final SimpleModule module = new SimpleModule(IsoTimes.class.getName());
@@ -58,6 +58,15 @@ final class IsoTimes {
         add(Period.class, Object::toString, Period::parse);
         add(ZoneId.class, ZoneId::getId, ZoneId::of);
         add(ZoneOffset.class, ZoneOffset::getId, ZoneOffset::of);
+
+        // Jackson writes other keys with toString. That would add the name of the zone, which its module cannot read.
+        module.addKeySerializer(ZonedDateTime.class, new JsonSerializer<ZonedDateTime>() {
+            @Override
+            public void serialize(ZonedDateTime key, JsonGenerator out, SerializerProvider provider)
+                throws IOException {
+                out.writeFieldName(DateTimeFormatter.ISO_OFFSET_DATE_TIME.format(key));
+            }
+        });
     }
 
     static Module module() {

@@ -50,6 +50,15 @@ public class IsoTimesTest {
     }
 
     @Test
+    public void aZoneIsWrittenAsItsOffsetLikeJacksonsModuleDoes() throws Exception {
+        Object time = TIME.atZone(ZoneId.of("Asia/Shanghai"));
+
+        assertEquals(
+            "{\"2030-01-07T09:30:00+08:00\":\"2030-01-07T09:30:00+08:00\"}",
+            mapper.writeValueAsString(Collections.singletonMap(time, time)));
+    }
+
+    @Test
     public void itReadsWhatOtherProgramsWrite() throws Exception {
         assertEquals(Duration.ofMillis(1500), mapper.readValue("1.500000000", Duration.class));
         assertEquals(Year.of(2030), mapper.readValue("2030", Year.class));
