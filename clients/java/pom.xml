@@ -60,6 +60,14 @@
             </manifestEntries>
           </archive>
         </configuration>
+        <executions>
+          <!-- The tests in spring/ start their nodes with these classes. -->
+          <execution>
+            <goals>
+              <goal>test-jar</goal>
+            </goals>
+          </execution>
+        </executions>
       </plugin>
       <plugin>
         <artifactId>maven-resources-plugin</artifactId>

@@ -1,0 +1,111 @@
+package xcron.spring;
+
+import org.springframework.beans.factory.BeanFactoryUtils;
+import org.springframework.beans.factory.BeanNameAware;
+import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
+import org.springframework.beans.factory.support.BeanDefinitionBuilder;
+import org.springframework.beans.factory.support.BeanDefinitionRegistry;
+import org.springframework.beans.factory.support.BeanDefinitionRegistryPostProcessor;
+import org.springframework.context.ApplicationContext;
+import org.springframework.context.ApplicationContextAware;
+import org.springframework.util.ClassUtils;
+import xcron.client.XCronCallbacks;
+import xcron.client.XCronClient;
+import xcron.client.XCronDeclaration;
+import xcron.client.XCronOptions;
+
+/**
+ * Adds the beans that the application lacks, after all its configuration classes were read. Each comes from the method
+ * with its name. Most are lazy: an application without jobs needs no secret, and a failed start must declare nothing.
+ */
+final class Beans implements BeanDefinitionRegistryPostProcessor, ApplicationContextAware, BeanNameAware {
+    static final String ENDPOINT = "xcronEndpoint";
+
+    private String ownName;
+    private ApplicationContext context;
+    private ConfigurableListableBeanFactory beans;
+    private Settings settings;
+    private boolean optionsFromProperties;
+
+    @Override
+    public void setBeanName(String name) {
+        ownName = name;
+    }
+
+    @Override
+    public void setApplicationContext(ApplicationContext given) {
+        context = given;
+    }
+
+    @Override
+    public void postProcessBeanDefinitionRegistry(BeanDefinitionRegistry registry) {
+        beans = (ConfigurableListableBeanFactory) registry;
+        settings = new Settings(beans, context.getEnvironment());
+
+        // If a parent context has the jobs, it has the rest too.
+        if (!addIfMissing(registry, XCronJobs.class, "xcronJobs") || !settings.isOn("xcron.enabled", true)) {
+            return;
+        }
+        optionsFromProperties = addIfMissing(registry, XCronOptions.class, "xcronOptions");
+        addIfMissing(registry, XCronClient.class, "xcronClient");
+        addIfMissing(registry, XCronCallbacks.class, "xcronCallbacks");
+        addIfMissing(registry, XCronDeclaration.class, "xcronDeclaration");
+
+        // Saying "not lazy" keeps Spring Boot's lazy initialization away.
+        registry.registerBeanDefinition(Worker.BEAN, fromMethod(Worker.BEAN).setLazyInit(false).getBeanDefinition());
+        if (ClassUtils.isPresent("org.springframework.web.servlet.DispatcherServlet", beans.getBeanClassLoader())) {
+            registry.registerBeanDefinition(ENDPOINT, BeanDefinitionBuilder.genericBeanDefinition(Endpoint.class)
+                .setFactoryMethod("mappingFor").addConstructorArgReference(Worker.BEAN).getBeanDefinition());
+        }
+        if (settings.isOn("management.health.xcron.enabled", true)) {
+            Health.indicator(beans.getBeanClassLoader(), () -> beans.getBean(XCronDeclaration.class))
+                .ifPresent(indicator -> beans.registerSingleton("xcronHealthIndicator", indicator));
+        }
+    }
+
+    @Override
+    public void postProcessBeanFactory(ConfigurableListableBeanFactory factory) {
+        // Before Spring 6.1, this method has no default.
+    }
+
+    XCronJobs xcronJobs() {
+        return new XCronJobs(beans, settings);
+    }
+
+    XCronOptions xcronOptions() {
+        return settings.options();
+    }
+
+    XCronClient xcronClient() {
+        return XCronClient.create(beans.getBean(XCronOptions.class));
+    }
+
+    XCronCallbacks xcronCallbacks() {
+        XCronOptions options = beans.getBean(XCronOptions.class);
+        if (optionsFromProperties) {
+            settings.checkCallbacks();
+        }
+        return new XCronCallbacks(options);
+    }
+
+    XCronDeclaration xcronDeclaration() {
+        return XCronDeclaration.start(
+            beans.getBean(XCronClient.class), beans.getBean(XCronJobs.class).taskSet().build());
+    }
+
+    Worker xcronWorker() {
+        return new Worker(context, beans, settings, beans.getBean(XCronJobs.class));
+    }
+
+    private boolean addIfMissing(BeanDefinitionRegistry registry, Class<?> type, String name) {
+        boolean missing = BeanFactoryUtils.beanNamesForTypeIncludingAncestors(beans, type, true, false).length == 0;
+        if (missing) {
+            registry.registerBeanDefinition(name, fromMethod(name).setLazyInit(true).getBeanDefinition());
+        }
+        return missing;
+    }
+
+    private BeanDefinitionBuilder fromMethod(String name) {
+        return BeanDefinitionBuilder.genericBeanDefinition().setFactoryMethodOnBean(name, ownName);
+    }
+}

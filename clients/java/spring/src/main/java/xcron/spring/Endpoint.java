@@ -1,0 +1,110 @@
+package xcron.spring;
+
+import java.io.ByteArrayOutputStream;
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.OutputStream;
+import java.lang.reflect.InvocationHandler;
+import java.lang.reflect.Method;
+import java.net.HttpURLConnection;
+import java.nio.charset.StandardCharsets;
+import java.util.Collections;
+import java.util.Enumeration;
+import java.util.HashMap;
+import java.util.Map;
+import java.util.Optional;
+import org.springframework.web.HttpRequestHandler;
+import org.springframework.web.servlet.HandlerMapping;
+import org.springframework.web.servlet.handler.SimpleUrlHandlerMapping;
+import xcron.client.XCronResponse;
+
+/**
+ * Serves the callbacks in Spring MVC. It is no controller, because the application's converters and advice would change
+ * the signed body and the response. Its handler is a proxy, because requests are from javax or from jakarta.
+ */
+final class Endpoint implements InvocationHandler {
+    static final String PATH = "/xcron/jobs/";
+
+    /** A task is never larger. The body is read before its signature is known. */
+    private static final int MAX_BODY_BYTES = 8 << 20;
+
+    /** Before the controllers, which can have a mapping for all paths. */
+    private static final int ORDER = -1;
+
+    private final Worker worker;
+
+    private Endpoint(Worker worker) {
+        this.worker = worker;
+    }
+
+    static SimpleUrlHandlerMapping mappingFor(Worker worker) {
+        SimpleUrlHandlerMapping mapping = new SimpleUrlHandlerMapping();
+        mapping.setOrder(ORDER);
+        mapping.setUrlMap(
+            Collections.singletonMap(PATH + "**", Proxies.implement(HttpRequestHandler.class, new Endpoint(worker))));
+        return mapping;
+    }
+
+    /** Stands for {@code handleRequest(request, response)}. */
+    @Override
+    public Object invoke(Object proxy, Method method, Object[] arguments) throws Exception {
+        Class<?> type = method.getParameterTypes()[0];
+        Object request = arguments[0];
+        Reply reply = new Reply(method.getParameterTypes()[1], arguments[1]);
+
+        byte[] body = read((InputStream) type.getMethod("getInputStream").invoke(request));
+        if (body.length > MAX_BODY_BYTES) {
+            reply.send(HttpURLConnection.HTTP_ENTITY_TOO_LARGE, "the body has more than " + MAX_BODY_BYTES + " bytes");
+            return null;
+        }
+        Map<String, Object> headers = new HashMap<>();
+        for (Object name : Collections.list((Enumeration<?>) type.getMethod("getHeaderNames").invoke(request))) {
+            headers.put((String) name, type.getMethod("getHeader", String.class).invoke(request, name));
+        }
+        String job = (String) type.getMethod("getAttribute", String.class)
+            .invoke(request, HandlerMapping.PATH_WITHIN_HANDLER_MAPPING_ATTRIBUTE);
+        Optional<XCronResponse> response = worker.receive(job, headers, body);
+        if (response.isPresent()) {
+            reply.send(response.get().getStatus(), response.get().getHeaders(), response.get().getBody());
+        } else {
+            // In a rolling deployment, the retry can reach an instance that has the job.
+            reply.send(HttpURLConnection.HTTP_NOT_FOUND, "this instance has no @XCronJob with this name");
+        }
+        return null;
+    }
+
+    /** Stops soon after the limit. */
+    private static byte[] read(InputStream in) throws IOException {
+        ByteArrayOutputStream body = new ByteArrayOutputStream();
+        byte[] buffer = new byte[4096];
+        for (int count = in.read(buffer); count >= 0 && body.size() <= MAX_BODY_BYTES; count = in.read(buffer)) {
+            body.write(buffer, 0, count);
+        }
+        return body.toByteArray();
+    }
+
+    /** An HttpServletResponse. */
+    private static final class Reply {
+        private final Class<?> type;
+        private final Object response;
+
+        Reply(Class<?> type, Object response) {
+            this.type = type;
+            this.response = response;
+        }
+
+        void send(int status, String text) throws ReflectiveOperationException, IOException {
+            send(status, Collections.singletonMap("Content-Type", "text/plain"), text.getBytes(StandardCharsets.UTF_8));
+        }
+
+        void send(int status, Map<String, String> headers, byte[] body)
+            throws ReflectiveOperationException, IOException {
+            type.getMethod("setStatus", int.class).invoke(response, status);
+            for (Map.Entry<String, String> header : headers.entrySet()) {
+                type.getMethod("setHeader", String.class, String.class)
+                    .invoke(response, header.getKey(), header.getValue());
+            }
+            ((OutputStream) type.getMethod("getOutputStream").invoke(response)).write(body);
+        }
+    }
+}

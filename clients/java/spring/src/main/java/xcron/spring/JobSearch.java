@@ -1,0 +1,67 @@
+package xcron.spring;
+
+import java.lang.reflect.Method;
+import java.util.Collections;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.logging.Level;
+import java.util.logging.Logger;
+import org.springframework.aop.SpringProxy;
+import org.springframework.aop.framework.AopProxyUtils;
+import org.springframework.beans.factory.ListableBeanFactory;
+import org.springframework.core.MethodIntrospector;
+import org.springframework.core.annotation.AnnotatedElementUtils;
+import org.springframework.util.ClassUtils;
+
+/** Finds the methods with {@link XCronJob}. It goes by the types of beans, so lazy beans without jobs stay lazy. */
+final class JobSearch {
+    /** The bean behind a scoped proxy, such as that of a refresh scope, has this before the name of the proxy. */
+    private static final String SCOPED_TARGET = "scopedTarget.";
+
+    private JobSearch() {
+    }
+
+    /** Returns the jobs of these beans by name. */
+    static Map<String, Job> find(ListableBeanFactory beans, String[] beanNames, Settings settings) {
+        Map<String, Job> jobs = new TreeMap<>();
+        for (String beanName : beanNames) {
+            Class<?> type = beanName.startsWith(SCOPED_TARGET) ? null : classOf(beans, beanName);
+            annotationsIn(type).forEach((method, annotations) -> annotations.forEach(annotation -> {
+                Job job = new Job(new JobMethod(beanName, type, method), annotation, settings);
+                Job other = jobs.put(job.name, job);
+                if (other != null) {
+                    throw job.method.refusal(
+                        "has the name " + job.name + ", and so has " + other.method + "; each needs its own", null);
+                }
+            }));
+        }
+        return jobs;
+    }
+
+    private static Class<?> classOf(ListableBeanFactory beans, String beanName) {
+        String name = beans.containsBean(SCOPED_TARGET + beanName) ? SCOPED_TARGET + beanName : beanName;
+        Class<?> type = beans.getType(name);
+        if (type != null && SpringProxy.class.isAssignableFrom(type) && beans.isSingleton(name)) {
+            type = AopProxyUtils.ultimateTargetClass(beans.getBean(name));
+        }
+        return type == null ? null : ClassUtils.getUserClass(type);
+    }
+
+    private static Map<Method, Set<XCronJob>> annotationsIn(Class<?> type) {
+        if (type == null || type.getName().startsWith("org.springframework.")) {
+            return Collections.emptyMap();
+        }
+        MethodIntrospector.MetadataLookup<Set<XCronJob>> lookup = method -> {
+            Set<XCronJob> found = AnnotatedElementUtils.findMergedRepeatableAnnotations(method, XCronJob.class);
+            return found.isEmpty() ? null : found;
+        };
+        try {
+            return MethodIntrospector.selectMethods(type, lookup);
+        } catch (IllegalStateException | LinkageError unreadable) {
+            // A library's bean can have methods for optional classes that the application lacks.
+            Logger.getLogger("xcron.client").log(Level.FINE, "Cannot look for jobs in " + type.getName(), unreadable);
+            return Collections.emptyMap();
+        }
+    }
+}

@@ -1,0 +1,262 @@
+package xcron.client;
+
+import static org.junit.Assert.assertEquals;
+import static org.junit.Assert.assertFalse;
+import static org.junit.Assert.assertTrue;
+
+import java.io.IOException;
+import java.io.InputStream;
+import java.net.HttpURLConnection;
+import java.net.URI;
+import java.nio.charset.StandardCharsets;
+import java.sql.Connection;
+import java.sql.DriverManager;
+import java.sql.ResultSet;
+import java.sql.SQLException;
+import java.sql.Statement;
+import java.time.Duration;
+import java.time.Instant;
+import java.time.OffsetDateTime;
+import java.util.Arrays;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Optional;
+import java.util.function.UnaryOperator;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import org.junit.After;
+import org.junit.Before;
+import org.junit.Test;
+import org.springframework.util.StreamUtils;
+
+/** The files and programs of the three guides, as they stand there but for some times, with SQLite as the database. */
+public class GuidesTest extends PageFixture {
+    private static final int MERCHANTS = 3000;
+
+    private Nodes nodes;
+    private XCronClient xcron;
+
+    @Before
+    public void startNode() throws Exception {
+        nodes = new Nodes("XCRON_TEST_SERVER", folder.newFolder(), 1);
+        xcron = XCronClient.create(nodes.options().build());
+    }
+
+    @After
+    public void stopNode() {
+        if (nodes != null) {
+            nodes.close();
+        }
+    }
+
+    @Test
+    public void theChineseGuidesHaveTheSameCode() throws IOException {
+        for (String guide : Arrays.asList("settlement", "prices", "orders")) {
+            assertEquals(codeOf(DOCS + "guides/" + guide + ".md"), codeOf(DOCS + "zh/guides/" + guide + ".md"));
+        }
+    }
+
+    @Test
+    public void theSettlementBooksEachBatchOnceThroughAKilledWorkerAndARepetition() throws Exception {
+        // The test does not wait a minute for the silence. The attempts of an extra run must outlast the restart.
+        prepare("settlement", code -> code.replace(
+            "attempts = 7", "attempts = 100, heartbeat = \"3s\", minBackoff = \"500ms\", maxBackoff = \"1s\""));
+        query("WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < " + 2 * MERCHANTS + ")"
+            + " INSERT INTO payments SELECT i, i % " + MERCHANTS + ", 1000, '2026-05-31' FROM n");
+
+        // The worker's 101st batch takes until it is killed.
+        query("CREATE TRIGGER slow BEFORE INSERT ON ledger WHEN (SELECT COUNT(*) FROM ledger) = 100 BEGIN"
+            + " SELECT COUNT(*) FROM payments a, payments b, payments c WHERE a.cents + b.cents + c.cents = 0; END");
+        Process worker = serveSettlement();
+        Instant night = OffsetDateTime.parse("2026-06-01T01:00:00+08:00").toInstant();
+        String runId = xcron.run("pay/nightly", night).getRunId();
+        Await.until("100 batches", () -> "100".equals(query("SELECT COUNT(*) FROM ledger")));
+        worker.destroyForcibly().waitFor();
+        query("DROP TRIGGER slow");
+        serveSettlement();
+
+        assertEquals("ok 2026-05-31: 6000000 cents paid, 6000000 booked", ended("pay/reconcile", null));
+        assertEquals("ok payout for 2026-05-31: 6000000 cents", ended("pay/nightly", xcron.repeatRun(runId)));
+        assertEquals("ok fee for 2026-05: -36000 cents", ended("pay/monthly", xcron.run("pay/monthly", night)));
+        assertEquals(
+            MERCHANTS + " 2000 2000 " + runId,
+            query("SELECT COUNT(*) || ' ' || MIN(cents) || ' ' || MAX(cents) || ' ' || GROUP_CONCAT(DISTINCT run_id)"
+                + " FROM ledger WHERE kind = 'payout'"));
+    }
+
+    @Test
+    public void aNightBooksOnlyItsDayAndLeavesOutWhatWasBookedByHand() throws Exception {
+        prepare("settlement", code -> code);
+        query("INSERT INTO payments VALUES (1, 7, 100, '2026-06-01'), (2, 8, 20, '2026-06-01'),"
+            + " (3, 8, 3, '2026-05-31'), (4, 8, 4, '2026-06-02')");
+        query("INSERT INTO ledger VALUES ('payout', '2026-06-01', 7, 100, 'by hand')");
+        serveSettlement();
+
+        XCronStarted night = xcron.run("pay/nightly", OffsetDateTime.parse("2026-06-02T01:00:00+08:00").toInstant());
+
+        assertEquals("ok payout for 2026-06-01: 120 cents", ended("pay/nightly", night));
+        assertEquals("ok 2026-06-01: 120 cents paid, 120 booked", ended("pay/reconcile", null));
+        assertEquals("8", query("SELECT GROUP_CONCAT(merchant) FROM ledger WHERE run_id <> 'by hand'"));
+    }
+
+    @Test
+    public void theFileForOtherLanguagesHasTheTasksOfTheSettlement() throws Exception {
+        write("settlement.toml", blocksOf(DOCS + "guides/settlement.md", "toml").get(0));
+
+        command(nodes, "apply", "settlement.toml", "--yes");
+
+        assertEquals(3, xcron.list(XCronTaskFilter.builder().set("pay/settlement").build()).count());
+    }
+
+    @Test
+    public void aWrongLineSchedulesNothingTheFileCanBeSentAgainAndTheNewestPriceWins() throws Exception {
+        prepare("prices", code -> code);
+        query("INSERT INTO items (id, cents) VALUES (42, 1), (43, 1)");
+        serve(nodes.urls, "Prices", "PriceLists");
+        awaitTask(xcron, "price/change");
+        for (String wrong : Arrays.asList("43,-990", "42,1990")) {
+            String answer = post("/prices", "42,990,2130-11-11T08:00:00+08:00\n" + wrong + ",2130-11-11T00:00:00Z\n");
+            assertTrue(answer, answer.startsWith("line 2: " + (wrong.contains("-") ? "expected" : "an earlier")));
+        }
+        XCronTaskFilter changes = XCronTaskFilter.builder().namePrefix("price/4").build();
+        assertEquals(0, xcron.list(changes).count());
+
+        String file = blocksOf(DOCS + "guides/prices.md", "csv").get(0).replace("2030", "2130");
+        String fromExcel = "\uFEFF" + file.replace("4900", "490").replace("\n", "\r\n").replace(',', ';');
+        assertEquals("3 scheduled, 0 refused", post("/prices", fromExcel));
+        assertEquals("3 scheduled, 1 refused", post("/prices", file + "44,5,2001-01-01T00:00:00Z\n"));
+
+        // Each task runs for a past time in the order of its own, and the end of the sale comes first.
+        List<XCronStoredTask> tasks = xcron.list(changes)
+            .sorted(Comparator.comparing(XCronStoredTask::getName).reversed()).collect(Collectors.toList());
+        for (XCronStoredTask task : tasks) {
+            Instant time = task.getNextRunTime().get().minus(Duration.ofDays(50_000));
+            assertEquals("ok ", ended(task.getName(), xcron.run(task.getName(), time)));
+        }
+
+        assertEquals("1990,4900", query("SELECT GROUP_CONCAT(cents) FROM items"));
+    }
+
+    @Test
+    public void anOrderIsPaidOrCancelledButNeverBoth() throws Exception {
+        prepare("orders", code -> code);
+        serve(nodes.urls, "Expiry", "Checkout");
+        String late = post("/orders", "");
+        String punctual = post("/orders", "");
+
+        awaitTask(xcron, taskOf(late));
+        assertEquals(query("SELECT expires FROM orders WHERE id = '" + late + "'"),
+            Long.toString(xcron.query(taskOf(late)).get().getNextRunTime().get().getEpochSecond()));
+        assertEquals("paid", pay(punctual));
+        for (String id : Arrays.asList(late, punctual)) {
+            runTaskOf(id);
+        }
+
+        assertEquals("refund", pay(late));
+        assertEquals("paid", pay(punctual));
+        assertEquals(sorted(late), orders("cancelled"));
+    }
+
+    @Test
+    public void theShopSellsThroughAnOutageAndARestoreAndOnlyUnpaidOrdersExpire() throws Exception {
+        prepare("orders", code -> code.replace("1m\"", "1s\", heartbeat = \"3s\", minBackoff = \"1s\""));
+        Process shop = serve(nodes.urls, "Expiry", "Checkout");
+        String inBackup = post("/orders", "");
+        String paidAfterBackup = post("/orders", "");
+        for (String task : Arrays.asList("order/sweep", taskOf(inBackup), taskOf(paidAfterBackup))) {
+            awaitTask(xcron, task);
+        }
+        command(nodes, "backup", "backup.jsonl");
+        assertEquals("paid", pay(paidAfterBackup));
+        String afterBackup = post("/orders", "");
+        awaitTask(xcron, taskOf(afterBackup));
+
+        // The shop also restarts in the outage, and so forgets the tasks that it still had to create.
+        nodes.kill(0);
+        String inOutage = post("/orders", "");
+        shop.destroyForcibly().waitFor();
+        shop = serve(nodes.urls, "Expiry", "Checkout");
+        String paidInOutage = post("/orders", "");
+        assertEquals("paid", pay(paidInOutage));
+        query("UPDATE orders SET expires = expires - 1800");
+        String notDue = post("/orders", "");
+        assertFalse("a response has waited for a call to give up", output().contains(notDue));
+
+        // The new cluster has other ports.
+        startNode();
+        command(nodes, "restore", "backup.jsonl", "--paused", "--replace", "--yes");
+        shop.destroyForcibly().waitFor();
+        serve(nodes.urls, "Expiry", "Checkout");
+        command(nodes, "resume", "--paused-by", "restore", "--yes");
+        runTaskOf(paidAfterBackup);
+        Await.until("the sweep", () -> sorted(notDue).equals(orders("unpaid")));
+
+        assertEquals(Optional.empty(), xcron.query(taskOf(afterBackup)));
+        assertEquals(sorted(inBackup, afterBackup, inOutage), orders("cancelled"));
+        assertEquals(sorted(paidAfterBackup, paidInOutage), orders("paid"));
+    }
+
+    private static String taskOf(String order) {
+        return "order/" + order + "/cancel";
+    }
+
+    private static String sorted(String... orders) {
+        return Stream.of(orders).sorted().collect(Collectors.joining(","));
+    }
+
+    private String orders(String status) throws SQLException {
+        return query("SELECT GROUP_CONCAT(id) FROM (SELECT id FROM orders WHERE status = '" + status + "' ORDER BY 1)");
+    }
+
+    private String pay(String order) throws IOException {
+        return post("/orders/" + order + "/paid", "");
+    }
+
+    private void runTaskOf(String order) throws Exception {
+        awaitTask(xcron, taskOf(order));
+        assertEquals("ok ", ended(taskOf(order), xcron.run(taskOf(order))));
+    }
+
+    private Process serveSettlement() throws Exception {
+        Process worker = serve(nodes.urls, "Settlement");
+        awaitTask(xcron, "pay/nightly");
+
+        // The real schedule must not come between the runs of a test.
+        xcron.pause("pay/nightly");
+        xcron.pause("pay/monthly");
+        return worker;
+    }
+
+    private void prepare(String guide, UnaryOperator<String> change) throws Exception {
+        String page = DOCS + "guides/" + guide + ".md";
+        compile(classesOf(page).stream().map(change).collect(Collectors.toList()));
+        for (String table : blocksOf(page, "sql").get(0).trim().split(";")) {
+            query(table);
+        }
+    }
+
+    private String post(String path, String text) throws IOException {
+        HttpURLConnection connection = (HttpURLConnection) URI.create(service + path).toURL().openConnection();
+        connection.setRequestProperty("Content-Type", "text/csv");
+        connection.setRequestProperty("Connection", "close");
+        connection.setDoOutput(true);
+        connection.getOutputStream().write(text.getBytes(StandardCharsets.UTF_8));
+        boolean ok = connection.getResponseCode() == 200;
+        try (InputStream in = ok ? connection.getInputStream() : connection.getErrorStream()) {
+            return StreamUtils.copyToString(in, StandardCharsets.UTF_8);
+        }
+    }
+
+    private String ended(String task, XCronStarted started) throws Exception {
+        return ended(xcron, task, started);
+    }
+
+    /** Returns the first value of the result, or null. */
+    private String query(String sql) throws SQLException {
+        try (Connection db = DriverManager.getConnection(databaseUrl());
+            Statement statement = db.createStatement()) {
+            ResultSet rows = statement.execute(sql) ? statement.getResultSet() : null;
+            return rows != null && rows.next() ? rows.getString(1) : null;
+        }
+    }
+}

@@ -1,0 +1,595 @@
+package xcron.client;
+
+import static org.junit.Assert.assertEquals;
+import static org.junit.Assert.assertFalse;
+import static org.junit.Assert.assertThrows;
+import static org.junit.Assert.assertTrue;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import java.io.IOException;
+import java.io.InputStream;
+import java.net.HttpURLConnection;
+import java.net.URI;
+import java.net.URL;
+import java.net.URLClassLoader;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.time.LocalDate;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.Collections;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.CountDownLatch;
+import java.util.stream.Stream;
+import javax.tools.ToolProvider;
+import org.eclipse.jetty.server.Server;
+import org.junit.After;
+import org.junit.Before;
+import org.junit.Rule;
+import org.junit.Test;
+import org.junit.rules.TemporaryFolder;
+import org.springframework.aop.support.AopUtils;
+import org.springframework.beans.factory.annotation.Autowired;
+import org.springframework.context.annotation.AnnotationConfigApplicationContext;
+import org.springframework.context.annotation.Bean;
+import org.springframework.context.annotation.Lazy;
+import org.springframework.context.annotation.Scope;
+import org.springframework.context.annotation.ScopedProxyMode;
+import org.springframework.context.event.SimpleApplicationEventMulticaster;
+import org.springframework.core.env.MapPropertySource;
+import org.springframework.core.io.support.PropertiesLoaderUtils;
+import org.springframework.core.io.support.SpringFactoriesLoader;
+import org.springframework.jdbc.core.JdbcTemplate;
+import org.springframework.scheduling.annotation.Async;
+import org.springframework.scheduling.annotation.Scheduled;
+import org.springframework.transaction.annotation.Transactional;
+import org.springframework.util.StreamUtils;
+import org.springframework.web.bind.annotation.RequestMapping;
+import org.springframework.web.bind.annotation.RestController;
+import org.springframework.web.context.support.AnnotationConfigWebApplicationContext;
+import org.springframework.web.servlet.config.annotation.EnableWebMvc;
+import xcron.spring.EnableXCron;
+import xcron.spring.XCronAutoConfiguration;
+import xcron.spring.XCronJob;
+import xcron.spring.XCronJobs;
+
+/** Contexts in this process, with a fake in the place of the servers. */
+public class SpringTest {
+    @Rule
+    public final TemporaryFolder folder = new TemporaryFolder();
+
+    private final Map<String, Object> properties = new HashMap<>();
+    private final List<AnnotationConfigApplicationContext> contexts = new ArrayList<>();
+    private final int port = Nodes.freePort();
+    private Server server;
+
+    @Before
+    public void setProperties() {
+        properties.put("spring.application.name", "shop");
+        properties.put("xcron.servers[0]", "http://127.0.0.1:" + Nodes.freePort());
+        properties.put("xcron.callback-url", "http://127.0.0.1:" + port + "/shop");
+        properties.put("xcron.signing-secrets", Nodes.SECRET);
+        properties.put("DATABASE_URL", "jdbc:sqlite:" + folder.getRoot() + "/db");
+    }
+
+    @After
+    public void stop() throws Exception {
+        if (server != null) {
+            server.stop();
+        }
+        contexts.forEach(AnnotationConfigApplicationContext::close);
+    }
+
+    @Test
+    public void theOptionsBecomeTheFieldsOfTheTasks() throws Exception {
+        properties.put("pay.zone", "Asia/Shanghai");
+        AnnotationConfigApplicationContext context = start(Enabled.class, Fake.class, Options.class);
+
+        Map<String, XCronTask> tasks = declared(context).getTasks();
+        assertFields("{'type':1,'format':'0 1 * * *','name':'pay/settle','title':'日结','timezone':'Asia/Shanghai',"
+            + "'async':{'timeout':5400,'heartbeat':20,'must_report':true},'queue':'bank','deadline':86400,"
+            + "'retry':{'max_attempts':3,'min_backoff':0.5,'max_backoff':60},'calendar':'cn','day_off':'next',"
+            + "'working_days':[-1],'done_within':18000,'in_order':true,'needs':['pay/a'],'keep_runs':400,"
+            + "'overlap':'skip','misfire':'skip','only_latest':true}", tasks.get("pay/settle"));
+        assertFields("{'type':1,'format':'@manual','name':'pay/a','retry':{'max_attempts':30,'min_backoff':10},"
+            + "'async':{'timeout':7200,'heartbeat':60,'must_report':true}}", tasks.get("pay/a"));
+        assertEquals("{\"fee\": 0.50}", new String(XCronTestCall.of(tasks.get("pay/settle")).getBody(), "UTF-8"));
+        assertEquals("bank", context.getBean(XCronClient.class).listQueues().get(0).getQueue().getName());
+
+        XCronTask once = context.getBean(XCronJobs.class).after("once", Duration.ZERO, "pay/settle").build();
+        assertEquals("/xcron/jobs/pay/settle", once.getPath());
+        assertFields("{'type':2,'format':'+0s','name':'once','title':'日结','queue':'bank','deadline':86400,"
+            + "'async':{'timeout':5400,'heartbeat':20,'must_report':true},"
+            + "'retry':{'max_attempts':3,'min_backoff':0.5,'max_backoff':60}}", once);
+        assertRefused("must be one of [pay/a, pay/settle]",
+            () -> context.getBean(XCronJobs.class).after("once", Duration.ZERO, "pay/b"));
+    }
+
+    @Test
+    public void bothKindsOfProxyCommitAndRollBack() throws Exception {
+        AnnotationConfigApplicationContext root = serve(Host.Database.class, ByClass.class, ByInterface.class);
+        JdbcTemplate db = root.getBean(JdbcTemplate.class);
+        db.execute("CREATE TABLE ledger (cents INT)");
+        assertTrue(AopUtils.isCglibProxy(root.getBean(ByClass.class)));
+        assertTrue(AopUtils.isJdkDynamicProxy(root.getBean(Booking.class)));
+
+        for (String job : Arrays.asList("class", "interface")) {
+            assertEquals("200 booked", call(job, "{\"cents\": 5}"));
+            String failure = call(job, "{\"cents\": -1}");
+            assertTrue(failure, failure.startsWith("500 IOException: negative"));
+        }
+
+        assertEquals(Arrays.asList(5, 5), db.queryForList("SELECT cents FROM ledger", Integer.class));
+    }
+
+    @Test
+    public void aJobGetsItsBodyAndOnlyWithASignature() throws Exception {
+        serve(Bodies.class, Scoped.class, NeverNeeded.class);
+
+        assertEquals("200 2026-06-01 1", call("a.b/day.json", "{\"day\": \"2026-06-01\"}"));
+        assertEquals("200 a=é&b", call("text", "a=é&b"));
+        assertEquals("422 {a=1}", call("map", "{\"a\": 1}"));
+        assertEquals("200 ", call("scoped", "{}"));
+        assertTrue(call("a.b/day.json", "{\"day\": []}x").startsWith("422 the body does not fit"));
+        assertTrue(call("other", "{}").startsWith("404 this instance has no @XCronJob"));
+        assertTrue(send("text", Collections.emptyMap(), new byte[1]).startsWith("401"));
+        assertTrue(send("text", Collections.emptyMap(), new byte[(8 << 20) + 1]).startsWith("413"));
+    }
+
+    @Test
+    public void aMistakeInAJobStopsTheStart() {
+        assertRefused("Private.run of bean 'springTest.Private' must be public", Private.class);
+        assertRefused("not static or final", Final.class);
+        assertRefused("returns int; must return void, String or XCronOutcome", ReturnsNumber.class);
+        assertRefused("at most an XCronRun and one body", TwoBodies.class);
+        assertRefused("takes java.util.List<java.lang.Long>", GenericBody.class);
+        assertRefused("must not be @Async", Asynchronous.class);
+        assertRefused("must not be @Scheduled too", AlsoScheduled.class);
+        assertRefused("is in no interface of the bean's proxy", Host.Database.class, Hidden.class);
+        assertRefused("has the name class, and so has", Host.Database.class, ByClass.class, Configured.class);
+        String[][] wrong = {
+            {"name", "a//b", "name is 'a//b'"}, {"name", "a/..", "name is"}, {"name", "${none}", "'none'"},
+            {"timeout", "5", "timeout is '5'; must be a duration"}, {"zone", "Mars", "Mars"},
+            {"body", "7", "must be a JSON object"}, {"body", "{} x", "must be a JSON object"},
+        };
+        for (String[] option : wrong) {
+            properties.put("job." + option[0], option[1]);
+            assertRefused(option[2], Configured.class);
+            properties.remove("job." + option[0]);
+        }
+    }
+
+    @Test
+    public void aMissingPropertyStopsTheStart() {
+        for (String name : Arrays.asList("xcron.signing-secrets", "xcron.callback-url", "xcron.servers[0]")) {
+            Object value = properties.remove(name);
+            assertRefused(name.replace("[0]", "") + " is not set", Configured.class);
+            properties.put(name, value);
+        }
+        properties.put("xcron.prune", "yes");
+        assertRefused("xcron.prune is 'yes'", Configured.class);
+        properties.remove("spring.application.name");
+        assertRefused("xcron.set is not set", Configured.class);
+    }
+
+    @Test
+    public void anApplicationWithoutJobsNeedsNoSecretAndOneThatIsSwitchedOffNeedsNothing() {
+        properties.remove("xcron.signing-secrets");
+        assertEquals(XCronDeclaration.State.PENDING, start(Enabled.class).getBean(XCronDeclaration.class).getState());
+
+        properties.clear();
+        properties.put("xcron.enabled", "false");
+        AnnotationConfigApplicationContext off = start(Enabled.class, Fake.class, Configured.class);
+
+        assertEquals("once", off.getBean(XCronJobs.class).after("once", Duration.ZERO, "class").build().getName());
+        assertTrue(off.getBeansOfType(XCronDeclaration.class).isEmpty());
+        assertFalse(off.containsBean("xcronEndpoint"));
+    }
+
+    @Test
+    public void aLeftoverIsDeletedOnlyWithPrune() throws Exception {
+        AnnotationConfigApplicationContext parent = start(Fake.class);
+        FakeXCronClient fake = declared(start(parent, Enabled.class, Configured.class));
+        properties.put("job.name", "renamed");
+
+        XCronDeclaration second = start(parent, Enabled.class, Configured.class).getBean(XCronDeclaration.class);
+        Await.until("the leftover", () -> second.getLeftovers().contains("class"));
+        properties.put("xcron.prune", "true");
+        declared(start(parent, Enabled.class, Configured.class));
+
+        assertEquals(Collections.singleton("renamed"), fake.getTasks().keySet());
+    }
+
+    @Test
+    public void noJobIsLeftUndeclaredInSilence() throws Exception {
+        assertRefused("own XCronDeclaration lacks the jobs [class]", Configured.class, OtherDeclaration.class);
+        assertRefused("was found after the tasks were declared", OwnDeclaration.class, Late.class);
+        AnnotationConfigApplicationContext own = start(Enabled.class, Fake.class, OwnDeclaration.class, Bodies.class);
+        assertEquals(3, declared(own).getTasks().size());
+        assertRefused("is in a child of the context", () -> start(own, Configured.class));
+
+        AnnotationConfigApplicationContext child = start(start(Configured.class), Enabled.class, Fake.class);
+        assertEquals(Collections.singleton("class"), declared(child).getTasks().keySet());
+    }
+
+    @Test
+    public void aJobOutlivesAChildContextAndEndsBeforeItsDatabaseEvenWithoutEvents() throws Exception {
+        properties.put("xcron.shutdown-timeout", "3s");
+        AnnotationConfigApplicationContext root = serve(Endless.class, Pool.class);
+        Endless job = root.getBean(Endless.class);
+        start(root, NeverNeeded.class).close();
+        Map<String, String> headers = callOf("{}").getHeaders(Nodes.SECRET);
+        headers.put("X-Xcron-Report-Token", "token");
+        assertEquals("202 ", send("endless", headers, "{}".getBytes(StandardCharsets.UTF_8)));
+        job.started.await();
+
+        root.getBean(SimpleApplicationEventMulticaster.class).setTaskExecutor(event -> { });
+        root.close();
+
+        assertEquals(Arrays.asList("job ended", "pool closed"), job.pool.events);
+    }
+
+    @Test
+    public void springBootFindsTheConfiguration() throws IOException {
+        String name = XCronAutoConfiguration.class.getName();
+        assertEquals(name, PropertiesLoaderUtils.loadAllProperties(SpringFactoriesLoader.FACTORIES_RESOURCE_LOCATION)
+            .get("org.springframework.boot.autoconfigure.EnableAutoConfiguration"));
+        try (InputStream in = XCronJob.class.getResourceAsStream(
+            "/META-INF/spring/org.springframework.boot.autoconfigure.AutoConfiguration.imports")) {
+            assertEquals(name, StreamUtils.copyToString(in, StandardCharsets.UTF_8).trim());
+        }
+        assertEquals(1, start(XCronAutoConfiguration.class, Enabled.class).getBeansOfType(XCronClient.class).size());
+    }
+
+    @Test
+    public void onlyARefusalIsUnhealthyInEachActuator() throws Exception {
+        String[][] actuators = {
+            {"org.springframework.boot.actuate.health", "getHealth"},
+            {"org.springframework.boot.health.contributor", "health"},
+        };
+        for (String[] actuator : actuators) {
+            try (URLClassLoader loader = standIns(actuator[0], actuator[1])) {
+                Class<?> type = loader.loadClass(actuator[0] + ".HealthIndicator");
+                Object pending = start(null, loader, Enabled.class).getBean(type);
+                assertTrue(type.getMethod("health").invoke(pending).toString().startsWith("UP state=pending"));
+
+                AnnotationConfigApplicationContext parent = start(Fake.class);
+                parent.getBean(FakeXCronClient.class).failWith(new XCronException("no such queue", 1000, null));
+                AnnotationConfigApplicationContext context = start(parent, loader, Enabled.class);
+                Await.until("the refusal", () -> context.getBean(XCronDeclaration.class).getProblem().isPresent());
+                Object refused = context.getBeansOfType(type).get("xcronHealthIndicator");
+                assertEquals("DOWN state=refused problem=no such queue leftovers=[]",
+                    type.getMethod(actuator[1], boolean.class).invoke(refused, true).toString());
+                assertEquals("DOWN", type.getMethod(actuator[1], boolean.class).invoke(refused, false).toString());
+            }
+        }
+    }
+
+    private static void assertFields(String expected, XCronTask task) throws IOException {
+        ObjectNode fields = (ObjectNode) ApiValues.JSON.readTree(task.getOptions().toString());
+        fields.remove("set");
+        Comparator<JsonNode> byValue =
+            (a, b) -> a.equals(b) || a.isNumber() && b.isNumber() && a.asDouble() == b.asDouble() ? 0 : 1;
+        assertTrue(fields.toString(), ApiValues.JSON.readTree(expected.replace('\'', '"')).equals(byValue, fields));
+    }
+
+    private static void assertRefused(String part, Runnable action) {
+        StringBuilder messages = new StringBuilder();
+        for (Throwable cause = assertThrows(part, RuntimeException.class, action::run); cause != null;) {
+            messages.append(cause.getMessage());
+            cause = cause.getCause();
+        }
+        assertTrue(messages.toString(), messages.indexOf(part) >= 0);
+    }
+
+    private void assertRefused(String part, Class<?>... beans) {
+        assertRefused(part, () -> start(with(beans, Enabled.class, Fake.class)));
+    }
+
+    private static Class<?>[] with(Class<?>[] beans, Class<?>... more) {
+        return Stream.concat(Stream.of(more), Stream.of(beans)).toArray(Class<?>[]::new);
+    }
+
+    private static FakeXCronClient declared(AnnotationConfigApplicationContext context) throws Exception {
+        XCronDeclaration declaration = context.getBean(XCronDeclaration.class);
+        Await.until("the declaration", () -> declaration.getState() != XCronDeclaration.State.PENDING);
+        assertEquals(Optional.empty(), declaration.getProblem());
+        return context.getBean(FakeXCronClient.class);
+    }
+
+    private static XCronTestCall callOf(String body) {
+        return XCronTestCall.of(XCronTask.manual("any", "/").text(body).build());
+    }
+
+    private static String book(JdbcTemplate db, Map<String, Object> body) throws IOException {
+        db.update("INSERT INTO ledger VALUES (?)", body.get("cents"));
+        if ((Integer) body.get("cents") < 0) {
+            throw new IOException("negative");
+        }
+        return "booked";
+    }
+
+    /** The members of the Actuator that matter here, as Spring Boot declares them. */
+    private URLClassLoader standIns(String packageName, String withDetails) throws IOException {
+        Path root = folder.newFolder().toPath();
+        Path health = Files.write(root.resolve("Health.java"), Arrays.asList(
+            "package " + packageName + "; public final class Health { String text;",
+            "  public static Builder up() { return new Builder(\"UP\"); }",
+            "  public static Builder down() { return new Builder(\"DOWN\"); }",
+            "  public String toString() { return text; }",
+            "  public static class Builder { String text; Builder(String status) { text = status; }",
+            "    public Builder withDetail(String key, Object value) { text += ' ' + key + '=' + value; return this; }",
+            "    public Health build() { Health health = new Health(); health.text = text; return health; } } }"));
+        Path indicator = Files.write(root.resolve("HealthIndicator.java"), Arrays.asList(
+            "package " + packageName + "; public interface HealthIndicator { Health health();",
+            "  default Health " + withDetails + "(boolean includeDetails) { return health(); } }"));
+        assertEquals(0, ToolProvider.getSystemJavaCompiler()
+            .run(null, null, null, "-proc:none", "-d", root.toString(), health.toString(), indicator.toString()));
+        return new URLClassLoader(new URL[] {root.toUri().toURL()}, getClass().getClassLoader());
+    }
+
+    private AnnotationConfigApplicationContext start(Class<?>... beans) {
+        return start(null, getClass().getClassLoader(), beans);
+    }
+
+    private AnnotationConfigApplicationContext start(AnnotationConfigApplicationContext parent, Class<?>... beans) {
+        return start(parent, getClass().getClassLoader(), beans);
+    }
+
+    private AnnotationConfigApplicationContext start(
+        AnnotationConfigApplicationContext parent, ClassLoader loader, Class<?>... beans) {
+        AnnotationConfigApplicationContext context = new AnnotationConfigApplicationContext();
+        context.setClassLoader(loader);
+        context.setParent(parent);
+        context.getEnvironment().getPropertySources().addFirst(new MapPropertySource("test", properties));
+        context.register(beans);
+        context.refresh();
+        contexts.add(0, context);
+        return context;
+    }
+
+    /** The jobs are in the root context, and Spring MVC is in its child. Returns the root. */
+    private AnnotationConfigApplicationContext serve(Class<?>... beans) throws Exception {
+        AnnotationConfigApplicationContext root = start(with(beans, Enabled.class, Fake.class));
+        AnnotationConfigWebApplicationContext web = new AnnotationConfigWebApplicationContext();
+        web.setParent(root);
+        web.register(AllPaths.class);
+        server = Host.serve(web, port, "/shop");
+        return root;
+    }
+
+    private String call(String job, String body) throws IOException {
+        return send(job, callOf(body).getHeaders(Nodes.SECRET), body.getBytes(StandardCharsets.UTF_8));
+    }
+
+    private String send(String job, Map<String, String> headers, byte[] body) throws IOException {
+        URL url = URI.create(properties.get("xcron.callback-url") + "/xcron/jobs/" + job).toURL();
+        HttpURLConnection connection = (HttpURLConnection) url.openConnection();
+        headers.forEach(connection::setRequestProperty);
+        connection.setRequestProperty("Content-Type", "application/x-www-form-urlencoded");
+        connection.setDoOutput(true);
+        connection.getOutputStream().write(body);
+        int status = connection.getResponseCode();
+        try (InputStream in = status < 400 ? connection.getInputStream() : connection.getErrorStream()) {
+            return status + " " + StreamUtils.copyToString(in, StandardCharsets.UTF_8);
+        }
+    }
+
+    @EnableXCron
+    static class Enabled {
+    }
+
+    @EnableWebMvc
+    @RestController
+    static class AllPaths {
+        @RequestMapping("/**")
+        String page() {
+            return "a page";
+        }
+    }
+
+    static class Fake {
+        @Bean
+        FakeXCronClient fake() {
+            return new FakeXCronClient();
+        }
+    }
+
+    static class Options {
+        @XCronJob(name = "pay/a", cron = "${pay.cron:}")
+        @XCronJob(name = "pay/settle", cron = "0 1 * * *", zone = "${pay.zone}", title = "日结", timeout = "1h30m",
+            heartbeat = "PT20S", attempts = 3, minBackoff = "500ms", maxBackoff = "1m", deadline = "1d", queue = "bank",
+            calendar = "cn", dayOff = XCronTask.DayOff.NEXT, workingDays = -1, doneWithin = "5h", inOrder = true,
+            needs = "pay/a", keepRuns = 400, overlap = XCronTask.Overlap.SKIP, misfire = XCronTask.Misfire.SKIP,
+            onlyLatest = true, body = "{\"fee\": ${pay.fee:0.50}}")
+        public void run() {
+        }
+
+        @Bean
+        XCronQueue bank() {
+            return XCronQueue.named("bank").maxConcurrent(2).build();
+        }
+
+        @Bean
+        XCronCalendar workingDays() {
+            return XCronCalendar.named("cn").build();
+        }
+    }
+
+    static class Configured {
+        @XCronJob(name = "${job.name:class}", timeout = "${job.timeout:}", zone = "${job.zone:}", body = "${job.body:}")
+        public void run() {
+        }
+    }
+
+    static class ByClass {
+        @Autowired
+        JdbcTemplate db;
+
+        @XCronJob(name = "class")
+        @Transactional(rollbackFor = Exception.class)
+        public String run(Map<String, Object> body) throws IOException {
+            return book(db, body);
+        }
+    }
+
+    interface Booking {
+        String run(Map<String, Object> body) throws IOException;
+    }
+
+    static class ByInterface implements Booking {
+        @Autowired
+        JdbcTemplate db;
+
+        @Override
+        @XCronJob(name = "interface")
+        @Transactional(rollbackFor = Exception.class)
+        public String run(Map<String, Object> body) throws IOException {
+            return book(db, body);
+        }
+    }
+
+    static class Hidden extends ByInterface {
+        @XCronJob(name = "hidden")
+        public void other() {
+        }
+    }
+
+    static class Day {
+        public LocalDate day;
+    }
+
+    static class Bodies {
+        @XCronJob(name = "a.b/day.json")
+        public String day(Day body, XCronRun run) {
+            return body.day + " " + run.getAttempt();
+        }
+
+        @XCronJob(name = "text")
+        public String text(String body) {
+            return body;
+        }
+
+        @XCronJob(name = "map")
+        public XCronOutcome map(Map<String, ?> body) {
+            return XCronOutcome.giveUp(body.toString());
+        }
+    }
+
+    @Scope(value = "prototype", proxyMode = ScopedProxyMode.TARGET_CLASS)
+    static class Scoped {
+        @XCronJob(name = "scoped")
+        public void run() {
+        }
+    }
+
+    @Lazy
+    static class NeverNeeded {
+        NeverNeeded() {
+            throw new IllegalStateException("a lazy bean was created");
+        }
+    }
+
+    @Lazy
+    static class Pool implements AutoCloseable {
+        final List<String> events = new CopyOnWriteArrayList<>();
+
+        @Override
+        public void close() {
+            events.add("pool closed");
+        }
+    }
+
+    /** It is created after the library's beans, so Spring would destroy it and its pool before them. */
+    @Lazy
+    static class Endless {
+        final CountDownLatch started = new CountDownLatch(1);
+
+        @Autowired
+        Pool pool;
+
+        @XCronJob(name = "endless")
+        public void run() throws InterruptedException {
+            try {
+                started.countDown();
+                new CountDownLatch(1).await();
+            } finally {
+                pool.events.add("job ended");
+            }
+        }
+    }
+
+    static class OtherDeclaration {
+        @Bean
+        XCronDeclaration other(XCronClient client) {
+            return XCronDeclaration.start(client, XCronTaskSet.named("other").build());
+        }
+    }
+
+    static class OwnDeclaration {
+        @Bean
+        XCronDeclaration own(XCronClient client, XCronJobs jobs) {
+            return XCronDeclaration.start(client, jobs.taskSet().build());
+        }
+    }
+
+    static class Late {
+        @Bean
+        Object late() {
+            return new Configured();
+        }
+    }
+
+    static class Private {
+        @XCronJob(name = "a")
+        private void run() {
+        }
+    }
+
+    static class Final {
+        @XCronJob(name = "a")
+        public final void run() {
+        }
+    }
+
+    static class ReturnsNumber {
+        @XCronJob(name = "a")
+        public int run() {
+            return 0;
+        }
+    }
+
+    static class TwoBodies {
+        @XCronJob(name = "a")
+        public void run(Day first, Day second) {
+        }
+    }
+
+    static class GenericBody {
+        @XCronJob(name = "a")
+        public void run(List<Long> body) {
+        }
+    }
+
+    static class Asynchronous {
+        @Async
+        @XCronJob(name = "a")
+        public void run() {
+        }
+    }
+
+    static class AlsoScheduled {
+        @Scheduled(fixedRate = 1000)
+        @XCronJob(name = "a")
+        public void run() {
+        }
+    }
+}
