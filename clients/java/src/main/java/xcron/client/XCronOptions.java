@@ -104,7 +104,7 @@ public final class XCronOptions {
 
         /**
          * The name of this instance, which xcron shows at the long jobs that it does. The first 128 bytes are sent. The
-         * default, also for null or an empty name, is the host and the process, such as {@code shop-2/4711}.
+         * default, also for null or an empty name, is the host and the process, such as {@code shop-2 (pid 4711)}.
          */
         public Builder worker(String name) {
             worker = name == null || name.trim().isEmpty() ? ProcessName::get : () -> name;

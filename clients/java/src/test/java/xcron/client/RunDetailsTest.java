@@ -173,7 +173,7 @@ public class RunDetailsTest {
     public void theDefaultWorkerHasTheIdOfTheProcess() throws Exception {
         XCronOptions options = XCronOptions.servers(server.url()).worker(" ").build();
 
-        Await.until("the name", () -> options.worker.get().matches(".+/[0-9]+"));
+        Await.until("the name", () -> options.worker.get().matches(".+ \\(pid [0-9]+\\)"));
     }
 
     @Test
