@@ -116,8 +116,13 @@ final class TaskCreation {
         }
     }
 
-    /** Throws the refusal of the create, unless it only means that the periodic task exists. */
+    /** Throws the refusal of the create, unless it only means that the server is older or the periodic task exists. */
     private XCronScheduled update(XCronTask task, XCronException refusal) {
+        if (refusal.mayBeTooNew() && task.forOlderServers().isPresent()) {
+            XCronScheduled result = create(task.forOlderServers().get());
+            Servers.LOG.warning("Task " + task.getName() + " has no must_report, because a server is older than 0.5.");
+            return result;
+        }
         if (!task.getSchedule().isPresent() || task.replaces() || !refusal.mayBeConflict("name_taken")) {
             throw refusal;
         }

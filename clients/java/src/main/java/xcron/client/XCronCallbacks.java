@@ -43,8 +43,8 @@ public final class XCronCallbacks implements AutoCloseable {
     }
 
     /**
-     * Checks the signature, and calls the handler on this thread. If the task is a long job, a success is reported and
-     * the response is 202, because {@link XCronTask.Builder#mustReport} accepts nothing else.
+     * Checks the signature, and calls the handler on this thread. If the task is a long job, a success is also
+     * reported, because {@link XCronTask.Builder#mustReport} accepts nothing else.
      *
      * @param headers those of the request, in any case. A value is a string or a list of strings
      * @param body the bytes of the request as they came, or null if it has none
@@ -58,10 +58,12 @@ public final class XCronCallbacks implements AutoCloseable {
             }
             LongJob job = new LongJob(run.getId(), servers, stopped);
             job.reportSuccess(run, outcome, reports.get());
-            if (!job.isIdle()) {
-                remember(job);
+            if (job.isIdle()) {
+                return new XCronResponse(HttpURLConnection.HTTP_ACCEPTED, "");
             }
-            return new XCronResponse(HttpURLConnection.HTTP_ACCEPTED, "");
+            // An application that only receives may never reach xcron. Its response must count, as it always has.
+            remember(job);
+            return XCronResponse.of(outcome);
         });
     }
 

@@ -19,7 +19,8 @@ import java.util.stream.Collectors;
  * changed or deleted. It does not undo such changes, and it {@link XCronTaskSet.Builder#prune prunes} only once.
  * Otherwise the old and the new instances of a rolling deployment would keep overwriting each other's tasks.
  *
- * <p>Servers before 0.5 get the tasks without {@link XCronTask.Builder#mustReport}, until they are upgraded.
+ * <p>Servers before 0.5 get the tasks without {@link XCronTask.Builder#mustReport}, and no manual tasks, until they are
+ * upgraded.
  */
 public final class XCronDeclaration implements AutoCloseable {
     private static final int MAX_NAMED_TASKS = 20;
@@ -110,11 +111,6 @@ public final class XCronDeclaration implements AutoCloseable {
             && !"concurrent_change".equals(((XCronException) failure).getReason());
     }
 
-    /** No code says that a server is older. If it takes the same tasks without must_report, that was the cause. */
-    private static boolean mayBeOlder(XCronException refusal) {
-        return refusal.getCode() == XCronException.BAD_REQUEST || "upgrade_pending".equals(refusal.getReason());
-    }
-
     private static String listOf(List<String> items, String separator) {
         return items.stream().limit(MAX_NAMED_TASKS).collect(Collectors.joining(separator))
             + (items.size() > MAX_NAMED_TASKS ? " (and " + (items.size() - MAX_NAMED_TASKS) + " more)" : "");
@@ -147,7 +143,7 @@ public final class XCronDeclaration implements AutoCloseable {
         }
         if (!declared.equals(set.tasks)) {
             problems.add("The servers are older than 0.5, so the tasks are declared without must_report: any 2xx"
-                + " response counts as a success.");
+                + " response counts as a success. Manual tasks are left out.");
         }
         String problem = problems.isEmpty() ? null : String.join(" ", problems);
         List<String> leftovers = status.leftovers;
@@ -166,7 +162,7 @@ public final class XCronDeclaration implements AutoCloseable {
                 changed = changesFor(set.tasks);
                 declared = set.tasks;
             } catch (XCronException refusal) {
-                if (!mayBeOlder(refusal)) {
+                if (!refusal.mayBeTooNew()) {
                     throw refusal;
                 }
             }
@@ -205,10 +201,25 @@ public final class XCronDeclaration implements AutoCloseable {
             apply(set.tasks, prune);
         } catch (XCronException refusal) {
             List<XCronTask> reduced = set.tasks.stream().map(XCronTask::withoutMustReport).collect(Collectors.toList());
-            if (!mayBeOlder(refusal) || reduced.equals(set.tasks)) {
+            if (!refusal.mayBeTooNew() || reduced.equals(set.tasks)) {
                 throw refusal;
             }
+            Optional<String> manual = reduced.stream().filter(XCronTask::isManual).map(XCronTask::getName).findFirst();
+            if (manual.isPresent() && !takesManualTask(manual.get())) {
+                reduced.removeIf(XCronTask::isManual);
+            }
             apply(reduced, prune);
+        }
+    }
+
+    /** A mistake in a manual task must not pass for an older server, so this asks about one that has none. */
+    private boolean takesManualTask(String name) {
+        XCronTask plain = XCronTask.manual(name, "/").build();
+        try {
+            client.apply(set.with(Collections.singletonList(plain)).prune(false).dryRun(true).build());
+            return true;
+        } catch (XCronException refusal) {
+            return !refusal.mayBeTooNew();
         }
     }
 

@@ -8,6 +8,7 @@ public final class XCronException extends RuntimeException {
     static final int BAD_REQUEST = 1000;
     static final int NOT_FOUND = 1030;
     static final int CONFLICT = 1040;
+    static final int BAD_EXPRESSION = 1010;
     static final int TOO_LARGE = 1041;
     static final int UNAVAILABLE = 1050;
     static final int INTERNAL = 1099;
@@ -48,6 +49,11 @@ public final class XCronException extends RuntimeException {
 
     Retry retry() {
         return retry;
+    }
+
+    /** No code says that a server is older. If it takes the same call without what is new, that was the cause. */
+    boolean mayBeTooNew() {
+        return getCode() == BAD_REQUEST || getCode() == BAD_EXPRESSION || "upgrade_pending".equals(getReason());
     }
 
     /** A server older than 0.4 gives no reason, so any of its conflicts can be this one. */

@@ -33,6 +33,7 @@ public final class XCronTask {
     private final Duration delay;
     private final Object body;
     private final Object expect;
+    private final boolean mustReportIsDefault;
 
     /** What happens to missed runs. */
     public enum Misfire {
@@ -71,6 +72,7 @@ public final class XCronTask {
         delay = task.delay;
         body = task.body;
         expect = task.expect;
+        mustReportIsDefault = false;
     }
 
     private XCronTask(Builder builder) {
@@ -80,6 +82,7 @@ public final class XCronTask {
         delay = builder.delay;
         body = builder.body;
         expect = builder.expect;
+        mustReportIsDefault = builder.mustReportIsDefault;
         dropNulls(fields);
         if (body != null && fields.path("callback").has("text")) {
             throw new IllegalArgumentException("task " + getName() + " has a body and a text; must have only one");
@@ -172,6 +175,15 @@ public final class XCronTask {
         return delay == null || !replaces();
     }
 
+    boolean isManual() {
+        return "@manual".equals(getSchedule().orElse(""));
+    }
+
+    /** What an older server gets in its place. Nothing if it has no must_report, or the user has asked for that. */
+    Optional<XCronTask> forOlderServers() {
+        return Optional.of(withoutMustReport()).filter(older -> mustReportIsDefault && older != this);
+    }
+
     /** Returns this task if it has no such option, or if a new server refuses it too: that mistake must show. */
     XCronTask withoutMustReport() {
         if (!fields.path("async").has("must_report") || fields.path("callback").has("ok_status")) {
@@ -239,6 +251,7 @@ public final class XCronTask {
         private final Duration delay;
         private Object body;
         private Object expect;
+        private boolean mustReportIsDefault;
 
         private Builder(int type, String format, String name, String path, Instant at, Duration delay) {
             fields = ApiValues.object().put("type", type).put("format", format)
@@ -430,6 +443,7 @@ public final class XCronTask {
          */
         public Builder mustReport(boolean mustReport) {
             partOf(fields, "async").put("must_report", mustReport ? Boolean.TRUE : null);
+            mustReportIsDefault = false;
             return this;
         }
 
@@ -439,8 +453,9 @@ public final class XCronTask {
          * first, and then set what you want to be different.
          */
         public Builder asJob() {
-            return jobTimeout(Duration.ofHours(2)).jobHeartbeat(Duration.ofMinutes(1)).mustReport(true)
-                .maxAttempts(JOB_ATTEMPTS).minBackoff(Duration.ofSeconds(10));
+            jobTimeout(Duration.ofHours(2)).jobHeartbeat(Duration.ofMinutes(1)).mustReport(true);
+            mustReportIsDefault = true;
+            return maxAttempts(JOB_ATTEMPTS).minBackoff(Duration.ofSeconds(10));
         }
 
         /**

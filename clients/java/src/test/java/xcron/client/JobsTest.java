@@ -111,6 +111,9 @@ public class JobsTest {
 
         assertEquals("settled false", run.getMessage().get() + " " + run.getId().get().equals(id));
         assertEquals(1000, assertThrows(XCronException.class, () -> client.runWithText("settle", "7")).getCode());
+        client.schedule(XCronTask.after("once", Duration.ofHours(1), "/job").asJob().build());
+        XCronTask strict = XCronTask.after("strict", Duration.ofHours(1), "/job").asJob().mustReport(true).build();
+        assertEquals(1000, assertThrows(XCronException.class, () -> client.schedule(strict)).getCode());
     }
 
     private void start(String variable, String... settings) throws Exception {
@@ -137,7 +140,8 @@ public class JobsTest {
     /** Declares the task beside a leftover, and returns the problem that remains. */
     private Optional<String> declare(XCronTask.Builder task) throws Exception {
         client.apply(XCronTaskSet.named("shop").task(XCronTask.cron("old", YEARLY, "/job").build()).build());
-        XCronTaskSet set = XCronTaskSet.named("shop").task(task.build()).build();
+        XCronTaskSet set = XCronTaskSet.named("shop").task(task.build())
+            .task(XCronTask.manual("redo", "/job").asJob().build()).build();
         try (XCronDeclaration declaration = XCronDeclaration.start(client, set, Duration.ofMillis(1))) {
             Await.until("the declaration", () -> declaration.getState() != XCronDeclaration.State.PENDING);
             assertEquals(
