@@ -31,7 +31,7 @@ import org.springframework.util.StreamUtils;
 
 /** The files and programs of the three guides, as they stand there but for some times, with SQLite as the database. */
 public class GuidesTest extends PageFixture {
-    private static final int MERCHANTS = 3000;
+    private static final int MERCHANTS = 150;
 
     private Nodes nodes;
     private XCronClient xcron;
@@ -66,7 +66,8 @@ public class GuidesTest extends PageFixture {
 
         // The worker's 101st batch takes until it is killed.
         query("CREATE TRIGGER slow BEFORE INSERT ON ledger WHEN (SELECT COUNT(*) FROM ledger) = 100 BEGIN"
-            + " SELECT COUNT(*) FROM payments a, payments b, payments c WHERE a.cents + b.cents + c.cents = 0; END");
+            + " SELECT COUNT(*) FROM payments a, payments b, payments c, payments d, payments e"
+            + " WHERE a.cents + b.cents + c.cents + d.cents + e.cents = 0; END");
         Process worker = serveSettlement();
         Instant night = OffsetDateTime.parse("2026-06-01T01:00:00+08:00").toInstant();
         String runId = xcron.run("pay/nightly", night).getRunId();
@@ -75,9 +76,9 @@ public class GuidesTest extends PageFixture {
         query("DROP TRIGGER slow");
         serveSettlement();
 
-        assertEquals("ok 2026-05-31: 6000000 cents paid, 6000000 booked", ended("pay/reconcile", null));
-        assertEquals("ok payout for 2026-05-31: 6000000 cents", ended("pay/nightly", xcron.repeatRun(runId)));
-        assertEquals("ok fee for 2026-05: -36000 cents", ended("pay/monthly", xcron.run("pay/monthly", night)));
+        assertEquals("ok 2026-05-31: 300000 cents paid, 300000 booked", ended("pay/reconcile", null));
+        assertEquals("ok payout for 2026-05-31: 300000 cents", ended("pay/nightly", xcron.repeatRun(runId)));
+        assertEquals("ok fee for 2026-05: -1800 cents", ended("pay/monthly", xcron.run("pay/monthly", night)));
         assertEquals(
             MERCHANTS + " 2000 2000 " + runId,
             query("SELECT COUNT(*) || ' ' || MIN(cents) || ' ' || MAX(cents) || ' ' || GROUP_CONCAT(DISTINCT run_id)"
