@@ -140,7 +140,7 @@ public class RunDetailsTest {
         AtomicInteger requests = new AtomicInteger();
         answer = report -> requests.incrementAndGet() == 1 ? null : GO_ON;
 
-        assertEquals("202 ", handle(withToken(), run -> XCronOutcome.done("7 orders")));
+        assertEquals("200 7 orders", handle(withToken(), run -> XCronOutcome.done("7 orders")));
 
         assertEquals(reports.take(), reports.take());
         assertEquals("202 ", handle(withToken(), run -> XCronOutcome.done("again")));
