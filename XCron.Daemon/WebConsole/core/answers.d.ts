@@ -38,10 +38,17 @@ interface Run {
   in_doubt?: true;
   http_status: number | null;
   error: string | null;
+  /** The node of xcron that sent it. */
   node: string | null;
+  /** The instance of the service that did the work. */
+  worker?: string;
+  /** Only in calls about one task. */
+  log?: string;
+  log_url?: string;
+  own_body?: true;
   /** The IP address of the last failed attempt. */
   address?: string;
-  /** The first bytes of what a failed call was answered. */
+  /** The first bytes of the response. */
   answer?: string;
   warning?: string;
   /** Only while a worker has the long job; so are the next two. */
@@ -86,7 +93,7 @@ interface Task {
     url: string, method: string, timeout: number, body?: string, text?: string, expect?: string, ok_status?: number[],
   };
   retry: { max_attempts: number };
-  async?: { timeout: number, heartbeat?: number };
+  async?: { timeout: number, heartbeat?: number, must_report?: boolean };
   calendar?: string;
   done_within?: number;
   only_latest?: boolean;
@@ -217,6 +224,7 @@ interface Change {
   scheduled_time?: string;
   until?: string;
   fields?: string[];
+  /** The console keeps objects and arrays among the values as JSON text. */
   before?: Record<string, unknown>;
   after?: Record<string, unknown>;
 }

@@ -3,12 +3,12 @@
 
 const Exact = ['body', 'expect'];
 
-/** @param {any} request @param {number} [indent] */
+/** @param {any} request Only runTask has a body outside of `callback`. @param {number} [indent] */
 export function toJson(request, indent) {
-  if (!request.callback) return JSON.stringify(request, null, indent);
-  const gaps = Object.fromEntries(Exact.filter(name => request.callback[name]).map(name => [name, 0]));
-  return JSON.stringify({ ...request, callback: { ...request.callback, ...gaps } }, null, indent)
-    .replace(/("(body|expect)": ?)0/g, (_, start, name) => start + request.callback[name]);
+  const exact = request.callback ?? request;
+  const gaps = { ...exact, ...Object.fromEntries(Exact.filter(name => exact[name]).map(name => [name, 0])) };
+  return JSON.stringify(request.callback ? { ...request, callback: gaps } : gaps, null, indent)
+    .replace(/("(body|expect)": ?)0/g, (_, start, name) => start + exact[name]);
 }
 
 /** @param {string} json A response of the API. @returns {any} */
@@ -18,7 +18,9 @@ export function fromJson(json) {
   if (data?.callback) {
     keepExact(data, memberOf(json, 'data'));
   } else if (data?.tasks?.[0]?.callback) {
-    partsOf(memberOf(memberOf(json, 'data'), 'tasks')).forEach((task, place) => keepExact(data.tasks[place], task));
+    listOf(json, 'tasks').forEach((task, place) => keepExact(data.tasks[place], task));
+  } else if (data?.changes?.[0]) {
+    listOf(json, 'changes').forEach((change, place) => keepExactValues(data.changes[place], change));
   }
   return response;
 }
@@ -28,6 +30,18 @@ function keepExact({ callback }, json) {
   const written = memberOf(json, 'callback');
   for (const name of Exact) callback[name] &&= memberOf(written, name);
 }
+
+/** @param {any} change Of the journal. @param {string} json The same change. */
+function keepExactValues(change, json) {
+  for (const side of ['before', 'after']) {
+    for (const [name, value] of Object.entries(change[side] ?? {})) {
+      if (value instanceof Object) change[side][name] = memberOf(memberOf(json, side), name);
+    }
+  }
+}
+
+/** @param {string} json A response. @param {string} name A list in its data. */
+const listOf = (json, name) => partsOf(memberOf(memberOf(json, 'data'), name));
 
 /** @param {string} json An object as the API writes it: without spaces. @param {string} name */
 const memberOf = (json, name) =>

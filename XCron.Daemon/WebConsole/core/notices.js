@@ -53,6 +53,8 @@ export function drawNotices(lasting) {
  * @property {string[]} [subject] What the reader has changed.
  * @property {string} loss What will happen.
  * @property {import('./elements.js').Content[]} [lines]
+ * @property {import('./elements.js').Content} [fields] What the reader can edit.
+ * @property {boolean} [isBlocked] The fields do not allow the action yet.
  * @property {string | false} [warning]
  * @property {string} action
  * @property {boolean} [isSafe] The action is the recommended one, so its button is not red.
@@ -64,31 +66,15 @@ export function drawNotices(lasting) {
 
 /**
  * Asks before something that cannot be undone.
- * @param {Prompt} prompt
+ * @param {Prompt | (() => Prompt)} prompt A function is asked again after each edit of the prompt's fields.
  * @returns {Promise<{ choice: string, note: string, isChecked: boolean }>} The choice is "yes", "other" or empty.
  */
 export function askFirst(prompt) {
-  const { title, subject, loss, lines, warning, action, isSafe, other, refusal = text.cancel, note } = prompt;
   const dialog = document.createElement('dialog');
   dialog.setAttribute('aria-labelledby', 'question');
-  render(
-    dialog,
-    h('form', { method: 'dialog' },
-      h('h2', { id: 'question' }, title),
-      drawLines(subject),
-      h('p', {}, loss),
-      drawLines(lines),
-      warning && h('p', { class: 'warning' }, warning),
-      note && h('label', { class: 'field' }, note,
-        h('input', { maxlength: MaxNoteLength, autocomplete: 'off', autofocus: true })),
-      prompt.option && h('label', { class: 'check' }, h('input', { type: 'checkbox' }), prompt.option),
-      h('div', { class: 'buttons' },
-        other && h('button', { value: 'other', class: 'plain other' }, other),
-        h('button', { type: 'button', autofocus: !note, onclick: () => dialog.close() }, refusal),
-        h('button', { value: 'yes', class: isSafe ? 'primary' : 'danger' }, action),
-      ),
-    ),
-  );
+  const draw = () => render(dialog, drawPrompt(prompt instanceof Function ? prompt() : prompt, () => dialog.close()));
+  dialog.oninput = dialog.onchange = draw;
+  draw();
   document.documentElement.append(dialog);
   dialog.showModal();
   return new Promise(resolve =>
@@ -103,11 +89,30 @@ export function askFirst(prompt) {
   );
 }
 
+/** @param {Prompt} prompt @param {() => void} close */
+function drawPrompt(prompt, close) {
+  const { title, subject, loss, lines, warning, action, isSafe, other, refusal = text.cancel, note } = prompt;
+  return h('form', { method: 'dialog' },
+    h('h2', { id: 'question' }, title),
+    drawLines(subject),
+    h('p', {}, loss),
+    drawLines(lines),
+    prompt.fields,
+    warning && h('p', { class: 'warning' }, warning),
+    note && h('label', { class: 'field' }, note,
+      h('input', { maxlength: MaxNoteLength, autocomplete: 'off', autofocus: true })),
+    prompt.option && h('label', { class: 'check' }, h('input', { type: 'checkbox' }), prompt.option),
+    h('div', { class: 'buttons' },
+      other && h('button', { value: 'other', class: 'plain other' }, other),
+      h('button', { type: 'button', autofocus: !note, onclick: close }, refusal),
+      h('button', { value: 'yes', class: isSafe ? 'primary' : 'danger', disabled: prompt.isBlocked }, action)));
+}
+
 /** A long list scrolls, also by keyboard. @param {import('./elements.js').Content[]} [lines] */
 const drawLines = (lines = []) =>
   lines.length > 0 && h('ul', { tabindex: 0 }, lines.map(line => h('li', {}, line)));
 
-/** A question with only yes and no. @param {Prompt} prompt */
+/** A question with only yes and no. @param {Prompt | (() => Prompt)} prompt */
 export const confirmLoss = async prompt => (await askFirst(prompt)).choice === 'yes';
 
 /** @param {number} id */

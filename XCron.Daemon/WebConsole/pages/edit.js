@@ -48,11 +48,11 @@ export function open(id) {
   const form = {
     values: formValuesOf({ type: 1, format: FirstSchedule, timezone: zone(), name: may.names }),
     set(name, value) {
-      const isAfter = name === 'format' && partsOf(value).kind === 'after';
-      form.values = { ...form.values, ...isAfter ? partsOf(value) : { [name]: value } };
+      const kind = name === 'format' ? partsOf(value).kind : 'repeating';
+      form.values = { ...form.values, ...kind === 'repeating' ? { [name]: value } : partsOf(value) };
       problem = '';
       redraw();
-      if (isAfter) setTimeout(() => document.getElementById('after')?.focus());
+      if (kind === 'after') setTimeout(() => document.getElementById('after')?.focus());
       if (!Explained.includes(name)) return;
       clearTimeout(explaining);
       explaining = setTimeout(() => schedule.explain(), TypingPause);
@@ -183,6 +183,7 @@ const drawSuccess = (form, isInUse) => h('details', { key: 'success', open: isIn
   h('div', { class: 'options' },
     input(form, 'job_timeout', Seconds),
     input(form, 'heartbeat', Seconds),
+    select(form, 'must_report', ['false', 'true'], words.reports),
     input(form, 'ok_status', { placeholder: '302, 409' }),
     textArea(form, 'expect', { class: 'code-input', rows: 2 })));
 

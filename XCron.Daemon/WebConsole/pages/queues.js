@@ -8,13 +8,13 @@ import { holdStill, redraw } from '../core/router.js';
 import { attempt } from '../parts/actions.js';
 import { input } from '../parts/form.js';
 import { drawStatus } from '../parts/runs.js';
+import { words } from '../texts/queues.js';
 
 /** The queue of tasks that name none: it has no limits and cannot be paused. */
 const Default = 'default';
 
 /** @returns {import('../core/router.js').Page} */
 export function open() {
-  const words = text.queues;
   const question = new Question('listQueues');
 
   /** The queue that is made or changed; null: none is. @type {import('../parts/form.js').Form | null} */
@@ -107,14 +107,14 @@ export function open() {
       h('button', { type: 'button', class: 'plain', onclick: close }, text.cancel)));
 
   return {
-    title: () => words.title,
+    title: () => text.queues.title,
     refresh: () => question.refresh(),
     isPolled: true,
     draw() {
       const queues = holdStill('queues', question.data?.queues ?? [], queue => queue.name);
       return [
         h('header', { class: 'title' },
-          h('div', {}, h('h1', {}, words.title), h('p', { class: 'quiet' }, words.what)),
+          h('div', {}, h('h1', {}, text.queues.title), h('p', { class: 'quiet' }, words.what)),
           may.write && !form && h('button', { onclick: () => edit() }, words.create)),
         question.error && h('p', { class: 'error', role: 'alert' }, question.error),
         drawForm(),
@@ -132,7 +132,6 @@ export function open() {
 
 /** @param {Queue} queue */
 function limitsOf({ max_per_second, max_concurrent }) {
-  const words = text.queues;
   const limits = [
     max_per_second && words.perSecond(number(max_per_second)),
     max_concurrent && words.atOnce(number(max_concurrent)),

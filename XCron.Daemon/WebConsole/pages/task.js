@@ -11,7 +11,7 @@ import {
 import { curlLine, drawCode } from '../parts/curl.js';
 import { drawJobs, drawRuns, Runs } from '../parts/run-list.js';
 import {
-  drawSchedule, drawStatus, holderOf, isBehind, isHeld, nameOf, needsRepair, uniqueNameOf,
+  drawSchedule, drawState, holderOf, isBehind, isHeld, isManual, nameOf, needsRepair, uniqueNameOf,
 } from '../parts/runs.js';
 import { moment, requestOf, valuesOf } from '../parts/task-request.js';
 
@@ -188,7 +188,7 @@ export function open(id) {
               changes?.drawEnd())),
           h('aside', {},
             task.type === Repeating && task.next_run_time && task.timezone && drawTimes(times, task.timezone),
-            task.type === Repeating && may.write && drawMakeUp(task),
+            task.type === Repeating && !isManual(task) && may.write && drawMakeUp(task),
             drawFacts(task),
             drawCode(text.task.request, curlLine('createTask', requestOf(valuesOf(task), task))))),
       ];
@@ -201,7 +201,7 @@ const drawNext = task => isHeld(task)
   ? h('p', { class: 'warning' }, text.task.due, time(task.next_run_time), ' · ', holderOf(task))
   : h('p', { class: 'quiet' }, task.next_run_time
     ? [text.task.next, time(task.next_run_time), ' · ', ahead(task.next_run_time)]
-    : drawStatus(task.state));
+    : drawState(task));
 
 /** Tasks with @after or @delay go on although they have no next time. @param {Task} task */
 const mayRunAgain = ({ type, state, next_run_time }) =>
@@ -254,6 +254,7 @@ function drawFacts(task) {
     [words.okStatus, task.callback.ok_status?.join(', ')],
     [words.jobTimeout, task.async && duration(task.async.timeout)],
     [words.heartbeat, task.async?.heartbeat && duration(task.async.heartbeat)],
+    [words.mustReport, task.async?.must_report && words.report],
     [words.counts, words.countsOf(number(task.run_count), number(task.fail_count))],
     [words.owner, task.owner],
     [words.created, time(task.create_time)],

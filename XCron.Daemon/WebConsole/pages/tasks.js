@@ -7,7 +7,7 @@ import { say, sayFailure } from '../core/notices.js';
 import { holdStill, redraw, release } from '../core/router.js';
 import { pause, pauseWithNote, remove, resume, runNow } from '../parts/actions.js';
 import { drawFirstTask } from '../parts/curl.js';
-import { drawHistory, drawProgress, drawSchedule, drawStatus, linkTo, nameOf } from '../parts/runs.js';
+import { drawHistory, drawProgress, drawSchedule, drawState, linkTo, nameOf } from '../parts/runs.js';
 
 const PageSize = 50;
 const MostInOneCall = 1000;
@@ -91,7 +91,7 @@ export function open() {
   }, Object.entries(choices).map(([value, label]) =>
     h('option', { value, selected: value === (wanted[name] ?? '') }, label)));
 
-  /** @param {(tasks: Task[]) => Promise<boolean>} action */
+  /** @param {(tasks: Task[]) => Promise<boolean | void>} action */
   const act = action => async () => {
     const current = new Map(shown.map(task => [task.task_id, task]));
     if (await action([...selected].map(([id, task]) => current.get(id) ?? task))) selected.clear();
@@ -146,7 +146,7 @@ export function open() {
     h('td', { class: 'wide-only' }, drawHistory(task.recent ?? [])),
     h('td', {}, task.next_run_time && task.state === 'scheduled'
       ? [time(task.next_run_time), ' ', h('small', { class: 'wide-only' }, ahead(task.next_run_time))]
-      : drawProgress(task.current_run) || drawStatus(task.state)));
+      : drawProgress(task.current_run) || drawState(task)));
 
   return {
     title: () => words.title,

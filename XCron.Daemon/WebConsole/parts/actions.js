@@ -2,9 +2,9 @@
 // and whatever sends a callback says for which task, for which time, and how many.
 
 import { get, post } from '../core/api.js';
-import { dateAndClock, exact, now, number, text } from '../core/language.js';
+import { dateAndClock, exact, number, text } from '../core/language.js';
 import { confirmLoss, say, sayFailure } from '../core/notices.js';
-import { nameOf } from './runs.js';
+import { isManual, nameOf } from './runs.js';
 import { valuesOf } from './task-request.js';
 
 export const CallsAtOnce = 25;
@@ -29,6 +29,9 @@ export function timeOf(task, unix) {
   const there = dateAndClock(Number(unix), timezone);
   return exact(Number(unix)) + (there === dateAndClock(Number(unix)) ? '' : text.send.there(there, timezone));
 }
+
+/** @param {Known} task @param {boolean} [hasOwnBody] Of the run. */
+export const startsFollowers = (task, hasOwnBody) => task.followers && (!hasOwnBody || isManual(task));
 
 /** What the service may have done, and the attempt that decided it. @param {Partial<Run>} run */
 export const workOf = ({ work, work_detail }) =>
@@ -69,7 +72,7 @@ export async function unedited(tasks) {
  * @param {(answers: any[]) => string} [options.effectOf] What else has happened. Such a notice stays until closed.
  * @param {(task: Known) => string | undefined} [options.noteOf]
  */
-async function change(call, tasks, words, { undo, effectOf, noteOf } = {}) {
+export async function change(call, tasks, words, { undo, effectOf, noteOf } = {}) {
   /** @type {Known[]} */
   const done = [];
   /** @type {object[]} */
@@ -167,17 +170,8 @@ function followersFirst(tasks) {
   return order.reverse();
 }
 
-/** One more run, for the current time. @param {Known[]} tasks */
-export async function runNow(tasks) {
-  const words = text.send;
-  return await confirmLoss({
-    title: words.nowTitle(named(tasks)),
-    loss: words.now(number(tasks.length), exact(now())) + (tasks.some(task => task.followers) ? words.followers : ''),
-    lines: tasks.length > 1 ? firstOf(tasks.map(nameOf)) : [],
-    warning: tasks.some(task => task.open_failure) && words.noRetry,
-    action: text.action.run,
-  }) && change('runTask', await unedited(tasks), text.done.started);
-}
+/** @param {Known[]} tasks */
+export const runNow = tasks => import('./run-now.js').then(part => part.askAndRun(tasks), sayFailure);
 
 /** @typedef {Pick<Run, 'scheduled_time'> & Partial<Run>} Wanted A run, or a scheduled time that has none. */
 
@@ -191,14 +185,15 @@ export const retry = (task, run) => repair(part => part.retry(task, run));
 export const runAgain = (task, run) => repair(part => part.runAgain(task, run));
 
 /** A second cancel frees the slot of a worker that has not stopped. @param {Known} task @param {Run} run */
-export async function cancel(task, { run_id, status, scheduled_time, accept_time }) {
+export async function cancel(task, { run_id, status, scheduled_time, accept_time, own_body }) {
   const words = text.job;
   const question = status === 'cancelled'
     ? { title: words.freeTitle(nameOf(task)), loss: words.freeLoss, action: words.free }
     : {
       title: words.cancelTitle(nameOf(task)),
       loss: words.cancelLoss(exact(Number(scheduled_time)))
-        + (accept_time ? words.workerStops : words.notRecalled) + (task.followers ? words.followers : ''),
+        + (accept_time ? words.workerStops : words.notRecalled)
+        + (startsFollowers(task, own_body) ? words.followers : ''),
       action: words.cancel,
       refusal: words.keep,
     };

@@ -3,6 +3,7 @@
 import { get, may, Question } from '../core/api.js';
 import { h } from '../core/elements.js';
 import { dateAndClock, number, text } from '../core/language.js';
+import { words } from '../texts/chain.js';
 import { retry } from './actions.js';
 import { runAt } from './run-list.js';
 import { drawLength, drawProgress, drawStatus, needsRepair, nameOf, statusOf } from './runs.js';
@@ -38,7 +39,6 @@ class Steps extends Question {
 
 /** @param {string} id The task whose page shows the chain. @param {import('../pages/task.js').View} view */
 export function openChain(id, view) {
-  const words = text.chain;
   const steps = new Steps('chain', 800);
   const timeZone = () => steps.data?.first.task.timezone;
 

@@ -64,8 +64,12 @@ function drawChange(change, format) {
     h('div', { class: 'result' },
       facts.map((fact, place) => [place > 0 && ' · ', fact]),
       drawNote(note),
-      action !== 'create' && fields.map(field => drawField(field, change))));
+      action === 'run' ? drawBody(change) : action !== 'create' && fields.map(field => drawField(field, change))));
 }
+
+/** The body that a run got in place of its task's. @param {Change} change */
+const drawBody = ({ after = {} }) =>
+  Object.entries(after).map(([field, value]) => h('p', {}, h('code', {}, field, ': ', String(value))));
 
 /** @param {string} field @param {Change} change */
 function drawField(field, { before, after }) {

@@ -8,8 +8,8 @@ import { words } from '../texts/outstanding.js';
 import { retry, runAgain, workOf } from './actions.js';
 import { countOf, dismiss } from './dismissal.js';
 import { causeOf, drawOutstanding, drawRemedies, keyOf } from './outstanding.js';
-import { covers, runAt, Runs } from './run-list.js';
-import { drawMissed, drawStatus, isRetriable, needsRepair, statusOf } from './runs.js';
+import { covers, drawLog, drawOwnBody, drawWorker, runAt, Runs } from './run-list.js';
+import { drawMissed, drawStatus, isBodyForgotten, isManual, isRetriable, needsRepair, statusOf } from './runs.js';
 
 /** A task keeps 1,000 times, and one more row counts the older ones. */
 const MaxOutstanding = 1001;
@@ -140,13 +140,14 @@ function drawChosen(task, { unix, run, isForgotten }, owed, timeZone, view) {
 
   // A follower gets its run from its predecessor, so a missing run is no reason to start one.
   const buttons = debt ? drawRemedies(debt, action => view.after(action(task)))
+    : run && isBodyForgotten(run) ? null
     : run?.status === 'ok' ? drawButton(runAgain, text.action.again)
     : task.in_order && run?.repair === 'wait' ? drawButton(() => dismiss(task, [wanted]), text.action.dismiss)
     : run ? isRetriable(run) && [
       drawButton(retry, run.dismissed ? text.action.sendAnyway : text.action.retry),
       needsRepair(run) && drawButton(() => dismiss(task, [wanted]), text.action.dismiss),
     ]
-    : !isComing && !task.predecessor && task.type === 1 && drawButton(retry, text.send.makeUp);
+    : !isComing && !task.predecessor && task.type === 1 && !isManual(task) && drawButton(retry, text.send.makeUp);
 
   return h('section', { key: 'chosen', class: 'job chosen' },
     h('header', {},
@@ -160,6 +161,6 @@ function drawChosen(task, { unix, run, isForgotten }, owed, timeZone, view) {
       && h('p', { class: 'quiet' }, words.among, drawMissed(run, format)),
     workOf(debt ? { work: debt.work } : run ?? {}).map(line => h('p', {}, line)),
     run?.message && h('p', { class: 'quiet' }, run.message),
-    run?.answer && h('pre', { tabindex: 0 }, run.answer),
+    run && [drawOwnBody(run), drawWorker(run), run.answer && h('pre', { tabindex: 0 }, run.answer), drawLog(run)],
     may.write && buttons && h('div', { class: 'buttons' }, buttons));
 }

@@ -4,6 +4,7 @@ import { ApiError, get, Question } from '../core/api.js';
 import { h } from '../core/elements.js';
 import { clock, clockWithSeconds, dateAndClock, day, now, text, zone } from '../core/language.js';
 import { holdStill, release } from '../core/router.js';
+import { words as ofChain } from '../texts/chain.js';
 import { words } from '../texts/grid.js';
 import { covers } from './run-list.js';
 import { isBehind, linkTo, nameOf, statusOf } from './runs.js';
@@ -21,7 +22,7 @@ const Signs = {
   forgotten: '?',
 };
 
-const Names = { ...text.state, ...text.outcome, retrying: words.retrying, forgotten: text.chain.forgotten };
+const Names = { ...text.state, ...text.outcome, retrying: words.retrying, forgotten: ofChain.forgotten };
 
 /** @typedef {keyof typeof Signs} State */
 /** @typedef {{ date: string, unix: string, times: Map<string, string> }} Column `times` is by the head of a chain. */

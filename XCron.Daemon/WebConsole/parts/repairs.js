@@ -5,7 +5,7 @@ import { h } from '../core/elements.js';
 import { dateAndClock, number, text, zone } from '../core/language.js';
 import { askFirst, confirmLoss, say, sayFailure } from '../core/notices.js';
 import { words } from '../texts/repairs.js';
-import { attempt, CallsAtOnce, chunks, timeOf, unedited, workOf, zoneOf } from './actions.js';
+import { attempt, CallsAtOnce, chunks, startsFollowers, timeOf, unedited, workOf, zoneOf } from './actions.js';
 import { runAt } from './run-list.js';
 import { nameOf, needsRepair } from './runs.js';
 
@@ -26,6 +26,10 @@ const requestOf = ({ repair, run_id, attempt, task_id, scheduled_time }) =>
 /** @param {Known} task @param {Wanted} run @returns {Promise<Answers['retryRun']>} */
 const planOf = ({ task_id }, { scheduled_time }) => post('retryRun', { task_id, scheduled_time, dry_run: true });
 
+/** @param {Known} task @param {Wanted} run */
+const effectOf = (task, { own_body }) =>
+  (own_body ? words.ownBody : '') + (startsFollowers(task, own_body) ? text.send.followers : '');
+
 /**
  * The first choice after a failure. It keeps the id of the time, so the service can tell what it has already done.
  * @param {Known} task @param {Wanted} wanted
@@ -41,7 +45,7 @@ export async function retry(task, wanted) {
     title: (wasSent ? words.retryTitle : words.makeUpTitle)(nameOf(task)),
     loss: (wasSent ? words.retry : words.start)(timeOf(task, plan.scheduled_time))
       + (missed > 1 ? words.onlyFirst(number(missed)) : '') + (run.url_changed ? words.newUrl : '')
-      + (task.followers ? text.send.followers : ''),
+      + effectOf(task, run),
     lines: workOf(run),
     warning,
     action: warning ? text.action.sendAnyway : wasSent ? text.action.retry : text.send.makeUp,
@@ -56,7 +60,7 @@ export async function retry(task, wanted) {
 export async function runAgain(task, run) {
   const isWanted = await confirmLoss({
     title: words.againTitle(nameOf(task)),
-    loss: words.start(timeOf(task, run.scheduled_time)) + (task.followers ? text.send.followers : ''),
+    loss: words.start(timeOf(task, run.scheduled_time)) + effectOf(task, run),
     lines: [...workOf(run), ...run.dismissed ? [words.dismissed] : []],
     warning: run.status === 'ok' ? words.succeeded : words.twice,
     action: text.action.again,

@@ -4,7 +4,9 @@ import { get, may, Question } from '../core/api.js';
 import { h } from '../core/elements.js';
 import { duration, exact, now, text, time } from '../core/language.js';
 import { holdStill } from '../core/router.js';
-import { drawLength, drawMissed, drawProgress, drawStatus, failureOf, isRetriable, statusOf } from './runs.js';
+import {
+  drawLength, drawMissed, drawProgress, drawStatus, failureOf, isBodyForgotten, isRetriable, statusOf,
+} from './runs.js';
 
 const Columns = 20;
 const MaxLinesOfRun = 10;
@@ -57,6 +59,22 @@ const keyOf = run => `${run.run_id} ${run.scheduled_time}`;
 /** @param {Run} run */
 const isRepetition = run => Number(run.run_id?.split('-')[1]) > (run.type === 1 ? FirstRepetition : 1);
 
+/** @param {Run} run @param {boolean} [isLast] Of its scheduled time. An earlier run needs no repair anyway. */
+export const drawOwnBody = (run, isLast = true) => run.own_body
+  && h('span', { class: 'mark' }, text.runs.ownBody, isLast && isBodyForgotten(run) && text.runs.bodyForgotten);
+
+/** Who did the work, and where its logs are. @param {Partial<Run>} run */
+export function drawWorker({ worker, log_url: href = '' }) {
+  const hasLink = /^https?:\/\//i.test(href);
+  return (worker || hasLink) && h('small', { class: 'worker' },
+    worker && h('span', {}, text.runs.worker, h('bdi', {}, worker)),
+    hasLink && h('a', { href, target: '_blank', rel: 'noopener noreferrer' }, text.runs.logLink));
+}
+
+/** @param {Run} run */
+export const drawLog = ({ log }) =>
+  log && h('details', { key: 'log', class: 'log' }, h('summary', {}, text.runs.log), h('pre', { tabindex: 0 }, log));
+
 /** @param {Run[]} runs @param {Actions} actions @param {Format} [format] */
 export const drawJobs = (runs, actions, format) => runs.filter(run => run.accept_time && !run.end_time).map(run => {
   const words = text.job;
@@ -69,7 +87,8 @@ export const drawJobs = (runs, actions, format) => runs.filter(run => run.accept
     drawProgress(run),
     run.message && h('p', {}, run.message),
     h('p', { class: 'quiet' }, words.accepted, time(run.accept_time, format), ' · ',
-      run.heartbeat_time ? time(run.heartbeat_time, () => words.heard(duration(silence))) : words.notHeard));
+      run.heartbeat_time ? time(run.heartbeat_time, () => words.heard(duration(silence))) : words.notHeard),
+    drawWorker(run));
 });
 
 /**
@@ -82,7 +101,8 @@ export const drawJobs = (runs, actions, format) => runs.filter(run => run.accept
 export function drawRuns(all, actions, chosen, format, changes = []) {
   // The first bytes of an answer make a run higher: it stands still as it was.
   const runs = holdStill('runs', all, run => `${keyOf(run)} ${run.status} ${run.attempt}`);
-  const ranLater = new Set();
+  const lastOf = new Map(runs.toReversed().map(run => [run.scheduled_time, run.run_id]));
+  const isLast = (/** @type {Run} */ run) => lastOf.get(run.scheduled_time) === run.run_id;
   let lastAnswer = '';
 
   /** @param {Folded} run @param {import('../core/elements.js').Content} [button] @param {boolean} [isEarlier] */
@@ -99,6 +119,7 @@ export function drawRuns(all, actions, chosen, format, changes = []) {
       h('span', { class: 'result' },
         !isEarlier && isRepetition(run)
           && h('span', { class: 'mark' }, text.task.repetition, time(run.start_time, format)),
+        !isEarlier && drawOwnBody(run, isLast(run)),
         Number(run.missed) > 1 && h('span', { class: 'mark' }, drawMissed(run, format)),
         run.url_changed && run.status !== 'skipped'
           && h('span', { class: 'mark' }, text.runs.earlierUrl, run.url && `: ${run.url}`),
@@ -107,26 +128,26 @@ export function drawRuns(all, actions, chosen, format, changes = []) {
           run.error ?? (run.end_time ? run.message : null) ?? run.http_status),
         run.address && !run.error?.includes(run.address) && h('span', { class: 'quiet' }, ' · ', run.address),
         range && h('small', { class: 'narrow-only' }, range),
-        run.warning && h('span', { class: 'error' }, ' · ', run.warning)),
+        run.warning && h('span', { class: 'error' }, ' · ', run.warning),
+        drawWorker(isEarlier ? { worker: run.worker } : run)),
       h('span', { class: 'quiet wide-only' },
         range || (run.attempt > 1 || isEarlier) && text.task.attempt(run.attempt)),
       h('span', { class: 'quiet wide-only' }, drawLength(run)),
-      h('span', { class: 'quiet wide-only' }, run.node),
+      h('small', { class: 'wide-only', title: text.task.owner }, run.node && `xcron ${run.node}`),
       button,
-      isNewAnswer && h('pre', { tabindex: 0 }, run.answer));
+      isNewAnswer && h('pre', { tabindex: 0 }, run.answer),
+      drawLog(run));
   };
 
   /** Only the last run of a scheduled time can be retried or repeated. @param {Run} run */
   const drawButton = run => {
-    const isLast = !ranLater.has(run.scheduled_time);
-    ranLater.add(run.scheduled_time);
-    if (!may.write) return null;
+    if (!may.write || isBodyForgotten(run)) return null;
     if (run.run_id && !run.end_time) {
       return !run.accept_time && h('button', { class: 'plain', onclick: () => actions.cancel(run) }, text.job.cancel);
     }
     const action = isRetriable(run) ? 'retry' : 'again';
     const label = text.action[run.dismissed ? 'sendAnyway' : action];
-    return isLast && h('button', { class: 'plain', onclick: () => actions[action](run) }, label);
+    return isLast(run) && h('button', { class: 'plain', onclick: () => actions[action](run) }, label);
   };
 
   let drawnChanges = 0;
@@ -146,13 +167,14 @@ export function drawRuns(all, actions, chosen, format, changes = []) {
   ];
 }
 
-/** A run and its earlier attempts. Those in a row with the same error and response are one line. @param {Run} run */
+/** A run and its earlier attempts. Those in a row that failed alike on one worker are one line. @param {Run} run */
 function fold(run) {
   /** @type {Folded[]} */
   const lines = [{ ...run }];
   for (const earlier of run.earlier_attempts ?? []) {
     const last = lines[lines.length - 1];
-    if (earlier.attempt === (last.firstAttempt ?? last.attempt) - 1 && failureOf(earlier) === failureOf(last)) {
+    const isAlike = failureOf(earlier) === failureOf(last) && (earlier.worker ?? last.worker) === last.worker;
+    if (isAlike && earlier.attempt === (last.firstAttempt ?? last.attempt) - 1) {
       last.firstAttempt = earlier.attempt;
     } else {
       lines.push({ ...earlier });

@@ -27,9 +27,15 @@ export function drawHistory(statuses) {
     h('rect', { class: status, x: end - 6 - place * SquareEvery, y: 1, width: 6, height: 10, rx: 1.5 })));
 }
 
-/** @param {RunStatus | TaskState | 'dismissed'} status */
+/** @param {RunStatus | TaskState | 'dismissed' | 'manual'} status */
 export const drawStatus = status =>
   h('span', { class: `status ${status}` }, { ...text.state, ...text.outcome }[status]);
+
+/** @param {{ format?: string }} task */
+export const isManual = ({ format = '' }) => /^\s*@manual\s*$/i.test(format);
+
+/** Nothing is scheduled for a task that only people start. @param {Task} task */
+export const drawState = task => drawStatus(task.state === 'scheduled' && isManual(task) ? 'manual' : task.state);
 
 /** An open run goes on although its time is dismissed. @param {Run} run */
 export const statusOf = run => run.dismissed && (isRetriable(run) || !run.run_id) ? 'dismissed' : run.status;
@@ -48,6 +54,9 @@ export const drawLength = run =>
 
 /** A cancelled long job is in progress until its worker has stopped. @param {Run} run */
 export const isRetriable = run => ['failed', 'cancelled', 'skipped'].includes(run.status) && !run.accept_time;
+
+/** For the last run of a time: whether nothing can repeat it. @param {Run} run */
+export const isBodyForgotten = run => run.own_body && isRetriable(run) && run.repair === 'none' && !run.dismissed;
 
 /** Whether its next run is due, and waits for its queue or for an earlier run. @param {Task} task */
 export const isHeld = ({ state, next_run_time: next }) =>

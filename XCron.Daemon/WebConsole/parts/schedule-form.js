@@ -5,6 +5,7 @@ import { h } from '../core/elements.js';
 import { ahead, dateAndClock, day, duration, now, number, text, time, zone } from '../core/language.js';
 import { words } from '../texts/edit.js';
 import { choice, input, select } from './form.js';
+import { isManual } from './runs.js';
 import { moment, numbers, takesCalendar } from './task-request.js';
 
 /** @typedef {import('./form.js').Form} Form */
@@ -19,7 +20,8 @@ export const Explained = ['kind', 'format', 'timezone', 'calendar', 'day_off', '
 /** The form's own values for a format: `kind`, and for @after its two parts. @param {string} format */
 export function partsOf(format) {
   const [isAfter, after = '', outcome = ''] = format.match(/^\s*@after\s+(\S*)\s*(\S*)/i) ?? [];
-  return { kind: isAfter ? 'after' : 'repeating', after, outcome: outcome.toLowerCase() };
+  const kind = isAfter ? 'after' : isManual({ format }) ? 'manual' : 'repeating';
+  return { kind, after, outcome: outcome.toLowerCase() };
 }
 
 /** The values with the type and the format that the API expects. @param {Values} values @returns {Values} */
@@ -28,6 +30,7 @@ export const withFormat = values => ({
   type: values.kind === 'once' ? '2' : '1',
   ...values.kind === 'once' && { format: moment.read(values.when), timezone: '' },
   ...values.kind === 'after' && { format: `@after ${values.after.trim()} ${values.outcome}` },
+  ...values.kind === 'manual' && { format: '@manual' },
 });
 
 export class ScheduleForm {
@@ -61,7 +64,10 @@ export class ScheduleForm {
     const isFixed = (/** @type {string} */ other) => this.isStored && (other === 'once') !== (kind === 'once');
     return [
       choice(form, 'kind', words.when, words.kinds, isFixed),
-      kind === 'once' ? drawMoment(form) : kind === 'after' ? this.#drawAfter() : this.#drawRepeating(),
+      kind === 'once' ? drawMoment(form)
+        : kind === 'after' ? this.#drawAfter()
+        : kind === 'manual' ? h('p', { key: 'manual', class: 'quiet' }, words.manual)
+        : this.#drawRepeating(),
     ];
   }
 

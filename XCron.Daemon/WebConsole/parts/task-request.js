@@ -1,5 +1,7 @@
 // A task as the fields of a form, and as the request that creates or changes it.
 
+import { isManual } from './runs.js';
+
 /** @typedef {Record<string, string>} Values What stands in the form, by field. */
 
 /** @typedef {{ read: (text: string, stored?: any) => any, show: (value: any) => string }} Kind */
@@ -20,6 +22,12 @@ const period = {
 
 /** Checked, and kept as text. */
 const exactJson = { read: (/** @type {string} */ text) => (JSON.parse(text), text.trim()), show: String };
+
+/** JSON with the expected values, or the whole response. A text that begins like JSON stands in quotes. */
+const expected = {
+  read: (/** @type {string} */ text) => /^\s*[{"]/.test(text) ? exactJson.read(text) : JSON.stringify(text.trim()),
+  show: (/** @type {string} */ value) => /^"(?!\s|\{|\\"|\\u0022)/.test(value) ? JSON.parse(value) : value,
+};
 
 /** "1, -1". What is no number is sent as it is, so that the API names it. */
 export const numbers = {
@@ -52,11 +60,14 @@ export const moment = {
 /** @param {Values} values */
 const isRepeating = values => values.type === '1';
 
-/** @param {Values} values */
-const hasDueTimes = values => !/^\s*@after\b/i.test(values.format);
+/** Its times come from a schedule or from a predecessor. @param {Values} values */
+const isScheduled = values => isRepeating(values) && !isManual(values);
 
 /** @param {Values} values */
-export const takesCalendar = values => isRepeating(values) && !/^\s*@(after|delay)\b/i.test(values.format);
+const hasDueTimes = values => !/^\s*@(after|manual)\b/i.test(values.format);
+
+/** @param {Values} values */
+export const takesCalendar = values => isRepeating(values) && !/^\s*@(after|delay|manual)\b/i.test(values.format);
 
 /** @param {Values} values */
 const hasCalendar = values => takesCalendar(values) && values.calendar !== '';
@@ -81,10 +92,11 @@ const Fields = {
   text: { kind: exactText, within: 'callback', applies: values => values.sends === 'text' },
   headers: { kind: pairs, within: 'callback' },
   timeout: { kind: amount, within: 'callback', usual: '30' },
-  expect: { kind: exactJson, within: 'callback' },
+  expect: { kind: expected, within: 'callback' },
   ok_status: { kind: numbers, within: 'callback' },
   job_timeout: { kind: amount, within: 'async', as: 'timeout' },
   heartbeat: { kind: amount, within: 'async' },
+  must_report: { kind: json, within: 'async', usual: 'false' },
   max_attempts: { kind: amount, within: 'retry', usual: '5' },
   min_backoff: { kind: amount, within: 'retry', usual: '1' },
   max_backoff: { kind: amount, within: 'retry', usual: '300' },
@@ -92,13 +104,13 @@ const Fields = {
   overlap: { kind: words, usual: 'queue', applies: isRepeating },
   done_within: { kind: period, applies: takesCalendar },
   only_latest: { kind: json, usual: 'false', applies: values => takesCalendar(values) && values.done_within !== '' },
-  in_order: { kind: json, usual: 'false', applies: isRepeating },
-  needs: { kind: names, applies: isRepeating },
+  in_order: { kind: json, usual: 'false', applies: isScheduled },
+  needs: { kind: names, applies: isScheduled },
   deadline: { kind: amount },
   jitter: { kind: amount, applies: hasDueTimes },
-  start_at: { kind: moment, applies: isRepeating },
-  end_at: { kind: moment, applies: isRepeating },
-  max_runs: { kind: amount, applies: isRepeating },
+  start_at: { kind: moment, applies: isScheduled },
+  end_at: { kind: moment, applies: isScheduled },
+  max_runs: { kind: amount, applies: isScheduled },
   keep_runs: { kind: amount, usual: '20' },
   queue: { kind: words, usual: 'default' },
   tags: { kind: pairs },

@@ -85,6 +85,7 @@ export const chinese = {
     completed: '已完成',
     failed: '失败',
     expired: '已过期',
+    manual: '等待手动执行',
   },
 
   cause: {
@@ -110,6 +111,11 @@ export const chinese = {
   runs: {
     missed: count => `共 ${count} 次：`,
     earlierUrl: '以前的 URL',
+    ownBody: '使用单独的请求体',
+    bodyForgotten: '，已不再保留，无法重新发送',
+    worker: '工作进程 ',
+    log: '日志',
+    logLink: '查询日志 ↗',
     history: (count, failed) => `最近 ${count} 次执行，其中 ${failed} 次失败`,
     forgotten: '可能还有更早的执行，xcron 已不再保留。',
   },
@@ -161,9 +167,6 @@ export const chinese = {
   },
 
   send: {
-    nowTitle: what => `立即执行 ${what}？`,
-    now: (count, time) => `将以当前时间 ${time} 新开始 ${count} 次执行。`,
-    noRetry: '这不是重试失败的那次。如果那次也重试，同一件事会做两遍。',
     there: (time, zone) => `，即 ${zone} 的 ${time}`,
     makeUp: '补跑',
     followers: '任务链的后续步骤会照常接着执行。',
@@ -189,17 +192,6 @@ export const chinese = {
     free: '不再等待',
     freeTitle: what => `不再等待 ${what} 停止？`,
     freeLoss: '下一次执行随后就能开始，而服务可能仍在处理这一次。',
-  },
-
-  chain: {
-    title: '任务链',
-    time: '计划时间',
-    fails: what => `${what} 失败时`,
-    ends: what => `${what} 结束后，无论成败`,
-    notStarted: '未开始',
-    unneeded: '无需执行',
-    forgotten: '记录已不再保留',
-    cut: '任务链还有更多步骤。打开某一步可查看它前后的步骤。',
   },
 
   first: {
@@ -277,7 +269,9 @@ export const chinese = {
     inOrder: '每个时间，按顺序',
     needs: '依赖的任务',
     dismissedUntil: '忽略至',
-    owner: '执行节点',
+    mustReport: '成功的依据',
+    report: '仅限工作进程的上报',
+    owner: '发送回调的 xcron 节点',
     counts: '执行次数',
     countsOf: (runs, failed) => `${runs} 次，失败 ${failed} 次`,
     created: '创建时间',
@@ -288,18 +282,6 @@ export const chinese = {
 
   queues: {
     title: '队列',
-    what: '队列在整个集群范围内限制对一个服务的回调。任务可以指定自己的队列。',
-    create: '新建队列',
-    noQueues: '还没有队列。',
-    limits: '限制',
-    perSecond: count => `每秒 ${count} 次`,
-    atOnce: count => `同时 ${count} 次`,
-    none: '无',
-    waiting: '排队中',
-    held: count => `已暂停，${count} 个在等待`,
-    running: '执行中',
-    failed: '失败的任务',
-    loss: '它的限制将会丢失。',
   },
 
   failures: {

@@ -89,6 +89,7 @@ export const english = {
     completed: 'completed',
     failed: 'failed',
     expired: 'expired',
+    manual: 'when started',
   },
 
   cause: {
@@ -114,6 +115,11 @@ export const english = {
   runs: {
     missed: (count = '') => `${count} times: `,
     earlierUrl: 'Earlier URL',
+    ownBody: 'With its own body',
+    bodyForgotten: ', which is forgotten, so it cannot be repeated',
+    worker: 'Worker ',
+    log: 'Log',
+    logLink: 'Search the logs ↗',
     history: (count = 0, failed = 0) =>
       `The last ${count} runs, ${failed} of them failed`,
     forgotten: 'There may have been older runs that xcron has forgotten.',
@@ -166,10 +172,6 @@ export const english = {
   },
 
   send: {
-    nowTitle: (what = '') => `Run ${what} now?`,
-    now: (count = '', time = '') =>
-      `This starts ${count === '1' ? '1 new run' : `${count} new runs`} for the current time, ${time}.`,
-    noRetry: 'This does not retry the failed run. If you retry that run too, the work is done twice.',
     there: (time = '', zone = '') => `, which is ${time} in ${zone}`,
     makeUp: 'Make up for it',
     followers: ' The next steps of its chain follow as usual.',
@@ -195,17 +197,6 @@ export const english = {
     free: 'Stop waiting',
     freeTitle: (what = '') => `Stop waiting for the worker of ${what}?`,
     freeLoss: 'The next run can then start, although this worker may still be working.',
-  },
-
-  chain: {
-    title: 'Chain',
-    time: 'Scheduled time',
-    fails: (what = '') => `if ${what} fails`,
-    ends: (what = '') => `even if ${what} fails`,
-    notStarted: 'not started',
-    unneeded: 'not needed',
-    forgotten: 'no longer known',
-    cut: 'The chain has more steps. Open a step to see those around it.',
   },
 
   first: {
@@ -284,7 +275,9 @@ export const english = {
     inOrder: 'Each time, in order',
     needs: 'Needs',
     dismissedUntil: 'Dismissed until',
-    owner: 'Runs on',
+    mustReport: 'Succeeds only by',
+    report: 'A report of its worker',
+    owner: 'xcron node that calls it',
     counts: 'Runs',
     countsOf: (runs = '', failed = '') => `${runs} (${failed} failed)`,
     created: 'Created',
@@ -295,18 +288,6 @@ export const english = {
 
   queues: {
     title: 'Queues',
-    what: 'A queue limits the callbacks to a service, across the whole cluster. A task names its queue.',
-    create: 'New queue',
-    noQueues: 'No queues yet.',
-    limits: 'Limits',
-    perSecond: (count = '') => `${count} per second`,
-    atOnce: (count = '') => `${count} at once`,
-    none: 'none',
-    waiting: 'Waiting',
-    held: (count = '') => `Paused, ${count} waiting`,
-    running: 'Running',
-    failed: 'Failing tasks',
-    loss: 'This deletes its limits.',
   },
 
   failures: {

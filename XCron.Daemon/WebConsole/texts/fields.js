@@ -4,7 +4,7 @@ import { language } from '../core/language.js';
 
 /** @type {Record<string, { label: string, hint?: string }>} */
 const english = {
-  format: { label: 'Schedule', hint: 'As in crontab: minute, hour, day, month, weekday' },
+  format: { label: 'Schedule', hint: 'As in crontab: minute, hour, day, month, weekday. Join several with ;' },
   timezone: { label: 'Time zone' },
   when: { label: 'Time', hint: 'In your time zone' },
   after: { label: 'Name of the task before it' },
@@ -16,11 +16,15 @@ const english = {
   body: { label: 'Body', hint: 'A JSON object or array, sent exactly as written' },
   text: { label: 'Body', hint: 'Sent exactly as written. For a form or XML, set the header Content-Type' },
   ok_status: { label: 'Other statuses of success' },
-  expect: { label: 'Expected response', hint: 'Such as {"code": 0}. A response without these values is a failure' },
+  expect: {
+    label: 'Expected response',
+    hint: 'Values that it must have, such as {"code": 0}, or its whole text, such as OK. Any other is a failure',
+  },
   job_timeout: {
     label: 'Time limit of a long job', hint: 'Seconds. The service responds with 202 and reports the outcome later',
   },
   heartbeat: { label: 'Longest silence', hint: 'Seconds. The attempt fails if no report comes for this long' },
+  must_report: { label: 'A long job succeeds by', hint: 'With only a report, the 200 of a login page is a failure' },
   done_within: {
     label: 'Done within',
     hint: 'After the scheduled time, such as 5h or 90m. A time that has not succeeded by then is outstanding',
@@ -57,7 +61,7 @@ const english = {
 
 /** @type {typeof english} */
 const chinese = {
-  format: { label: '调度', hint: '与 crontab 相同：分、时、日、月、星期' },
+  format: { label: '调度', hint: '与 crontab 相同：分、时、日、月、星期。多个表达式用 ; 连接' },
   timezone: { label: '时区' },
   when: { label: '时间', hint: '以你的时钟为准' },
   after: { label: '前置任务的名称' },
@@ -69,9 +73,10 @@ const chinese = {
   body: { label: '请求体', hint: 'JSON 对象或数组，按原样发送' },
   text: { label: '请求体', hint: '按原样发送。表单或 XML 请设置请求头 Content-Type' },
   ok_status: { label: '其他表示成功的状态码' },
-  expect: { label: '预期的响应', hint: '例如 {"code": 0}。响应中没有这些值就算失败' },
+  expect: { label: '预期的响应', hint: '必须包含的值，例如 {"code": 0}；或完整的文本，例如 OK。不符合就算失败' },
   job_timeout: { label: '长任务的时限', hint: '秒。服务先返回 202，之后再上报结果' },
   heartbeat: { label: '心跳的最长间隔', hint: '秒。超过这么久没有上报，这次尝试就算失败' },
+  must_report: { label: '长任务成功的依据', hint: '仅限上报时，登录页面返回的 200 算作失败' },
   done_within: { label: '完成时限', hint: '从计划时间算起，例如 5h 或 90m。到时仍未成功，该计划时间即为逾期' },
   only_latest: { label: '哪些必须成功' },
   in_order: { label: '按顺序执行', hint: '每个时间都重试到成功为止，之后的时间等待。需要 done_within' },

@@ -7,6 +7,7 @@ const english = {
   retry: (time = '') => `This sends 1 run again, for ${time}. `
     + 'It keeps its run id, so a service that checks the id does not repeat what it has done.',
   newUrl: ' It goes to the current URL of the task, which has changed since.',
+  ownBody: ' It has its own body again, not that of the task.',
   makeUpTitle: (what = '') => `Make up for a run of ${what}?`,
   onlyFirst: (count = '') => ` That is only the first of these ${count} times.`,
   withNewId: 'Run with a new id…',
@@ -34,6 +35,7 @@ const chinese = {
   retryTitle: what => `重试 ${what}？`,
   retry: time => `将再次发送 1 次执行，计划时间为 ${time}。执行 ID 不变，按 ID 去重的服务不会重做已完成的部分。`,
   newUrl: '任务的 URL 已经改过，这次会发往现在的 URL。',
+  ownBody: '它仍使用自己单独的请求体，而不是任务的请求体。',
   makeUpTitle: what => `补跑 ${what}？`,
   onlyFirst: count => `这只是 ${count} 次中的第一次。`,
   withNewId: '用新的 ID 执行…',

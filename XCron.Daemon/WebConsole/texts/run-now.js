@@ -1,0 +1,35 @@
+// What only the question of "Run now" says. It is loaded with it.
+
+import { language } from '../core/language.js';
+
+const english = {
+  title: (what = '') => `Run ${what} now?`,
+  now: (count = '', time = '') =>
+    `This starts ${count === '1' ? '1 new run' : `${count} new runs`} for the current time, ${time}.`,
+  noRetry: 'This does not retry the failed run. If you retry that run too, the work is done twice.',
+  sends: 'What is sent',
+  bodies: { body: 'JSON', text: 'Text' },
+  mayEdit: 'You can change the body for this run. The task keeps its own.',
+  ownBody: 'Only this run gets this body.',
+  settlesNothing: ' It makes up for no scheduled time, and ends no failure of a scheduled run.',
+  noFollowers: ' The next steps of its chain do not follow.',
+  noJson: 'The body must be a JSON object or array. For anything else, choose Text.',
+  action: 'Run with this body',
+};
+
+/** @type {typeof english} */
+const chinese = {
+  title: what => `立即执行 ${what}？`,
+  now: (count, time) => `将以当前时间 ${time} 新开始 ${count} 次执行。`,
+  noRetry: '这不是重试失败的那次。如果那次也重试，同一件事会做两遍。',
+  sends: '发送的内容',
+  bodies: { body: 'JSON', text: '文本' },
+  mayEdit: '可以只为这次执行修改请求体，任务本身不变。',
+  ownBody: '只有这次执行使用这个请求体。',
+  settlesNothing: '它不算补跑任何计划时间，也不会结束计划内执行的失败状态。',
+  noFollowers: '任务链的后续步骤不会接着执行。',
+  noJson: '请求体必须是 JSON 对象或数组。其他内容请选择“文本”。',
+  action: '用这个请求体执行',
+};
+
+export const words = language === 'zh' ? chinese : english;
