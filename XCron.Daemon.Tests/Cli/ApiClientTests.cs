@@ -84,6 +84,20 @@ internal sealed class ApiClientTests
         Assert.That(_asked, Is.EqualTo(new[] { node, node }));
     }
 
+    [TestCase("dying", ExitCode.Unavailable, "the outcome is unknown", 1)]
+    [TestCase("older", ExitCode.Failed, "--body needs xcron 0.5 or later", 0)]
+    public async Task A_run_with_a_body_goes_to_no_second_node_and_to_no_older_one(
+        string node, int exit, string error, int calls)
+    {
+        var shell = new FakeShell($"{AddressOf(node)}/{node},{AddressOf("well")}/well");
+
+        var outcome = await shell.RunAsync("run", "7", "--body", "{}");
+
+        using var _ = Assert.EnterMultipleScope();
+        Assert.That((outcome.Exit, _asked.Count), Is.EqualTo((exit, calls)));
+        Assert.That(outcome.Errors, Does.Contain(error));
+    }
+
     [Test]
     public void A_change_that_was_partly_written_is_not_sent_again_whatever_the_message_says()
     {
@@ -211,6 +225,20 @@ internal sealed class ApiClientTests
         },
         () => "it still waits for the first node");
 
+    /// <summary>A task without runs. A node before 0.5 refuses to list its unsettled times.</summary>
+    private static Task ShowTaskAsync(HttpContext context, Guid id, bool isRefused)
+    {
+        context.Response.ContentType = "application/json";
+        return context.Response.WriteAsync(
+            $$"""
+            {"uuid": "{{id}}", "code": {{(isRefused ? "1000" : "0")}}, "message": "", "data": {"task_id": "7",
+             "type": 1, "format": "@daily", "state": "scheduled", "create_time": "1", "next_run_time": null,
+             "run_count": 0, "fail_count": 0, "last_run": null, "owner": null, "runs": [],
+             "description": "", "recent": [], "complete": true, "next_cursor": null} }
+            """,
+            context.RequestAborted);
+    }
+
     private Task UntilAskedAsync() =>
         Eventually.HoldsAsync(() => Task.FromResult(!_asked.IsEmpty), () => "no request has come");
 
@@ -226,6 +254,12 @@ internal sealed class ApiClientTests
     private async Task RespondAsync(HttpContext context)
     {
         var (path, id) = (context.Request.Path.Value!.Split('/'), Guid.NewGuid());
+        if (path[^1] is "queryTask" or "listRuns")
+        {
+            await ShowTaskAsync(context, id, isRefused: path is [_, "older", .., "listRuns"]);
+            return;
+        }
+
         if (path[1] != "deaf")
             await context.Request.Body.CopyToAsync(Stream.Null, context.RequestAborted);
         if (context.Request.Headers.ProxyAuthorization is [{ } login])

@@ -27,6 +27,9 @@ internal abstract class CommandFixture
 
     protected FakeShell Terminal => Pipe with { Width = 80 };
 
+    /// <summary>More arguments for the node.</summary>
+    protected virtual string[] Settings => [];
+
     [OneTimeSetUp]
     public async Task StartAsync()
     {
@@ -41,7 +44,7 @@ internal abstract class CommandFixture
         Receiver.Text = static callback => callback.Path == "/fail" ? FailureText : "";
         var keys = $"admin:{ApiKeyHash.Hash(Key)},write:pay:{ApiKeyHash.Hash(TeamKey)}:pay/";
         Daemons = new DaemonGroup();
-        var node = await Daemons.StartOneAsync(["--auth.api_keys", keys, "--default_timezone", "UTC"]);
+        var node = await Daemons.StartOneAsync(["--auth.api_keys", keys, "--default_timezone", "UTC", .. Settings]);
         Pipe = new FakeShell(node.HttpAddress) { Variables = { ["XCRON_API_KEY"] = Key }, Time = new EasternTime() };
     }
 

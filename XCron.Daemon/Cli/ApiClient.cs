@@ -157,6 +157,8 @@ internal sealed class ApiClient(
                 { Details = [$"Put the key into the variable {ConnectionSettings.KeyVariable}."] },
             ApiCode.NoSuchPath => throw new ApiException(envelope)
                 { Details = ["The node may be older than this program, or the path of its URL may be wrong."] },
+            ApiCode.Conflict when envelope.Reason == ApiReason.BodyForgotten => throw new ApiException(envelope)
+                { Details = [Words.ForgottenBodyAdvice] },
             _ => throw new ApiException(envelope),
         };
     }

@@ -11,6 +11,9 @@ internal static class Words
     /// <summary>Users type names, so a table cuts only very long ones.</summary>
     public const int NameCells = 34;
 
+    public const string ForgottenBodyAdvice =
+        "\"xcron changes TASK\" may still show the body. \"xcron run TASK\" takes it with --body or --text.";
+
     /// <summary>Stands in an empty cell, so that the columns of a table can be counted.</summary>
     public static Styled Nothing => Styled.Dim("-");
 
@@ -20,6 +23,8 @@ internal static class Words
         public string Label => task.Text("name") ?? task.TaskId;
 
         public bool IsInOrder => task.Options.GetValueOrDefault("in_order")?.Parse().ValueKind == JsonValueKind.True;
+
+        public bool IsManual => task.Format.Trim().Equals("@manual", StringComparison.OrdinalIgnoreCase);
 
         public IEnumerable<string> Needs => task.Options.TryGetValue("needs", out var needs)
             ? needs.Parse().EnumerateArray().Select(static name => name.GetString()!)
@@ -82,6 +87,9 @@ internal static class Words
 
     public static string NameOf(this Invocation cli, TaskTime time) =>
         $"{time.Name ?? time.TaskId ?? "another task"} for {cli.Cell(time.ScheduledTime).Text}";
+
+    /// <summary>What follows the name of a run that is sent again.</summary>
+    public static string WithBody(RunResponse? run) => run is { OwnBody: true } ? " with its own body" : "";
 
     /// <summary>The key or the address, which the node knows, and the user, which the client claims.</summary>
     public static string Who(string? by, string? user) => user is null ? by ?? "" : $"{by} ({user})";

@@ -179,6 +179,29 @@ internal sealed class ApplyCommandTests : SharedNode
         }
     }
 
+    [TestCase("report", "@manual", null)]
+    [TestCase("plain", "@manual", "OK")]
+    [TestCase("list", "30 9 * * *; 0 15 * * *", "[成功] ${x}")]
+    [TestCase("object", "@manual", """{\"code\": 0}""")]
+    [TestCase("quoted", "@manual", """\"OK\" it's""")]
+    public async Task A_listed_file_keeps_the_schedule_an_expected_text_and_must_report(
+        string name, string format, string? expect)
+    {
+        await CallAsync(
+            "createTask",
+            $$"""
+            {"type": 1, "name": "forms-{{name}}/a", "format": "{{format}}", "paused": true,
+             "callback": {"url": "http://127.0.0.1:1/"{{(expect is null ? "" : $", \"expect\": \"{expect}\"")}} },
+             "async": {"timeout": 60, "must_report": {{(expect is null ? "true" : "false")}} } }
+            """);
+
+        var listed = await SucceedAsync(Shell, "list", "--toml", "--prefix", $"forms-{name}/");
+        var applied = await SucceedAsync(Shell, "apply", Save("forms.toml", listed.Output), "--yes", "--json");
+
+        var change = applied.Json.GetProperty("changes").EnumerateArray().Single();
+        Assert.That(change.GetProperty("fields").ToString(), Is.EqualTo("[\"set\"]"), listed.Output);
+    }
+
     [Test]
     public async Task A_listed_file_keeps_the_pauses_of_a_file_and_leaves_out_those_of_an_operator()
     {

@@ -87,9 +87,14 @@ internal static class ChangesCommand
             change.ScheduledTime is { } time ? $"for {cli.Times.Exact(time)}" : null,
             change.Until is { } until ? $"until {cli.Times.Exact(until)}" : null,
             change.Debts > 0 ? $"no longer waits for {Words.Count(change.Debts, "time")}" : null,
-            .. (change.Fields ?? []).Select(
-                field => $"{field}: {ValueOf(change.Before, field)} -> {ValueOf(change.After, field)}"),
+            .. ValuesOf(change),
         ]);
+
+    /// <summary>The body of a run replaces nothing, so it has no old value.</summary>
+    private static IEnumerable<string> ValuesOf(JournalChange change) => change is { Action: "run", After: { } after }
+        ? after.Keys.Select(field => $"{field}: {ValueOf(after, field)}")
+        : (change.Fields ?? []).Select(
+            field => $"{field}: {ValueOf(change.Before, field)} -> {ValueOf(change.After, field)}");
 
     private static string ValueOf(IReadOnlyDictionary<string, RawJson>? values, string field) =>
         values?.GetValueOrDefault(field)?.Parse().GetRawText() ?? "none";

@@ -8,6 +8,7 @@ namespace XCron.Daemon.Cli.Commands;
 internal static class GetCommand
 {
     private const int ShownRuns = 5;
+    private const int MaxLogLines = 20;
     private const int MaxNamedFollowers = 10;
     private const int MaxValueCells = 400;
 
@@ -27,11 +28,19 @@ internal static class GetCommand
     {
         var (task, run) = await cli.Api.FindTaskOrRunAsync(cli.Get(Task)!);
         if (cli.IsJson)
+        {
             cli.Terminal.Json(run?.Json ?? task.Json);
+        }
         else if (run is not null)
+        {
             ShowRun(cli, run.Data);
+            RunLog.Show(cli.Terminal, run.Data);
+        }
         else
+        {
             await ShowTaskAsync(cli, task.Data);
+        }
+
         return ExitCode.Ok;
     }
 
@@ -40,6 +49,7 @@ internal static class GetCommand
         var callback = task.Options["callback"].Parse();
         var method = callback.TryGetProperty("method", out var given) ? given.GetString() : "POST";
         var failed = task.OpenFailure ?? (task.LastRun is { Status: "failed", Dismissed: false } last ? last : null);
+        var latest = failed ?? task.CurrentRun ?? task.LastRun;
         var runs = await RunsCommand.TableOfAsync(
             cli, cli.Api.ListRuns([("task_id", task.TaskId)], ShownRuns), showsTask: false);
         Show(
@@ -68,7 +78,8 @@ internal static class GetCommand
                     : $"{Full(cli, next.ScheduledTime)}; xcron retry {task.Label}"),
                 ("work", WorkOf(failed)),
                 ("last error", Styled.Red(failed?.At is { } at ? $"{failed.Error} {at}" : failed?.Error)),
-                ("last answer", failed?.Answer),
+                ("last answer", latest?.Answer),
+                ("worker", latest?.Worker),
                 ("predecessor", Styled.Red(task.PredecessorMissing ? "missing, so this task does not run" : null)),
                 ("followers", await FollowersAsync(cli.Api, [.. task.Followers ?? []])),
                 ("callback", $"{method} {callback.GetProperty("url").GetString()}"),
@@ -81,6 +92,7 @@ internal static class GetCommand
         if (!runs.IsEmpty)
             cli.Terminal.Line();
         runs.WriteTo(cli.Terminal);
+        RunLog.Show(cli.Terminal, latest, MaxLogLines);
     }
 
     private static void ShowRun(Invocation cli, TaskRunResponse run) => Show(
@@ -94,26 +106,29 @@ internal static class GetCommand
             ("work", WorkOf(run)),
             ("detail", run.Detail),
             ("answer", run.Answer),
+            ("worker", run.Worker),
+            ("body", run.OwnBody ? $"its own; see xcron changes {run.Name ?? run.TaskId}" : null),
             ("scheduled", Full(cli, run.ScheduledTime)),
             ("started", Full(cli, run.StartTime)),
             ("last report", Full(cli, run.HeartbeatTime)),
             ("took", run.Took),
             ("url", run.UrlChanged ? Words.Join(" ", run.Url, "(the task has another URL now)") : run.Url),
-            ("node", run.Node),
+            ("xcron node", run.Node),
             ("after run", run.AfterRunId),
             .. AttemptsOf([.. run.EarlierAttempts ?? []]),
         ]);
 
-    /// <summary>Attempts in a row with the same error are one line.</summary>
+    /// <summary>Attempts in a row with the same error and worker are one line.</summary>
     private static IEnumerable<(Styled, Styled)> AttemptsOf(RunResponse[] attempts)
     {
         for (var (index, newest) = (0, 0); index < attempts.Length; index++)
         {
-            var (number, error) = (attempts[index].Attempt, attempts[index].Error);
-            if (attempts.ElementAtOrDefault(index + 1) is { } next && next.Error == error && next.Attempt == number - 1)
+            var (number, error, worker) = (attempts[index].Attempt, attempts[index].Error, attempts[index].Worker);
+            if (attempts.ElementAtOrDefault(index + 1) is { } next
+                && (next.Attempt, next.Error, next.Worker) == (number - 1, error, worker))
                 continue;
             var label = index == newest ? $"attempt {number}" : $"attempts {number}-{attempts[newest].Attempt}";
-            yield return (label, error);
+            yield return (label, worker is null ? error : $"{error} (worker {worker})");
             newest = index + 1;
         }
     }
@@ -146,7 +161,9 @@ internal static class GetCommand
         "tags" => [(path, Words.Join(", ", value.EnumerateObject().Select(field => $"{field.Name}:{field.Value}")))],
         "needs" => [(path, string.Join(", ", value.EnumerateArray()))],
         "retry" or "async" =>
-            [(path, Words.Join(", ", value.EnumerateObject().Select(field => $"{field.Name} {field.Value}")))],
+        [
+            (path, Words.Join(", ", value.EnumerateObject().Select(one => $"{one.Name} {one.Value.GetRawText()}"))),
+        ],
         _ => [(path, value.ValueKind == JsonValueKind.String ? value.GetString()! : value.GetRawText())],
     };
 }

@@ -54,12 +54,21 @@ internal static class RetryCommand
             ExitCode.Failed,
             $"{task.Label} has no failed run that needs a retry. For skipped or cancelled times, use --all or --at")
         {
-            Details = task.OpenFailure is null ? [] : [$"To end its failure without a run: xcron dismiss {task.Label}"],
+            Details = task.OpenFailure switch
+            {
+                null => [],
+                { OwnBody: true } =>
+                    ["The body of its failed run is forgotten.", Words.ForgottenBodyAdvice, DismissAdvice(task)],
+                _ => [DismissAdvice(task)],
+            },
         };
         if (next.TaskId != task.TaskId)
             task = await FindHolderAsync(cli, task, next);
         return await RepairAsync(cli, task, new(task.TaskId, next.ScheduledTime) { UnlessSettled = true });
     }
+
+    private static string DismissAdvice(TaskResponse task) =>
+        $"To end its failure without a run: xcron dismiss {task.Label}";
 
     /// <summary>A person pauses a task in order to book by hand, and may not be the one who types this.</summary>
     private static async Task<TaskResponse> FindHolderAsync(Invocation cli, TaskResponse task, TaskTime next)
@@ -88,6 +97,7 @@ internal static class RetryCommand
 
         var runId = plan.Repair == RepairWords.Retry ? plan.RunId : null;
         var run = runId is null ? null : (await cli.Api.FindRunAsync(plan.TaskId, runId, time))?.Data;
+        what += Words.WithBody(run);
         request = new(plan.TaskId, time) { RunId = runId, Attempt = run?.Attempt, UnlessSettled = !plan.Settled };
         if (cli.IsDryRun)
             return cli.ReportDryRun($"Would {(runId is null ? "make up for" : "retry")} {what}.", request.ToBody());

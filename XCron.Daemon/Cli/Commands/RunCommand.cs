@@ -1,4 +1,5 @@
 using System.CommandLine;
+using System.Text;
 using System.Text.Json.Nodes;
 using XCron.Daemon.Contract;
 
@@ -19,12 +20,13 @@ internal static class RunCommand
 
     public static readonly CliCommand Command = new("run", "Run a task now, make up for a time, or repeat", RunAsync)
     {
-        Takes = [Task, Wait, At, Again],
+        Takes = [Task, Wait, At, Again, OwnBody.Body, OwnBody.Text],
         Remarks = "The schedule does not change. With the id of a run, --wait alone only follows it. Ctrl-C stops "
             + "waiting, but does not cancel the run.",
         Examples =
         [
             "xcron run pay/settle --wait",
+            "xcron run pay/settle --body '{\"merchant\": 7}'",
             "xcron run pay/settle --at '2026-12-24 01:00'",
             "xcron run pay/settle --at '2026-12-24 01:00 Asia/Shanghai'",
         ],
@@ -33,13 +35,45 @@ internal static class RunCommand
     private static async Task<int> RunAsync(Invocation cli)
     {
         var at = cli.GetTime(At);
+        var own = await OwnBody.ReadAsync(cli);
         var (found, named) = await cli.Api.FindTaskOrRunAsync(cli.Get(Task)!);
         var task = found.Data;
+        if (own is not null && (at is not null || cli.Get(Again) || named is not null))
+            throw CommandException.Usage($"--{own.Field} is for a new run; it takes no --at, --again or run id");
         if (named is not null && (at is not null || !(cli.Get(Again) || cli.Get(Wait))))
             throw CommandException.Usage("the id of a run needs --again or --wait, and takes no --at");
         if (named is not null && !cli.Get(Again))
             return await new RunFollower(cli, task, named.Data.RunId!).FollowAsync();
-        return await Holdup.ExplainAsync(cli, task, () => StartAsync(cli, task, named, at));
+        return await Holdup.ExplainAsync(
+            cli, task, () => own is null ? StartAsync(cli, task, named, at) : StartAsync(cli, task, own));
+    }
+
+    private static async Task<int> StartAsync(Invocation cli, TaskResponse task, OwnBody own)
+    {
+        if (await OlderServer.IsInUseAsync(cli.Api, task))
+        {
+            throw new CommandException(
+                ExitCode.Failed,
+                $"--{own.Field} needs xcron 0.5 or later, and {cli.Api.Node} is older; nothing was sent");
+        }
+
+        if (!task.IsManual && (task.Outstanding > 0 || task.OpenFailure is not null || task.Followers?.Any() == true))
+            cli.Terminal.Note("A run with its own body makes up for no scheduled time, and starts no followers.");
+        var what = $"{task.Label} with {own.Describe(cli)}";
+        var request = own.ToRequest(task.TaskId, cli.IsDryRun);
+        if (cli.IsDryRun)
+        {
+            if (cli.IsJson)
+                cli.Terminal.Json(request);
+            else
+                cli.Terminal.Line($"Would run {what}.");
+            return ExitCode.Ok;
+        }
+
+        await CheckFailureAsync(cli, task, $"Start a run for now anyway, with {own.Describe(cli)}?");
+        var reply = await cli.Api.SendAsync<ChangeResponse>(
+            ApiRequest.Post("runTask", Encoding.UTF8.GetBytes(request), isRepeatable: false));
+        return await ReportAsync(cli, task, what, reply, advice: null);
     }
 
     private static async Task<int> StartAsync(
@@ -49,6 +83,7 @@ internal static class RunCommand
         at = task.Type == 1 ? plan?.ScheduledTime ?? at : at;
         var former = cli.Get(Again) ? named?.Data ?? await FindFormerAsync(cli, task, at) : null;
         var what = (former?.ScheduledTime ?? at) is { } time ? $"{task.Label} for {cli.Times.Exact(time)}" : task.Label;
+        what += Words.WithBody(former);
         if (former is null && at is not null)
             await CheckDueTimeAsync(cli, task, at.Value);
         var body = new JsonObject { ["task_id"] = task.TaskId };
@@ -62,7 +97,7 @@ internal static class RunCommand
             return cli.ReportDryRun($"Would {(former is null ? "run" : "repeat")} {what}.", body);
 
         if (former is null && at is null && Holdup.Of(task) is null)
-            await CheckFailureAsync(cli, task);
+            await CheckFailureAsync(cli, task, "Start a run for now anyway?");
         if (plan is { Dismissed: true } || former is { Dismissed: true })
             await cli.ConfirmAsync(task, $"{what} was dismissed. Send it anyway?");
         else if (former is { Work: "failed" or "unknown" })
@@ -138,7 +173,7 @@ internal static class RunCommand
     /// A run for now makes up for no earlier time, which is what a person wants after a failure. A script cannot
     /// answer, and gets only the warning.
     /// </summary>
-    private static async Task CheckFailureAsync(Invocation cli, TaskResponse task)
+    private static async Task CheckFailureAsync(Invocation cli, TaskResponse task, string question)
     {
         var failed = task.OpenFailure ?? (task.LastRun is { Status: "failed" } last ? last : null);
         if (failed is null or { Dismissed: true }
@@ -149,7 +184,7 @@ internal static class RunCommand
             $"the run of {task.Label} for {cli.Times.Exact(time)} has failed. A run for now has "
             + $"another time and id. To try the failed one again: xcron retry {task.Label}");
         if (cli.Terminal.CanAsk)
-            await cli.ConfirmAsync(task, "Start a run for now anyway?");
+            await cli.ConfirmAsync(task, question);
     }
 
     /// <summary>The run to repeat. A failed run that has been repeated since is not the one that is meant.</summary>
@@ -194,7 +229,7 @@ internal static class RunCommand
     /// <summary>Null if the due times do not follow from the clock alone, as for intervals.</summary>
     private static async Task<Moment?> NextDueAsync(Invocation cli, TaskResponse task, long afterMs)
     {
-        string[] relative = ["@every", "@delay", "@after", "rate("];
+        string[] relative = ["@every", "@delay", "@after", "@manual", "rate("];
         if (task.Type != 1 || relative.Any(word => task.Format.Contains(word, StringComparison.OrdinalIgnoreCase)))
             return null;
 

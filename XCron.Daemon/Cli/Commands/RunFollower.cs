@@ -85,8 +85,11 @@ internal sealed class RunFollower(Invocation cli, TaskResponse task, string runI
         {
             var took = run is { Status: "ok", Took: not null } ? $"took {run.Took}" : null;
             cli.Terminal.Pairs([(run.Outcome, Words.Join("  ", took, run.Detail))]);
+            if (run.Worker is not null)
+                cli.Terminal.Pairs([(Styled.Dim("worker"), run.Worker)]);
             if (run.Answer is not null)
                 cli.Terminal.Pairs([(Styled.Dim("answer"), run.Answer)]);
+            RunLog.Show(cli.Terminal, run);
         }
 
         return run.Status == "ok" ? ExitCode.Ok : ExitCode.Failed;

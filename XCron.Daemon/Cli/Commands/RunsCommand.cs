@@ -44,7 +44,7 @@ internal static class RunsCommand
     {
         var table = new Table(
             "SCHEDULED", new("TASK", MinCells: Words.NameCells), "STATUS", "TOOK", new("RUN ID", IsOptional: true),
-            new("DETAIL", MinCells: showsTask ? 12 : 30));
+            new("WORKER", MinCells: 12), new("DETAIL", MinCells: showsTask ? 12 : 30));
         await foreach (var (run, _) in runs.ReadAsync())
         {
             onRow?.Invoke(run);
@@ -54,7 +54,10 @@ internal static class RunsCommand
                 run.Outcome,
                 run.Took ?? Words.Nothing,
                 run.RunId is null ? Words.Nothing : Styled.Dim(run.RunId),
-                Words.Join("; ", run.Why, run.Missed > 1 ? SpanOf(cli, run) : null, run.Detail));
+                run.Worker,
+                Words.Join(
+                    "; ", run.OwnBody ? "own body" : null, run.Why, run.Missed > 1 ? SpanOf(cli, run) : null,
+                    run.Detail, run.Status == "ok" && run.Answer != run.Message ? run.Answer : null));
         }
 
         return table;
@@ -90,8 +93,10 @@ internal static class RunsCommand
         }
 
         var behind = new List<TaskRunResponse>();
+        string? logged = null;
         var table = await TableOfAsync(cli, runs, showsTask: task is null, run =>
         {
+            logged ??= run is { Log: not null } or { Status: "failed", LogUrl: not null } ? run.RunId : null;
             if (task is null && run.Type == 1
                 && (run.WaitsFor is not null || run.NeedsRepair || run is { IsOpen: true, Error: not null }))
                 behind.Add(run);
@@ -99,6 +104,8 @@ internal static class RunsCommand
         table.WriteTo(cli.Terminal);
         foreach (var holdup in Holdup.Of(task) is { } own ? [own] : await Holdup.FindAsync(cli.Api, behind))
             cli.Terminal.Note(Styled.Yellow(holdup.Describe(cli.Times, task?.TaskId)));
+        if (logged is not null && isForPeople)
+            cli.Terminal.Note(Styled.Dim($"For the log of a run: xcron get {logged}"));
         if (table.IsEmpty)
             cli.Terminal.Note("No run matches.");
         if (runs.HasMore && cli.Get(Limit) is null)

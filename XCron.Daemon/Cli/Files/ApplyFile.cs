@@ -59,6 +59,10 @@ internal sealed partial class ApplyFile
     /// <summary>Whether a field of a task holds JSON of the user.</summary>
     public static bool IsBody(string path) => path is "callback.body" or "callback.expect";
 
+    /// <summary>Whether a string in such a field is JSON. Any other string in expect is the expected text.</summary>
+    public static bool IsEmbeddedJson(string path, string value) =>
+        path is "callback.body" || (path is "callback.expect" && value.TrimStart() is ['{' or '"', ..]);
+
     /// <summary>A node stops at an unknown field, so this notes and removes them, and it can check the items.</summary>
     public void KeepOnly(FieldTable known)
     {
@@ -179,7 +183,7 @@ internal sealed partial class ApplyFile
             case FileValue.Text text:
                 foreach (var warning in ShellSyntax.WarningsOf(text.Value, _environment))
                     Warnings.Add(new(text.Line, $"{path} {warning}", _item));
-                json.Append(depth == 2 && IsBody(path)
+                json.Append(depth == 2 && IsEmbeddedJson(path, text.Value)
                     ? EmbeddedJson(text, path)
                     : FileValue.Quote(Variables.Replace(text.Value, name => ValueOf(name, text, path))));
                 break;
@@ -197,7 +201,7 @@ internal sealed partial class ApplyFile
     /// </summary>
     private string EmbeddedJson(FileValue.Text text, string path)
     {
-        var reason = text.Value.TrimStart() is ['{' or '[', ..]
+        var reason = path is "callback.expect" || text.Value.TrimStart() is ['{' or '[', ..]
             ? JsonFile.Check(text.Value)?.Message
             : "has no JSON object; must be a table, or JSON in a string. For other content, use callback.text";
         if (reason is null)

@@ -92,7 +92,7 @@ internal sealed class ListedTasks(Invocation cli)
 
         // Without start_at, the first interval of a new task begins now, and can reach beyond end_at.
         var isSure = task.NextRunTime?.UnixMs > nowMs && (endMs is null || startMs is not null);
-        if (isSure || IsFollower(task) || IsAmbiguous(task))
+        if (isSure || task.IsManual || IsFollower(task) || IsAmbiguous(task))
             return false;
         return await FirstTimeAsync(task, startMs > nowMs ? startMs - 1 : null) is not { } first
             || first.UnixMs > endMs;

@@ -138,6 +138,7 @@ internal sealed class PlanView(Invocation cli)
     private string Readable(string path, JsonElement value) => path switch
     {
         "start_at" or "end_at" => TomlText.Time(value, cli.Times),
+        "callback.expect" when value.ValueKind == JsonValueKind.String => FileValue.Quote(value.GetString()!),
         _ when ApplyFile.IsBody(string.Join('.', path.Split('.').Take(2))) => TomlText.Compact(value),
         _ => value.ValueKind == JsonValueKind.String ? FileValue.Quote(value.GetString()!) : TomlText.Compact(value),
     };

@@ -221,6 +221,8 @@ internal sealed class TaskFileWriter(Invocation cli, bool withSecrets)
             {
                 ["callback", "headers", var header] => Header(header, value.GetString()!, name),
                 ["start_at" or "end_at"] => TomlText.Time(value, cli.Times),
+                ["callback", "expect"] when value.ValueKind == JsonValueKind.String => TomlText.Text(
+                    ApplyFile.IsEmbeddedJson(path, value.GetString()!) ? value.GetRawText() : value.GetString()!),
                 _ => ApplyFile.IsBody(path) ? TomlText.Body(value) : TomlText.Value(value),
             });
         }

@@ -1,0 +1,43 @@
+using System.CommandLine;
+using XCron.Daemon.Cli.Files;
+using XCron.Daemon.Cli.Output;
+
+namespace XCron.Daemon.Cli.Commands;
+
+/// <summary>What "xcron run" sends in place of the task's body.</summary>
+/// <param name="Field">The field of runTask: body or text.</param>
+/// <param name="Json">Its value. A body stays as it was written, because a service may check its bytes.</param>
+internal sealed record OwnBody(string Field, string Json)
+{
+    private const int MaxShownCells = 400;
+
+    public static readonly Option<string> Body =
+        Options.Text("--body", "JSON", "Send this instead of the task's body. @FILE reads a file, and - the input");
+
+    public static readonly Option<string> Text = Options.Text("--text", "TEXT", "The same for a body that is no JSON");
+
+    /// <summary>Null if neither option is given.</summary>
+    public static async Task<OwnBody?> ReadAsync(Invocation cli)
+    {
+        var (body, text) = (cli.Get(Body), cli.Get(Text));
+        if (body is null)
+            return text is null ? null : new("text", FileValue.Quote(text));
+        if (text is not null)
+            throw CommandException.Usage("use --body or --text, but not both");
+
+        var path = body is "-" ? body : body is ['@', _, ..] ? body[1..] : null;
+        var json = (path is null ? body : await TextFile.ReadAsync(path, cli)).Trim();
+        var problem = json is ['{' or '[', ..]
+            ? JsonFile.Check(json)?.Message
+            : "must be a JSON object or array. For other content, use --text";
+        return problem is null ? new("body", json) : throw CommandException.Usage($"--body {problem}");
+    }
+
+    /// <summary>Such as: the body {"merchant":7}. A terminal gets only the beginning of a long one.</summary>
+    public string Describe(Invocation cli) =>
+        $"the {Field} {(cli.Terminal.Width is null ? Json : Cells.Fit(Json, MaxShownCells))}";
+
+    /// <summary>The JSON of runTask.</summary>
+    public string ToRequest(string taskId, bool isDryRun) =>
+        $$"""{"task_id":"{{taskId}}","{{Field}}":{{Json}}{{(isDryRun ? ",\"dry_run\":true" : "")}}}""";
+}
