@@ -95,10 +95,11 @@ internal sealed class OwnBodyCommandTests : CommandFixture
         await Eventually.HoldsAsync(
             async () => (await Pipe.RunAsync("get", runId, "--json")).Json.TryGetProperty("accept_time", out _),
             static () => "the job was not accepted");
+        var token = Receiver.Callbacks.Single(call => call.RunId == runId).Headers["X-Xcron-Report-Token"];
         var frames = string.Concat(Enumerable.Range(1, 30).Select(static line => $@"\r\n\tat Settle.java:{line}"));
         await PostAsync(
             "reportRun",
-            $$"""{"run_id": "{{runId}}", "status": "failed", "worker": "pay-2", "log": "{{FailureText}}{{frames}}"}""");
+            $$"""{"token": "{{token}}", "status": "failed", "worker": "pay-2", "log": "{{FailureText}}{{frames}}"}""");
 
         var task = await Terminal.RunAsync("get", "manual");
         var run = await Terminal.RunAsync("get", runId);

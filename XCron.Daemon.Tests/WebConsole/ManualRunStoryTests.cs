@@ -81,10 +81,11 @@ internal sealed class ManualRunStoryTests
         await page.SeesAsync("No heartbeat yet");
         await Expect(page.Page.Locator(".code pre")).ToContainTextAsync("\"@manual\"");
         await Expect(page.Page.Locator(".code pre")).ToContainTextAsync("\"must_report\": true");
-        var runId = receiver.Callbacks.Single().RunId;
+        var callback = receiver.Callbacks.Single();
+        var (runId, token) = (callback.RunId, callback.Headers["X-Xcron-Report-Token"]);
         await node.PostAsync(
             "/xcron/reportRun",
-            $$"""{"run_id": "{{runId}}", "status": "failed", "worker": "pay-2", "log": "<b>boom</b>\n\tat A.b"}""");
+            $$"""{"token": "{{token}}", "status": "failed", "worker": "pay-2", "log": "<b>boom</b>\n\tat A.b"}""");
 
         await Expect(page.Page.Locator("#runs")).ToContainTextAsync("Worker pay-2");
         await Expect(page.Page.Locator(".log pre")).ToBeHiddenAsync();

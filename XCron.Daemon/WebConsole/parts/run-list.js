@@ -12,7 +12,7 @@ const Columns = 20;
 const MaxLinesOfRun = 10;
 const MaxInOneCall = 1000;
 
-/** A periodic task numbers its repetitions above this, and its other runs by their time. */
+/** A periodic task numbers repetitions and runs with their own body above this, and other runs by their time. */
 const FirstRepetition = 1e15;
 
 /** @typedef {Record<'retry' | 'again' | 'cancel', (run: Run) => void>} Actions */
@@ -57,7 +57,7 @@ export const covers = ({ scheduled_time: first, missed_until: last = first }, un
 const keyOf = run => `${run.run_id} ${run.scheduled_time}`;
 
 /** @param {Run} run */
-const isRepetition = run => Number(run.run_id?.split('-')[1]) > (run.type === 1 ? FirstRepetition : 1);
+const isRepetition = run => !run.own_body && Number(run.run_id?.split('-')[1]) > (run.type === 1 ? FirstRepetition : 1);
 
 /** @param {Run} run @param {boolean} [isLast] Of its scheduled time. An earlier run needs no repair anyway. */
 export const drawOwnBody = (run, isLast = true) => run.own_body
@@ -128,13 +128,13 @@ export function drawRuns(all, actions, chosen, format, changes = []) {
           run.error ?? (run.end_time ? run.message : null) ?? run.http_status),
         run.address && !run.error?.includes(run.address) && h('span', { class: 'quiet' }, ' · ', run.address),
         range && h('small', { class: 'narrow-only' }, range),
-        run.warning && h('span', { class: 'error' }, ' · ', run.warning),
-        drawWorker(isEarlier ? { worker: run.worker } : run)),
+        run.warning && h('span', { class: 'error' }, ' · ', run.warning)),
       h('span', { class: 'quiet wide-only' },
         range || (run.attempt > 1 || isEarlier) && text.task.attempt(run.attempt)),
       h('span', { class: 'quiet wide-only' }, drawLength(run)),
       h('small', { class: 'wide-only', title: text.task.owner }, run.node && `xcron ${run.node}`),
       button,
+      drawWorker(isEarlier ? { worker: run.worker } : run),
       isNewAnswer && h('pre', { tabindex: 0 }, run.answer),
       drawLog(run));
   };
