@@ -26,7 +26,7 @@ internal static class RunCommand
         Examples =
         [
             "xcron run pay/settle --wait",
-            "xcron run pay/settle --body '{\"merchant\": 7}'",
+            "xcron run pay/settle --body @merchant7.json",
             "xcron run pay/settle --at '2026-12-24 01:00'",
             "xcron run pay/settle --at '2026-12-24 01:00 Asia/Shanghai'",
         ],
