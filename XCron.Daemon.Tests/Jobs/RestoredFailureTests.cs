@@ -53,6 +53,26 @@ internal sealed class RestoredFailureTests
     }
 
     [Test]
+    public async Task A_follower_from_the_backup_owes_the_time_that_was_repaired_since()
+    {
+        using var world = await FailAsync("watched");
+        await world.CreateAsync("next", "@after job", Once);
+        var (backup, failed) = (await world.BackupAsync(), world.Calls[0]);
+        await world.DoAsync("retryRun", $$"""{"run_id": "{{failed.RunId}}"}""");
+        await world.PassAsync(2);
+        await world.DoAsync("changeTasks", """{"action": "delete", "type": 1}""");
+        world.Calls.Clear();
+
+        await world.DoAsync("import", backup);
+        await world.PassAsync(5);
+
+        var owed = (await world.GetAsync("listRuns?name=next&status=unsettled")).GetProperty("runs").EnumerateArray()
+            .Select(static run => $"{run.GetProperty("name")} {run.GetProperty("scheduled_time")}");
+        Assert.That(owed, Is.EqualTo([$"next {failed.Time}"]));
+        Assert.That(world.Calls, Is.Empty);
+    }
+
+    [Test]
     public async Task A_failure_that_nobody_has_settled_comes_back_with_its_task()
     {
         using var world = await FailAsync("+5s");

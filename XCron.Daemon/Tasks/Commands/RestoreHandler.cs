@@ -83,11 +83,14 @@ internal static class RestoreHandler
         if (RefuseChain(tables, task, comesLater) is not ResultCode.Ok and var code)
             return code;
 
-        var record = RestoredFailures.Settle(tables, RestoredTask.RecordOf(task, queue, tables.Queues));
+        var backedUp = RestoredTask.RecordOf(task, queue, tables.Queues);
+        var record = RestoredFailures.Settle(tables, backedUp);
         var links = ChainLinks.Of(
             comesLater ? record.Predecessor : predecessor,
             record.Followers.Distinct().Where(follower => tables.Tasks.Find(follower)?.Predecessor == id));
         tables.Create(record with { Links = links, Plan = plan }, name);
+        if (!ReferenceEquals(record, backedUp))
+            RestoredFailures.PassOn(tables, backedUp, record);
         tables.Changes.Note(ChangeAction.Restore, record);
         return ResultCode.Ok;
     }

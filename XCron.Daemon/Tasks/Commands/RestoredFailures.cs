@@ -66,6 +66,25 @@ internal static class RestoredFailures
     }
 
     /// <summary>
+    /// The followers are from the backup too, so nobody knows what became of their runs for the times that
+    /// <see cref="Settle"/> has settled. They owe these times, and a person decides.
+    /// </summary>
+    public static void PassOn(StateTables tables, TaskRecord backedUp, TaskRecord settled)
+    {
+        var account = new TaskAccount(settled);
+        foreach (var timeMs in new TaskAccount(backedUp).Unsettled.Select(static time => time.ScheduledMs))
+        {
+            var (time, nowMs) = (account.At(timeMs), Math.Max(timeMs, tables.Changes.TimeMs));
+            if (time.HasOwnBody || !time.IsSettled)
+                continue;
+            if (tables.Failures.RepairedMs(settled.Id, timeMs) != 0)
+                tables.Chains.SuccessWentUnheard(settled.Id, timeMs, nowMs);
+            else
+                tables.Chains.TimeDismissed(settled.Id, timeMs, nowMs);
+        }
+    }
+
+    /// <summary>
     /// Whether the run has succeeded since, or its task will not be written. Failed runs come before their tasks, so a
     /// task that is here now is not from this restore.
     /// </summary>
@@ -83,7 +102,6 @@ internal static class RestoredFailures
     private static bool IsRepaired(FailureLog log, TaskId task, long scheduledMs, long failedMs) =>
         log.RepairedMs(task, scheduledMs) >= Math.Max(1, failedMs);
 
-    /// <summary>The followers are told nothing, because they have heard of the real success.</summary>
     private static TaskRecord Succeed(
         TaskRecord task, long timeMs, FinishedRun? failed, long endMs, ClusterVersion version)
     {

@@ -130,6 +130,18 @@ internal sealed class Chains(StateTables tables)
         PassOn();
     }
 
+    /// <summary>The watched followers owe this time unless they know of it. Nothing is sent for it.</summary>
+    public void SuccessWentUnheard(TaskId task, long timeMs, long nowMs)
+    {
+        var skip = RunEnding.Skipped(timeMs, default, 1, nowMs, 0);
+        foreach (var follower in tables.Tasks.Find(task)!.Followers.Select(id => tables.Tasks.Find(id)!))
+        {
+            if (follower.IsWatched && FollowerRules.Takes(follower, timeMs) && new TaskAccount(follower).At(timeMs)
+                is { Latest: null, Debt: null, Standing: not Standing.Dismissed })
+                Owe(follower, skip);
+        }
+    }
+
     /// <summary>After in_order is switched off, a dismissed time that waited can be missed along with others.</summary>
     public void TimesMissed(TaskRecord before, FinishedRun skip)
     {
@@ -186,6 +198,11 @@ internal sealed class Chains(StateTables tables)
             return;
         }
 
+        Owe(follower, skip);
+    }
+
+    private void Owe(TaskRecord follower, FinishedRun skip)
+    {
         var ledger = DebtRules.PassOn(follower, skip, skip.ScheduledMs + follower.Ledger!.Terms.WithinMs);
         tables.Change(follower, follower with { Revision = follower.Revision + 1, Ledger = ledger });
     }
