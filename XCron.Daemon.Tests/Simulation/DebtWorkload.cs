@@ -198,11 +198,31 @@ internal sealed class DebtWorkload(SimulationPlan plan, SimulationWorld world)
 
     private void Restore(WatchedChain chain, ChainBackup backup)
     {
-        if (!chain.Names.TrueForAll(name => Latest(name).IsGone))
+        if (!chain.Names.TrueForAll(name => Latest(name).IsGone && !HasSettledFailure(name, backup.TakenMs)))
             return;
         world.History.Backups.Add(backup);
         var call = StartsWatched && plan.Seed % 3 != 0 ? "import?paused=true" : "import";
         _client.Insist(call, 0, backup.Lines, static () => { });
+    }
+
+    /// <summary>
+    /// Whether a failure of the backup may have been repaired or dismissed since. A restore keeps that, but the checker
+    /// forgets all that came after the backup.
+    /// </summary>
+    private bool HasSettledFailure(string name, long takenMs)
+    {
+        var views = world.History.Steps.SelectMany(static step => step.Tasks, static (step, task) => (step, task))
+            .Where(one => one.task.Name == name).ToLookup(one => one.step.AtMs > takenMs);
+        var failed = views[false].SelectMany(static one => one.task.Rows).Where(static row => row.IsFailure)
+            .Select(static row => row.ScheduledMs).ToHashSet();
+        failed.ExceptWith(views[false].TakeLast(1).SelectMany(static one => SettledTimesOf(one.task)));
+        return failed.Count > 0 && views[true].Any(one =>
+            one.step.Command.Dismiss is not null || failed.Overlaps(SettledTimesOf(one.task)));
+
+        static IEnumerable<long> SettledTimesOf(DebtView task) => task.Rows.GroupBy(static row => row.ScheduledMs)
+            .Where(static rows => rows.All(static row => row.Status == RunStatus.Ok || row.IsDismissed)
+                || rows.First().Status == RunStatus.Ok)
+            .Select(static rows => rows.Key);
     }
 
     /// <summary>In a short simulation, today is a working day or not. In a long one, the days around it.</summary>
