@@ -71,7 +71,7 @@ internal sealed class WorkRuleTests
             var through = First.AddDays(random.Next(500, 900));
             var format = formats[random.Next(formats.Length)];
             var dayOff = format[0] == '@' || format == OtherDays ? DayOff.Skip : (DayOff)random.Next(3);
-            int[] positions = formats[..2].Contains(format) && dayOff == DayOff.Skip
+            int[] positions = formats.AsSpan(..2).Contains(format) && dayOff == DayOff.Skip
                 ? [.. random.GetItems<int>([1, 3, 15, 22, -1, -2, -10, -22], random.Next(4))]
                 : [];
             var parsed = Parse(format, i % 3 == 0 ? "America/New_York" : "Asia/Shanghai");

@@ -127,7 +127,7 @@ internal readonly record struct Rule(ClusterVersion Since)
     /// <summary>A restore does not bring back a failure that has been repaired since.</summary>
     public static Rule RepairsOutlastRestores => new(ClusterVersion.V05);
 
-    /// <summary>A task can have @manual, several cron expressions, must_report, if_past, and a text as its expect.</summary>
+    /// <summary>Tasks can have @manual, several cron expressions, must_report, if_past, and a text as expect.</summary>
     public static Rule ManualTasks => new(ClusterVersion.V05);
 
     /// <summary>A run by hand can have a body of its own.</summary>
