@@ -88,7 +88,8 @@ internal sealed class SimulatedWorkers(SimulationWorld world)
     {
         // A long message makes its task grow after it was accepted.
         var message = worker.Call.Story == SetTask.Story ? $",\"message\":\"{new string('m', 1000)}\"" : "";
-        var body = $$"""{"token":"{{worker.Call.Token}}","status":{{status}}{{message}}}""";
+        var trace = $",\"worker\":\"pod-{worker.Call.Attempt}\",\"log\":\"{world.History.NowMs}\"";
+        var body = $$"""{"token":"{{worker.Call.Token}}","status":{{status}}{{message}}{{trace}}}""";
         var machines = world.Machines;
         for (var last = node + machines.Count; node < last; node++)
         {
