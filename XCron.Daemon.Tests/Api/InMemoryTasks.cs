@@ -29,6 +29,8 @@ internal sealed class InMemoryTasks : ITaskReader
 
     public UnlinkedFollowers Unlinked { get; } = new();
 
+    public long SweptDueMs => 0;
+
     public StateCounters Counters { get; set; } = new();
 
     public AlertState Alerts { get; set; } = new();

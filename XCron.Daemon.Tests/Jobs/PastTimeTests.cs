@@ -1,5 +1,8 @@
 using System.Net;
 using System.Text.Json;
+using XCron.Daemon.Firing;
+using XCron.Daemon.Firing.Claiming;
+using XCron.Daemon.Tasks.Machine;
 
 namespace XCron.Daemon.Tests.Jobs;
 
@@ -42,6 +45,37 @@ internal sealed class PastTimeTests : IDisposable
         Assert.That(whileKept.GetProperty("existing").ValueKind, Is.EqualTo(JsonValueKind.True));
         Assert.That(afterSweep.Text, Does.Contain("within completed_retention, 86400 seconds"));
         Assert.That(_world.Calls, Has.Count.EqualTo(1));
+    }
+
+    [TestCase("createTask", "")]
+    [TestCase("createTasks", "")]
+    [TestCase("createTask", ""","if_exists": "replace" """)]
+    public async Task A_task_that_was_removed_for_memory_does_not_run_again(string call, string more)
+    {
+        var task = TaskOf(Hour, more);
+        await _world.DoAsync("createTask", task);
+        await _world.PassAsync(70);
+        await new EarlySweep(_world.Tasks, _world.Proposer, _world.Self, new FiringOptions(), _world.Clock)
+            .RunAsync(long.MaxValue, CancellationToken.None);
+
+        var repeated = await _world.PostAsync(call, call == "createTask" ? task : $$"""{"tasks": [{{task}}]}""");
+        await _world.PassAsync(1);
+        await _world.DoAsync("createTask", TaskOf(Hour - 1));
+        await _world.CreateAsync("now", "+0s");
+        await _world.PassAsync(1);
+
+        Assert.That(repeated.Text, Does.Contain("may have run"));
+        Assert.That(_world.Calls.Take(2).Select(static one => one.Time),
+            Is.EqualTo([$"{Start - Hour}", $"{Start - Hour + 1}"]));
+        Assert.That(_world.Calls, Has.Count.EqualTo(3));
+
+        using var snapshot = new MemoryStream();
+        using (var view = _world.State.Capture())
+            await view.WriteAsync(snapshot, CancellationToken.None);
+        var loaded = new SchedulerState();
+        snapshot.Position = 0;
+        await loaded.RestoreAsync(snapshot, CancellationToken.None);
+        Assert.That(loaded.SweptDueMs, Is.EqualTo((Start - Hour) * 1000));
     }
 
     [Test]

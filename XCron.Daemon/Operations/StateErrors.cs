@@ -122,6 +122,10 @@ internal static class StateErrors
             $"queue is {Shown.Text(Encoding.UTF8.GetString(EncodedDefinition.QueueOf(definition)))}, which does not "
             + "exist; create it with setQueue, or leave the field out"),
         ResultCode.NoSuchCalendar => MissingCalendar(EncodedDefinition.CalendarOf(definition)!.Value.Name),
+        ResultCode.MayHaveRun => new ApiError(
+            ApiCode.PastTimestamp,
+            "format is past, and finished tasks of that time were removed before completed_retention was over, for "
+            + "example because memory was low, so this one may have run; if it has not, create it with \"+0s\""),
         ResultCode.NoPredecessor => new ApiError(
             ApiCode.BadExpression,
             $"format follows {PredecessorOf(definition)}, but no task has this name; create that task first"),

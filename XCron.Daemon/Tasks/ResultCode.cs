@@ -110,6 +110,9 @@ internal static class ResultCode
     /// <summary>SetCalendar, Restore: there is already the highest number of calendars.</summary>
     public const int TooManyCalendars = 52;
 
+    /// <summary>CreateTasks: the time is past, and a task with this name may have had it and been swept.</summary>
+    public const int MayHaveRun = 53;
+
     /// <summary>Restore: another task that must be written together with this one was refused.</summary>
     public const int ChainRefused = 60;
 

@@ -28,6 +28,7 @@ internal sealed class StoredState
         ["SnapshotHeader.journal"] = "the restore adds an entry; JournalTests compares the others",
         ["SnapshotHeader.journal_has_forgotten"] = "as the journal",
         ["SnapshotHeader.journal_gaps"] = "as the journal",
+        ["SnapshotHeader.swept_due_ms"] = "a restored cluster does not know the tasks since the backup either",
         ["SnapshotHeader.repaired_times"] = "they protect a cluster from its own older backups",
         ["QueueMessage.waiting"] = "the owner reports it again within a second",
         ["TaskRecordMessage.revision"] = "it only orders the changes in one log",

@@ -43,7 +43,7 @@ internal readonly record struct CreateOutcome(TaskId Task, bool IsExisting, ApiE
         ResultCode.Ok => new CreateOutcome(answer.Id, answer.Existing, null),
         ResultCode.NameTaken => new CreateOutcome(answer.Id, false, NameTaken(answer.Id)),
         ResultCode.NoSuchQueue or ResultCode.NoSuchCalendar or ResultCode.NoPredecessor
-            or ResultCode.TooManyFollowers or ResultCode.Cycle or ResultCode.BreaksOrder =>
+            or ResultCode.TooManyFollowers or ResultCode.Cycle or ResultCode.BreaksOrder or ResultCode.MayHaveRun =>
             new CreateOutcome(default, false, null) { Unexplained = answer.Code },
         _ => throw new InvalidDataException($"The state machine answered a create with code {answer.Code}."),
     };

@@ -27,6 +27,8 @@ internal sealed class GuardedTasks(ITaskReader all, PrefixGuard guard) : ITaskRe
     /// <inheritdoc cref="Sets"/>
     public UnlinkedFollowers Unlinked => all.Unlinked;
 
+    public long SweptDueMs => all.SweptDueMs;
+
     /// <inheritdoc cref="Sets"/>
     public DebtTable Debts => all.Debts;
 

@@ -1,5 +1,6 @@
 using System.Text;
 using XCron.Daemon.Tasks.Encodings;
+using XCron.Daemon.Tasks.Rules;
 using XCron.Daemon.Tasks.Store;
 using XCron.Daemon.Tasks.Tables;
 using XCron.Proto.Tasks;
@@ -64,7 +65,13 @@ internal sealed class BatchCheck(ITaskLookup state)
             || type is not (TaskType.Periodic or TaskType.OneShot) || task.MostDelayMs is < 0 or > int.MaxValue)
             return ResultCode.Invalid;
         var name = Encoding.UTF8.GetString(utf8Name);
-        return state.FindByName(name) is { Runs: not null } ? ResultCode.RunGoingOn : Define(name, definition);
+        return state.FindByName(name) switch
+        {
+            { Runs: not null } => ResultCode.RunGoingOn,
+            null when SweptTimes.MayHaveRun(state, definition, task.FirstDueMs, task.CreateTimeMs) =>
+                ResultCode.MayHaveRun,
+            _ => Define(name, definition),
+        };
     }
 
     private int Update(UpdateTask update)

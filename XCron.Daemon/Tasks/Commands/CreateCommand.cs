@@ -1,5 +1,6 @@
 using XCron.Daemon.Schedules;
 using XCron.Daemon.Tasks.Encodings;
+using XCron.Daemon.Tasks.Rules;
 using XCron.Daemon.Tasks.Store;
 using XCron.Daemon.Tasks.Tables;
 using XCron.Proto.Tasks;
@@ -175,6 +176,8 @@ internal static class CreateTasksHandler
             return new(isSame ? ResultCode.Ok : ResultCode.NameTaken, holder, isSame);
         }
 
+        if (!isChecked && SweptTimes.MayHaveRun(tables, entry.Definition, entry.FirstDueMs, entry.CreateTimeMs))
+            return new(ResultCode.MayHaveRun, default, false);
         if (!tables.Queues.TryFind(entry.Definition, out var queue))
             return new(ResultCode.NoSuchQueue, default, false);
         if (!tables.Calendars.TryPlan(entry.Definition, entry.Plan, out var plan))

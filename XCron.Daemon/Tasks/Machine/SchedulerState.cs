@@ -69,6 +69,8 @@ internal sealed class SchedulerState : IStateMachine, ITaskReader
 
     public UnlinkedFollowers Unlinked => _tables.Unlinked;
 
+    public long SweptDueMs => _tables.SweptDueMs;
+
     public long TaskBytes => Volatile.Read(ref _taskBytes);
 
     public AlertState Alerts => _tables.Incidents.Read();

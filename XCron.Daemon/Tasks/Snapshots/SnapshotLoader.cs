@@ -35,6 +35,7 @@ internal static class SnapshotLoader
         var tables = new StateTables(observers, ids.After(header.LastTaskId))
         {
             Version = ClusterVersions.Read(header.Version),
+            SweptDueMs = header.SweptDueMs,
         };
         tables.Owners.Load(Ownership.Read(header));
         var counters = CountersOf(header.Counters);

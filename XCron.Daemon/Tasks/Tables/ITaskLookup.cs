@@ -18,6 +18,9 @@ internal interface ITaskLookup
 
     UnlinkedFollowers Unlinked { get; }
 
+    /// <summary>The latest time of a one-time task with a name that was swept, or 0.</summary>
+    long SweptDueMs { get; }
+
     TaskRecord? Find(TaskId id);
 
     TaskRecord? FindByName(string name);

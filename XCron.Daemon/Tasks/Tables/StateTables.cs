@@ -64,6 +64,12 @@ internal sealed class StateTables(StateObservers observers, TaskIdSequence ids) 
 
     public StateObservers Observers => observers;
 
+    public long SweptDueMs
+    {
+        get => Volatile.Read(ref field);
+        set => Volatile.Write(ref field, value);
+    }
+
     /// <summary>
     /// The memory of all tasks, the calendars and the journal, including the space that tasks will need when they run.
     /// For the applier.

@@ -22,6 +22,7 @@ internal sealed record StateView(SnapshotHeader Header, FrozenTasks Tasks) : IDi
         tables.Journal.WriteTo(header);
         header.TargetWaits.Add(tables.TargetWaits.All);
         header.LastTaskId = tables.Ids.Last;
+        header.SweptDueMs = tables.SweptDueMs;
         header.Version = (uint)tables.Version;
         return new StateView(header, tasks);
     }

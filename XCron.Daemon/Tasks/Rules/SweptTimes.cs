@@ -1,0 +1,30 @@
+using XCron.Daemon.Tasks.Encodings;
+using XCron.Daemon.Tasks.Store;
+using XCron.Daemon.Tasks.Tables;
+using XCron.Proto.Tasks;
+
+namespace XCron.Daemon.Tasks.Rules;
+
+/// <summary>
+/// Only its name keeps a repeated create with if_past from running a task twice. Low memory or a shorter retention can
+/// remove that name early, so the state remembers up to which time names may be missing.
+/// </summary>
+internal static class SweptTimes
+{
+    /// <summary>Only a create with if_past is this late.</summary>
+    private const long LateMs = 6000;
+
+    /// <summary>The new <see cref="ITaskLookup.SweptDueMs"/>. It comes back from a clock that was ahead.</summary>
+    public static long After(ITaskLookup state, TaskRecord swept, long nowMs) =>
+        state.Version.Has(Rule.ManualTasks) && IsNamedOneShot(swept.Definition) && swept.LastRun is { } run
+            ? Math.Min(nowMs, Math.Max(state.SweptDueMs, run.ScheduledMs))
+            : state.SweptDueMs;
+
+    /// <summary>For a create whose name is free.</summary>
+    public static bool MayHaveRun(ITaskLookup state, ReadOnlySpan<byte> definition, long dueMs, long createMs) =>
+        dueMs > 0 && dueMs <= state.SweptDueMs && dueMs <= createMs - LateMs && IsNamedOneShot(definition);
+
+    private static bool IsNamedOneShot(ReadOnlySpan<byte> definition) =>
+        EncodedDefinition.TryRead(definition, out var type, out var name, out _) && type == TaskType.OneShot
+        && !name.IsEmpty;
+}
