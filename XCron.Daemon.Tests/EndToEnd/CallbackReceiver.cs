@@ -35,6 +35,9 @@ internal sealed class CallbackReceiver : IAsyncDisposable
     /// <summary>How long each answer takes.</summary>
     public TimeSpan Delay { get; set; }
 
+    /// <summary>False for floods, whose bodies would fill the memory of the tests.</summary>
+    public bool Remembers { get; set; } = true;
+
     public string Url { get; private set; } = "";
 
     public static async Task<CallbackReceiver> StartAsync()
@@ -89,7 +92,8 @@ internal sealed class CallbackReceiver : IAsyncDisposable
         {
             Query = context.Request.Query.ToDictionary(pair => pair.Key, pair => pair.Value.ToString()),
         };
-        _callbacks.Enqueue(callback);
+        if (Remembers)
+            _callbacks.Enqueue(callback);
         if (Delay > TimeSpan.Zero)
             await Task.Delay(Delay, TimeProvider.System, context.RequestAborted);
         context.Response.StatusCode = (int)Answer(callback);

@@ -105,20 +105,22 @@ internal sealed class ShortOfMemoryTests : DaemonFixture
     }
 
     [Test]
-    public async Task Finished_tasks_make_room_for_new_ones_before_their_retention_is_over()
+    public async Task Completed_tasks_make_room_for_new_ones_before_their_retention_is_over()
     {
+        Receiver.Remembers = false;
         var node = await Daemons.StartOneAsync(prepare: LimitHeap);
 
         var created = 0;
         for (var round = 0; created < MostBatches * BatchTasks; round++)
         {
             Assert.That(round, Is.LessThan(100), "creates resume again and again");
-            created += (await FillAsync(node, "+1s")).Created;
+            created += (await FillAsync(node, "+1s", url: Receiver.Url)).Created;
             await Eventually.HoldsAsync(
-                async () => (await CreateAsync(node, "+1s")).Refusal is null, () => $"creates resume\n{node.Output}");
+                async () => (await CreateAsync(node, "+1s", Receiver.Url)).Refusal is null,
+                () => $"creates resume\n{node.Output}");
         }
 
-        Assert.That(await CountAsync(node, "failed"), Is.LessThan(created * 2 / 3));
+        Assert.That(await CountAsync(node, "completed"), Is.LessThan(created * 2 / 3));
     }
 
     [TestCase(200_000, 1, 54_000_000)]
@@ -252,12 +254,12 @@ internal sealed class ShortOfMemoryTests : DaemonFixture
 
     /// <summary>Creates until that is refused, or so many batches are there.</summary>
     private static async Task<(int Created, string Refusal)> FillAsync(
-        DaemonProcess node, string format, int most = MostBatches)
+        DaemonProcess node, string format, int most = MostBatches, string? url = null)
     {
         var created = 0;
         for (var batch = 0; batch < most; batch++)
         {
-            var (more, refusal) = await CreateAsync(node, format);
+            var (more, refusal) = await CreateAsync(node, format, url);
             created += more;
             if (refusal is not null)
                 return (created, refusal);
@@ -266,11 +268,12 @@ internal sealed class ShortOfMemoryTests : DaemonFixture
         return (created, "");
     }
 
-    /// <summary>Creates some tasks whose target refuses connections.</summary>
-    private static async Task<(int Created, string? Refusal)> CreateAsync(DaemonProcess node, string format)
+    /// <summary>Creates some tasks whose target, by default, refuses connections.</summary>
+    private static async Task<(int Created, string? Refusal)> CreateAsync(
+        DaemonProcess node, string format, string? url = null)
     {
         var body = $$"""{"x":"{{new string('x', BodyChars)}}"}""";
-        var callback = $$"""{"url":"{{Refusing}}","body":{{body}}}""";
+        var callback = $$"""{"url":"{{url ?? Refusing}}","body":{{body}}}""";
         var task = $$"""{"type":2,"format":"{{format}}","retry":{"max_attempts":1},"callback":{{callback}}}""";
         var answer = await node.PostAsync(
             "/xcron/createTasks", $$"""{"tasks":[{{string.Join(',', Enumerable.Repeat(task, BatchTasks))}}]}""");
