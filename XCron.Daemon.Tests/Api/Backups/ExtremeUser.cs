@@ -111,8 +111,11 @@ internal sealed partial class ExtremeUser(JobWorld world, int seed, int maxReque
             var inner = string.Join(',', group.Select(static one => $"\"{one.Field.Name}\":{one.Value}"));
             return group.Key.Length == 0 ? inner : $"\"{group.Key[..^1]}\":{{{inner}}}";
         });
-        if (await PostAsync(call, $"{start},{string.Join(',', members)}"))
-            Accepted.UnionWith(fields.Where(static one => one.Value != "null").Select(static one => one.Field.Path));
+        if (!await PostAsync(call, $"{start},{string.Join(',', members)}"))
+            return;
+        Accepted.UnionWith(fields.Where(static one => one.Value != "null").Select(static one => one.Field.Path));
+        Accepted.UnionWith(TaskFields.All.Select(static field => field.Path)
+            .Where(path => start.Contains($"\"{path}\":", StringComparison.Ordinal)));
     }
 
     private string ValueOf(TaskField field) => field switch

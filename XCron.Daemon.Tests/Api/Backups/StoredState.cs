@@ -2,6 +2,7 @@ using System.Collections;
 using System.Globalization;
 using Google.Protobuf;
 using Google.Protobuf.Reflection;
+using XCron.Daemon.Contract;
 using XCron.Daemon.Tasks.Machine;
 using XCron.Daemon.Tests.Tasks;
 using XCron.Proto.Tasks;
@@ -79,6 +80,9 @@ internal sealed class StoredState
 
     private void Visit(IMessage message)
     {
+        // "No time is left to name" is no time, so a backup leaves it out. The watch finds it out again.
+        if (message is LedgerMessage { NextOwedMs: UnixTime.LastDueMs } ledger)
+            ledger.NextOwedMs = 0;
         foreach (var field in message.Descriptor.Fields.InFieldNumberOrder())
         {
             var (name, value) = (NameOf(field), field.Accessor.GetValue(message));
