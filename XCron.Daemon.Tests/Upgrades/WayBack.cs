@@ -147,5 +147,9 @@ internal sealed class WayBack(Release old, DaemonGroup daemons, CallbackReceiver
         _ => value?.ToJsonString() ?? "null",
     };
 
-    private static string Comparable(KeyValuePair<string, JsonNode?> field) => $"{field.Key}:{Comparable(field.Value)}";
+    /// <summary>The values of a change are JSON in a string, which releases escape in different ways.</summary>
+    private static string Comparable(KeyValuePair<string, JsonNode?> field) =>
+        field is { Key: "before" or "after", Value: JsonValue text }
+            ? $"{field.Key}:{Comparable(JsonNode.Parse((string)text!))}"
+            : $"{field.Key}:{Comparable(field.Value)}";
 }
