@@ -1,6 +1,5 @@
 using System.Text;
 using XCron.Daemon.Tasks.Encodings;
-using XCron.Daemon.Tasks.Rules;
 using XCron.Daemon.Tasks.Store;
 using XCron.Daemon.Tasks.Tables;
 using XCron.Proto.Tasks;

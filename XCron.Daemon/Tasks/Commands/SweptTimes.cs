@@ -3,7 +3,7 @@ using XCron.Daemon.Tasks.Store;
 using XCron.Daemon.Tasks.Tables;
 using XCron.Proto.Tasks;
 
-namespace XCron.Daemon.Tasks.Rules;
+namespace XCron.Daemon.Tasks.Commands;
 
 /// <summary>
 /// Only its name keeps a repeated create with if_past from running a task twice. Low memory or a shorter retention can
