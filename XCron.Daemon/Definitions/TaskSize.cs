@@ -1,5 +1,5 @@
 using XCron.Daemon.Contract;
-using XCron.Daemon.Tasks.Encodings;
+using XCron.Daemon.Tasks.Rules;
 using XCron.Daemon.Tasks.Runs;
 using XCron.Daemon.Tasks.Store;
 
@@ -36,19 +36,12 @@ internal static class TaskSize
     /// <summary>Returns an error if open runs would keep more bodies than a restore can write, or null.</summary>
     public static ApiError? CheckUpdate(TaskRecord task, ReadOnlySpan<byte> definition)
     {
-        if (task.Runs is not { } runs)
+        if (task.Runs is null)
             return null;
 
-        var body = EncodedDefinition.BodyOf(task.Definition);
-        var keptBytes = body.SequenceEqual(EncodedDefinition.BodyOf(definition)) ? 0 : body.Length;
-        var ownBytes = task.OwnBodies?.BodyBytes ?? 0;
-        var (beforeBytes, afterBytes) = (task.Definition.Length + ownBytes, definition.Length + ownBytes);
-        foreach (var run in runs.AsSpan())
-        {
-            beforeBytes += run.Body?.Length ?? 0;
-            afterBytes += run.Body?.Length ?? (run.IsUntouched || run.HasOwnBody ? 0 : keptBytes);
-        }
-
+        var beforeBytes = BytesWithRuns(task);
+        var afterBytes = beforeBytes - task.Definition.Length + definition.Length
+            + TaskGrowth.OfKeptBodies(task, definition);
         return afterBytes <= Math.Max(beforeBytes, MaxBytesWithRuns)
             ? null
             : new ApiError(
@@ -60,9 +53,7 @@ internal static class TaskSize
     /// <summary>Like <see cref="CheckUpdate"/>, for a new run with a body of its own.</summary>
     public static ApiError? CheckRun(TaskRecord task, int bodyBytes)
     {
-        var bytes = task.Definition.Length + (task.OwnBodies?.BodyBytes ?? 0) + bodyBytes;
-        foreach (var run in task.Runs is null ? [] : task.Runs.AsSpan())
-            bytes += run.Body?.Length ?? 0;
+        var bytes = BytesWithRuns(task) + bodyBytes;
         return bytes <= MaxBytesWithRuns ? null : new ApiError(
             ApiCode.TooLarge,
             $"the task and the bodies that it keeps for its runs would have {bytes} bytes; must have at most "
@@ -79,5 +70,13 @@ internal static class TaskSize
                 ApiCode.TooLarge,
                 $"the task with its callback and options has {definitionBytes} bytes; must have at most {most}, which "
                 + $"is max_request_bytes ({maxRequestBytes}) plus {BeyondRequestBytes}");
+    }
+
+    private static int BytesWithRuns(TaskRecord task)
+    {
+        var bytes = task.Definition.Length + (task.OwnBodies?.BodyBytes ?? 0);
+        foreach (var run in task.Runs is null ? [] : task.Runs.AsSpan())
+            bytes += run.Body?.Length ?? 0;
+        return bytes;
     }
 }

@@ -38,7 +38,7 @@ internal static class MissedSuccesses
             owed.Older = AddForgotten(times, own, steps, due, Math.Min(predecessor.ForgottenUntilMs, nowMs));
 
         var missed = times.Where(timeMs => FollowerRules.Takes(follower, timeMs) && !follower.IsTaken(timeMs)
-            && own.At(timeMs) is { Latest: null, Debt: null, Standing: not Standing.Dismissed }).ToHashSet();
+            && own.At(timeMs).IsUnheard).ToHashSet();
         if (missed.Count == 0)
             return follower;
         owed.Times.Add(missed.Order().Select(static timeMs => new EvenTimes { FirstMs = timeMs }));
@@ -86,9 +86,6 @@ internal static class MissedSuccesses
                 times.Add(timeMs);
         }
 
-        return keptMs == firstMs ? null : new SkippedTimes
-        {
-            FirstMs = firstMs, LastMs = due.Latest(firstMs, keptMs - 1), Count = due.Count(firstMs, keptMs),
-        };
+        return DebtPlanner.OlderThan(keptMs, due, firstMs);
     }
 }

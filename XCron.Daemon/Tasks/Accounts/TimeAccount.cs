@@ -28,6 +28,9 @@ internal sealed record TimeAccount(long ScheduledMs)
     /// <summary>Whether the task can no longer send that body. Nothing may then be sent for this time.</summary>
     public bool IsBodyForgotten { get; init; }
 
+    /// <summary>Whether the task has no run, no debt and no dismissal for this time.</summary>
+    public bool IsUnheard => this is { Latest: null, Debt: null, Standing: not Standing.Dismissed };
+
     public bool IsSettled => Standing is Standing.Succeeded or Standing.Dismissed or Standing.NotOwed;
 
     public bool IsUnsettled => !IsSettled && Standing != Standing.Unknown;

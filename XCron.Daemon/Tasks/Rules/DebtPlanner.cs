@@ -64,18 +64,16 @@ internal static class DebtPlanner
         }
 
         var keptMs = due.OldestKept(firstMs, untilMs, Ledger.MaxDebts);
-        if (keptMs > firstMs)
-        {
-            owed.Older = new SkippedTimes
-            {
-                FirstMs = firstMs, LastMs = due.Latest(firstMs, keptMs - 1), Count = due.Count(firstMs, keptMs),
-            };
-        }
-
+        owed.Older = OlderThan(keptMs, due, firstMs);
         for (var timeMs = keptMs; timeMs != 0 && timeMs <= untilMs; timeMs = due.NextAfter(timeMs))
             Add(owed, timeMs);
         return owed;
     }
+
+    /// <summary>Sums up the due times from the first one until the oldest that a ledger lists. Null for none.</summary>
+    public static SkippedTimes? OlderThan(long keptMs, DueTimes due, long firstMs) => keptMs > firstMs
+        ? new() { FirstMs = firstMs, LastMs = due.Latest(firstMs, keptMs - 1), Count = due.Count(firstMs, keptMs) }
+        : null;
 
     public static IEnumerable<long> TimesOf(OwedTimes owed)
     {

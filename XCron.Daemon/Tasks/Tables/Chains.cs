@@ -136,8 +136,8 @@ internal sealed class Chains(StateTables tables)
         var skip = RunEnding.Skipped(timeMs, default, 1, nowMs, 0);
         foreach (var follower in tables.Tasks.Find(task)!.Followers.Select(id => tables.Tasks.Find(id)!))
         {
-            if (follower.IsWatched && FollowerRules.Takes(follower, timeMs) && new TaskAccount(follower).At(timeMs)
-                is { Latest: null, Debt: null, Standing: not Standing.Dismissed })
+            if (follower.IsWatched && FollowerRules.Takes(follower, timeMs)
+                && new TaskAccount(follower).At(timeMs).IsUnheard)
                 Owe(follower, skip);
         }
     }
