@@ -6,15 +6,15 @@ using XCron.Proto.Tasks;
 namespace XCron.Daemon.Tasks.Commands;
 
 /// <summary>
-/// Only its name keeps a repeated create with if_past from running a task twice. Low memory or a shorter retention can
-/// remove that name early, so the state remembers up to which time names may be missing.
+/// A repeated create with if_past finds its task by name, and so does not run it twice. Low memory or a shorter
+/// retention can remove the task early. So the state remembers the latest time for which a named task was removed.
 /// </summary>
 internal static class SweptTimes
 {
     /// <summary>Only a create with if_past is this late.</summary>
     private const long LateMs = 6000;
 
-    /// <summary>The new <see cref="ITaskLookup.SweptDueMs"/>. It comes back from a clock that was ahead.</summary>
+    /// <summary>The new <see cref="ITaskLookup.SweptDueMs"/>. It is capped at now, in case a clock was ahead.</summary>
     public static long After(ITaskLookup state, TaskRecord swept, long nowMs) =>
         state.Version.Has(Rule.ManualTasks) && IsNamedOneShot(swept.Definition) && swept.LastRun is { } run
             ? Math.Min(nowMs, Math.Max(state.SweptDueMs, run.ScheduledMs))

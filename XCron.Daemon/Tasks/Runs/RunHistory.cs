@@ -116,7 +116,7 @@ internal sealed class RunHistory : IEquatable<RunHistory>
         return runs;
     }
 
-    /// <summary>The newest run that succeeded or failed, if it failed. Not dismissed runs, or own bodies.</summary>
+    /// <summary>The newest result, if it is a failure. Skips dismissed runs and those with their own body.</summary>
     public FinishedRun? FailureAtEnd()
     {
         var run = Last;
