@@ -72,6 +72,9 @@ public enum RejectReason : byte
     /// This ends when space is freed.
     /// </summary>
     DiskFull = 5,
+
+    /// <summary>The proposal was bound to a term in which this node does not lead, or no longer leads.</summary>
+    TermEnded = 6,
 }
 
 /// <summary>Which proposals are accepted when disk space is low or the node is overloaded.</summary>

@@ -103,6 +103,8 @@ public sealed class RaftNode : IAsyncDisposable
         return node;
     }
 
+    // The type of the second argument tells these overloads apart, and "default" still selects the first.
+#pragma warning disable RS0026, RS0027
     /// <summary>
     /// Proposes a command. You can call this on any node. It completes when the state machine of this node has applied
     /// the command, so the caller can then read its own write here. The command is applied at most once, even if the
@@ -113,17 +115,23 @@ public sealed class RaftNode : IAsyncDisposable
     /// ownership, so the bytes must not be changed.</param>
     /// <param name="urgency">Whether to accept the command even if disk space is low or the node is overloaded.</param>
     public ValueTask<ProposeOutcome> ProposeAsync(
-        ReadOnlyMemory<byte> command, ProposalUrgency urgency = ProposalUrgency.Ordinary)
-    {
-        if (_node.Loop.Waiting >= _options.MaxWaitingProposals && urgency < ProposalUrgency.Vital)
-            return Rejected(RejectReason.Overloaded);
+        ReadOnlyMemory<byte> command, ProposalUrgency urgency = ProposalUrgency.Ordinary) =>
+        Propose(command, urgency, term: null);
 
-        var proposal = _node.Proposals.Rent();
-        proposal.Begin(command, _node.Clock.NowMs, urgency);
-        if (!_node.Loop.TryPostFromOutside(proposal))
-            proposal.Complete(new ProposeOutcome.Rejected(RefusedAtTheDoor));
-        return proposal.Outcome;
-    }
+    /// <summary>
+    /// Proposes a command that enters the log only while this node leads in <paramref name="term"/>. Use this for
+    /// decisions that only a leader may make. The command is never sent to another leader. If it is already in the log
+    /// when the term ends, the next leader can still commit it, before any command of its own term. Otherwise it is
+    /// rejected with <see cref="RejectReason.TermEnded"/>. In all other respects, this is an ordinary proposal.
+    /// </summary>
+    /// <param name="command">The command, with at most <see cref="RaftOptions.MaxEntryBytes"/>. The log takes
+    /// ownership, so the bytes must not be changed.</param>
+    /// <param name="term">The term in which this node became the leader (<see cref="Leadership"/>).</param>
+    /// <param name="urgency">Whether to accept the command even if disk space is low or the node is overloaded.</param>
+    public ValueTask<ProposeOutcome> ProposeAsync(
+        ReadOnlyMemory<byte> command, Term term, ProposalUrgency urgency = ProposalUrgency.Ordinary) =>
+        Propose(command, urgency, term);
+#pragma warning restore RS0026, RS0027
 
     /// <summary>Proposes a command with <see cref="ProposalUrgency.Ordinary"/>.</summary>
     /// <inheritdoc cref="ProposeAsync(ReadOnlyMemory{byte}, ProposalUrgency)" path="/param[@name='command']"/>
@@ -324,6 +332,18 @@ public sealed class RaftNode : IAsyncDisposable
     {
         if (member.Suffrage == Suffrage.Leaving)
             throw new ArgumentException($"{member.Id} is leaving, which only the change itself says.", nameof(member));
+    }
+
+    private ValueTask<ProposeOutcome> Propose(ReadOnlyMemory<byte> command, ProposalUrgency urgency, Term? term)
+    {
+        if (_node.Loop.Waiting >= _options.MaxWaitingProposals && urgency < ProposalUrgency.Vital)
+            return Rejected(RejectReason.Overloaded);
+
+        var proposal = _node.Proposals.Rent();
+        proposal.Begin(command, _node.Clock.NowMs, urgency, term);
+        if (!_node.Loop.TryPostFromOutside(proposal))
+            proposal.Complete(new ProposeOutcome.Rejected(RefusedAtTheDoor));
+        return proposal.Outcome;
     }
 
     private async Task<ChangeOutcome> ChangeAsync(

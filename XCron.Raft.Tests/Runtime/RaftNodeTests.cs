@@ -143,6 +143,20 @@ internal sealed class RaftNodeTests
         Assert.That(outcome, Is.EqualTo(new ProposeOutcome.Rejected(RejectReason.TooLarge)));
     }
 
+    [Test]
+    public async Task A_proposal_is_bound_by_a_term_and_not_by_a_default_urgency()
+    {
+        using var directory = Open();
+        await using var node = await StartAsync(directory, new ListMachine());
+        var term = node.Leadership.Term;
+
+        Assert.That(await node.ProposeAsync(new byte[1], default), Is.InstanceOf<ProposeOutcome.Applied>());
+        Assert.That(await node.ProposeAsync(new byte[1], term), Has.Property("Term").EqualTo(term));
+        Assert.That(
+            await node.ProposeAsync(new byte[1], new Term(term.Value - 1), ProposalUrgency.Vital),
+            Is.EqualTo(new ProposeOutcome.Rejected(RejectReason.TermEnded)));
+    }
+
     private static void Flip(FileInfo file)
     {
         var bytes = File.ReadAllBytes(file.FullName);

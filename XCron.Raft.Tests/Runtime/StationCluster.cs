@@ -79,12 +79,12 @@ internal sealed class StationCluster
 
     /// <returns>Tells the outcome; null while there is none.</returns>
     public Func<ProposeOutcome?> Propose(
-        SimulatedNode node, int bytes = 64, ProposalUrgency urgency = ProposalUrgency.Ordinary)
+        SimulatedNode node, int bytes = 64, ProposalUrgency urgency = ProposalUrgency.Ordinary, Term? term = null)
     {
         var payload = new byte[Math.Max(bytes, KeyValueCommand.Bytes)];
         BinaryPrimitives.WriteInt64LittleEndian(payload, ++_lastCommand);
         var proposal = node.Process!.Proposals.Rent();
-        proposal.Begin(payload, node.Process.Clock.NowMs, urgency);
+        proposal.Begin(payload, node.Process.Clock.NowMs, urgency, term);
         Assert.That(node.Process.Loop.TryPost(proposal));
         var asked = proposal.Outcome;
         ProposeOutcome? told = null;

@@ -4,7 +4,7 @@ namespace XCron.Raft.Tests.Simulation;
 
 /// <summary>
 /// Holds every outcome of a proposal against what happened: applied means kept for ever and seen by every later read,
-/// rejected means never applied, and nothing is applied twice.
+/// rejected means never applied, and nothing is applied twice. A bound proposal is applied only with its own term.
 /// </summary>
 internal sealed class ClientOracle(Random random)
 {
@@ -12,6 +12,7 @@ internal sealed class ClientOracle(Random random)
     private readonly HashSet<long> _acknowledged = [];
     private readonly HashSet<long> _rejected = [];
     private readonly HashSet<long> _unknown = [];
+    private readonly Dictionary<long, Term> _bound = [];
     private LogIndex _acknowledgedUpTo;
     private long _lastId;
 
@@ -25,17 +26,27 @@ internal sealed class ClientOracle(Random random)
     /// <summary>Told of every outcome, of proposals whose clients gave up too.</summary>
     public Action<Asked, ProposeOutcome> Ended { get; init; } = static (_, _) => { };
 
-    public Asked Propose(SimulatedNode node, NodeAssembly process, Func<long, KeyValueCommand> commandOf)
+    public Asked Propose(
+        SimulatedNode node, NodeAssembly process, Func<long, KeyValueCommand> commandOf, Term? term = null)
     {
         var command = commandOf(++_lastId);
+        if (term is { } bound)
+            _bound.Add(command.Id, bound);
         var proposal = process.Proposals.Rent();
-        proposal.Begin(command.Encode(padding: random.Next(60)), process.Clock.NowMs);
+        proposal.Begin(command.Encode(padding: random.Next(60)), process.Clock.NowMs, term: term);
         Assert.That(process.Loop.TryPost(proposal), "the loop takes proposals");
         var core = process.Loop.Core;
         var led = core.Leader == NodeId.None ? default : core.Term;
-        var asked = new Asked(command, node, node.Lives, led, proposal.Outcome);
+        var asked = new Asked(command, node, node.Lives, led, proposal.Outcome) { Bound = term };
         _asked.Add(asked);
         return asked;
+    }
+
+    /// <summary>Any node has applied a command, whatever its client has heard.</summary>
+    public void Applied(LogEntry entry)
+    {
+        if (_bound.TryGetValue(KeyValueCommand.Decode(entry.Payload.Span).Id, out var term) && term != entry.Term)
+            Assert.Fail($"entry {entry.Index} was bound to term {term} and has term {entry.Term}");
     }
 
     /// <summary>Collects what has ended since the last call.</summary>
@@ -104,6 +115,9 @@ internal sealed class ClientOracle(Random random)
 
         /// <summary>The term whose leader was known when it was asked; 0: there was none.</summary>
         public Term Led => led;
+
+        /// <summary>The term to which it is bound, or null.</summary>
+        public Term? Bound { get; init; }
 
         public ProposeOutcome? Outcome { get; set; }
 

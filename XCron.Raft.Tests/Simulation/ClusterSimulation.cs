@@ -109,7 +109,11 @@ internal sealed class ClusterSimulation : INodeWatch, IMessageWatch
             Assert.Fail(trouble);
     }
 
-    void INodeWatch.Applied(SimulatedNode node, LogIndex index, ulong hash) => _invariants.Applied(node, index, hash);
+    void INodeWatch.Applied(SimulatedNode node, LogEntry entry, ulong hash)
+    {
+        _invariants.Applied(node, entry.Index, hash);
+        _oracle.Applied(entry);
+    }
 
     void INodeWatch.ReadsFromDisk(SimulatedNode node) => Coverage.Reached(RareEvent.EntriesReadFromDisk);
 

@@ -20,8 +20,8 @@ internal sealed class KeyValueMachine : IStateMachine
     /// <summary>Whether no command was applied twice.</summary>
     public bool HasNoDoubles => _held.Count == _commands.Count;
 
-    /// <summary>Told of every command in order: its index and the hash after it.</summary>
-    public Action<LogIndex, ulong> Applied { get; init; } = static (_, _) => { };
+    /// <summary>Told of every command in order: its entry and the hash after it.</summary>
+    public Action<LogEntry, ulong> OnApplied { get; init; } = static (_, _) => { };
 
     /// <summary>0 where nothing was written.</summary>
     public long this[int key] => _registers.GetValueOrDefault(key);
@@ -41,7 +41,7 @@ internal sealed class KeyValueMachine : IStateMachine
             if (holds)
                 _registers[command.Key] = command.Value;
             Remember(holds ? command.Id : -command.Id);
-            Applied(batch[i].Index, Hash);
+            OnApplied(batch[i], Hash);
             results[i] = new ApplyResult(holds ? command.Id : -command.Id);
         }
     }

@@ -5,7 +5,7 @@ namespace XCron.Raft.Tests.Simulation;
 /// <summary>For tests that turn simulated nodes by hand and look for themselves.</summary>
 internal sealed class NobodyWatches : INodeWatch, IMessageWatch
 {
-    public void Applied(SimulatedNode node, LogIndex index, ulong hash)
+    public void Applied(SimulatedNode node, LogEntry entry, ulong hash)
     {
     }
 

@@ -17,7 +17,13 @@ internal sealed class OutcomeCoverage(Coverage coverage)
             case ProposeOutcome.Rejected { Reason: RejectReason.DiskFull }:
                 _full.Add(node.Id);
                 break;
+            case ProposeOutcome.Rejected { Reason: RejectReason.TermEnded }:
+                Assert.That(asked.Bound, Is.Not.Null, "only a bound proposal ends with its term");
+                coverage.Reached(RareEvent.BoundProposalRejected);
+                break;
             case ProposeOutcome.Applied applied:
+                if (node.Process?.Loop.Core.Term > asked.Bound)
+                    coverage.Reached(RareEvent.BoundProposalOutlivedTerm);
                 if (node.Process?.Loop.Core.Role.Kind == RaftRole.Follower)
                     coverage.Reached(RareEvent.ProposedAtFollower);
                 if (asked.Led != default && applied.Term > asked.Led)

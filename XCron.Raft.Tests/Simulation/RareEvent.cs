@@ -34,6 +34,8 @@ internal enum RareEvent
     RemovedNodeLearnedIt,
     ProposedAtFollower,
     ProposalOutlivedLeader,
+    BoundProposalOutlivedTerm,
+    BoundProposalRejected,
     LeaderLostWithoutDoubt,
     TransferDone,
     TransferFailed,

@@ -54,7 +54,9 @@ internal sealed class SimulatedClients(
     {
         var key = random.Next(plan.Keys);
         long? expected = random.Next(3) == 0 ? _lastSeen[key] : null;
-        client.Asked = oracle.Propose(node, process, id => new KeyValueCommand(id, key, id, expected));
+        var known = process.Loop.Leadership.Current;
+        Term? term = known.Role == RaftRole.Leader && random.Next(3) == 0 ? known.Term : null;
+        client.Asked = oracle.Propose(node, process, id => new KeyValueCommand(id, key, id, expected), term);
         Begin(client, new HistoryEvent(
             client.Process,
             HistoryKind.Invoke,

@@ -69,7 +69,7 @@ internal sealed class SimulatedNode(
     {
         Lives++;
         Transport = newTransport(this);
-        Machine = new KeyValueMachine { Applied = (index, hash) => Watch.Applied(this, index, hash) };
+        Machine = new KeyValueMachine { OnApplied = (entry, hash) => Watch.Applied(this, entry, hash) };
         try
         {
             var building = NodeAssembly.BuildAsync(
@@ -215,7 +215,7 @@ internal sealed class SimulatedNode(
 /// <summary>Who is told of what happens in a simulated process.</summary>
 internal interface INodeWatch
 {
-    void Applied(SimulatedNode node, LogIndex index, ulong hash);
+    void Applied(SimulatedNode node, LogEntry entry, ulong hash);
 
     /// <summary>Entries that memory no longer holds are read for a peer.</summary>
     void ReadsFromDisk(SimulatedNode node);

@@ -59,7 +59,7 @@ internal abstract record Effect
     /// <summary>Read entries that are no longer in memory from disk, then call OnEntriesLoaded.</summary>
     public sealed record LoadEntries(NodeId Peer, LogIndex From, int MaxBytes) : Effect;
 
-    /// <summary>This proposal of this node is not in any log and never will be.</summary>
+    /// <summary>This proposal of this node is not committed and never will be.</summary>
     public sealed record ProposalRefused(long Number, RejectReason Reason) : Effect;
 
     /// <summary>Role, term or leader changed.</summary>

@@ -203,7 +203,11 @@ internal sealed class Leader : Role
         _handover.Look(nowMs);
     }
 
-    public override void End() => _reads.End();
+    public override void End()
+    {
+        _reads.End();
+        _core.Proposals.LeadershipEnded();
+    }
 
     /// <summary>
     /// The first entry that a peer will need after the snapshot that it is loading. If the log were cut there, the peer

@@ -5,12 +5,16 @@ internal readonly record struct Proposed(long Number, ProposalUrgency Urgency, R
 {
     /// <summary>When its caller stops waiting, by the clock of its own node. 0 for never.</summary>
     public long DeadlineMs { get; init; }
+
+    /// <summary>Whether only the current leadership of its own node may append it.</summary>
+    public bool IsBound { get; init; }
 }
 
 /// <summary>
 /// The proposals of this node that are not committed yet. They are sent to the leader in the order of their numbers. If
 /// the leader changes, they are sent again to the next one. A leader accepts each number only once. So proposals
-/// survive a change of the leader and are applied at most once.
+/// survive a change of the leader and are applied at most once. A proposal that is bound to a term is never sent. It
+/// leaves a gap in the numbers, like one that was withdrawn.
 /// </summary>
 internal sealed class ProposalForwarding(RaftCore core, long process)
 {
@@ -40,17 +44,23 @@ internal sealed class ProposalForwarding(RaftCore core, long process)
     // Refusals by the leader of this term that are not final yet.
     private readonly List<Effect.ProposalRefused> _refused = [];
 
+    // Bound proposals that this node appended in a term in which it no longer leads. A successor may still commit them.
+    private readonly Queue<(long Number, Term Term)> _inDoubt = new();
+
     /// <summary>The id of this process in its proposals.</summary>
     public long Process => process;
 
     /// <summary>
     /// Adds a proposal. It ends as a committed entry with this number, or with a <see cref="Effect.ProposalRefused"/>.
+    /// With a <c>term</c>, it is appended only while this node leads in that term.
     /// </summary>
     /// <returns>The reason why it is rejected, or null.</returns>
     public RejectReason? Add(
-        ReadOnlyMemory<byte> payload, ProposalUrgency urgency, out long number, long deadlineMs = 0)
+        ReadOnlyMemory<byte> payload, ProposalUrgency urgency, out long number, long deadlineMs = 0, Term? term = null)
     {
         number = 0;
+        if (term is not null && (term != core.Term || core.Role is not Leader))
+            return RejectReason.TermEnded;
         if (payload.Length > core.Options.MaxEntryBytes)
             return RejectReason.TooLarge;
 
@@ -63,7 +73,7 @@ internal sealed class ProposalForwarding(RaftCore core, long process)
             return RejectReason.Overloaded;
 
         number = ++_last;
-        _open.Add(number, new Proposed(number, urgency, payload) { DeadlineMs = deadlineMs });
+        _open.Add(number, new Proposed(number, urgency, payload) { DeadlineMs = deadlineMs, IsBound = term is not null });
         _bytes += ReplicaLog.CostOf(payload);
         return null;
     }
@@ -73,9 +83,23 @@ internal sealed class ProposalForwarding(RaftCore core, long process)
     /// </summary>
     public bool Withdraw(long number) => Remove(number) && number > _everSent;
 
+    /// <summary>This node no longer leads, so its bound proposals must not enter a log from now on.</summary>
+    public void LeadershipEnded()
+    {
+        foreach (var number in _open.Where(static open => open.Value.IsBound).Select(static open => open.Key).Order())
+        {
+            Remove(number);
+            if (number > _everSent)
+                core.Outbox.Add(new Effect.ProposalRefused(number, RejectReason.TermEnded));
+            else
+                _inDoubt.Enqueue((number, _term));
+        }
+    }
+
     /// <summary>Sends the leader all proposals that it does not have yet.</summary>
     public void Forward()
     {
+        EndDoubts();
         if (core.Leader == NodeId.None)
             return;
 
@@ -145,6 +169,20 @@ internal sealed class ProposalForwarding(RaftCore core, long process)
     }
 
     private bool IsTermCommitted => core.Log.View.TermAt(core.Log.Commit) == core.Term;
+
+    /// <summary>
+    /// Terms never fall along a log. So when an entry of a later term is committed, no further entry of the proposal's
+    /// term will be. A settled proposal may be among the committed entries, and the applier finds that out.
+    /// </summary>
+    private void EndDoubts()
+    {
+        while (_inDoubt.TryPeek(out var oldest) && oldest.Term < core.Log.View.TermAt(core.Log.Commit))
+        {
+            _inDoubt.Dequeue();
+            if (oldest.Number > _settled)
+                core.Outbox.Add(new Effect.ProposalRefused(oldest.Number, RejectReason.TermEnded));
+        }
+    }
 
     private void Reject(Effect.ProposalRefused refusal)
     {

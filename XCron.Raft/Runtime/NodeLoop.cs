@@ -253,7 +253,8 @@ internal sealed class NodeLoop : Station<NodeInput>
         }
 
         var deadlineMs = proposal.StartMs + _requestTimeoutMs;
-        if (_core.Proposals.Add(proposal.Payload, proposal.Urgency, out var number, deadlineMs) is { } reason)
+        var why = _core.Proposals.Add(proposal.Payload, proposal.Urgency, out var number, deadlineMs, proposal.Term);
+        if (why is { } reason)
         {
             Reject(proposal, reason);
             return;

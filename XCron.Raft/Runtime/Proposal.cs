@@ -26,13 +26,17 @@ internal sealed class Proposal : NodeInput, IValueTaskSource<ProposeOutcome>
 
     public ProposalUrgency Urgency { get; private set; }
 
+    /// <summary>The term to which it is bound, or null.</summary>
+    public Term? Term { get; private set; }
+
     /// <summary>Valid when the core has accepted the proposal.</summary>
     public long Number { get; set; }
 
     public ValueTask<ProposeOutcome> Outcome => new(this, _completion.Version);
 
-    public void Begin(ReadOnlyMemory<byte> payload, long nowMs, ProposalUrgency urgency = default)
+    public void Begin(ReadOnlyMemory<byte> payload, long nowMs, ProposalUrgency urgency = default, Term? term = null)
     {
+        Term = term;
         Payload = payload;
         Urgency = urgency;
         StartMs = nowMs;
@@ -92,6 +96,7 @@ internal sealed class AwaitedOutcomes(NodeId self)
 {
     public static readonly ProposeOutcome UnknownOutcome = new ProposeOutcome.Unknown();
     private static readonly ProposeOutcome PassedOver = new ProposeOutcome.Rejected(RejectReason.Overloaded);
+    private static readonly ProposeOutcome TermEnded = new ProposeOutcome.Rejected(RejectReason.TermEnded);
 
     private readonly Lock _gate = new();
     private readonly Dictionary<long, Proposal> _pending = [];
@@ -134,7 +139,7 @@ internal sealed class AwaitedOutcomes(NodeId self)
                     continue;
                 }
 
-                EndBefore(entry.Proposal.Number, PassedOver);
+                EndBefore(entry.Proposal.Number, static skipped => skipped.Term is null ? PassedOver : TermEnded);
                 taken.Add(_pending.Remove(entry.Proposal.Number, out var proposal) ? proposal : null);
             }
         }
@@ -170,16 +175,16 @@ internal sealed class AwaitedOutcomes(NodeId self)
         lock (_gate)
         {
             if (newest.Process == Process)
-                EndBefore(newest.Number + 1, UnknownOutcome);
+                EndBefore(newest.Number + 1, static _ => UnknownOutcome);
         }
     }
 
-    private void EndBefore(long number, ProposeOutcome outcome)
+    private void EndBefore(long number, Func<Proposal, ProposeOutcome> outcomeOf)
     {
         for (; _oldest < number && _pending.Count > 0; _oldest++)
         {
             if (_pending.Remove(_oldest, out var proposal))
-                proposal.Complete(outcome);
+                proposal.Complete(outcomeOf(proposal));
         }
 
         _oldest = Math.Max(_oldest, number);
