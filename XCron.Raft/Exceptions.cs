@@ -105,3 +105,18 @@ public sealed class ClusterSupersededException : Exception
     {
     }
 }
+
+/// <summary>
+/// An <see cref="IPersistentStateMachine"/> has applied commands that are not in this node's log, so the node does not
+/// run. The state is left unchanged. Do not retry; delete the state, or use the directory that belongs to it.
+/// </summary>
+public sealed class StateMismatchException : Exception
+{
+    internal StateMismatchException(LogIndex applied, string contradiction)
+        : base(
+            $"The state machine has applied the command at index {applied}, but {contradiction}. So its state belongs "
+            + "to another log: the node's directory was emptied, replaced or recovered. Put that directory back, or "
+            + "move the state away and start with an empty one. The node then rebuilds the state from its cluster.")
+    {
+    }
+}

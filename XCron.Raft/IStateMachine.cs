@@ -5,6 +5,10 @@ namespace XCron.Raft;
 /// in the order of the log. During the life of a process, each index is applied exactly once. If a method throws, the
 /// node stops, because it must not skip a command.
 /// </summary>
+/// <remarks>
+/// The state must be empty at each start, because the node applies the log again. A state that outlives the process,
+/// for example in a database, must implement <see cref="IPersistentStateMachine"/>.
+/// </remarks>
 public interface IStateMachine
 {
     /// <summary>

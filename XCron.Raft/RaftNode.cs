@@ -2,6 +2,7 @@ using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 using XCron.Raft.Core;
 using XCron.Raft.Runtime;
+using XCron.Raft.Storage;
 
 namespace XCron.Raft;
 
@@ -55,7 +56,7 @@ public sealed class RaftNode : IAsyncDisposable
     /// Dispose it after the node.</param>
     /// <param name="options">Timeouts and limits.</param>
     /// <param name="stateMachine">The state machine. It must be empty, because its content comes from the snapshot and
-    /// the log.</param>
+    /// the log, unless it implements <see cref="IPersistentStateMachine"/>.</param>
     /// <param name="transport">The connections to the other nodes. The node starts and disposes it.</param>
     /// <param name="logger">The log for operators. Null: no logging.</param>
     /// <param name="cancellationToken">Cancels the start.</param>
@@ -64,44 +65,15 @@ public sealed class RaftNode : IAsyncDisposable
     /// <exception cref="LogDamagedException">A file is damaged.</exception>
     /// <exception cref="UnsupportedFormatException">A newer version wrote a file.</exception>
     /// <exception cref="DiskFullException">There is no disk space for the first segment of the log.</exception>
-    public static async Task<RaftNode> StartAsync(
+    /// <exception cref="StateMismatchException">The state machine has applied another log.</exception>
+    public static Task<RaftNode> StartAsync(
         RaftDirectory directory,
         RaftOptions options,
         IStateMachine stateMachine,
         IRaftTransport transport,
         ILogger? logger = null,
-        CancellationToken cancellationToken = default)
-    {
-        ArgumentNullException.ThrowIfNull(directory);
-        ArgumentNullException.ThrowIfNull(options);
-        ArgumentNullException.ThrowIfNull(stateMachine);
-        ArgumentNullException.ThrowIfNull(transport);
-        options.ThrowIfContradictory();
-        var initial = directory.InitialMembership
-            ?? throw new InvalidOperationException(
-                $"{directory.Path} belongs to no cluster yet; call Form or Join first.");
-
-        logger ??= NullLogger.Instance;
-        directory.RequireLog();
-        var background = new BackgroundTasks();
-        var assembly = await NodeAssembly
-            .BuildAsync(
-                directory.Disk,
-                initial,
-                directory.NodeId,
-                options,
-                stateMachine,
-                transport,
-                background.Run,
-                logger,
-                cancellationToken)
-            .ConfigureAwait(false);
-        var node = new RaftNode(assembly, options, background, logger);
-        background.Failed = node.Fail;
-        directory.MarkLogBegun();
-        node.Start();
-        return node;
-    }
+        CancellationToken cancellationToken = default) =>
+        StartNodeAsync(directory, options, stateMachine, transport, logger, ensuresEmptyState: false, cancellationToken);
 
     // The type of the second argument tells these overloads apart, and "default" still selects the first.
 #pragma warning disable RS0026, RS0027
@@ -320,6 +292,54 @@ public sealed class RaftNode : IAsyncDisposable
         }
 
         await StopAsync().ConfigureAwait(false);
+    }
+
+    /// <summary>Like <see cref="StartAsync"/>. For <c>ensuresEmptyState</c>, see <see cref="EmptyState"/>.</summary>
+    internal static async Task<RaftNode> StartNodeAsync(
+        RaftDirectory directory,
+        RaftOptions options,
+        IStateMachine stateMachine,
+        IRaftTransport transport,
+        ILogger? logger,
+        bool ensuresEmptyState,
+        CancellationToken cancellationToken)
+    {
+        ArgumentNullException.ThrowIfNull(directory);
+        ArgumentNullException.ThrowIfNull(options);
+        ArgumentNullException.ThrowIfNull(stateMachine);
+        ArgumentNullException.ThrowIfNull(transport);
+        options.ThrowIfContradictory();
+        var initial = directory.InitialMembership
+            ?? throw new InvalidOperationException(
+                $"{directory.Path} belongs to no cluster yet; call Form or Join first.");
+
+        logger ??= NullLogger.Instance;
+        directory.RequireLog();
+        if (ensuresEmptyState)
+        {
+            var identity = new LogIdentity(initial.ClusterId, directory.NodeId);
+            await EmptyState.EnsureAsync(directory.Disk, identity, stateMachine, logger, cancellationToken)
+                .ConfigureAwait(false);
+        }
+
+        var background = new BackgroundTasks();
+        var assembly = await NodeAssembly
+            .BuildAsync(
+                directory.Disk,
+                initial,
+                directory.NodeId,
+                options,
+                stateMachine,
+                transport,
+                background.Run,
+                logger,
+                cancellationToken)
+            .ConfigureAwait(false);
+        var node = new RaftNode(assembly, options, background, logger);
+        background.Failed = node.Fail;
+        directory.MarkLogBegun();
+        node.Start();
+        return node;
     }
 
     private static ValueTask<ProposeOutcome> Rejected(RejectReason reason)

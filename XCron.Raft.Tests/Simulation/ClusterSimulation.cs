@@ -181,6 +181,11 @@ internal sealed class ClusterSimulation : INodeWatch, IMessageWatch
                 Coverage.Reached(RareEvent.DamageRefusedStart);
                 TakeAway(node);
                 break;
+            case StateMismatchException mismatch:
+                if (!node.IsDiskSuspect)
+                    Assert.Fail($"{node.Id} refuses its own state: {mismatch}");
+                TakeAway(node);
+                break;
             case SimulatedDiskCrash:
                 Coverage.Reached(RareEvent.DiedWithinDiskOperation);
                 break;
@@ -194,6 +199,10 @@ internal sealed class ClusterSimulation : INodeWatch, IMessageWatch
     {
         TellOfExit(node); // another process answers
         _nodeCoverage.Started(node.Process!);
+        if (node.Machine.Applied > node.Process!.Loop.Core.Log.Commit)
+            Coverage.Reached(RareEvent.StateAheadOfCommit);
+        if (node.Database is not null && node.Machine.Restores > 0)
+            Coverage.Reached(RareEvent.StateBehindSnapshot);
         if (node.Promises.BrokenBy(node.Process!.Loop.Core) is not { } forgotten)
         {
             if (node.IsDiskSuspect)

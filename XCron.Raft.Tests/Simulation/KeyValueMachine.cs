@@ -6,11 +6,14 @@ namespace XCron.Raft.Tests.Simulation;
 /// A state machine of registers, with a hash chained over every command applied, so that any difference in content or
 /// order shows. It remembers its commands, for the oracle: a negative id where the condition did not hold.
 /// </summary>
-internal sealed class KeyValueMachine : IStateMachine
+internal class KeyValueMachine : IStateMachine
 {
     private readonly List<long> _commands = [];
     private readonly HashSet<long> _held = [];
     private readonly SortedDictionary<int, long> _registers = [];
+
+    /// <summary>The index of the last command.</summary>
+    public LogIndex Applied { get; private set; }
 
     public ulong Hash { get; private set; }
 
@@ -41,16 +44,24 @@ internal sealed class KeyValueMachine : IStateMachine
             if (holds)
                 _registers[command.Key] = command.Value;
             Remember(holds ? command.Id : -command.Id);
+            Applied = batch[i].Index;
             OnApplied(batch[i], Hash);
             results[i] = new ApplyResult(holds ? command.Id : -command.Id);
         }
     }
 
-    public ISnapshotView Capture() => new View([.. _commands], [.. _registers]);
+    public ISnapshotView Capture() => new View([.. _commands], [.. _registers], Applied);
 
     public ValueTask RestoreAsync(Stream snapshot, CancellationToken cancellationToken)
     {
         Restores++;
+        Load(snapshot);
+        return ValueTask.CompletedTask;
+    }
+
+    /// <summary>If this is interrupted, it leaves a part of the new state with the old index.</summary>
+    public void Load(Stream snapshot)
+    {
         _commands.Clear();
         _held.Clear();
         _registers.Clear();
@@ -71,7 +82,8 @@ internal sealed class KeyValueMachine : IStateMachine
             _registers[(int)key] = value;
         }
 
-        return ValueTask.CompletedTask;
+        snapshot.ReadExactly(numbers[..8]);
+        Applied = new LogIndex(BinaryPrimitives.ReadInt64LittleEndian(numbers));
     }
 
     private static (long First, long Second) Pair(ReadOnlySpan<byte> numbers) =>
@@ -89,7 +101,7 @@ internal sealed class KeyValueMachine : IStateMachine
         Hash = mixed ^ (mixed >> 31);
     }
 
-    private sealed class View(long[] commands, KeyValuePair<int, long>[] registers) : ISnapshotView
+    private sealed class View(long[] commands, KeyValuePair<int, long>[] registers, LogIndex applied) : ISnapshotView
     {
         public ValueTask WriteAsync(Stream destination, CancellationToken cancellationToken)
         {
@@ -103,6 +115,8 @@ internal sealed class KeyValueMachine : IStateMachine
 
             foreach (var (key, value) in registers)
                 Put(destination, key, value);
+            BinaryPrimitives.WriteInt64LittleEndian(number, applied.Value);
+            destination.Write(number);
             return ValueTask.CompletedTask;
         }
 
@@ -117,5 +131,17 @@ internal sealed class KeyValueMachine : IStateMachine
             BinaryPrimitives.WriteInt64LittleEndian(numbers[8..], second);
             destination.Write(numbers);
         }
+    }
+}
+
+/// <summary>The same registers in a database, which its simulated machine keeps for the next process.</summary>
+internal sealed class PersistentKeyValueMachine : KeyValueMachine, IPersistentStateMachine
+{
+    public byte[] Save()
+    {
+        using var content = new MemoryStream();
+        using var view = Capture();
+        Assert.That(view.WriteAsync(content, default).AsTask().IsCompletedSuccessfully);
+        return content.ToArray();
     }
 }

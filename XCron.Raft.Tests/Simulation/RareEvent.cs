@@ -27,6 +27,8 @@ internal enum RareEvent
     SnapshotOverConflictingLog,
     SnapshotResumed,
     StartFromSnapshotAlone,
+    StateAheadOfCommit,
+    StateBehindSnapshot,
     JointCompletedByAnother,
     ConfigurationRolledBack,
     LearnerPromoted,

@@ -16,6 +16,7 @@ internal sealed class SimulatedNode(
     Random random)
 {
     private readonly Queue<Func<Task>> _background = new();
+    private readonly bool _isPersistent = plan.PersistentStates > 0 && random.NextDouble() < plan.PersistentStates;
 
     public NodeId Id => id;
 
@@ -38,6 +39,9 @@ internal sealed class SimulatedNode(
     public NodeAssembly? Process { get; private set; }
 
     public KeyValueMachine Machine { get; private set; } = new();
+
+    /// <summary>The state that a persistent state machine starts with. Null: it is empty.</summary>
+    public byte[]? Database { get; set; }
 
     /// <summary>Turns nothing while set: a process that is stopped by a signal, or starved.</summary>
     public long PausedUntilMs { get; set; }
@@ -69,7 +73,11 @@ internal sealed class SimulatedNode(
     {
         Lives++;
         Transport = newTransport(this);
-        Machine = new KeyValueMachine { OnApplied = (entry, hash) => Watch.Applied(this, entry, hash) };
+        Machine = _isPersistent
+            ? new PersistentKeyValueMachine { OnApplied = Tell }
+            : new KeyValueMachine { OnApplied = Tell };
+        if (Database is not null)
+            Machine.Load(new MemoryStream(Database));
         try
         {
             var building = NodeAssembly.BuildAsync(
@@ -85,18 +93,23 @@ internal sealed class SimulatedNode(
             Crash();
             return death;
         }
-        catch (IOException refusal)
+        catch (Exception refusal) when (refusal is IOException or StateMismatchException)
         {
             Kill();
             return refusal;
         }
+
+        void Tell(LogEntry entry, ulong hash) => Watch.Applied(this, entry, hash);
     }
 
     /// <summary>The process is gone and, with the power, what was not synced.</summary>
     public void Crash()
     {
+        var synced = Database;
         End();
         Disk.Crash(random);
+        if (_isPersistent)
+            Database = random.Next(6) switch { 0 => null, 1 or 2 => synced, _ => Database };
     }
 
     /// <summary>The process is gone, and the machine goes on, if it can.</summary>
@@ -171,6 +184,8 @@ internal sealed class SimulatedNode(
     private void End()
     {
         Remember();
+        if (Machine is PersistentKeyValueMachine persistent)
+            Database = persistent.Save();
         Process = null;
         Transport?.Die();
         _background.Clear();

@@ -50,6 +50,9 @@ internal sealed record SimulationPlan
 
     public int MaxUncommittedBytes { get; init; } = 1 << 20;
 
+    /// <summary>How many of the machines keep their state when the process ends, as a share.</summary>
+    public double PersistentStates { get; init; }
+
     public NetworkPlan Network { get; init; } = new();
 
     public ProcessPlan Process { get; init; } = new();
@@ -81,12 +84,13 @@ internal sealed record SimulationPlan
             Process = ProcessPlan.Draw(dice),
             Disk = DiskPlan.Draw(dice),
         };
-        return dice.Any(0, 1, 2, 3, 4, 5, 6, 7, 8, 9) switch
+        plan = dice.Any(0, 1, 2, 3, 4, 5, 6, 7, 8, 9) switch
         {
             0 => SimulationThemes.Figure8(plan, dice),
             1 => SimulationThemes.DeposedLeaders(plan, dice),
             _ => plan,
         };
+        return plan with { PersistentStates = dice.Any(0, 0, 0, 50, 100) / 100.0 };
     }
 
     /// <summary>The chances of a plan; the same seed draws the same.</summary>

@@ -12,6 +12,12 @@ internal sealed record CoreOptions
 
     public long HeartbeatIntervalMs { get; init; } = 100;
 
+    /// <summary>
+    /// Whether a committed entry waits for this node's own disk before it is applied. A state that outlives the process
+    /// is then never ahead of the log.
+    /// </summary>
+    public bool AppliesOnlyDurable { get; init; }
+
     /// <summary>Payload bytes in one append. A larger entry is sent alone.</summary>
     public int MaxAppendBytes { get; init; } = 1 << 20;
 

@@ -51,6 +51,9 @@ internal sealed class ReplicaLog
 
     public LogIndex Applied { get; private set; }
 
+    /// <summary>The last entry that may be applied now.</summary>
+    public LogIndex Applicable => _options.AppliesOnlyDurable ? LogIndex.Min(Commit, Durable) : Commit;
+
     /// <summary>
     /// Bytes of entries that are not yet both on disk and applied on this node. They must stay in memory, regardless of
     /// the size of the cache.
@@ -218,10 +221,10 @@ internal sealed class ReplicaLog
     public Effect.Apply? TakeApply()
     {
         var room = _options.MaxUnappliedEntries - (int)(_handedOut - Applied);
-        if (_handedOut >= Commit || room <= 0)
+        if (_handedOut >= Applicable || room <= 0)
             return null;
 
-        var entries = _view.Slice(_handedOut.Next, Commit, room, _options.MaxApplyBytes);
+        var entries = _view.Slice(_handedOut.Next, Applicable, room, _options.MaxApplyBytes);
         _handedOut = entries[^1].Index;
         return new Effect.Apply(entries);
     }

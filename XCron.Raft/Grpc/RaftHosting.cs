@@ -16,7 +16,7 @@ public static class RaftHosting
     /// application stops. A leader hands over before it stops.
     /// </summary>
     /// <typeparam name="TStateMachine">The state machine. Created once, with the services of the
-    /// application.</typeparam>
+    /// application. It must be empty at each start, or implement <see cref="IPersistentStateMachine"/>.</typeparam>
     /// <param name="services">The services of the application.</param>
     /// <param name="directory">Formed or joined (<see cref="RaftDirectory.Form"/>, <see cref="RaftDirectory.Join"/>).
     /// The caller must dispose it after the application.</param>
@@ -57,9 +57,9 @@ public static class RaftHosting
 #pragma warning disable RS0030
     private static RaftNode Start(
         IServiceProvider provider, RaftDirectory directory, RaftOptions? options, IStateMachine stateMachine) =>
-        Task.Run(() => RaftNode.StartAsync(
+        Task.Run(() => RaftNode.StartNodeAsync(
             directory, options ?? new(), stateMachine, provider.GetRequiredService<GrpcRaftTransport>(),
-            LoggerOf(provider))).GetAwaiter().GetResult();
+            LoggerOf(provider), ensuresEmptyState: true, CancellationToken.None)).GetAwaiter().GetResult();
 #pragma warning restore RS0030
 
     private static ILogger LoggerOf(IServiceProvider provider) =>

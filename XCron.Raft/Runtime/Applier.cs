@@ -13,6 +13,7 @@ internal sealed class Applier : Station<ApplierJob>
     private const int MaxSnapshotRequests = 1 << 15;
 
     private readonly IStateMachine _stateMachine;
+    private readonly IPersistentStateMachine? _persistent;
     private readonly AwaitedOutcomes _outcomes;
     private readonly SnapshotTrigger _snapshots;
     private readonly Func<NodeInput, bool> _tell;
@@ -28,6 +29,10 @@ internal sealed class Applier : Station<ApplierJob>
     private SnapshotMark? _restoringMark;
     private LogIndex _applied;
     private Term _appliedTerm;
+
+    // The last command that the state had before the applier began. Commands up to it are skipped. It does not count
+    // as committed: a wrong state must not be able to commit entries.
+    private LogIndex _kept;
 
     public Applier(
         IStateMachine stateMachine,
@@ -45,6 +50,8 @@ internal sealed class Applier : Station<ApplierJob>
         _tell = tell;
         _applied = start?.Index ?? LogIndex.Zero;
         _appliedTerm = start?.Term ?? default;
+        _persistent = stateMachine as IPersistentStateMachine;
+        _snapshots.NotBefore = _kept = _persistent?.Applied ?? LogIndex.Zero;
     }
 
     /// <summary>Requests a snapshot. False if the applier has ended or is overloaded.</summary>
@@ -53,6 +60,14 @@ internal sealed class Applier : Station<ApplierJob>
 
     /// <summary>Applies committed entries while the log is being read, before the thread is started.</summary>
     public void Replay(LogEntry[] entries) => Apply(entries);
+
+    /// <summary>Call this when the log has been read.</summary>
+    /// <exception cref="StateMismatchException">The state has commands after the last entry.</exception>
+    public void RequireStateWithin(LogIndex last)
+    {
+        if (_kept > last)
+            throw new StateMismatchException(_kept, $"the log of this node ends at index {last}");
+    }
 
     protected override void Work(List<ApplierJob> batch)
     {
@@ -124,8 +139,10 @@ internal sealed class Applier : Station<ApplierJob>
         for (var i = skip; i < entries.Length; i++)
         {
             _snapshots.Count(entries[i]);
-            if (entries[i].Kind == EntryKind.Command)
+            if (entries[i].Kind == EntryKind.Command && entries[i].Index > _kept)
                 _commands.Add(entries[i]);
+            else if (entries[i].Kind != EntryKind.Command && entries[i].Index == _kept)
+                throw new StateMismatchException(_kept, "that entry of this node's log is not a command");
         }
 
         ApplyCommands();
@@ -145,6 +162,13 @@ internal sealed class Applier : Station<ApplierJob>
         var results = _results.AsSpan(0, commands.Length);
         results.Clear();
         _stateMachine.Apply(commands, results);
+        if (_persistent?.Applied is { } stored && stored != commands[^1].Index)
+        {
+            throw new InvalidOperationException(
+                $"{nameof(IPersistentStateMachine.Applied)} of the state machine is {stored} after a batch that ends "
+                + $"at index {commands[^1].Index}. Apply must store the index of the last command of each batch.");
+        }
+
         RaftMetrics.ApplyBatch.Record(commands.Length);
 
         _outcomes.Take(commands, _proposals);
@@ -203,6 +227,7 @@ internal sealed class Applier : Station<ApplierJob>
 
         _applied = mark.Index;
         _appliedTerm = mark.Term;
+        _snapshots.NotBefore = _kept = LogIndex.Zero;
         _snapshots.Restored(mark);
         _outcomes.Restored(mark);
         CompleteReaders();

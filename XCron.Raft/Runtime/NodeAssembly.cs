@@ -77,11 +77,12 @@ internal sealed class NodeAssembly : IRaftTransportHost
             node.Report,
             snapshot);
         keeper.TellApplier = applier.TryPost;
-        var log = OpenLog(disk, identity, options, snapshot, applier.Replay, store.Damaged);
+        var log = OpenLog(disk, identity, options, snapshot, applier, store.Damaged);
         foreach (var damage in store.Damaged)
             RaftTrace.SnapshotDamaged(logger, damage.File, damage.Offset, damage.What);
         var recovered = node.Recover(log, initial, snapshot, trigger.Proposals);
-        var core = new RaftCore(CoreOptionsOf(self, options), recovered, new Random(options.Seed), node.Clock.NowMs);
+        var coreOptions = CoreOptionsOf(self, options, stateMachine);
+        var core = new RaftCore(coreOptions, recovered, new Random(options.Seed), node.Clock.NowMs);
         outcomes.Process = core.Proposals.Process;
         node.Parts = new NodeParts
         {
@@ -140,14 +141,11 @@ internal sealed class NodeAssembly : IRaftTransportHost
             return new RecoveredState(hardState, null, [first], first.Index);
         }
 
-        var lastIndex = recovery.Entries.Count > 0
-            ? recovery.Entries[^1].Index
-            : recovery.Applied;
         RaftTrace.Recovered(
             _logger,
             recovery.HardState.Term.Value,
             snapshot?.Index.Value ?? 0,
-            lastIndex.Value,
+            log.LastIndex.Value,
             recovery.Commit.Value);
         return new RecoveredState(BeginProcess(log, recovery, proposals), snapshot, recovery.Entries, recovery.Commit)
         {
@@ -173,9 +171,10 @@ internal sealed class NodeAssembly : IRaftTransportHost
         return hardState;
     }
 
-    private static CoreOptions CoreOptionsOf(NodeId self, RaftOptions options) => new()
+    private static CoreOptions CoreOptionsOf(NodeId self, RaftOptions options, IStateMachine stateMachine) => new()
     {
         Self = self,
+        AppliesOnlyDurable = stateMachine is IPersistentStateMachine,
         ElectionTimeoutMs = (long)options.ElectionTimeout.TotalMilliseconds,
         HeartbeatIntervalMs = (long)options.HeartbeatInterval.TotalMilliseconds,
         MaxUncommittedBytes = options.MaxUncommittedBytes,
@@ -195,7 +194,12 @@ internal sealed class NodeAssembly : IRaftTransportHost
         {
             try
             {
-                await RestoreAsync(store, stateMachine, newest, cancellationToken).ConfigureAwait(false);
+                // A damaged snapshot may have been restored in part, and then the state's index means nothing.
+                if (stateMachine is IPersistentStateMachine kept && kept.Applied >= newest.Index
+                    && store.Damaged.Count == 0)
+                    store.Verify(newest);
+                else
+                    await RestoreAsync(store, stateMachine, newest, cancellationToken).ConfigureAwait(false);
                 return newest;
             }
             catch (LogDamagedException damage)
@@ -214,13 +218,21 @@ internal sealed class NodeAssembly : IRaftTransportHost
         LogIdentity identity,
         RaftOptions options,
         SnapshotMark? snapshot,
-        Action<LogEntry[]> apply,
+        Applier applier,
         IReadOnlyList<LogDamagedException> damagedSnapshots)
     {
+        WriteAheadLog? log = null;
         try
         {
-            return WriteAheadLog.Open(
-                disk, identity, new LogOptions { SegmentBytes = options.SegmentBytes }, snapshot, apply);
+            log = WriteAheadLog.Open(
+                disk, identity, new LogOptions { SegmentBytes = options.SegmentBytes }, snapshot, applier.Replay);
+            applier.RequireStateWithin(log.LastIndex);
+            return log;
+        }
+        catch (StateMismatchException)
+        {
+            log?.Dispose();
+            throw;
         }
         catch (LogDamagedException) when (damagedSnapshots.Count > 0)
         {
@@ -242,6 +254,12 @@ internal sealed class NodeAssembly : IRaftTransportHost
         var file = store.OpenRead(mark);
         await using (file.ConfigureAwait(false))
             await stateMachine.RestoreAsync(file, cancellationToken).ConfigureAwait(false);
+        if (stateMachine is IPersistentStateMachine restored && restored.Applied > mark.Index)
+        {
+            throw new InvalidOperationException(
+                $"{nameof(restored.Applied)} of the state machine is {restored.Applied} after it has restored the "
+                + $"snapshot at index {mark.Index}. RestoreAsync must restore that index too.");
+        }
     }
 }
 

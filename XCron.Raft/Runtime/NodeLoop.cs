@@ -369,7 +369,7 @@ internal sealed class NodeLoop : Station<NodeInput>
 
     private void FollowApplier(long nowMs)
     {
-        var isStalled = _apply.IsStalled(_core.Log.Commit, _core.Log.Applied, nowMs);
+        var isStalled = _apply.IsStalled(_core.Log.Applicable, _core.Log.Applied, nowMs);
         if (isStalled == _core.IsApplyStalled)
             return;
 

@@ -141,6 +141,22 @@ internal static partial class RaftTrace
         "This node keeps the leadership, because {Links}. If it stops, the others may have no leader until it is back "
         + "or the links work")]
     public static partial void LeadershipKept(ILogger logger, string links);
+
+    [LoggerMessage(49, LogLevel.Warning,
+        "The state machine differs from the empty one of the first start, so the node has restored that one and "
+        + "applies the log again. A state that outlives the process must implement IPersistentStateMachine")]
+    public static partial void StateEmptied(ILogger logger);
+
+    [LoggerMessage(50, LogLevel.Error,
+        "The state machine differs from the empty one of the first start, and cannot restore that one. If it has kept "
+        + "its state, commands are now applied twice: delete the state, and implement IPersistentStateMachine")]
+    public static partial void StateNotEmptied(ILogger logger, Exception failure);
+
+    [LoggerMessage(51, LogLevel.Warning, "Cannot capture the state machine to check that it starts empty: {Reason}")]
+    public static partial void StateNotCaptured(ILogger logger, string reason);
+
+    [LoggerMessage(52, LogLevel.Warning, "Cannot check that the state machine starts empty: {File} is damaged")]
+    public static partial void EmptyStateDamaged(ILogger logger, string file);
 }
 
 /// <summary>The metrics of this library. The name of the meter is "XCron.Raft".</summary>

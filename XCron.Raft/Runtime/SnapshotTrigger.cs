@@ -46,6 +46,12 @@ internal sealed class SnapshotTrigger
     /// <summary>The newest applied proposal of each node.</summary>
     public ImmutableArray<ProposalId> Proposals => _proposals.ToArray();
 
+    /// <summary>
+    /// The last command that the state already had at the start. Until the applier has got there, a snapshot would
+    /// contain more than its index says.
+    /// </summary>
+    public LogIndex NotBefore { get; set; }
+
     /// <summary>Call this for every entry before it is applied.</summary>
     public void Count(LogEntry entry)
     {
@@ -61,7 +67,7 @@ internal sealed class SnapshotTrigger
 
     public void TakeIfDue(IStateMachine stateMachine, LogIndex applied, Term term)
     {
-        if (!_isWriting && (_bytesSince >= _logBytes || _waiting.Count > 0))
+        if (!_isWriting && applied >= NotBefore && (_bytesSince >= _logBytes || _waiting.Count > 0))
             Take(stateMachine, applied, term);
     }
 

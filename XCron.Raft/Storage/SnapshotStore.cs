@@ -77,6 +77,11 @@ internal sealed class SnapshotStore
         }
     }
 
+    /// <summary>Reads a whole snapshot to check it.</summary>
+    /// <exception cref="LogDamagedException">It is damaged.</exception>
+    public void Verify(SnapshotMark mark) =>
+        SnapshotCheck.Verify(_disk, SnapshotName.For(mark.Index, mark.Term), _clusterId);
+
     /// <summary>
     /// Opens the file of a snapshot for another node, and keeps it until it is closed. Null if it does not exist.
     /// </summary>
@@ -117,7 +122,7 @@ internal sealed class SnapshotStore
 
         try
         {
-            _ = SnapshotCheck.Verify(_disk, SnapshotName.For(index, term), _clusterId);
+            Verify(source.Mark);
             return source;
         }
         catch
