@@ -75,7 +75,7 @@ internal sealed class BoundProposalTests
         var outcomes = Await(asked);
         Await(_cluster.Propose(_leader));
 
-        Assert.That([outcomes[0], outcomes[2], outcomes[4]], Is.All.EqualTo(TermEnded));
+        Assert.That(new[] { outcomes[0], outcomes[2], outcomes[4] }, Is.All.EqualTo(TermEnded));
         Assert.That(_leader.Machine.Commands, Is.EqualTo([2, 4, 6]));
     }
 
