@@ -32,7 +32,8 @@ public interface IStateMachine
     /// Replaces the whole state with the content of a snapshot. If this throws because the snapshot is damaged, it can
     /// be called again with an older one.
     /// </summary>
-    /// <param name="snapshot">The bytes that a view has written. If they are damaged, reading them throws.</param>
+    /// <param name="snapshot">The bytes that a view has written. If they are damaged, reading them throws. You may
+    /// dispose the stream, and need not read to its end.</param>
     /// <param name="cancellationToken">Cancelled when the node stops.</param>
     ValueTask RestoreAsync(Stream snapshot, CancellationToken cancellationToken);
 }
@@ -41,7 +42,8 @@ public interface IStateMachine
 public interface ISnapshotView : IDisposable
 {
     /// <summary>Writes the state. Equal states must write equal bytes. Called once, on a thread of the node.</summary>
-    /// <param name="destination">The destination, which is not seekable.</param>
+    /// <param name="destination">The destination, which is not seekable. You may dispose it. Flush or dispose your own
+    /// writers before you return.</param>
     /// <param name="cancellationToken">Cancelled when the node stops.</param>
     ValueTask WriteAsync(Stream destination, CancellationToken cancellationToken);
 }

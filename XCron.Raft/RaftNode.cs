@@ -409,12 +409,13 @@ public sealed class RaftNode : IAsyncDisposable
     {
         var parts = _node.Parts;
         await _node.Loop.StopAsync().ConfigureAwait(false);
-        parts.Keeper.Stop();
         parts.Installer.Dispose();
         await parts.Transport.DisposeAsync().ConfigureAwait(false);
         await parts.Writer.StopAsync().ConfigureAwait(false);
         await parts.Reader.StopAsync().ConfigureAwait(false);
         await parts.Applier.StopAsync().ConfigureAwait(false);
+        parts.Keeper.Stop(); // after the applier, for which a cancelled restore is a failure
+        await parts.Applier.Restoring.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         await _background.EndAsync().ConfigureAwait(false);
 
         parts.Reads.Close();

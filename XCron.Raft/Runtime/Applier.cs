@@ -54,6 +54,9 @@ internal sealed class Applier : Station<ApplierJob>
         _snapshots.NotBefore = _kept = _persistent?.Applied ?? LogIndex.Zero;
     }
 
+    /// <summary>The restore in progress, or a completed task. Read it when the thread has ended.</summary>
+    public Task Restoring => _restoring ?? Task.CompletedTask;
+
     /// <summary>Requests a snapshot. False if the applier has ended or is overloaded.</summary>
     public bool TryRequestSnapshot(TaskCompletionSource<LogIndex> done) =>
         TryPost(new ApplierJob.TakeSnapshot(done), MaxSnapshotRequests);
@@ -210,6 +213,8 @@ internal sealed class Applier : Station<ApplierJob>
             return false;
         if (!_restoring.IsCompleted)
             return true;
+        if (_restoring.IsCanceled)
+            throw new TaskCanceledException(_restoring);
         if (_restoring.IsFaulted && _restoring.Exception.InnerException is not DiskFullException)
             throw _restoring.Exception.InnerException ?? _restoring.Exception;
 

@@ -73,7 +73,7 @@ internal sealed class NodeAssembly : IRaftTransportHost
             stateMachine,
             outcomes,
             trigger,
-            mark => RestorePulledAsync(store, stateMachine, mark),
+            mark => RestorePulledAsync(store, stateMachine, mark, keeper.Stopping),
             node.Report,
             snapshot);
         keeper.TellApplier = applier.TryPost;
@@ -242,9 +242,9 @@ internal sealed class NodeAssembly : IRaftTransportHost
     }
 
     private static async ValueTask RestorePulledAsync(
-        SnapshotStore store, IStateMachine stateMachine, SnapshotMark mark)
+        SnapshotStore store, IStateMachine stateMachine, SnapshotMark mark, CancellationToken cancellationToken)
     {
-        await RestoreAsync(store, stateMachine, mark, CancellationToken.None).ConfigureAwait(false);
+        await RestoreAsync(store, stateMachine, mark, cancellationToken).ConfigureAwait(false);
         store.DeleteAllButNewestTwo();
     }
 
@@ -253,7 +253,13 @@ internal sealed class NodeAssembly : IRaftTransportHost
     {
         var file = store.OpenRead(mark);
         await using (file.ConfigureAwait(false))
-            await stateMachine.RestoreAsync(file, cancellationToken).ConfigureAwait(false);
+        {
+            await stateMachine.RestoreAsync(new BorrowedStream(file), cancellationToken).ConfigureAwait(false);
+
+            // Damage in the rest must be found now. Otherwise the node would stop whenever a peer needs this snapshot.
+            await file.CopyToAsync(Stream.Null, cancellationToken).ConfigureAwait(false);
+        }
+
         if (stateMachine is IPersistentStateMachine restored && restored.Applied > mark.Index)
         {
             throw new InvalidOperationException(

@@ -20,6 +20,9 @@ internal sealed class SnapshotKeeper(
     /// <summary>Set once, before the first view. The applier and this object refer to each other.</summary>
     public Func<ApplierJob, bool> TellApplier { get; set; } = static _ => false;
 
+    /// <summary>Cancelled by <see cref="Stop"/>.</summary>
+    public CancellationToken Stopping => _stopping.Token;
+
     public void Write(SnapshotMark mark, ISnapshotView view) => inBackground(() => WriteAsync(mark, view));
 
     /// <summary>
@@ -56,7 +59,7 @@ internal sealed class SnapshotKeeper(
                 var file = store.Create(mark, new SnapshotPace(time));
                 await using (file.ConfigureAwait(false))
                 {
-                    await view.WriteAsync(file, _stopping.Token).ConfigureAwait(false);
+                    await view.WriteAsync(new BorrowedStream(file), _stopping.Token).ConfigureAwait(false);
                     file.Complete();
                 }
             }
