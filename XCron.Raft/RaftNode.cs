@@ -38,7 +38,10 @@ public sealed class RaftNode : IAsyncDisposable
     /// <summary>The status of this node and its cluster.</summary>
     public RaftStatus Status => _node.Loop.Status.Current;
 
-    /// <summary>The role, term and leader. Updated immediately when they change.</summary>
+    /// <summary>
+    /// The role, term and leader. Updated immediately when they change. A node that has stopped or failed is a follower
+    /// without a leader.
+    /// </summary>
     public LeadershipChange Leadership => _node.Loop.Leadership.Current;
 
     /// <summary>
@@ -401,8 +404,12 @@ public sealed class RaftNode : IAsyncDisposable
         RaftTrace.NodeFailed(_logger, failure);
         if (Interlocked.CompareExchange(ref _failure, failure, null) is not null)
             return;
-        if (Interlocked.Exchange(ref _stopping, 1) == 0) // pairs with DisposeAsync
-            _ = Task.Run(StopAsync);
+        if (Interlocked.Exchange(ref _stopping, 1) != 0) // pairs with DisposeAsync
+            return;
+
+        // The leadership ends now, even if the thread pool is busy. StopAsync waits for the loop.
+        _ = _node.Loop.StopAsync();
+        _ = Task.Run(StopAsync);
     }
 
     private async Task StopAsync()

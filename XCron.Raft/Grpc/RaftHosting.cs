@@ -1,8 +1,8 @@
 using System.Diagnostics.CodeAnalysis;
 using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Routing;
 using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 
 namespace XCron.Raft.Grpc;
@@ -13,7 +13,8 @@ public static class RaftHosting
     /// <summary>
     /// Adds a node that starts and stops with the application. <see cref="RaftNode"/> and <typeparamref
     /// name="TStateMachine"/> are available as services. If the node fails (<see cref="RaftNode.Completion"/>), the
-    /// application stops. A leader hands over before it stops.
+    /// application stops, and <see cref="Environment.ExitCode"/> is 1. When the application stops, a leader hands over
+    /// at once, and the node runs until the web server's requests have ended.
     /// </summary>
     /// <typeparam name="TStateMachine">The state machine. Created once, with the services of the
     /// application. It must be empty at each start, or implement <see cref="IPersistentStateMachine"/>.</typeparam>
@@ -38,6 +39,8 @@ public static class RaftHosting
             .AddSingleton<TStateMachine>()
             .AddSingleton(provider => new GrpcRaftTransport(transport ?? new(), LoggerOf(provider)))
             .AddSingleton(provider => Start(provider, directory, options, provider.GetRequiredService<TStateMachine>()))
+            .AddSingleton<OpenRequests>()
+            .AddSingleton<IStartupFilter>(static provider => provider.GetRequiredService<OpenRequests>())
             .AddHostedService<HostedNode>();
     }
 
@@ -64,23 +67,4 @@ public static class RaftHosting
 
     private static ILogger LoggerOf(IServiceProvider provider) =>
         provider.GetRequiredService<ILoggerFactory>().CreateLogger("XCron.Raft");
-}
-
-/// <summary>Stops the node before the web server, which would otherwise wait for the streams of other nodes.</summary>
-internal sealed class HostedNode(RaftNode node) : BackgroundService, IHostedLifecycleService
-{
-    public async Task StoppingAsync(CancellationToken cancellationToken)
-    {
-        await node.TransferLeadershipAsync(cancellationToken: cancellationToken).ConfigureAwait(false);
-        await node.DisposeAsync().ConfigureAwait(false);
-    }
-
-    public Task StartingAsync(CancellationToken cancellationToken) => Task.CompletedTask;
-
-    public Task StartedAsync(CancellationToken cancellationToken) => Task.CompletedTask;
-
-    public Task StoppedAsync(CancellationToken cancellationToken) => Task.CompletedTask;
-
-    /// <summary>If the node fails, this ends with its exception, and the host stops the application.</summary>
-    protected override Task ExecuteAsync(CancellationToken stoppingToken) => node.Completion;
 }

@@ -134,6 +134,15 @@ internal sealed class NodeLoop : Station<NodeInput>
             Memberships.Add(_membership);
     }
 
+    /// <summary>A node that no longer runs does not lead, and knows no leader.</summary>
+    protected override void End()
+    {
+        Status.End();
+        var ended = new LeadershipChange(RaftRole.Follower, Status.Current.Term, NodeId.None);
+        if (Leadership.Current != ended)
+            Leadership.Add(ended);
+    }
+
     /// <summary>Called when the thread has ended. Completes the inputs that were not processed.</summary>
     public void EndWaits()
     {

@@ -87,6 +87,11 @@ internal abstract class Station<TJob>(string name, int capacity, LoopClock? cloc
     /// <summary>Processes all waiting jobs. Also called without jobs after a sleep or a wake.</summary>
     protected abstract void Work(List<TJob> batch);
 
+    /// <summary>Called last on the thread, after a stop or a failure.</summary>
+    protected virtual void End()
+    {
+    }
+
     protected void Wake() => _inbox.Wake();
 
     /// <summary>The jobs that were not processed when the thread ended.</summary>
@@ -114,6 +119,7 @@ internal abstract class Station<TJob>(string name, int capacity, LoopClock? cloc
         }
         finally
         {
+            End();
             _ended.SetResult();
         }
     }

@@ -39,6 +39,9 @@ internal sealed class StatusBoard
 
     public void MustRefresh() => _mustRefresh = true;
 
+    /// <summary>Publishes the last status. Does not read the core, which may have failed.</summary>
+    public void End() => _current = _current with { Role = RaftRole.Follower, Leader = NodeId.None, Peers = [] };
+
     public void Refresh(long nowMs)
     {
         var isDue = nowMs - _refreshedMs >= IntervalMs && (IsStale || _core.Role.Kind == RaftRole.Leader);
