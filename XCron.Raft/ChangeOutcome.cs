@@ -33,9 +33,7 @@ public enum ChangeRefusal : byte
     /// <summary>Another node leads, or none.</summary>
     NotLeader = 1,
 
-    /// <summary>
-    /// The leader is new and has not committed an entry of its own term yet. Try again a moment later.
-    /// </summary>
+    /// <summary>The leader is new and has not committed an entry of its own term in time. Try again.</summary>
     NotReady = 2,
 
     /// <summary>Another change is still in progress.</summary>
@@ -50,7 +48,7 @@ public enum ChangeRefusal : byte
     /// <summary>The cluster would have no voter left.</summary>
     NoVoters = 6,
 
-    /// <summary>A new voter is not a learner yet, or has not caught up with the leader.</summary>
+    /// <summary>A new voter is not a learner yet, or has not caught up with the leader in time.</summary>
     NotCaughtUp = 7,
 
     /// <summary>The member does not exist.</summary>

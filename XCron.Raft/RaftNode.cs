@@ -9,7 +9,7 @@ namespace XCron.Raft;
 /// <summary>One node of a replicated state machine. All members are thread-safe.</summary>
 public sealed class RaftNode : IAsyncDisposable
 {
-    private static readonly TimeSpan BarrierRetry = TimeSpan.FromMilliseconds(20);
+    private static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(20);
 
     private readonly NodeAssembly _node;
     private readonly RaftOptions _options;
@@ -142,7 +142,7 @@ public sealed class RaftNode : IAsyncDisposable
             }
 
             // There is no leader, or it has just changed. Ask the next one.
-            await Task.Delay(BarrierRetry, time, cancellationToken).ConfigureAwait(false);
+            await Task.Delay(RetryDelay, time, cancellationToken).ConfigureAwait(false);
         }
 
         return false;
@@ -167,7 +167,8 @@ public sealed class RaftNode : IAsyncDisposable
     }
 
     /// <summary>
-    /// Makes a learner a voter. Refused until it has caught up (<see cref="PeerStatus.IsCaughtUp"/>).
+    /// Makes a learner a voter. Waits for it to catch up (<see cref="PeerStatus.IsCaughtUp"/>), and is refused if that
+    /// takes nearly as long as <see cref="RaftOptions.RequestTimeout"/>.
     /// </summary>
     /// <param name="id">The learner.</param>
     /// <param name="expected">Refused unless the current configuration is at this index. Null: no check.</param>
@@ -189,7 +190,8 @@ public sealed class RaftNode : IAsyncDisposable
 
     /// <summary>Removes one member and adds another in the same change.</summary>
     /// <param name="old">The member to remove.</param>
-    /// <param name="replacement">The new member. It can be a voter only if it is a learner that has caught up.</param>
+    /// <param name="replacement">The new member. It can be a voter only if it is a learner, as in <see
+    /// cref="PromoteAsync"/>.</param>
     /// <param name="expected">Refused unless the current configuration is at this index. Null: no check.</param>
     /// <param name="cancellationToken">Cancels the wait, not the change.</param>
     /// <exception cref="ArgumentException">The id or the address of a new member is invalid.</exception>
@@ -204,7 +206,8 @@ public sealed class RaftNode : IAsyncDisposable
 
     /// <summary>
     /// Changes the membership to <paramref name="target"/> in one joint change (Raft §6). This can add, promote,
-    /// demote, move and remove any number of members at once. New voters must be learners that have caught up.
+    /// demote, move and remove any number of members at once. New voters must be learners, as in <see
+    /// cref="PromoteAsync"/>.
     /// </summary>
     /// <param name="target">The new membership, with the same cluster id and without leaving members.</param>
     /// <param name="expected">Refused unless the current configuration is at this index, so a retry is safe.</param>
@@ -372,14 +375,43 @@ public sealed class RaftNode : IAsyncDisposable
     private async Task<ChangeOutcome> ChangeAsync(
         MemberEdit edit, LogIndex? expected, CancellationToken cancellationToken)
     {
+        var time = _options.TimeProvider;
+        var began = time.GetTimestamp();
+        for (var left = _options.RequestTimeout; ;)
+        {
+            var outcome = await ChangeOnceAsync(edit, expected, left, cancellationToken).ConfigureAwait(false);
+            if (outcome is not ChangeOutcome.Refused refused || !IsTooEarly(edit, refused.Reason))
+                return outcome;
+
+            // The last attempt needs time to be committed, or its outcome would be unknown.
+            await Task.Delay(RetryDelay, time, cancellationToken).ConfigureAwait(false);
+            left = _options.RequestTimeout - time.GetElapsedTime(began);
+            if (left < _options.ElectionTimeout)
+                return refused;
+        }
+    }
+
+    /// <summary>
+    /// Whether waiting helps. A change never waits for another one, because its caller decided without knowing of that.
+    /// </summary>
+    private bool IsTooEarly(MemberEdit edit, ChangeRefusal reason)
+    {
+        var current = Status.Membership;
+        return reason == ChangeRefusal.NotReady
+            || (reason == ChangeRefusal.NotCaughtUp && edit.ApplyTo(current).Target is { } target
+                && target.Voters.All(voter => current.Find(voter) is not null));
+    }
+
+    private async Task<ChangeOutcome> ChangeOnceAsync(
+        MemberEdit edit, LogIndex? expected, TimeSpan timeout, CancellationToken cancellationToken)
+    {
         var done = new TaskCompletionSource<ChangeOutcome>(TaskCreationOptions.RunContinuationsAsynchronously);
         if (!_node.Loop.TryPostFromOutside(new NodeInput.ChangeMembers(edit, expected, done)))
             return new ChangeOutcome.Refused(ChangeRefusal.Stopping, Leadership.Leader);
 
         try
         {
-            return await done.Task.WaitAsync(_options.RequestTimeout, _options.TimeProvider, cancellationToken)
-                .ConfigureAwait(false);
+            return await done.Task.WaitAsync(timeout, _options.TimeProvider, cancellationToken).ConfigureAwait(false);
         }
         catch (TimeoutException)
         {
