@@ -52,7 +52,7 @@ internal sealed class PeerLane : IAsyncDisposable
         _options = options;
         _logger = logger;
         _location = peer.Address;
-        _running = Task.Run(RunAsync);
+        _running = BackgroundTasks.RunDetached(RunAsync);
     }
 
     /// <summary>Null while the peer does not answer at its address.</summary>

@@ -10,6 +10,13 @@ internal sealed class BackgroundTasks
     /// <summary>Called when a task throws. Must be set before the first task starts.</summary>
     public Action<Exception> Failed { get; set; } = static _ => { };
 
+    /// <summary>Starts work that outlives its caller, without the caller's activity and logger scopes.</summary>
+    public static Task RunDetached(Func<Task> work)
+    {
+        using (ExecutionContext.SuppressFlow())
+            return Task.Run(work);
+    }
+
     public void Run(Func<Task> work)
     {
         lock (_gate)
@@ -18,7 +25,7 @@ internal sealed class BackgroundTasks
                 return;
 
             _running.RemoveAll(static task => task.IsCompleted);
-            _running.Add(Task.Run(() => GuardAsync(work)));
+            _running.Add(RunDetached(() => GuardAsync(work)));
         }
     }
 

@@ -21,6 +21,10 @@ internal abstract class Station<TJob>(string name, int capacity, LoopClock? cloc
     private long _wakeAtMs;
     private ExceptionDispatchInfo? _borrowerFailure;
 
+    // The empty context of the thread. A borrowed turn runs in it, so that the borrower's activity and logger scopes
+    // reach neither the log messages nor the tasks of the node.
+    private ExecutionContext? _context;
+
     /// <summary>The number of waiting jobs.</summary>
     public int Waiting => _inbox.Count;
 
@@ -49,7 +53,7 @@ internal abstract class Station<TJob>(string name, int capacity, LoopClock? cloc
 
         try
         {
-            RunOnce();
+            ExecutionContext.Run(_context!, static station => ((Station<TJob>)station!).RunOnce(), this);
             _inbox.GiveBack(mustWake: WakeAtMs(SleepMs) < _wakeAtMs, PatientToWake);
         }
         catch (Exception failure)
@@ -73,7 +77,7 @@ internal abstract class Station<TJob>(string name, int capacity, LoopClock? cloc
     public void Start(Action<Exception> failed)
     {
         _started = true;
-        new Thread(() => Run(failed)) { Name = $"xcron-raft {name}", IsBackground = true }.Start();
+        new Thread(() => Run(failed)) { Name = $"xcron-raft {name}", IsBackground = true }.UnsafeStart();
     }
 
     /// <summary>Ends the thread after its current work. New jobs are rejected.</summary>
@@ -101,6 +105,7 @@ internal abstract class Station<TJob>(string name, int capacity, LoopClock? cloc
 
     private void Run(Action<Exception> failed)
     {
+        _context = ExecutionContext.Capture();
         try
         {
             while (!_stopping)

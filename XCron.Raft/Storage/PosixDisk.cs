@@ -242,7 +242,7 @@ internal sealed unsafe class DeletedFiles
     {
         try
         {
-            new Thread(() => FreeFrom(file)) { Name = "xcron-raft free", IsBackground = true }.Start();
+            new Thread(() => FreeFrom(file)) { Name = "xcron-raft free", IsBackground = true }.UnsafeStart();
             return true;
         }
         catch (Exception none) when (none is OutOfMemoryException or ThreadStartException)
