@@ -76,7 +76,8 @@ public sealed class RaftNode : IAsyncDisposable
         IRaftTransport transport,
         ILogger? logger = null,
         CancellationToken cancellationToken = default) =>
-        StartNodeAsync(directory, options, stateMachine, transport, logger, ensuresEmptyState: false, cancellationToken);
+        StartNodeAsync(
+            directory, options, stateMachine, transport, logger, ensuresEmptyState: false, cancellationToken);
 
     // The type of the second argument tells these overloads apart, and "default" still selects the first.
 #pragma warning disable RS0026, RS0027

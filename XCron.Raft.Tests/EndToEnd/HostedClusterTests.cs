@@ -80,7 +80,7 @@ internal sealed class HostedClusterTests
     {
         await using var cluster = new HostedCluster();
         using var request = new Activity("request").Start();
-        var leader = NodeOf(await cluster.FormAsync(2));
+        var leader = NodeOf(await cluster.FormAsync(1));
 
         await leader.ReadBarrierAsync();
         await leader.AddLearnerAsync(await cluster.JoinAsync());

@@ -111,6 +111,8 @@ internal sealed class MemberOperationsTests
     [Test]
     public async Task What_cannot_be_is_refused_by_type()
     {
+        await RestartAsync(new RaftNodeTests.PausedDuringDelays());
+
         var alone = await _node.RemoveAsync(_node.Id);
         var stranger = await _node.PromoteAsync(Learner.Id);
         var added = (ChangeOutcome.Changed)await _node.AddLearnerAsync(Learner);
@@ -201,22 +203,22 @@ internal sealed class MemberOperationsTests
         }
     }
 
-    private async Task StartAsync()
+    private async Task StartAsync(TimeProvider? time = null)
     {
         _node = await RaftNode.StartAsync(
             _directory,
-            new RaftOptions { Seed = 1 },
+            new RaftOptions { Seed = 1, TimeProvider = time ?? TimeProvider.System },
             new NoMachine(),
             new GrpcRaftTransport(new GrpcTransportOptions()));
         Assert.That(await LeadsAsync().WaitAsync(Limit));
     }
 
-    private async Task RestartAsync()
+    private async Task RestartAsync(TimeProvider? time = null)
     {
         await _node.DisposeAsync();
         _directory.Dispose();
         _directory = RaftDirectory.Open(_path.FullName);
-        await StartAsync();
+        await StartAsync(time);
     }
 
     private async Task<bool> LeadsAsync()

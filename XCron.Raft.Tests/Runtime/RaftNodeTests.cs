@@ -192,7 +192,7 @@ internal sealed class RaftNodeTests
         node.ProposeAsync(Encoding.UTF8.GetBytes(line)).AsTask();
 
     /// <summary>Each short delay takes a minute, as if the process had been paused.</summary>
-    private sealed class PausedDuringDelays : TimeProvider
+    internal sealed class PausedDuringDelays : TimeProvider
     {
         private long _paused;
 

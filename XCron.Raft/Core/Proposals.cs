@@ -73,7 +73,7 @@ internal sealed class ProposalForwarding(RaftCore core, long process)
             return RejectReason.Overloaded;
 
         number = ++_last;
-        _open.Add(number, new Proposed(number, urgency, payload) { DeadlineMs = deadlineMs, IsBound = term is not null });
+        _open.Add(number, new(number, urgency, payload) { DeadlineMs = deadlineMs, IsBound = term is not null });
         _bytes += ReplicaLog.CostOf(payload);
         return null;
     }
