@@ -3,7 +3,7 @@ using System.Diagnostics;
 
 namespace XCron.Raft.Tests.EndToEnd;
 
-/// <summary>Three nodes with their real threads and disks, in a process whose thread pool is full.</summary>
+/// <summary>Three nodes with their real threads and disks, but without gRPC, while the thread pool is full.</summary>
 [Category("EndToEnd")]
 [Category("Slow")]
 internal sealed class ThreadPoolTests
@@ -47,10 +47,9 @@ internal sealed class ThreadPoolTests
         _path.Delete(recursive: true);
     }
 
-    // S67: "thread-pool saturated with blocking work -> no election". Log, heartbeats and applying have threads of
-    // their own; only what a caller awaits goes on in the pool.
+    // The loop, the log and the applier have threads of their own. The connections do not: see GrpcThreadPoolTests.
     [Test]
-    public void Blocking_work_in_the_thread_pool_brings_no_election_and_commands_are_applied()
+    public void Apart_from_its_connections_a_node_does_not_need_the_thread_pool()
     {
         Assert.That(SpinWait.SpinUntil(() => Leader() is not null, Limit));
         var leader = Leader()!;

@@ -22,6 +22,7 @@ public sealed class GrpcRaftTransport : IRaftTransport
     private readonly InboundStreams _inbound = new();
     private readonly PeerProcesses _processes;
     private readonly SnapshotTransfers _transfers;
+    private readonly PoolWatch _pool;
     private readonly CancellationTokenSource _stopping = new();
     private readonly BackgroundTasks _tasks = new();
     private readonly Lock _peersGate = new();
@@ -46,6 +47,7 @@ public sealed class GrpcRaftTransport : IRaftTransport
         ArgumentNullException.ThrowIfNull(options);
         _options = options;
         _logger = logger ?? NullLogger.Instance;
+        _pool = new PoolWatch(options.TimeProvider, _logger);
         _processes = new PeerProcesses(OnExited);
         _transfers = new SnapshotTransfers(_inbound, options, _logger, _stopping.Token);
         var service = new RaftPeerService(
@@ -83,6 +85,8 @@ public sealed class GrpcRaftTransport : IRaftTransport
 
     void IRaftTransport.Send(Message message)
     {
+        if (message is Message.Heartbeat { IsNews: false } or Message.HeartbeatResponse or Message.VoteRequest)
+            _pool.Look();
         if (Route.IsAnswer(message))
             _inbound.Send(message);
         else if (_lanes.TryGetValue((message.To, Route.LaneOf(message)), out var lane))

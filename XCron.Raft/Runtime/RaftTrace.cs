@@ -157,6 +157,11 @@ internal static partial class RaftTrace
 
     [LoggerMessage(52, LogLevel.Warning, "Cannot check that the state machine starts empty: {File} is damaged")]
     public static partial void EmptyStateDamaged(ILogger logger, string file);
+
+    [LoggerMessage(53, LogLevel.Warning,
+        "The thread pool is starved: work waited {Milliseconds} ms for one of {Threads} threads. Messages between "
+        + "nodes wait as long, which can cause an election. Avoid blocking calls, or raise ThreadPoolMinThreads")]
+    public static partial void PoolStarved(ILogger logger, long milliseconds, int threads);
 }
 
 /// <summary>The metrics of this library. The name of the meter is "XCron.Raft".</summary>
