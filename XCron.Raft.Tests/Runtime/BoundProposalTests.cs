@@ -33,7 +33,7 @@ internal sealed class BoundProposalTests
             _cluster.Propose(_leader, term: default(Term)),
             _cluster.Propose(_leader, term: _term.Next));
 
-        Assert.That(outcomes[0], Has.Property("Term").EqualTo(_term));
+        Assert.That((outcomes[0] as ProposeOutcome.Applied)?.Term, Is.EqualTo(_term));
         Assert.That(outcomes[1..], Is.All.EqualTo(TermEnded));
     }
 
@@ -100,7 +100,7 @@ internal sealed class BoundProposalTests
         var outcomes = Await(Bound(), _cluster.Propose(_leader));
 
         Assert.That(outcomes[0], Is.EqualTo(TermEnded));
-        Assert.That(outcomes[1], Has.Property("Term").EqualTo(_term.Next));
+        Assert.That((outcomes[1] as ProposeOutcome.Applied)?.Term, Is.EqualTo(_term.Next));
     }
 
     [Test]

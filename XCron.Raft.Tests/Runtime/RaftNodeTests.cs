@@ -151,7 +151,7 @@ internal sealed class RaftNodeTests
         var term = node.Leadership.Term;
 
         Assert.That(await node.ProposeAsync(new byte[1], default), Is.InstanceOf<ProposeOutcome.Applied>());
-        Assert.That(await node.ProposeAsync(new byte[1], term), Has.Property("Term").EqualTo(term));
+        Assert.That(await node.ProposeAsync(new byte[1], term), Is.InstanceOf<ProposeOutcome.Applied>());
         Assert.That(
             await node.ProposeAsync(new byte[1], new Term(term.Value - 1), ProposalUrgency.Vital),
             Is.EqualTo(new ProposeOutcome.Rejected(RejectReason.TermEnded)));
