@@ -9,6 +9,7 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
 using XCron.Daemon.Tests.EndToEnd;
+using XCron.Raft.Tests.EndToEnd;
 
 namespace XCron.Client.Tests;
 

@@ -4,6 +4,7 @@ using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using XCron.Daemon.Tests.EndToEnd;
+using XCron.Raft.Tests.EndToEnd;
 
 namespace XCron.Client.Tests;
 

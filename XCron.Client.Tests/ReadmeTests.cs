@@ -2,6 +2,7 @@ using System.Diagnostics;
 using System.IO.Compression;
 using System.Text.RegularExpressions;
 using XCron.Daemon.Tests.EndToEnd;
+using XCron.Raft.Tests.EndToEnd;
 using XCron.Raft.Tests.Package;
 
 namespace XCron.Client.Tests;

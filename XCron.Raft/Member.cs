@@ -18,15 +18,18 @@ public sealed record Member(NodeId Id, string Address, Suffrage Suffrage = Suffr
             throw new ArgumentException("The id of a member must not be 0.", parameter);
         if (Address is not { Length: > 0 and <= MaxAddressLength })
             throw new ArgumentException($"The address of {Id} needs 1 to {MaxAddressLength} characters.", parameter);
-        if (Address.Any(static letter => char.IsWhiteSpace(letter) || char.IsControl(letter))
-            || !Uri.TryCreate($"http://{Address}", UriKind.Absolute, out var uri)
-            || uri is not { Port: > 0, UserInfo: "", PathAndQuery: "/", Fragment: "" }
-            || Address.EndsWith(':'))
+        if (!IsAddress(Address))
         {
             throw new ArgumentException(
                 $"The address of {Id} is \"{Address}\"; must be host:port, with a port from 1 to 65535.", parameter);
         }
     }
+
+    internal static bool IsAddress(string address) => address is { Length: > 0 and <= MaxAddressLength }
+        && !address.Any(static letter => char.IsWhiteSpace(letter) || char.IsControl(letter))
+        && Uri.TryCreate($"http://{address}", UriKind.Absolute, out var uri)
+        && uri is { Port: > 0, UserInfo: "", PathAndQuery: "/", Fragment: "" }
+        && !address.EndsWith(':');
 }
 
 /// <summary>Whether a member takes part in decisions.</summary>

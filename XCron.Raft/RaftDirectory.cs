@@ -9,10 +9,10 @@ namespace XCron.Raft;
 /// </summary>
 public sealed class RaftDirectory : IDisposable
 {
-    private readonly DirectoryLock _lock;
+    private readonly DirectoryLock? _lock;
     private NodeIdentity _identity;
 
-    private RaftDirectory(string path, PosixDisk disk, DirectoryLock directoryLock, NodeIdentity identity)
+    private RaftDirectory(string path, IDisk disk, DirectoryLock? directoryLock, NodeIdentity identity)
     {
         Path = path;
         Disk = disk;
@@ -121,6 +121,10 @@ public sealed class RaftDirectory : IDisposable
         Bind(known);
     }
 
+    /// <summary>There is no lock, because no other process can use this disk.</summary>
+    internal static RaftDirectory OpenOn(string name, IDisk disk) =>
+        new(name, disk, directoryLock: null, IdentityFile.LoadOrCreate(disk, Draw));
+
     internal static NodeId NewNodeId() => new(Draw());
 
     /// <summary>
@@ -148,7 +152,7 @@ public sealed class RaftDirectory : IDisposable
     }
 
     /// <summary>Releases the lock.</summary>
-    public void Dispose() => _lock.Dispose();
+    public void Dispose() => _lock?.Dispose();
 
     private void Bind(Membership initial)
     {
@@ -163,7 +167,7 @@ public sealed class RaftDirectory : IDisposable
     /// A Guid's random bits come from the system. Those of RandomNumberGenerator come from OpenSSL, without which a
     /// node that encrypts nothing must start too.
     /// </remarks>
-    private static ulong Draw()
+    internal static ulong Draw()
     {
         var bytes = Guid.NewGuid().ToByteArray();
 

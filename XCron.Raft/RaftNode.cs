@@ -301,6 +301,8 @@ public sealed class RaftNode : IAsyncDisposable
         await StopAsync().ConfigureAwait(false);
     }
 
+    /// <summary>Starts an election now, so that a test need not wait for its first leader.</summary>
+    internal void Campaign() => _node.Loop.TryPost(new NodeInput.Campaign());
     /// <summary>Like <see cref="StartAsync"/>. For <c>ensuresEmptyState</c>, see <see cref="EmptyState"/>.</summary>
     internal static async Task<RaftNode> StartNodeAsync(
         RaftDirectory directory,

@@ -13,6 +13,7 @@ using XCron.Daemon.Tasks.Machine;
 using XCron.Daemon.Tasks.Rules;
 using XCron.Daemon.Tasks.Tables;
 using XCron.Proto.Tasks;
+using XCron.Raft;
 
 namespace XCron.Daemon.Tests.Api;
 

@@ -2,8 +2,8 @@ using System.Text;
 using System.Threading.Channels;
 using XCron.Daemon.Http;
 using XCron.Daemon.Operations.Tasks;
-using XCron.Daemon.Tests.Cluster;
 using XCron.Raft;
+using XCron.Raft.Tests.Cluster;
 
 namespace XCron.Daemon.Tests.Api;
 

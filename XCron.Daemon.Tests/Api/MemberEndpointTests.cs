@@ -1,6 +1,7 @@
 using Microsoft.AspNetCore.Http;
 using XCron.Daemon.Http;
 using XCron.Daemon.Tasks;
+using XCron.Raft;
 
 namespace XCron.Daemon.Tests.Api;
 

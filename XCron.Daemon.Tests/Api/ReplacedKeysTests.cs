@@ -4,7 +4,7 @@ using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 using XCron.Daemon.Contract;
 using XCron.Daemon.Http;
-using XCron.Daemon.Tests.Cluster;
+using XCron.Raft.Tests.Cluster;
 
 namespace XCron.Daemon.Tests.Api;
 

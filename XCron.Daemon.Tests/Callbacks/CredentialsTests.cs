@@ -5,9 +5,9 @@ using Google.Protobuf;
 using Microsoft.Extensions.Logging.Abstractions;
 using XCron.Daemon.Callbacks;
 using XCron.Daemon.Firing;
-using XCron.Daemon.Tests.Cluster;
 using XCron.Daemon.Tests.Firing;
 using XCron.Proto.Tasks;
+using XCron.Raft.Tests.Cluster;
 
 namespace XCron.Daemon.Tests.Callbacks;
 

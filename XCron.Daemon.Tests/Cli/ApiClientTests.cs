@@ -14,6 +14,7 @@ using XCron.Daemon.Operations;
 using XCron.Daemon.Tests.EndToEnd;
 using XCron.Daemon.Tests.Firing;
 using XCron.Raft;
+using XCron.Raft.Tests.EndToEnd;
 
 namespace XCron.Daemon.Tests.Cli;
 

@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using XCron.Daemon.Tests.EndToEnd;
 using XCron.Daemon.Tests.Tls;
+using XCron.Raft.Tests.EndToEnd;
 
 namespace XCron.Daemon.Tests.Cli;
 

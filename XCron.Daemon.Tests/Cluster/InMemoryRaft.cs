@@ -23,14 +23,6 @@ internal sealed class InMemoryRaft : IRaftAccess
 
     public NodeId Self { get; }
 
-    public NodeId Leader { get; private set; }
-
-    public bool IsLeader => Leader == Self;
-
-    public long Epoch { get; set; }
-
-    public Term Term { get; private set; }
-
     public Membership Membership { get; private set; }
 
     public Func<ReadOnlyMemory<byte>, ValueTask<ProposeOutcome>> Propose { get; set; } =
@@ -43,15 +35,6 @@ internal sealed class InMemoryRaft : IRaftAccess
     public int ReadBarriers { get; private set; }
 
     public static string AddressOf(ulong id) => $"node{id}:8899";
-
-    public void Lead(ulong id)
-    {
-        Leader = new NodeId(id);
-        Term = new Term(Term.Value + 1);
-        Changed?.Invoke();
-    }
-
-    public void LoseLeader() => Lead(0);
 
     public void ChangeMembers(params ulong[] ids)
     {

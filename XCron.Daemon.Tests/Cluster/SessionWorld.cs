@@ -128,15 +128,7 @@ internal sealed class SessionWorld
 
         public NodeId Self { get; }
 
-        public NodeId Leader => new(1);
-
-        public bool IsLeader => Self == Leader;
-
-        public Term Term => new(1);
-
         public Membership Membership => _world._members;
-
-        public long Epoch => 0;
 
         public void Do(Action work) => _context.Do(work);
 

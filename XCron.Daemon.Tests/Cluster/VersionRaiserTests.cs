@@ -3,26 +3,26 @@ using XCron.Daemon.Tasks;
 using XCron.Daemon.Tasks.Commands;
 using XCron.Daemon.Tasks.Machine;
 using XCron.Daemon.Tests.Api;
-using XCron.Proto.Cluster;
 using XCron.Raft;
+using XCron.Raft.Tests.Cluster;
 
 namespace XCron.Daemon.Tests.Cluster;
 
 [CancelAfter(10_000)]
 internal sealed class VersionRaiserTests
 {
-    private static readonly PeerOptions Options = new() { Address = InMemoryRaft.AddressOf(1) };
+    private static readonly PeerOptions Options = new();
 
     private ManualTime _time = null!;
     private SchedulerState _state = null!;
     private InMemoryRaft _raft = null!;
-    private InMemoryDialer _dialer = null!;
+    private KnownPeers _dialer = null!;
     private VersionRaiser _raiser = null!;
 
     [SetUp]
     public void SetUp()
     {
-        (_time, _dialer, _state) = (new ManualTime(), new InMemoryDialer(), ApiHost.NewState(ClusterVersion.V02));
+        (_time, _dialer, _state) = (new ManualTime(), new KnownPeers(), ApiHost.NewState(ClusterVersion.V02));
         _raft = new InMemoryRaft(1, 2, 3) { Propose = new InMemoryReplica(new AppliedLog(_state).Apply).ProposeAsync };
         _raiser = new VersionRaiser(_raft, _state, _dialer, Options, _time, Traces.None);
     }
@@ -68,7 +68,7 @@ internal sealed class VersionRaiserTests
     public async Task Another_node_cannot_answer_for_a_member(CancellationToken cancellationToken)
     {
         Start(2, ClusterVersions.Newest);
-        _dialer.Identities[InMemoryRaft.AddressOf(3)] = new PeerIdentity(new NodeId(9), "node3:8899", []).Reply;
+        _dialer.Identities[InMemoryRaft.AddressOf(3)] = static () => Node(9, ClusterVersions.Newest);
 
         await _raiser.RaiseAsync(cancellationToken);
 
@@ -83,7 +83,7 @@ internal sealed class VersionRaiserTests
         _dialer.Identities[InMemoryRaft.AddressOf(3)] = () =>
         {
             _raft.ChangeMembers(1, 2, 3, 4);
-            return new IdentifyReply { NodeId = 3, Version = (uint)ClusterVersions.Newest };
+            return Node(3, ClusterVersions.Newest);
         };
 
         Assert.That(
@@ -100,5 +100,8 @@ internal sealed class VersionRaiserTests
     }
 
     private void Start(ulong id, ClusterVersion version) => _dialer.Identities[InMemoryRaft.AddressOf(id)] =
-        () => new IdentifyReply { NodeId = id, Version = (uint)version };
+        () => Node(id, version);
+
+    private static NodeDescription Node(ulong id, ClusterVersion version) =>
+        new(new NodeId(id), InMemoryRaft.AddressOf(id), (uint)version, default);
 }

@@ -7,7 +7,7 @@ using XCron.Daemon.Tasks.Machine;
 using XCron.Daemon.Tasks.Runs;
 using XCron.Daemon.Tasks.Store;
 using XCron.Raft;
-using XCron.Raft.Tests.EndToEnd;
+using XCron.Raft.Testing;
 using XCron.Raft.Tests.Storage;
 
 namespace XCron.Daemon.Tests.Compatibility;

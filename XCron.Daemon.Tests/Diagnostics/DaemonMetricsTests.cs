@@ -10,7 +10,6 @@ using XCron.Daemon.Diagnostics;
 using XCron.Daemon.Hosting;
 using XCron.Daemon.Overview;
 using XCron.Daemon.Tests.Jobs;
-using XCron.Raft;
 
 namespace XCron.Daemon.Tests.Diagnostics;
 
@@ -105,16 +104,6 @@ internal sealed class DaemonMetricsTests
         metrics.ObserveQueue("callbacks", () => waiting);
         metrics.ObserveQueue("commands", () => 0);
         metrics.ObserveTasks(() => [("scheduled", 5), ("paused", 1)]);
-        metrics.ObserveRaft(() => new RaftFigures
-        {
-            Term = new Term(7),
-            Role = RaftRole.Leader,
-            HasLeader = true,
-            CommitIndex = new LogIndex(41),
-            AppliedIndex = new LogIndex(40),
-            LastIndex = new LogIndex(42),
-            LogBytes = 1024,
-        });
         metrics.ObserveMachine(() => new MachineFigures { CpuShare = 0.25, DiskFreeBytes = 9 });
         metrics.ObserveGauge("xcron.scheduler.tick.age", "s", "Since the wheel last turned.", () => (double?)0.5);
         metrics.ObserveTotal("xcron.reclaims", "{run}", "Runs claimed again.", () => 6);
@@ -128,14 +117,6 @@ internal sealed class DaemonMetricsTests
             Assert.That(text, Does.Contain("xcron_queue_depth{queue=\"commands\"} 0"));
             Assert.That(text, Does.Contain("xcron_tasks{state=\"scheduled\"} 5"));
             Assert.That(text, Does.Contain("xcron_tasks{state=\"paused\"} 1"));
-            Assert.That(text, Does.Contain("xcron_raft_term 7"));
-            Assert.That(text, Does.Contain("xcron_raft_role{role=\"leader\"} 1"));
-            Assert.That(text, Does.Contain("xcron_raft_role{role=\"follower\"} 0"));
-            Assert.That(text, Does.Contain("xcron_raft_has_leader 1"));
-            Assert.That(text, Does.Contain("xcron_raft_commit_index 41"));
-            Assert.That(text, Does.Contain("xcron_raft_applied_index 40"));
-            Assert.That(text, Does.Contain("xcron_raft_last_index 42"));
-            Assert.That(text, Does.Contain("xcron_raft_log_size_bytes 1024"));
             Assert.That(text, Does.Contain("xcron_machine_cpu_utilization 0.25"));
             Assert.That(text, Does.Contain("xcron_machine_disk_free_bytes 9"));
             Assert.That(text, Does.Not.Contain("xcron_machine_memory"));

@@ -2,6 +2,7 @@ using System.Diagnostics;
 using System.Text;
 using System.Text.Json;
 using NUnit.Framework.Interfaces;
+using XCron.Raft.Tests.EndToEnd;
 
 namespace XCron.Daemon.Tests.EndToEnd;
 

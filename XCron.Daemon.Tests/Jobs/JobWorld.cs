@@ -14,6 +14,7 @@ using XCron.Daemon.Tasks.Tables;
 using XCron.Daemon.Tests.Api;
 using XCron.Daemon.Tests.Firing;
 using XCron.Proto.Tasks;
+using XCron.Raft;
 
 namespace XCron.Daemon.Tests.Jobs;
 

@@ -1,7 +1,7 @@
 using XCron.Raft;
 using XCron.Raft.Core;
 using XCron.Raft.Runtime;
-using XCron.Raft.Tests.Contracts;
+using XCron.Raft.Testing;
 
 namespace XCron.Daemon.Tests.Simulation;
 

@@ -1,7 +1,9 @@
 using XCron.Daemon.Cluster;
-using XCron.Daemon.Hosting;
+using XCron.Daemon.Tasks;
 using XCron.Daemon.Tasks.Encodings;
 using XCron.Raft;
+using XCron.Raft.Cluster;
+using XCron.Raft.Cluster.Wire;
 using XCron.Raft.Core;
 using XCron.Raft.Runtime;
 
@@ -10,7 +12,8 @@ namespace XCron.Daemon.Tests.Simulation;
 /// <summary>
 /// The node of the log as the daemon's stations see it; does what RaftNode does, without its threads.
 /// </summary>
-internal sealed class ProcessRaft(ProcessClock clock, SimulatedTimeouts timeouts) : ILocalNode
+internal sealed class ProcessRaft(NodeId self, ProcessClock clock, SimulatedTimeouts timeouts)
+    : ILocalNode, IMemberAccess
 {
     private NodeAssembly? _node;
     private LeadershipChange? _seen;
@@ -18,7 +21,7 @@ internal sealed class ProcessRaft(ProcessClock clock, SimulatedTimeouts timeouts
 
     public event Action? Changed;
 
-    public NodeId Self => Node.Self;
+    public NodeId Self => self;
 
     public NodeId Leader => Node.Loop.Leadership.Current.Leader;
 
@@ -38,6 +41,13 @@ internal sealed class ProcessRaft(ProcessClock clock, SimulatedTimeouts timeouts
 
     public Membership? CommittedMembership =>
         Status is var status && status.MembershipIndex <= status.Commit ? status.Membership : null;
+
+    /// <summary>Set before the node is attached.</summary>
+    public MemberStation Members { get; set; } = null!;
+
+    public string? WhyNotReady => Members.WhyNotReady(_node is null ? null : Status);
+
+    public string? WhyUndecided => Members.Lone.WhyUndecided;
 
     RaftStatus? ILocalNode.Status => _node is null ? null : Status;
 
@@ -85,9 +95,17 @@ internal sealed class ProcessRaft(ProcessClock clock, SimulatedTimeouts timeouts
         return await ended.Task;
     }
 
+    public Task<MemberOutcome> ChangeMembersAsync(
+        MemberAction action, string host, CancellationToken cancellationToken) =>
+        Members.ChangeAsync(Enum.Parse<MemberRequest.Types.Action>($"{action}"), host, cancellationToken);
+
+    public Task<TransferOutcome> HandOverAsync() => TransferLeadershipAsync(NodeId.None, CancellationToken.None);
+
+    public bool CannotReach(NodeId id) => Node.Parts.Transport.CannotReach(id);
+
     public bool IsCaughtUp(NodeId id) => PeerOf(id) is { IsCaughtUp: true };
 
-    public bool IsCompleteWithout(NodeId id) => RaftAccess.IsCompleteWithout(Status, id);
+    public bool IsCompleteWithout(NodeId id) => NodeAccess.IsCompleteWithout(Status, id);
 
     public TimeSpan? SilentFor(NodeId id) => PeerOf(id)?.SinceContact;
 

@@ -1,6 +1,6 @@
-using XCron.Daemon.Cluster;
-using XCron.Daemon.Tests.Cluster;
 using XCron.Raft;
+using XCron.Raft.Cluster;
+using XCron.Raft.Tests.Cluster;
 
 namespace XCron.Daemon.Tests.Simulation;
 
@@ -12,15 +12,15 @@ internal sealed class QuarantinedProcess
 {
     private readonly ProcessContext _context = new();
     private readonly ProcessClock _clock;
-    private readonly Quarantine _quarantine;
+    private readonly VouchSearch _quarantine;
     private Task<Membership>? _asking;
 
     public QuarantinedProcess(SimulatedMachine machine, SimulationWorld world, Random random)
     {
         _clock = new ProcessClock(machine.Clock);
-        var options = SchedulerProcess.PeerOptionsOf(machine, world);
+        var options = SchedulerProcess.MemberOptionsOf(machine, world);
         string[] hosts = [.. world.Machines.Select(static other => other.Address)];
-        _quarantine = new Quarantine(
+        _quarantine = new VouchSearch(
             machine.Id, world.Initial.ClusterId, 0, hosts, new SimulatedDialer(machine.Id, world), options, _clock,
             new Random(random.Next()), Traces.None);
         _context.Do(() => _asking = _quarantine.RunAsync(CancellationToken.None));

@@ -12,6 +12,7 @@ using XCron.Daemon.Tasks.Machine;
 using XCron.Daemon.Tests.Firing;
 using XCron.Daemon.Tls;
 using XCron.Raft;
+using XCron.Raft.Cluster;
 using XCron.Raft.Runtime;
 
 namespace XCron.Daemon.Tests.Simulation;
@@ -31,6 +32,7 @@ internal sealed class SchedulerProcess : IDisposable
     private readonly DaemonTransport _transport;
     private readonly SimulationWorld _world;
     private readonly ProcessClock _clock;
+    private readonly SimulatedDialer _dialer;
     private readonly ProcessStations _stations;
     private readonly List<Task> _loops = [];
 
@@ -41,13 +43,16 @@ internal sealed class SchedulerProcess : IDisposable
     public SchedulerProcess(SimulatedMachine machine, SimulationWorld world, Random random)
     {
         (_machine, _world, _clock) = (machine, world, new ProcessClock(machine.Clock));
-        Raft = new ProcessRaft(_clock, world.Timeouts);
+        Raft = new ProcessRaft(machine.Id, _clock, world.Timeouts);
+        _dialer = new SimulatedDialer(machine.Id, world);
         Context.Do(() => Scheduler = new Scheduler(OptionsOf(machine, world), SurroundingsOf(random)));
+        _dialer.Station = Raft.Members = MembersOf(Scheduler.Session);
         _transport = new DaemonTransport(
             machine.Id, machine.Address, world.Network, id => (DaemonTransport?)world.NodeOf(id)?.Parts.Transport);
         Node = BuildNode(random);
         Raft.Attach(Node);
         _stations = new ProcessStations(Node, machine, world.Time, random);
+        Context.Do(() => _loops.AddRange(Raft.Members.Start(Raft, CancellationToken.None)));
         Context.Do(() => _loops.AddRange(Scheduler.Start(CancellationToken.None)));
     }
 
@@ -117,16 +122,15 @@ internal sealed class SchedulerProcess : IDisposable
         return did;
     }
 
-    public static PeerOptions PeerOptionsOf(SimulatedMachine machine, SimulationWorld world) => new()
+    public static MemberOptions MemberOptionsOf(SimulatedMachine machine, SimulationWorld world) => new()
     {
         Address = machine.Address,
         Join = machine.Told is null ? [] : [.. world.Machines.Select(static other => other.Address)],
-        OwnerTimeout = machine.Timeouts.Owner,
+        SilenceTimeout = machine.Timeouts.Owner,
         RequestTimeout = machine.Timeouts.Request,
-        DrainTimeout = machine.Timeouts.Drain,
         ConnectTimeout = machine.Timeouts.Election,
-        LeastBackoff = machine.Timeouts.Retry,
-        MostBackoff = machine.Timeouts.Owner,
+        MinBackoff = machine.Timeouts.Retry,
+        MaxBackoff = machine.Timeouts.Owner,
     };
 
     /// <summary>Hands over shards and leadership, lets callbacks end, and is gone: what SIGTERM does.</summary>
@@ -159,15 +163,16 @@ internal sealed class SchedulerProcess : IDisposable
     private Surroundings SurroundingsOf(Random random) => new()
     {
         Raft = Raft,
-        Identity = new PeerIdentity(_machine.Id, _machine.Address, [])
+        Dialer = _dialer,
+        Peer = new PeerOptions
         {
-            InitialMembership = _machine.Told is null ? _world.Initial : null,
-            Told = _machine.Told,
+            OwnerTimeout = _machine.Timeouts.Owner,
+            RequestTimeout = _machine.Timeouts.Request,
+            DrainTimeout = _machine.Timeouts.Drain,
+            ConnectTimeout = _machine.Timeouts.Election,
+            LeastBackoff = _machine.Timeouts.Retry,
+            MostBackoff = _machine.Timeouts.Owner,
         },
-        Mark = _machine,
-        Dialer = new SimulatedDialer(_machine.Id, _world),
-        Peer = PeerOptionsOf(_machine, _world),
-        Addresses = new AddressBook(),
         Clock = _clock,
         Incarnation = (ulong)random.NextInt64(1, long.MaxValue),
         Random = new Random(random.Next()),
@@ -181,6 +186,16 @@ internal sealed class SchedulerProcess : IDisposable
         LookInterval = _world.Timeouts.Look,
         LongestSleepMs = _world.Timeouts.LongestSleepMs,
     };
+
+    private MemberStation MembersOf(OwnerSession session) => new(
+        new PeerIdentity(_machine.Id, _machine.Address, [])
+        {
+            InitialMembership = _machine.Told is null ? _world.Initial : null,
+            Told = _machine.Told,
+            Rules = Scheduler.Rules,
+        },
+        MemberOptionsOf(_machine, _world), _dialer, new AddressBook(), _machine, _clock,
+        new Random((int)session.Incarnation), new ClusterTrace(NullLogger.Instance));
 
     private Guid NewSecret()
     {

@@ -3,6 +3,8 @@ using Grpc.Core;
 using XCron.Daemon.Cluster;
 using XCron.Proto.Cluster;
 using XCron.Raft;
+using XCron.Raft.Cluster;
+using XCron.Raft.Cluster.Wire;
 
 namespace XCron.Daemon.Tests.Simulation;
 
@@ -10,11 +12,17 @@ namespace XCron.Daemon.Tests.Simulation;
 /// Calls from one process to others over the simulated network: what is lost is not answered, until the caller has
 /// waited long enough.
 /// </summary>
-internal sealed class SimulatedDialer(NodeId self, SimulationWorld world) : IPeerDialer
+internal sealed class SimulatedDialer(NodeId self, SimulationWorld world) : IPeerDialer, IMemberDialer
 {
+    /// <summary>That of the calling process; null in quarantine.</summary>
+    public MemberStation? Station { get; set; }
+
+    public Task<NodeDescription> IdentifyAsync(string address, CancellationToken cancellationToken) =>
+        Station!.IdentifyAsync(address, cancellationToken);
+
     public Task<IdentifyReply> IdentifyAsync(
         string address, IdentifyRequest request, CancellationToken cancellationToken) =>
-        CallAsync(address, there => IdentifyAsync(there, request), cancellationToken);
+        CallAsync(address, IdentifyAsync, cancellationToken);
 
     public Task<ProbeReply> ProbeServiceAsync(
         string address, ProbeRequest request, CancellationToken cancellationToken) =>
@@ -27,8 +35,7 @@ internal sealed class SimulatedDialer(NodeId self, SimulationWorld world) : IPee
     public Task<MemberReply> ChangeMembersAsync(
         string address, MemberRequest request, CancellationToken cancellationToken) =>
         CallAsync(
-            address, there => there.Scheduler.Cluster.ChangeMembersAsync(request, CancellationToken.None),
-            cancellationToken);
+            address, there => there.Raft.Members.AnswerAsync(request, CancellationToken.None), cancellationToken);
 
     /// <summary>All nodes ask all the time, so this takes no time and no chance.</summary>
     public Task<StatusReply> StatusAsync(string address, StatusRequest request, CancellationToken cancellationToken) =>
@@ -37,11 +44,11 @@ internal sealed class SimulatedDialer(NodeId self, SimulationWorld world) : IPee
             ? there.Scheduler.Cluster.Status(request, null!)
             : Task.FromException<StatusReply>(Unreachable(address));
 
-    private async Task<IdentifyReply> IdentifyAsync(SchedulerProcess there, IdentifyRequest request)
+    private Task<IdentifyReply> IdentifyAsync(SchedulerProcess there)
     {
-        var reply = await there.Scheduler.Cluster.Identify(request, null!);
+        var reply = there.Raft.Members.Identity.Reply();
         reply.Version = (uint)world.Release;
-        return reply;
+        return Task.FromResult(reply);
     }
 
     private async Task<T> CallAsync<T>(

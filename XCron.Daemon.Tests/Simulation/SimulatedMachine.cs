@@ -1,5 +1,5 @@
-using XCron.Daemon.Cluster;
 using XCron.Raft;
+using XCron.Raft.Cluster;
 using XCron.Raft.Core;
 using XCron.Raft.Tests.Simulation;
 

@@ -1,4 +1,5 @@
 using XCron.Daemon.Tests.EndToEnd;
+using XCron.Raft.Tests.EndToEnd;
 
 namespace XCron.Daemon.Tests.Soak;
 

@@ -5,6 +5,7 @@ using System.Security.Authentication;
 using System.Security.Cryptography.X509Certificates;
 using Microsoft.Extensions.Logging.Abstractions;
 using XCron.Daemon.Tls;
+using XCron.Raft.Grpc;
 
 namespace XCron.Daemon.Tests.Tls;
 
@@ -71,7 +72,8 @@ internal sealed class PeerTlsTests
     [Test]
     public async Task A_node_that_calls_fetches_nothing_for_its_own_certificate(CancellationToken token)
     {
-        using var handler = new SocketsHttpHandler { ConnectCallback = Node("node1", Elsewhere).ConnectAsync };
+        var dialer = new PeerDialer(new() { PeerTls = Node("node1", Elsewhere).ClientOptions });
+        using var handler = new SocketsHttpHandler { ConnectCallback = dialer.ConnectAsync };
         using var client = new HttpMessageInvoker(handler);
         using var request = new HttpRequestMessage(HttpMethod.Get, $"https://{_port.LocalEndpoint}/")
         {

@@ -1,5 +1,5 @@
-using XCron.Daemon.Tests.Cluster;
 using XCron.Daemon.Tls;
+using XCron.Raft.Tests.Cluster;
 
 namespace XCron.Daemon.Tests.Tls;
 

@@ -2,6 +2,7 @@ using Google.Protobuf;
 using Google.Protobuf.Reflection;
 using XCron.Proto.Cluster;
 using XCron.Proto.Tasks;
+using XCron.Raft.Cluster.Wire;
 using XCron.Raft.Grpc.Wire;
 
 namespace XCron.Daemon.Tests.Upgrades;
@@ -14,7 +15,11 @@ internal static class RecordedMessages
 {
     private static readonly MessageDescriptor[] Types =
     [
-        .. new[] { TasksReflection.Descriptor, ClusterReflection.Descriptor, RaftReflection.Descriptor }
+        .. new[]
+            {
+                TasksReflection.Descriptor, MembersReflection.Descriptor, ClusterReflection.Descriptor,
+                RaftReflection.Descriptor,
+            }
             .SelectMany(static file => file.MessageTypes),
     ];
 

@@ -3,6 +3,7 @@ using System.Diagnostics;
 using System.Net;
 using System.Net.Sockets;
 using XCron.Daemon.Tests.EndToEnd;
+using XCron.Raft.Tests.EndToEnd;
 
 namespace XCron.Daemon.Tests.WebConsole;
 

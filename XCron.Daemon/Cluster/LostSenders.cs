@@ -48,7 +48,7 @@ internal sealed class LostSenders(
     {
         try
         {
-            await dialer.ProbeAsync(member.Address, raft.Self, options, time, stopping);
+            await dialer.IdentifyAsync(member.Address, stopping);
             return false;
         }
         catch (Exception failure) when (failure is PeerCallException or OperationCanceledException)

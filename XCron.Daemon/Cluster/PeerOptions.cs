@@ -3,12 +3,6 @@ namespace XCron.Daemon.Cluster;
 /// <summary>Options for communication with the other daemons.</summary>
 internal sealed record PeerOptions
 {
-    /// <summary>The address at which peers reach this node, "host:port", spelled as in peer_hosts.</summary>
-    public required string Address { get; init; }
-
-    /// <summary>[peer] join: nodes of the cluster that this node is to join.</summary>
-    public IReadOnlyList<string> Join { get; init; } = [];
-
     /// <summary>The secret that all daemons of the cluster share; empty for none.</summary>
     public string SharedSecret { get; init; } = "";
 
@@ -27,9 +21,7 @@ internal sealed record PeerOptions
     /// <summary>How long a peer may take to accept a connection and send its first answer. Default 1 s.</summary>
     public TimeSpan ConnectTimeout { get; init; } = TimeSpan.FromSeconds(1);
 
-    /// <summary>
-    /// The shortest wait before a broken stream is opened again. <see cref="MostBackoff"/> is the longest.
-    /// </summary>
+    /// <summary>The shortest wait before peers are asked again. <see cref="MostBackoff"/> is the longest.</summary>
     public TimeSpan LeastBackoff { get; init; } = TimeSpan.FromMilliseconds(100);
 
     public TimeSpan MostBackoff { get; init; } = TimeSpan.FromSeconds(2);

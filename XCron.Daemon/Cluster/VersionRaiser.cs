@@ -81,8 +81,7 @@ internal sealed class VersionRaiser(
 
     private async Task<string?> AskAsync(Member member, CancellationToken cancellationToken)
     {
-        var reply = await dialer.TryProbeAsync(member.Address, raft.Self, options, time, cancellationToken);
-        if (reply?.NodeId != member.Id.Value)
+        if (await dialer.FindAsync(member, cancellationToken) is not { } reply)
             return $"{member.Address} does not respond (start or remove it)";
         return reply.Version < (uint)ClusterVersions.Newest
             ? $"{member.Address} runs {((ClusterVersion)reply.Version).Name()} (upgrade it)"

@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using System.Diagnostics.Metrics;
-using XCron.Raft;
 
 namespace XCron.Daemon.Diagnostics;
 
@@ -81,24 +80,6 @@ internal sealed class DaemonMetrics : IDisposable
             "s",
             "Time until a certificate in this file expires.");
 
-    public void ObserveRaft(Func<RaftFigures> figures)
-    {
-        ObserveGauge("xcron.raft.term", "{term}", "The current term.", () => figures().Term.Value);
-        ObserveGauge(
-            "xcron.raft.has_leader", "{leader}", "1 while this node knows a leader.",
-            () => figures().HasLeader ? 1 : 0);
-        ObserveGauge(
-            "xcron.raft.commit_index", "{entry}", "The last entry known to be committed.",
-            () => figures().CommitIndex.Value);
-        ObserveGauge(
-            "xcron.raft.applied_index", "{entry}", "The last entry applied here.", () => figures().AppliedIndex.Value);
-        ObserveGauge(
-            "xcron.raft.last_index", "{entry}", "The last entry of this node's log.", () => figures().LastIndex.Value);
-        ObserveGauge("xcron.raft.log.size", "By", "Size of the log on disk.", () => figures().LogBytes);
-        _meter.CreateObservableGauge(
-            "xcron.raft.role", () => Roles(figures().Role), "{node}", "1 for the role this node is in, 0 for others.");
-    }
-
     /// <summary>Adds the machine's figures. Unknown figures are left out.</summary>
     public void ObserveMachine(Func<MachineFigures> figures)
     {
@@ -166,14 +147,6 @@ internal sealed class DaemonMetrics : IDisposable
             queues = _queues;
         return queues.Select(queue => Tagged(queue.Depth(), "queue", queue.Name));
     }
-
-    private static IEnumerable<Measurement<long>> Roles(RaftRole current) =>
-    [
-        Tagged(current == RaftRole.Follower ? 1 : 0, "role", "follower"),
-        Tagged(current == RaftRole.PreCandidate ? 1 : 0, "role", "precandidate"),
-        Tagged(current == RaftRole.Candidate ? 1 : 0, "role", "candidate"),
-        Tagged(current == RaftRole.Leader ? 1 : 0, "role", "leader"),
-    ];
 
     private static Measurement<long> Tagged(long value, string tag, string tagValue) =>
         new(value, new KeyValuePair<string, object?>(tag, tagValue));

@@ -43,9 +43,6 @@ internal static partial class DaemonTrace
     [LoggerMessage(108, LogLevel.Critical, "The Raft node failed. The process stops")]
     public static partial void NodeFailed(this ILogger logger, Exception exception);
 
-    [LoggerMessage(171, LogLevel.Warning, "{Path} cannot be written, so the next start takes longer: {Why}")]
-    public static partial void AddressNotNoted(this ILogger logger, string path, string why);
-
     [LoggerMessage(172, LogLevel.Error, "{Job} failed because of a bug in xcron. The node keeps trying")]
     public static partial void TurnFailed(this ILogger logger, string job, Exception exception);
 
@@ -64,12 +61,6 @@ internal static partial class DaemonTrace
     [LoggerMessage(113, LogLevel.Critical, "Cannot start: {Reason}")]
     public static partial void CannotStart(this ILogger logger, string reason);
 
-    [LoggerMessage(114, LogLevel.Warning,
-        "peer_hosts has addresses that were not in it when the cluster was formed: {Others} (then: {Formed}). "
-        + "peer_hosts does not add nodes to an existing cluster. To add a node, start it with [peer] join. Members "
-        + "that have moved to these addresses are found")]
-    public static partial void PeerHostsIgnored(this ILogger logger, string others, string formed);
-
     [LoggerMessage(118, LogLevel.Information,
         "This node first started alone and has no data, so it starts again as a new node, to form one cluster with "
         + "the others. Its old files are in the folder {Folder} of raft_dir, which you can delete")]
@@ -87,18 +78,8 @@ internal static partial class DaemonTrace
         + "as a node of the cluster")]
     public static partial void PeersAreOpen(this ILogger logger);
 
-    [LoggerMessage(120, LogLevel.Error,
-        "In quarantine, because the data is damaged: {Damage} The node does not use this data. It asks {Others} for a "
-        + "leader with a majority")]
-    public static partial void Quarantined(this ILogger logger, string damage, string others);
-
     [LoggerMessage(121, LogLevel.Critical, "The data is damaged, and no other node has a copy: {Damage}")]
     public static partial void DamagedAndAlone(this ILogger logger, string damage);
-
-    [LoggerMessage(122, LogLevel.Warning,
-        "The damaged files were moved to {Folder} in the data directory. The node comes back as a new node and joins "
-        + "{Membership}")]
-    public static partial void SetAside(this ILogger logger, string folder, Membership membership);
 
     [LoggerMessage(123, LogLevel.Critical,
         "The node stops because it has read damaged data: {Damage} The next start checks all files")]
@@ -210,8 +191,4 @@ internal static partial class DaemonTrace
         "This machine's file for UTC has the rules of {Zone}. Tasks with the timezone UTC or Etc/UTC run in real UTC; "
         + "xcron 0.4 used the file. Give them another timezone if they should keep their hours")]
     public static partial void UtcFileReplaced(this ILogger logger, string zone);
-
-    [LoggerMessage(125, LogLevel.Warning,
-        "{Path} could not be written: {Why}. It records that the cluster has added this node. Trying again")]
-    public static partial void AdmissionNotNoted(this ILogger logger, string path, string why);
 }

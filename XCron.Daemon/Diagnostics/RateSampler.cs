@@ -1,5 +1,4 @@
 using XCron.Daemon.Tasks.Tables;
-using XCron.Raft;
 
 namespace XCron.Daemon.Diagnostics;
 
@@ -111,24 +110,4 @@ internal sealed record RateFigures(double Seconds)
         RunsSkipped = (now.RunsSkipped - before.RunsSkipped) / seconds,
         Retries = (now.Retries - before.Retries) / seconds,
     };
-}
-
-/// <summary>The state of Raft at one moment, for the metrics.</summary>
-internal sealed record RaftFigures
-{
-    public required Term Term { get; init; }
-
-    public required RaftRole Role { get; init; }
-
-    /// <summary>Whether this node knows a leader.</summary>
-    public required bool HasLeader { get; init; }
-
-    public required LogIndex CommitIndex { get; init; }
-
-    public required LogIndex AppliedIndex { get; init; }
-
-    public required LogIndex LastIndex { get; init; }
-
-    /// <summary>The size of the log on disk.</summary>
-    public required long LogBytes { get; init; }
 }

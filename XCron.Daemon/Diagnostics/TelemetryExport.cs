@@ -21,7 +21,7 @@ internal static class TelemetryExport
     /// <summary>The metrics of the .NET runtime: processor time, memory, garbage collections, thread pool.</summary>
     private const string RuntimeMeter = "System.Runtime";
 
-    /// <summary>The metrics of the Raft library: flushes, batches, refused and dropped messages.</summary>
+    /// <summary>The metrics of the Raft library: its status, flushes, batches, refused and dropped messages.</summary>
     private const string RaftMeter = "XCron.Raft";
 
     /// <summary>How many different names the metrics of single tasks can have while the process runs.</summary>

@@ -1,7 +1,6 @@
 using System.Diagnostics;
 using System.Net;
 using System.Runtime.InteropServices;
-using XCron.Daemon.Cluster;
 using XCron.Daemon.Compatibility.Version01;
 using XCron.Daemon.Configuration;
 using XCron.Daemon.Diagnostics;
@@ -70,7 +69,7 @@ internal static class Daemon
                     DaemonVersion.Full, options.Env, scheduler.Session.Node, options.Peer.Self, options.RaftDir);
                 host.Observe(app.Services.GetServices<ConnectionLimit>(), watch.Reloader);
                 TelemetryExport.Start(app.Services);
-                DaemonHost.Map(app, options, scheduler.Api, scheduler.Cluster, host.Transport, scheduler.Readiness);
+                DaemonHost.Map(app, options, scheduler.Api, scheduler.Cluster, host.Cluster, scheduler.Readiness);
                 exitCode = await watch.WatchWhileAsync(
                     () => ServeAsync(app, host, options, logger), scheduler.Reload, scheduler.DropTokens, logger);
                 if (exitCode is not null || !host.MayLeave)

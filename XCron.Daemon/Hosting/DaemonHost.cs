@@ -11,6 +11,7 @@ using XCron.Daemon.Http;
 using XCron.Daemon.Input;
 using XCron.Daemon.Tls;
 using XCron.Daemon.WebConsole;
+using XCron.Raft;
 using XCron.Raft.Grpc;
 
 namespace XCron.Daemon.Hosting;
@@ -78,7 +79,7 @@ internal static class DaemonHost
         XCronOptions options,
         ApiEndpoints api,
         ClusterPeerService cluster,
-        GrpcRaftTransport raft,
+        ClusterNode raft,
         Readiness readiness)
     {
         ConnectionLimit.Map(app, api.RefuseAsync);
@@ -94,7 +95,7 @@ internal static class DaemonHost
                 peers.UseRouting();
                 peers.UseEndpoints(endpoints =>
                 {
-                    endpoints.MapGrpcService(raft.Service);
+                    endpoints.MapRaft(raft);
                     endpoints.MapGrpcService(Proto.Cluster.ClusterPeer.BindService(cluster));
                 });
             });

@@ -1,4 +1,3 @@
-using XCron.Daemon.Cluster;
 using XCron.Daemon.Configuration;
 using XCron.Daemon.Diagnostics;
 using XCron.Daemon.Tls;
@@ -52,45 +51,31 @@ internal static class DamagedNode
             return Failed;
         }
 
-        var hosts = OthersOf(options, report);
-        await Console.Error.WriteAsync(DirectoryText.DamageNotice(options.RaftDir, report, hosts.Length > 0));
-        if (hosts.Length == 0)
+        using var quarantine = new Quarantine(
+            recovery, PartOptions.Node(options, app.Services.GetRequiredService<TlsStation>()), loggers);
+        await Console.Error.WriteAsync(DirectoryText.DamageNotice(options.RaftDir, report, !quarantine.IsAlone));
+        if (quarantine.IsAlone)
         {
             logger.DamagedAndAlone(report.Damage[0].Message);
             return Failed;
         }
 
-        logger.Quarantined(report.Damage[0].Message, string.Join(", ", hosts));
-        using var channels = new PeerChannels(
-            PartOptions.Peer(options).ConnectTimeout,
-            app.Services.GetRequiredService<TlsStation>().Peer is { } tls ? tls.ConnectAsync : null);
-        var quarantine = new Quarantine(
-            report.NodeId,
-            report.ClusterId,
-            report.Epoch,
-            hosts,
-            channels,
-            PartOptions.Peer(options),
-            TimeProvider.System,
-            new Random(Guid.NewGuid().GetHashCode()),
-            new PeersTrace(loggers.CreateLogger<PeersTrace>()));
-        MonitorEndpoints.Map(
-            app,
-            options.MonitorPort,
-            static () => null,
-            () => $"in quarantine: {report.Damage[0].Message} {quarantine.WaitsFor}");
-        return await WaitAsync(app, quarantine, recovery, logger);
+        MonitorEndpoints.Map(app, options.MonitorPort, static () => null, () => quarantine.WhyNotReady);
+        return await WaitAsync(app, quarantine, logger);
     }
 
-    private static async Task<int?> WaitAsync(
-        WebApplication app, Quarantine quarantine, RaftRecovery recovery, ILogger logger)
+    private static async Task<int?> WaitAsync(WebApplication app, Quarantine quarantine, ILogger logger)
     {
         var stopping = app.Lifetime.ApplicationStopping;
         await app.StartAsync(stopping);
-        int? exitCode;
+        int? exitCode = null;
         try
         {
-            exitCode = JoinAnew(recovery, await quarantine.RunAsync(stopping), logger);
+            if (await quarantine.RunAsync(stopping) is RecoveryOutcome.Refused refused)
+            {
+                logger.CannotStart(refused.Why);
+                exitCode = Failed;
+            }
         }
         catch (OperationCanceledException) when (stopping.IsCancellationRequested)
         {
@@ -100,34 +85,5 @@ internal static class DamagedNode
 
         await app.StopAsync(CancellationToken.None);
         return exitCode;
-    }
-
-    private static int? JoinAnew(RaftRecovery recovery, Membership known, ILogger logger)
-    {
-        switch (recovery.JoinAnew(known))
-        {
-            case RecoveryOutcome.Done done:
-                logger.SetAside(done.Folder, known);
-                return null;
-            case RecoveryOutcome.Refused refused:
-                logger.CannotStart(refused.Why);
-                return Failed;
-            case var outcome:
-                throw new System.Diagnostics.UnreachableException($"No outcome: {outcome}.");
-        }
-    }
-
-    /// <summary>
-    /// Returns the other members from the damaged files and from the configuration; empty for a single node.
-    /// </summary>
-    private static string[] OthersOf(XCronOptions options, RaftDirectoryReport report)
-    {
-        var others = report.Membership?.Members.Where(member => member.Id != report.NodeId).ToArray();
-        if (others is { Length: 0 })
-            return [];
-
-        var known = (others ?? []).Select(member => member.Address);
-        string[] all = [.. known, .. options.Peer.PeerHosts, .. options.Peer.Join];
-        return [.. all.Where(address => address != options.Peer.Self).Distinct(StringComparer.Ordinal)];
     }
 }

@@ -38,7 +38,6 @@ internal static class MeterWiring
             "xcron.task.memory.limit", "By", "Memory that tasks may use: the lowest limit in the cluster.",
             () => memory.LimitBytes);
         metrics.ObserveRuns(() => RunsByStatus(tasks.Counters));
-        metrics.ObserveRaft(() => FiguresOf(node.Status));
         metrics.ObserveQueue("proposals", () => node.Status.PendingProposals);
         metrics.ObserveQueue("armed", () => firing.Figures.Armed);
         metrics.ObserveQueue("overdue", () => firing.Figures.Overdue);
@@ -130,17 +129,6 @@ internal static class MeterWiring
         var most = FileDescriptors.OfThisProcess().Limit;
         metrics.ObserveGauge("xcron.process.descriptors.limit", "{descriptor}", "Limit of open files.", () => most);
     }
-
-    private static RaftFigures FiguresOf(RaftStatus status) => new()
-    {
-        Term = status.Term,
-        Role = status.Role,
-        HasLeader = status.Leader != NodeId.None,
-        CommitIndex = status.Commit,
-        AppliedIndex = status.Applied,
-        LastIndex = status.LastIndex,
-        LogBytes = status.LogBytes,
-    };
 
     private static IEnumerable<(string Status, long Count)> RunsByStatus(StateCounters counters) =>
     [

@@ -7,7 +7,7 @@ using XCron.Daemon.Firing;
 using XCron.Daemon.Http;
 using XCron.Daemon.Operations;
 using XCron.Daemon.Timing;
-using XCron.Proto.Cluster;
+using XCron.Daemon.Tls;
 using XCron.Raft;
 
 namespace XCron.Daemon.Hosting;
@@ -15,20 +15,43 @@ namespace XCron.Daemon.Hosting;
 /// <summary>Converts the configuration to the options of each part of the daemon.</summary>
 internal static class PartOptions
 {
+    private static readonly ClusterTerms Terms = new()
+    {
+        Directory = "raft_dir",
+        Address = "[peer] self",
+        Peers = "peer_hosts",
+        Join = "[peer] join",
+        Tls = "[tls] peer_cert, peer_key and peer_ca",
+        HowToRejoin = "run xcron_server recover --rejoin",
+        HowToAdd = "call addPeer",
+        HowToFindBrokenLinks = "xcron status names the link",
+        HowToMerge = "On each other node, save GET /xcron/backup to a file, stop the node, run \"xcron_server recover "
+            + "--rejoin --yes\", and start it again. Then send each file to POST /xcron/import",
+        HowToTestCopy = "To test a copy, see \"Practise a restore\" in docs/backup.md.",
+    };
+
     public static PeerOptions Peer(XCronOptions options) => new()
     {
-        Address = options.Peer.Self,
-        Join = options.Peer.Join,
         SharedSecret = options.Peer.SharedSecret,
         OwnerTimeout = options.OwnerTimeout,
         DrainTimeout = options.DrainTimeout,
         RequestTimeout = options.RequestTimeout,
     };
 
-    public static Protection Protection(XCronOptions options) => new()
+    public static Protection Protection(XCronOptions options) =>
+        (options.Auth.ApiKeys.Count > 0 ? Cluster.Protection.ApiKeys : default)
+        | (options.Callback.SigningSecrets.Count > 0 ? Cluster.Protection.SigningSecrets : default);
+
+    public static ClusterOptions Node(XCronOptions options, TlsStation tls) => new()
     {
-        HasApiKeys = options.Auth.ApiKeys.Count > 0,
-        HasSigningSecrets = options.Callback.SigningSecrets.Count > 0,
+        Directory = options.RaftDir,
+        Address = options.Peer.Self,
+        Peers = options.Peer.PeerHosts,
+        Join = options.Peer.Join,
+        SharedSecret = options.Peer.SharedSecret,
+        Raft = Raft(options),
+        PeerTls = tls.Peer is { } secured ? secured.ClientOptions : null,
+        Terms = Terms,
     };
 
     public static RaftOptions Raft(XCronOptions options) => new()

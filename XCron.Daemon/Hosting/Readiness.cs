@@ -16,13 +16,10 @@ internal sealed class Readiness(
     Lease lease,
     Liveness liveness,
     VersionRaiser version,
-    LoneNode lone,
     OwnerSession self,
     TimeProvider time)
 {
-    /// <summary>A node that is more entries behind than this is not ready.</summary>
-    private const long MostBehind = 1000;
-
+    private const string Starting = "starting";
     private const string DiskHangs = "the disk hangs: writes to the log do not finish";
 
     private static readonly TimeSpan LoopStandsStill = TimeSpan.FromSeconds(10);
@@ -32,16 +29,13 @@ internal sealed class Readiness(
 
     private static readonly TimeSpan LookInterval = TimeSpan.FromSeconds(1);
 
-    private volatile string? _stage = "starting";
+    private volatile string? _stage = Starting;
 
     /// <summary>What the process does before it is ready, or why it is not ready any more; otherwise null.</summary>
     public string? Stage
     {
         set => _stage = value;
     }
-
-    /// <summary>Set before <see cref="Stage"/> becomes null.</summary>
-    public Admission? Admission { get; set; }
 
     /// <summary>Whether this node has just read its own renewal in the log. If not, its state can be stale.</summary>
     public bool IsUpToDate => lease.MaySend;
@@ -66,22 +60,15 @@ internal sealed class Readiness(
     public string? ReasonNotReady()
     {
         if (_stage is { } stage)
-            return stage;
+            return stage == Starting && node.Status is null ? node.WhyNotReady ?? stage : stage;
         if (node.Status is not { } status)
-            return "starting";
-        if (lone.WhyUndecided is { } undecided)
-            return undecided;
-        if (Admission?.Refusal is { } refusal)
-            return $"the cluster does not add this node: {refusal}";
-
-        if (status.Disk == DiskHealth.Full)
-            return "the log cannot be written: the disk is full, or there is no file descriptor left";
+            return Starting;
         if (status.Disk == DiskHealth.Stalled && !IsUpToDate)
             return DiskHangs;
         var ownsShards = tasks.Ownership.Owners.Contains(self);
         if (!ownsShards && status.Disk is DiskHealth.Low or DiskHealth.Scarce)
             return "the disk is full, or there is no file descriptor left, so other nodes send the callbacks";
-        if (WhyNotInStep(status) is { } why)
+        if (node.WhyNotReady is { } why)
             return why;
         if (!lease.MaySend)
             return "the log reaches this node late or not at all, so it may not send callbacks";
@@ -116,20 +103,6 @@ internal sealed class Readiness(
                 hasWarned = true;
             }
         }
-    }
-
-    /// <summary>Why this node does not follow its cluster closely, or null if it does.</summary>
-    public static string? WhyNotInStep(RaftStatus raft)
-    {
-        if (raft.Membership.Find(raft.Self) is null)
-            return "this node is not a member of its cluster: it was removed, or it has not joined yet";
-        if (raft.Leader == NodeId.None)
-            return "no leader is known";
-        if (raft.InstallingSnapshot > LogIndex.Zero)
-            return $"catching up: applied {raft.Applied}, installing the snapshot of {raft.InstallingSnapshot}";
-        return raft.Commit - raft.Applied > MostBehind
-            ? $"catching up: applied {raft.Applied} of {raft.Commit}"
-            : null;
     }
 
     /// <summary>A drained node is ready, so that a rolling restart goes on.</summary>

@@ -35,7 +35,7 @@ internal sealed class Scheduler : IAsyncDisposable
     private readonly ILocalNode _raft;
     private readonly VersionRaiser _version;
     private readonly VersionGuard _replica;
-    private readonly LoneNode _lone;
+    private readonly MemberRules _rules;
     private readonly Lease _lease;
     private readonly Liveness _liveness;
     private readonly Recalls _recalls;
@@ -53,9 +53,6 @@ internal sealed class Scheduler : IAsyncDisposable
     // Null if this node writes no backups.
     private readonly BackupStation? _backups;
 
-    // Null until the node runs. Requests can arrive before that.
-    private volatile MemberChanges? _changes;
-
     public Scheduler(XCronOptions options, Surroundings around)
     {
         var steadyTime = new SteadyTime(around.Clock);
@@ -64,9 +61,8 @@ internal sealed class Scheduler : IAsyncDisposable
         _peersTrace = new PeersTrace(around.Loggers.CreateLogger<PeersTrace>());
         _version = new VersionRaiser(_raft, _state, around.Dialer, around.Peer, _time, _peersTrace);
         _replica = new VersionGuard(_raft, _state, _version.RaiseAsync);
-        _lone = new LoneNode(
-            _raft, _state, around.Identity, around.Mark, around.Dialer, around.Peer, _time, _peersTrace);
-        Session = new OwnerSession(around.Identity.Self, around.Incarnation);
+        _rules = new MemberRules(_raft, _state, around.Dialer) { Protection = PartOptions.Protection(options) };
+        Session = new OwnerSession(_raft.Self, around.Incarnation);
         _firingOptions = PartOptions.Firing(options, around, () => _memory!.IsScarce || _raft.IsDiskFull);
         _firingOptions.Sender.Accounts.Replace(options.Callback.Credentials, around.CallbackTls);
         _firingOptions.Sender.ConnectsSlowly = definition => _handover!.Doubt(definition);
@@ -109,7 +105,7 @@ internal sealed class Scheduler : IAsyncDisposable
                 new TaskMemory.Limit(other.Heard.Session.LastRenewal.TaskMemoryBytes, other.Member.Address)),
             _time,
             _logger);
-        Readiness = new Readiness(_raft, _state, _firing, _lease, _liveness, _version, _lone, Session, _time);
+        Readiness = new Readiness(_raft, _state, _firing, _lease, _liveness, _version, Session, _time);
         _settings = new SharedSettings(options);
         _poll = new PeerPoll(_raft, around.Dialer, options.Peer.SharedSecret, _settings, around.LookInterval, _time);
         _clusterView = new ClusterView(
@@ -122,7 +118,7 @@ internal sealed class Scheduler : IAsyncDisposable
         _alerts = new AlertStation(
             _state, _replica, Session, options.Alerts, figures, _firing.SendAsync, _time, _logger);
         _tests = new TestCalls(_firing, _alerts, _raft, around.Dialer, around.Peer, _time);
-        Cluster = new ClusterPeerService(around.Peer, around.Identity, _clusterView.Own)
+        Cluster = new ClusterPeerService(around.Peer, _clusterView.Own)
         {
             Probe = probes.AnswerAsync,
             Test = _tests.AnswerAsync,
@@ -144,8 +140,8 @@ internal sealed class Scheduler : IAsyncDisposable
 
     public FiringStation Firing => _firing;
 
-    /// <inheritdoc cref="LoneNode.Leaving"/>
-    public Task Leaving => _lone.Leaving;
+    /// <summary>The rules for the Raft node.</summary>
+    public ClusterRules Rules => _rules;
 
     public ClusterPeerService Cluster { get; }
 
@@ -179,7 +175,7 @@ internal sealed class Scheduler : IAsyncDisposable
         _settings.Reload(options);
         _alerts.Reload(options.Alerts);
         ApiParts.Keys.Replace(options.Auth.ApiKeys);
-        _around.Identity.Protection = PartOptions.Protection(options);
+        _rules.Protection = PartOptions.Protection(options);
     }
 
     /// <summary>
@@ -189,29 +185,16 @@ internal sealed class Scheduler : IAsyncDisposable
     /// <param name="stopping">Ends the loops. Cancel it after <see cref="StopAsync"/>.</param>
     public Task[] Start(CancellationToken stopping)
     {
-        var (dialer, peer, identity, mark) = (_around.Dialer, _around.Peer, _around.Identity, _around.Mark);
-        string[] hosts = [.. identity.PeerHosts, .. peer.Join];
-        identity.InForce = () => _raft.Membership.WithEpoch(_raft.Epoch);
-        _changes = new MemberChanges(_raft, dialer, peer, _time, _state, identity);
-        Cluster.Attach(_changes);
-        var lost = new LostSenders(_raft, _state, _liveness, dialer, peer, _time);
+        var lost = new LostSenders(_raft, _state, _liveness, _around.Dialer, _around.Peer, _time);
         _firing.Claims.MayStillCall = lost.MayStillCall;
         _firing.StartLoops();
-        var admission = Readiness.Admission = new Admission(
-            _raft, dialer, peer, hosts, _time, NewRandom(), _peersTrace, _changes.AnswerAsync, identity);
-        var search = new MemberSearch(
-            _raft, dialer, _liveness, _around.Addresses, _changes.Moves, hosts, peer, _time, NewRandom(), _peersTrace);
         Task[] loops =
         [
-            _lone.RunAsync(stopping),
             _lease.RunAsync(stopping),
             _liveness.RunAsync(stopping),
             _handover.RunAsync(stopping),
             _version.RunAsync(stopping),
             lost.RunAsync(stopping),
-            admission.RunAsync(wasMember: identity.Told is null || mark.IsSet, mark.TrySet, stopping),
-            search.RunAsync(stopping),
-            new LearnerPromotion(_raft, _state, _time, _peersTrace).RunAsync(stopping),
             _memory.RunAsync(_around.LookInterval, stopping),
             _alerts.RunAsync(_around.LookInterval, stopping),
             new TurnGuard("Asking the other nodes", _time, _logger)
@@ -273,8 +256,6 @@ internal sealed class Scheduler : IAsyncDisposable
         _handover.Changed += _lease.Hurry;
         _firing.Maker.Watch = _handover;
         _liveness.TimeSettled += _firing.GoOn;
-        _around.Identity.Lone = _lone;
-        _around.Identity.Protection = PartOptions.Protection(_options);
     }
 
     private Handover HandoverOf(Probes probes)
@@ -314,7 +295,7 @@ internal sealed class Scheduler : IAsyncDisposable
     }
 
     /// <summary>Not 1040, which tells the client of a create that the task exists.</summary>
-    private ApiError? RefuseGrowth(long moreBytes) => _lone.WhyUndecided is { } why
+    private ApiError? RefuseGrowth(long moreBytes) => _raft.WhyUndecided is { } why
         ? new ApiError(ApiCode.NoLeader, $"{why}. Nothing was written", ApiReason.NotWritten)
         : _memory.Refusal(moreBytes);
 
@@ -337,14 +318,19 @@ internal sealed class Scheduler : IAsyncDisposable
             return;
 
         // This ends within the request timeout. If it fails, the others elect a leader, as after a crash.
-        var outcome = await _raft.TransferLeadershipAsync(NodeId.None, CancellationToken.None);
+        var outcome = await _raft.HandOverAsync();
         _logger.LeadershipHandedOver(outcome);
     }
 
-    private Task<MemberOutcome> ChangeMembersAsync(
-        MemberAction action, string host, CancellationToken cancellationToken) => _changes is { } changes
-        ? changes.ChangeAsync(action, host, cancellationToken)
-        : Task.FromResult<MemberOutcome>(new MemberOutcome.NoLeader());
+    private async Task<MemberOutcome> ChangeMembersAsync(
+        MemberAction action, string host, CancellationToken cancellationToken)
+    {
+        var mayChange = _raft.Status is not null && (action != MemberAction.Remove
+            || await new MemberDrain(_raft, _state, _around.Peer, _time).TryDrainAsync(host, cancellationToken));
+        return mayChange
+            ? await _raft.ChangeMembersAsync(action, host, cancellationToken)
+            : new MemberOutcome.NoLeader();
+    }
 
     private ApiParts ApiPartsOf(XCronOptions options)
     {
@@ -385,6 +371,4 @@ internal sealed class Scheduler : IAsyncDisposable
             },
         };
     }
-
-    private Random NewRandom() => new(_around.Random.Next());
 }

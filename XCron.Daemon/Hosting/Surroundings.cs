@@ -14,16 +14,9 @@ internal sealed record Surroundings
 {
     public required ILocalNode Raft { get; init; }
 
-    public required PeerIdentity Identity { get; init; }
-
-    public required IAdmissionMark Mark { get; init; }
-
     public required IPeerDialer Dialer { get; init; }
 
     public required PeerOptions Peer { get; init; }
-
-    /// <summary>Where <see cref="Dialer"/> and the Raft node find members that have moved.</summary>
-    public required AddressBook Addresses { get; init; }
 
     /// <summary>The machine's clock as it is, with all its jumps.</summary>
     public required TimeProvider Clock { get; init; }

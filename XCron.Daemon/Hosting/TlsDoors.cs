@@ -2,7 +2,6 @@ using System.IO.Pipelines;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.AspNetCore.Server.Kestrel.Https;
-using XCron.Daemon.Cluster;
 using XCron.Daemon.Tls;
 
 namespace XCron.Daemon.Hosting;
@@ -20,7 +19,7 @@ internal static class TlsDoors
 
     /// <summary>Two frames of HTTP/2 (RFC 9113): empty SETTINGS, and GOAWAY with INADEQUATE_SECURITY.</summary>
     private static readonly byte[] TlsRequired =
-        [0, 0, 0, 4, 0, 0, 0, 0, 0, 0, 0, 8, 7, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, PeerCallException.TlsRequired];
+        [0, 0, 0, 4, 0, 0, 0, 0, 0, 0, 0, 8, 7, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0xc];
 
     public static void Secure(this ListenOptions listen, HttpTls tls) =>
         listen.UseHttps(new TlsHandshakeCallbackOptions

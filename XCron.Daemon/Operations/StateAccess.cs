@@ -2,6 +2,7 @@ using XCron.Daemon.Tasks;
 using XCron.Daemon.Tasks.Accounts;
 using XCron.Daemon.Tasks.Store;
 using XCron.Daemon.Tasks.Tables;
+using XCron.Raft;
 
 namespace XCron.Daemon.Operations;
 

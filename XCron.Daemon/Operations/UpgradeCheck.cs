@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using XCron.Daemon.Contract;
 using XCron.Daemon.Tasks;
+using XCron.Raft;
 
 namespace XCron.Daemon.Operations;
 

@@ -1,8 +1,6 @@
 using System.Globalization;
 using System.Net;
 using System.Net.Security;
-using System.Net.Sockets;
-using System.Security.Authentication;
 using System.Security.Cryptography.X509Certificates;
 using XCron.Daemon.Diagnostics;
 using static XCron.Daemon.Tls.CertificateChain;
@@ -38,39 +36,6 @@ internal sealed class PeerTls
         .. _credentials.Current.Own.Shown.Select(static each => ("tls.peer_cert", each)),
         .. _credentials.Current.Authority.Certificates.Select(static each => ("tls.peer_ca", each)),
     ];
-
-    /// <summary>Opens a connection to a peer with the current certificates.</summary>
-    /// <exception cref="ProtocolViolationException">The peer does not use TLS.</exception>
-    public async ValueTask<Stream> ConnectAsync(
-        SocketsHttpConnectionContext context, CancellationToken cancellationToken)
-    {
-        var socket = new Socket(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
-        SslStream? secured = null;
-        var (options, hasCertificate) = (ClientOptions(context.DnsEndPoint.Host), false);
-        options.RemoteCertificateValidationCallback = (_, certificate, chain, _) =>
-        {
-            hasCertificate = true;
-            return AcceptsCalled(certificate, chain);
-        };
-        try
-        {
-            await socket.ConnectAsync(context.DnsEndPoint, cancellationToken);
-            secured = new SslStream(new NetworkStream(socket, ownsSocket: true));
-            await secured.AuthenticateAsClientAsync(options, cancellationToken);
-            return secured;
-        }
-        catch (Exception failure)
-        {
-            if (secured is not null)
-                await secured.DisposeAsync();
-            socket.Dispose();
-
-            // An error within TLS comes with the exception of the system's library.
-            if (failure is AuthenticationException { InnerException: null } && !hasCertificate)
-                throw new ProtocolViolationException("The peer's answer is not TLS.");
-            throw;
-        }
-    }
 
     /// <summary>Returns the options for a connection to a peer, with the current certificates.</summary>
     public SslClientAuthenticationOptions ClientOptions(string host) => new()

@@ -1,4 +1,5 @@
 using XCron.Raft.Storage;
+using XCron.Raft.Testing;
 using XCron.Raft.Tests.Simulation;
 using XCron.Raft.Tests.Storage;
 
@@ -15,6 +16,14 @@ internal sealed class DiskContractTests
         using var folder = new TemporaryDirectory();
 
         Assert.That(Play(new SimulatedDisk(), seed), Is.EqualTo(Play(new PosixDisk(folder.Path), seed)));
+    }
+
+    [Test]
+    public void The_disk_of_test_clusters_answers_random_calls_as_the_file_system_does([Range(1, 5)] int seed)
+    {
+        using var folder = new TemporaryDirectory();
+
+        Assert.That(Play(new MemoryDisk(), seed), Is.EqualTo(Play(new PosixDisk(folder.Path), seed)));
     }
 
     private static List<string> Play(IDisk disk, int seed)

@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using XCron.Raft.Testing;
 using XCron.Raft.Tests.Runtime;
 using XCron.Raft.Tests.Storage;
 

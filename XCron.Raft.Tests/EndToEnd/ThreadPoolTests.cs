@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
+using XCron.Raft.Testing;
 
 namespace XCron.Raft.Tests.EndToEnd;
 

@@ -1,6 +1,6 @@
 using XCron.Raft.Core;
 using XCron.Raft.Runtime;
-using XCron.Raft.Tests.Contracts;
+using XCron.Raft.Testing;
 
 namespace XCron.Raft.Tests.Simulation;
 

@@ -45,9 +45,7 @@ internal static class Handshake
         if (hello is null)
             throw Refusal("the stream did not start with a handshake");
 
-        var presented = Encoding.UTF8.GetBytes(hello.SharedSecret);
-        var expected = Encoding.UTF8.GetBytes(secret);
-        if (!CryptographicOperations.FixedTimeEquals(presented, expected))
+        if (!IsSecret(hello.SharedSecret, secret))
             throw new RpcException(new Status(StatusCode.PermissionDenied, "the shared secret is wrong"));
         if (hello.ClusterId.Length != 16 || new Guid(hello.ClusterId.Span) is var cluster && cluster != host.ClusterId)
             throw Refusal($"cluster id differs; this node belongs to {host.ClusterId}");
@@ -73,6 +71,10 @@ internal static class Handshake
         failure.StatusCode is StatusCode.FailedPrecondition or StatusCode.PermissionDenied;
 
     /// <summary>Nodes with different epochs have different histories, so they must not exchange any data.</summary>
+    /// <summary>The time that this takes reveals at most the length of the secret.</summary>
+    public static bool IsSecret(string presented, string secret) =>
+        CryptographicOperations.FixedTimeEquals(Encoding.UTF8.GetBytes(presented), Encoding.UTF8.GetBytes(secret));
+
     private static void CheckEpoch(long theirs, IRaftTransportHost host)
     {
         var ours = host.Epoch;

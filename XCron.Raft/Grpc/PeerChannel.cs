@@ -1,6 +1,7 @@
 using System.Net;
 using System.Net.Security;
 using System.Net.Sockets;
+using System.Security.Authentication;
 using Grpc.Net.Client;
 
 namespace XCron.Raft.Grpc;
@@ -72,23 +73,25 @@ internal sealed class PeerDialer(GrpcTransportOptions options)
             : await FindAsync(host, cancellationToken).ConfigureAwait(false);
         var socket = new Socket(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
         Stream? stream = null;
+        FirstByteStream? plain = null;
         try
         {
             await socket.ConnectAsync(addresses, port, cancellationToken).ConfigureAwait(false);
-            stream = new NetworkStream(socket, ownsSocket: true);
             if (options.PeerTls is not { } tls)
-                return stream;
+                return new NetworkStream(socket, ownsSocket: true);
 
-            var secured = new SslStream(stream);
+            var secured = new SslStream(plain = new FirstByteStream(socket));
             stream = secured;
             await secured.AuthenticateAsClientAsync(tls(host), cancellationToken).ConfigureAwait(false);
             return secured;
         }
-        catch
+        catch (Exception failure)
         {
             if (stream is not null)
                 await stream.DisposeAsync().ConfigureAwait(false);
             socket.Dispose();
+            if (failure is AuthenticationException && plain is { IsNotTls: true })
+                throw new ProtocolViolationException("The peer's answer is not TLS.");
             throw;
         }
     }
@@ -127,6 +130,27 @@ internal sealed class PeerDialer(GrpcTransportOptions options)
             if (known is null || failure.SocketErrorCode is SocketError.HostNotFound or SocketError.NoData)
                 throw;
             return known;
+        }
+    }
+
+    /// <summary>SslStream has the same exception for a peer without TLS as for a refused certificate.</summary>
+    private sealed class FirstByteStream(Socket socket) : NetworkStream(socket, ownsSocket: true)
+    {
+        private const byte AlertRecord = 0x15;
+        private const byte HandshakeRecord = 0x16;
+
+        private byte? _first;
+
+        public bool IsNotTls => _first is not (null or AlertRecord or HandshakeRecord);
+
+        public override ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default) =>
+            _first is null ? ReadFirstAsync(buffer, cancellationToken) : base.ReadAsync(buffer, cancellationToken);
+
+        private async ValueTask<int> ReadFirstAsync(Memory<byte> buffer, CancellationToken cancellationToken)
+        {
+            var count = await base.ReadAsync(buffer, cancellationToken).ConfigureAwait(false);
+            _first = count > 0 ? buffer.Span[0] : null;
+            return count;
         }
     }
 }

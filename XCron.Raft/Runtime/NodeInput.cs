@@ -61,6 +61,9 @@ internal abstract class NodeInput
         public NodeId Peer => peer;
     }
 
+    /// <summary>Do not wait for the election timeout.</summary>
+    public sealed class Campaign : NodeInput;
+
     public sealed class ChangeMembers(
         MemberEdit edit, LogIndex? expected, TaskCompletionSource<ChangeOutcome> done) : NodeInput
     {

@@ -212,6 +212,9 @@ internal sealed class NodeLoop : Station<NodeInput>
             case NodeInput.PeerDisconnected disconnected:
                 _core.OnPeerDisconnected(disconnected.Peer);
                 break;
+            case NodeInput.Campaign:
+                _core.Clock.Expire(nowMs);
+                break;
             case NodeInput.PeerExited exited:
                 _core.OnPeerExited(exited.Peer, nowMs);
                 break;

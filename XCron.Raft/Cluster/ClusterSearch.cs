@@ -1,0 +1,42 @@
+using XCron.Raft.Cluster.Wire;
+
+namespace XCron.Raft.Cluster;
+
+/// <summary>
+/// Finds the cluster that a new node was configured to join: asks the configured hosts until one belongs to a cluster.
+/// </summary>
+internal sealed class ClusterSearch(
+    PeerIdentity identity,
+    IReadOnlyList<string> hosts,
+    IMemberDialer dialer,
+    MemberOptions options,
+    TimeProvider timeProvider,
+    Random random,
+    ClusterTrace trace)
+{
+    /// <summary>Returns the members of the cluster as one of its nodes knows them, without this node.</summary>
+    public Task<Membership> RunAsync(CancellationToken stopping) =>
+        new AskAround(
+            [.. hosts.Where(address => address != identity.Address)],
+            options.ConnectTimeout,
+            options,
+            timeProvider,
+            random,
+            trace.NoClusterYet).RunAsync(AskAsync, stopping);
+
+    private async Task<HostAnswer> AskAsync(string address, CancellationToken cancellationToken)
+    {
+        var request = new IdentifyRequest
+        {
+            NodeId = identity.Self.Value, Address = identity.Address, SharedSecret = options.SharedSecret,
+        };
+        var reply = await dialer.IdentifyAsync(address, request, cancellationToken);
+        if (KnownMembership.Read(reply, identity.Self) is not { } known)
+            return HostAnswer.Not("it belongs to no cluster yet");
+        if (reply.IsUndecided)
+            return HostAnswer.Not("it is still forming its cluster; its log says more");
+
+        trace.ClusterFound(known.ClusterId, address, known);
+        return HostAnswer.Of(known);
+    }
+}

@@ -1,0 +1,102 @@
+using Microsoft.Extensions.Logging;
+
+namespace XCron.Raft.Cluster;
+
+/// <summary>Log messages about forming a cluster and its members. Event ids are above those of RaftTrace.</summary>
+internal sealed partial class ClusterTrace(ILogger logger)
+{
+    private readonly ILogger _logger = logger;
+
+    [LoggerMessage(4000, LogLevel.Information, "Formed cluster {ClusterId}: {Membership}.")]
+    public partial void ClusterFormed(Guid clusterId, Membership membership);
+
+    [LoggerMessage(4001, LogLevel.Information,
+        "Joined cluster {ClusterId}, which already has this node as a member: {Membership}.")]
+    public partial void ClusterAdopted(Guid clusterId, Membership membership);
+
+    [LoggerMessage(4002, LogLevel.Information, "Waiting for {Peers} to form the cluster.")]
+    public partial void WaitingForPeers(string peers);
+
+    [LoggerMessage(4003, LogLevel.Warning,
+        "This node ({Self}) is new. It waits until cluster {ClusterId} of {Address} adds it.")]
+    public partial void LeftOutOfCluster(NodeId self, Guid clusterId, string address);
+
+    [LoggerMessage(4004, LogLevel.Warning, "The cluster cannot be formed: {Why}")]
+    public partial void PeersDisagree(string why);
+
+    [LoggerMessage(4005, LogLevel.Error, "{Address} rejects this node's shared secret: {Message}")]
+    public partial void SecretRefused(string address, string message);
+
+    [LoggerMessage(4006, LogLevel.Information,
+        "Found cluster {ClusterId} at {Address} and will join it: {Membership}.")]
+    public partial void ClusterFound(Guid clusterId, string address, Membership membership);
+
+    [LoggerMessage(4007, LogLevel.Warning, "Cannot join a cluster yet. {Address}: {Why}.")]
+    public partial void NoClusterYet(string address, string why);
+
+    [LoggerMessage(4008, LogLevel.Warning,
+        "The cluster has not added this node yet. {Address} says: {Why}. Trying again.")]
+    public partial void NotTakenIn(string address, string why);
+
+    [LoggerMessage(4009, LogLevel.Warning,
+        "This node ({Self}) is not a member of its cluster ({Membership}), so it does nothing. To use a removed node "
+        + "again, stop it, empty its {Directory} and start it with {Join}.")]
+    public partial void Removed(NodeId self, Membership membership, string directory, string join);
+
+    [LoggerMessage(4010, LogLevel.Information,
+        "This node first started alone. It keeps its cluster, and the other nodes join it.")]
+    public partial void LoneNodeStays();
+
+    [LoggerMessage(EventId = 4011, Message = "Not ready: {Why}.")]
+    public partial void LoneNodeUndecided(LogLevel level, string why);
+
+    [LoggerMessage(4012, LogLevel.Error, "Cannot connect to {Address}: {Why}.")]
+    public partial void TlsDiffers(string address, string why);
+
+    [LoggerMessage(4050, LogLevel.Information,
+        "Node {Id} has moved from {Address} to {Found}. This node now uses the new address.")]
+    public partial void MemberFound(NodeId id, string address, string found);
+
+    [LoggerMessage(4051, LogLevel.Information,
+        "This node has moved from {Known} to {Address}. It asks the leader to change its address.")]
+    public partial void OwnAddressChanged(string address, string known);
+
+    [LoggerMessage(4052, LogLevel.Warning, "This node was at {Known}, and does not start at {Address} yet: {Why}.")]
+    public partial void MoveWaits(string known, string address, string why);
+
+    [LoggerMessage(4040, LogLevel.Information, "Node {Id} at {Address} has caught up and is now a voting member.")]
+    public partial void LearnerPromoted(NodeId id, string address);
+
+    [LoggerMessage(4041, LogLevel.Warning, "In quarantine. {Address} says: {Why}. Trying again.")]
+    public partial void NotVouchedFor(string address, string why);
+
+    [LoggerMessage(114, LogLevel.Warning,
+        "{Peers} has addresses that were not in it when the cluster was formed: {Others} (then: {Formed}). This list "
+        + "does not add nodes to an existing cluster. To add a node, start it with {Join}. Members that have moved to "
+        + "these addresses are found")]
+    public partial void PeersIgnored(string peers, string others, Membership formed, string join);
+
+    [LoggerMessage(120, LogLevel.Error,
+        "In quarantine, because the data is damaged: {Damage} The node does not use this data. It asks {Others} for a "
+        + "leader with a majority")]
+    public partial void Quarantined(string damage, string others);
+
+    [LoggerMessage(122, LogLevel.Warning,
+        "The damaged files were moved to {Folder} in the data directory. The node comes back as a new node and joins "
+        + "{Membership}")]
+    public partial void SetAside(string folder, Membership membership);
+
+    [LoggerMessage(125, LogLevel.Warning,
+        "The file {Name} could not be written: {Why}. It records that the cluster has added this node. Trying again")]
+    public partial void AdmissionNotNoted(string name, string why);
+
+    [LoggerMessage(171, LogLevel.Warning, "The file {Name} cannot be written, so the next start takes longer: {Why}")]
+    public partial void AddressNotNoted(string name, string why);
+
+    [LoggerMessage(4070, LogLevel.Warning,
+        "Everybody who can reach port {Port} can read and change the data. Set SharedSecret on all nodes")]
+    public partial void PeersAreOpen(int port);
+
+    [LoggerMessage(4071, LogLevel.Critical, "The application stops, because its Raft node cannot run: {Why}")]
+    public partial void ApplicationStops(string why, Exception? failure);
+}

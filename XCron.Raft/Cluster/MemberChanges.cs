@@ -1,0 +1,88 @@
+using XCron.Raft.Cluster.Wire;
+
+namespace XCron.Raft.Cluster;
+
+/// <summary>
+/// Accepts changes of the cluster's members on any node. It forwards each change to the leader until it is complete or
+/// the request timeout is over. Thread-safe. The state of the cluster never causes an exception.
+/// </summary>
+internal sealed class MemberChanges(
+    IMemberAccess raft, IMemberDialer dialer, MemberOptions options, TimeProvider timeProvider, ClusterRules rules)
+{
+    private static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(50);
+
+    private readonly MembershipCoordinator _coordinator = new(raft, dialer, options, timeProvider, rules);
+
+    public ReportedMoves Moves { get; } = new(raft, options.Terms);
+
+    /// <param name="action">The change.</param>
+    /// <param name="host">The address of the member concerned.</param>
+    /// <param name="cancellationToken">Abandons the wait, not the change.</param>
+    public Task<MemberOutcome> ChangeAsync(
+        MemberRequest.Types.Action action, string host, CancellationToken cancellationToken) =>
+        ProposeAsync(new() { SharedSecret = options.SharedSecret, Host = host, Action = action }, cancellationToken);
+
+    /// <summary>
+    /// Answers a request of another node. A request that was already forwarded is not forwarded again.
+    /// </summary>
+    public async Task<MemberReply> AnswerAsync(MemberRequest request, CancellationToken cancellationToken)
+    {
+        if (Moves.Heard(request) is { } refusal)
+            return refusal;
+        if (request.Forwarded)
+            return await _coordinator.CarryOutAsync(request, cancellationToken);
+
+        // The asking node retries by itself and needs the whole reply.
+        if (request.Action == MemberRequest.Types.Action.Vouch)
+            return await AskLeaderAsync(request, cancellationToken);
+
+        return MemberReplies.Of(await ProposeAsync(request, cancellationToken));
+    }
+
+    private async Task<MemberOutcome> ProposeAsync(MemberRequest request, CancellationToken cancellationToken)
+    {
+        using var late = new CancellationTokenSource(options.RequestTimeout, timeProvider);
+        using var ending = CancellationTokenSource.CreateLinkedTokenSource(late.Token, cancellationToken);
+        var isUnderWay = false;
+        try
+        {
+            while (true)
+            {
+                isUnderWay = true;
+                var reply = await AskLeaderAsync(request, ending.Token);
+                isUnderWay = false;
+                if (MemberReplies.Read(reply) is { } answer)
+                    return answer;
+
+                await Task.Delay(RetryDelay, timeProvider, ending.Token);
+            }
+        }
+        catch (OperationCanceledException) when (ending.IsCancellationRequested)
+        {
+            return isUnderWay ? new MemberOutcome.Unknown() : new MemberOutcome.NoLeader();
+        }
+    }
+
+    private async Task<MemberReply> AskLeaderAsync(MemberRequest request, CancellationToken cancellationToken)
+    {
+        if (raft.IsLeader)
+            return await _coordinator.CarryOutAsync(request, cancellationToken);
+
+        var leader = raft.Leader;
+        if (leader == NodeId.None || raft.Membership.Find(leader) is not { } member)
+            return MemberReplies.NotLeader;
+
+        var passedOn = request.Clone();
+        passedOn.Forwarded = true;
+        passedOn.SharedSecret = options.SharedSecret;
+        try
+        {
+            return await dialer.ChangeMembersAsync(member.Address, passedOn, cancellationToken);
+        }
+        catch (PeerCallException)
+        {
+            // All changes here are idempotent, so they can be sent again.
+            return MemberReplies.NotLeader;
+        }
+    }
+}

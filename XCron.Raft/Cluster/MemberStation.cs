@@ -1,0 +1,156 @@
+using XCron.Raft.Cluster.Wire;
+
+namespace XCron.Raft.Cluster;
+
+/// <summary>
+/// Connects the parts that find a node's cluster and keep its members right. It has no file, socket or thread of its
+/// own, so a simulation runs this very class. Thread-safe, but only one caller may start it.
+/// </summary>
+internal sealed class MemberStation
+{
+    /// <summary>A node that is more entries behind than this is not ready.</summary>
+    private const long MaxBehind = 1000;
+
+    private const string Starting = "starting";
+
+    private readonly MemberOptions _options;
+    private readonly IMemberDialer _dialer;
+    private readonly AddressBook _addresses;
+    private readonly IAdmissionMark _mark;
+    private readonly TimeProvider _time;
+    private readonly Random _random;
+    private readonly ClusterTrace _trace;
+
+    // Written by the start, read by requests. The last two are null until the node runs.
+    private volatile string _stage = Starting;
+    private volatile MemberChanges? _changes;
+    private volatile Admission? _admission;
+
+    public MemberStation(
+        PeerIdentity identity, MemberOptions options, IMemberDialer dialer, AddressBook addresses, IAdmissionMark mark,
+        TimeProvider time, Random random, ClusterTrace trace)
+    {
+        (Identity, _options, _dialer, _addresses, _mark) = (identity, options, dialer, addresses, mark);
+        (_time, _random, _trace) = (time, random, trace);
+        identity.Lone = Lone = new LoneNode(identity.Rules, identity, mark, dialer, options, time, trace);
+        Seat = new SeatCheck(identity, dialer, addresses, options, time, trace);
+    }
+
+    public PeerIdentity Identity { get; }
+
+    public LoneNode Lone { get; }
+
+    public SeatCheck Seat { get; }
+
+    /// <summary>Why a running node does not follow its cluster closely, or null if it does.</summary>
+    public static string? WhyNotInStep(RaftStatus raft)
+    {
+        if (raft.Disk == DiskHealth.Full)
+            return "the log cannot be written: the disk is full, or there is no file descriptor left";
+        if (raft.Membership.Find(raft.Self) is null)
+            return "this node is not a member of its cluster: it was removed, or it has not joined yet";
+        if (raft.Leader == NodeId.None)
+            return "no leader is known";
+        if (raft.InstallingSnapshot > LogIndex.Zero)
+            return $"catching up: applied {raft.Applied}, installing the snapshot of {raft.InstallingSnapshot}";
+        return raft.Commit - raft.Applied > MaxBehind ? $"catching up: applied {raft.Applied} of {raft.Commit}" : null;
+    }
+
+    /// <param name="raft">Null until the node runs.</param>
+    public string? WhyNotReady(RaftStatus? raft) => raft is null ? _stage : Lone.WhyUndecided
+        ?? (_admission?.Refusal is { } refusal ? $"the cluster does not add this node: {refusal}" : WhyNotInStep(raft));
+
+    /// <summary>Forms or joins a cluster, or checks that the directory is no copy. Then the node may start.</summary>
+    /// <exception cref="FormationException">Waiting cannot help.</exception>
+    public async Task PrepareAsync(RaftDirectory directory, AddressMark address, CancellationToken stopping)
+    {
+        if (directory.InitialMembership is not null)
+        {
+            await Seat.WaitAsync(address.ReadMembersUnlessSet(), why => _stage = why, stopping);
+        }
+        else if (await FindClusterAsync(stopping) is var membership && membership.Find(Identity.Self) is null)
+        {
+            // Before the write, so that a single node learns as early as possible that it must keep its cluster.
+            Identity.Told = membership;
+            directory.Join(membership);
+        }
+        else
+        {
+            directory.Form(membership);
+            Identity.InitialMembership = membership;
+        }
+
+        _stage = Starting;
+    }
+
+    /// <summary>Starts the loops for a running node, and returns them. If one fails, the node must stop.</summary>
+    public Task[] Start(IMemberAccess raft, CancellationToken stopping)
+    {
+        string[] hosts = [.. Identity.PeerHosts, .. _options.Join];
+        var rules = Identity.Rules;
+        Identity.InForce = () => raft.Membership.WithEpoch(raft.Epoch);
+        var changes = _changes = new MemberChanges(raft, _dialer, _options, _time, rules);
+        var admission = _admission =
+            new Admission(raft, _dialer, _options, hosts, _time, NewRandom(), _trace, rules, changes.AnswerAsync);
+        var search =
+            new MemberSearch(raft, _dialer, _addresses, changes.Moves, hosts, _options, _time, NewRandom(), _trace);
+        return
+        [
+            Lone.RunAsync(raft, stopping),
+            admission.RunAsync(wasMember: Identity.Told is null || _mark.IsSet, _mark.TrySet, stopping),
+            search.RunAsync(stopping),
+            new LearnerPromotion(raft, rules, _time, _trace).RunAsync(stopping),
+        ];
+    }
+
+    /// <summary>Warns if the list of peers was changed in the hope that this adds nodes.</summary>
+    /// <param name="formed">The first membership, which this node already had when the process started.</param>
+    /// <param name="current">The membership in force.</param>
+    public void WarnOfNewPeers(Membership formed, Membership current)
+    {
+        var known = formed.Members.Concat(current.Members).Select(static member => member.Address);
+        if (!Lone.IsUndecided && Identity.PeerHosts.Except(known).ToArray() is { Length: > 0 } others)
+            _trace.PeersIgnored(_options.Terms.Peers, string.Join(", ", others), formed, _options.Terms.Join);
+    }
+
+    public Task<MemberOutcome> ChangeAsync(
+        MemberRequest.Types.Action action, string host, CancellationToken cancellationToken) =>
+        _changes?.ChangeAsync(action, host, cancellationToken)
+        ?? Task.FromResult<MemberOutcome>(new MemberOutcome.NoLeader());
+
+    /// <summary>Answers another node.</summary>
+    public Task<MemberReply> AnswerAsync(MemberRequest request, CancellationToken cancellationToken) =>
+        _changes?.AnswerAsync(request, cancellationToken) ?? Task.FromResult(MemberReplies.NotLeader);
+
+    /// <inheritdoc cref="ClusterNode.IdentifyAsync"/>
+    public async Task<NodeDescription> IdentifyAsync(string address, CancellationToken cancellationToken)
+    {
+        try
+        {
+            return NodeDescription.Of(
+                await _dialer.ProbeAsync(address, Identity.Self, _options, _time, cancellationToken));
+        }
+        catch (OperationCanceledException late) when (!cancellationToken.IsCancellationRequested)
+        {
+            throw new PeerCallException($"{address}: no answer", refused: false, late);
+        }
+    }
+
+    private Task<Membership> FindClusterAsync(CancellationToken stopping)
+    {
+        if (_options.Join.Count > 0)
+        {
+            _stage = $"looking for the cluster of {_options.Terms.Join}";
+            return new ClusterSearch(Identity, _options.Join, _dialer, _options, _time, NewRandom(), _trace)
+                .RunAsync(stopping);
+        }
+
+        var waiting = _stage = $"waiting for the other nodes in {_options.Terms.Peers} to form the cluster";
+        return new ClusterFormation(Identity, _dialer, _options, _time, NewRandom(), _trace)
+        {
+            Disagreeing = why => _stage = why ?? waiting,
+        }.RunAsync(stopping);
+    }
+
+    private Random NewRandom() => new(_random.Next());
+}

@@ -1,0 +1,215 @@
+using System.Diagnostics;
+using XCron.Raft.Cluster.Wire;
+
+namespace XCron.Raft.Cluster;
+
+/// <summary>Carries out changes of the cluster's members. Works only on the leader.</summary>
+internal sealed class MembershipCoordinator(
+    IMemberAccess raft, IMemberDialer dialer, MemberOptions options, TimeProvider timeProvider, ClusterRules rules)
+{
+    private readonly Removals _removals = new(raft, timeProvider);
+
+    /// <summary>Replies "not leader" if this node does not lead.</summary>
+    public async Task<MemberReply> CarryOutAsync(MemberRequest request, CancellationToken cancellationToken)
+    {
+        if (!raft.IsLeader)
+            return MemberReplies.NotLeader;
+
+        return request.Action switch
+        {
+            MemberRequest.Types.Action.Add => await AddAsync(request.Host, cancellationToken),
+            MemberRequest.Types.Action.Vouch => await VouchAsync(request, cancellationToken),
+            MemberRequest.Types.Action.TakeIn => await TakeInAsync(request, cancellationToken),
+            MemberRequest.Types.Action.Remove => await _removals.RemoveAsync(request.Host, cancellationToken),
+            MemberRequest.Types.Action.TransferLeader => await TransferAsync(request.Host, cancellationToken),
+            _ => MemberReplies.Refused("this version does not know this change of the cluster"),
+        };
+    }
+
+    private async Task<MemberReply> AddAsync(string host, CancellationToken cancellationToken)
+    {
+        var (node, unheard) = await AskWhoAsync(host, cancellationToken);
+        if (node is null)
+            return unheard!;
+
+        if (node.Address != host)
+            return MemberReplies.Refused(
+                $"the address of {host} is configured as {node.Address}; add the node by that address");
+        if (!node.ClusterId.IsEmpty && new Guid(node.ClusterId.Span) != raft.Membership.ClusterId)
+        {
+            return MemberReplies.Refused(
+                $"{host} belongs to another cluster; to add it here, empty its {options.Terms.Directory} and start "
+                + $"it with a node of this cluster in {options.Terms.Join}");
+        }
+
+        if (OldSide(node) is { } refusal)
+            return MemberReplies.Refused($"{host}: {refusal}");
+
+        _removals.Removed.Forget(new NodeId(node.NodeId));
+        return await EnterAsync(NodeDescription.Of(node), cancellationToken);
+    }
+
+    /// <summary>
+    /// Returns why a node cannot be added if it has data of this cluster from another epoch; otherwise null.
+    /// </summary>
+    private string? OldSide(IdentifyReply node)
+    {
+        try
+        {
+            return node.ClusterId.IsEmpty
+                ? null
+                : KnownMembership.EpochRefusal(KnownMembership.EpochOf(node), raft.Epoch, options.Terms);
+        }
+        catch (Exception damage) when (damage is FormatException or ArgumentException)
+        {
+            return $"this version cannot read its membership: {damage.Message}";
+        }
+    }
+
+    private async Task<MemberReply> TakeInAsync(MemberRequest request, CancellationToken cancellationToken)
+    {
+        if (request.ClusterId.Length != 16 || new Guid(request.ClusterId.Span) != raft.Membership.ClusterId)
+            return MemberReplies.Refused("it wants to join a different cluster");
+        if (KnownMembership.EpochRefusal(request.Epoch, raft.Epoch, options.Terms) is { } refusal)
+            return MemberReplies.Refused(refusal);
+
+        if (request.NodeId == 0)
+            return MemberReplies.Refused("it has no id");
+        if (request.LastIndex > 0 && raft.Membership.Find(new NodeId(request.NodeId)) is { } known
+            && known.Address != request.Host && raft.LastIndexOf(known.Id)?.Value > request.LastIndex)
+        {
+            return MemberReplies.OldCopy(request.Host, known.Id, options.Terms);
+        }
+
+        // The node may have asked before it was removed, or may not know yet that it was a member.
+        var node = new NodeDescription(new(request.NodeId), request.Host, request.Version, request.Details.Memory);
+        return _removals.Removed.Contains(node.Id)
+            ? MemberReplies.Refused($"it was removed recently; to add it again, {options.Terms.HowToAdd}")
+            : await EnterAsync(node, cancellationToken);
+    }
+
+    /// <summary>
+    /// Confirms that the cluster does not need the asking node's data, because it has all acknowledged entries without
+    /// it: the leader has them (Raft §5.4), a majority confirms that it leads, and a majority without the asking node
+    /// has them on disk.
+    /// </summary>
+    private async Task<MemberReply> VouchAsync(MemberRequest request, CancellationToken cancellationToken)
+    {
+        if (!request.ClusterId.IsEmpty && new Guid(request.ClusterId.Span) != raft.Membership.ClusterId)
+            return MemberReplies.Refused("its data belongs to a different cluster");
+        if (KnownMembership.EpochRefusal(request.Epoch, raft.Epoch, options.Terms) is { } refusal)
+            return MemberReplies.Refused(refusal);
+
+        var known = raft.Membership;
+        var asker = request.NodeId == 0 ? known.FindAt(request.Host) : known.Find(new NodeId(request.NodeId));
+        if (asker is null)
+        {
+            return MemberReplies.Refused(
+                $"{known.NoMember(request.Host)}; it was removed or replaced. At that time a majority had all its "
+                + $"data. To join as a new node, {options.Terms.HowToRejoin}");
+        }
+
+        if (asker.Address != request.Host)
+            return MemberReplies.Refused($"node {asker.Id} is known at {asker.Address}, not at {request.Host}");
+        if (WasHeard(asker))
+            return MemberReplies.Refused($"node {asker.Id} was heard from {request.Host} a moment ago");
+
+        return await raft.ReadBarrierAsync(cancellationToken) && raft.IsCompleteWithout(asker.Id) && raft.IsLeader
+            ? MemberReplies.Vouched(raft.Membership, raft.Epoch)
+            : MemberReplies.NotLeader;
+    }
+
+    private bool WasHeard(Member member) => member.Id == raft.Self
+        || (raft.SilentFor(member.Id) is { } silent && silent < options.SilenceTimeout);
+
+    /// <summary>Asks who is at a host. Returns a refusal if nobody answers.</summary>
+    private async Task<(IdentifyReply? Node, MemberReply? Refusal)> AskWhoAsync(
+        string host, CancellationToken cancellationToken)
+    {
+        try
+        {
+            return (await dialer.ProbeAsync(host, raft.Self, options, timeProvider, cancellationToken), null);
+        }
+        catch (PeerCallException failure)
+        {
+            return (null, MemberReplies.Refused($"{host} cannot be reached: {failure.Message}"));
+        }
+        catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
+        {
+            return (null, MemberReplies.Refused($"{host} did not respond in time; is it running?"));
+        }
+    }
+
+    /// <summary>
+    /// Changes a member's address, but only if the member answers there. Otherwise, a wrongly detected address could
+    /// replace one that works. The leader does not need to check its own new address.
+    /// </summary>
+    private async Task<MemberReply> MoveAsync(Member known, Member moved, CancellationToken cancellationToken)
+    {
+        // Half of the request's time is left for the change, even if the old machine is gone and nothing answers.
+        var half = options.RequestTimeout / 2;
+        var quick = half < options.ConnectTimeout ? options with { ConnectTimeout = half } : options;
+        if (await dialer.StillAnswersAsync(known, raft.Self, quick, timeProvider, cancellationToken))
+        {
+            return MemberReplies.Refused(
+                $"node {known.Id} still answers at {known.Address}, so {moved.Address} runs a copy of its directory");
+        }
+
+        if (moved.Id != raft.Self)
+        {
+            var (node, unheard) = await AskWhoAsync(moved.Address, cancellationToken);
+            if (node is null)
+                return unheard!;
+            if (node.NodeId != moved.Id.Value)
+                return MemberReplies.Refused($"{moved.Address} is node {new NodeId(node.NodeId)}, not {moved.Id}");
+        }
+
+        return MemberReplies.Of(await raft.AddLearnerAsync(moved, cancellationToken));
+    }
+
+    private async Task<MemberReply> EnterAsync(NodeDescription node, CancellationToken cancellationToken)
+    {
+        var (id, host) = (node.Id, node.Address);
+        var learner = new Member(id, host, Suffrage.Learner);
+        var known = raft.Membership.Find(id);
+        if (known is not null && known.Address == host)
+            return MemberReplies.Done;
+
+        if (known is not null)
+            return await MoveAsync(known, learner, cancellationToken);
+        if (await rules.AdmitAsync(node, cancellationToken) is not MemberOutcome.Done and var refusal)
+            return MemberReplies.Of(refusal);
+
+        // Two nodes cannot have the same address. The node that had it before has lost its directory, and so its
+        // identity.
+        var former = raft.Membership.FindAt(host);
+        if (former is null)
+            return MemberReplies.Of(await raft.AddLearnerAsync(learner, cancellationToken));
+        if (WasHeard(former))
+            return MemberReplies.Refused($"node {former.Id} was heard from {host} a moment ago");
+
+        return MemberReplies.Of(await raft.ReplaceAsync(former.Id, learner, cancellationToken));
+    }
+
+    private async Task<MemberReply> TransferAsync(string host, CancellationToken cancellationToken)
+    {
+        if (raft.Membership.FindAt(host) is not { } member)
+            return MemberReplies.Refused(raft.Membership.NoMember(host));
+
+        return await raft.TransferLeadershipAsync(member.Id, cancellationToken) switch
+        {
+            TransferOutcome.Transferred => MemberReplies.Done,
+            TransferOutcome.Refused { Reason: TransferRefusal.AlreadyLeader } => MemberReplies.Done,
+            TransferOutcome.Refused { Reason: TransferRefusal.NotVoter } =>
+                MemberReplies.Refused($"{host} does not vote, so it cannot lead"),
+            TransferOutcome.Refused { Reason: TransferRefusal.InProgress } =>
+                MemberReplies.Refused("another handover of the leadership is in progress"),
+            TransferOutcome.Refused { Reason: TransferRefusal.BrokenLink } => MemberReplies.Refused(
+                $"as the leader, {host} would cut off a voter, because a link between them is broken; "
+                + options.Terms.HowToFindBrokenLinks),
+            TransferOutcome.Refused => MemberReplies.NotLeader,
+            TransferOutcome.Failed => MemberReplies.Refused($"{host} did not take over within an election timeout"),
+            var outcome => throw new UnreachableException($"No outcome: {outcome}."),
+        };
+    }
+}

@@ -1,0 +1,124 @@
+using XCron.Raft.Cluster.Wire;
+
+namespace XCron.Raft.Cluster;
+
+/// <summary>
+/// Tells a node that has moved from a copy of its directory. Two processes with one node id would vote twice and do
+/// their work twice. The check comes before the Raft node starts, and only asks other nodes who they are, so it changes
+/// nothing in a cluster that is running.
+/// </summary>
+internal sealed class SeatCheck(
+    PeerIdentity identity, IMemberDialer dialer, AddressBook book, MemberOptions options, TimeProvider time,
+    ClusterTrace trace)
+{
+    /// <summary>The first calls of a process are slow, so one timeout does not show that a node is gone.</summary>
+    private const int MaxProbes = 3;
+
+    private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(500);
+
+    private readonly ClusterTerms _terms = options.Terms;
+
+    /// <summary>Returns when the Raft node may start.</summary>
+    /// <param name="stored">The members in the directory; null if this node's address is known to be the same.</param>
+    /// <param name="waiting">Is told why the node waits.</param>
+    /// <param name="stopping">Ends the wait.</param>
+    /// <exception cref="FormationException">This directory is a copy.</exception>
+    public async Task WaitAsync(Membership? stored, Action<string> waiting, CancellationToken stopping)
+    {
+        if (stored?.Find(identity.Self) is not { } own || own.Address == identity.Address)
+        {
+            // A cloned machine has the configuration of the original too.
+            if (identity.PeerHosts.Count + options.Join.Count > 0)
+                RefuseCopy(await ProbeAsync(identity.Address, stopping));
+            return;
+        }
+
+        string? told = null;
+        while (await WhyWaitAsync(stored, stopping) is { } why)
+        {
+            if (told != why)
+                trace.MoveWaits(own.Address, identity.Address, why);
+            waiting(told = why);
+            await Task.Delay(Interval, time, stopping);
+        }
+    }
+
+    /// <summary>Returns when the cluster knows this node at its address. Until then, an original may return.</summary>
+    /// <exception cref="FormationException">This directory is a copy.</exception>
+    public async Task WatchAsync(IMemberAccess raft, CancellationToken stopping)
+    {
+        while (raft.CommittedMembership?.Find(identity.Self)?.Address != identity.Address)
+        {
+            if (raft.Membership.Find(identity.Self) is { } own && own.Address != identity.Address)
+                RefuseCopy(await ProbeAsync(own.Address, stopping));
+            await Task.Delay(Interval, time, stopping);
+        }
+    }
+
+    /// <summary>Looks once for a node whose address has changed. Returns null if the node may start.</summary>
+    /// <exception cref="FormationException">This directory is a copy.</exception>
+    public async Task<string?> WhyWaitAsync(Membership stored, CancellationToken stopping)
+    {
+        string[] addresses = [.. stored.Members.Select(static member => member.Address)];
+        var running = await FindAsync(addresses, stored.ClusterId, stopping);
+
+        // The members may have changed since the copy was made.
+        var newer = running.SelectMany(KnownMembership.MembersOf).Select(static member => member.Address)
+            .Except(addresses);
+        running = [.. running, .. await FindAsync(newer, stored.ClusterId, stopping)];
+
+        // If a known address leads to this process, only its spelling has changed.
+        if (identity.PeerHosts.Count == 0 || running.Any(IsThisProcess))
+            return null;
+
+        // The original may be down for a moment. Then only the peers show which nodes this one is meant for.
+        var named = await FindAsync(identity.PeerHosts.Except([identity.Address]), stored.ClusterId, stopping);
+        if (running.Length > 0 && !running.Any(node => named.Any(other => other.Address == node.Address)))
+        {
+            return $"its cluster still runs at {string.Join(", ", running.Select(static node => node.Address))}, "
+                + $"which {_terms.Peers} does not name, so {_terms.Directory} may be a copy. To move this node, add "
+                + $"one of these addresses to {_terms.Peers}. To move all nodes, stop the old ones";
+        }
+
+        if (named.Length == 0 && stored.Voters.Any(voter => voter != identity.Self))
+            return $"no other node of its cluster answers at {_terms.Peers} yet";
+
+        // The list of peers has a new address for every member.
+        if (running.Length == 0 && identity.PeerHosts.Count >= addresses.Length
+            && !identity.PeerHosts.Intersect(addresses).Any())
+            book.AllMoved(stored);
+        return null;
+    }
+
+    /// <summary>Returns the nodes of the cluster that answer at these addresses.</summary>
+    private async Task<IdentifyReply[]> FindAsync(
+        IEnumerable<string> addresses, Guid cluster, CancellationToken stopping)
+    {
+        var replies = await Task.WhenAll(addresses.Select(async address =>
+        {
+            IdentifyReply? reply = null;
+            for (var probe = 0; probe < MaxProbes && reply is null; probe++)
+                reply = await ProbeAsync(address, stopping);
+            RefuseCopy(reply);
+            return reply;
+        }));
+        var id = cluster.ToByteArray();
+        return [.. replies.OfType<IdentifyReply>().Where(reply => reply.ClusterId.Span.SequenceEqual(id))];
+    }
+
+    private Task<IdentifyReply?> ProbeAsync(string address, CancellationToken stopping) =>
+        dialer.TryProbeAsync(address, identity.Self, options, time, stopping);
+
+    private bool IsThisProcess(IdentifyReply node) =>
+        node.NodeId == identity.Self.Value && node.Incarnation == identity.Incarnation;
+
+    private void RefuseCopy(IdentifyReply? node)
+    {
+        if (node is null || node.NodeId != identity.Self.Value || IsThisProcess(node))
+            return;
+
+        throw new FormationException(
+            $"Node {identity.Self} still answers at {node.Address}, so this {_terms.Directory} is a copy of its "
+            + $"directory. To move the node, stop it there first. {_terms.HowToTestCopy}");
+    }
+}

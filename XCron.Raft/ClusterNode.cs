@@ -1,0 +1,314 @@
+using System.Diagnostics.Metrics;
+using Grpc.Core;
+using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Logging.Abstractions;
+using XCron.Raft.Cluster;
+using XCron.Raft.Cluster.Wire;
+using XCron.Raft.Grpc;
+using XCron.Raft.Hosting;
+using XCron.Raft.Runtime;
+
+namespace XCron.Raft;
+
+/// <summary>
+/// A Raft node that finds its cluster by itself. It forms the cluster or joins it, gets its vote, takes the place of a
+/// node that has lost its data, and follows members that move. Get one from AddRaft, or host it yourself with <see
+/// cref="Open"/>. All members are thread-safe.
+/// </summary>
+public sealed class ClusterNode : IAsyncDisposable
+{
+    private readonly ClusterOptions _options;
+    private readonly MemberOptions _memberOptions;
+    private readonly ILogger _logger;
+    private readonly ClusterTrace _trace;
+    private readonly AddressBook _addresses = new();
+    private readonly PeerChannels _channels;
+    private readonly GrpcRaftTransport _transport;
+    private readonly CancellationTokenSource _stopping = new();
+    private readonly Lock _gate = new();
+
+    // The node when it runs, or null when it never will.
+    private readonly TaskCompletionSource<RaftNode?> _started = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly TaskCompletionSource _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+    // Guarded by the gate. Each is set once.
+    private Task? _starting;
+    private Task? _disposing;
+
+    // Set by the start, in this order. The dispose waits for the start, and requests read the volatile ones.
+    private volatile RaftDirectory? _directory;
+    private volatile MemberStation? _station;
+    private Meter? _gauges;
+    private Task _loops = Task.CompletedTask;
+    private volatile RaftNode? _node;
+
+    /// <summary>Reads nothing, so that a container can create it even if the directory is damaged.</summary>
+    internal ClusterNode(ClusterOptions options, ILoggerFactory? loggers)
+    {
+        options.ThrowIfInvalid(needsAddress: options.Peers.Count + options.Join.Count > 0);
+        (_options, _memberOptions, _logger) = (options, MemberOptions.Of(options), LoggerOf(loggers));
+        _trace = new ClusterTrace(_logger);
+        var transport = options.ToTransport(_addresses.Of);
+        _channels = new PeerChannels(_memberOptions, transport, _addresses, _trace);
+        _transport = new GrpcRaftTransport(transport, _logger);
+    }
+
+    /// <summary>The id of this node. With AddRaft, it is none until the application has started.</summary>
+    public NodeId Id => _directory?.NodeId ?? NodeId.None;
+
+    /// <summary>The Raft node, with its status and leadership. Null until this node has found its cluster.</summary>
+    public RaftNode? Node => _node;
+
+    /// <summary>Why this node should get no requests, as text for an operator. Null if it is ready.</summary>
+    public string? WhyNotReady => _stopping.IsCancellationRequested || _node?.Completion.IsCompleted == true
+        ? "the node has stopped"
+        : _station is { } station ? station.WhyNotReady(_node?.Status) : "starting";
+
+    /// <summary>
+    /// Not null while a node that first ran alone does not know whether it keeps its cluster. If you override <see
+    /// cref="ClusterRules.IsEmpty"/>, add no data in this time, so that what the node tells others stays true.
+    /// </summary>
+    public string? WhyUndecided => _station?.Lone.WhyUndecided;
+
+    /// <summary>
+    /// Completes if this node gives up its own cluster (<see cref="ClusterRules.IsEmpty"/>). Dispose it then. If it is
+    /// still empty and alone, call <see cref="RaftRecovery.Leave"/> and start anew. Valid after the start.
+    /// </summary>
+    public Task Leaving => Station.Lone.Leaving;
+
+    /// <summary>Completes when the node has stopped. If it fails, end the process.</summary>
+    public Task Completion => _ended.Task;
+
+    internal Task<RaftNode?> Started => _started.Task;
+
+    internal TimeProvider Time => _options.Raft.TimeProvider;
+
+    /// <summary>Null while this node answers no other node.</summary>
+    internal MemberStation? Answering => _stopping.IsCancellationRequested ? null : _station;
+
+    internal ServerServiceDefinition[] Services =>
+        [_transport.Service, ClusterPeer.BindService(new MemberService(_options.SharedSecret, () => Answering))];
+
+    private MemberStation Station => _station ?? throw new InvalidOperationException("The node has not started.");
+
+    /// <summary>
+    /// Opens and locks the directory, and throws like <see cref="RaftDirectory.Open"/>. Next, serve <see
+    /// cref="ClusterHosting.MapRaft"/> at this node's address and call <see cref="StartAsync"/>.
+    /// </summary>
+    /// <param name="options">The directory and the addresses.</param>
+    /// <param name="loggers">The log for operators. Null: no logging.</param>
+    /// <exception cref="ArgumentException">An option is invalid.</exception>
+    public static ClusterNode Open(ClusterOptions options, ILoggerFactory? loggers = null)
+    {
+        ArgumentNullException.ThrowIfNull(options);
+        return new ClusterNode(options, loggers).Use(RaftDirectory.Open(options.Directory));
+    }
+
+    /// <summary>
+    /// Finds the cluster and starts the Raft node. The first start waits for all peers, without a limit; <see
+    /// cref="WhyNotReady"/> says for what. Throws like <see cref="RaftNode.StartAsync"/>. Call it once.
+    /// </summary>
+    /// <param name="stateMachine">It must be empty, or an <see cref="IPersistentStateMachine"/>.</param>
+    /// <param name="rules">Null: every node that knows the secret may join and vote.</param>
+    /// <param name="cancellationToken">Cancels the start.</param>
+    /// <exception cref="FormationException">The options are wrong, or the directory is a copy.</exception>
+    /// <exception cref="LogDamagedException">A file is damaged. Dispose this node, and use <see
+    /// cref="Quarantine"/>.</exception>
+    public Task StartAsync(
+        IStateMachine stateMachine, ClusterRules? rules = null, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(stateMachine);
+        return Begin(new Start(stateMachine, rules ?? new(), _channels, _transport), cancellationToken);
+    }
+
+    /// <summary>
+    /// Like <see cref="RaftNode.ProposeAsync(ReadOnlyMemory{byte}, ProposalUrgency)"/>. If this node does not run yet,
+    /// it first waits for that, up to <see cref="RaftOptions.RequestTimeout"/>.
+    /// </summary>
+    /// <inheritdoc cref="RaftNode.ProposeAsync(ReadOnlyMemory{byte}, ProposalUrgency)" path="/param"/>
+    public ValueTask<ProposeOutcome> ProposeAsync(
+        ReadOnlyMemory<byte> command, ProposalUrgency urgency = ProposalUrgency.Ordinary) =>
+        _node is { } node ? node.ProposeAsync(command, urgency) : ProposeLaterAsync(command, urgency);
+
+    /// <summary>Like <see cref="RaftNode.ReadBarrierAsync"/>, and waits for the start like a proposal.</summary>
+    /// <param name="cancellationToken">Cancels the wait.</param>
+    public async ValueTask<bool> ReadBarrierAsync(CancellationToken cancellationToken = default) =>
+        (_node ?? await AwaitNodeAsync(cancellationToken).ConfigureAwait(false)) is { } node
+        && await node.ReadBarrierAsync(cancellationToken).ConfigureAwait(false);
+
+    /// <summary>
+    /// Adds the running node at this address. A new node asks by itself, so this is needed only for one that was
+    /// removed. Like the next two, it works on every node, ends within the request timeout, and is safe to repeat.
+    /// </summary>
+    /// <param name="address">Its <see cref="ClusterOptions.Address"/>.</param>
+    /// <param name="cancellationToken">Ends the wait, not the change.</param>
+    public Task<MemberOutcome> AddAsync(string address, CancellationToken cancellationToken = default) =>
+        ChangeAsync(MemberRequest.Types.Action.Add, address, cancellationToken);
+
+    /// <summary>Removes a member for good. Refused if the cluster would lose its majority.</summary>
+    /// <inheritdoc cref="AddAsync" path="/param"/>
+    public Task<MemberOutcome> RemoveAsync(string address, CancellationToken cancellationToken = default) =>
+        ChangeAsync(MemberRequest.Types.Action.Remove, address, cancellationToken);
+
+    /// <summary>Makes a voter the leader.</summary>
+    /// <inheritdoc cref="AddAsync" path="/param"/>
+    public Task<MemberOutcome> TransferLeadershipAsync(string address, CancellationToken cancellationToken = default) =>
+        ChangeAsync(MemberRequest.Types.Action.TransferLeader, address, cancellationToken);
+
+    /// <summary>Asks which node is at exactly this address, and waits up to 1 s. Valid after the start.</summary>
+    /// <param name="address">The address, as "host:port".</param>
+    /// <param name="cancellationToken">Cancels the call.</param>
+    /// <exception cref="PeerCallException">There was no answer.</exception>
+    public Task<NodeDescription> IdentifyAsync(string address, CancellationToken cancellationToken = default) =>
+        Task.Run(() => Station.IdentifyAsync(address, cancellationToken), cancellationToken);
+
+    /// <summary>
+    /// Calls a gRPC service of your own that a member serves at its address. It uses this node's TLS options, and finds
+    /// a member that has moved. Your service must check its callers itself.
+    /// </summary>
+    /// <typeparam name="TReply">The reply.</typeparam>
+    /// <param name="address">The member's address in the membership.</param>
+    /// <param name="call">Starts the call.</param>
+    /// <param name="cancellationToken">Cancels the call, which has no other limit once it is connected.</param>
+    /// <exception cref="PeerCallException">The call failed.</exception>
+    public Task<TReply> CallAsync<TReply>(
+        string address,
+        Func<CallInvoker, CallOptions, AsyncUnaryCall<TReply>> call,
+        CancellationToken cancellationToken = default) => _channels.CallAsync(address, call, cancellationToken);
+
+    /// <summary>Stops the node like <see cref="RaftNode.DisposeAsync"/>, and releases the directory.</summary>
+    public ValueTask DisposeAsync()
+    {
+        lock (_gate)
+            return new ValueTask(_disposing ??= Task.Run(StopAsync));
+    }
+
+    internal static ILogger LoggerOf(ILoggerFactory? loggers) =>
+        loggers?.CreateLogger("XCron.Raft") ?? NullLogger.Instance;
+
+    /// <summary>Takes the directory over. Call this once, before the start.</summary>
+    internal ClusterNode Use(RaftDirectory directory)
+    {
+        _directory = directory;
+        return this;
+    }
+
+    /// <summary>Also makes sure that the state machine starts empty. Only a dispose ends this start.</summary>
+    /// <param name="stateMachine">The state machine.</param>
+    /// <param name="dialer">Null: gRPC.</param>
+    /// <param name="transport">Null: gRPC.</param>
+    internal Task StartCheckedAsync(
+        IStateMachine stateMachine, IMemberDialer? dialer = null, IRaftTransport? transport = null) => Begin(
+        new Start(stateMachine, new(), dialer ?? _channels, transport ?? _transport) { EnsuresEmptyState = true },
+        CancellationToken.None);
+
+    private Task Begin(Start start, CancellationToken cancellationToken)
+    {
+        lock (_gate)
+        {
+            ObjectDisposedException.ThrowIf(_disposing is not null, this);
+            if (_starting is not null || _directory is not { } directory)
+                throw new InvalidOperationException("The node has already been started, or AddRaft starts it.");
+
+            var identity = new PeerIdentity(directory.NodeId, _options.Address, _options.Peers)
+            {
+                InitialMembership = directory.HasJoined ? null : directory.InitialMembership,
+                Told = directory.HasJoined ? directory.InitialMembership : null,
+                Incarnation = RaftDirectory.Draw(),
+                Rules = start.Rules,
+            };
+            _station = new MemberStation(
+                identity, _memberOptions, start.Dialer, _addresses, new AdmissionMark(directory.Disk, _trace), Time,
+                new Random(_options.Raft.Seed), _trace);
+            return _starting = BackgroundTasks.RunDetached(() => RunAsync(directory, start, cancellationToken));
+        }
+    }
+
+    private async Task RunAsync(RaftDirectory directory, Start start, CancellationToken cancellation)
+    {
+        try
+        {
+            using var either = CancellationTokenSource.CreateLinkedTokenSource(cancellation, _stopping.Token);
+            var formed = directory.InitialMembership;
+            var mark = new AddressMark(directory.Disk, _options.Address, _trace);
+            await Station.PrepareAsync(directory, mark, either.Token).ConfigureAwait(false);
+            var node = await RaftNode.StartNodeAsync(
+                directory, _options.Raft, start.StateMachine, start.Transport, _logger, start.EnsuresEmptyState,
+                either.Token).ConfigureAwait(false);
+            var access = new NodeAccess(node, start.Transport, directory.InitialMembership!.Epoch);
+            _gauges = NodeGauges.Observe(() => node.Status);
+            Task[] loops = [.. Station.Start(access, _stopping.Token), .. access.Watch(_stopping.Token)];
+            _loops = SuperviseAsync(node, [.. loops, ConfirmAsync(access, mark)]);
+            if (formed is not null)
+                Station.WarnOfNewPeers(formed, access.Membership);
+            _node = node;
+        }
+        finally
+        {
+            _started.SetResult(_node);
+        }
+    }
+
+    private async Task ConfirmAsync(IMemberAccess raft, AddressMark mark)
+    {
+        await Station.Seat.WatchAsync(raft, _stopping.Token).ConfigureAwait(false);
+        mark.Set();
+    }
+
+    /// <summary>Reports the first failure at once, and stops the node: a copy, for example, must not vote.</summary>
+    private async Task SuperviseAsync(RaftNode node, Task[] loops)
+    {
+        await foreach (var ended in Task.WhenEach([node.Completion, .. loops]).ConfigureAwait(false))
+        {
+            if (ended.Exception is not { } failure)
+                continue;
+
+            _ended.TrySetException(failure.InnerExceptions);
+            await _stopping.CancelAsync().ConfigureAwait(false);
+            await node.DisposeAsync().ConfigureAwait(false);
+        }
+    }
+
+    private async Task StopAsync()
+    {
+        await _stopping.CancelAsync().ConfigureAwait(false);
+        await (_starting ?? Task.CompletedTask).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        _started.TrySetResult(null);
+        if (_node is { } node)
+            await node.DisposeAsync().ConfigureAwait(false);
+        await _loops.ConfigureAwait(false);
+        await _transport.DisposeAsync().ConfigureAwait(false);
+        _channels.Dispose();
+        _gauges?.Dispose();
+        _directory?.Dispose();
+        _ended.TrySetResult();
+    }
+
+    private Task<MemberOutcome> ChangeAsync(
+        MemberRequest.Types.Action action, string address, CancellationToken cancellationToken)
+    {
+        ArgumentNullException.ThrowIfNull(address);
+        return _station is { } station
+            ? Task.Run(() => station.ChangeAsync(action, address, cancellationToken), CancellationToken.None)
+            : Task.FromResult<MemberOutcome>(new MemberOutcome.NoLeader());
+    }
+
+    private async ValueTask<ProposeOutcome> ProposeLaterAsync(ReadOnlyMemory<byte> command, ProposalUrgency urgency) =>
+        await AwaitNodeAsync(CancellationToken.None).ConfigureAwait(false) is { } node
+            ? await node.ProposeAsync(command, urgency).ConfigureAwait(false)
+            : new ProposeOutcome.Rejected(_started.Task.IsCompleted ? RejectReason.Stopping : RejectReason.NoLeader);
+
+    private async Task<RaftNode?> AwaitNodeAsync(CancellationToken cancellationToken)
+    {
+        Task waiting = _started.Task.WaitAsync(_options.Raft.RequestTimeout, Time, cancellationToken);
+        await waiting.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        cancellationToken.ThrowIfCancellationRequested();
+        return _node;
+    }
+
+    private sealed record Start(
+        IStateMachine StateMachine, ClusterRules Rules, IMemberDialer Dialer, IRaftTransport Transport)
+    {
+        public bool EnsuresEmptyState { get; init; }
+    }
+}

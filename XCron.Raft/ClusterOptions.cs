@@ -1,0 +1,82 @@
+using System.Net.Security;
+using Microsoft.AspNetCore.Server.Kestrel.Core;
+using Microsoft.Extensions.Configuration;
+using XCron.Raft.Grpc;
+using XCron.Raft.Hosting;
+
+namespace XCron.Raft;
+
+/// <summary>Where a node keeps its data, and how it finds its cluster. Immutable.</summary>
+public sealed record ClusterOptions
+{
+    /// <summary>This node's own directory, on a local disk with a reliable fsync. Created if it is missing.</summary>
+    public required string Directory { get; init; }
+
+    /// <summary>The address at which the other nodes reach this one, as "host:port". It can change later.</summary>
+    public required string Address { get; init; }
+
+    /// <summary>
+    /// The addresses of the nodes that form the cluster, including this one; the same on each. The cluster forms when
+    /// all have started once. With neither this nor <see cref="Join"/>, the node forms a cluster alone.
+    /// </summary>
+    public IReadOnlyList<string> Peers { get; init; } = [];
+
+    /// <summary>Instead of <see cref="Peers"/>: some nodes of a running cluster that this node is to join.</summary>
+    public IReadOnlyList<string> Join { get; init; } = [];
+
+    /// <inheritdoc cref="GrpcTransportOptions.SharedSecret"/>
+    public string SharedSecret { get; init; } = "";
+
+    /// <summary>Timeouts and limits. Use the same on every node.</summary>
+    public RaftOptions Raft { get; init; } = new();
+
+    /// <summary>
+    /// Returns the TLS options for a connection to this host name, with HTTP/2 in their ApplicationProtocols. Called
+    /// for each connection. Null, the default: no TLS. For incoming connections, see <see cref="Listen"/>.
+    /// </summary>
+    public Func<string, SslClientAuthenticationOptions>? PeerTls { get; init; }
+
+    /// <summary>Configures the port that AddRaft opens for the other nodes, for example with UseHttps.</summary>
+    public Action<ListenOptions>? Listen { get; init; }
+
+    /// <summary>The names in messages for operators.</summary>
+    public ClusterTerms Terms { get; init; } = new();
+
+    /// <summary>
+    /// Reads the keys Directory, Address, Peers, Join, SharedSecret, ElectionTimeoutMs, HeartbeatIntervalMs,
+    /// RequestTimeoutMs and SnapshotLogBytes. A list is an array, or one text with commas.
+    /// </summary>
+    /// <param name="section">A section that has no other keys.</param>
+    /// <exception cref="ArgumentException">A key is missing or unknown, or has a bad value.</exception>
+    public static ClusterOptions Read(IConfigurationSection section)
+    {
+        ArgumentNullException.ThrowIfNull(section);
+        return new ConfigurationReader(section).Read();
+    }
+
+    /// <summary>The address and the directory, without the secret.</summary>
+    public override string ToString() => $"{Address} in {Directory}";
+
+    /// <exception cref="ArgumentException">The node could not work with these options.</exception>
+    internal void ThrowIfInvalid(bool needsAddress = true)
+    {
+        if (string.IsNullOrWhiteSpace(Directory))
+            throw new ArgumentException($"{Terms.Directory} is empty; must be the path of this node's data.");
+        if (Peers.Count > 0 && Join.Count > 0)
+            throw new ArgumentException($"{Terms.Peers} and {Terms.Join} are both set; must be only one of them.");
+        (string, IReadOnlyList<string>)[] lists =
+            [(Terms.Address, needsAddress ? [Address] : []), (Terms.Peers, Peers), (Terms.Join, Join)];
+        foreach (var (name, addresses) in lists)
+        {
+            if (addresses.FirstOrDefault(static address => !Member.IsAddress(address) || !HasPort(address)) is { } bad)
+                throw new ArgumentException($"{name} has \"{bad}\"; must be host:port, with a port from 1 to 65535.");
+        }
+
+        Raft.ThrowIfContradictory();
+
+        static bool HasPort(string address) => address.LastIndexOf(':') > address.LastIndexOf(']');
+    }
+
+    internal GrpcTransportOptions ToTransport(Func<Member, string> locate) =>
+        new() { SharedSecret = SharedSecret, PeerTls = PeerTls, Locate = locate, TimeProvider = Raft.TimeProvider };
+}
