@@ -33,22 +33,43 @@ internal sealed partial class PackageTests
         _directory.Delete(recursive: true);
     }
 
+    /// <summary>The code of the guide is compiled with it.</summary>
     [Test]
-    public async Task The_page_of_the_readme_runs_against_the_packed_package_and_again_over_its_own_data()
+    [CancelAfter(600_000)]
+    public async Task The_service_of_the_readme_survives_the_death_of_its_leader_and_the_loss_of_a_disk(
+        CancellationToken cancellation)
     {
-        var project = _directory.CreateSubdirectory("stranger");
-        var page = CSharpBlock().Match(_package.Readme);
-        await File.WriteAllTextAsync(Path.Combine(project.FullName, "Program.cs"), page.Groups[1].Value);
-        await File.WriteAllTextAsync(Path.Combine(project.FullName, "stranger.csproj"), Project(Feed));
+        var project = _directory.CreateSubdirectory("stranger").FullName;
+        var guide = CSharpBlock().Matches(_package.Guide).Select(static block => block.Groups[1].Value);
+        await WriteAsync("Program.cs", CSharpBlock().Match(_package.Readme).Groups[1].Value);
+        await WriteAsync("Guide.cs", $"using XCron.Raft;\nusing XCron.Raft.Testing;\n{string.Concat(guide)}");
+        await WriteAsync("kv.csproj", Project(Feed));
+        await RunAsync(project, "build", "-o", "out", "-warnaserror");
+        using var nodes = new ServiceProcesses(project, cancellation);
+        Array.ForEach([0, 1, 2], nodes.Start);
+        await nodes.PutAsync(0, "colour", "blue");
 
-        var first = await RunAsync(project.FullName, "run", "-c", "Release");
-        var second = await RunAsync(project.FullName, "run", "-c", "Release", "--no-build");
+        var leader = await nodes.LeaderAsync();
+        var (second, third) = ((leader + 1) % 3, (leader + 2) % 3);
+        await nodes.KillAsync(leader);
+        await nodes.PutAsync(second, "size", "large");
+        Directory.Delete(nodes.DirectoryOf(leader), recursive: true);
+        nodes.Start(leader);
+        await nodes.UntilLoggedAsync("is now a voting member");
+        await nodes.PutAsync(leader, "shape", "round");
+        await nodes.KillAsync(second);
+        await nodes.PutAsync(third, "weight", "light");
+        await nodes.KillAsync(third);
+        await nodes.KillAsync(leader);
+        Array.ForEach([leader, second], nodes.Start);
 
-        Assert.That(first, Does.EndWith(Expected(5)));
-        Assert.That(second, Is.EqualTo(Expected(10)));
+        string[] keys = ["colour", "size", "shape", "weight"];
+        Assert.That(
+            await Task.WhenAll(keys.Select(key => nodes.GetAsync(second, key))),
+            Is.EqualTo(["blue", "large", "round", "light"]));
 
-        static string Expected(int sum) =>
-            $"counted to {sum}\n" + string.Concat(Enumerable.Repeat($"the sum is {sum}\n", 3));
+        Task WriteAsync(string name, string text) =>
+            File.WriteAllTextAsync(Path.Combine(project, name), text, cancellation);
     }
 
     [Test]
@@ -80,11 +101,11 @@ internal sealed partial class PackageTests
     }
 
     [Test]
-    public void Only_the_root_and_the_transport_are_public()
+    public void Only_the_root_the_transport_and_the_test_cluster_are_public()
     {
         var namespaces = _package.PublicTypes.Select(type => type[..type.LastIndexOf('.')]).Distinct();
 
-        Assert.That(namespaces, Is.EquivalentTo(["XCron.Raft", "XCron.Raft.Grpc"]));
+        Assert.That(namespaces, Is.EquivalentTo(["XCron.Raft", "XCron.Raft.Grpc", "XCron.Raft.Testing"]));
         Assert.That(
             _package.PublicTypes.Where(type => type.StartsWith("XCron.Raft.Grpc.", StringComparison.Ordinal)),
             Is.EquivalentTo(

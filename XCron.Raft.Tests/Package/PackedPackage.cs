@@ -2,6 +2,7 @@ using System.IO.Compression;
 using System.Reflection;
 using System.Reflection.Metadata;
 using System.Reflection.PortableExecutable;
+using System.Text;
 using System.Xml.Linq;
 
 namespace XCron.Raft.Tests.Package;
@@ -36,14 +37,9 @@ internal sealed class PackedPackage : IDisposable
 
     public XElement Documentation => Xml("lib/net10.0/XCron.Raft.xml");
 
-    public string Readme
-    {
-        get
-        {
-            using var reader = new StreamReader(_package.GetEntry("README.md")!.Open());
-            return reader.ReadToEnd();
-        }
-    }
+    public string Readme => Encoding.UTF8.GetString(Bytes(_package, "README.md"));
+
+    public string Guide => Encoding.UTF8.GetString(Bytes(_package, "docs/raft-library.md"));
 
     /// <summary>Full names of the types that a stranger sees.</summary>
     public string[] PublicTypes
