@@ -50,7 +50,8 @@ public static class ClusterHosting
             made.GetRequiredService<TStateMachine>(),
             made.GetRequiredService<ClusterNode>(),
             made.GetRequiredService<IHostApplicationLifetime>(),
-            made.GetRequiredService<ILoggerFactory>()));
+            made.GetRequiredService<ILoggerFactory>(),
+            made));
         services.AddHostedService(static made => made.GetRequiredService<HostedCluster>());
         services.AddHealthChecks().AddCheck<HostedCluster>("raft");
         return services;

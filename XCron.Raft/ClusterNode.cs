@@ -60,9 +60,10 @@ public sealed class ClusterNode : IAsyncDisposable
     public RaftNode? Node => _node;
 
     /// <summary>Why this node should get no requests, as text for an operator. Null if it is ready.</summary>
-    public string? WhyNotReady => _stopping.IsCancellationRequested || _node?.Completion.IsCompleted == true
-        ? "the node has stopped"
-        : _station is { } station ? station.WhyNotReady(_node?.Status) : "starting";
+    public string? WhyNotReady =>
+        _stopping.IsCancellationRequested || Completion.IsCompleted || _node?.Completion.IsCompleted == true
+            ? "the node has stopped"
+            : _station is { } station ? station.WhyNotReady(_node?.Status) : "starting";
 
     /// <summary>
     /// Not null while a node that first ran alone does not know whether it keeps its cluster. If you override <see
@@ -76,7 +77,7 @@ public sealed class ClusterNode : IAsyncDisposable
     /// </summary>
     public Task Leaving => Station.Lone.Leaving;
 
-    /// <summary>Completes when the node has stopped. If it fails, end the process.</summary>
+    /// <summary>Completes when the node has stopped. If it or its start fails, end the process.</summary>
     public Task Completion => _ended.Task;
 
     internal Task<RaftNode?> Started => _started.Task;
@@ -138,14 +139,17 @@ public sealed class ClusterNode : IAsyncDisposable
 
     /// <summary>
     /// Adds the running node at this address. A new node asks by itself, so this is needed only for one that was
-    /// removed. Like the next two, it works on every node, ends within the request timeout, and is safe to repeat.
+    /// removed. Like the next two, it works on every node, and ends within the request timeout.
     /// </summary>
     /// <param name="address">Its <see cref="ClusterOptions.Address"/>.</param>
     /// <param name="cancellationToken">Ends the wait, not the change.</param>
     public Task<MemberOutcome> AddAsync(string address, CancellationToken cancellationToken = default) =>
         ChangeAsync(MemberRequest.Types.Action.Add, address, cancellationToken);
 
-    /// <summary>Removes a member for good. Refused if the cluster would lose its majority.</summary>
+    /// <summary>
+    /// Removes a member for good. Refused if the cluster would lose its majority, and if the address is not that of a
+    /// member, as after an earlier call whose outcome was unknown.
+    /// </summary>
     /// <inheritdoc cref="AddAsync" path="/param"/>
     public Task<MemberOutcome> RemoveAsync(string address, CancellationToken cancellationToken = default) =>
         ChangeAsync(MemberRequest.Types.Action.Remove, address, cancellationToken);
@@ -243,6 +247,11 @@ public sealed class ClusterNode : IAsyncDisposable
                 Station.WarnOfNewPeers(formed, access.Membership);
             _node = node;
         }
+        catch (Exception failure) when (!cancellation.IsCancellationRequested && !_stopping.IsCancellationRequested)
+        {
+            _ended.TrySetException(failure);
+            throw;
+        }
         finally
         {
             _started.SetResult(_node);
@@ -260,10 +269,10 @@ public sealed class ClusterNode : IAsyncDisposable
     {
         await foreach (var ended in Task.WhenEach([node.Completion, .. loops]).ConfigureAwait(false))
         {
-            if (ended.Exception is not { } failure)
+            if (ended.IsCompletedSuccessfully || (ended.IsCanceled && _stopping.IsCancellationRequested))
                 continue;
 
-            _ended.TrySetException(failure.InnerExceptions);
+            _ended.TrySetException(ended.Exception?.InnerException ?? new TaskCanceledException(ended));
             await _stopping.CancelAsync().ConfigureAwait(false);
             await node.DisposeAsync().ConfigureAwait(false);
         }

@@ -31,8 +31,8 @@ public sealed record ClusterOptions
     public RaftOptions Raft { get; init; } = new();
 
     /// <summary>
-    /// Returns the TLS options for a connection to this host name, with HTTP/2 in their ApplicationProtocols. Called
-    /// for each connection. Null, the default: no TLS. For incoming connections, see <see cref="Listen"/>.
+    /// Returns the TLS options for a connection to this host name. Called for each connection. Null, the default: no
+    /// TLS. For incoming connections, see <see cref="Listen"/>.
     /// </summary>
     public Func<string, SslClientAuthenticationOptions>? PeerTls { get; init; }
 
@@ -70,11 +70,18 @@ public sealed record ClusterOptions
         {
             if (addresses.FirstOrDefault(static address => !Member.IsAddress(address) || !HasPort(address)) is { } bad)
                 throw new ArgumentException($"{name} has \"{bad}\"; must be host:port, with a port from 1 to 65535.");
+            if (addresses.FirstOrDefault(IsWildcard) is { } wildcard)
+                throw new ArgumentException($"{name} has \"{wildcard}\"; must be an address that others can call.");
         }
+
+        if (Join is [var only] && only == Address)
+            throw new ArgumentException($"{Terms.Join} has only this node; must name a node of a running cluster.");
 
         Raft.ThrowIfContradictory();
 
         static bool HasPort(string address) => address.LastIndexOf(':') > address.LastIndexOf(']');
+
+        static bool IsWildcard(string address) => new Uri($"http://{address}").Host is "0.0.0.0" or "[::]";
     }
 
     internal GrpcTransportOptions ToTransport(Func<Member, string> locate) =>

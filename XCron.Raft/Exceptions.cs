@@ -84,7 +84,7 @@ public sealed class DirectoryLockedException : IOException
     internal DirectoryLockedException(string directory, Exception cause)
         : base(
             $"The data directory {directory} is in use by another process. Stop that process, or use a different "
-            + "directory (raft_dir).",
+            + "directory.",
             cause) => Directory = directory;
 
     /// <summary>The path, as it was given to <see cref="RaftDirectory.Open"/>.</summary>

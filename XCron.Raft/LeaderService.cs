@@ -10,9 +10,9 @@ public abstract class LeaderService(ClusterNode node) : BackgroundService
 
     /// <summary>
     /// Called once for each term in which this node leads, when the state machine has all commands of earlier leaders.
-    /// The next call waits until this one has ended. If it throws, the host stops the application. A leader that was
-    /// paused learns late that its term is over, so propose through <paramref name="term"/>, and give its number to
-    /// other systems as a fencing token.
+    /// The next call waits until this one has ended. If it throws, the application stops with exit code 1. A leader
+    /// that was paused learns late that its term is over, so propose through <paramref name="term"/>, and give its
+    /// number to other systems as a fencing token.
     /// </summary>
     /// <param name="term">This term.</param>
     /// <param name="cancellationToken">Cancelled when the term has ended, or the application stops.</param>

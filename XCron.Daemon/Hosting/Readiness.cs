@@ -63,6 +63,8 @@ internal sealed class Readiness(
             return stage == Starting && node.Status is null ? node.WhyNotReady ?? stage : stage;
         if (node.Status is not { } status)
             return Starting;
+        if (node.WhyUndecided is { } undecided)
+            return undecided;
         if (status.Disk == DiskHealth.Stalled && !IsUpToDate)
             return DiskHangs;
         var ownsShards = tasks.Ownership.Owners.Contains(self);

@@ -1,4 +1,7 @@
 using System.Collections.Concurrent;
+using System.Security.Cryptography;
+using System.Security.Cryptography.X509Certificates;
+using Microsoft.AspNetCore.Hosting;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
@@ -98,6 +101,41 @@ internal sealed class ClusterHostingTests : IDisposable
     }
 
     [Test]
+    public async Task A_leader_service_that_throws_stops_the_application_with_an_exit_code(
+        CancellationToken cancellation)
+    {
+        var host = await StartAsync(
+            0, static options => options with { Peers = [] }, static more => more.AddHostedService<Broken>());
+
+        await AssertStopsAsync(host, "BackgroundService", cancellation);
+    }
+
+    [Test]
+    public async Task Nodes_use_TLS_as_the_guide_shows(CancellationToken cancellation)
+    {
+        using var key = ECDsa.Create();
+        var now = TimeProvider.System.GetUtcNow();
+        using var made = new CertificateRequest("CN=node", key, HashAlgorithmName.SHA256)
+            .CreateSelfSigned(now.AddDays(-1), now.AddDays(1));
+        using var certificate = X509CertificateLoader.LoadPkcs12(made.Export(X509ContentType.Pkcs12), null);
+
+        IHost[] both = [await StartAsync(0, Secured), await StartAsync(1, Secured)];
+
+        await UntilAsync(both[0], null, cancellation);
+        Assert.That(await NodeOf(both[1]).ProposeAsync(new byte[] { 1 }), Is.TypeOf<ProposeOutcome.Applied>());
+
+        ClusterOptions Secured(ClusterOptions options) => options with
+        {
+            Peers = _peers[..2],
+            PeerTls = host => new()
+            {
+                TargetHost = host, RemoteCertificateValidationCallback = (_, shown, _, _) => certificate.Equals(shown),
+            },
+            Listen = port => port.UseHttps(certificate),
+        };
+    }
+
+    [Test]
     public async Task A_node_that_is_not_among_its_peers_says_so(CancellationToken cancellation) =>
         await AssertStopsAsync(
             await StartAsync(0, options => options with { Peers = _peers[1..] }), "must be one of Peers", cancellation);
@@ -139,7 +177,8 @@ internal sealed class ClusterHostingTests : IDisposable
 
     private string DirectoryOf(int index) => Path.Combine(_folder.Path, $"{index}");
 
-    private async Task<IHost> StartAsync(int index, Func<ClusterOptions, ClusterOptions>? change = null)
+    private async Task<IHost> StartAsync(
+        int index, Func<ClusterOptions, ClusterOptions>? change = null, Action<IServiceCollection>? add = null)
     {
         var options = new ClusterOptions
         {
@@ -154,6 +193,7 @@ internal sealed class ClusterHostingTests : IDisposable
         builder.Services.AddSingleton<LastWords>()
             .AddHostedService(static made => made.GetRequiredService<LastWords>());
         builder.Services.AddRaft<SumMachine>(change?.Invoke(options) ?? options);
+        add?.Invoke(builder.Services);
         _hosts.Add(builder.Build());
         await _hosts[^1].StartAsync();
         return _hosts[^1];
@@ -168,6 +208,12 @@ internal sealed class ClusterHostingTests : IDisposable
 
         public Task StopAsync(CancellationToken cancellationToken) =>
             IsOn ? node.ProposeAsync(new byte[] { 9 }).AsTask() : Task.CompletedTask;
+    }
+
+    private sealed class Broken(ClusterNode node) : LeaderService(node)
+    {
+        protected override Task LeadAsync(LeaderTerm term, CancellationToken cancellationToken) =>
+            throw new InvalidOperationException("a bug");
     }
 
     private sealed class Messages : ILoggerProvider, ILogger

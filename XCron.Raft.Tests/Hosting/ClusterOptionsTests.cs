@@ -30,13 +30,19 @@ internal sealed class ClusterOptionsTests
         Assert.That($"{options}", Does.Contain("a:1").And.Not.Contain("s3cret"));
     }
 
+    [Test]
+    public void A_request_waits_longer_than_an_election_takes() =>
+        Assert.That(Read($"{Least} ElectionTimeoutMs=2000").Raft.RequestTimeout, Is.EqualTo(TimeSpan.FromSeconds(6)));
+
     [TestCase("", "Raft:Directory is empty")]
     [TestCase("Directory=data", "Raft:Address has \"\"; must be host:port")]
     [TestCase("Directory=data Address=a", "Raft:Address has \"a\"")]
     [TestCase("Directory=data Address=[::1]", "Raft:Address has \"[::1]\"")]
     [TestCase("Directory=data Address=http://a:1", "Raft:Address has \"http://a:1\"")]
+    [TestCase("Directory=data Address=0.0.0.0:1", "must be an address that others can call")]
+    [TestCase(Least + " Join=a:1", "Raft:Join has only this node")]
     [TestCase("Directory=data Address:0=a:1", "Raft:Address is a list")]
-    [TestCase(Least + " Peer=a:1,b:1", "Raft:Peer is unknown; the keys are Directory, Address, Peers")]
+    [TestCase(Least + " Peer=a:1,b:1", "Raft:Peer is unknown; the keys are ")]
     [TestCase(Least + " Peers=a:1;b:1", "Raft:Peers has \"a:1;b:1\"")]
     [TestCase(Least + " Peers=a:1,b:99999", "Raft:Peers has \"b:99999\"")]
     [TestCase(Least + " Peers=a:1 Join=b:1", "Raft:Peers and Raft:Join are both set")]

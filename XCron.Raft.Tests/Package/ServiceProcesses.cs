@@ -92,7 +92,7 @@ internal sealed partial class ServiceProcesses(string project, CancellationToken
     {
         try
         {
-            return await _client.GetStringAsync(new Uri($"http://{_http[node]}/ready"), cancellation) == "Healthy";
+            return await _client.GetStringAsync(new Uri($"http://{_http[node]}/ready"), cancellation) == "ready";
         }
         catch (HttpRequestException)
         {

@@ -20,8 +20,8 @@ public sealed class GrpcTransportOptions
     public string SharedSecret { get; init; } = "";
 
     /// <summary>
-    /// Returns the TLS options for a connection to this host name. Null, the default: plain HTTP/2. The options must
-    /// include HTTP/2 in <see cref="SslClientAuthenticationOptions.ApplicationProtocols"/>. Called for each connection,
+    /// Returns the TLS options for a connection to this host name. Null, the default: plain HTTP/2. HTTP/2 is filled
+    /// in if <see cref="SslClientAuthenticationOptions.ApplicationProtocols"/> is null. Called for each connection,
     /// so certificates can be replaced while the node runs. Called from several threads. For incoming connections,
     /// configure TLS in the web host. For mutual TLS, return a client certificate here and require one in the host.
     /// </summary>

@@ -82,7 +82,9 @@ internal sealed class PeerDialer(GrpcTransportOptions options)
 
             var secured = new SslStream(plain = new FirstByteStream(socket));
             stream = secured;
-            await secured.AuthenticateAsClientAsync(tls(host), cancellationToken).ConfigureAwait(false);
+            var client = tls(host);
+            client.ApplicationProtocols ??= [SslApplicationProtocol.Http2];
+            await secured.AuthenticateAsClientAsync(client, cancellationToken).ConfigureAwait(false);
             return secured;
         }
         catch (Exception failure)
@@ -91,7 +93,7 @@ internal sealed class PeerDialer(GrpcTransportOptions options)
                 await stream.DisposeAsync().ConfigureAwait(false);
             socket.Dispose();
             if (failure is AuthenticationException && plain is { IsNotTls: true })
-                throw new ProtocolViolationException("The peer's answer is not TLS.");
+                throw new ProtocolViolationException("It does not use TLS, and this node does.");
             throw;
         }
     }

@@ -14,6 +14,7 @@ internal sealed class ConfigurationReader(IConfigurationSection section)
     public ClusterOptions Read()
     {
         var defaults = new RaftOptions();
+        var election = Milliseconds("ElectionTimeoutMs") ?? defaults.ElectionTimeout;
         var options = new ClusterOptions
         {
             Directory = Text(nameof(ClusterOptions.Directory)),
@@ -23,9 +24,9 @@ internal sealed class ConfigurationReader(IConfigurationSection section)
             SharedSecret = Text(nameof(ClusterOptions.SharedSecret)),
             Raft = new RaftOptions
             {
-                ElectionTimeout = Milliseconds("ElectionTimeoutMs") ?? defaults.ElectionTimeout,
+                ElectionTimeout = election,
                 HeartbeatInterval = Milliseconds("HeartbeatIntervalMs") ?? defaults.HeartbeatInterval,
-                RequestTimeout = Milliseconds("RequestTimeoutMs") ?? defaults.RequestTimeout,
+                RequestTimeout = Milliseconds("RequestTimeoutMs") ?? 3 * election,
                 SnapshotLogBytes = Number("SnapshotLogBytes", long.MaxValue) ?? defaults.SnapshotLogBytes,
             },
             Terms = new ClusterTerms
@@ -55,7 +56,7 @@ internal sealed class ConfigurationReader(IConfigurationSection section)
         : [.. list.GetChildren().Select(static item => item.Value ?? "")];
 
     private TimeSpan? Milliseconds(string key) =>
-        Number(key, int.MaxValue) is { } number ? TimeSpan.FromMilliseconds(number) : null;
+        Number(key, int.MaxValue / 3) is { } number ? TimeSpan.FromMilliseconds(number) : null;
 
     private long? Number(string key, long max) => Text(key) switch
     {

@@ -1,4 +1,5 @@
 using Microsoft.AspNetCore.Builder;
+using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
@@ -12,9 +13,12 @@ namespace XCron.Raft.Hosting;
 /// </summary>
 internal sealed class HostedCluster(
     ClusterOptions options, IStateMachine stateMachine, ClusterNode node, IHostApplicationLifetime lifetime,
-    ILoggerFactory loggers)
+    ILoggerFactory loggers, IServiceProvider services)
     : IHostedLifecycleService, IHealthCheck, IAsyncDisposable
 {
+    /// <summary>How long a failed node lets the host start. An earlier stop ends that with an exception.</summary>
+    private static readonly TimeSpan StartPatience = TimeSpan.FromSeconds(5);
+
     private readonly ClusterTrace _trace = new(ClusterNode.LoggerOf(loggers));
     private readonly CancellationTokenSource _stopping = new();
     private WebApplication? _server;
@@ -36,7 +40,15 @@ internal sealed class HostedCluster(
         }
 
         _server = PeerServer.Build(options, node, loggers);
-        await _server.StartAsync(cancellationToken).ConfigureAwait(false);
+        try
+        {
+            await _server.StartAsync(cancellationToken).ConfigureAwait(false);
+        }
+        catch (IOException failure)
+        {
+            throw new IOException($"{options.Terms.Address} is {options.Address}. {failure.Message}", failure);
+        }
+
         _running = RunAsync(node.StartCheckedAsync(stateMachine));
     }
 
@@ -54,6 +66,11 @@ internal sealed class HostedCluster(
         // This node may lead again, because another leader has stopped in the meantime.
         await HandOverAsync().ConfigureAwait(false);
         await DisposeAsync().ConfigureAwait(false);
+
+        // The host would exit with 0. Each next leader would then stop too, and no supervisor would restart them.
+        var hosted = services.GetServices<IHostedService>();
+        if (hosted.Any(static service => service is LeaderService { ExecuteTask.IsFaulted: true }))
+            Environment.ExitCode = 1;
     }
 
     public async Task<HealthCheckResult> CheckHealthAsync(
@@ -88,7 +105,7 @@ internal sealed class HostedCluster(
         try
         {
             if (await RepairIfDamagedAsync(starting).ConfigureAwait(false) is { } why)
-                StopApplication(why, failure: null);
+                await StopApplicationAsync(why, failure: null).ConfigureAwait(false);
             else
                 await node.Completion.ConfigureAwait(false);
         }
@@ -98,7 +115,8 @@ internal sealed class HostedCluster(
         }
         catch (Exception failure)
         {
-            StopApplication(failure.Message, failure is FormationException ? null : failure);
+            await StopApplicationAsync(failure.Message, failure is FormationException ? null : failure)
+                .ConfigureAwait(false);
         }
     }
 
@@ -121,16 +139,18 @@ internal sealed class HostedCluster(
             using var quarantine = _quarantine = new Quarantine(recovery, options, loggers);
             return await quarantine.RunAsync(_stopping.Token).ConfigureAwait(false) is RecoveryOutcome.Refused refused
                 ? refused.Why
-                : "its damaged files were moved aside. Start the application again, and it joins as a new node";
+                : "its damaged files were moved aside. "
+                    + (stateMachine is IPersistentStateMachine ? "Move the state machine's data away too. " : "")
+                    + "Start the application again, and it joins as a new node";
         }
     }
 
-    private void StopApplication(string why, Exception? failure)
+    private async Task StopApplicationAsync(string why, Exception? failure)
     {
         _trace.ApplicationStops(why, failure);
         Environment.ExitCode = 1;
-
-        // A stop during the start of the host would end it with an exception, which hides the cause.
-        lifetime.ApplicationStarted.Register(lifetime.StopApplication);
+        using var over = CancellationTokenSource.CreateLinkedTokenSource(lifetime.ApplicationStarted, _stopping.Token);
+        await Task.Delay(StartPatience, node.Time, over.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        lifetime.StopApplication();
     }
 }

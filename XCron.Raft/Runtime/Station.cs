@@ -119,11 +119,12 @@ internal abstract class Station<TJob>(string name, int capacity, LoopClock? cloc
         }
         catch (Exception failure)
         {
-            _inbox.Close();
             failed(failure);
         }
         finally
         {
+            // After the report. A closed inbox makes the loop fail too, and that must not pass for the cause.
+            _inbox.Close();
             End();
             _ended.SetResult();
         }

@@ -42,7 +42,8 @@ public static class TestCluster
 public sealed class TestCluster<TState> : IAsyncDisposable
     where TState : IStateMachine
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
+    internal static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
+
     private static readonly TimeSpan LookInterval = TimeSpan.FromMilliseconds(2);
 
     // The addresses on one side of the partition. Replaced by the test, read by the nodes.

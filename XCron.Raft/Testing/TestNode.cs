@@ -53,11 +53,20 @@ public sealed class TestNode<TState>
     /// </summary>
     /// <param name="withEmptyDisk">Whether it has lost its data. It then needs a running peer, and gets its place after
     /// about two seconds.</param>
+    /// <exception cref="TimeoutException">It has not found its cluster within 30 s.</exception>
     public async Task RestartAsync(bool withEmptyDisk = false)
     {
         await KillAsync().ConfigureAwait(false);
         _disk = withEmptyDisk ? new() : _disk;
-        await StartAsync(Task.CompletedTask).ConfigureAwait(false);
+        try
+        {
+            await StartAsync(Task.CompletedTask).WaitAsync(TestCluster<TState>.Patience).ConfigureAwait(false);
+        }
+        catch
+        {
+            await KillAsync().ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            throw;
+        }
     }
 
     /// <summary>When this returns its task, the node answers the others.</summary>
