@@ -43,6 +43,22 @@ internal sealed class BackpressureTests
         Assert.That(stuck.Applied, Is.EqualTo(leader.Applied));
     }
 
+    [Test]
+    public void A_follower_without_room_ignores_entries_and_still_answers_an_empty_append([Values] bool hasRestarted)
+    {
+        var entries = Make.Commands(2, 1, 1, 1);
+        var options = Small with { MaxUncommittedBytes = entries.Sum(entry => ReplicaLog.CostOf(entry.Payload)) };
+        var node = new CoreNode(1, Make.State(Make.Cluster(3), [1]), options) { HoldsApplies = true };
+        node.Receive(Say.Append(2, 1, 1, 1, 1, commit: 4, entries));
+        if (hasRestarted)
+            node.Restart();
+        node.Sent.Clear();
+
+        node.Receive(Say.Append(2, 1, 1, 4, 1, commit: 4, Make.Command(5, 1)), Say.Append(2, 1, 1, 4, 1, commit: 4));
+
+        Assert.That(node.Sent, Is.EqualTo(new[] { Say.Accepted(1, 2, 1, match: 4) }));
+    }
+
     // What is not committed is no reason to refuse: a new leader's first entry must come behind all of it.
     [Test]
     public void A_new_leader_brings_a_tail_that_is_larger_than_a_followers_bound()

@@ -100,6 +100,19 @@ internal sealed class DiskResignationTests
     }
 
     [Test]
+    public void A_pre_candidate_whose_disk_stalls_stops_asking_for_votes()
+    {
+        var node = new CoreNode(1, Make.State(Make.Cluster(3), [1]));
+        node.Wait(2000);
+        node.Sent.Clear();
+
+        node.HearOfDisk(DiskHealth.Stalled);
+        node.Wait(2000);
+
+        Assert.That((node.Kind, node.Sent.Count), Is.EqualTo((RaftRole.Follower, 0)));
+    }
+
+    [Test]
     public void An_order_to_campaign_is_not_followed_while_the_own_disk_stands()
     {
         var node = new CoreNode(2, Make.State(Make.Cluster(3), [1]));
@@ -130,6 +143,23 @@ internal sealed class DiskResignationTests
 
         Assert.That(leader.IsLeader);
         Assert.That(leader.Propose(), Is.Null);
+    }
+
+    [Test]
+    public void A_disk_that_was_low_for_long_still_gets_a_whole_timeout_when_it_stalls()
+    {
+        var cluster = MemberCluster.Of(3);
+        var leader = cluster.Elect(1);
+        foreach (var node in cluster.Nodes)
+            node.HearOfDisk(DiskHealth.Low);
+        cluster.Run(2000);
+
+        leader.HearOfDisk(DiskHealth.Stalled);
+        cluster.Run(990);
+        Assert.That(leader.IsLeader);
+        cluster.Run(10);
+
+        Assert.That(leader.Kind, Is.EqualTo(RaftRole.Follower));
     }
 
     [Test]

@@ -53,6 +53,18 @@ internal sealed class DurabilityTests
     }
 
     [Test]
+    public void A_write_of_a_log_that_a_snapshot_has_replaced_confirms_nothing()
+    {
+        var durability = new Durability(LogIndex.Zero);
+        durability.Wrote(1, Make.At(9));
+        durability.Reset(Make.At(4));
+
+        durability.Confirm(1);
+
+        Assert.That(durability.Index, Is.EqualTo(Make.At(4)));
+    }
+
+    [Test]
     public void Writes_that_become_durable_out_of_order_break_an_invariant()
     {
         var durability = new Durability(LogIndex.Zero);

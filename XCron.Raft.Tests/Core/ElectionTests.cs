@@ -181,6 +181,35 @@ internal sealed class ElectionTests
             Is.EqualTo(new[] { Say.Voted(1, 2, 2), Say.Voted(1, 3, 2, granted: false), Say.Voted(1, 2, 2) }));
     }
 
+    // Figure 2: a follower campaigns "if election timeout elapses without receiving AppendEntries RPC from current
+    // leader or granting vote to candidate".
+    [Test]
+    public void Only_a_granted_vote_restarts_the_election_timer([Values] bool granted)
+    {
+        var node = new CoreNode(1, Make.State(Three, [1, 1], term: 2));
+        node.NowMs = node.Core.NextDeadlineMs - 1;
+
+        node.Receive(Say.Vote(2, 1, 2, lastIndex: granted ? 2 : 1, lastTerm: 1));
+        node.Wait(999);
+
+        Assert.That(node.Kind, Is.EqualTo(granted ? RaftRole.Follower : RaftRole.PreCandidate));
+    }
+
+    [Test]
+    public void A_voter_does_not_campaign_while_its_vote_waits_for_the_disk()
+    {
+        var node = new CoreNode(1, Make.State(Three, [1])) { HoldsDisk = true };
+        node.Receive(Say.Vote(2, 1, 2, 1, 1));
+
+        node.Wait(2000);
+        Assert.That(node.Kind, Is.EqualTo(RaftRole.Follower));
+        Assert.That(node.Core.NextDeadlineMs, Is.GreaterThan(node.NowMs));
+
+        node.Flush();
+        node.Wait(2000);
+        Assert.That(node.Kind, Is.EqualTo(RaftRole.PreCandidate));
+    }
+
     // Figure 2: currentTerm and votedFor are "updated on stable storage before responding to RPCs".
     [Test]
     public void A_vote_leaves_only_when_it_is_on_disk_and_outlives_a_crash()
@@ -298,6 +327,38 @@ internal sealed class ElectionTests
 
         node.Receive(Say.Voted(3, 1, 3, preVote: true));
         Assert.That((node.Kind, node.Term), Is.EqualTo((RaftRole.Candidate, 3L)));
+    }
+
+    // §5.2: "Each candidate restarts its randomized election timeout at the start of an election".
+    [Test]
+    public void A_candidate_gets_a_whole_timeout_however_long_its_pre_vote_took()
+    {
+        var node = InRole(RaftRole.PreCandidate, 1);
+        node.NowMs = node.Core.NextDeadlineMs - 1;
+
+        node.Receive(Say.Voted(2, 1, 2, preVote: true));
+        node.Wait(999);
+
+        Assert.That(node.Kind, Is.EqualTo(RaftRole.Candidate));
+    }
+
+    // The disks of the voters can be just as slow.
+    [TestCase(500, false)]
+    [TestCase(501, true)]
+    [TestCase(5000, true)]
+    public void A_candidate_with_a_slow_disk_waits_that_much_longer_for_votes(long writeMs, bool waitsLonger)
+    {
+        var node = InRole(RaftRole.PreCandidate, 1);
+        node.HoldsDisk = true;
+        node.Receive(Say.Voted(2, 1, 2, preVote: true));
+        var before = node.Core.NextDeadlineMs;
+        node.NowMs += writeMs;
+        node.Receive(Say.Voted(3, 1, 2, preVote: true));
+
+        node.Flush();
+
+        Assert.That(
+            node.Core.NextDeadlineMs, waitsLonger ? Is.AtLeast(node.NowMs + writeMs + 1000) : Is.EqualTo(before));
     }
 
     // §5.2: "election timeouts are chosen randomly from a fixed interval (e.g., 150–300ms)."

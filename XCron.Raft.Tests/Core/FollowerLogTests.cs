@@ -243,6 +243,43 @@ internal sealed class FollowerLogTests
         Assert.That(node.Take<Message.AppendResponse>().Single().Match.Value, Is.EqualTo(4));
     }
 
+    // The log on disk refuses a truncation of entries that it never had.
+    [Test]
+    public void Entries_that_are_replaced_before_they_are_written_need_no_truncation_on_disk()
+    {
+        var node = new CoreNode(1, Make.State(Three, [1])) { HoldsDisk = true };
+
+        node.ReceiveTogether(
+            Say.Append(2, 1, 2, 1, 1, commit: 1, Make.Command(2, 2)),
+            Say.Append(3, 1, 3, 1, 1, commit: 1, Make.Command(2, 3)));
+
+        Assert.That(node.Writes.Single().TruncateFrom, Is.Null);
+    }
+
+    [Test]
+    public void Two_truncations_in_one_batch_are_written_as_the_deeper_one()
+    {
+        var node = new CoreNode(1, Make.State(Three, [1, 1, 1]));
+
+        node.ReceiveTogether(
+            Say.Append(2, 1, 2, 2, 1, commit: 1, Make.Command(3, 2)),
+            Say.Append(3, 1, 3, 1, 1, commit: 1, Make.Command(2, 3)));
+        node.Restart();
+
+        Assert.That(node.Terms, Is.EqualTo(new long[] { 1, 3 }));
+    }
+
+    // Otherwise this node, as a later leader, would reject proposals as overloaded for ever.
+    [Test]
+    public void Truncated_entries_leave_the_budget()
+    {
+        var node = new CoreNode(1, Make.State(Three, [1, 1, 1]));
+
+        node.Receive(Say.Append(2, 1, 2, 1, 1, commit: 2, Make.Command(2, 2)));
+
+        Assert.That(node.Core.Log.UnsettledBytes, Is.Zero);
+    }
+
     // S20: entries of term 2 are being written; term 3 cuts them, term 4 puts others in their place.
     [Test]
     public void The_report_of_a_write_whose_entries_were_replaced_confirms_nothing_of_their_successors()
@@ -332,5 +369,29 @@ internal sealed class FollowerLogTests
         node.Apply();
         Assert.That(node.Core.Log.View.IsCached(Make.At(21)), Is.False, "applied and on disk");
         Assert.That(node.Core.Log.View.IsCached(Make.At(22)), "not applied");
+    }
+
+    [Test]
+    public void Applied_entries_stay_in_memory_until_they_are_on_disk([Values] bool takesSnapshot)
+    {
+        var options = new CoreOptions { Self = default, CachedLogBytes = 0 };
+        var node = new CoreNode(1, Make.State(Three, [1]), options) { HoldsDisk = true };
+
+        node.Receive(Say.Append(2, 1, 1, 1, 1, commit: 4, Make.Commands(2, 1, 1, 1)));
+        if (takesSnapshot)
+            node.TakeSnapshot();
+
+        Assert.That((node.Applied.Value, node.Core.Log.View.IsCached(Make.At(2))), Is.EqualTo((4L, true)));
+    }
+
+    [Test]
+    public void Entries_that_wait_for_the_state_machine_are_not_handed_out_again()
+    {
+        var node = new CoreNode(1, Make.State(Three, [1, 1, 1])) { HoldsApplies = true };
+        node.Receive(Say.Heartbeat(2, 1, 1, commit: 2), Say.Heartbeat(2, 1, 1, commit: 3));
+
+        node.Apply(1);
+
+        Assert.That(node.Applies.Single().Single().Index, Is.EqualTo(Make.At(3)));
     }
 }

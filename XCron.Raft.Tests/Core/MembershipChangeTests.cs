@@ -269,6 +269,49 @@ internal sealed class MembershipChangeTests
         Assert.That(admission.Reason, Is.EqualTo(ChangeRefusal.NoVoters));
     }
 
+    // Nodes refuse peers of another epoch, so a change that lost it would split a recovered cluster.
+    [Test]
+    public void Both_steps_of_a_change_keep_the_epoch()
+    {
+        var recovered = new Membership(Make.ClusterId, Make.Cluster(3).Members) { Epoch = 7 };
+        var cluster = new CoreCluster(3, _ => Make.State(recovered, [1]));
+        var leader = cluster.Elect(1);
+
+        leader.Change(new MemberEdit.Remove(Make.Id(3)));
+        var joint = leader.Core.Membership;
+        cluster.Settle();
+        var last = leader.Core.Membership;
+        leader.AddLearner(4);
+
+        Assert.That((joint.Epoch, last.Epoch, leader.Core.Membership.Epoch), Is.EqualTo((7L, 7L, 7L)));
+    }
+
+    [Test]
+    public void An_unknown_node_is_neither_removed_nor_replaced()
+    {
+        var leader = MemberCluster.Of(3).Elect(1);
+
+        var removed = leader.Change(new MemberEdit.Remove(Make.Id(9)));
+        var replaced = leader.Change(new MemberEdit.Replace(Make.Id(9), MemberCluster.MemberOf(4, Suffrage.Learner)));
+
+        Assert.That(new[] { removed, replaced }, Is.All.EqualTo(ChangeAdmission.Refused(ChangeRefusal.UnknownMember)));
+    }
+
+    // A member that is replaced counts too, because a joint configuration lists it.
+    [Test]
+    public void A_change_that_needs_too_many_members_is_refused([Values] bool replaces, [Values] bool isFull)
+    {
+        var members = Make.Cluster(1, learners: Membership.MaxMembers - (isFull ? 1 : 2));
+        var leader = new CoreNode(1, Make.State(members, [1])).Lead();
+        var added = MemberCluster.MemberOf(999, Suffrage.Learner);
+
+        var admission = leader.Change(
+            replaces ? new MemberEdit.Replace(Make.Id(2), added) : new MemberEdit.AddLearner(added));
+
+        Assert.That(admission.Accepted, Is.EqualTo(!isFull));
+        Assert.That(admission.Reason, Is.EqualTo(isFull ? ChangeRefusal.TooManyMembers : default));
+    }
+
     [Test]
     public void Nobody_is_removed_who_is_needed_for_a_majority([Values] bool isDiskFull)
     {
@@ -312,6 +355,19 @@ internal sealed class MembershipChangeTests
         Assert.That(leader.Kind, Is.EqualTo(RaftRole.Follower), "it does not campaign");
         Assert.That(cluster.Leader.Term, Is.EqualTo(term + 1), "and nobody is disturbed");
         Assert.That(MemberCluster.VotersSeenBy(cluster.Leader), Is.EqualTo("2 3"));
+    }
+
+    [Test]
+    public void A_removed_leader_takes_proposals_until_its_removal_is_committed()
+    {
+        var leader = MemberCluster.Of(3).Elect(1);
+        leader.Change(new MemberEdit.Remove(Make.Id(1)));
+        leader.Receive(Say.Accepted(2, 1, 2, match: 3), Say.Accepted(3, 1, 2, match: 3));
+        Assert.That((leader.Commit, leader.Last), Is.EqualTo((3L, 4L)), "the second step is not committed");
+
+        leader.Propose();
+
+        Assert.That(leader.Last, Is.EqualTo(5));
     }
 
     [Test]

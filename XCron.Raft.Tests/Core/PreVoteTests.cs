@@ -39,6 +39,17 @@ internal sealed class PreVoteTests
     }
 
     [Test]
+    public void A_pre_vote_does_not_wait_for_entries_that_are_being_written()
+    {
+        var node = new CoreNode(1, Make.State(Three, [1])) { HoldsDisk = true };
+        node.Receive(Say.Append(2, 1, 1, 1, 1, commit: 1, Make.Command(2, 1)));
+
+        node.Wait(2000);
+
+        Assert.That(node.Take<Message.VoteRequest>(), Has.Length.EqualTo(2));
+    }
+
+    [Test]
     public void A_pre_candidate_that_a_majority_refused_waits_again()
     {
         var node = new CoreNode(1, Make.State(Three, [1]));

@@ -203,6 +203,48 @@ internal sealed class ReadTests
         Assert.That(node.Reads[1], Is.Null, "an answer that comes later changes nothing");
     }
 
+    // A refusal has the index 0, so a read that used it would see any old state.
+    [Test]
+    public void A_followers_read_ends_once_and_fails_if_the_leader_refuses_it()
+    {
+        var node = new CoreNode(1, Make.State(Three, [1]));
+        node.Receive(Say.Heartbeat(2, 1, 1));
+        node.Read(7);
+        var asked = node.Take<Message.ReadIndexRequest>().Single();
+        var refusal = new Message.ReadIndexResponse
+        {
+            From = Make.Id(2), To = node.Id, Term = asked.Term, ReadId = asked.ReadId, Accepted = false,
+        };
+
+        node.Receive(refusal, refusal);
+
+        Assert.That(node.Reads, Is.EqualTo(new Dictionary<long, LogIndex?> { [7] = null }));
+    }
+
+    [Test]
+    public void A_follower_wakes_up_when_its_oldest_read_times_out()
+    {
+        var node = new CoreNode(1, Make.State(Three, [1]));
+        node.Receive(Say.Heartbeat(2, 1, 1));
+        node.Read(1);
+
+        node.NowMs = 500;
+        node.Receive(Say.Heartbeat(2, 1, 1));
+        node.Read(2);
+
+        Assert.That(node.Core.NextDeadlineMs, Is.EqualTo(1000));
+    }
+
+    [Test]
+    public void A_read_that_failed_at_once_is_not_sent_to_anybody()
+    {
+        var node = new CoreNode(1, Make.State(Three, [1]));
+
+        node.Read(1);
+
+        Assert.That(node.Sent, Is.Empty);
+    }
+
     [Test]
     public void Without_a_leader_a_read_fails_at_once([Values(RaftRole.Follower, RaftRole.PreCandidate)] RaftRole role)
     {
@@ -246,6 +288,19 @@ internal sealed class ReadTests
         node.Receive(Say.Alive(4, 1, 2, round: 1));
 
         Assert.That(node.Reads[1], Is.EqualTo(Make.At(2)));
+    }
+
+    [Test]
+    public void A_read_is_confirmed_when_a_change_of_members_makes_its_answers_a_majority()
+    {
+        var node = Leader(voters: 2);
+        node.Change(new MemberEdit.Remove(Make.Id(2)));
+        node.Read(1);
+        Assert.That(node.Reads, Is.Empty, "the joint configuration needs node 2");
+
+        node.Receive(Say.Accepted(2, 1, 2, match: 3));
+
+        Assert.That(node.Reads.Keys, Is.EqualTo(new long[] { 1 }));
     }
 
     [Test]

@@ -153,6 +153,18 @@ internal sealed class ReplicationTests
         Assert.That(node.Commit, Is.EqualTo(7));
     }
 
+    [Test]
+    public void A_rejection_of_what_the_peer_has_accepted_since_is_ignored()
+    {
+        var node = Leader();
+        node.Propose();
+        node.Sent.Clear();
+
+        node.Receive(Say.Rejected(2, 1, 2, prev: 2, conflictTerm: 0, conflictIndex: 2));
+
+        Assert.That((Peer(node, 2).State, node.Sent.Count), Is.EqualTo((PeerState.Replicate, 0)));
+    }
+
     // S17, heartbeat_resp_recovers_from_probing
     [Test]
     public void A_lost_probe_is_sent_again_after_a_heartbeats_answer()
@@ -297,6 +309,31 @@ internal sealed class ReplicationTests
         Assert.That(node.Take<Message.AppendRequest>().Select(append => append.To), Has.None.EqualTo(Make.Id(2)));
     }
 
+    [Test]
+    public void A_peer_has_its_whole_window_again_after_a_broken_connection()
+    {
+        var node = Leader(options: new CoreOptions { Self = default, MaxInflightAppends = 2, MaxAppendEntries = 1 });
+        for (var i = 0; i < 5; i++)
+            node.Propose();
+        node.Core.OnPeerDisconnected(Make.Id(2));
+        node.Pump();
+        node.Sent.Clear();
+
+        node.Receive(Say.Accepted(2, 1, 2, match: 3));
+
+        Assert.That(node.Take<Message.AppendRequest>(), Has.Length.EqualTo(2));
+    }
+
+    [Test]
+    public void A_broken_connection_to_a_node_that_is_no_peer_changes_nothing()
+    {
+        var node = Leader();
+
+        node.Core.OnPeerDisconnected(Make.Id(9));
+
+        Assert.That(node.Core.Peers.Select(peer => peer.State), Is.All.EqualTo(PeerState.Replicate));
+    }
+
     // S18: "unreachable peer -> Probe: <= 1 message per heartbeat".
     [Test]
     public void A_peer_that_is_away_is_sent_one_heartbeat_an_interval_and_nothing_else()
@@ -386,13 +423,7 @@ internal sealed class ReplicationTests
     [Test]
     public void Entries_read_for_an_earlier_place_are_not_sent()
     {
-        var node = Leader(options: new CoreOptions { Self = default, CachedLogBytes = 50 });
-        node.HoldsLoads = true;
-        for (var i = 0; i < 10; i++)
-            node.Propose(bytes: 40);
-        node.Receive(Say.Accepted(2, 1, 2, match: 12));
-        node.Core.OnPeerDisconnected(Make.Id(3));
-        node.Pump();
+        var node = LeaderThatReadsForPeer3();
         var wanted = node.Loads.Single(load => load.Peer == Make.Id(3));
         node.Receive(Say.Accepted(3, 1, 2, match: 6));
         node.Sent.Clear();
@@ -407,13 +438,7 @@ internal sealed class ReplicationTests
     [Test]
     public void Entries_that_were_cut_off_while_they_were_being_read_become_an_offer()
     {
-        var node = Leader(options: new CoreOptions { Self = default, CachedLogBytes = 50 });
-        node.HoldsLoads = true;
-        for (var i = 0; i < 10; i++)
-            node.Propose(bytes: 40);
-        node.Receive(Say.Accepted(2, 1, 2, match: 12));
-        node.Core.OnPeerDisconnected(Make.Id(3));
-        node.Pump();
+        var node = LeaderThatReadsForPeer3();
         var wanted = node.Loads.Single(load => load.Peer == Make.Id(3));
         var read = node.Disk.Read(wanted.From, wanted.MaxBytes);
         node.TakeSnapshot(keepFrom: 8);
@@ -425,12 +450,62 @@ internal sealed class ReplicationTests
         Assert.That(node.Take<Message.SnapshotOffer>().Single().To, Is.EqualTo(Make.Id(3)));
     }
 
+    [Test]
+    public void Entries_that_directly_follow_the_cut_are_sent_when_they_have_been_read()
+    {
+        var node = LeaderThatReadsForPeer3();
+        node.TakeSnapshot(keepFrom: 3);
+
+        node.Load();
+
+        Assert.That(node.Take<Message.AppendRequest>().Single().PrevIndex.Value, Is.EqualTo(2));
+    }
+
+    [Test]
+    public void An_outdated_read_from_disk_does_not_end_the_current_one()
+    {
+        var node = LeaderThatReadsForPeer3();
+        node.Receive(Say.Accepted(3, 1, 2, match: 6));
+
+        node.Core.OnEntriesLoaded(Make.Id(3), Make.At(3), node.Disk.Read(Make.At(3), long.MaxValue));
+        node.Pump();
+
+        Assert.That(node.Loads.Select(load => load.From.Value), Is.EqualTo(new long[] { 3, 7 }));
+    }
+
+    [Test]
+    public void Entries_that_the_peer_acknowledged_while_they_were_being_read_are_not_sent()
+    {
+        var node = LeaderThatReadsForPeer3();
+        node.Receive(Say.Accepted(3, 1, 2, match: 4), Say.Accepted(3, 1, 2, match: 6));
+        node.Sent.Clear();
+
+        node.Load();
+
+        Assert.That(node.Take<Message.AppendRequest>(), Is.Empty);
+        Assert.That(node.Loads.Single().From.Value, Is.EqualTo(7));
+    }
+
     /// <summary>Node 1 leads in term 2; its no-op is committed and everybody follows.</summary>
     private static CoreNode Leader(int voters = 3, CoreOptions? options = null)
     {
         var node = new CoreNode(1, Make.State(Make.Cluster(voters), [1]), options).Lead();
         for (var voter = 2; voter <= voters; voter++)
             node.Receive(Say.Accepted(voter, 1, 2, match: 2));
+        node.Sent.Clear();
+        return node;
+    }
+
+    /// <summary>The log has 12 entries. Node 3 needs those from 3 on, and they are being read from disk.</summary>
+    private static CoreNode LeaderThatReadsForPeer3()
+    {
+        var node = Leader(options: new CoreOptions { Self = default, CachedLogBytes = 50 });
+        node.HoldsLoads = true;
+        for (var i = 0; i < 10; i++)
+            node.Propose(bytes: 40);
+        node.Receive(Say.Accepted(2, 1, 2, match: 12));
+        node.Core.OnPeerDisconnected(Make.Id(3));
+        node.Pump();
         node.Sent.Clear();
         return node;
     }

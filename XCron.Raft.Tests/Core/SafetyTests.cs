@@ -125,6 +125,18 @@ internal sealed class SafetyTests
         Assert.That(node.Commit, Is.EqualTo(1));
     }
 
+    // §5.2: "at most one leader can be elected in a given term".
+    [Test]
+    public void A_leader_that_hears_another_leader_of_its_term_stops()
+    {
+        var node = new CoreNode(1, Make.State(Make.Cluster(3), [1])).Lead();
+
+        Message[] messages = [Say.Append(2, 1, 2, 1, 1, commit: 1), Say.Heartbeat(2, 1, 2), Say.Offer(2, 1, 2, 9, 2)];
+
+        foreach (var message in messages)
+            Assert.That(() => node.Receive(message), Throws.TypeOf<InvariantException>(), $"{message}");
+    }
+
     // S9, thesis §10.2.1: "If the leader's disk is slow, it may even commit an entry before it has been written to its
     // own disk, if a majority of followers have written it".
     [Test]

@@ -47,6 +47,17 @@ internal sealed class SnapshotTests
         Assert.That((node.Last, node.Applied.Value), Is.EqualTo((5L, 4L)));
     }
 
+    [Test]
+    public void Entries_that_an_installed_snapshot_contains_count_as_applied_and_are_not_handed_out()
+    {
+        var node = new CoreNode(1, Make.State(Three, [1, 1, 1, 1])) { HoldsApplies = true };
+
+        node.Install(new SnapshotMark(Make.At(4), new Term(1), Three, Make.At(1)), Make.Log(Three, 1, 1, 1, 1));
+
+        var log = node.Core.Log;
+        Assert.That((log.Applied.Value, log.UnsettledBytes, node.Applies.Count), Is.EqualTo((4L, 0L, 0)));
+    }
+
     // S46, hashicorp 697: an entry of another term at the snapshot's index: nothing of the log may be kept.
     [TestCase("1 1 1 1 1 1", TestName = "A log with another entry at the snapshots index is dropped")]
     [TestCase("1 1", TestName = "A log that ends before the snapshot is dropped")]
@@ -296,6 +307,45 @@ internal sealed class SnapshotTests
         Assert.That(node.Take<Message.AppendRequest>().Single().PrevIndex.Value, Is.EqualTo(12));
     }
 
+    [TestCase(999, 13)]
+    [TestCase(1000, 14)]
+    public void The_log_is_kept_from_the_offered_snapshot_on_unless_the_peer_is_silent(long silentMs, long firstIndex)
+    {
+        var node = LeaderWithSnapshot(keepFrom: 1);
+        node.Receive(Say.Rejected(2, 1, 2, prev: 1, conflictTerm: 0, conflictIndex: 1));
+        node.Core.OnEntriesLoaded(Make.Id(2), Make.At(1), []);
+        node.NowMs += silentMs;
+        node.Propose();
+        node.Receive(Say.Accepted(3, 1, 2, match: 13));
+
+        node.TakeSnapshot();
+
+        Assert.That(node.Core.Log.View.FirstIndex.Value, Is.EqualTo(firstIndex));
+    }
+
+    [Test]
+    public void Late_answers_and_a_broken_connection_do_not_give_up_the_log_that_a_pull_needs()
+    {
+        var node = LeaderWithSnapshot();
+        node.Propose();
+        node.Receive(Say.Accepted(3, 1, 2, match: 13));
+        node.TakeSnapshot();
+
+        node.Receive(Say.Rejected(2, 1, 2, prev: 1, conflictTerm: 0, conflictIndex: 1));
+        node.Core.OnPeerDisconnected(Make.Id(2));
+        for (var i = 0; i < 2; i++)
+        {
+            node.Wait(100);
+            node.Receive(Say.Alive(2, 1, 2));
+        }
+
+        node.Propose();
+        node.Receive(Say.Accepted(3, 1, 2, match: 14));
+        node.TakeSnapshot();
+
+        Assert.That(node.Core.Log.View.FirstIndex.Value, Is.EqualTo(13));
+    }
+
     [Test]
     public void Entries_that_are_gone_from_disk_as_well_are_replaced_by_an_offer()
     {
@@ -321,6 +371,17 @@ internal sealed class SnapshotTests
         node.Core.OnSnapshotTaken(new SnapshotMark(Make.At(3), new Term(1), Three, Make.At(1)), keepFrom: Make.At(6));
 
         Assert.That(node.Core.Log.View.Base, Is.EqualTo(Make.At(3)));
+    }
+
+    [Test]
+    public void Entries_that_are_cut_off_leave_memory()
+    {
+        var node = new CoreNode(1, Make.State(Three, [1, 1, 1, 1], commit: 4));
+
+        node.TakeSnapshot(keepFrom: 4);
+
+        var view = node.Core.Log.View;
+        Assert.That((view.IsCached(Make.At(3)), view.IsCached(Make.At(4))), Is.EqualTo((false, true)));
     }
 
     [Test]
