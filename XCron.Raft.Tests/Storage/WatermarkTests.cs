@@ -135,6 +135,41 @@ internal sealed class WatermarkTests
     }
 
     [Test]
+    public void Another_clusters_mark_says_nothing()
+    {
+        var disk = new SimulatedDisk();
+        Sample.Open(disk).Dispose();
+
+        Assert.That(Watermark.Read(disk, Sample.Identity with { ClusterId = Guid.Empty }).Sequence, Is.Zero);
+    }
+
+    [Test]
+    public void A_slot_that_was_never_written_is_no_damage()
+    {
+        var disk = new SimulatedDisk();
+        Sample.Open(disk).Dispose();
+
+        Assert.That(Watermark.Read(disk, Sample.Identity).UnreadableAt, Is.Null);
+    }
+
+    [Test]
+    public void The_slots_are_written_in_turn_also_after_a_restart([Values(0, 1)] int torn, [Values(1, 2)] int batches)
+    {
+        var disk = new SimulatedDisk();
+        using (var log = Sample.Open(disk))
+        {
+            for (var i = 1; i <= batches; i++)
+                log.Write(Sample.Entry(i, term: 7));
+        }
+
+        Sample.Open(disk).Dispose();
+        disk.FlipBit(Watermark.Name, torn * Watermark.SlotSpacing);
+
+        var reading = Watermark.Read(disk, Sample.Identity);
+        Assert.That((reading.Last, reading.LastTerm), Is.EqualTo((new LogIndex(batches), new Term(7))));
+    }
+
+    [Test]
     public void Where_there_is_no_space_for_the_file_the_log_goes_without()
     {
         var disk = new SimulatedDisk();

@@ -43,6 +43,44 @@ internal sealed class WriteAheadLogDamageTests
     }
 
     [Test]
+    public void A_large_torn_batch_is_cleared_up_to_its_end_and_no_further()
+    {
+        var disk = new SimulatedDisk();
+        using (var log = Sample.Open(disk, new() { SegmentBytes = 400 * 1024 }))
+            log.Write(Sample.Entry(1, payloadBytes: 300 * 1024));
+        disk.WithoutWatermark().FlipBit(disk.Segments()[0], 1000);
+
+        Sample.Open(disk).Dispose();
+        using var reopened = Sample.Open(disk);
+
+        Assert.That((reopened.LastIndex, reopened.Recovery.Torn), Is.EqualTo((LogIndex.Zero, (TornTail?)null)));
+    }
+
+    [Test]
+    public void In_a_recycled_segment_only_the_torn_batch_is_a_torn_tail_and_not_the_old_content([Values] bool isTorn)
+    {
+        var disk = new SimulatedDisk();
+        long first, start, end;
+        using (var log = Sample.Open(disk))
+        {
+            WriteUntilSegments(log, 2);
+            first = log.LastIndex.Value;
+            log.CompactTo(new(first));
+            WriteUntilSegments(log, 2);
+            start = log.DurableBytes;
+            log.Write(Sample.Entry(log.LastIndex.Value + 1) with { Payload = "torn"u8.ToArray() });
+            end = log.DurableBytes;
+        }
+
+        var segment = disk.Segments()[^1];
+        if (isTorn)
+            disk.WithoutWatermark().FlipBit(segment, disk.ReadAll(segment).AsSpan().IndexOf("torn"u8));
+        using var opened = Sample.Open(disk, snapshot: Sample.Mark(first, 1));
+
+        Assert.That(opened.Recovery.Torn?.Bytes, Is.EqualTo(isTorn ? end - start : null));
+    }
+
+    [Test]
     public void A_bit_flipped_anywhere_before_the_last_batch_is_found_at_its_batch()
     {
         var disk = WithBatches(4, out var offsets);
@@ -91,10 +129,7 @@ internal sealed class WriteAheadLogDamageTests
     {
         var disk = new SimulatedDisk();
         using (var log = Sample.Open(disk))
-        {
-            while (log.SegmentCount < 3)
-                log.Write(Sample.Entry(log.LastIndex.Value + 1, payloadBytes: 150));
-        }
+            WriteUntilSegments(log, 3);
 
         var bytes = disk.ReadAll(disk.Segments()[1]);
         var last = bytes.AsSpan().LastIndexOf("XFRM"u8);
@@ -109,10 +144,7 @@ internal sealed class WriteAheadLogDamageTests
     {
         var disk = new SimulatedDisk();
         using (var log = Sample.Open(disk))
-        {
-            while (log.SegmentCount < 2)
-                log.Write(Sample.Entry(log.LastIndex.Value + 1, payloadBytes: 150));
-        }
+            WriteUntilSegments(log, 2);
 
         disk.FlipBit(disk.Segments()[^1], BatchBuffer.PrefixBytes + 70);
 
@@ -124,10 +156,7 @@ internal sealed class WriteAheadLogDamageTests
     {
         var disk = new SimulatedDisk();
         using (var log = Sample.Open(disk))
-        {
-            while (log.SegmentCount < 4)
-                log.Write(Sample.Entry(log.LastIndex.Value + 1, payloadBytes: 150));
-        }
+            WriteUntilSegments(log, 4);
 
         using (Assert.EnterMultipleScope())
         {
@@ -145,10 +174,7 @@ internal sealed class WriteAheadLogDamageTests
     {
         var disk = new SimulatedDisk();
         using (var log = Sample.Open(disk))
-        {
-            while (log.SegmentCount < 3)
-                log.Write(Sample.Entry(log.LastIndex.Value + 1, payloadBytes: 150));
-        }
+            WriteUntilSegments(log, 3);
 
         var segments = disk.Segments();
         var copied = disk.Fork();
@@ -206,6 +232,26 @@ internal sealed class WriteAheadLogDamageTests
             using var log = Sample.Open(disk);
             log.Write(Sample.Entries(5, 2, term));
             log.Write(Sample.Entries(7, 2, term));
+        }
+    }
+
+    // The sequences fit, and so do all checksums. Only the opening shows it.
+    [Test]
+    public void A_segment_that_continues_another_history_is_damage()
+    {
+        var (disk, other) = (WithTwoSegments(term: 1), WithTwoSegments(term: 2));
+        var segment = disk.Segments()[1];
+
+        disk.Put(segment, other.ReadAll(segment));
+
+        Assert.That(() => Sample.Open(disk), Damage(segment, SegmentHeader.Bytes));
+
+        static SimulatedDisk WithTwoSegments(long term)
+        {
+            var disk = new SimulatedDisk();
+            using var log = Sample.Open(disk);
+            WriteUntilSegments(log, 2, term);
+            return disk;
         }
     }
 
@@ -290,8 +336,7 @@ internal sealed class WriteAheadLogDamageTests
         var disk = new SimulatedDisk();
         using (var log = Sample.Open(disk))
         {
-            while (log.SegmentCount < 4)
-                log.Write(Sample.Entry(log.LastIndex.Value + 1, payloadBytes: 150));
+            WriteUntilSegments(log, 4);
             log.CompactTo(new(50));
         }
 
@@ -341,6 +386,12 @@ internal sealed class WriteAheadLogDamageTests
         }
 
         return disk;
+    }
+
+    private static void WriteUntilSegments(WriteAheadLog log, int count, long term = 1)
+    {
+        while (log.SegmentCount < count)
+            log.Write(Sample.Entry(log.LastIndex.Value + 1, term, payloadBytes: 150));
     }
 
     /// <summary>Where a frame of the segment begins and where it ends at most.</summary>

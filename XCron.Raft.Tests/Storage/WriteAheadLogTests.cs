@@ -259,6 +259,17 @@ internal sealed class WriteAheadLogTests
     }
 
     [Test]
+    public void A_log_does_not_open_if_its_first_segment_cannot_be_written()
+    {
+        var (failing, full) = (new SimulatedDisk(), new SimulatedDisk { Capacity = 0 });
+
+        failing.FailNextSync();
+
+        Assert.That(() => Sample.Open(failing), Throws.TypeOf<LogWriteFailedException>());
+        Assert.That(() => Sample.Open(full), Throws.TypeOf<DiskFullException>());
+    }
+
+    [Test]
     public void A_full_disk_takes_nothing_of_the_batch_and_takes_it_later()
     {
         var disk = new SimulatedDisk { Capacity = 10_000 };
