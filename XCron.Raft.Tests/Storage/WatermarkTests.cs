@@ -79,6 +79,21 @@ internal sealed class WatermarkTests
     }
 
     [Test]
+    public void The_mark_of_a_new_segment_survives_a_loss_of_power_once_the_next_spare_is_begun([Range(1, 10)] int seed)
+    {
+        var disk = new SimulatedDisk();
+        using (var log = Sample.Open(disk))
+        {
+            log.Write(Sample.Entry(1, payloadBytes: 5000));
+            log.PrepareSpare();
+        }
+
+        disk.Crash(new(seed));
+
+        Assert.That(Watermark.Read(disk, Sample.Identity).Last, Is.EqualTo(new LogIndex(1)));
+    }
+
+    [Test]
     public void The_newest_segment_cannot_be_deleted_unnoticed_even_where_the_mark_of_its_being_there_is_gone()
     {
         var disk = new SimulatedDisk();

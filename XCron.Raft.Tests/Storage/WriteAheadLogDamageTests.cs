@@ -109,7 +109,7 @@ internal sealed class WriteAheadLogDamageTests
             Assert.That(disk.Operations, Is.EqualTo(operations), "once is enough");
         }
 
-        disk.FlipBit(disk.Segments()[0], BatchBuffer.PrefixBytes + 60);
+        disk.WithoutWatermark().FlipBit(disk.Segments()[0], BatchBuffer.PrefixBytes + 60);
 
         Assert.That(() => Sample.Open(disk), Damage(disk.Segments()[0], BatchBuffer.PrefixBytes));
     }

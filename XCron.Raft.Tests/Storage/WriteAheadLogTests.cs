@@ -147,6 +147,35 @@ internal sealed class WriteAheadLogTests
     }
 
     [Test]
+    public void Compaction_keeps_what_is_staged_and_the_terms_that_a_truncation_needs([Values] bool isStagedBefore)
+    {
+        using var log = Sample.Open(new SimulatedDisk());
+        log.Write(Sample.Entries(1, 5));
+
+        if (!isStagedBefore)
+            log.CompactTo(new(2));
+        log.Append(null, new(4), Sample.Entries(4, 1, term: 2), null, LogIndex.Zero);
+        if (isStagedBefore)
+            log.CompactTo(new(2));
+        log.Flush();
+
+        Assert.That(log.Read(new(3), 1000).Select(entry => entry.Term.Value), Is.EqualTo([1L, 2]));
+    }
+
+    [Test]
+    public void Compaction_deletes_a_segment_that_is_too_large_to_be_recycled()
+    {
+        var disk = new SimulatedDisk();
+        using var log = Sample.Open(disk);
+        log.Write(Sample.Entry(1, payloadBytes: 50_000));
+        log.Write(Sample.Entry(2, payloadBytes: 50_000));
+
+        log.CompactTo(new(2));
+
+        Assert.That(disk.Segments(), Has.Length.EqualTo(1));
+    }
+
+    [Test]
     public void A_spare_prepared_ahead_leaves_one_write_and_one_sync_for_the_rotation()
     {
         var disk = new SimulatedDisk();
@@ -163,6 +192,17 @@ internal sealed class WriteAheadLogTests
         }
 
         Assert.That(log.PrepareSpare(), Is.True, "the next one is to be made");
+    }
+
+    [TestCase(1500, false)]
+    [TestCase(2500, true)]
+    public void The_log_tells_when_half_of_its_segment_is_used(int payloadBytes, bool isHalfUsed)
+    {
+        using var log = Sample.Open(new SimulatedDisk());
+
+        log.Write(Sample.Entry(1, payloadBytes: payloadBytes));
+
+        Assert.That(log.IsHalfUsed, Is.EqualTo(isHalfUsed));
     }
 
     [Test]
@@ -256,6 +296,22 @@ internal sealed class WriteAheadLogTests
         Assert.That(rotating.Flush, Throws.TypeOf<LogWriteFailedException>().With.Message.Contain("directory"));
         Assert.That(rotating.Flush, Throws.TypeOf<LogWriteFailedException>());
         Assert.That(writing.Flush, Throws.Nothing);
+    }
+
+    [Test]
+    public void A_failed_sync_is_final_also_while_confirming_preparing_or_compacting([Range(0, 2)] int step)
+    {
+        var disk = new SimulatedDisk();
+        using var log = Sample.Open(disk);
+        log.Write(Sample.Entry(1, payloadBytes: 3000));
+        log.Write(Sample.Entry(2, payloadBytes: 3000));
+        Action[] steps = [log.Confirm, () => log.PrepareSpare(), () => log.CompactTo(new(2))];
+
+        disk.FailNextSync();
+        disk.FailNextDirectorySync();
+
+        Assert.That(steps[step], Throws.TypeOf<LogWriteFailedException>());
+        Assert.That(log.Flush, Throws.TypeOf<LogWriteFailedException>());
     }
 
     [Test]
