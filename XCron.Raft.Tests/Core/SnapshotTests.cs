@@ -324,7 +324,7 @@ internal sealed class SnapshotTests
     }
 
     [Test]
-    public void Late_answers_and_a_broken_connection_do_not_give_up_the_log_that_a_pull_needs()
+    public void A_late_rejection_and_a_broken_connection_do_not_give_up_the_log_that_a_pull_needs()
     {
         var node = LeaderWithSnapshot();
         node.Propose();
@@ -333,17 +333,28 @@ internal sealed class SnapshotTests
 
         node.Receive(Say.Rejected(2, 1, 2, prev: 1, conflictTerm: 0, conflictIndex: 1));
         node.Core.OnPeerDisconnected(Make.Id(2));
-        for (var i = 0; i < 2; i++)
-        {
-            node.Wait(100);
-            node.Receive(Say.Alive(2, 1, 2));
-        }
-
+        node.Pump();
         node.Propose();
         node.Receive(Say.Accepted(3, 1, 2, match: 14));
         node.TakeSnapshot();
 
         Assert.That(node.Core.Log.View.FirstIndex.Value, Is.EqualTo(13));
+    }
+
+    [Test]
+    public void Answers_to_heartbeats_do_not_give_up_the_log_that_a_pull_needs()
+    {
+        var node = new CoreNode(1, Make.State(Three, [1])).Lead();
+        for (var index = 3; index <= 8; index++)
+        {
+            node.Propose();
+            node.Receive(Say.Accepted(3, 1, 2, match: index));
+            node.TakeSnapshot();
+            node.Wait(100);
+            node.Receive(Say.Alive(2, 1, 2));
+        }
+
+        Assert.That(node.Core.Log.View.Base.Value, Is.EqualTo(3), "node 2 still pulls the first snapshot");
     }
 
     [Test]
