@@ -18,7 +18,7 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver, IRecentRun
     /// <summary>How many of the latest runs are kept, and how many of the latest failed runs.</summary>
     public const int Kept = FailureLog.Kept;
 
-    /// <summary>How many current runs are kept. If there are more, the state still counts them.</summary>
+    /// <summary>How many tasks with current runs are noted. If there are more, the state still counts them.</summary>
     private const int MostOpen = 10_000;
 
     /// <summary>How many of the latest attempts are kept that failed and were to be retried.</summary>
@@ -32,7 +32,7 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver, IRecentRun
     // The lock guards all fields below. Hold it only for a short time, because every applied change needs it.
     private readonly RunQueue<TaskRun> _latest = new(IdOf);
     private readonly RunQueue<TaskRun> _failed = new(IdOf);
-    private readonly Dictionary<TaskId, TaskRun[]> _open = [];
+    private readonly HashSet<TaskId> _open = [];
     private readonly Queue<(TaskId Task, FinishedRun Attempt)> _attempts = new();
     private readonly FailingTasks _failing = new();
     private readonly OutcomeCounts _outcomes = new();
@@ -173,6 +173,7 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver, IRecentRun
     /// <summary>Returns all kept runs, each once, in any order.</summary>
     public List<TaskRun> Read()
     {
+        var runs = ReadOpen();
         TaskRun[] latest;
         TaskRun[] failed;
         lock (_lock)
@@ -181,7 +182,11 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver, IRecentRun
             failed = [.. _failed];
         }
 
-        var runs = ReadOpen();
+        // A run may have ended between the two reads.
+        var open = runs.ToLookup(static run => (run.Task, run.Open!.Sequence));
+        var ended = latest.SelectMany(end => open[(end.Task, end.Ended!.Sequence)].Where(run => Ends(end, run)))
+            .ToHashSet<TaskRun>(ReferenceEqualityComparer.Instance);
+        runs.RemoveAll(ended.Contains);
 
         // A failed run is in both lists while it is one of the latest runs.
         var known = failed.Length == 0 ? [] : latest.ToHashSet<TaskRun>(ReferenceEqualityComparer.Instance);
@@ -193,8 +198,18 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver, IRecentRun
     /// <summary>Returns the runs in progress, including those that wait for a retry.</summary>
     public List<TaskRun> ReadOpen()
     {
+        TaskId[] ids;
         lock (_lock)
-            return [.. _open.Values.SelectMany(static runs => runs)];
+            ids = [.. _open];
+
+        // Most runs are open for some milliseconds in which nobody looks, so their rows are made only here.
+        return
+        [
+            .. from task in ids.Select(tasks.Find)
+               where task?.Runs is not null
+               from run in task.Runs!.AsSpan().ToArray()
+               select TaskRun.Of(task, run).Shorten(MostCharacters),
+        ];
     }
 
     /// <summary>Returns the kept attempts of a task by the number of their run, newest first.</summary>
@@ -221,6 +236,9 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver, IRecentRun
         runs.Enqueue(run);
     }
 
+    /// <summary>After a restore, a run can be open again that had ended before.</summary>
+    private static bool Ends(TaskRun end, TaskRun open) => end.Ended!.EndMs >= open.Open!.ClaimedMs;
+
     /// <summary>Only these runs can end a second time.</summary>
     private static (TaskId, long)? IdOf(TaskRun run) =>
         run.Ended is { Status: RunStatus.Failed or RunStatus.Cancelled } ended ? (run.Task, ended.Sequence) : null;
@@ -229,17 +247,8 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver, IRecentRun
     {
         if (record?.Runs is null)
             _open.Remove(id);
-        else if (_open.Count < MostOpen || _open.ContainsKey(id))
-            _open[id] = OpenRunsOf(record, record.Runs.AsSpan());
-    }
-
-    /// <summary>The record itself is not kept, because it has a copy of the body.</summary>
-    private TaskRun[] OpenRunsOf(TaskRecord record, ReadOnlySpan<OpenRun> open)
-    {
-        var runs = new TaskRun[open.Length];
-        for (var i = 0; i < runs.Length; i++)
-            runs[i] = TaskRun.Of(record, open[i]).Shorten(MostCharacters);
-        return runs;
+        else if (_open.Count < MostOpen)
+            _open.Add(id);
     }
 
     private void Seed(FrozenTasks view, IReadOnlyList<FailedRun> failures, StateCounters counters, int replaced)

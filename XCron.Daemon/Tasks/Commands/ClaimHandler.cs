@@ -57,7 +57,9 @@ internal static class ClaimHandler
         if (ClaimRules.OpensAttempt(claim.Action) && record.Queue is { HasPlace: false } queue
             && (queue.Limits.IsPaused || !ClaimRules.HasPlace(record, claim)))
             return false;
-        if (ClaimRules.Grant(record, claim, session, tables.Owners.Current, nowMs, tables.Version) is not { } after)
+        var after = OneTimeRules.Start(record, claim, session, nowMs, tables.Version)
+            ?? ClaimRules.Grant(record, claim, session, tables.Owners.Current, nowMs, tables.Version);
+        if (after is null)
             return false;
 
         var earlier = after.Run is null ? null : record.Runs?.Find(after.Run.Sequence);

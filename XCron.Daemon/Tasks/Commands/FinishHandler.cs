@@ -20,7 +20,9 @@ internal static class FinishHandler
             FinishRules.RequireKnown(attempt.Outcome);
             if (tables.Tasks.Find(new TaskId(attempt.TaskId)) is not { } record)
                 continue;
-            if (FinishRules.Record(record, attempt, session, tables.Version) is not { } after)
+            var after = OneTimeRules.Succeed(record, attempt, session)
+                ?? FinishRules.Record(record, attempt, session, tables.Version);
+            if (after is null)
                 continue;
 
             tables.Change(record, after);

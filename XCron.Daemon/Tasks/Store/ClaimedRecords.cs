@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using XCron.Daemon.Tasks.Runs;
 
 namespace XCron.Daemon.Tasks.Store;
@@ -12,30 +13,40 @@ internal sealed class ClaimedRecords
     private const int MaxRecords = 32;
     private const int MaxRecordBytes = 512;
 
-    // In the same order. The ids are apart, so that a search touches no record.
-    private readonly List<long> _ids = [];
-    private readonly List<TaskRecord> _records = [];
+    // In the same order. The ids are apart, so that a search touches no record. Both are part of this object, because
+    // each further object is a miss of the cache.
+    private int _count;
+    private Slots<long> _ids;
+    private Slots<TaskRecord?> _records;
 
-    public TaskRecord? Find(TaskId id) => _ids.IndexOf(id.Value) is >= 0 and var slot ? _records[slot] : null;
+    public TaskRecord? Find(TaskId id) => SlotOf(id) is >= 0 and var slot ? _records[slot] : null;
 
     /// <summary>Call this for each change of a task.</summary>
     public void Put(TaskRecord record)
     {
         Remove(record.Id);
         if (record is { Runs.Count: 1, Run.State: RunState.Claimed, Ledger: null }
-            && _ids.Count < MaxRecords && record.EstimateBytes() <= MaxRecordBytes)
+            && _count < MaxRecords && record.EstimateBytes() <= MaxRecordBytes)
         {
-            _ids.Add(record.Id.Value);
-            _records.Add(record);
+            (_ids[_count], _records[_count]) = (record.Id.Value, record);
+            _count++;
         }
     }
 
     public void Remove(TaskId id)
     {
-        if (_ids.IndexOf(id.Value) is not (>= 0 and var slot))
+        if (SlotOf(id) is not (>= 0 and var slot))
             return;
-        (_ids[slot], _records[slot]) = (_ids[^1], _records[^1]);
-        _ids.RemoveAt(_ids.Count - 1);
-        _records.RemoveAt(_records.Count - 1);
+        _count--;
+        (_ids[slot], _records[slot]) = (_ids[_count], _records[_count]);
+        _records[_count] = null;
+    }
+
+    private int SlotOf(TaskId id) => _ids[.._count].IndexOf(id.Value);
+
+    [InlineArray(MaxRecords)]
+    private struct Slots<T>
+    {
+        private T _first;
     }
 }
