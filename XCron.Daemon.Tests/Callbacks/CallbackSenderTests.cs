@@ -498,7 +498,7 @@ internal sealed class CallbackSenderTests
     }
 
     private Task<CallbackAnswer> SendAsync(TaskDefinition definition, CancellationToken token) =>
-        _sender.SendAsync(Record(), definition, TraceParent, new(static () => true), token);
+        _sender.SendAsync(Record(), definition, TraceParent, new(static () => true), token).AsTask();
 
     private CallbackSender Sender(SenderOptions options) =>
         new(

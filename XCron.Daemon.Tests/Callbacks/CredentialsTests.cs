@@ -298,7 +298,8 @@ internal sealed class CredentialsTests : IDisposable
         var record = TestRuns.TaskWith(TestRuns.Claimed(1, 1, 1));
         var definition = new TaskDefinition { Url = url, Name = name, TimeoutMs = 20_000 };
         change?.Invoke(definition);
-        return _sender.SendAsync(record, definition, "00-1-2-01", new(static () => true), CancellationToken.None);
+        return _sender.SendAsync(record, definition, "00-1-2-01", new(static () => true), CancellationToken.None)
+            .AsTask();
     }
 
     private async Task<HttpResponseMessage> ServeAsync(HttpRequestMessage request, CancellationToken cancellationToken)

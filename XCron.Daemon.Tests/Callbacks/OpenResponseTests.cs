@@ -188,6 +188,6 @@ internal sealed class OpenResponseTests
         (definition.TimeoutMs, definition.Expect) = (TimeoutMs, ByteString.CopyFromUtf8(expect));
         definition.OkStatus = ByteString.CopyFrom(302 - OkStatuses.First, 409 - OkStatuses.First);
         var record = TestRuns.TaskWith(TestRuns.Claimed(1, 1, 1) with { Job = job });
-        return sender.SendAsync(record, definition, "00-1-2-01", new(static () => true), stopping);
+        return sender.SendAsync(record, definition, "00-1-2-01", new(static () => true), stopping).AsTask();
     }
 }

@@ -10,12 +10,10 @@ internal sealed class RunAllocationTests : DaemonFixture
     private const int BatchTasks = 1000;
     private const int Runs = 5 * BatchTasks;
 
-    /// <summary>A third more than a debug build needs, because the sizes of the batches depend on the load.</summary>
-    private const int BudgetBytes = 14_000;
-
-    [TestCase("""  "type":2,"format":"+1s"  """)]
-    [TestCase("""  "type":1,"format":"* * * * * *","timezone":"Asia/Shanghai","max_runs":1  """)]
-    public async Task A_run_keeps_its_budget_of_allocations(string schedule)
+    /// <summary>The budgets leave some room, because the sizes of the batches depend on the load.</summary>
+    [TestCase("""  "type":2,"format":"+1s"  """, 10_500)]
+    [TestCase("""  "type":1,"format":"* * * * * *","timezone":"Asia/Shanghai","max_runs":1  """, 14_000)]
+    public async Task A_run_keeps_its_budget_of_allocations(string schedule, int budgetBytes)
     {
         var node = await Daemons.StartOneAsync();
         await node.PostAsync("/xcron/setQueue", """{"name":"q","paused":true}""");
@@ -29,7 +27,7 @@ internal sealed class RunAllocationTests : DaemonFixture
         await Receiver.WaitForAsync(Runs);
 
         var after = await AllocatedAsync(node, after: await AllocatedAsync(node, after: 0));
-        Assert.That((after - before) / Runs, Is.AtMost(BudgetBytes));
+        Assert.That((after - before) / Runs, Is.AtMost(budgetBytes));
     }
 
     /// <summary>The node caches its metrics. A figure that is higher than an earlier one is from after that.</summary>

@@ -359,7 +359,7 @@ internal sealed class MisbehavingTargetTests
         definition.TimeoutMs = timeoutMs;
         var record = TestRuns.TaskWith(TestRuns.Claimed(1, 1_581_823_751_042, 1));
         return _sender.SendAsync(record, definition, "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01",
-            new(static () => true), token);
+            new(static () => true), token).AsTask();
     }
 
     /// <summary>Reads a request to its end; false where the connection ended before it.</summary>

@@ -236,6 +236,6 @@ internal sealed class SecureTargetTests
         var record = TestRuns.TaskWith(TestRuns.Claimed(1, 1_581_823_751_042, 1));
         return sender.SendAsync(
             record, new(Sample.OneShot(url)) { Name = name },
-            "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01", new(static () => true), token);
+            "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01", new(static () => true), token).AsTask();
     }
 }

@@ -1,4 +1,5 @@
 using System.Net;
+using System.Runtime.CompilerServices;
 using XCron.Daemon.Diagnostics;
 using XCron.Daemon.Tasks.Encodings;
 using XCron.Daemon.Tasks.Store;
@@ -17,6 +18,7 @@ internal sealed class CallbackSender(
     private readonly HttpMessageInvoker _invoker = new(handler, disposeHandler: true);
 
     private readonly LogThrottle _warnings = new(time);
+    private readonly AttemptTimeouts _timeouts = new(time);
 
     /// <summary>The handler for real targets: no redirects, cookies, decompression or system proxy.</summary>
     public static HttpMessageHandler CreateHandler(SenderOptions options, TimeProvider time, ILogger logger) =>
@@ -50,27 +52,22 @@ internal sealed class CallbackSender(
     /// <param name="traceParent">The header.</param>
     /// <param name="route">Makes the last check, and learns the address.</param>
     /// <param name="stopping">Cuts it off.</param>
-    public Task<CallbackAnswer> SendAsync(
+    public ValueTask<CallbackAnswer> SendAsync(
         TaskRecord record, TaskDefinition definition, string traceParent, AttemptRoute route,
-        CancellationToken stopping)
-    {
-        AttemptRoute.Current = route;
-        return SendAsync(
-            nowMs => CallbackRequest.Build(record, definition, nowMs, options, traceParent),
-            definition, record, keepsText: definition.Type == TaskType.Periodic, stopping);
-    }
+        CancellationToken stopping) =>
+        SendAsync(
+            new Call { Record = record, Definition = definition, TraceParent = traceParent, Route = route },
+            keepsText: definition.Type == TaskType.Periodic, stopping);
 
     /// <summary>Like an attempt, but also keeps the text of a successful response.</summary>
     public Task<CallbackAnswer> SendTestAsync(
-        TaskRecord record, TaskDefinition definition, string traceParent, CancellationToken stopping) =>
-        SendAsync(
-            nowMs => CallbackRequest.Build(record, definition, nowMs, options, traceParent),
-            definition, record, keepsText: true, stopping);
+        TaskRecord record, TaskDefinition definition, string traceParent, CancellationToken stopping) => SendAsync(
+        new Call { Record = record, Definition = definition, TraceParent = traceParent }, keepsText: true, stopping)
+        .AsTask();
 
     /// <summary>Uses the same rules as for callbacks. Keeps the text of the response.</summary>
-    public Task<CallbackAnswer> SendAsync(Notice notice, CancellationToken stopping) => SendAsync(
-        nowMs => CallbackRequest.Build(notice, nowMs, options), definition: null, record: null, keepsText: true,
-        stopping);
+    public Task<CallbackAnswer> SendAsync(Notice notice, CancellationToken stopping) =>
+        SendAsync(new Call { Notice = notice }, keepsText: true, stopping).AsTask();
 
     /// <summary>Does all that an attempt does before its first byte, on a new connection.</summary>
     /// <returns>Empty if that works, or else the error. Null if this node could not try.</returns>
@@ -100,14 +97,14 @@ internal sealed class CallbackSender(
 
     public void Dispose() => _invoker.Dispose();
 
-    private async Task<CallbackAnswer> SendAsync(
-        Func<long, HttpRequestMessage> build, TaskDefinition? definition, TaskRecord? record, bool keepsText,
-        CancellationToken stopping)
+    // A runner makes one attempt after the other, so the next one gets the state of this one from the pool.
+    [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
+    private async ValueTask<CallbackAnswer> SendAsync(Call call, bool keepsText, CancellationToken stopping)
     {
+        var (record, definition) = (call.Record, call.Definition);
+        AttemptRoute.Current = call.Route;
         var timeoutMs = definition?.TimeoutMs ?? Notice.TimeoutMs;
-        using var attempt = new CancellationTokenSource(TimeSpan.FromMilliseconds(timeoutMs), time);
-        await using var registration = stopping.UnsafeRegister(
-            static state => ((CancellationTokenSource)state!).Cancel(), attempt);
+        using var attempt = _timeouts.Begin(TimeSpan.FromMilliseconds(timeoutMs), stopping);
         var started = time.GetTimestamp();
         try
         {
@@ -121,7 +118,10 @@ internal sealed class CallbackSender(
                 return new CallbackAnswer { IsOk = false, Error = token.Error, RetryAfterMs = waitMs };
             }
 
-            using var request = build(time.GetUtcNow().ToUnixTimeMilliseconds());
+            var nowMs = time.GetUtcNow().ToUnixTimeMilliseconds();
+            using var request = call.Notice is { } notice
+                ? CallbackRequest.Build(notice, nowMs, options)
+                : CallbackRequest.Build(record!, definition!, nowMs, options, call.TraceParent!);
             if (token is not null)
                 definition = Authorize(request, definition!, token.Token);
             var response = await SendAsync(request, account, attempt.Token);
@@ -147,7 +147,7 @@ internal sealed class CallbackSender(
         {
             return new CallbackAnswer { IsOk = false, IsCutOff = true, ErrorType = "aborted" };
         }
-        catch (OperationCanceledException) when (attempt.IsCancellationRequested)
+        catch (OperationCanceledException) when (attempt.Token.IsCancellationRequested)
         {
             return new CallbackAnswer { IsOk = false, Error = FailureText.OfTimeout(timeoutMs), ErrorType = "timeout" };
         }
@@ -298,4 +298,8 @@ internal sealed class CallbackSender(
     private static bool IsNoRetry(HttpResponseMessage response) =>
         response.Headers.NonValidated.TryGetValues("X-Xcron-No-Retry", out var values)
         && values.Any(static value => value.Trim().Equals("true", StringComparison.OrdinalIgnoreCase));
+
+    /// <summary>A notice, or else a run with its definition and its trace.</summary>
+    private readonly record struct Call(
+        Notice? Notice, TaskRecord? Record, TaskDefinition? Definition, string? TraceParent, AttemptRoute? Route);
 }

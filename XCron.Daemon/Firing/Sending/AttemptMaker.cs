@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Runtime.CompilerServices;
 using XCron.Daemon.Callbacks;
 using XCron.Daemon.Tasks.Runs;
 using XCron.Daemon.Tasks.Store;
@@ -23,7 +24,8 @@ internal sealed class AttemptMaker(
 
     /// <returns>The outcome. If the attempt is postponed, the caller keeps the ticket and tries again later.</returns>
     /// <exception cref="OperationCanceledException">This node stopped before there was room for the result.</exception>
-    public async Task<SendOutcome> MakeAsync(AttemptTicket ticket, CancellationToken stopping)
+    [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
+    public async ValueTask<SendOutcome> MakeAsync(AttemptTicket ticket, CancellationToken stopping)
     {
         var permit = new SendPermit(ticket, check, time);
         var outcome = await permit.AcquireAsync(stopping) ?? await CallAsync(permit, stopping);
@@ -39,7 +41,8 @@ internal sealed class AttemptMaker(
     public ValueTask EndAsync(AttemptTicket ticket, SendOutcome outcome, CancellationToken stopping) =>
         SettleAsync(new SendPermit(ticket, check, time), outcome, stopping);
 
-    private async Task<SendOutcome> CallAsync(SendPermit permit, CancellationToken stopping)
+    [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
+    private async ValueTask<SendOutcome> CallAsync(SendPermit permit, CancellationToken stopping)
     {
         var (record, definition) = (permit.Record, permit.Definition);
         var (startMs, started) = (time.GetUtcNow().ToUnixTimeMilliseconds(), time.GetTimestamp());
