@@ -83,7 +83,7 @@ internal static class BurstProfile
             var due = await CreateAsync(servers, tasks, receiver.Url);
             receiver.Reset();
             await Task.Delay(due - Time.GetUtcNow() - Look, Time);
-            var before = ProcessorSeconds(servers);
+            var (before, appliedBefore) = (ProcessorSeconds(servers), ApplierTime(servers));
             while (receiver.Arrivals.Count < tasks && Time.GetUtcNow() - due < Patience)
                 await Task.Delay(Look, Time);
             await Task.Delay(Recording, Time);
@@ -93,7 +93,9 @@ internal static class BurstProfile
 
             var perSecond = tasks / (last - due).TotalSeconds;
             var microseconds = 1e6 * (ProcessorSeconds(servers) - before) / tasks;
-            return new Burst(perSecond / wrkPerSecond, perSecond, microseconds, (first - due).TotalMilliseconds);
+            var applying = (ApplierTime(servers) - appliedBefore).TotalMicroseconds / tasks;
+            return new Burst(
+                perSecond / wrkPerSecond, perSecond, microseconds, applying, (first - due).TotalMilliseconds);
         }
         finally
         {
@@ -117,6 +119,9 @@ internal static class BurstProfile
     private static double ProcessorSeconds(ServerProcess[] servers) =>
         servers.Sum(static server => new ServerFigures(server).ProcessorSeconds());
 
+    private static TimeSpan ApplierTime(ServerProcess[] servers) =>
+        ThreadTime.Of(servers[0].ProcessId, "xcron-raft applier");
+
     private static void Print(FormattableString line) => Console.WriteLine(FormattableString.Invariant(line));
 
     private sealed record Case(int Nodes, string? Binary)
@@ -130,8 +135,9 @@ internal static class BurstProfile
     /// <param name="Share">The rate as a share of wrk's rate in the same turn.</param>
     /// <param name="PerSecond">The runs per second, from the due time until the last callback has arrived.</param>
     /// <param name="Microseconds">The processor time of all nodes for each run.</param>
+    /// <param name="Applying">The part of it that the applier of one node takes.</param>
     /// <param name="FirstMs">How late the first callback arrived.</param>
-    private sealed record Burst(double Share, double PerSecond, double Microseconds, double FirstMs)
+    private sealed record Burst(double Share, double PerSecond, double Microseconds, double Applying, double FirstMs)
     {
         public static Burst MedianOf(List<Burst> bursts)
         {
@@ -139,6 +145,7 @@ internal static class BurstProfile
                 Median(static burst => burst.Share),
                 Median(static burst => burst.PerSecond),
                 Median(static burst => burst.Microseconds),
+                Median(static burst => burst.Applying),
                 Median(static burst => burst.FirstMs));
 
             double Median(Func<Burst, double> figure) => bursts.Select(figure).Order().ElementAt(bursts.Count / 2);
@@ -147,6 +154,6 @@ internal static class BurstProfile
         public override string ToString() => string.Create(
             CultureInfo.InvariantCulture,
             $"{Share:0.00} of wrk, {PerSecond:N0} per second, {Microseconds:0.0} µs of processor time each, "
-            + $"the first after {FirstMs:0.0} ms");
+            + $"{Applying:0.0} µs on one applier, the first after {FirstMs:0.0} ms");
     }
 }

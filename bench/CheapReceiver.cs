@@ -50,6 +50,8 @@ internal sealed partial class CheapReceiver : IDisposable
         }
     }
 
+    public TimeSpan ProcessorTime => ThreadTime.Of(Environment.ProcessId, _thread.Name!);
+
     /// <summary>Whether it accepts long jobs.</summary>
     public bool Accepts { get; init; }
 

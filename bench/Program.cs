@@ -1,6 +1,7 @@
 using System.Globalization;
 using bench;
 using bench.Demo;
+using bench.Layers;
 using bench.Raft;
 using BenchmarkDotNet.Running;
 
@@ -16,6 +17,8 @@ switch (args)
         return await BackupProfile.RunAsync(options);
     case ["burst", .. var options]:
         return await BurstProfile.RunAsync(options);
+    case ["layers", .. var options]:
+        return await LayersProfile.RunAsync(options);
     case ["bystanders", .. var options]:
         return await BystanderProfile.RunAsync(options);
     case ["creates", .. var options]:
