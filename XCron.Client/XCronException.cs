@@ -21,8 +21,8 @@ public sealed class XCronException : Exception
     public int? Code { get; }
 
     /// <summary>
-    /// The error as a stable word, such as <c>name_taken</c> or <c>upgrade_pending</c>; docs/errors.md lists them. Null
-    /// if no server responded, or if the server is older than 0.4.
+    /// The error as a stable word, such as <c>name_taken</c> or <c>upgrade_pending</c>; docs/reference/errors.md lists
+    /// them. Null if no server responded, or if the server is older than 0.4.
     /// </summary>
     public string? Reason { get; }
 

@@ -44,8 +44,8 @@ internal sealed partial class DocumentsTests
         }
     }
 
-    [TestCase("docs/configuration.md")]
-    [TestCase("docs/zh/configuration.md")]
+    [TestCase("docs/reference/configuration.md")]
+    [TestCase("docs/zh/reference/configuration.md")]
     public void Every_configuration_key_has_a_line_with_its_default(string document)
     {
         var text = Read(document);
@@ -58,8 +58,8 @@ internal sealed partial class DocumentsTests
         Assert.That(missing, Is.Empty);
     }
 
-    [TestCase("docs/errors.md")]
-    [TestCase("docs/zh/api.md")]
+    [TestCase("docs/reference/errors.md")]
+    [TestCase("docs/zh/reference/api.md")]
     public void Every_error_code_has_a_line_with_its_HTTP_status(string document)
     {
         var text = Read(document);
@@ -72,8 +72,8 @@ internal sealed partial class DocumentsTests
         Assert.That(missing, Is.Empty);
     }
 
-    [TestCase("docs/errors.md")]
-    [TestCase("docs/zh/api.md")]
+    [TestCase("docs/reference/errors.md")]
+    [TestCase("docs/zh/reference/api.md")]
     public void The_table_of_reasons_has_exactly_those_of_the_code(string document)
     {
         var listed = Regex.Matches(Read(document), @"^\| `([a-z_]+)` \| (1\d{3}|\*) \|", RegexOptions.Multiline)
@@ -96,8 +96,8 @@ internal sealed partial class DocumentsTests
         Assert.That(missing, Is.Empty);
     }
 
-    [TestCase("docs/api.md", "docs/working-days.md", "docs/queues.md")]
-    [TestCase("docs/zh/api.md")]
+    [TestCase("docs/reference/api.md", "docs/guides/working-days.md", "docs/guides/queues.md")]
+    [TestCase("docs/zh/reference/api.md")]
     public void Every_call_of_the_API_is_described_with_its_fields(params string[] pages)
     {
         var text = string.Concat(pages.Select(Read));
@@ -131,7 +131,7 @@ internal sealed partial class DocumentsTests
     [Test]
     public void Every_metric_has_a_line()
     {
-        var text = Read("docs/monitoring.md");
+        var text = Read("docs/operate/monitoring.md");
         var metrics = Metrics();
 
         Assert.That(metrics, Has.Length.AtLeast(30));
@@ -150,8 +150,8 @@ internal sealed partial class DocumentsTests
         Assert.That(watched.Where(name => !there.IsMatch(name)), Is.Empty);
     }
 
-    [TestCase("docs/on-call.md")]
-    [TestCase("docs/zh/on-call.md")]
+    [TestCase("docs/operate/on-call.md")]
+    [TestCase("docs/zh/operate/on-call.md")]
     public void Every_alert_has_a_line_that_leads_to_its_steps(string document)
     {
         var text = Read(document);

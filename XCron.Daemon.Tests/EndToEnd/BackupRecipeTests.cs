@@ -4,7 +4,7 @@ using XCron.Daemon.Tests.Cli;
 
 namespace XCron.Daemon.Tests.EndToEnd;
 
-/// <summary>Types the recipes of docs/backup.md, against real nodes.</summary>
+/// <summary>Types the recipes of docs/operate/backup.md, against real nodes.</summary>
 [Category("EndToEnd")]
 [Category("Slow")]
 [FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
@@ -113,7 +113,7 @@ internal sealed class BackupRecipeTests : DaemonFixture
     }
 
     private static string Recipe(string text) =>
-        DocumentedCodeTests.Blocks("docs/backup.md", "bash").Single(block => block.Contains(text));
+        DocumentedCodeTests.Blocks("docs/operate/backup.md", "bash").Single(block => block.Contains(text));
 
     private static async Task<string?[]> NamesAsync(DaemonProcess node, string query) =>
     [

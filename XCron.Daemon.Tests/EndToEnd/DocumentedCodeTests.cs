@@ -10,7 +10,7 @@ namespace XCron.Daemon.Tests.EndToEnd;
 [Category("EndToEnd")]
 internal sealed partial class DocumentedCodeTests : DaemonFixture
 {
-    private const string LongJobs = "docs/long-jobs.md";
+    private const string LongJobs = "docs/guides/long-jobs.md";
     private const string Secret = "whsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSwMfKQ9r8GKYo=";
 
     private static readonly TimeSpan StartLimit = TimeSpan.FromMinutes(3);
@@ -25,15 +25,15 @@ internal sealed partial class DocumentedCodeTests : DaemonFixture
 
     [TestCase("README.md")]
     [TestCase("README_CN.md", Category = "Slow")]
-    [TestCase("docs/quick-start.md", Category = "Slow")]
-    [TestCase("docs/api.md", Category = "Slow")]
-    [TestCase("docs/backup.md", Category = "Slow")]
-    [TestCase("docs/chains.md", Category = "Slow")]
-    [TestCase("docs/migrating.md", Category = "Slow")]
-    [TestCase("docs/time-limits.md", Category = "Slow")]
-    [TestCase("docs/zh/migrating.md", Category = "Slow")]
-    [TestCase("docs/zh/quick-start.md", Category = "Slow")]
-    [TestCase("docs/zh/api.md", Category = "Slow")]
+    [TestCase("docs/start/quick-start.md", Category = "Slow")]
+    [TestCase("docs/reference/api.md", Category = "Slow")]
+    [TestCase("docs/operate/backup.md", Category = "Slow")]
+    [TestCase("docs/guides/chains.md", Category = "Slow")]
+    [TestCase("docs/start/migrating.md", Category = "Slow")]
+    [TestCase("docs/reference/time-limits.md", Category = "Slow")]
+    [TestCase("docs/zh/start/migrating.md", Category = "Slow")]
+    [TestCase("docs/zh/start/quick-start.md", Category = "Slow")]
+    [TestCase("docs/zh/reference/api.md", Category = "Slow")]
     public async Task Every_curl_of_a_document_succeeds(string document)
     {
         var daemon = await Daemons.StartOneAsync(["--alerts.to", Receiver.Url]);
@@ -59,7 +59,7 @@ internal sealed partial class DocumentedCodeTests : DaemonFixture
     {
         var port = FreePorts.Take(1)[0];
         var url = $"http://127.0.0.1:{port}/settle";
-        var source = Blocks("docs/callbacks.md", language).Single();
+        var source = Blocks("docs/guides/callbacks.md", language).Single();
         await File.WriteAllTextAsync(
             Path.Combine(_folder, file), source.Replace("9002", $"{port}", StringComparison.Ordinal));
         using var receiver = Start(program, [.. arguments, file]);
@@ -86,7 +86,7 @@ internal sealed partial class DocumentedCodeTests : DaemonFixture
     [TestCase("sh")]
     [TestCase("bash")]
     public void The_Chinese_page_on_long_jobs_has_the_same_code(string language) =>
-        Assert.That(Blocks("docs/zh/long-jobs.md", language), Is.EqualTo(Blocks(LongJobs, language)));
+        Assert.That(Blocks("docs/zh/guides/long-jobs.md", language), Is.EqualTo(Blocks(LongJobs, language)));
 
     [TestCase("python", "worker.py", "python3", "worker.py")]
     [TestCase(

@@ -19,7 +19,7 @@ namespace XCron.Daemon.Tests.EndToEnd;
 [Parallelizable(ParallelScope.All)]
 internal sealed class ReloadTests : DaemonFixture
 {
-    private const string Security = "docs/security.md";
+    private const string Security = "docs/operate/security.md";
     private const string OldKey = "the-old-key-of-billing-0123456789";
 
     private string _folder = null!;

@@ -5,8 +5,8 @@ using XCron.Daemon.Tests.EndToEnd;
 namespace XCron.Daemon.Tests.Upgrades;
 
 /// <summary>
-/// The way back of docs/upgrading.md, with real processes. One node of three has this version and takes all requests.
-/// Then the release gets that node's files and its data directory.
+/// The way back of docs/operate/upgrading.md, with real processes. One node of three has this version and takes all
+/// requests. Then the release gets that node's files and its data directory.
 /// </summary>
 internal sealed class WayBack(Release old, DaemonGroup daemons, CallbackReceiver receiver)
 {

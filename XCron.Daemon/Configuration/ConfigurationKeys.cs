@@ -186,7 +186,7 @@ internal static class ConfigurationKeys
     public static readonly TypedKey<string> ClientCert = new("callback.client_cert", "", PemPath(),
         "A PEM file with the client certificate for services that require one, followed by its chain. xcron sends it "
         + "to every service that asks for it. Empty: no client certificate. For OAuth tokens, or a certificate for "
-        + "only one service, add a [[callback.credentials]] at the end of this file; see docs/credentials.md.");
+        + "only one service, add a [[callback.credentials]] at the end of this file; see docs/guides/credentials.md.");
 
     public static readonly TypedKey<string> ClientKey = new("callback.client_key", "", PemPath(),
         "A PEM file with the key of client_cert, without a passphrase. Only xcron should be able to read it.");

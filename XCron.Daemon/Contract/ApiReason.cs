@@ -2,7 +2,7 @@ namespace XCron.Daemon.Contract;
 
 /// <summary>
 /// The reasons of errors, by which programs tell the meanings of a code apart. They are public, so a word must never
-/// change. docs/errors.md explains each.
+/// change. docs/reference/errors.md explains each.
 /// </summary>
 internal static class ApiReason
 {

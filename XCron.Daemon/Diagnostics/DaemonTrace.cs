@@ -114,7 +114,7 @@ internal static partial class DaemonTrace
 
     [LoggerMessage(143, LogLevel.Critical,
         "Cannot start: {Reason} To use this version, export the tasks from the other version and import them here. See "
-        + "docs/upgrading.md")]
+        + "docs/operate/upgrading.md")]
     public static partial void DataOfAnotherVersion(this ILogger logger, string reason);
 
     [LoggerMessage(149, LogLevel.Information,

@@ -27,7 +27,7 @@ internal static class PartOptions
         HowToFindBrokenLinks = "xcron status names the link",
         HowToMerge = "On each other node, save GET /xcron/backup to a file, stop the node, run \"xcron_server recover "
             + "--rejoin --yes\", and start it again. Then send each file to POST /xcron/import",
-        HowToTestCopy = "To test a copy, see \"Practise a restore\" in docs/backup.md.",
+        HowToTestCopy = "To test a copy, see \"Practise a restore\" in docs/operate/backup.md.",
     };
 
     public static PeerOptions Peer(XCronOptions options) => new()

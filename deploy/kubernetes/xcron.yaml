@@ -2,7 +2,7 @@
 #   docker build -t xcron:local .
 #   kind load docker-image xcron:local     # or: minikube image load xcron:local
 # For other clusters, push the image to your registry, and put its name into "image" below. Then:
-#   printf '[auth]\napi_keys = []\n' > secrets.toml     # add your keys, see docs/security.md
+#   printf '[auth]\napi_keys = []\n' > secrets.toml     # add your keys, see docs/operate/security.md
 #   kubectl create secret generic xcron --from-literal=shared-secret="$(openssl rand -hex 32)" \
 #     --from-file=xcron.toml=secrets.toml
 #   kubectl apply -f xcron.yaml

@@ -1,5 +1,6 @@
-// What the API answers, as far as the console reads it: types for tsc, which no browser loads. docs/api.md describes
-// the calls and /openapi/v1.json their fields. Times are strings of unix seconds, durations are numbers of seconds.
+// What the API answers, as far as the console reads it: types for tsc, which no browser loads. docs/reference/api.md
+// describes the calls and /openapi/v1.json their fields. Times are strings of unix seconds, durations are numbers of
+// seconds.
 
 type RunStatus = 'ok' | 'failed' | 'skipped' | 'cancelled' | 'running' | 'waiting' | 'due';
 

@@ -11,7 +11,7 @@ public abstract class XCronData {
         this.json = json;
     }
 
-    /** A copy of all its fields, as docs/api.md describes them. */
+    /** A copy of all its fields, as docs/reference/api.md describes them. */
     public final JsonNode getJson() {
         return json.deepCopy();
     }

@@ -40,8 +40,8 @@ public final class XCronException extends RuntimeException {
     }
 
     /**
-     * The error as a stable word, such as {@code name_taken}; docs/errors.md lists them. Null if no server responded,
-     * or if the server is older than 0.4.
+     * The error as a stable word, such as {@code name_taken}; docs/reference/errors.md lists them. Null if no server
+     * responded, or if the server is older than 0.4.
      */
     public String getReason() {
         return reason;

@@ -158,7 +158,7 @@ public class ReadmeTest extends PageFixture {
 
     @Test
     public void theWorkerOfTheManualFinishesAJobAndStopsWhenTold() throws Exception {
-        compile(Collections.singletonList(blocksOf(DOCS + "long-jobs.md", "java").get(0).replace("9003", port)));
+        compile(Collections.singletonList(blocksOf(DOCS + "guides/long-jobs.md", "java").get(0).replace("9003", port)));
         try (Nodes nodes = new Nodes("XCRON_TEST_SERVER", folder.newFolder(), 1)) {
             XCronClient xcron = XCronClient.create(nodes.options().callbackUrl(service).build());
             java(environmentOf(nodes.urls), "Worker");
