@@ -4,7 +4,7 @@ using System.Text.Json;
 using System.Text.Json.Nodes;
 using XCron.Daemon.Definitions;
 using XCron.Daemon.Operations;
-using XCron.Daemon.Tests.Times;
+using XCron.Daemon.Tests.Formats.Times;
 
 namespace XCron.Daemon.Tests.Api;
 

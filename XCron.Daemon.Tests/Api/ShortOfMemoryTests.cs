@@ -1,5 +1,5 @@
 using XCron.Daemon.Contract;
-using XCron.Daemon.Input;
+using XCron.Daemon.Formats.Input;
 
 namespace XCron.Daemon.Tests.Api;
 

@@ -1,5 +1,5 @@
 using System.Text;
-using XCron.Daemon.Json;
+using XCron.Daemon.Formats.Json;
 using XCron.Daemon.Tasks;
 using XCron.Daemon.Tests.Api;
 using XCron.Daemon.Tests.Jobs;

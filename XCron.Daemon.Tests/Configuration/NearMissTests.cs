@@ -1,5 +1,5 @@
 using XCron.Daemon.Configuration;
-using XCron.Daemon.Text;
+using XCron.Daemon.Formats.Text;
 
 namespace XCron.Daemon.Tests.Configuration;
 

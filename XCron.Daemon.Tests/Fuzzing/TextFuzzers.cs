@@ -4,10 +4,10 @@ using System.Text.Json;
 using XCron.Daemon.Configuration;
 using XCron.Daemon.Contract;
 using XCron.Daemon.Definitions;
+using XCron.Daemon.Formats.Times;
 using XCron.Daemon.Http;
 using XCron.Daemon.Tests.Configuration;
-using XCron.Daemon.Tests.Times;
-using XCron.Daemon.Times;
+using XCron.Daemon.Tests.Formats.Times;
 
 namespace XCron.Daemon.Tests.Fuzzing;
 

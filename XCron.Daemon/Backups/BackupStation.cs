@@ -1,6 +1,6 @@
 using XCron.Daemon.Diagnostics;
+using XCron.Daemon.Formats.Text;
 using XCron.Daemon.Operations;
-using XCron.Daemon.Text;
 
 namespace XCron.Daemon.Backups;
 

@@ -1,8 +1,8 @@
 using System.Text;
 using System.Text.Json;
+using XCron.Daemon.Formats.Text;
 using XCron.Daemon.Tasks.Encodings;
 using XCron.Daemon.Tasks.Rules;
-using XCron.Daemon.Text;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Callbacks;

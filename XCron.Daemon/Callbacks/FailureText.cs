@@ -4,7 +4,7 @@ using System.Security.Authentication;
 using System.Security.Cryptography;
 using System.Text.Encodings.Web;
 using System.Text.Json;
-using XCron.Daemon.Text;
+using XCron.Daemon.Formats.Text;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Callbacks;

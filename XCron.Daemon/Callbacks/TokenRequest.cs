@@ -2,8 +2,8 @@ using System.Globalization;
 using System.Net;
 using System.Text;
 using System.Text.Json;
+using XCron.Daemon.Formats.Text;
 using XCron.Daemon.Tasks.Rules;
-using XCron.Daemon.Text;
 
 namespace XCron.Daemon.Callbacks;
 

@@ -1,6 +1,6 @@
 using System.CommandLine;
 using System.CommandLine.Parsing;
-using XCron.Daemon.Text;
+using XCron.Daemon.Formats.Text;
 
 namespace XCron.Daemon.Cli;
 

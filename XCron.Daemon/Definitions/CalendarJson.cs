@@ -1,6 +1,6 @@
 using System.Globalization;
 using XCron.Daemon.Contract;
-using XCron.Daemon.Json;
+using XCron.Daemon.Formats.Json;
 using XCron.Daemon.Schedules;
 using XCron.Daemon.Tasks.Encodings;
 using XCron.Proto.Tasks;

@@ -1,7 +1,7 @@
 using System.Buffers;
 using System.Text;
 using XCron.Daemon.Contract;
-using XCron.Daemon.Text;
+using XCron.Daemon.Formats.Text;
 
 namespace XCron.Daemon.Definitions;
 

@@ -1,6 +1,6 @@
 using System.Text;
 using System.Text.Json;
-using XCron.Daemon.Json;
+using XCron.Daemon.Formats.Json;
 using XCron.Daemon.Tasks.Encodings;
 
 namespace XCron.Daemon.Definitions;

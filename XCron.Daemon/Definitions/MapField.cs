@@ -1,8 +1,8 @@
 using System.Text.Json;
 using XCron.Daemon.Contract;
-using XCron.Daemon.Json;
+using XCron.Daemon.Formats.Json;
+using XCron.Daemon.Formats.Text;
 using XCron.Daemon.Tasks.Encodings;
-using XCron.Daemon.Text;
 
 namespace XCron.Daemon.Definitions;
 

@@ -1,5 +1,5 @@
 using System.Text.Json;
-using XCron.Daemon.Json;
+using XCron.Daemon.Formats.Json;
 using XCron.Daemon.Tasks.Encodings;
 
 namespace XCron.Daemon.Definitions;

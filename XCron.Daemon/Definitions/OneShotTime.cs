@@ -1,8 +1,8 @@
 using System.Buffers;
 using System.Text;
 using XCron.Daemon.Contract;
-using XCron.Daemon.Text;
-using XCron.Daemon.Times;
+using XCron.Daemon.Formats.Text;
+using XCron.Daemon.Formats.Times;
 
 namespace XCron.Daemon.Definitions;
 

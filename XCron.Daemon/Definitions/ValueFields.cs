@@ -2,9 +2,9 @@ using System.Globalization;
 using System.Text;
 using System.Text.Json;
 using XCron.Daemon.Contract;
-using XCron.Daemon.Json;
-using XCron.Daemon.Text;
-using XCron.Daemon.Times;
+using XCron.Daemon.Formats.Json;
+using XCron.Daemon.Formats.Text;
+using XCron.Daemon.Formats.Times;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Definitions;

@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Text.Json;
 using XCron.Daemon.Contract;
-using XCron.Daemon.Json;
+using XCron.Daemon.Formats.Json;
 using XCron.Daemon.Schedules;
 using XCron.Daemon.Tasks.Encodings;
 

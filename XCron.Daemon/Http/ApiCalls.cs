@@ -1,6 +1,6 @@
 using XCron.Daemon.Contract;
 using XCron.Daemon.Definitions;
-using XCron.Daemon.Json;
+using XCron.Daemon.Formats.Json;
 using XCron.Daemon.Operations;
 using XCron.Daemon.Operations.Apply;
 using XCron.Daemon.Operations.Backup;

@@ -1,6 +1,6 @@
 using System.Net;
 using XCron.Daemon.Contract;
-using XCron.Daemon.Text;
+using XCron.Daemon.Formats.Text;
 
 namespace XCron.Daemon.Http;
 

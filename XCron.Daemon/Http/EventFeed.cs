@@ -3,7 +3,7 @@ using System.Text;
 using System.Text.Json;
 using System.Threading.Channels;
 using XCron.Daemon.Contract;
-using XCron.Daemon.Json;
+using XCron.Daemon.Formats.Json;
 using XCron.Daemon.Operations;
 using XCron.Daemon.Operations.Cluster;
 using XCron.Daemon.Operations.Runs;

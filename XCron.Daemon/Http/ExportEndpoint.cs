@@ -1,7 +1,7 @@
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.AspNetCore.Server.Kestrel.Core.Features;
 using XCron.Daemon.Contract;
-using XCron.Daemon.Json;
+using XCron.Daemon.Formats.Json;
 using XCron.Daemon.Operations;
 using XCron.Daemon.Operations.Backup;
 

@@ -1,6 +1,6 @@
 using System.Diagnostics;
 using System.Text.Json;
-using XCron.Daemon.Json;
+using XCron.Daemon.Formats.Json;
 
 namespace XCron.Daemon.Http;
 

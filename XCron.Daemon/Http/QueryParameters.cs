@@ -1,7 +1,7 @@
 using Microsoft.AspNetCore.WebUtilities;
 using XCron.Daemon.Contract;
-using XCron.Daemon.Json;
-using XCron.Daemon.Text;
+using XCron.Daemon.Formats.Json;
+using XCron.Daemon.Formats.Text;
 
 namespace XCron.Daemon.Http;
 

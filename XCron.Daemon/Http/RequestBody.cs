@@ -1,7 +1,7 @@
 using System.Buffers;
 using System.IO.Pipelines;
 using XCron.Daemon.Contract;
-using XCron.Daemon.Input;
+using XCron.Daemon.Formats.Input;
 
 namespace XCron.Daemon.Http;
 

@@ -1,5 +1,5 @@
 using System.Buffers;
-using XCron.Daemon.Input;
+using XCron.Daemon.Formats.Input;
 
 namespace XCron.Daemon.Http;
 

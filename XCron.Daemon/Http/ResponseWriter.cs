@@ -1,7 +1,7 @@
 using System.Buffers;
 using System.Text.Json;
 using XCron.Daemon.Contract;
-using XCron.Daemon.Input;
+using XCron.Daemon.Formats.Input;
 using XCron.Daemon.Tasks;
 
 namespace XCron.Daemon.Http;

@@ -1,10 +1,10 @@
 using XCron.Daemon.Definitions;
+using XCron.Daemon.Formats.Text;
 using XCron.Daemon.Tasks;
 using XCron.Daemon.Tasks.Commands;
 using XCron.Daemon.Tasks.Encodings;
 using XCron.Daemon.Tasks.Store;
 using XCron.Daemon.Tasks.Tables;
-using XCron.Daemon.Text;
 
 namespace XCron.Daemon.Operations;
 

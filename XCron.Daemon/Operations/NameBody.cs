@@ -1,6 +1,6 @@
 using System.Runtime.CompilerServices;
 using XCron.Daemon.Contract;
-using XCron.Daemon.Json;
+using XCron.Daemon.Formats.Json;
 
 namespace XCron.Daemon.Operations;
 

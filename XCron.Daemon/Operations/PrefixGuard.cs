@@ -1,9 +1,9 @@
 using System.Text;
 using XCron.Daemon.Contract;
+using XCron.Daemon.Formats.Text;
 using XCron.Daemon.Tasks;
 using XCron.Daemon.Tasks.Encodings;
 using XCron.Daemon.Tasks.Tables;
-using XCron.Daemon.Text;
 
 namespace XCron.Daemon.Operations;
 

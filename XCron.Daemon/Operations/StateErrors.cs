@@ -1,10 +1,10 @@
 using System.Text;
 using XCron.Daemon.Contract;
+using XCron.Daemon.Formats.Text;
 using XCron.Daemon.Tasks;
 using XCron.Daemon.Tasks.Encodings;
 using XCron.Daemon.Tasks.Runs;
 using XCron.Daemon.Tasks.Store;
-using XCron.Daemon.Text;
 using XCron.Raft;
 
 namespace XCron.Daemon.Operations;

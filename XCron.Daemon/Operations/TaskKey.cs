@@ -1,11 +1,11 @@
 using System.Globalization;
 using System.Text;
 using XCron.Daemon.Contract;
-using XCron.Daemon.Json;
+using XCron.Daemon.Formats.Json;
+using XCron.Daemon.Formats.Text;
 using XCron.Daemon.Tasks;
 using XCron.Daemon.Tasks.Store;
 using XCron.Daemon.Tasks.Tables;
-using XCron.Daemon.Text;
 
 namespace XCron.Daemon.Operations;
 

@@ -1,6 +1,6 @@
 using System.IO.Pipelines;
 using System.Text;
-using XCron.Daemon.Input;
+using XCron.Daemon.Formats.Input;
 
 namespace XCron.Daemon.Tests.Api.Backups;
 

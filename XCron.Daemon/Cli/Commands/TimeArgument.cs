@@ -2,7 +2,7 @@ using System.CommandLine;
 using System.Globalization;
 using System.Text;
 using XCron.Daemon.Contract;
-using XCron.Daemon.Times;
+using XCron.Daemon.Formats.Times;
 
 namespace XCron.Daemon.Cli.Commands;
 

@@ -2,8 +2,8 @@ using System.IO.Compression;
 using System.IO.Pipelines;
 using System.Text.Json;
 using XCron.Daemon.Contract;
-using XCron.Daemon.Input;
-using XCron.Daemon.Json;
+using XCron.Daemon.Formats.Input;
+using XCron.Daemon.Formats.Json;
 
 namespace XCron.Daemon.Cli.Files;
 

@@ -1,6 +1,6 @@
 using System.Globalization;
 using System.Text.RegularExpressions;
-using XCron.Daemon.Text;
+using XCron.Daemon.Formats.Text;
 
 namespace XCron.Daemon.Cli.Files;
 

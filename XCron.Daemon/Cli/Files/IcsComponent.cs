@@ -1,6 +1,6 @@
 using System.Text;
 using System.Text.RegularExpressions;
-using XCron.Daemon.Text;
+using XCron.Daemon.Formats.Text;
 
 namespace XCron.Daemon.Cli.Files;
 

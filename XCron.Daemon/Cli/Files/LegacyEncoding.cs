@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Text;
 using System.Text.RegularExpressions;
-using XCron.Daemon.Text;
+using XCron.Daemon.Formats.Text;
 
 namespace XCron.Daemon.Cli.Files;
 

@@ -1,6 +1,6 @@
 using System.Text;
 using System.Text.Unicode;
-using XCron.Daemon.Input;
+using XCron.Daemon.Formats.Input;
 
 namespace XCron.Daemon.Cli.Files;
 

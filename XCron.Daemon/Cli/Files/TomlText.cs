@@ -3,8 +3,8 @@ using System.Text;
 using System.Text.Json;
 using XCron.Daemon.Cli.Output;
 using XCron.Daemon.Contract;
-using XCron.Daemon.Json;
-using XCron.Daemon.Text;
+using XCron.Daemon.Formats.Json;
+using XCron.Daemon.Formats.Text;
 
 namespace XCron.Daemon.Cli.Files;
 

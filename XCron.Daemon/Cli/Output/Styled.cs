@@ -1,4 +1,4 @@
-using XCron.Daemon.Text;
+using XCron.Daemon.Formats.Text;
 
 namespace XCron.Daemon.Cli.Output;
 

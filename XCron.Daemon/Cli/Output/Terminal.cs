@@ -1,6 +1,6 @@
 using System.Text;
 using System.Text.Json;
-using XCron.Daemon.Text;
+using XCron.Daemon.Formats.Text;
 
 namespace XCron.Daemon.Cli.Output;
 

@@ -2,8 +2,8 @@ using System.Text;
 using System.Text.Json;
 using XCron.Daemon.Contract;
 using XCron.Daemon.Definitions;
-using XCron.Daemon.Json;
-using XCron.Daemon.Text;
+using XCron.Daemon.Formats.Json;
+using XCron.Daemon.Formats.Text;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Operations.Apply;

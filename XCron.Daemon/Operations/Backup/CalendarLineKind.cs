@@ -1,7 +1,7 @@
 using System.Text.Json;
 using XCron.Daemon.Contract;
 using XCron.Daemon.Definitions;
-using XCron.Daemon.Json;
+using XCron.Daemon.Formats.Json;
 using XCron.Daemon.Tasks.Encodings;
 using XCron.Daemon.Tasks.Tables;
 using XCron.Proto.Tasks;

@@ -1,6 +1,6 @@
 using Google.Protobuf;
 using XCron.Daemon.Contract;
-using XCron.Daemon.Json;
+using XCron.Daemon.Formats.Json;
 using XCron.Daemon.Tasks.Tables;
 using XCron.Proto.Tasks;
 

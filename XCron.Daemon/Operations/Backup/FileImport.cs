@@ -1,8 +1,8 @@
 using System.IO.Pipelines;
 using System.Text;
 using XCron.Daemon.Contract;
-using XCron.Daemon.Input;
-using XCron.Daemon.Json;
+using XCron.Daemon.Formats.Input;
+using XCron.Daemon.Formats.Json;
 using XCron.Daemon.Tasks;
 using XCron.Daemon.Tasks.Commands;
 using XCron.Proto.Tasks;

@@ -3,7 +3,7 @@ using System.Text;
 using System.Text.RegularExpressions;
 using Google.Protobuf;
 using XCron.Daemon.Contract;
-using XCron.Daemon.Input;
+using XCron.Daemon.Formats.Input;
 using XCron.Daemon.Tasks;
 using XCron.Daemon.Tasks.Commands;
 using XCron.Daemon.Tasks.Encodings;

@@ -3,7 +3,7 @@ using System.Text.Json;
 using Google.Protobuf;
 using XCron.Daemon.Contract;
 using XCron.Daemon.Definitions;
-using XCron.Daemon.Json;
+using XCron.Daemon.Formats.Json;
 using XCron.Daemon.Schedules;
 using XCron.Daemon.Tasks.Commands;
 using XCron.Daemon.Tasks.Store;

@@ -2,7 +2,7 @@ using System.Globalization;
 using System.Net;
 using Google.Protobuf;
 using XCron.Daemon.Contract;
-using XCron.Daemon.Json;
+using XCron.Daemon.Formats.Json;
 using XCron.Daemon.Tasks.Rules;
 using XCron.Daemon.Tasks.Runs;
 using XCron.Proto.Tasks;

@@ -1,6 +1,6 @@
 using System.IO.Pipelines;
 using XCron.Daemon.Contract;
-using XCron.Daemon.Json;
+using XCron.Daemon.Formats.Json;
 using XCron.Daemon.Tasks;
 using XCron.Daemon.Tasks.Tables;
 

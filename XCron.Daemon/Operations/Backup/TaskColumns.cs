@@ -1,7 +1,7 @@
 using System.Globalization;
 using Google.Protobuf;
 using XCron.Daemon.Contract;
-using XCron.Daemon.Json;
+using XCron.Daemon.Formats.Json;
 
 namespace XCron.Daemon.Operations.Backup;
 

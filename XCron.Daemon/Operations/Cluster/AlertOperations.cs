@@ -1,5 +1,5 @@
 using XCron.Daemon.Contract;
-using XCron.Daemon.Json;
+using XCron.Daemon.Formats.Json;
 using XCron.Daemon.Operations.Runs;
 using XCron.Daemon.Overview;
 using XCron.Daemon.Schedules;

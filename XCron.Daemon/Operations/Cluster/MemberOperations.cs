@@ -2,9 +2,9 @@ using System.Diagnostics;
 using System.Globalization;
 using Google.Protobuf;
 using XCron.Daemon.Contract;
-using XCron.Daemon.Json;
+using XCron.Daemon.Formats.Json;
+using XCron.Daemon.Formats.Text;
 using XCron.Daemon.Tasks;
-using XCron.Daemon.Text;
 using XCron.Proto.Tasks;
 using XCron.Raft;
 

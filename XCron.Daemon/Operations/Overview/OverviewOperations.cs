@@ -1,7 +1,7 @@
 using System.Globalization;
 using XCron.Daemon.Contract;
 using XCron.Daemon.Diagnostics;
-using XCron.Daemon.Json;
+using XCron.Daemon.Formats.Json;
 using XCron.Daemon.Operations.Cluster;
 using XCron.Daemon.Overview;
 using XCron.Daemon.Tasks.Runs;

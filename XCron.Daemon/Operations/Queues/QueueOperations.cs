@@ -1,6 +1,6 @@
 using XCron.Daemon.Contract;
 using XCron.Daemon.Definitions;
-using XCron.Daemon.Json;
+using XCron.Daemon.Formats.Json;
 using XCron.Daemon.Overview;
 using XCron.Daemon.Tasks.Commands;
 using XCron.Daemon.Tasks.Store;

@@ -2,10 +2,10 @@ using System.Text;
 using System.Text.Unicode;
 using Google.Protobuf;
 using XCron.Daemon.Contract;
-using XCron.Daemon.Json;
+using XCron.Daemon.Formats.Json;
+using XCron.Daemon.Formats.Text;
 using XCron.Daemon.Tasks.Rules;
 using XCron.Daemon.Tasks.Runs;
-using XCron.Daemon.Text;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Operations.Runs;

@@ -3,7 +3,7 @@ using System.Runtime.CompilerServices;
 using System.Text;
 using XCron.Daemon.Contract;
 using XCron.Daemon.Definitions;
-using XCron.Daemon.Json;
+using XCron.Daemon.Formats.Json;
 using XCron.Daemon.Tasks.Encodings;
 using XCron.Proto.Tasks;
 

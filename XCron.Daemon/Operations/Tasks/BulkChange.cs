@@ -1,5 +1,5 @@
 using XCron.Daemon.Contract;
-using XCron.Daemon.Input;
+using XCron.Daemon.Formats.Input;
 using XCron.Daemon.Tasks;
 using XCron.Daemon.Tasks.Accounts;
 using XCron.Daemon.Tasks.Commands;

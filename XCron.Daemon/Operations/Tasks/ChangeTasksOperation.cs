@@ -1,6 +1,6 @@
 using System.Text;
 using XCron.Daemon.Contract;
-using XCron.Daemon.Json;
+using XCron.Daemon.Formats.Json;
 using XCron.Daemon.Tasks;
 
 namespace XCron.Daemon.Operations.Tasks;

@@ -2,7 +2,7 @@ using System.Buffers;
 using Microsoft.Extensions.ObjectPool;
 using XCron.Daemon.Contract;
 using XCron.Daemon.Definitions;
-using XCron.Daemon.Json;
+using XCron.Daemon.Formats.Json;
 using XCron.Daemon.Tasks.Commands;
 using XCron.Raft;
 

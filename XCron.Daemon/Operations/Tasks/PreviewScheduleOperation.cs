@@ -1,7 +1,7 @@
 using System.Globalization;
 using XCron.Daemon.Contract;
 using XCron.Daemon.Definitions;
-using XCron.Daemon.Json;
+using XCron.Daemon.Formats.Json;
 using XCron.Daemon.Operations.Calendars;
 using XCron.Daemon.Schedules;
 using XCron.Daemon.Tasks.Encodings;

@@ -1,6 +1,6 @@
 using Google.Protobuf;
+using XCron.Daemon.Formats.Text;
 using XCron.Daemon.Tasks.Encodings;
-using XCron.Daemon.Text;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Tasks.Runs;
