@@ -20,6 +20,7 @@ internal static class CommandTree
             RunsCommand.Command,
             ChangesCommand.Command,
             WatchCommand.Command,
+            CreateTaskCommand.Command,
             RunCommand.Command,
             RetryCommand.Command,
             DismissCommand.Command,

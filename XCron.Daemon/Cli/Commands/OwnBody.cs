@@ -4,8 +4,8 @@ using XCron.Daemon.Cli.Output;
 
 namespace XCron.Daemon.Cli.Commands;
 
-/// <summary>What "xcron run" sends in place of the task's body.</summary>
-/// <param name="Field">The field of runTask: body or text.</param>
+/// <summary>A body from the command line, for a new task or in place of a task's body.</summary>
+/// <param name="Field">The field of the API: body or text.</param>
 /// <param name="Json">Its value. A body stays as it was written, because a service may check its bytes.</param>
 internal sealed record OwnBody(string Field, string Json)
 {
@@ -17,9 +17,9 @@ internal sealed record OwnBody(string Field, string Json)
     public static readonly Option<string> Text = Options.Text("--text", "TEXT", "The same for a body that is no JSON");
 
     /// <summary>Null if neither option is given.</summary>
-    public static async Task<OwnBody?> ReadAsync(Invocation cli)
+    public static async Task<OwnBody?> ReadAsync(Invocation cli, Option<string> bodyOption, Option<string> textOption)
     {
-        var (body, text) = (cli.Get(Body), cli.Get(Text));
+        var (body, text) = (cli.Get(bodyOption), cli.Get(textOption));
         if (body is null)
             return text is null ? null : new("text", FileValue.Quote(text));
         if (text is not null)

@@ -54,7 +54,7 @@ internal static class PreviewCommand
         return ExitCode.Ok;
     }
 
-    private static void Show(Invocation cli, PreviewResponse preview)
+    public static void Show(Invocation cli, PreviewResponse preview)
     {
         cli.Terminal.Paragraph(Styled.Bold(preview.Description));
         var table = new Table(preview.Timezone, new("LOCAL TIME", IsOptional: true), "FROM NOW");

@@ -35,7 +35,7 @@ internal static class RunCommand
     private static async Task<int> RunAsync(Invocation cli)
     {
         var at = cli.GetTime(At);
-        var own = await OwnBody.ReadAsync(cli);
+        var own = await OwnBody.ReadAsync(cli, OwnBody.Body, OwnBody.Text);
         var (found, named) = await cli.Api.FindTaskOrRunAsync(cli.Get(Task)!);
         var task = found.Data;
         if (own is not null && (at is not null || cli.Get(Again) || named is not null))
