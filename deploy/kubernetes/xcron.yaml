@@ -1,3 +1,4 @@
+# Written by render.sh. To change it, change the chart in deploy/helm/xcron.
 # Creates a new cluster of three nodes. No public registry has the image, so first build it and give it to the cluster:
 #   docker build -t xcron:local .
 #   kind load docker-image xcron:local     # or: minikube image load xcron:local
@@ -11,6 +12,17 @@
 #   kubectl patch secret xcron -p "{\"data\": {\"xcron.toml\": \"$(base64 < secrets.toml | tr -d '\n')\"}}"
 # Kubernetes updates the file in the pods, usually within two minutes, and the nodes read it without a restart.
 # Each further key of the secret becomes a file in /etc/xcron, for a client_secret_file or a certificate.
+---
+# At most one node may be stopped at a time, because two of three are a majority.
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: xcron
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels: {app: xcron}
+---
 apiVersion: v1
 kind: Service
 metadata:
@@ -34,16 +46,6 @@ spec:
   ports:
     - {name: peer, port: 8899}
     - {name: monitor, port: 9910}
----
-# At most one node may be stopped at a time, because two of three are a majority.
-apiVersion: policy/v1
-kind: PodDisruptionBudget
-metadata:
-  name: xcron
-spec:
-  maxUnavailable: 1
-  selector:
-    matchLabels: {app: xcron}
 ---
 apiVersion: apps/v1
 kind: StatefulSet
@@ -78,7 +80,7 @@ spec:
                   matchLabels: {app: xcron}
       containers:
         - name: xcron
-          image: xcron:local
+          image: "xcron:local"
           imagePullPolicy: IfNotPresent
           ports:
             - {name: http, containerPort: 8000}
@@ -105,8 +107,11 @@ spec:
             httpGet: {path: /readyz, port: monitor}
             periodSeconds: 2
           resources:
-            requests: {cpu: 250m, memory: 256Mi}
-            limits: {memory: 1Gi}
+            limits:
+              memory: 1Gi
+            requests:
+              cpu: 250m
+              memory: 256Mi
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true

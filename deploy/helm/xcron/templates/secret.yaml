@@ -1,0 +1,21 @@
+{{- with .Values.keys }}
+{{- if or .sharedSecret .apiKeys .signingSecrets }}
+{{- if .secret }}
+{{- fail "Give keys.secret or the keys themselves, but not both." }}
+{{- end }}
+{{- if not (and .sharedSecret .apiKeys) }}
+{{- fail "The chart makes a secret only with both keys.sharedSecret and keys.apiKeys." }}
+{{- end }}
+apiVersion: v1
+kind: Secret
+metadata:
+  name: {{ $.Release.Name }}
+stringData:
+  shared-secret: {{ quote .sharedSecret }}
+  xcron.toml: |
+    [auth]
+    api_keys = {{ toJson .apiKeys }}
+    [callback]
+    signing_secrets = {{ toJson .signingSecrets }}
+{{- end }}
+{{- end }}
