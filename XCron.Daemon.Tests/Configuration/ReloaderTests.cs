@@ -62,6 +62,7 @@ internal sealed class ReloaderTests : IDisposable
     }
 
     [Test]
+    [Platform(Exclude = "Win", Reason = "Symbolic links need a privilege there.")]
     public void A_changed_link_to_an_older_folder_is_a_change()
     {
         string At(string name) => Path.Combine(_files.WorkingDirectory, name);

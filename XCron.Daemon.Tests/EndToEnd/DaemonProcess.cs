@@ -139,9 +139,11 @@ internal sealed class DaemonProcess : IAsyncDisposable
         _process = null;
     }
 
-    /// <summary>By its name, such as STOP or CONT.</summary>
+    /// <summary>By its name, such as STOP or CONT. Windows has no signals, so the test is skipped there.</summary>
     public async Task SignalAsync(string signal)
     {
+        if (OperatingSystem.IsWindows())
+            Assert.Ignore($"Windows has no SIG{signal}.");
         using var kill = Process.Start("kill", [$"-{signal}", $"{_process!.Id}"]);
         await kill.WaitForExitAsync();
     }

@@ -72,6 +72,7 @@ internal sealed class RereadFilesTests
     }
 
     [Test]
+    [Platform(Exclude = "Win", Reason = "Symbolic links need a privilege there.")]
     public void A_link_that_is_pointed_elsewhere_is_new_content()
     {
         var other = Path.Combine(_directory.FullName, "other");
