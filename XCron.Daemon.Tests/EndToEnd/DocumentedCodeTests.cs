@@ -48,18 +48,18 @@ internal sealed partial class DocumentedCodeTests : DaemonFixture
         Assert.That(codes, Is.Not.Empty.And.All.EqualTo("0"), output);
     }
 
-    [TestCase("csharp", "receiver.cs", "dotnet", "run")]
-    [TestCase("java", "Receiver.java", "java")]
-    [TestCase("go", "receiver.go", "go", "run")]
-    [TestCase("js", "receiver.mjs", "node")]
-    [TestCase("python", "receiver.py", "python3")]
+    [TestCase("receiver.cs", "dotnet", "run")]
+    [TestCase("Receiver.java", "java")]
+    [TestCase("receiver.go", "go", "run")]
+    [TestCase("receiver.mjs", "node")]
+    [TestCase("receiver.py", "python3")]
     [Category("Slow")]
     public async Task A_receiver_takes_signed_callbacks_and_no_others(
-        string language, string file, string program, params string[] arguments)
+        string file, string program, params string[] arguments)
     {
         var port = FreePorts.Take(1)[0];
         var url = $"http://127.0.0.1:{port}/settle";
-        var source = Blocks("docs/guides/callbacks.md", language).Single();
+        var source = Example(file);
         await File.WriteAllTextAsync(
             Path.Combine(_folder, file), source.Replace("9002", $"{port}", StringComparison.Ordinal));
         using var receiver = Start(program, [.. arguments, file]);
@@ -81,26 +81,45 @@ internal sealed partial class DocumentedCodeTests : DaemonFixture
         }
     }
 
-    [TestCase("java")]
-    [TestCase("python")]
-    [TestCase("sh")]
-    [TestCase("bash")]
-    public void The_Chinese_page_on_long_jobs_has_the_same_code(string language) =>
-        Assert.That(Blocks("docs/zh/guides/long-jobs.md", language), Is.EqualTo(Blocks(LongJobs, language)));
+    [Test]
+    [Category("Slow")]
+    public async Task The_receiver_of_the_quick_start_fails_only_on_its_path_for_that()
+    {
+        var port = $"{FreePorts.Take(1)[0]}";
+        var url = $"http://127.0.0.1:{port}";
+        using var receiver =
+            Start("python3", "-c", Example("print_callbacks.py").Replace("9001", port, StringComparison.Ordinal));
+        try
+        {
+            using var client = new HttpClient();
+            var settle = await UntilAnsweredAsync(client, $"{url}/settle", receiver);
+            var fail = await UntilAnsweredAsync(client, $"{url}/fail", receiver);
 
-    [TestCase("python", "worker.py", "python3", "worker.py")]
-    [TestCase(
-        "sh", "worker.sh", "socat", "TCP-LISTEN:9003,bind=127.0.0.1,fork,reuseaddr", "EXEC:bash worker.sh,nofork")]
+            Assert.That((settle, fail), Is.EqualTo((HttpStatusCode.OK, HttpStatusCode.ServiceUnavailable)));
+        }
+        finally
+        {
+            receiver.Kill(entireProcessTree: true);
+            await receiver.WaitForExitAsync();
+        }
+    }
+
+    [Test]
+    public void The_Chinese_page_on_long_jobs_has_the_same_code() =>
+        Assert.That(Blocks("docs/zh/guides/long-jobs.md", "bash"), Is.EqualTo(Blocks(LongJobs, "bash")));
+
+    [TestCase("worker.py", "python3", "worker.py")]
+    [TestCase("worker.sh", "socat", "TCP-LISTEN:9003,bind=127.0.0.1,fork,reuseaddr", "EXEC:bash worker.sh,nofork")]
     [Category("Slow")]
     public async Task A_worker_reports_through_a_restart_and_stops_when_told(
-        string language, string file, string program, params string[] arguments)
+        string file, string program, params string[] arguments)
     {
         var port = $"{FreePorts.Take(1)[0]}";
         var url = $"http://127.0.0.1:{port}/settle?batches=";
         var daemon = await Daemons.StartOneAsync();
         string Here(string text) => text.Replace("9003", port, StringComparison.Ordinal)
             .Replace("http://localhost:8000", daemon.HttpAddress, StringComparison.Ordinal);
-        await File.WriteAllTextAsync(Path.Combine(_folder, file), Here(Blocks(LongJobs, language).Single()));
+        await File.WriteAllTextAsync(Path.Combine(_folder, file), Here(Example(file)));
         using var worker = Start(program, [.. arguments.Select(Here)]);
         try
         {
@@ -171,6 +190,9 @@ internal sealed partial class DocumentedCodeTests : DaemonFixture
         Block().Matches(File.ReadAllText(Path.Combine(DocumentsTests.Root, document)).ReplaceLineEndings("\n"))
             .Where(match => match.Groups["language"].Value == language)
             .Select(static match => match.Groups["code"].Value);
+
+    internal static string Example(string file) =>
+        File.ReadAllText(Path.Combine(DocumentsTests.Root, "docs", "examples", file)).ReplaceLineEndings("\n");
 
     private Process Start(string program, params string[] arguments)
     {

@@ -56,7 +56,7 @@ internal sealed class SettlementService : IAsyncDisposable
         var addresses = string.Join(' ', nodes.Select(static node => node.HttpAddress));
         foreach (var (index, worker) in service._workers.Index())
         {
-            var source = DocumentedCodeTests.Blocks("docs/guides/long-jobs.md", "python").Single()
+            var source = DocumentedCodeTests.Example("worker.py")
                 .Replace("9003", $"{worker.Ports.Http}", StringComparison.Ordinal);
             var work = $"urlopen('{service.Url}/bank?worker={index}&run=' + run).close()";
             worker.Program = ["python3", "-c", Regex.Replace(source, @"print\(.*\s+time.sleep\(1\)", work)];

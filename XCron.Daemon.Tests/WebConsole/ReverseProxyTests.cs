@@ -15,7 +15,7 @@ internal sealed class ReverseProxyTests : DaemonFixture
 
     private static IEnumerable<TestCaseData> Prefixes =>
     [
-        new TestCaseData(DocumentedCodeTests.Blocks("docs/operate/reverse-proxy.md", "nginx").Single(), "", "/cron")
+        new TestCaseData(DocumentedCodeTests.Example("nginx.conf"), "", "/cron")
             .SetArgDisplayNames("the documented header"),
         new TestCaseData("location /a/b/ { proxy_pass http://127.0.0.1:8000/; }", "/a/b", "/a/b")
             .SetArgDisplayNames("the setting, and a proxy that removes the prefix"),

@@ -10,6 +10,8 @@ import java.io.IOException;
 import java.net.HttpURLConnection;
 import java.net.InetSocketAddress;
 import java.net.URI;
+import java.nio.file.Files;
+import java.nio.file.Paths;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.Arrays;
@@ -158,7 +160,8 @@ public class ReadmeTest extends PageFixture {
 
     @Test
     public void theWorkerOfTheManualFinishesAJobAndStopsWhenTold() throws Exception {
-        compile(Collections.singletonList(blocksOf(DOCS + "guides/long-jobs.md", "java").get(0).replace("9003", port)));
+        String source = String.join("\n", Files.readAllLines(Paths.get(DOCS + "examples/Worker.java")));
+        compile(Collections.singletonList(source.replace("9003", port)));
         try (Nodes nodes = new Nodes("XCRON_TEST_SERVER", folder.newFolder(), 1)) {
             XCronClient xcron = XCronClient.create(nodes.options().callbackUrl(service).build());
             java(environmentOf(nodes.urls), "Worker");

@@ -1,0 +1,32 @@
+import com.sun.net.httpserver.HttpServer;
+import java.net.InetSocketAddress;
+import xcron.client.*;
+
+public class Worker {
+    static XCronOutcome settle(XCronRun run, int batches) throws Exception {
+        for (int batch = 1; batch <= batches; batch++) {
+            run.throwIfCancelled();
+            System.out.println(run.getId() + " batch " + batch);
+            Thread.sleep(1000);
+            run.reportProgress((double) batch / batches, null);
+        }
+        return XCronOutcome.done("settled");
+    }
+
+    public static void main(String[] args) throws Exception {
+        XCronCallbacks xcron = new XCronCallbacks(XCronOptions.servers(System.getenv("XCRON_NODES").split(" "))
+            .signingSecrets(System.getenv("WEBHOOK_SECRET")).build());
+        Runtime.getRuntime().addShutdownHook(new Thread(xcron::close));
+        HttpServer server = HttpServer.create(new InetSocketAddress("127.0.0.1", 9003), 0);
+        server.createContext("/settle", exchange -> {
+            String query = exchange.getRequestURI().getQuery();
+            XCronResponse response = xcron.longJob(exchange.getRequestHeaders(),
+                exchange.getRequestBody().readAllBytes(), run -> settle(run, Integer.parseInt(query.split("=")[1])));
+            response.getHeaders().forEach(exchange.getResponseHeaders()::set);
+            exchange.sendResponseHeaders(response.getStatus(), 0);
+            exchange.getResponseBody().write(response.getBody());
+            exchange.close();
+        });
+        server.start();
+    }
+}
