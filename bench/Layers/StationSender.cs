@@ -5,7 +5,6 @@ using XCron.Daemon.Firing.Station;
 using XCron.Daemon.Tasks;
 using XCron.Daemon.Tasks.Commands;
 using XCron.Daemon.Tasks.Machine;
-using XCron.Daemon.Tasks.Tables;
 using XCron.Proto.Tasks;
 using XCron.Raft;
 

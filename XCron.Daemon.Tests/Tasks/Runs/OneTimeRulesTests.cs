@@ -1,7 +1,6 @@
 using System.Reflection;
 using Google.Protobuf;
 using XCron.Daemon.Tasks;
-using XCron.Daemon.Tasks.Commands;
 using XCron.Daemon.Tasks.Machine;
 using XCron.Daemon.Tasks.Rules;
 using XCron.Daemon.Tasks.Store;

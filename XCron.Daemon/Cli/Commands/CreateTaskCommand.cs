@@ -1,3 +1,4 @@
+using System.Buffers;
 using System.CommandLine;
 using System.Text;
 using System.Text.Json.Nodes;
@@ -10,6 +11,8 @@ namespace XCron.Daemon.Cli.Commands;
 internal static class CreateTaskCommand
 {
     private const string ShownRuns = "3";
+
+    private static readonly SearchValues<char> PeriodicSigns = SearchValues.Create("@*?(=;");
 
     private static readonly Argument<string> Name = new("NAME") { Description = "A unique name, such as pay/settle" };
 
@@ -61,7 +64,7 @@ internal static class CreateTaskCommand
         Examples =
         [
             "xcron create pay/settle '0 1 * * *' http://pay/settle --done-within 5h",
-            "xcron create order/7 +30m http://shop/cancel --body '{\"order\": 7}'",
+            "xcron create order/7 +30m http://shop/cancel --body @order7.json",
             "xcron create warm '@every 5m' http://shop/ --method GET",
         ],
     };
@@ -163,7 +166,7 @@ internal static class CreateTaskCommand
 
     /// <summary>Also for a wrong schedule, so that the node explains the mistake in the kind that was meant.</summary>
     private static bool LooksPeriodic(string schedule) =>
-        schedule.AsSpan().ContainsAny("@*?(=;")
+        schedule.AsSpan().ContainsAny(PeriodicSigns)
         || (!schedule.Contains(':') && schedule.Split(' ', StringSplitOptions.RemoveEmptyEntries).Length > 3);
 
     /// <summary>The JSON of createTask. The body stays as it was written.</summary>
