@@ -54,7 +54,7 @@ internal sealed class SchedulerSimulationTests
         Assert.That(total.Debts.Keys, Is.SupersetOf(["sent by retryRun", "sent by runFailed", "advised", "surveys"]));
     }
 
-    [TestCase(1, 1)]
+    [TestCase(2, 1)]
     [TestCase(4, 5, Category = "Slow")]
     public void Times_start_in_order_after_their_needs_and_catch_up_by_themselves(int firstSeed, int seeds) =>
         Assert.That(
