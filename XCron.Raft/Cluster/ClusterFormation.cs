@@ -109,17 +109,9 @@ internal sealed class ClusterFormation(
     private async Task<(string Address, IdentifyReply? Reply)> AskAsync(
         string address, CancellationToken cancellationToken)
     {
-        using var late = new CancellationTokenSource(options.ConnectTimeout, timeProvider);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(late.Token, cancellationToken);
-        var request = new IdentifyRequest
-        {
-            NodeId = identity.Self.Value,
-            Address = identity.Address,
-            SharedSecret = options.SharedSecret,
-        };
         try
         {
-            return (address, await dialer.IdentifyAsync(address, request, either.Token));
+            return (address, await dialer.ProbeAsync(address, identity.Self, options, timeProvider, cancellationToken));
         }
         catch (PeerCallException failure) when (failure.Refused)
         {
