@@ -3,8 +3,8 @@ using System.Collections.Concurrent;
 namespace XCron.Daemon.Callbacks;
 
 /// <summary>
-/// Lends each attempt a token with a timer. Few timers fire, so the next attempt uses the same objects. It keeps as
-/// many as were in use at once. Thread-safe.
+/// Gives each attempt a token with a timer. Few timers fire, so the next attempt can reuse both. The pool is never
+/// larger than the highest number of concurrent attempts. Thread-safe.
 /// </summary>
 internal sealed class AttemptTimeouts(TimeProvider time)
 {

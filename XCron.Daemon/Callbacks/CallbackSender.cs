@@ -97,7 +97,7 @@ internal sealed class CallbackSender(
 
     public void Dispose() => _invoker.Dispose();
 
-    // A runner makes one attempt after the other, so the next one gets the state of this one from the pool.
+    // Pooled, so that an attempt does not allocate this method's state machine.
     [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
     private async ValueTask<CallbackAnswer> SendAsync(Call call, bool keepsText, CancellationToken stopping)
     {
@@ -299,7 +299,7 @@ internal sealed class CallbackSender(
         response.Headers.NonValidated.TryGetValues("X-Xcron-No-Retry", out var values)
         && values.Any(static value => value.Trim().Equals("true", StringComparison.OrdinalIgnoreCase));
 
-    /// <summary>A notice, or else a run with its definition and its trace.</summary>
+    /// <summary>What to send: either a notice, or a run with its definition and trace.</summary>
     private readonly record struct Call(
         Notice? Notice, TaskRecord? Record, TaskDefinition? Definition, string? TraceParent, AttemptRoute? Route);
 }

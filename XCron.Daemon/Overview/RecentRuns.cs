@@ -202,7 +202,7 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver, IRecentRun
         lock (_lock)
             ids = [.. _open];
 
-        // Most runs are open for some milliseconds in which nobody looks, so their rows are made only here.
+        // Most runs end within milliseconds, before anybody reads them. So their rows are built only here.
         return
         [
             .. from task in ids.Select(tasks.Find)
@@ -236,7 +236,7 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver, IRecentRun
         runs.Enqueue(run);
     }
 
-    /// <summary>After a restore, a run can be open again that had ended before.</summary>
+    /// <summary>False for an older end: a restore can reopen a run that had ended.</summary>
     private static bool Ends(TaskRun end, TaskRun open) => end.Ended!.EndMs >= open.Open!.ClaimedMs;
 
     /// <summary>Only these runs can end a second time.</summary>

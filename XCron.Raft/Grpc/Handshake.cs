@@ -70,11 +70,11 @@ internal static class Handshake
     public static bool IsPermanent(RpcException failure) =>
         failure.StatusCode is StatusCode.FailedPrecondition or StatusCode.PermissionDenied;
 
-    /// <summary>Nodes with different epochs have different histories, so they must not exchange any data.</summary>
     /// <summary>The time that this takes reveals at most the length of the secret.</summary>
     public static bool IsSecret(string presented, string secret) =>
         CryptographicOperations.FixedTimeEquals(Encoding.UTF8.GetBytes(presented), Encoding.UTF8.GetBytes(secret));
 
+    /// <summary>Nodes with different epochs have different histories, so they must not exchange any data.</summary>
     private static void CheckEpoch(long theirs, IRaftTransportHost host)
     {
         var ours = host.Epoch;

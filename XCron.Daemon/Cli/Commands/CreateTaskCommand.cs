@@ -22,9 +22,9 @@ internal static class CreateTaskCommand
     private static readonly Argument<string> Url = new("URL") { Description = "What xcron calls" };
 
     private static readonly Option<string> Body =
-        Options.Text("--body", "JSON", "What it sends. @FILE reads a file, and - the input. Default: {}");
+        Options.Text("--body", "JSON", "The body. @FILE reads a file, and - standard input. Default: {}");
 
-    private static readonly Option<string> Text = Options.Text("--text", "TEXT", "A body that is no JSON");
+    private static readonly Option<string> Text = Options.Text("--text", "TEXT", "A body that is not JSON");
     private static readonly Option<string> Method = Options.Text("--method", "METHOD", "Such as GET. Default: POST");
 
     private static readonly Option<string[]> Header =
@@ -59,8 +59,8 @@ internal static class CreateTaskCommand
             Name, Schedule, Url, Body, Text, Method, Header, Timeout, Attempts, Timezone, Calendar, DoneWithin, InOrder,
             Queue, Title, Paused, Replace,
         ],
-        Remarks = "The same command a second time creates no second task. For all other options, and for tasks that "
-            + "belong in git, use \"xcron apply\".",
+        Remarks = "You can safely repeat the command: it does not create a second task. To keep periodic tasks in "
+            + "git, or to give them other options, use \"xcron apply\".",
         Examples =
         [
             "xcron create pay/settle '0 1 * * *' http://pay/settle --done-within 5h",
@@ -111,7 +111,7 @@ internal static class CreateTaskCommand
             return;
         }
 
-        // An interval counts from the create, which a preview does not know.
+        // An interval counts from when the task was created, so its preview would show other times.
         var preview = task is { Type: 1, NextRunTime: not null } ? await PreviewAsync(cli) : null;
         if (preview is not null && preview.Times.FirstOrDefault() == task.NextRunTime)
         {
@@ -134,7 +134,7 @@ internal static class CreateTaskCommand
             ("calendar", cli.Get(Calendar)),
             ("count", ShownRuns));
 
-        // The create has the same warnings.
+        // After a real create, its response has already shown these warnings.
         return (await cli.Api.SendAsync<PreviewResponse>(request with { IsQuiet = !cli.IsDryRun })).Data;
     }
 
@@ -164,7 +164,7 @@ internal static class CreateTaskCommand
             ("if_exists", cli.Get(Replace) ? "replace" : null));
     }
 
-    /// <summary>Also for a wrong schedule, so that the node explains the mistake in the kind that was meant.</summary>
+    /// <summary>Also guesses for an invalid schedule, so that the error fits what the user meant.</summary>
     private static bool LooksPeriodic(string schedule) =>
         schedule.AsSpan().ContainsAny(PeriodicSigns)
         || (!schedule.Contains(':') && schedule.Split(' ', StringSplitOptions.RemoveEmptyEntries).Length > 3);

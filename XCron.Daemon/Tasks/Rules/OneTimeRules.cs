@@ -7,12 +7,12 @@ namespace XCron.Daemon.Tasks.Rules;
 
 /// <summary>
 /// Short cuts for the usual run: a one-time task starts on time and succeeds at once. Every node applies both steps of
-/// every run, and the general rules copy the record eight times for them. Each returns null for any other case.
+/// every run, and the general rules copy the record many times for them. Each method returns null for any other case.
 /// Invariant: a result has the same bytes as that of the general rules.
 /// </summary>
 internal static class OneTimeRules
 {
-    /// <summary>Stands for <see cref="ClaimRules.Grant"/>.</summary>
+    /// <summary>The short cut for <see cref="ClaimRules.Grant"/>.</summary>
     public static TaskRecord? Start(
         TaskRecord task, ClaimRun claim, OwnerSession session, long nowMs, ClusterVersion version)
     {
@@ -38,7 +38,7 @@ internal static class OneTimeRules
         };
     }
 
-    /// <summary>Stands for <see cref="FinishRules.Record"/>.</summary>
+    /// <summary>The short cut for <see cref="FinishRules.Record"/>.</summary>
     public static TaskRecord? Succeed(TaskRecord task, FinishAttempt attempt, OwnerSession session)
     {
         if (attempt is not { Outcome: AttemptOutcome.Succeeded, Work: 0, Error: "", Answer: "", Address: "" }

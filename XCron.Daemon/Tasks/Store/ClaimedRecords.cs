@@ -13,8 +13,8 @@ internal sealed class ClaimedRecords
     private const int MaxRecords = 32;
     private const int MaxRecordBytes = 512;
 
-    // In the same order. The ids are apart, so that a search touches no record. Both are part of this object, because
-    // each further object is a miss of the cache.
+    // Both arrays have the same order. The ids are separate, so that a search reads no record. The arrays are inline,
+    // because following a reference would cost a cache miss.
     private int _count;
     private Slots<long> _ids;
     private Slots<TaskRecord?> _records;

@@ -5,8 +5,8 @@ image: xcron:local
 imagePullPolicy: IfNotPresent
 imagePullSecrets: []
 
-# 1, 3 or 5. An upgrade refuses another number, because pods do not add or remove members, and fewer pods can lose the
-# majority. For another size, install a second release, and move the tasks with a backup.
+# 1, 3 or 5. An upgrade cannot change this: scaling does not add or remove members, and with fewer pods the cluster can
+# lose its majority. For another size, install a second release, and move the tasks with a backup.
 nodes: 3
 
 resources:
