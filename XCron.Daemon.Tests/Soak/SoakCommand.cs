@@ -125,7 +125,9 @@ internal static class SoakCommand
             using var api = new SoakApi();
             var jobs = new SoakJobs(api, _cluster, _options.Seed, stop);
             var debts = new SoakDebts(api, _cluster, _faults, _options.Seed, stop);
-            await using var receiver = await SoakReceiver.StartAsync(_stories, _alerts, _queue, jobs, debts, _history);
+            var order = new SoakOrder(api, _cluster, _options.Seed, stop);
+            await using var receiver =
+                await SoakReceiver.StartAsync(_stories, _alerts, _queue, jobs, debts, order, _history);
             var actions = new FaultActions(_cluster, api, _faults, _options.Seed);
             var workload = new SoakWorkload(api, _cluster, _stories, _history, receiver.Url, _options.Seed);
             var watch = new SoakWatch(_cluster, workload, _stories, _faults, _options.Seed);
@@ -140,6 +142,8 @@ internal static class SoakCommand
             _isNative = _cluster.Nodes[0].IsNative();
 
             var howLong = TimeSpan.FromMinutes(_options.Minutes);
+            await order.CreateAsync(receiver.Url, howLong);
+            var ordering = order.OperateAsync();
             var failing = SoakAlerts.CreateAsync(api, _cluster, receiver.Url, howLong, stop);
             var queueing = _queue.RunAsync(api, _cluster, receiver.Url, howLong, stop);
             var chaining = jobs.RunAsync(receiver.Url, howLong);
@@ -149,15 +153,16 @@ internal static class SoakCommand
             // The queue, the chains and the alerts go on until the end, which can be an hour away.
             foreach (var finding in _findings)
                 await Console.Error.WriteLineAsync($"soak: no more faults, because {finding}");
-            await Task.WhenAll(failing, queueing, chaining, owing);
+            await Task.WhenAll(failing, queueing, chaining, owing, ordering);
             if (_findings.Count == 0)
                 await actions.AllReadyAsync(stop);
             await watch.SettleAllAsync(SettleLimit, stop);
             await _alerts.SettleAsync(SettleLimit, stop);
             await _queue.SettleAsync(SettleLimit, stop);
             await jobs.SettleAsync(SettleLimit);
+            await order.SettleAsync(SettleLimit);
             await SoakTime.Delay(StillSeconds, stop);
-            return Judge(workload, jobs, debts);
+            return Judge(workload, jobs, debts, order);
         }
 
         private async Task SoakAsync(
@@ -216,7 +221,7 @@ internal static class SoakCommand
             }
         }
 
-        private bool Judge(SoakWorkload workload, SoakJobs jobs, SoakDebts debts)
+        private bool Judge(SoakWorkload workload, SoakJobs jobs, SoakDebts debts, SoakOrder order)
         {
             var windows = _faults.Windows;
             var verdict = new SoakChecker(windows).Check(_stories.All);
@@ -227,13 +232,14 @@ internal static class SoakCommand
             _findings.AddRange(_queue.Check());
             _findings.AddRange(jobs.Check(windows));
             _findings.AddRange(debts.Findings);
+            _findings.AddRange(order.Check());
             foreach (var finding in _findings.Take(MaxFindingsShown))
                 Console.WriteLine(finding);
             foreach (var late in verdict.Late.Take(MaxLateShown))
                 Console.WriteLine($"late: {late}");
             if (workload.PassedOver > 0)
                 Console.WriteLine($"{workload.PassedOver} creates were passed over: too many under way");
-            Console.WriteLine($"alerts: {_alerts}; queue: {_queue}; jobs: {jobs}; watched: {debts}");
+            Console.WriteLine($"alerts: {_alerts}; queue: {_queue}; jobs: {jobs}; watched: {debts}; in order: {order}");
             Console.WriteLine(verdict.Line(windows, _options.Seed, LeftOut()));
             return _findings.Count == 0;
         }

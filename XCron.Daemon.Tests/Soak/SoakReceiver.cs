@@ -22,18 +22,20 @@ internal sealed class SoakReceiver(
     SoakQueue queue,
     SoakJobs jobs,
     SoakDebts debts,
+    SoakOrder order,
     SoakHistory history)
     : IAsyncDisposable
 {
     public string Url { get; private set; } = "";
 
     public static async Task<SoakReceiver> StartAsync(
-        TaskStories stories, SoakAlerts alerts, SoakQueue queue, SoakJobs jobs, SoakDebts debts, SoakHistory history)
+        TaskStories stories, SoakAlerts alerts, SoakQueue queue, SoakJobs jobs, SoakDebts debts, SoakOrder order,
+        SoakHistory history)
     {
         var builder = WebApplication.CreateSlimBuilder();
         builder.Logging.ClearProviders();
         builder.WebHost.UseKestrelCore().ConfigureKestrel(kestrel => kestrel.Listen(IPAddress.Loopback, 0));
-        var receiver = new SoakReceiver(builder.Build(), stories, alerts, queue, jobs, debts, history);
+        var receiver = new SoakReceiver(builder.Build(), stories, alerts, queue, jobs, debts, order, history);
         await receiver.StartAsync();
         return receiver;
     }
@@ -80,6 +82,12 @@ internal sealed class SoakReceiver(
         if (context.Request.Path == SoakDebts.Path)
         {
             debts.Receive(context);
+            return;
+        }
+
+        if (context.Request.Path == SoakOrder.Path)
+        {
+            order.Receive(context);
             return;
         }
 
