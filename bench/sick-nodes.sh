@@ -4,6 +4,7 @@
 #   bash bench/sick-nodes.sh PROGRAM [ROW...]
 #
 # Each row has its own namespaces, so it reaches no real network and leaves no process behind. Node N is at 10.0.0.N.
+# Needs Linux with user namespaces, ip, nft, curl, jq, openssl, python3 and cc. A failed row keeps its logs.
 set -euo pipefail
 
 rows=(service_drop service_reject service_dns service_ca chat join timezone disk leader_drop leader_reject
