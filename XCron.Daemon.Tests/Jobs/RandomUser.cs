@@ -77,6 +77,14 @@ internal sealed class RandomUser(JobWorld world, int seed)
             Add(4, "only_latest", true);
         }
 
+        var mayBeOrdered = (follows || task.ContainsKey("done_within")) && !task.ContainsKey("only_latest");
+        if (version.Has(Rule.TimesInOrder) && mayBeOrdered && _random.Next(2) == 0)
+        {
+            Array.ForEach(["deadline", "overlap", "misfire"], field => task.Remove(field));
+            task["in_order"] = true;
+            Add(4, "needs", new JsonArray(Any(Names)));
+        }
+
         return task;
 
         void Add(int oneIn, string field, JsonNode? value)
@@ -116,6 +124,9 @@ internal sealed class RandomUser(JobWorld world, int seed)
             11 or 12 => ("runTask", Any(key, $"{key},\"again\":\"{run}\"")),
             _ => ("runFailed", $"\"run_ids\":[\"{run}\"]{Any("", ",\"same_id\":true")}"),
         };
+        if (call == "dismissRun" && world.Tasks.Version.Has(Rule.TimesInOrder))
+            fields += Any("", ",\"skip\":true");
+
         // This call would wait for room, and the clock stands still.
         if (call == "runFailed" && world.Tasks.FindByName(name)!.Runs?.Count >= OpenRuns.Most)
             return;

@@ -74,6 +74,7 @@ internal static class RecordCommand
         await SettleAsync(daemon, receiver, "pay");
 
         await OweAsync(daemon, receiver, "owes");
+        await FallBehindAsync(daemon, receiver, "behind");
         await daemon.WriteSnapshotAsync();
         await daemon.CallAsync("createTask", $$"""
             {"type":1,"format":"@every 1h30m","name":"later","start_at":"{{Far}}",
@@ -90,6 +91,34 @@ internal static class RecordCommand
             """);
         await SettleAsync(daemon, receiver, "payroll");
         await OweAsync(daemon, receiver, "owes-too");
+        await FallBehindAsync(daemon, receiver, "behind-too");
+    }
+
+    /// <summary>
+    /// A task in order whose first time needs a person. One time waits for it, and another is left out. Beside it, a
+    /// failed run with its own body, and the other options of 0.5.
+    /// </summary>
+    private static async Task FallBehindAsync(DaemonProcess daemon, CallbackReceiver receiver, string set)
+    {
+        var first = DateTimeOffset.UtcNow.ToUnixTimeSeconds() + 3;
+        var fails = $$"""
+            "retry":{"max_attempts":1},"callback":{"url":"{{receiver.Url}}/fails","expect":"OK"}
+            """;
+        await daemon.CallAsync("apply", $$"""
+            {"set":"{{set}}",
+             "tasks":[{"name":"{{set}}/day","format":"* * * * * *","timezone":"UTC","done_within":1,"in_order":true,
+                       "start_at":"{{first - 1}}.500","end_at":"{{first + 2}}.500",{{fails}} },
+                      {"name":"{{set}}/month","format":"0 3 1 * *; 0 3 15 * *","timezone":"UTC","paused":true,
+                       "start_at":"4102444800","done_within":600,"in_order":true,"needs":["{{set}}/day"],
+                       "async":{"timeout":600,"heartbeat":60,"must_report":true},"callback":{"url":"http://a.test"} },
+                      {"name":"{{set}}/redo","format":"@manual",{{fails}} }]}
+            """);
+        await daemon.CallAsync("dismissRun", $$"""
+            {"name":"{{set}}/day","scheduled_time":"{{first + 1}}","skip":true}
+            """);
+        await daemon.CallAsync("runTask", $$"""{"name":"{{set}}/redo","body":{"merchant": 7} }""");
+        await UntilListedAsync(daemon, $"{set}/redo&status=failed", static rows => rows.Length == 1);
+        await UntilListedAsync(daemon, $"{set}/day&status=outstanding", static rows => rows.Length == 2);
     }
 
     /// <summary>
@@ -114,18 +143,23 @@ internal static class RecordCommand
             """);
     }
 
-    private static async Task<JsonElement[]> UntilFailedAsync(DaemonProcess daemon, string set, int attempts)
+    private static Task<JsonElement[]> UntilFailedAsync(DaemonProcess daemon, string set, int attempts) =>
+        UntilListedAsync(daemon, $"{set}/settle&status=outstanding", rows => attempts == rows
+            .Where(static row => $"{row.GetProperty("status")}" == "failed")
+            .Sum(static row => row.GetProperty("attempt").GetInt32()));
+
+    private static async Task<JsonElement[]> UntilListedAsync(
+        DaemonProcess daemon, string query, Func<JsonElement[], bool> isReached)
     {
         JsonElement[] rows = [];
         await Eventually.HoldsAsync(
             async () =>
             {
-                var list = await daemon.GetAsync($"/xcron/listRuns?name={set}/settle&status=outstanding");
+                var list = await daemon.GetAsync($"/xcron/listRuns?name={query}");
                 rows = [.. list.GetProperty("data").GetProperty("runs").EnumerateArray()];
-                return rows.Where(static row => $"{row.GetProperty("status")}" == "failed")
-                    .Sum(static row => row.GetProperty("attempt").GetInt32()) == attempts;
+                return isReached(rows);
             },
-            () => $"{attempts} failed attempts in {string.Join(',', rows)}");
+            () => $"other runs of {query} than {string.Join(',', rows)}");
         return rows;
     }
 
@@ -152,7 +186,7 @@ internal static class RecordCommand
             await daemon.CallAsync("runTask", $$"""{"name":"{{set}}/settle"}""");
             var token = (await receiver.WaitForAsync(count)).Last().Headers["X-Xcron-Report-Token"];
             await daemon.CallAsync("reportRun", $$"""
-                {"token":"{{token}}","status":"{{status}}","progress":0.5,"message":"第 1 批"}
+                {"token":"{{token}}","status":"{{status}}","progress":0.5,"message":"第 1 批","worker":"pay-1","log":"a\nb"}
                 """);
         }
     }

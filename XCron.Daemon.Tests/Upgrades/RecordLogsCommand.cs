@@ -71,7 +71,7 @@ internal static class RecordLogsCommand
     private static List<byte[]> OfCommands(int seed, ClusterVersion newest)
     {
         var (state, log) = (new SchedulerState(version: ClusterVersion.V02), new List<byte[]>());
-        var source = new RichCommands(seed, state);
+        var (source, random) = (new RichCommands(seed, state), new Random(seed));
         for (var step = 0; step < Steps; step++)
         {
             if (VersionAt(step, seed, newest) is var version && version > state.Version)
@@ -79,6 +79,8 @@ internal static class RecordLogsCommand
             var command = step < RichCommands.Beginning.Length
                 ? TaskCommand.Parser.ParseFrom(RichCommands.Beginning[step])
                 : source.Next() ?? new TaskCommand();
+            if (seed > Seeds / 2 && state.Version.Has(Rule.TimesInOrder))
+                command = RandomOrder.Enrich(command, state, random);
             ReleasedFields.Of(state.Version).RemoveUnknown(command);
             if (command.KindCase != TaskCommand.KindOneofCase.None && state.Version.Knows(command.ToByteArray()))
                 Append(command.ToByteArray());

@@ -1,3 +1,4 @@
+using System.Collections;
 using Google.Protobuf;
 using Google.Protobuf.Reflection;
 using XCron.Proto.Cluster;
@@ -47,10 +48,10 @@ internal static class RecordedMessages
             if (choices is not null && choices[choice % choices.Count] != field)
                 continue;
 
-            if (field.IsMap)
-                ((System.Collections.IDictionary)field.Accessor.GetValue(message)).Add("k", 1L);
+            if (field.IsMap && field.MessageType.Fields is var entry)
+                ((IDictionary)field.Accessor.GetValue(message)).Add(ValueOf(entry[1]), ValueOf(entry[2]));
             else if (field.IsRepeated)
-                ((System.Collections.IList)field.Accessor.GetValue(message)).Add(ValueOf(field));
+                ((IList)field.Accessor.GetValue(message)).Add(ValueOf(field));
             else
                 field.Accessor.SetValue(message, ValueOf(field));
         }
