@@ -47,6 +47,28 @@ internal sealed class InOrderCommandTests : CommandFixture
     }
 
     [Test]
+    public async Task A_retry_cuts_the_backoff_short_although_the_task_is_not_failing_and_nothing_waits()
+    {
+        Receiver.Answer = static _ => HttpStatusCode.BadGateway;
+        await PostAsync(
+            "createTask",
+            $$"""
+            {"type": 1, "name": "sole/night", "format": "@every 1s", "max_runs": 1, "done_within": 3600,
+            "in_order": true, "retry": {"min_backoff": 3600, "max_backoff": 3600},
+            "callback": {"url": "{{Receiver.Url}}/sole/night"} }
+            """);
+        using var patience = new CancellationTokenSource(TimeSpan.FromMinutes(1));
+        while (!(await Pipe.RunAsync("runs", "sole/night")).Output.Contains("HTTP 502", StringComparison.Ordinal))
+            await Task.Delay(20, patience.Token);
+        Receiver.Answer = static _ => HttpStatusCode.OK;
+
+        var retried = await Pipe.RunAsync("retry", "sole/night", "--wait");
+
+        Assert.That(retried.Exit, Is.Zero, retried.Errors);
+        Assert.That(retried.Output, Does.Contain("(attempt 2)"));
+    }
+
+    [Test]
     public async Task A_missing_need_is_a_problem_that_no_retry_mends()
     {
         await ImportAsync("lone/month", "0 3 4 1 *", "04T03", """ "needs": ["lone/gone"], """);

@@ -67,7 +67,7 @@ internal static class Words
             run.At);
 
         /// <summary>Where the attempt with the error went.</summary>
-        public string? At => run is { Error: not null, Address: { } address } ? $"at {address}" : null;
+        public string? At => run is { Error: not null, Address: { } address } ? $"(at {address})" : null;
     }
 
     /// <summary>The state of a task or the status of a run, in its colour.</summary>

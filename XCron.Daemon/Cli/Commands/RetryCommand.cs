@@ -49,6 +49,8 @@ internal static class RetryCommand
             return await new BulkRepair(cli, task).RunAsync();
         if ((named?.Data.ScheduledTime ?? at) is { } time)
             return await RepairAsync(cli, task, new(task.TaskId, time) { RunId = named?.Data.RunId });
+        if (task is { NextRepair: null, IsInOrder: true } && await FindRetryingAsync(cli, task) is { } open)
+            return await RepairAsync(cli, task, new(task.TaskId, open.ScheduledTime) { RunId = open.RunId });
 
         var next = task.NextRepair ?? throw new CommandException(
             ExitCode.Failed,
@@ -66,6 +68,11 @@ internal static class RetryCommand
             task = await FindHolderAsync(cli, task, next);
         return await RepairAsync(cli, task, new(task.TaskId, next.ScheduledTime) { UnlessSettled = true });
     }
+
+    /// <summary>Until its max_attempts, a run that holds nothing back is not the next repair of its task.</summary>
+    private static async Task<TaskRunResponse?> FindRetryingAsync(Invocation cli, TaskResponse task) =>
+        await cli.Api.RunsOfAsync(task.TaskId).Select(static run => run.Data).TakeWhile(static run => run.IsOpen)
+            .FirstOrDefaultAsync(static run => run.Error is not null, cli.Interrupt);
 
     private static string DismissAdvice(TaskResponse task) =>
         $"To end its failure without a run: xcron dismiss {task.Label}";

@@ -59,8 +59,11 @@ internal sealed class RunFollower(Invocation cli, TaskResponse task, string runI
 
     private void Show(TaskRunResponse run)
     {
+        // A retry has the error of the attempt before it.
+        var isKnown = task.OpenFailure is { } failure && (failure.RunId, failure.Error) == (runId, run.Error);
+        var heading = isKnown ? "Its error so far:" : "An attempt failed:";
         if (run.Error is not null && _shownError != run.Error)
-            cli.Terminal.Note(Styled.Yellow(Words.Join(" ", "An attempt failed:", run.Error, run.At)));
+            cli.Terminal.Note(Styled.Yellow(Words.Join(" ", heading, run.Error, run.At)));
         _shownError = run.Error;
 
         // A log gets a line for each message and for each tenth of the work.
