@@ -7,7 +7,12 @@ from urllib.request import urlopen
 nodes = os.environ.get("XCRON_NODES", "http://localhost:8000").split()
 tokens, done, locks = set(), set(), {}
 
-def settle(run, batches, state, stop):
+class GiveUp(Exception):
+    """Fails the run for good. Any other exception is retried."""
+
+def settle(run, path, scheduled, state, stop):
+    """Replace this with your work. Take the business date from scheduled, which is in Unix seconds."""
+    batches = int(path.partition("?batches=")[2] or 3)
     for batch in range(1, batches + 1):
         if stop.is_set():
             raise RuntimeError("stopped")
@@ -15,7 +20,7 @@ def settle(run, batches, state, stop):
         time.sleep(1)
         state["progress"] = batch / batches
 
-def work(run, token, batches):
+def work(run, token, path, scheduled):
     state, stop, ended = {"progress": 0}, threading.Event(), threading.Event()
 
     def send_heartbeats():
@@ -28,11 +33,11 @@ def work(run, token, batches):
     try:
         with locks.setdefault(run, threading.Lock()):  # a retry waits for the attempt before it
             if run not in done:
-                settle(run, batches, state, stop)
+                settle(run, path, scheduled, state, stop)
             done.add(run)
         report(token, "ok", message="settled")
     except Exception as error:
-        report(token, "failed", message=repr(error)[:250])
+        report(token, "failed", message=repr(error)[:250], retry=not isinstance(error, GiveUp))
     finally:
         ended.set()
 
@@ -61,10 +66,10 @@ class Worker(BaseHTTPRequestHandler):
     def do_POST(self):
         self.rfile.read(int(self.headers["Content-Length"]))
         run, token = self.headers["X-Xcron-Run-Id"], self.headers["X-Xcron-Report-Token"]
-        batches = int(self.path.split("=")[1])
+        scheduled = float(self.headers.get("X-Xcron-Scheduled-Time", 0))
         if token and token not in tokens:
             tokens.add(token)
-            threading.Thread(target=work, args=(run, token, batches)).start()
+            threading.Thread(target=work, args=(run, token, self.path, scheduled)).start()
         self.send_response(202 if token else 400)
         self.end_headers()
 

@@ -78,7 +78,11 @@ public class GuidesTest extends PageFixture {
 
         assertEquals("ok 2026-05-31: 300000 cents paid, 300000 booked", ended("pay/reconcile", null));
         assertEquals("ok payout for 2026-05-31: 300000 cents", ended("pay/nightly", xcron.repeatRun(runId)));
-        assertEquals("ok fee for 2026-05: -1800 cents", ended("pay/monthly", xcron.run("pay/monthly", night)));
+        Instant month = night.plus(Duration.ofHours(2));
+        for (Instant tooSoon : Arrays.asList(night.minus(Duration.ofDays(3)), month.minusSeconds(1))) {
+            assertEquals("ok fee for 2026-04: 0 cents", ended("pay/monthly", xcron.run("pay/monthly", tooSoon)));
+        }
+        assertEquals("ok fee for 2026-05: -1800 cents", ended("pay/monthly", xcron.run("pay/monthly", month)));
         assertEquals(
             MERCHANTS + " 2000 2000 " + runId,
             query("SELECT COUNT(*) || ' ' || MIN(cents) || ' ' || MAX(cents) || ' ' || GROUP_CONCAT(DISTINCT run_id)"
