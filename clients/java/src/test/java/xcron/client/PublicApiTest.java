@@ -31,9 +31,11 @@ public class PublicApiTest {
 
     @BeforeClass
     public static void read() throws Exception {
-        for (String file : new File("target/classes/xcron/client").list((folder, name) -> name.endsWith(".class"))) {
+        // Each artifact has one package.
+        File classes = new File("target/classes/xcron").listFiles()[0];
+        for (String file : classes.list((folder, name) -> name.endsWith(".class"))) {
             String name = file.replace(".class", "");
-            Class<?> type = Class.forName(PACKAGE + name);
+            Class<?> type = Class.forName("xcron." + classes.getName() + "." + name);
             if (isVisible(type.getModifiers())) {
                 factsOf(type).forEach(fact -> CURRENT.add(name + ": " + shorten(fact)));
             }
@@ -78,7 +80,7 @@ public class PublicApiTest {
         facts.add(type.toGenericString());
         addMembers(type, facts);
         for (Method method : type.getMethods()) {
-            if (Modifier.isAbstract(method.getModifiers())) {
+            if (Modifier.isAbstract(method.getModifiers()) && method.getDefaultValue() == null) {
                 facts.add(MUST_IMPLEMENT + method.toGenericString().replace("public abstract ", ""));
             }
         }
