@@ -136,6 +136,7 @@ internal sealed class MemoryReservationTests
     [TestCase("fan-out", 100_000)]
     [TestCase("chain", 0)]
     [TestCase("queue", 0)]
+    [Category("Slow")]
     public async Task The_backup_of_a_full_node_fits_into_an_equal_one(string shape, int bodyBytes)
     {
         var ((state, host), (restored, other)) = (NewHost(), NewHost());
@@ -161,7 +162,8 @@ internal sealed class MemoryReservationTests
 
     /// <summary>The smallest tasks grow most by a pause. The second node is then above its limit.</summary>
     [TestCase(3_000_000)]
-    [TestCase(Limit, Category = "Slow")]
+    [TestCase(Limit)]
+    [Category("Slow")]
     public async Task A_full_node_can_be_restored_paused_and_so_can_that_copy(long limit)
     {
         const string Small = """{"type": 2, "format": "+1d", "callback": {"url": "http://a.test"}}""";

@@ -115,6 +115,7 @@ internal sealed class ReplacingRestoreTests : IDisposable
 
     /// <summary>A person retries only what is outstanding, and so books nothing twice either.</summary>
     [Test]
+    [Category("Slow")]
     public async Task No_night_is_lost_or_booked_twice([Range(1, 40)] int seed)
     {
         var random = new Random(seed);

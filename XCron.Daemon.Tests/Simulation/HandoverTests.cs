@@ -45,6 +45,7 @@ internal sealed class HandoverTests
     }
 
     [Test]
+    [Category("Slow")]
     public void A_service_that_is_down_or_flaps_for_all_moves_nothing([Values(0, 100, 700, 3000, Always)] long downMs)
     {
         var cluster = SimulatedCluster.Form(2);

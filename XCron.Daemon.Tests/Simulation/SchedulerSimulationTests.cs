@@ -62,6 +62,7 @@ internal sealed class SchedulerSimulationTests
             Is.SupersetOf(["attempts in order", "beyond max_attempts", "starts with needs", "dismissed"]));
 
     [Test]
+    [Category("Slow")]
     public async Task Until_the_version_is_raised_the_nodes_write_only_what_0_2_reads()
     {
         // If a loop proposes something new, the guard ends the simulation.

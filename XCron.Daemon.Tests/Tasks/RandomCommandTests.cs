@@ -13,6 +13,7 @@ internal sealed class RandomCommandTests
     private const int CommandCount = 4000;
 
     [Test]
+    [Category("Slow")]
     public async Task Equal_logs_give_equal_snapshots_also_over_a_restore_and_in_batches([Range(1, 4)] int seed)
     {
         var log = new List<byte[]>();

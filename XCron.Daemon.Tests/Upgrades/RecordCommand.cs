@@ -186,7 +186,8 @@ internal static class RecordCommand
             await daemon.CallAsync("runTask", $$"""{"name":"{{set}}/settle"}""");
             var token = (await receiver.WaitForAsync(count)).Last().Headers["X-Xcron-Report-Token"];
             await daemon.CallAsync("reportRun", $$"""
-                {"token":"{{token}}","status":"{{status}}","progress":0.5,"message":"第 1 批","worker":"pay-1","log":"a\nb"}
+                {"token":"{{token}}","status":"{{status}}","progress":0.5,"message":"第 1 批",
+                 "worker":"pay-1","log":"a\nb"}
                 """);
         }
     }

@@ -62,6 +62,7 @@ internal sealed class OneTimeRulesTests
     }
 
     [Test]
+    [Category("Slow")]
     public void In_random_logs_the_results_are_those_of_the_general_rules() =>
         Assert.That(Enumerable.Range(1, 8).Sum(CompareInRandomLog), Is.GreaterThan(50));
 
