@@ -7,16 +7,21 @@ import java.util.Base64;
 import javax.crypto.Mac;
 import javax.crypto.spec.SecretKeySpec;
 
-class Receiver {
+final class Receiver {
     static final byte[] SECRET =
         Base64.getDecoder().decode(System.getenv("WEBHOOK_SECRET").substring("whsec_".length()));
+
+    private Receiver() {
+    }
 
     public static void main(String[] args) throws Exception {
         var server = HttpServer.create(new InetSocketAddress("127.0.0.1", 9002), 0);
         server.createContext("/settle", exchange -> {
             var body = exchange.getRequestBody().readAllBytes();
             var genuine = isGenuine(exchange.getRequestHeaders(), body);
-            if (genuine) System.out.println("settle " + new String(body));
+            if (genuine) {
+                System.out.println("settle " + new String(body));
+            }
             exchange.sendResponseHeaders(genuine ? 200 : 401, -1);
             exchange.close();
         });
@@ -27,7 +32,9 @@ class Receiver {
         try {
             var id = headers.getFirst("webhook-id");
             var sent = headers.getFirst("webhook-timestamp");
-            if (Math.abs(System.currentTimeMillis() / 1000 - Long.parseLong(sent)) > 300) return false;
+            if (Math.abs(System.currentTimeMillis() / 1000 - Long.parseLong(sent)) > 300) {
+                return false;
+            }
             var mac = Mac.getInstance("HmacSHA256");
             mac.init(new SecretKeySpec(SECRET, "HmacSHA256"));
             mac.update((id + "." + sent + ".").getBytes());

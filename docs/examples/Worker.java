@@ -1,8 +1,16 @@
 import com.sun.net.httpserver.HttpServer;
 import java.net.InetSocketAddress;
-import xcron.client.*;
+import xcron.client.XCronCallbacks;
+import xcron.client.XCronOptions;
+import xcron.client.XCronOutcome;
+import xcron.client.XCronResponse;
+import xcron.client.XCronRun;
 
-public class Worker {
+/** A worker for a long job, without a framework. */
+public final class Worker {
+    private Worker() {
+    }
+
     static XCronOutcome settle(XCronRun run, int batches) throws Exception {
         for (int batch = 1; batch <= batches; batch++) {
             run.throwIfCancelled();
@@ -13,6 +21,7 @@ public class Worker {
         return XCronOutcome.done("settled");
     }
 
+    /** Listens on port 9003. */
     public static void main(String[] args) throws Exception {
         XCronCallbacks xcron = new XCronCallbacks(XCronOptions.servers(System.getenv("XCRON_NODES").split(" "))
             .signingSecrets(System.getenv("WEBHOOK_SECRET")).build());
