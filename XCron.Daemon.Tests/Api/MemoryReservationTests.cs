@@ -96,6 +96,7 @@ internal sealed class MemoryReservationTests
     [TestCase(0.6, false)]
     [TestCase(0.75, false)]
     [TestCase(0.97, false)]
+    [Category("Slow")]
     public async Task The_note_of_a_bulk_pause_takes_no_memory_that_is_short(double share, bool isInAllTasks)
     {
         const string Order = """{"type": 2, "format": "+1h", "callback": {"url": "http://a.test"}}""";

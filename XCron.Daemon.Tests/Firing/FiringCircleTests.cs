@@ -4,6 +4,7 @@ namespace XCron.Daemon.Tests.Firing;
 internal sealed class FiringCircleTests
 {
     [Test]
+    [Category("Slow")]
     public async Task Every_due_time_is_served_once_while_commands_fail_and_shards_move([Range(1, 12)] int seed)
     {
         var circle = new FiringCircle(seed) { HasCuts = false };

@@ -62,6 +62,7 @@ internal sealed class InOrderTests : IDisposable
     }
 
     [Test]
+    [Category("Slow")]
     public async Task More_times_than_a_ledger_lists_are_counted_and_sent()
     {
         _down.Add("job");

@@ -315,6 +315,7 @@ internal sealed class ReplacingRestoreTests : IDisposable
 
     /// <summary>After the backup, tasks are deleted, renamed, linked anew and created again.</summary>
     [Test]
+    [Category("Slow")]
     public async Task A_dry_run_says_what_the_restore_does([Range(1, 60)] int seed)
     {
         var random = new Random(seed);

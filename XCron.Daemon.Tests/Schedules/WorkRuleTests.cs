@@ -53,6 +53,7 @@ internal sealed class WorkRuleTests
     }
 
     [Test]
+    [Category("Slow")]
     public void Random_calendars_agree_with_a_look_at_every_day([Range(1, 4)] int seed)
     {
         const string OtherDays = "0 9 * * sat; 0 8,9 1-9 * *; 0 7 * * sun";

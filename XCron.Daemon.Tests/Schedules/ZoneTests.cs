@@ -35,6 +35,7 @@ internal sealed class ZoneTests
     }
 
     [Test]
+    [NUnit.Framework.Category("Slow")]
     public async Task Clocks_change_when_zdump_says([Values("slim", "fat")] string form)
     {
         var source = Path.Combine(MachineZones, "tzdata.zi");

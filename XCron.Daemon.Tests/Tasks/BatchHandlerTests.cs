@@ -11,6 +11,7 @@ internal sealed class BatchHandlerTests
 {
     /// <summary>The check must know every reason for which a handler refuses a step.</summary>
     [Test]
+    [Category("Slow")]
     public async Task A_random_atomic_batch_is_applied_completely_or_not_at_all([Range(1, 4)] int seed)
     {
         var (fixture, random, applied) = (new StateFixture(), new Random(seed), 0);

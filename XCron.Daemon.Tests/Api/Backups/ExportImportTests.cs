@@ -463,6 +463,7 @@ internal sealed class ExportImportTests
     }
 
     [Test]
+    [Category("Slow")]
     public async Task A_body_beyond_max_request_bytes_streams_through_but_no_single_line()
     {
         var host = new ApiHost(maxRequestBytes: 1024, state: _state);

@@ -68,6 +68,7 @@ internal sealed class TargetPlacesTests
     }
 
     [Test]
+    [Category("Slow")]
     public void Nothing_is_lost_or_kept_under_random_use([Range(1, 5)] int seed)
     {
         var random = new Random(seed);
