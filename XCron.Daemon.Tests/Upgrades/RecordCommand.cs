@@ -100,7 +100,7 @@ internal static class RecordCommand
     /// </summary>
     private static async Task FallBehindAsync(DaemonProcess daemon, CallbackReceiver receiver, string set)
     {
-        var first = DateTimeOffset.UtcNow.ToUnixTimeSeconds() + 3;
+        var first = TimeProvider.System.GetUtcNow().ToUnixTimeSeconds() + 3;
         var fails = $$"""
             "retry":{"max_attempts":1},"callback":{"url":"{{receiver.Url}}/fails","expect":"OK"}
             """;
