@@ -35,7 +35,8 @@ public abstract class PageFixture {
     static final String README = "../README.md";
     static final String DOCS = "../../../docs/";
 
-    private static final Pattern CLASS = Pattern.compile("^public (?:final )?(?:class|interface) (\\w+)", Pattern.MULTILINE);
+    private static final Pattern CLASS =
+        Pattern.compile("^public (?:final )?(?:class|interface) (\\w+)", Pattern.MULTILINE);
 
     /** What an editor adds to the classes of the pages. */
     private static final String IMPORTS = Stream.of(
