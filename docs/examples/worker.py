@@ -11,7 +11,7 @@ class GiveUp(Exception):
     """Fails the run for good. Any other exception is retried."""
 
 def settle(run, path, scheduled, state, stop):
-    """Replace this with your work. Take the business date from scheduled, which is in Unix seconds."""
+    """Replace this with your work. Compute the business date from the scheduled time (Unix seconds)."""
     batches = int(path.partition("?batches=")[2] or 3)
     for batch in range(1, batches + 1):
         if stop.is_set():

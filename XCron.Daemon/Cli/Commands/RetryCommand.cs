@@ -69,7 +69,7 @@ internal static class RetryCommand
         return await RepairAsync(cli, task, new(task.TaskId, next.ScheduledTime) { UnlessSettled = true });
     }
 
-    /// <summary>Until its max_attempts, a run that holds nothing back is not the next repair of its task.</summary>
+    /// <summary>Finds a run between two attempts. Before max_attempts, next_repair may not name it.</summary>
     private static async Task<TaskRunResponse?> FindRetryingAsync(Invocation cli, TaskResponse task) =>
         await cli.Api.RunsOfAsync(task.TaskId).Select(static run => run.Data).TakeWhile(static run => run.IsOpen)
             .FirstOrDefaultAsync(static run => run.Error is not null, cli.Interrupt);

@@ -59,7 +59,7 @@ internal sealed class RunFollower(Invocation cli, TaskResponse task, string runI
 
     private void Show(TaskRunResponse run)
     {
-        // A retry has the error of the attempt before it.
+        // A run that is being retried still shows its old error.
         var isKnown = task.OpenFailure is { } failure && (failure.RunId, failure.Error) == (runId, run.Error);
         var heading = isKnown ? "Its error so far:" : "An attempt failed:";
         if (run.Error is not null && _shownError != run.Error)
