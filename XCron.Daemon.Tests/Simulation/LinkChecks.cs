@@ -110,6 +110,14 @@ internal sealed class LinkChecks(History history, Action<string> wrong)
         Count(import.IsAcknowledged ? "imported" : import.IsInDoubt ? "imports in doubt" : "imports refused");
         if (isWhole && import.Code is > ApiCode.Ok and < ApiCode.NoLeader)
             wrong($"a file without a mistake was refused: {import}");
+        if (import is { IsAcknowledged: true, Body: "" })
+        {
+            // A backup that is cut off before its first line is also the export of a cluster without tasks.
+            if (!import.Data.TryGetProperty("warnings", out var warnings) || !$"{warnings}".Contains("is empty"))
+                wrong($"an empty file was acknowledged without a warning: {import}");
+            return;
+        }
+
         var there = history.CensusesDuring(import).SelectMany(static census => census.Tasks)
             .Select(static task => task.Id);
         if (import.IsAcknowledged && tasks.ExceptBy(there, static task => task.Id).FirstOrDefault() is { } lost)

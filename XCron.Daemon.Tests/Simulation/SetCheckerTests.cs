@@ -14,6 +14,8 @@ namespace XCron.Daemon.Tests.Simulation;
 [FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
 internal sealed class SetCheckerTests
 {
+    private const string WholeFile = "{\"task_id\":\"1\"}\n{\"task_id\":\"2\"}\n";
+
     private static readonly SetFile Chain =
         new("a/", [new("a/first", "@daily", 0), new("a/next", "@after a/first", 0)]);
     private static readonly SeenTask First = Seen(1, Chain.Tasks[0]) with { Followers = [new TaskId(2)] };
@@ -171,6 +173,16 @@ internal sealed class SetCheckerTests
         Assert.That(Judge(), Has.Exactly(1).Contains("is not there"));
     }
 
+    [TestCase("", """{"warnings":["The file is empty, so nothing was imported."]}""", null)]
+    [TestCase("", "{}", "without a warning")]
+    [TestCase("{", """{"warnings":["The file is empty, so nothing was imported."]}""", "is not there")]
+    public void A_file_that_is_cut_off_may_be_acknowledged_only_as_an_empty_one(string file, string data, string? wrong)
+    {
+        Import(ApiCode.Ok, file).Data = JsonElement.Parse(data);
+
+        Assert.That(Judge(), wrong is null ? Is.Empty : Has.Count.EqualTo(1).And.All.Contains(wrong));
+    }
+
     [TestCase(ApiCode.Conflict, 1)]
     [TestCase(ApiCode.NoLeader, 0)]
     public void A_whole_file_may_be_refused_only_for_a_fault_of_the_cluster(int code, int wrongs)
@@ -212,8 +224,13 @@ internal sealed class SetCheckerTests
             Queues = new Dictionary<string, int> { [Chain.Queue] = Chain.MaxConcurrent },
         });
 
-    private void Import(int? code) => _history.Imports.Add(
-        (Asked("import", code), [new(First.Id, First.Name, null), new(Next.Id, Next.Name, First.Name)], true));
+    private ClientOperation Import(int? code, string file = WholeFile)
+    {
+        var import = Asked("import", code, file);
+        ImportedTask[] tasks = [new(First.Id, First.Name, null), new(Next.Id, Next.Name, First.Name)];
+        _history.Imports.Add((import, tasks, IsWhole: file == WholeFile));
+        return import;
+    }
 
     private ClientOperation Asked(string call, int? code, string body = "")
     {
