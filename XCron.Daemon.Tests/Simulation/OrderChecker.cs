@@ -119,6 +119,7 @@ internal sealed class OrderChecker(History history, SimulationPlan plan, Simulat
 
         foreach (var run in task.Open)
         {
+            model.WithRun.Add(run.ScheduledMs);
             var isNew = !Array.Exists(before.Open, other => other.Sequence == run.Sequence);
             if ((isNew && run.IsByHand) || command.Retry?.RunSequence == run.Sequence)
                 model.Asked.Add(run.ScheduledMs);

@@ -35,6 +35,9 @@ internal sealed class OrderModel(DebtView created, OrderModel? predecessor)
     /// <summary>The times for which the schedule has opened a run.</summary>
     public HashSet<long> Begun { get; } = [];
 
+    /// <summary>The times that have had a run of any kind, also one by hand.</summary>
+    public HashSet<long> WithRun { get; } = [];
+
     /// <summary>The times whose latest attempt began in order.</summary>
     public HashSet<long> Insisted { get; } = [];
 
@@ -91,9 +94,8 @@ internal sealed class OrderModel(DebtView created, OrderModel? predecessor)
 
     public void Dismiss(DismissRun dismissal, long count)
     {
-        // A later until takes back only what has not come yet.
         if (dismissal.UntilMs != 0)
-            _until = (Math.Max(dismissal.UntilMs, Math.Min(_until.Ms, dismissal.NowMs)), IsInOrder);
+            ReplaceUntil(dismissal.UntilMs, dismissal.NowMs);
         else if (count > 0)
             _dismissed[dismissal.ScheduledMs] = IsInOrder;
         if (IsInOrder && count > 0)
@@ -114,6 +116,18 @@ internal sealed class OrderModel(DebtView created, OrderModel? predecessor)
                     next.Owed.Add(timeMs);
             }
         }
+    }
+
+    /// <summary>
+    /// A later until takes back only what has not come yet. A time with a run has come, if only by a clock that was
+    /// ahead.
+    /// </summary>
+    private void ReplaceUntil(long untilMs, long nowMs)
+    {
+        var former = _until;
+        _until = (Math.Max(untilMs, Math.Min(former.Ms, nowMs)), IsInOrder);
+        foreach (var timeMs in WithRun.Where(timeMs => timeMs > _until.Ms && timeMs <= former.Ms))
+            _dismissed.TryAdd(timeMs, former.WasInOrder);
     }
 
     private bool Takes(long timeMs) => Definition.EndAtMs == 0 || timeMs <= Definition.EndAtMs;
