@@ -39,6 +39,7 @@ public static class ClusterHosting
     {
         ArgumentNullException.ThrowIfNull(services);
         ArgumentNullException.ThrowIfNull(options);
+        options = options.WithOwnLists();
         options.ThrowIfInvalid();
         if (services.Any(static service => service.ServiceType == typeof(HostedCluster)))
             throw new InvalidOperationException("AddRaft was already called. An application has one Raft node.");

@@ -45,6 +45,7 @@ public sealed class ClusterNode : IAsyncDisposable
     /// <summary>Reads nothing, so that a container can create it even if the directory is damaged.</summary>
     internal ClusterNode(ClusterOptions options, ILoggerFactory? loggers)
     {
+        options = options.WithOwnLists();
         options.ThrowIfInvalid(needsAddress: options.Peers.Count + options.Join.Count > 0);
         (_options, _memberOptions, _logger) = (options, MemberOptions.Of(options), LoggerOf(loggers));
         _trace = new ClusterTrace(_logger);
@@ -129,7 +130,7 @@ public sealed class ClusterNode : IAsyncDisposable
     /// <inheritdoc cref="RaftNode.ProposeAsync(ReadOnlyMemory{byte}, ProposalUrgency)" path="/param"/>
     public ValueTask<ProposeOutcome> ProposeAsync(
         ReadOnlyMemory<byte> command, ProposalUrgency urgency = ProposalUrgency.Ordinary) =>
-        _node is { } node ? node.ProposeAsync(command, urgency) : ProposeLaterAsync(command, urgency);
+        _node is { } node ? node.ProposeAsync(command, urgency) : ProposeLaterAsync(command.ToArray(), urgency);
 
     /// <summary>Like <see cref="RaftNode.ReadBarrierAsync"/>, and waits for the start like a proposal.</summary>
     /// <param name="cancellationToken">Cancels the wait.</param>

@@ -84,6 +84,9 @@ public sealed record ClusterOptions
         static bool IsWildcard(string address) => new Uri($"http://{address}").Host is "0.0.0.0" or "[::]";
     }
 
+    /// <summary>A node reads the lists for as long as it runs, and the caller may change its own.</summary>
+    internal ClusterOptions WithOwnLists() => this with { Peers = [.. Peers], Join = [.. Join] };
+
     internal GrpcTransportOptions ToTransport(Func<Member, string> locate) =>
         new() { SharedSecret = SharedSecret, PeerTls = PeerTls, Locate = locate, TimeProvider = Raft.TimeProvider };
 }

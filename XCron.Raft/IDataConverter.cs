@@ -23,7 +23,7 @@ public interface IDataConverter
 
     /// <summary>
     /// Applies an old command that is not known to be committed, and returns a new command with the same effect, of at
-    /// most 8 MiB. The cluster decides later whether it counts.
+    /// most 8 MiB. The cluster decides later whether it counts. The result is copied, so you can reuse its memory.
     /// </summary>
     ReadOnlyMemory<byte> Convert(ReadOnlySpan<byte> command);
 }

@@ -50,5 +50,6 @@ public interface ISnapshotView : IDisposable
 
 /// <summary>The result of one command.</summary>
 /// <param name="Code">A number whose meaning the application defines. 0 usually means success.</param>
-/// <param name="Data">Further data, or empty. Must not be changed after it is returned.</param>
+/// <param name="Data">Further data, or empty. The proposer gets this very memory, and reads it while later commands
+/// are applied. So it must never change: do not return a buffer that you reuse, or a part of a mutable state.</param>
 public readonly record struct ApplyResult(long Code, ReadOnlyMemory<byte> Data = default);

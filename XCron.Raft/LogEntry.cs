@@ -15,10 +15,10 @@ public enum EntryKind : byte
     Configuration = 2,
 }
 
-/// <summary>A command in the replicated log. Immutable: the payload must not be changed after it is proposed.</summary>
+/// <summary>A command in the replicated log. Immutable.</summary>
 /// <param name="Index">Its index in the log.</param>
 /// <param name="Term">The term of the leader that appended it.</param>
-/// <param name="Payload">The bytes of the command, which the log owns since the proposal.</param>
+/// <param name="Payload">The bytes of the command. The node never changes or reuses this memory.</param>
 public sealed record LogEntry(LogIndex Index, Term Term, ReadOnlyMemory<byte> Payload)
 {
     /// <summary>An entry of any kind.</summary>

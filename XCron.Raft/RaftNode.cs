@@ -87,8 +87,8 @@ public sealed class RaftNode : IAsyncDisposable
     /// leader changes. Completes within <see cref="RaftOptions.RequestTimeout"/>, and does not throw because of the
     /// state of the cluster. Await the ValueTask exactly once.
     /// </summary>
-    /// <param name="command">The command, with at most <see cref="RaftOptions.MaxEntryBytes"/>. The log takes
-    /// ownership, so the bytes must not be changed.</param>
+    /// <param name="command">The command, with at most <see cref="RaftOptions.MaxEntryBytes"/>. It is copied, so
+    /// you can reuse the memory as soon as this method returns, without waiting for the outcome.</param>
     /// <param name="urgency">Whether to accept the command even if disk space is low or the node is overloaded.</param>
     public ValueTask<ProposeOutcome> ProposeAsync(
         ReadOnlyMemory<byte> command, ProposalUrgency urgency = ProposalUrgency.Ordinary) =>
@@ -100,8 +100,8 @@ public sealed class RaftNode : IAsyncDisposable
     /// when the term ends, the next leader can still commit it, before any command of its own term. Otherwise it is
     /// rejected with <see cref="RejectReason.TermEnded"/>. In all other respects, this is an ordinary proposal.
     /// </summary>
-    /// <param name="command">The command, with at most <see cref="RaftOptions.MaxEntryBytes"/>. The log takes
-    /// ownership, so the bytes must not be changed.</param>
+    /// <param name="command">The command, with at most <see cref="RaftOptions.MaxEntryBytes"/>. It is copied, so
+    /// you can reuse the memory as soon as this method returns, without waiting for the outcome.</param>
     /// <param name="term">The term in which this node became the leader (<see cref="Leadership"/>).</param>
     /// <param name="urgency">Whether to accept the command even if disk space is low or the node is overloaded.</param>
     public ValueTask<ProposeOutcome> ProposeAsync(
@@ -365,6 +365,9 @@ public sealed class RaftNode : IAsyncDisposable
 
     private ValueTask<ProposeOutcome> Propose(ReadOnlyMemory<byte> command, ProposalUrgency urgency, Term? term)
     {
+        // The core checks this too, but only after the command was copied.
+        if (command.Length > _options.MaxEntryBytes)
+            return Rejected(RejectReason.TooLarge);
         if (_node.Loop.Waiting >= _options.MaxWaitingProposals && urgency < ProposalUrgency.Vital)
             return Rejected(RejectReason.Overloaded);
 

@@ -6,9 +6,8 @@ using XCron.Proto.Tasks;
 namespace XCron.Daemon.Definitions;
 
 /// <summary>
-/// Encodes the command of a create directly from the bytes of the request into one array of the right size. This is the
-/// only copy of a payload between the socket and the log. The result equals that of the generated types, which a test
-/// checks.
+/// Encodes the command of a create directly from the bytes of the request. The result equals that of the generated
+/// types, which a test checks.
 /// </summary>
 internal static class CreateCommandEncoder
 {
@@ -39,10 +38,11 @@ internal static class CreateCommandEncoder
         return room.Slice(definitionStart, definitionBytes);
     }
 
-    /// <summary>A whole command that creates the tasks appended.</summary>
-    public static byte[] EncodeBatch(ReadOnlySpan<byte> tasks)
+    /// <summary>A whole command that creates the tasks appended, in an array from this pool.</summary>
+    public static ArraySegment<byte> EncodeBatch(ReadOnlySpan<byte> tasks, ArrayPool<byte> pool)
     {
-        var command = new byte[WireWriter.SizeOfBytes(tasks.Length)];
+        var commandBytes = WireWriter.SizeOfBytes(tasks.Length);
+        var command = new ArraySegment<byte>(pool.Rent(commandBytes), 0, commandBytes);
         new WireWriter(command).WriteBytes(TaskCommand.CreateFieldNumber, tasks);
         return command;
     }

@@ -6,8 +6,8 @@ namespace XCron.Daemon.Tasks;
 internal interface IReplica
 {
     /// <summary>
-    /// Proposes an encoded TaskCommand. Its bytes must not be changed any more. Completes with the result when this
-    /// node has applied the command, or after the request timeout. Does not throw because of the state of the cluster.
+    /// Proposes an encoded TaskCommand. Completes with the result when this node has applied the command, or after the
+    /// request timeout. The caller can then reuse the memory. Does not throw because of the state of the cluster.
     /// </summary>
     ValueTask<ProposeOutcome> ProposeAsync(ReadOnlyMemory<byte> command);
 

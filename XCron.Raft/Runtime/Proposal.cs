@@ -34,10 +34,13 @@ internal sealed class Proposal : NodeInput, IValueTaskSource<ProposeOutcome>
 
     public ValueTask<ProposeOutcome> Outcome => new(this, _completion.Version);
 
+    /// <summary>Copies the payload, because the log sends it to slow followers long after the outcome.</summary>
     public void Begin(ReadOnlyMemory<byte> payload, long nowMs, ProposalUrgency urgency = default, Term? term = null)
     {
+        var copy = GC.AllocateUninitializedArray<byte>(payload.Length);
+        payload.Span.CopyTo(copy);
         Term = term;
-        Payload = payload;
+        Payload = copy;
         Urgency = urgency;
         StartMs = nowMs;
     }

@@ -48,6 +48,18 @@ internal static class DirectoryUpgrade
         return DirectoryReplacement.CarryOut(disk, keep, DirectoryReplacement.UpgradePrefix);
     }
 
+    /// <summary>Converts an entry that is not known to be committed.</summary>
+    public static LogEntry Convert(LogEntry entry, IDataConverter? converter)
+    {
+        if (converter is null || entry.Kind != EntryKind.Command)
+            return entry;
+
+        var command = converter.Convert(entry.Payload.Span);
+        return command.Length <= RaftOptions.LargestEntryBytes
+            ? entry with { Payload = command.ToArray() }
+            : throw new InvalidDataException($"entry {entry.Index} would have {command.Length} bytes.");
+    }
+
     private static NodeIdentity? OldIdentityOf(IDisk disk)
     {
         try
@@ -102,17 +114,6 @@ internal static class DirectoryUpgrade
         return Array.FindLast(entries, static entry => entry.Kind == EntryKind.Configuration) is { } members
             ? new(last.Index, last.Term, Membership.Decode(members.Payload.Span), members.Index)
             : snapshot! with { Index = last.Index, Term = last.Term };
-    }
-
-    private static LogEntry Convert(LogEntry entry, IDataConverter? converter)
-    {
-        if (converter is null || entry.Kind != EntryKind.Command)
-            return entry;
-
-        var command = converter.Convert(entry.Payload.Span);
-        return command.Length <= RaftOptions.LargestEntryBytes
-            ? entry with { Payload = command }
-            : throw new InvalidDataException($"entry {entry.Index} would have {command.Length} bytes.");
     }
 
     private static bool IsOfRaft(string name) =>

@@ -30,7 +30,7 @@ internal sealed class CreateCommandEncoderTests
             Assert.That(one, Is.EqualTo(single.ToByteArray()), $"seed {seed}, task {task}");
         }
 
-        var many = CreateCommandEncoder.EncodeBatch(batch.WrittenSpan);
+        var many = CreateCommandEncoder.EncodeBatch(batch.WrittenSpan, ArrayPool<byte>.Shared).ToArray();
         Assert.That(many, Is.EqualTo(expected.ToByteArray()), $"seed {seed}");
     }
 

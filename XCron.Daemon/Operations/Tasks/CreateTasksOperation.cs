@@ -95,15 +95,15 @@ internal sealed class CreateTasksOperation(
     /// <param name="body">The request.</param>
     /// <param name="batch">Receives what else is known about the tasks.</param>
     /// <param name="error">The error of the whole request, or null.</param>
-    private byte[]? Encode(ReadOnlyMemory<byte> body, Batch batch, out ApiError? error)
+    private ArraySegment<byte>? Encode(ReadOnlyMemory<byte> body, Batch batch, out ApiError? error)
     {
         var tasks = _buffers.Get();
         try
         {
             error = Reader.ReadDocument(body, new BatchTarget(this, tasks, batch));
-            return error is null && tasks.WrittenCount > 0
-                ? CreateCommandEncoder.EncodeBatch(tasks.WrittenSpan)
-                : null;
+            if (error is not null || tasks.WrittenCount == 0)
+                return null;
+            return CreateCommandEncoder.EncodeBatch(tasks.WrittenSpan, ArrayPool<byte>.Shared);
         }
         finally
         {
@@ -198,8 +198,8 @@ internal sealed class CreateTasksOperation(
     /// <summary>The tasks of one request, each by its place in it.</summary>
     internal sealed class Batch(MemoryBudget budget) : IDisposable
     {
-        /// <summary>Creates the valid tasks. Null if there are none.</summary>
-        public byte[]? Command { get; set; }
+        /// <summary>Creates the valid tasks. Null if there are none. Its array is rented until the dispose.</summary>
+        public ArraySegment<byte>? Command { get; set; }
 
         /// <summary>The request, if its tasks take a large part of the memory.</summary>
         public byte[]? LargeBody { get; set; }
@@ -230,6 +230,12 @@ internal sealed class CreateTasksOperation(
             return outcomes;
         }
 
-        public void Dispose() => Memory.Dispose();
+        public void Dispose()
+        {
+            Memory.Dispose();
+            if (Command?.Array is { } rented)
+                ArrayPool<byte>.Shared.Return(rented);
+            Command = null;
+        }
     }
 }
