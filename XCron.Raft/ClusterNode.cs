@@ -88,6 +88,9 @@ public sealed class ClusterNode : IAsyncDisposable
     /// <summary>Null while this node answers no other node.</summary>
     internal MemberStation? Answering => _stopping.IsCancellationRequested ? null : _station;
 
+    /// <summary>Null unless the node was started with an <see cref="IVersionedStateMachine"/>.</summary>
+    internal VersionRules? Versions => _station?.Identity.Rules as VersionRules;
+
     internal ServerServiceDefinition[] Services =>
         [_transport.Service, ClusterPeer.BindService(new MemberService(_options.SharedSecret, () => Answering))];
 
@@ -220,7 +223,9 @@ public sealed class ClusterNode : IAsyncDisposable
                 InitialMembership = directory.HasJoined ? null : directory.InitialMembership,
                 Told = directory.HasJoined ? directory.InitialMembership : null,
                 Incarnation = RaftDirectory.Draw(),
-                Rules = start.Rules,
+                Rules = start.StateMachine is IVersionedStateMachine versioned
+                    ? new VersionRules(versioned, start.Rules, this, _options.Raft, _trace)
+                    : start.Rules,
             };
             _station = new MemberStation(
                 identity, _memberOptions, start.Dialer, _addresses, new AdmissionMark(directory.Disk, _trace), Time,
@@ -243,7 +248,8 @@ public sealed class ClusterNode : IAsyncDisposable
             var access = new NodeAccess(node, start.Transport, directory.InitialMembership!.Epoch);
             _gauges = NodeGauges.Observe(() => node.Status);
             Task[] loops = [.. Station.Start(access, _stopping.Token), .. access.Watch(_stopping.Token)];
-            _loops = SuperviseAsync(node, [.. loops, ConfirmAsync(access, mark)]);
+            var raising = Versions?.RunAsync(node, access, _stopping.Token) ?? Task.CompletedTask;
+            _loops = SuperviseAsync(node, [.. loops, raising, ConfirmAsync(access, mark)]);
             if (formed is not null)
                 Station.WarnOfNewPeers(formed, access.Membership);
             _node = node;

@@ -8,10 +8,13 @@ namespace XCron.Raft;
 /// </summary>
 public class ClusterRules
 {
-    /// <summary>The newest version of your commands that this process understands. Others can ask for it.</summary>
+    /// <summary>
+    /// The newest version of your commands that this process understands. Others can ask for it. Not used with an <see
+    /// cref="IVersionedStateMachine"/>, which has its own.
+    /// </summary>
     public virtual uint Version => 0;
 
-    /// <summary>A few bytes with whatever else other nodes must know to admit this one.</summary>
+    /// <summary>A few bytes with whatever else other nodes must know to admit this one. They are copied.</summary>
     public virtual ReadOnlyMemory<byte> Details => default;
 
     /// <summary>

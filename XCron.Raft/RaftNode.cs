@@ -69,6 +69,7 @@ public sealed class RaftNode : IAsyncDisposable
     /// <exception cref="UnsupportedFormatException">A newer version wrote a file.</exception>
     /// <exception cref="DiskFullException">There is no disk space for the first segment of the log.</exception>
     /// <exception cref="StateMismatchException">The state machine has applied another log.</exception>
+    /// <exception cref="NotSupportedException">The data has a version that the state machine does not know.</exception>
     public static Task<RaftNode> StartAsync(
         RaftDirectory directory,
         RaftOptions options,
@@ -303,6 +304,11 @@ public sealed class RaftNode : IAsyncDisposable
 
     /// <summary>Starts an election now, so that a test need not wait for its first leader.</summary>
     internal void Campaign() => _node.Loop.TryPost(new NodeInput.Campaign());
+
+    /// <summary>Proposes a <see cref="VersionMark"/> that is bound to a term.</summary>
+    internal ValueTask<ProposeOutcome> ProposeVersionAsync(uint version, Term term) =>
+        Post(VersionMark.Encode(version), ProposalUrgency.Vital, term);
+
     /// <summary>Like <see cref="StartAsync"/>. For <c>ensuresEmptyState</c>, see <see cref="EmptyState"/>.</summary>
     internal static async Task<RaftNode> StartNodeAsync(
         RaftDirectory directory,
@@ -338,7 +344,7 @@ public sealed class RaftNode : IAsyncDisposable
                 initial,
                 directory.NodeId,
                 options,
-                stateMachine,
+                VersionFilter.Around(stateMachine),
                 transport,
                 background.Run,
                 logger,
@@ -363,7 +369,12 @@ public sealed class RaftNode : IAsyncDisposable
             throw new ArgumentException($"{member.Id} is leaving, which only the change itself says.", nameof(member));
     }
 
-    private ValueTask<ProposeOutcome> Propose(ReadOnlyMemory<byte> command, ProposalUrgency urgency, Term? term)
+    private ValueTask<ProposeOutcome> Propose(ReadOnlyMemory<byte> command, ProposalUrgency urgency, Term? term) =>
+        VersionMark.Decode(command.Span) is not null
+            ? throw new ArgumentException("These bytes are reserved for raising the version.", nameof(command))
+            : Post(command, urgency, term);
+
+    private ValueTask<ProposeOutcome> Post(ReadOnlyMemory<byte> command, ProposalUrgency urgency, Term? term)
     {
         // The core checks this too, but only after the command was copied.
         if (command.Length > _options.MaxEntryBytes)

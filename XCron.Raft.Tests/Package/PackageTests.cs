@@ -33,16 +33,13 @@ internal sealed partial class PackageTests
         _directory.Delete(recursive: true);
     }
 
-    /// <summary>The code of the guide is compiled with it.</summary>
     [Test]
     [CancelAfter(600_000)]
     public async Task The_service_of_the_readme_survives_the_death_of_its_leader_and_the_loss_of_a_disk(
         CancellationToken cancellation)
     {
         var project = _directory.CreateSubdirectory("stranger").FullName;
-        var guide = CSharpBlock().Matches(_package.Guide).Select(static block => block.Groups[1].Value);
         await WriteAsync("Program.cs", CSharpBlock().Match(_package.Readme).Groups[1].Value);
-        await WriteAsync("Guide.cs", $"using XCron.Raft;\nusing XCron.Raft.Testing;\n{string.Concat(guide)}");
         await WriteAsync("kv.csproj", Project(Feed));
         await RunAsync(project, "build", "-o", "out", "-warnaserror");
         using var nodes = new ServiceProcesses(project, cancellation);
@@ -70,6 +67,34 @@ internal sealed partial class PackageTests
 
         Task WriteAsync(string name, string text) =>
             File.WriteAllTextAsync(Path.Combine(project, name), text, cancellation);
+    }
+
+    /// <summary>All code of the guide is compiled, with the types of the README.</summary>
+    [Test]
+    [CancelAfter(600_000)]
+    public async Task The_tests_of_the_guide_pass(CancellationToken cancellation)
+    {
+        var project = _directory.CreateSubdirectory("reader").FullName;
+        var readme = CSharpBlock().Match(_package.Readme).Groups[1].Value;
+        var program = $"""
+            using System.Collections.Immutable;
+            using System.Text.Json;
+            using XCron.Raft;
+            using XCron.Raft.Testing;
+
+            var put = JsonSerializer.SerializeToUtf8Bytes(new Put("colour", "blue"));
+            Console.Write(await StoreTests.A_write_survives_its_leader(put));
+            Console.Write(await CounterTests.Limits_work_after_the_last_upgrade());
+
+            {readme[readme.IndexOf("record Put", StringComparison.Ordinal)..]}
+            {string.Concat(CSharpBlock().Matches(_package.Guide).Select(static block => block.Groups[1].Value))}
+            """;
+        await File.WriteAllTextAsync(Path.Combine(project, "Program.cs"), program, cancellation);
+        await File.WriteAllTextAsync(Path.Combine(project, "guide.csproj"), Project(Feed), cancellation);
+
+        await RunAsync(project, "build", "-o", "out", "-warnaserror");
+
+        Assert.That(await RunAsync(project, "out/guide.dll"), Does.Contain("TrueTrue"));
     }
 
     [Test]

@@ -67,6 +67,12 @@ internal sealed partial class ClusterTrace(ILogger logger)
     [LoggerMessage(4040, LogLevel.Information, "Node {Id} at {Address} has caught up and is now a voting member.")]
     public partial void LearnerPromoted(NodeId id, string address);
 
+    [LoggerMessage(4080, LogLevel.Information, "The cluster now uses version {Version}.")]
+    public partial void VersionRaised(uint version);
+
+    [LoggerMessage(4081, LogLevel.Information, "The cluster stays at version {Version}: {Why}.")]
+    public partial void VersionStays(uint version, string why);
+
     [LoggerMessage(4041, LogLevel.Warning, "In quarantine. {Address} says: {Why}. Trying again.")]
     public partial void NotVouchedFor(string address, string why);
 

@@ -65,7 +65,10 @@ public sealed class TestCluster<TState> : IAsyncDisposable
 
     internal ConcurrentDictionary<NodeId, DirectTransport> Transports { get; } = new();
 
-    /// <summary>Waits until a majority confirms a leader, and returns it.</summary>
+    /// <summary>
+    /// Waits until a majority confirms a leader, and returns it. If all members know a newer version (<see
+    /// cref="IVersionedStateMachine"/>), the leader has raised the version by then.
+    /// </summary>
     /// <exception cref="TimeoutException">There was none within 30 s.</exception>
     /// <exception cref="Exception">A node has failed with this exception, for example in its state machine.</exception>
     public async Task<TestNode<TState>> LeaderAsync()
@@ -76,7 +79,12 @@ public sealed class TestCluster<TState> : IAsyncDisposable
             foreach (var node in Nodes)
             {
                 await node.ThrowIfFailedAsync().ConfigureAwait(false);
-                if (Leads(node) && await node.Node.ReadBarrierAsync().ConfigureAwait(false) && Leads(node))
+                if (!Leads(node) || !await node.Node.ReadBarrierAsync().ConfigureAwait(false))
+                    continue;
+
+                if (node.Node.Versions is { } versions)
+                    await versions.RaiseAsync(node.Node.Node!, CancellationToken.None).ConfigureAwait(false);
+                if (Leads(node))
                     return node;
             }
 
