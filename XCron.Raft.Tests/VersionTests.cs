@@ -1,6 +1,9 @@
 using System.Text.Json;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
 using XCron.Raft.Runtime;
 using XCron.Raft.Testing;
+using XCron.Raft.Tests.EndToEnd;
 using XCron.Raft.Tests.Runtime;
 using XCron.Raft.Tests.Storage;
 
@@ -47,6 +50,37 @@ internal sealed class VersionTests
     }
 
     [Test]
+    [Category("EndToEnd")]
+    public async Task Applications_with_AddRaft_raise_the_version(CancellationToken cancellation)
+    {
+        using var folder = new TemporaryDirectory();
+        string[] peers = [FreePorts.NextAddress(), FreePorts.NextAddress()];
+        NewProgram[] states = [new(1), new(2)];
+        using var first = await StartHostAsync(0);
+        using var second = await StartHostAsync(1);
+
+        await states[0].Newest.Task.WaitAsync(cancellation);
+
+        Assert.That(states[0].Version, Is.EqualTo(1));
+        await Task.WhenAll(first.StopAsync(cancellation), second.StopAsync(cancellation));
+
+        async Task<IHost> StartHostAsync(int index)
+        {
+            var builder = Host.CreateEmptyApplicationBuilder(new());
+            builder.Services.AddSingleton(states[index]).AddRaft<NewProgram>(new ClusterOptions
+            {
+                Directory = Path.Combine(folder.Path, $"{index}"),
+                Address = peers[index],
+                Peers = peers,
+                Raft = new() { SegmentBytes = 64 << 10 },
+            });
+            var host = builder.Build();
+            await host.StartAsync(cancellation);
+            return host;
+        }
+    }
+
+    [Test]
     public async Task The_version_is_the_newest_that_all_members_know()
     {
         await using var cluster = await StartAsync(7, 3, 5);
@@ -85,6 +119,33 @@ internal sealed class VersionTests
 
         Assert.That(admitted, Is.TypeOf<MemberOutcome.Done>());
         Assert.That((why, leader.State.Version), Is.EqualTo(("new:1 knows only version 1 (upgrade it)", 1u)));
+    }
+
+    [Test]
+    public async Task A_raise_that_is_proposed_and_not_applied_keeps_older_nodes_out(CancellationToken cancellation)
+    {
+        await using var cluster = await StartAsync(2, 2, 2);
+        var leader = await cluster.LeaderAsync();
+
+        leader.State.Version = 0; // as it was a moment ago
+        var outcome = await leader.Node.Versions!.AdmitAsync(Joining(1), cancellation);
+        leader.State.Version = 2;
+
+        Assert.That(outcome, Is.TypeOf<MemberOutcome.Refused>());
+    }
+
+    [Test]
+    public async Task A_test_cluster_finds_a_new_command_that_did_not_wait_for_the_version(
+        CancellationToken cancellation)
+    {
+        var cluster = await StartAsync(2, 2, 1);
+
+        await cluster.Nodes[0].Node.ProposeAsync(new byte[] { 2 });
+        await SumAsync(cluster.Nodes[2], cancellation);
+
+        Assert.That(
+            async () => await cluster.DisposeAsync(),
+            Throws.InvalidOperationException.With.Message.StartsWith("The replicas differ: node2.invalid:1"));
     }
 
     [Test]
@@ -147,7 +208,8 @@ internal sealed class VersionTests
     public async Task The_rules_of_the_application_still_decide(CancellationToken cancellation)
     {
         using var folder = new TemporaryDirectory();
-        await using var node = ClusterNode.Open(new() { Directory = folder.Path, Address = "127.0.0.1:1" });
+        await using var node = ClusterNode.Open(
+            new() { Directory = folder.Path, Address = "127.0.0.1:1", Raft = new() { SegmentBytes = 64 << 10 } });
 
         await node.StartAsync(new NewProgram(2), new ClosedRules(), cancellation);
 
@@ -195,7 +257,7 @@ internal sealed class VersionTests
     {
         public long Sum { get; private set; }
 
-        public uint Version { get; protected set; }
+        public uint Version { get; set; }
 
         public TaskCompletionSource Newest { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
 

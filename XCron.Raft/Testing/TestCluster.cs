@@ -11,7 +11,8 @@ public static class TestCluster
     /// <summary>Returns when the cluster has a leader, which takes some milliseconds.</summary>
     /// <typeparam name="TState">The state machine.</typeparam>
     /// <param name="nodes">How many nodes; from 1 to 15.</param>
-    /// <param name="create">Creates the state machine for the node with this index, at each of its starts.</param>
+    /// <param name="create">Creates the state machine for the node with this index, at each of its starts. The
+    /// checks at the end call it a few more times, and dispose what they get.</param>
     /// <param name="loggers">Gets the log of all nodes. Null: no logging.</param>
     public static async Task<TestCluster<TState>> StartAsync<TState>(
         int nodes, Func<int, TState> create, ILoggerFactory? loggers = null)
@@ -28,7 +29,7 @@ public static class TestCluster
         }
         catch
         {
-            await cluster.DisposeAsync().ConfigureAwait(false);
+            await cluster.KillAllAsync().ConfigureAwait(false);
             throw;
         }
     }
@@ -36,7 +37,8 @@ public static class TestCluster
 
 /// <summary>
 /// Real nodes with their disks and their network in memory. They use real threads and the default timeouts, and take a
-/// snapshot after every 4 KiB of commands. Call the members of this class from one thread at a time.
+/// snapshot after every 4 KiB of commands. <see cref="DisposeAsync"/> checks the state machines. Call the members of
+/// this class from one thread at a time.
 /// </summary>
 /// <typeparam name="TState">The state machine.</typeparam>
 public sealed class TestCluster<TState> : IAsyncDisposable
@@ -46,18 +48,28 @@ public sealed class TestCluster<TState> : IAsyncDisposable
 
     private static readonly TimeSpan LookInterval = TimeSpan.FromMilliseconds(2);
 
+    private readonly Replicas<TState> _replicas;
+    private bool _isDisposed;
+
     // The addresses on one side of the partition. Replaced by the test, read by the nodes.
     private volatile string[] _cutOff = [];
 
     internal TestCluster(int nodes, Func<int, TState> create, ILoggerFactory? loggers)
     {
         Addresses = [.. Enumerable.Range(0, nodes).Select(static index => $"node{index}.invalid:1")];
-        Nodes = [.. Addresses.Select((address, index) => new TestNode<TState>(this, address, () => create(index)))];
+        _replicas = new Replicas<TState>(create, state => Describe?.Invoke(state));
+        Nodes = [.. Addresses.Select((address, i) => new TestNode<TState>(this, address, () => _replicas.Next(i)))];
         Loggers = loggers;
     }
 
     /// <summary>All nodes, also those that were killed.</summary>
     public IReadOnlyList<TestNode<TState>> Nodes { get; }
+
+    /// <summary>
+    /// Returns a text that is equal for equal states, which the checks then compare. Null, the default: they compare
+    /// snapshots, and ignore the order of their content. Called while no node uses the state machine.
+    /// </summary>
+    public Func<TState, string>? Describe { get; set; }
 
     internal string[] Addresses { get; }
 
@@ -109,12 +121,28 @@ public sealed class TestCluster<TState> : IAsyncDisposable
     /// <summary>Ends the partition.</summary>
     public void Heal() => Partition();
 
-    /// <summary>Stops all nodes. Throws the exception of a node that has failed, so that no test misses it.</summary>
-    public async ValueTask DisposeAsync() =>
-        await Task.WhenAll(Nodes.Select(static node => node.KillAsync())).ConfigureAwait(false);
+    /// <summary>
+    /// Stops all nodes, and throws the exception of a node that has failed, so that no test misses it. Then applies all
+    /// commands to a new state machine, compares the nodes with it, and restores snapshots.
+    /// </summary>
+    /// <exception cref="InvalidOperationException">The replicas differ, or a snapshot is not restored.</exception>
+    public async ValueTask DisposeAsync()
+    {
+        bool[] wasRunning = [.. Nodes.Select(static node => node.IsRunning)];
+        var isFirst = !_isDisposed;
+        _isDisposed = true;
+        await KillAllAsync().ConfigureAwait(false);
+        if (isFirst)
+            await _replicas.CheckAsync(wasRunning).ConfigureAwait(false);
+    }
+
+    internal Task KillAllAsync() => Task.WhenAll(Nodes.Select(static node => node.KillAsync()));
 
     internal async Task FormAsync()
     {
+        foreach (var address in Addresses)
+            await _replicas.AddAsync(address).ConfigureAwait(false);
+
         // All nodes exist before the first one asks for the others, so none has to ask again.
         var open = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         Task[] starts;

@@ -14,13 +14,14 @@ public sealed class TestNode<TState>
     private const int SnapshotLogBytes = 4 << 10;
 
     private readonly TestCluster<TState> _cluster;
-    private readonly Func<TState> _create;
+    private readonly Func<Replica<TState>> _create;
     private MemoryDisk _disk = new();
+    private Replica<TState> _replica = null!; // set before anybody sees the cluster
 
     // Null while no process runs. Written by the test, read by the other nodes.
     private volatile DirectTransport? _transport;
 
-    internal TestNode(TestCluster<TState> cluster, string address, Func<TState> create) =>
+    internal TestNode(TestCluster<TState> cluster, string address, Func<Replica<TState>> create) =>
         (_cluster, Address, _create) = (cluster, address, create);
 
     /// <summary>Its address in the membership.</summary>
@@ -30,7 +31,7 @@ public sealed class TestNode<TState>
     public ClusterNode Node { get; private set; } = null!; // set before anybody sees the cluster
 
     /// <summary>The state machine of the last start.</summary>
-    public TState State { get; private set; } = default!;
+    public TState State => _replica.State;
 
     internal bool IsRunning => _transport is not null;
 
@@ -44,6 +45,7 @@ public sealed class TestNode<TState>
         transport.Die();
         _cluster.ReportLosses();
         await Node.DisposeAsync().ConfigureAwait(false);
+        await _replica.EndAsync(Node).ConfigureAwait(false);
         await Node.Completion.ConfigureAwait(false);
     }
 
@@ -80,13 +82,13 @@ public sealed class TestNode<TState>
             Peers = _cluster.Addresses,
             Raft = new RaftOptions { SegmentBytes = SegmentBytes, SnapshotLogBytes = SnapshotLogBytes },
         };
-        State = _create();
+        _replica = _create();
         Node = new ClusterNode(options, _cluster.Loggers).Use(RaftDirectory.OpenOn(Address, _disk));
         var transport = _transport = new DirectTransport(Address, _cluster.Transports)
         {
             IsCutFrom = other => _cluster.IsCut(Address, other),
         };
-        return Node.StartCheckedAsync(State, new Dialer(this, network), transport);
+        return Node.StartCheckedAsync(_replica, new Dialer(this, network), transport);
     }
 
     internal Task ThrowIfFailedAsync() => IsRunning && Node.Completion.IsFaulted ? KillAsync() : Task.CompletedTask;
