@@ -39,6 +39,8 @@ internal sealed class WayBack(Release old, DaemonGroup daemons, CallbackReceiver
         await Upgraded.WriteSnapshotAsync();
         if (old.Version >= ClusterVersion.V03)
             await work.RunChainsAndJobsAsync(idle);
+        await using var service = await CallbackReceiver.StartAsync();
+        await LeaveDebtsAsync(new LastingWork(Upgraded, service), empty);
 
         var export = await SaveFromAllAsync("export");
         await ImportAsync(empty, export);
@@ -70,6 +72,29 @@ internal sealed class WayBack(Release old, DaemonGroup daemons, CallbackReceiver
             Assert.That(answer.GetProperty("code").GetInt32(), Is.EqualTo(1040), $"{sample}: {answer}");
             answer = await empty.PostAsync("/xcron/createTask", sample.Create(receiver.Url));
             Assert.That(answer.GetProperty("code").GetInt32(), Is.Not.Zero, $"{old} takes {sample}");
+        }
+    }
+
+    /// <summary>The release must read these states both from a snapshot and from the log after it.</summary>
+    private async Task LeaveDebtsAsync(LastingWork work, DaemonProcess empty)
+    {
+        if (old.Version < ClusterVersion.V04)
+            return;
+
+        await LeaveAsync("in-snapshot");
+        await Upgraded.WriteSnapshotAsync();
+        await LeaveAsync("in-log");
+
+        async Task LeaveAsync(string place)
+        {
+            await work.OweAsync($"owes-{place}");
+            if (old.Version < ClusterVersion.V05)
+                return;
+            await work.SettleAsync($"settles-{place}");
+            await work.FallBehindAsync($"behind-{place}");
+
+            // An export has no calendars.
+            await empty.CallAsync("setCalendar", LastingWork.CalendarOf($"settles-{place}"));
         }
     }
 
