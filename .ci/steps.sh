@@ -72,6 +72,15 @@ install_packages() {
     || echo "apt-get could not install $*."
 }
 
+# Prints the packages that .ci/java needs and that are not installed, one a line.
+missing_for_java() {
+  local package
+  command -v javac > /dev/null || echo default-jdk-headless
+  for package in $(bash .ci/java --packages); do
+    dpkg -s "$package" > /dev/null 2>&1 || echo "$package"
+  done
+}
+
 # run_tests OPTION...: runs dotnet test, and counts its tests.
 run_tests() {
   local code=0
@@ -100,6 +109,19 @@ count_tests() {
 sum_of() {
   grep -oE '! +- Failed: +[0-9]+, Passed: +[0-9]+,' "$2" | sed -E "s/.*$1: +([0-9]+),.*/\1/" \
     | awk '{ sum += $1 } END { print sum + 0 }' || true
+}
+
+# run_java_tests OPTION...: runs .ci/java, and counts its tests. A skip fails: it means that a server or Spring is
+# missing.
+run_java_tests() {
+  local code=0 ok bad skipped
+  timeout --kill-after 10 "$max_test_seconds" bash .ci/java "$@" 2>&1 | tee "$work/java.log" || code=1
+  read -r ok bad skipped < <(tail -n 1 "$work/java.log" \
+    | sed -nE 's/^(.*[^0-9])?([0-9]+) passed, ([0-9]+) failed, ([0-9]+) skipped$/\2 \3 \4/p') || return 1
+  passed=$((passed + ok))
+  failed=$((failed + bad))
+  if [ "$bad" -ne 0 ]; then return 2; fi
+  return "$((code == 0 && ok > 0 && skipped == 0 ? 0 : 1))"
 }
 
 # use_releases VERSION...: gives tests the server of each release, that of 0.3 as XCRON_TEST_SERVER_03.

@@ -229,6 +229,7 @@ internal sealed class JobTests
 
     [TestCase("03")]
     [TestCase("04")]
+    [Category("Release")]
     [Category("EndToEnd")]
     [Category("Slow")]
     public async Task Jobs_work_on_an_earlier_release_and_get_their_full_form_after_the_upgrade(string release)

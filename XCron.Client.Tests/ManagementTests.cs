@@ -396,9 +396,10 @@ internal sealed class ManagementTests
             Throws.TypeOf<XCronException>().With.Message.EndsWith("lost"));
     }
 
-    [TestCase("02")]
-    [TestCase("03")]
-    [TestCase("04")]
+    [TestCase("02", Category = "Release")]
+    [TestCase("03", Category = "Release")]
+    [TestCase("04", Category = "Release")]
+    [TestCase("05")]
     [Category("EndToEnd")]
     [Category("Slow")]
     public async Task A_task_is_updated_on_the_server_of_an_earlier_release(string release)

@@ -17,14 +17,15 @@ internal sealed record Release(ClusterVersion Version, string[] Program)
             new ProcessStartInfo(program[0], [.. program[1..], "--version"]) { RedirectStandardOutput = true })!;
         var said = await process.StandardOutput.ReadToEndAsync();
         await process.WaitForExitAsync();
-        foreach (var version in Enum.GetValues<ClusterVersion>().Except([ClusterVersions.Newest]))
+        foreach (var version in Enum.GetValues<ClusterVersion>())
         {
             if (said.StartsWith($"xcron {version.Name()}.", StringComparison.Ordinal))
                 return new Release(version, program);
         }
 
         throw new ArgumentException(
-            $"{path} is \"{said.Trim()}\"; must be an earlier release from 0.2 on.", nameof(path));
+            $"{path} is \"{said.Trim()}\"; must be a release from 0.2 to {ClusterVersions.Newest.Name()}.",
+            nameof(path));
     }
 
     public override string ToString() => Version.Name();

@@ -10,7 +10,7 @@ namespace XCron.Daemon.Tests.Upgrades;
 internal static class UpgradeCommand
 {
     public const string Usage =
-        "upgrade SERVER        upgrades three nodes under load from this xcron_server of 0.2 or 0.3, and goes back";
+        "upgrade SERVER        upgrades three nodes under load from this xcron_server of 0.2 or later, and goes back";
 
     /// <summary>0.2 does not know the last day of the month.</summary>
     private const string NewCreate = """{"type":1,"format":"0 12 L * *","callback":{"url":"http://127.0.0.1:9/"}}""";
@@ -44,7 +44,8 @@ internal static class UpgradeCommand
         await receiver.WaitForAsync(ids.Length, Limit);
         Assert.That(receiver.Callbacks.Select(static callback => callback.TaskId).Order(), Is.EqualTo(ids));
         Console.WriteLine($"{ids.Length} tasks were created meanwhile, and each was called once");
-        await RefuseOldNodesAsync(daemons, old);
+        if (old.Version < ClusterVersions.Newest)
+            await RefuseOldNodesAsync(daemons, old);
     }
 
     private static async Task UpgradeAsync(DaemonGroup daemons, Release old)
@@ -71,7 +72,7 @@ internal static class UpgradeCommand
             await daemon.WaitForVersionAsync(ClusterVersions.Newest);
         }
 
-        Console.WriteLine("all nodes are upgraded, and each has the new cluster version");
+        Console.WriteLine($"all nodes are upgraded, and each has the cluster version {ClusterVersions.Newest.Name()}");
     }
 
     private static async Task RefuseOldNodesAsync(DaemonGroup daemons, Release old)
@@ -95,6 +96,12 @@ internal static class UpgradeCommand
 
     private static async Task ExpectNoSwitchAsync(DaemonProcess daemon, Release old, string when, string obstacle)
     {
+        if (old.Version == ClusterVersions.Newest)
+        {
+            Console.WriteLine($"{when}: there is no newer cluster version than {old}");
+            return;
+        }
+
         // On a loaded machine, a node may take longer to answer than the other one waits.
         var said = "";
         await Eventually.HoldsAsync(
