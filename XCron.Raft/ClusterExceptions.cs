@@ -3,7 +3,8 @@ using Grpc.Core;
 namespace XCron.Raft;
 
 /// <summary>
-/// This node can belong to no cluster as it is configured, or its directory is a copy. The message says what to do.
+/// This node can belong to no cluster as it is configured, or another directory fills its seat. The message says what
+/// to do.
 /// </summary>
 public sealed class FormationException : Exception
 {
@@ -22,8 +23,17 @@ public sealed class PeerCallException : IOException
     internal PeerCallException(string message, bool refused, Exception? inner = null)
         : base(message, inner) => Refused = refused;
 
+    /// <summary>
+    /// Who answers at the address, if it is not the member that was called. For example "node 1f… of cluster 6a…". The
+    /// call was not sent.
+    /// </summary>
+    public string? Stranger { get; private init; }
+
     /// <summary>Whether the peer rejected this node's secret. Then somebody must correct the configuration.</summary>
     internal bool Refused { get; }
+
+    internal static PeerCallException OfStranger(string address, string stranger) =>
+        new($"{address}: {stranger} answers there", refused: false) { Stranger = stranger };
 
     internal static PeerCallException Of(string address, RpcException failure, string? why = null) => new(
         $"{address}: {why ?? failure.Status.Detail}",

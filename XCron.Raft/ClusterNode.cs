@@ -49,8 +49,11 @@ public sealed class ClusterNode : IAsyncDisposable
         options.ThrowIfInvalid(needsAddress: options.Peers.Count + options.Join.Count > 0);
         (_options, _memberOptions, _logger) = (options, MemberOptions.Of(options), LoggerOf(loggers));
         _trace = new ClusterTrace(_logger);
-        var transport = options.ToTransport(_addresses.Of);
-        _channels = new PeerChannels(_memberOptions, transport, _addresses, _trace);
+        var transport = options.ToTransport(_addresses.Of, call => _station?.CalledByOther(call));
+        _channels = new PeerChannels(_memberOptions, transport, _addresses, _trace)
+        {
+            Members = () => _station?.Identity.Raft?.Membership,
+        };
         _transport = new GrpcRaftTransport(transport, _logger);
     }
 
@@ -71,6 +74,12 @@ public sealed class ClusterNode : IAsyncDisposable
     /// cref="ClusterRules.IsEmpty"/>, add no data in this time, so that what the node tells others stays true.
     /// </summary>
     public string? WhyUndecided => _station?.Lone.WhyUndecided;
+
+    /// <summary>
+    /// Not null while another cluster has a member at this node's address, and for a minute after its last call. This
+    /// node may be that member after the loss of its disk. The text says what to do.
+    /// </summary>
+    public string? WhySecondCluster => _station?.WhySecondCluster;
 
     /// <summary>
     /// Completes if this node gives up its own cluster (<see cref="ClusterRules.IsEmpty"/>). Dispose it then. If it is
@@ -171,8 +180,8 @@ public sealed class ClusterNode : IAsyncDisposable
         Task.Run(() => Station.IdentifyAsync(address, cancellationToken), cancellationToken);
 
     /// <summary>
-    /// Calls a gRPC service of your own that a member serves at its address. It uses this node's TLS options, and finds
-    /// a member that has moved. Your service must check its callers itself.
+    /// Calls a gRPC service of your own that a member serves at its address. It uses this node's TLS options, finds a
+    /// member that has moved, and calls no other node at that address. Your service must check its callers.
     /// </summary>
     /// <typeparam name="TReply">The reply.</typeparam>
     /// <param name="address">The member's address in the membership.</param>
@@ -226,10 +235,11 @@ public sealed class ClusterNode : IAsyncDisposable
                 Rules = start.StateMachine is IVersionedStateMachine versioned
                     ? new VersionRules(versioned, start.Rules, this, _options.Raft, _trace)
                     : start.Rules,
+                Addresses = _addresses,
             };
             _station = new MemberStation(
-                identity, _memberOptions, start.Dialer, _addresses, new AdmissionMark(directory.Disk, _trace), Time,
-                new Random(_options.Raft.Seed), _trace);
+                identity, _memberOptions, start.Dialer, new Seat(directory.Disk, _memberOptions, _trace),
+                new AdmissionMark(directory.Disk, _trace), Time, new Random(_options.Raft.Seed), _trace);
             return _starting = BackgroundTasks.RunDetached(() => RunAsync(directory, start, cancellationToken));
         }
     }
@@ -240,8 +250,7 @@ public sealed class ClusterNode : IAsyncDisposable
         {
             using var either = CancellationTokenSource.CreateLinkedTokenSource(cancellation, _stopping.Token);
             var formed = directory.InitialMembership;
-            var mark = new AddressMark(directory.Disk, _options.Address, _trace);
-            await Station.PrepareAsync(directory, mark, either.Token).ConfigureAwait(false);
+            start.Transport.Origin = await Station.PrepareAsync(directory, either.Token).ConfigureAwait(false);
             var node = await RaftNode.StartNodeAsync(
                 directory, _options.Raft, start.StateMachine, start.Transport, _logger, start.EnsuresEmptyState,
                 either.Token).ConfigureAwait(false);
@@ -249,7 +258,7 @@ public sealed class ClusterNode : IAsyncDisposable
             _gauges = NodeGauges.Observe(() => node.Status);
             Task[] loops = [.. Station.Start(access, _stopping.Token), .. access.Watch(_stopping.Token)];
             var raising = Versions?.RunAsync(node, access, _stopping.Token) ?? Task.CompletedTask;
-            _loops = SuperviseAsync(node, [.. loops, raising, ConfirmAsync(access, mark)]);
+            _loops = SuperviseAsync(node, [.. loops, raising]);
             if (formed is not null)
                 Station.WarnOfNewPeers(formed, access.Membership);
             _node = node;
@@ -265,12 +274,6 @@ public sealed class ClusterNode : IAsyncDisposable
         }
     }
 
-    private async Task ConfirmAsync(IMemberAccess raft, AddressMark mark)
-    {
-        await Station.Seat.WatchAsync(raft, _stopping.Token).ConfigureAwait(false);
-        mark.Set();
-    }
-
     /// <summary>Reports the first failure at once, and stops the node: a copy, for example, must not vote.</summary>
     private async Task SuperviseAsync(RaftNode node, Task[] loops)
     {
@@ -279,7 +282,9 @@ public sealed class ClusterNode : IAsyncDisposable
             if (ended.IsCompletedSuccessfully || (ended.IsCanceled && _stopping.IsCancellationRequested))
                 continue;
 
-            _ended.TrySetException(ended.Exception?.InnerException ?? new TaskCanceledException(ended));
+            var failure = ended.Exception?.InnerException ?? new TaskCanceledException(ended);
+            Station.Seat.Failed(failure);
+            _ended.TrySetException(failure);
             await _stopping.CancelAsync().ConfigureAwait(false);
             await node.DisposeAsync().ConfigureAwait(false);
         }

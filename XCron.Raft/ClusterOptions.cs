@@ -1,6 +1,7 @@
 using System.Net.Security;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.Extensions.Configuration;
+using XCron.Raft.Cluster;
 using XCron.Raft.Grpc;
 using XCron.Raft.Hosting;
 
@@ -87,6 +88,12 @@ public sealed record ClusterOptions
     /// <summary>A node reads the lists for as long as it runs, and the caller may change its own.</summary>
     internal ClusterOptions WithOwnLists() => this with { Peers = [.. Peers], Join = [.. Join] };
 
-    internal GrpcTransportOptions ToTransport(Func<Member, string> locate) =>
-        new() { SharedSecret = SharedSecret, PeerTls = PeerTls, Locate = locate, TimeProvider = Raft.TimeProvider };
+    internal GrpcTransportOptions ToTransport(Func<Member, string> locate, Action<ForeignCall>? called = null) => new()
+    {
+        SharedSecret = SharedSecret,
+        PeerTls = PeerTls,
+        Locate = locate,
+        CalledByOther = called,
+        TimeProvider = Raft.TimeProvider,
+    };
 }

@@ -33,6 +33,17 @@ public sealed class ClusterTerms
     public string HowToMerge { get; init; } =
         "On each other node, save the data that you need, stop the node, move its Directory away, and start it again";
 
+    /// <summary>A clause that says how to reach <see cref="RaftRecovery.TrustMove"/>.</summary>
+    public string HowToTrustMove { get; init; } = "stop this node and see RaftRecovery.TrustMove";
+
+    /// <summary>A clause that says how to reach <see cref="RaftRecovery.ForceNewCluster"/>.</summary>
+    public string HowToRecover { get; init; } = "see RaftRecovery.ForceNewCluster";
+
+    /// <summary>Sentences that say what to do after a <see cref="LogDivergedException"/>. No final stop.</summary>
+    public string HowToSaveLostChanges { get; init; } =
+        "To save them, copy its Directory, call RaftRecovery.ForceNewCluster on the copy, and start the copy at an "
+        + "address that the cluster does not know. Then move this Directory away, and start this node again";
+
     /// <summary>A sentence that says how to try out a copy of a directory.</summary>
     public string HowToTestCopy { get; init; } = "Test a copy only where it cannot reach the cluster.";
 }

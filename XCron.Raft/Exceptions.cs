@@ -14,6 +14,10 @@ public sealed class LogDamagedException : IOException
         What = what;
     }
 
+    /// <summary>For an outdated directory.</summary>
+    internal LogDamagedException(string what)
+        : base(what) => (File, What, IsOutdated) = ("log", what, true);
+
     /// <summary>The file's name in the data directory.</summary>
     public string File { get; }
 
@@ -22,6 +26,33 @@ public sealed class LogDamagedException : IOException
 
     /// <summary>A text that says what is damaged.</summary>
     public string What { get; }
+
+    /// <summary>
+    /// Whether the files are intact, but lack entries that the node has acknowledged. This happens if the directory is
+    /// replaced by an older copy, for example from a snapshot of the machine.
+    /// </summary>
+    public bool IsOutdated { get; }
+
+    internal static LogDamagedException OfOutdatedLog(LogIndex acknowledged) => new(
+        $"The node has acknowledged entry {acknowledged}, but its log lacks that entry. So its directory was replaced "
+        + "by an older copy, or its disk has lost writes.");
+}
+
+/// <summary>
+/// The node has committed entries that its cluster lacks, or has seen two leaders in one term. This happens if the
+/// directories of other nodes were replaced by older copies. The node stops and keeps its files, which may have the
+/// only copy of acknowledged changes. Save them before you use <see cref="RaftRecovery.Leave"/>.
+/// </summary>
+public sealed class LogDivergedException : Exception
+{
+    internal LogDivergedException(string evidence)
+        : base($"This node may hold changes that its cluster has lost. {evidence}") => Evidence = evidence;
+
+    /// <summary>A sentence that says what the node has seen.</summary>
+    internal string Evidence { get; }
+
+    internal static LogDivergedException OfTwoLeaders(Term term, NodeId one, NodeId other) =>
+        new($"It has seen two leaders in term {term}: {one} and {other}.");
 }
 
 /// <summary>

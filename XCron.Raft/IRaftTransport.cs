@@ -9,6 +9,9 @@ namespace XCron.Raft;
 /// </summary>
 public interface IRaftTransport : IAsyncDisposable
 {
+    /// <summary>What this process tells its peers. Set before the start. Null if its address is not known.</summary>
+    internal Origin? Origin { get; set; }
+
     /// <summary>Starts the transport. Called once.</summary>
     internal void Start(IRaftTransportHost host);
 

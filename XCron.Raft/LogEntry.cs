@@ -49,8 +49,8 @@ internal readonly record struct ProposalId(NodeId Node, long Process, long Numbe
     /// The starts of a node are counted; the lowest bits are random, so that two copies of one directory are not taken
     /// for one another.
     /// </summary>
-    public static long NextProcess(long last) =>
-        (((last >> TagBits) + 1) << TagBits) + (Guid.NewGuid().GetHashCode() & ((1 << TagBits) - 1));
+    public static long NextProcess(long last, int randomBits) =>
+        (((last >> TagBits) + 1) << TagBits) + (randomBits & ((1 << TagBits) - 1));
 
     public bool IsAfter(in ProposalId other) => (Process, Number).CompareTo((other.Process, other.Number)) > 0;
 }

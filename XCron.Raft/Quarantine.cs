@@ -16,6 +16,7 @@ public sealed class Quarantine : IDisposable
     private readonly PeerChannels _channels;
     private readonly VouchSearch _search;
     private readonly string[] _others;
+    private readonly ClusterTerms _terms;
 
     /// <param name="recovery">The directory. The caller disposes it.</param>
     /// <param name="options">The options of the node.</param>
@@ -29,7 +30,7 @@ public sealed class Quarantine : IDisposable
             throw new ArgumentException($"Nothing in {recovery.Path} is damaged.", nameof(recovery));
 
         var (members, addresses) = (MemberOptions.Of(options), new AddressBook());
-        (_recovery, _others) = (recovery, OthersOf(options, report));
+        (_recovery, _others, _terms) = (recovery, OthersOf(options, report), options.Terms);
         _trace = new ClusterTrace(ClusterNode.LoggerOf(loggers));
         _channels = new PeerChannels(members, options.ToTransport(addresses.Of), addresses, _trace);
         _search = new VouchSearch(
@@ -41,7 +42,8 @@ public sealed class Quarantine : IDisposable
     public bool IsAlone => _others.Length == 0;
 
     /// <summary>The damage, and what the other nodes have answered. Thread-safe.</summary>
-    public string WhyNotReady => $"in quarantine: {Damage} {_search.WaitsFor}";
+    public string WhyNotReady => $"in quarantine: {Damage} {_search.WaitsFor.TrimEnd('.')}. If a majority of the "
+        + $"other nodes is lost for good, {_terms.HowToRecover}";
 
     private string Damage => _recovery.Report.Damage[0].Message;
 

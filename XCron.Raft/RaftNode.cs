@@ -450,7 +450,10 @@ public sealed class RaftNode : IAsyncDisposable
         // Logging and stopping need memory. If they fail too, the application must still learn of the failure.
         if (failure is OutOfMemoryException)
             _ended.TrySetException(failure);
-        RaftTrace.NodeFailed(_logger, failure);
+        if (failure is LogDivergedException or LogDamagedException { IsOutdated: true })
+            RaftTrace.LogDoesNotFit(_logger, failure.Message);
+        else
+            RaftTrace.NodeFailed(_logger, failure);
         if (Interlocked.CompareExchange(ref _failure, failure, null) is not null)
             return;
         if (Interlocked.Exchange(ref _stopping, 1) != 0) // pairs with DisposeAsync

@@ -137,6 +137,9 @@ public sealed class RaftOptions
     /// </summary>
     public int Seed { get; init; } = Guid.NewGuid().GetHashCode();
 
+    /// <summary>Tells the proposals of two copies of a directory apart. Only a simulation sets it.</summary>
+    internal int ProcessBits { get; init; } = Guid.NewGuid().GetHashCode();
+
     /// <summary>
     /// Has no effect. <see cref="RaftNode.ReadBarrierAsync"/> always asks a majority, so reads are linearizable
     /// whatever the clocks do.

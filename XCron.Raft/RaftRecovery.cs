@@ -148,6 +148,24 @@ public sealed class RaftRecovery : IDisposable
         return Rewrite(identity, members, members);
     }
 
+    /// <summary>
+    /// Lets a <see cref="ClusterNode"/> that has moved count at its next start, before the cluster has recorded the
+    /// move. Use this if the move waits for a node that is lost for good. Acknowledged changes can be lost if this
+    /// directory is an old copy, or if the original ever runs again. No file is moved, so the folder is empty.
+    /// </summary>
+    public RecoveryOutcome TrustMove()
+    {
+        if (_findings.Damage.Count > 0)
+            return new RecoveryOutcome.Refused(_findings.Damage[0].Message);
+        if (_findings.Membership is not { } members)
+            return new RecoveryOutcome.Refused($"{Path} belongs to no cluster.");
+        if (_findings.Seat.Loss != SeatLoss.None)
+            return new RecoveryOutcome.Refused($"{Path} no longer takes part in its cluster. {_findings.Seat.Cause}");
+
+        SeatFile.Save(_disk, _findings.Seat with { IsTrusted = true });
+        return new RecoveryOutcome.Done("", members);
+    }
+
     /// <summary>Releases the lock.</summary>
     public void Dispose() => _lock?.Dispose();
 
@@ -228,6 +246,7 @@ public sealed class RaftDirectoryReport
         SnapshotIndex = findings.Snapshot?.Index ?? LogIndex.Zero;
         DurableIndex = LogIndex.Max(findings.Promised, findings.Last);
         Damage = findings.Damage;
+        WhyOut = findings.Seat.Loss is SeatLoss.Retired or SeatLoss.Diverged ? findings.Seat.Cause : null;
     }
 
     /// <summary>The id of the node, or <see cref="NodeId.None"/> if it cannot be read.</summary>
@@ -267,6 +286,11 @@ public sealed class RaftDirectoryReport
 
     /// <summary>All damage, in the order in which it was found. Empty if there is none.</summary>
     public IReadOnlyList<LogDamagedException> Damage { get; }
+
+    /// <summary>
+    /// A sentence that says why the node no longer takes part in its cluster although its files are intact, or null.
+    /// </summary>
+    public string? WhyOut { get; }
 
     internal static long EpochOf(DirectoryFindings findings)
     {

@@ -44,6 +44,9 @@ public sealed record RaftStatus
     /// <summary>The index of that membership in the log. 0 if a joining node has not received it yet.</summary>
     public required LogIndex MembershipIndex { get; init; }
 
+    /// <summary>The newest membership that is known to be committed, and its index.</summary>
+    internal (LogIndex Index, Membership Membership) LastCommitted { get; init; }
+
     /// <summary>The size of the log on disk, in bytes.</summary>
     public required long LogBytes { get; init; }
 
@@ -65,6 +68,9 @@ public sealed record PeerStatus(NodeId Id, LogIndex Match, TimeSpan SinceContact
 {
     /// <summary>Whether it has caught up, so that it can become a voter.</summary>
     public bool IsCaughtUp { get; init; }
+
+    /// <summary>The address of the process that answers, or null if it is not known.</summary>
+    internal string? Address { get; init; }
 }
 
 /// <summary>The role of a node in its term (Raft §5.1).</summary>

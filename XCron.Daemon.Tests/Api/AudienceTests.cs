@@ -80,7 +80,9 @@ internal sealed class AudienceTests
     {
         var answer = await SendAsync(new ApiHost(keys: Keys), "GET", "/xcron/whoami", role);
 
-        Assert.That(answer.Data.GetRawText(), Is.EqualTo($$"""{"role":"{{role}}","keys":true}"""));
+        Assert.That(
+            answer.Data.GetRawText(),
+            Is.EqualTo($$"""{"role":"{{role}}","keys":true,"cluster_id":"{{FixedCluster.Id}}"}"""));
     }
 
     [Test]
@@ -88,7 +90,9 @@ internal sealed class AudienceTests
     {
         var answer = await new ApiHost().GetAsync("/xcron/whoami");
 
-        Assert.That(answer.Data.GetRawText(), Is.EqualTo("""{"role":"admin","keys":false}"""));
+        Assert.That(
+            answer.Data.GetRawText(),
+            Is.EqualTo($$"""{"role":"admin","keys":false,"cluster_id":"{{FixedCluster.Id}}"}"""));
     }
 
     [Test]

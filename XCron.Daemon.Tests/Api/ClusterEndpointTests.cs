@@ -18,7 +18,8 @@ internal sealed class ClusterEndpointTests
         var answer = await _host.GetAsync("/xcron/cluster");
 
         Assert.That(answer.Data.GetRawText(), Is.EqualTo("""
-            {"leader":"10.0.0.2:8899","term":3,"self":"0000000000000001","cluster_version":"0.3",
+            {"cluster_id":"6a1f0b52-3c1e-4c52-9a57-777777777777",
+            "leader":"10.0.0.2:8899","term":3,"self":"0000000000000001","cluster_version":"0.3",
             "members":[{"host":"10.0.0.1:8899",
             "http_host":"10.0.0.1:8000","id":"0000000000000001","role":"follower","voter":true,"term":3,
             "commit_index":12,"applied_index":11,"lag":1,"shards":128,"up":true,"since":"1800000000.250",

@@ -7,10 +7,15 @@ namespace XCron.Daemon.Tests.Api;
 /// <summary>Two members, of which the second leads and does not answer.</summary>
 internal sealed class FixedCluster : IClusterView
 {
+    public const string Id = "6a1f0b52-3c1e-4c52-9a57-777777777777";
+
     public NodeId Leader { get; set; } = new(2);
+
+    public Guid? ClusterId { get; } = new(Id);
 
     public ClusterFigures Read() => new()
     {
+        ClusterId = ClusterId,
         Self = new NodeId(1),
         Leader = Leader,
         Term = 3,

@@ -29,6 +29,7 @@ internal sealed class ApiClientTests
 
     private readonly ConcurrentQueue<string> _asked = [];
     private WebApplication _server = null!;
+    private volatile bool _hasBegun;
 
     [OneTimeSetUp]
     public async Task StartAsync()
@@ -42,7 +43,11 @@ internal sealed class ApiClientTests
     }
 
     [SetUp]
-    public void Forget() => _asked.Clear();
+    public void Forget()
+    {
+        _asked.Clear();
+        _hasBegun = false;
+    }
 
     [OneTimeTearDown]
     public async Task StopAsync() => await _server.DisposeAsync();
@@ -82,7 +87,7 @@ internal sealed class ApiClientTests
         using var _ = Assert.EnterMultipleScope();
         Assert.That(error!.Exit, Is.EqualTo(ExitCode.Unavailable));
         Assert.That(error.Message, Does.Contain("the outcome is unknown"));
-        Assert.That(_asked, Is.EqualTo(new[] { node, node }));
+        Assert.That(_asked, Is.EqualTo(new[] { node }));
     }
 
     [TestCase("dying", ExitCode.Unavailable, "the outcome is unknown", 1)]
@@ -109,6 +114,19 @@ internal sealed class ApiClientTests
 
         Assert.That(error!.Envelope.Reason, Is.EqualTo("partly_written"));
         Assert.That(_asked.Single(), Is.EqualTo("halfway"));
+    }
+
+    [TestCase("east", "west")]
+    [TestCase("down", "west", "east")]
+    public void A_call_does_not_fail_over_between_two_clusters(params string[] nodes)
+    {
+        using var api = Connect(nodes);
+
+        var error = Assert.CatchAsync<CommandException>(() => api.SendAsync<RawJson>(ApiRequest.Get("stats")));
+
+        Assert.That(error!.Message, Does.Contain("different clusters"));
+        Assert.That(error.Details, Has.Some.EndsWith("/east: cluster east").And.Some.EndsWith("/west: cluster west"));
+        Assert.That(_asked, Does.Not.Contain("west"));
     }
 
     [Test]
@@ -261,12 +279,21 @@ internal sealed class ApiClientTests
             return;
         }
 
+        if (path is [_, "east" or "west", .., "whoami"])
+        {
+            await ResponseWriter.DataAsync(
+                context, id, new WhoAmIResponse { Role = "admin", Keys = false, ClusterId = path[1] });
+            return;
+        }
+
         if (path[1] != "deaf")
             await context.Request.Body.CopyToAsync(Stream.Null, context.RequestAborted);
         if (context.Request.Headers.ProxyAuthorization is [{ } login])
             _asked.Enqueue(login);
-        var isFrozen = path[1] is "frozen" or "deaf" or "halting";
-        if (!isFrozen || path[^1] == "import")
+        if (path[^1] != "whoami")
+            _hasBegun = true;
+        var isFrozen = path[1] == "frozen" || (_hasBegun && path[1] is "deaf" or "halting");
+        if ((!isFrozen && path[^1] != "whoami") || path[^1] == "import")
             _asked.Enqueue(path[1]);
         switch (path[^1] != "whoami" ? path[1] : isFrozen ? "frozen" : "well")
         {
@@ -276,10 +303,10 @@ internal sealed class ApiClientTests
                 if (isFrozen)
                     goto case "frozen";
                 break;
-            case "well":
+            case "well" or "west":
                 await ResponseWriter.DataAsync(context, id, new ReportResponse { Stop = false });
                 break;
-            case "leaderless":
+            case "leaderless" or "east":
                 await ResponseWriter.ErrorAsync(context, id, WriteOutcome.OfBarrier);
                 break;
             case "unconfirmed":

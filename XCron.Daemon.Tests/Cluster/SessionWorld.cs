@@ -2,7 +2,6 @@ using XCron.Daemon.Cluster;
 using XCron.Daemon.Tasks;
 using XCron.Daemon.Tasks.Tables;
 using XCron.Daemon.Tests.Firing;
-using XCron.Daemon.Tests.Simulation;
 using XCron.Raft;
 using XCron.Raft.Tests.Simulation;
 

@@ -1,3 +1,5 @@
+using XCron.Daemon.Tests.Cli;
+
 namespace XCron.Daemon.Tests.EndToEnd;
 
 /// <summary>A member as /xcron/cluster shows it.</summary>
@@ -28,6 +30,20 @@ internal static class ClusterQuestions
             async () => hold(members = await daemon.MembersAsync()),
             () => $"members are {string.Join(", ", members.AsEnumerable())}\n{daemon.Output}");
         return members;
+    }
+
+    /// <summary>Waits until xcron status, asked at this node, prints all these texts. Returns its output.</summary>
+    public static async Task<string> UntilStatusSaysAsync(this DaemonProcess daemon, params string[] texts)
+    {
+        var said = "";
+        await Eventually.HoldsAsync(
+            async () =>
+            {
+                said = (await new FakeShell(daemon.HttpAddress).RunAsync("status")).Output;
+                return texts.All(text => said.Contains(text, StringComparison.Ordinal));
+            },
+            () => $"status says:\n{said}\n{daemon.Output}");
+        return said;
     }
 
     public static async Task<bool> HasTaskAsync(this DaemonProcess daemon, string id)

@@ -64,6 +64,23 @@ internal sealed class DaemonGroup : IAsyncDisposable
         await StartAllAsync();
     }
 
+    /// <summary>One at a new address, with a copy of a directory and the old peer_hosts; not started.</summary>
+    public DaemonProcess AddCopyOf(string directory)
+    {
+        var (ports, hosts) = (Ports.Free(), string.Join(",", _daemons.Take(3).Select(static one => one.Address)));
+        var copy = AddAt(ports, "--peer.peer_hosts", hosts, "--peer.self", $"127.0.0.1:{ports.Peer}");
+        ReplaceFiles(copy.Directory, directory);
+        return copy;
+    }
+
+    /// <summary>Gives a directory the files of another one in place of its own; with null, none.</summary>
+    public static void ReplaceFiles(string directory, string? from)
+    {
+        Array.ForEach(Directory.GetFiles(directory), File.Delete);
+        foreach (var file in from is null ? [] : Directory.GetFiles(from))
+            File.Copy(file, Path.Combine(directory, Path.GetFileName(file)));
+    }
+
     /// <summary>One ends, and starts again with its data at another address, but with the same peer_hosts.</summary>
     public async Task MoveAsync(int place)
     {
@@ -73,7 +90,6 @@ internal sealed class DaemonGroup : IAsyncDisposable
         string[] peering = ["--peer.peer_hosts", hosts, "--peer.self", $"127.0.0.1:{ports.Peer}"];
         _daemons[place] = new DaemonProcess(former.Directory, ports, peering);
         _daemons[place].Start();
-        await _daemons[place].WaitUntilReadyAsync();
     }
 
     /// <summary>Who leads, in the words of one that may not have heard of it yet.</summary>

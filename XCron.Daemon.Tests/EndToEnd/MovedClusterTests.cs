@@ -35,8 +35,7 @@ internal sealed class MovedClusterTests : DaemonFixture
         var self = $"127.0.0.1:{ports.Peer}";
         var copy = Daemons.AddAt(ports, "--peer.peer_hosts", self, "--peer.self", self);
         await original.KillAsync();
-        foreach (var file in Directory.GetFiles(original.Directory))
-            File.Copy(file, Path.Combine(copy.Directory, Path.GetFileName(file)));
+        DaemonGroup.ReplaceFiles(copy.Directory, original.Directory);
 
         copy.Start();
         await Eventually.HoldsAsync(() => Task.FromResult(copy.Output.Contains("may be a copy")), () => copy.Output);
@@ -49,29 +48,40 @@ internal sealed class MovedClusterTests : DaemonFixture
     }
 
     [Test]
-    public async Task A_voter_with_the_shorter_log_moves_while_another_is_dead()
+    public async Task A_move_beside_a_dead_node_waits_and_names_the_way_out()
     {
         await Daemons.StartThreeAsync();
         var (leader, _) = await Daemons.LeaderAsync(Daemons[0]);
         var moving = leader == Daemons[0] ? 1 : 0;
         await Daemons[moving].KillAsync();
         var id = await leader.CreateOneShotAsync((NowMs / 1000) + 3600, "http://127.0.0.1:9/");
-        await Daemons.All.Single(daemon => daemon.IsRunning && daemon != leader).KillAsync();
+        var dead = Daemons.All.Single(daemon => daemon.IsRunning && daemon != leader);
+        await dead.KillAsync();
 
         await Daemons.MoveAsync(moving);
 
         var moved = Daemons[moving];
+        await leader.UntilStatusSaysAsync($"It waits for {dead.Address}.", "recover --moved");
+        Assert.That(await moved.HasTaskAsync(id), Is.False);
+        await moved.KillAsync();
+        var (refused, risk) = await moved.RunAsync("recover", "--moved");
+        Assert.That((refused, risk.Contains("two leaders", StringComparison.Ordinal)), Is.EqualTo((1, true)), risk);
+        Assert.That((await moved.RunAsync("recover", "--moved", "--yes")).Code, Is.Zero);
+        moved.Start();
+        await moved.WaitUntilReadyAsync();
         await moved.AssertHasTasksAsync([id]);
         await leader.UntilMembersAsync(members => members.Any(member => member.Host == moved.Address));
         Assert.That(moved.Output, Does.Not.Contain("old copy"));
     }
 
     [Test]
-    public async Task One_node_that_moves_tells_the_others()
+    public async Task Nodes_that_move_tell_the_others([Values] bool isTogether)
     {
         await Daemons.StartThreeAsync();
 
         await Daemons.MoveAsync(0);
+        if (!isTogether)
+            await Daemons[0].WaitUntilReadyAsync();
         await Daemons.MoveAsync(1);
 
         var addresses = Daemons.All.Select(static daemon => daemon.Address).Order().ToArray();

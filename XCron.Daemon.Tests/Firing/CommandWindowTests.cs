@@ -1,5 +1,5 @@
 using XCron.Daemon.Firing;
-using XCron.Daemon.Tests.Simulation;
+using XCron.Raft.Tests.Simulation;
 
 namespace XCron.Daemon.Tests.Firing;
 

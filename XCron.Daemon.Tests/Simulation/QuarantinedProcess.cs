@@ -1,6 +1,7 @@
 using XCron.Raft;
 using XCron.Raft.Cluster;
 using XCron.Raft.Tests.Cluster;
+using XCron.Raft.Tests.Simulation;
 
 namespace XCron.Daemon.Tests.Simulation;
 

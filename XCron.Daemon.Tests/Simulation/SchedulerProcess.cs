@@ -14,6 +14,9 @@ using XCron.Daemon.Tls;
 using XCron.Raft;
 using XCron.Raft.Cluster;
 using XCron.Raft.Runtime;
+using XCron.Raft.Testing;
+using XCron.Raft.Tests.Cluster;
+using XCron.Raft.Tests.Simulation;
 
 namespace XCron.Daemon.Tests.Simulation;
 
@@ -51,7 +54,7 @@ internal sealed class SchedulerProcess : IDisposable
             machine.Id, machine.Address, world.Network, id => (DaemonTransport?)world.NodeOf(id)?.Parts.Transport);
         Node = BuildNode(random);
         Raft.Attach(Node);
-        _stations = new ProcessStations(Node, machine, world.Time, random);
+        _stations = new ProcessStations(Node, machine.Clock, () => machine.DiskLatencyMs, world.Time, random);
         Context.Do(() => _loops.AddRange(Raft.Members.Start(Raft, CancellationToken.None)));
         Context.Do(() => _loops.AddRange(Scheduler.Start(CancellationToken.None)));
     }
@@ -194,8 +197,9 @@ internal sealed class SchedulerProcess : IDisposable
             Told = _machine.Told,
             Rules = Scheduler.Rules,
         },
-        MemberOptionsOf(_machine, _world), _dialer, new AddressBook(), _machine, _clock,
-        new Random((int)session.Incarnation), new ClusterTrace(NullLogger.Instance));
+        MemberOptionsOf(_machine, _world), _dialer,
+        new Seat(new MemoryDisk(), MemberOptionsOf(_machine, _world), Traces.None), _machine, _clock,
+        new Random((int)session.Incarnation), Traces.None);
 
     private Guid NewSecret()
     {

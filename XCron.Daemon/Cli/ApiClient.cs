@@ -12,8 +12,12 @@ namespace XCron.Daemon.Cli;
 internal sealed class ApiClient(
     ConnectionSettings settings, Terminal terminal, TimeProvider time, CancellationToken interrupt) : IDisposable
 {
+    private const string TwoClusters = "these nodes belong to different clusters, so xcron does not fail over";
+
     private readonly HttpClient[] _clients = [.. settings.Nodes.Select(node => NodeConnection.Open(node, settings))];
     private int _current;
+
+    private ClusterCheck Clusters => field ??= new ClusterCheck(settings.Nodes, _clients, time);
 
     /// <summary>The URL of the node that responded last.</summary>
     public string Node => settings.Nodes[_current];
@@ -68,6 +72,14 @@ internal sealed class ApiClient(
         {
             var index = (first + tried) % _clients.Length;
             var node = settings.Nodes[index];
+            if (await Clusters.FindConflictAsync(index, interrupt) is [_, ..] clusters)
+            {
+                failures.AddRange([.. clusters, "Name only the nodes of one cluster."]);
+                if (isInDoubt)
+                    break;
+                throw new CommandException(ExitCode.Unavailable, TwoClusters) { Details = failures };
+            }
+
             await using var watch = Watch(index, request.Timeout);
             var body = request.Body is { } pieces ? new WatchedBody(pieces(), watch) : null;
             using var message = new HttpRequestMessage(

@@ -40,6 +40,9 @@ internal interface ILocalNode : IRaftAccess
     /// <inheritdoc cref="ClusterNode.WhyUndecided"/>
     string? WhyUndecided { get; }
 
+    /// <inheritdoc cref="ClusterNode.WhySecondCluster"/>
+    string? WhySecondCluster { get; }
+
     /// <param name="action">The change.</param>
     /// <param name="host">The member concerned, as "host:port" of its peer port.</param>
     /// <param name="cancellationToken">Abandons the wait, not the change.</param>

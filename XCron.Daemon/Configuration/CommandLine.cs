@@ -98,6 +98,7 @@ internal sealed record RecoverAsk(RecoverAction Action, bool CutsDamage, bool Is
     private const string Cut = "--cut-damage";
     private const string Force = "--force-new-cluster";
     private const string Rejoin = "--rejoin";
+    private const string Moved = "--moved";
     private const string Yes = "--yes";
 
     /// <summary>
@@ -114,7 +115,7 @@ internal sealed record RecoverAsk(RecoverAction Action, bool CutsDamage, bool Is
         if (arguments.Count == 0 || arguments[0] != Command)
             return null;
 
-        string[] switches = [Show, Cut, Force, Rejoin, Yes];
+        string[] switches = [Show, Cut, Force, Rejoin, Moved, Yes];
         var given = arguments.Skip(1).Where(switches.Contains).ToHashSet(StringComparer.Ordinal);
         rest = [.. arguments.Skip(1).Where(argument => !given.Contains(argument))];
         var isConfirmed = given.Remove(Yes);
@@ -129,6 +130,7 @@ internal sealed record RecoverAsk(RecoverAction Action, bool CutsDamage, bool Is
             Cut => RecoverAction.CutDamage,
             Force => RecoverAction.ForceNewCluster,
             Rejoin => RecoverAction.Rejoin,
+            Moved => RecoverAction.Moved,
             _ => RecoverAction.Show,
         };
         return new RecoverAsk(action, cuts, isConfirmed);
@@ -148,4 +150,7 @@ internal enum RecoverAction
 
     /// <summary>Moves the data away, so that the node can join as a new one.</summary>
     Rejoin = 3,
+
+    /// <summary>Lets a node count at its new address before the cluster has recorded the move.</summary>
+    Moved = 4,
 }

@@ -17,7 +17,7 @@ internal static class ConfigurationText
 
              xcron_server COMMAND ...  controls a running cluster; "xcron_server help" lists the commands
              xcron_server [--conf FILE] [--KEY VALUE | --KEY=VALUE]...
-             xcron_server recover [--show | --cut-damage | --force-new-cluster | --rejoin] [--yes] [--conf FILE]...
+             xcron_server recover [--show | --cut-damage | --force-new-cluster | --rejoin | --moved] [--yes] [OPTION]...
 
                --conf FILE, -conf FILE  use this configuration file (default: XCRON_CONF, or ./xcron.toml if it exists)
                --default-conf           print a configuration file with every key and its default
@@ -33,6 +33,7 @@ internal static class ConfigurationText
                recover --force-new-cluster  if a majority is lost for good: continue with only this node. Other nodes
                                             can then join it. If this node's data is damaged, add --cut-damage
                recover --rejoin             move this node's data away, so that it can join a cluster as a new node
+               recover --moved              if a move waits for a node that is lost: let this node count at once
 
              These are all settings with their defaults. You can also put them into the configuration file (peer.self
              is the key self in the section [peer]) or into environment variables (XCRON_HTTP_PORT for http_port,

@@ -5,6 +5,9 @@ namespace XCron.Daemon.Contract;
 /// <summary>The data of cluster, and the event cluster.</summary>
 internal sealed record ClusterResponse
 {
+    [Description("The id of the cluster. Missing until the node has found its cluster.")]
+    public string? ClusterId { get; init; }
+
     [Description(ResponseTexts.Leader)]
     public required string? Leader { get; init; }
 
@@ -96,6 +99,12 @@ internal sealed record MemberResponse
     [Description("Why it is not ready, as in its /readyz.")]
     public string? NotReady { get; init; }
 
+    [Description("Who answers at its address, if that is another node.")]
+    public string? Stranger { get; init; }
+
+    [Description("What to do because another cluster has a member at its address.")]
+    public string? SecondCluster { get; init; }
+
     [Description("The names of the settings that must agree, and in which it differs from the other nodes.")]
     public IEnumerable<string>? SettingsDiffer { get; init; }
 
@@ -159,4 +168,7 @@ internal sealed record WhoAmIResponse
 
     [Description("The label of the key, if the configuration gives one.")]
     public string? Label { get; init; }
+
+    [Description("The id of the cluster. Missing until the node has found its cluster.")]
+    public string? ClusterId { get; init; }
 }

@@ -45,6 +45,11 @@ internal sealed class FindingText(Func<Moment, string> brief, Func<Moment, strin
             FindingKinds.NoLeader => "The cluster has no leader or no majority. No task runs.",
             FindingKinds.NodeDown => $"Node {name} is down{end}",
             FindingKinds.NodeNotReady => $"Node {name} is not ready: {detail}.",
+            FindingKinds.Stranger => $"The member at {name} does not answer there, but {detail}, does. That node "
+                + "counts for nothing. Its log says what it needs.",
+            FindingKinds.SecondCluster => $"There are two clusters. Node {name} says: {detail}.",
+            FindingKinds.JoinMissing => $"Node {name} would form a second cluster if it lost its disk. Add this line "
+                + $"to [peer] in its configuration, in place of any peer_hosts: {detail}",
             FindingKinds.NodeDrained => $"Node {name} is drained.",
             FindingKinds.LinkBroken => $"Node {name} cannot reach node {found.Peer} ({detail}).",
             FindingKinds.ClockWrong => $"The clock of {name} differs by {detail} s.",

@@ -16,7 +16,11 @@ internal static class Findings
             var offset = Math.Abs(member.ClockOffset ?? 0);
             if (!member.Up)
                 yield return new() { Kind = FindingKinds.NodeDown, Name = member.Host, Since = member.Since };
-            if (member.NotReady is { } cause)
+            if (member.Stranger is { } stranger)
+                yield return new() { Kind = FindingKinds.Stranger, Name = member.Host, Detail = stranger };
+            if (member.SecondCluster is { } advice)
+                yield return new() { Kind = FindingKinds.SecondCluster, Name = member.Host, Detail = advice };
+            if (member.NotReady is { } cause && cause != member.SecondCluster)
                 yield return new() { Kind = FindingKinds.NodeNotReady, Name = member.Host, Detail = cause };
             if (offset - member.ClockOffsetError > MaxClockOffsetSeconds)
             {

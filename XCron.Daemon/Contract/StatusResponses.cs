@@ -79,6 +79,15 @@ internal static class FindingKinds
     /// <summary>With name, and the cause as detail.</summary>
     public const string NodeNotReady = "node_not_ready";
 
+    /// <summary>With the member's address as name, and who answers there as detail.</summary>
+    public const string Stranger = "stranger";
+
+    /// <summary>With name, and what to do as detail.</summary>
+    public const string SecondCluster = "second_cluster";
+
+    /// <summary>A notice with name, and the line to add as detail.</summary>
+    public const string JoinMissing = "join_missing";
+
     /// <summary>A notice with name.</summary>
     public const string NodeDrained = "node_drained";
 

@@ -1,5 +1,6 @@
 using XCron.Daemon.Alerts;
 using XCron.Daemon.Cluster;
+using XCron.Daemon.Configuration;
 using XCron.Daemon.Contract;
 using XCron.Daemon.Diagnostics;
 using XCron.Daemon.Firing.Station;
@@ -21,7 +22,7 @@ internal sealed class ClusterView(
     Readiness readiness,
     PeerPoll poll,
     SharedSettings settings,
-    string httpAddress,
+    XCronOptions options,
     Func<MachineFigures> machine,
     Func<BackupFigures?> backups,
     TimeProvider time)
@@ -33,6 +34,9 @@ internal sealed class ClusterView(
     private static readonly TimeSpan Patience = TimeSpan.FromMilliseconds(500);
 
     private readonly long _startedMs = time.GetUtcNow().ToUnixTimeMilliseconds();
+    private readonly string _httpAddress = PartOptions.HttpAddress(options);
+
+    public Guid? ClusterId => raft.Status?.Membership.ClusterId;
 
     public string? HostOf(NodeId id) => raft.Status?.Membership.Find(id)?.Address;
 
@@ -58,7 +62,7 @@ internal sealed class ClusterView(
     public StatusReply Own(StatusRequest request) => new()
     {
         Version = DaemonVersion.Number,
-        HttpAddress = httpAddress,
+        HttpAddress = _httpAddress,
         StartedMs = _startedMs,
         NowMs = time.GetUtcNow().ToUnixTimeMilliseconds(),
         CommitIndex = raft.Status?.Commit.Value ?? 0,
@@ -69,6 +73,8 @@ internal sealed class ClusterView(
         {
             NotReady = readiness.Trouble() ?? "",
             FollowsLog = readiness.FollowsLog,
+            SecondCluster = raft.WhySecondCluster ?? "",
+            NamesNoPeers = !options.IsMeantForMany,
             Links = { poll.Links },
             OddSettings = { poll.FindOddSettings() ?? [] },
             Backups = backups() is { } own
@@ -92,8 +98,15 @@ internal sealed class ClusterView(
     /// <summary>A node that catches up hears old renewals, but it also reads the end of their session.</summary>
     private bool Renews(NodeId id) => !liveness.IsSilent(id) && tasks.Ownership.Find(id) is not null;
 
-    private ClusterFigures Unknown() =>
-        new() { Self = raft.Self, Leader = NodeId.None, Term = 0, Version = tasks.Version, Members = [] };
+    private ClusterFigures Unknown() => new()
+    {
+        Self = raft.Self,
+        Leader = NodeId.None,
+        Term = 0,
+        Version = tasks.Version,
+        Members = [],
+        NotStarted = readiness.ReasonNotReady() is { } why ? (options.Peer.Self, why) : null,
+    };
 
     private ClusterFigures Show(RaftStatus status, IEnumerable<PeerAnswer> others)
     {
@@ -112,6 +125,7 @@ internal sealed class ClusterView(
             select new BrokenLink { From = caller.Host, To = called.Host, Error = error };
         return new ClusterFigures
         {
+            ClusterId = status.Membership.ClusterId,
             Self = status.Self,
             Leader = status.Leader,
             Term = status.Term.Value,
@@ -159,6 +173,9 @@ internal sealed class ClusterView(
             NotReady = condition is not null ? ResponseValue.OrNull(condition.NotReady)
                 : isUp && readiness.IsUpToDate && !Renews(member.Id) ? "it writes nothing to the log"
                 : null,
+            Stranger = answer is null ? poll.StrangerAt(member.Id) : null,
+            SecondCluster = ResponseValue.OrNull(condition?.SecondCluster ?? ""),
+            NamesNoPeers = condition is { NamesNoPeers: true },
             OddSettings = condition?.OddSettings ?? [],
             Backups = condition?.Backups is { } own
                 ? new MemberBackups { Newest = Moment.OrNull(own.NewestMs), Error = ResponseValue.OrNull(own.Error) }

@@ -120,7 +120,7 @@ internal static class Daemon
             logger.UtcFileReplaced(mounted);
     }
 
-    /// <summary>Returns the exit code, or null if the node has stopped in order to leave its cluster.</summary>
+    /// <summary>Returns the exit code, or null if the node has stopped in order to start again.</summary>
     private static async Task<int?> ServeAsync(
         WebApplication app, SchedulerHost host, XCronOptions options, ILogger logger)
     {
@@ -148,6 +148,15 @@ internal static class Daemon
         catch (OperationCanceledException) when (stopping.IsCancellationRequested)
         {
             logger.Stopping();
+        }
+        catch (LogDamagedException damage) when (damage.IsOutdated)
+        {
+            found = damage;
+        }
+        catch (LogDivergedException)
+        {
+            // The next start finds this in the directory, and keeps the node out. It then says what to do.
+            exitCode = null;
         }
         catch (LogDamagedException damage)
         {
@@ -184,7 +193,7 @@ internal static class Daemon
             exitCode = Failed;
         if (signals.HasCome)
             exitCode ??= 0;
-        return found is null ? exitCode : throw found;
+        return found is null || signals.HasCome ? exitCode : throw found;
     }
 
     /// <summary>Returns whether everything stopped without an error.</summary>

@@ -27,6 +27,11 @@ internal static class PartOptions
         HowToFindBrokenLinks = "xcron status names the link",
         HowToMerge = "On each other node, save GET /xcron/backup to a file, stop the node, run \"xcron_server recover "
             + "--rejoin --yes\", and start it again. Then send each file to POST /xcron/import",
+        HowToTrustMove = "stop this node, run xcron_server recover --moved to see the risk, and add --yes",
+        HowToRecover = "see xcron_server recover --force-new-cluster",
+        HowToSaveLostChanges = "To save them, copy its raft_dir, open the copy as \"Practise a restore\" in "
+            + "docs/operate/backup.md says, and run xcron backup there. Then stop this node, run xcron_server recover "
+            + "--rejoin --yes, and start it again",
         HowToTestCopy = "To test a copy, see \"Practise a restore\" in docs/operate/backup.md.",
     };
 

@@ -32,6 +32,9 @@ internal sealed class PeerPoll(
     public Dictionary<ulong, string> Links => _peers.Where(static peer => peer.Failures is 0 or MaxFailures)
         .ToDictionary(static peer => peer.Id.Value, static peer => peer.Error);
 
+    /// <summary>Who has answered at a member's address in the last turn, if it was another node.</summary>
+    public string? StrangerAt(NodeId id) => Array.Find(_peers, peer => peer.Id == id)?.Stranger;
+
     /// <summary>
     /// The settings in which this node is not part of a majority. Null while no other member answers. A member that is
     /// down still counts for what it agreed with, so that its restart does not put the blame on another node.
@@ -60,13 +63,14 @@ internal sealed class PeerPoll(
         async Task<Peer> PollAsync(Member member)
         {
             var before = Array.Find(_peers, peer => peer.Id == member.Id);
-            var (answer, error) = await AskAsync(member, interval, stopping);
+            var (answer, failure) = await AskAsync(member, interval, stopping);
             var failures = answer is null ? Math.Min(MaxFailures, (before?.Failures ?? 0) + 1) : 0;
-            return new Peer(member.Id, answer ?? before?.Last, failures, error);
+            return new Peer(member.Id, answer ?? before?.Last, failures, ErrorOf(answer, failure), failure?.Stranger);
         }
     }
 
-    public async Task<(PeerAnswer? Answer, string Error)> AskAsync(
+    /// <summary>Returns neither an answer nor a failure if the time runs out.</summary>
+    public async Task<(PeerAnswer? Answer, PeerCallException? Failure)> AskAsync(
         Member member, TimeSpan patience, CancellationToken cancellationToken)
     {
         using var late = new CancellationTokenSource(patience, time);
@@ -81,24 +85,27 @@ internal sealed class PeerPoll(
             // The other node read its clock about halfway between the request and now (Cristian's algorithm).
             var half = time.GetElapsedTime(asked) / 2;
             var offset = DateTimeOffset.FromUnixTimeMilliseconds(reply.NowMs) - (time.GetUtcNow() - half);
-            return (new PeerAnswer(member.Id, reply, offset, half) { Asked = digests }, "");
+            return (new PeerAnswer(member.Id, reply, offset, half) { Asked = digests }, null);
         }
         catch (PeerCallException failure)
         {
-            return (null, failure.GetBaseException() switch
-            {
-                TimeoutException or OperationCanceledException => "no answer",
-                (SocketException or AuthenticationException) and var cause => cause.Message,
-                _ => failure.Message,
-            });
+            return (null, failure);
         }
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
         {
-            return (null, "no answer");
+            return (null, null);
         }
     }
 
-    private sealed record Peer(NodeId Id, PeerAnswer? Last, int Failures, string Error);
+    private static string ErrorOf(PeerAnswer? answer, PeerCallException? failure) => failure?.GetBaseException() switch
+    {
+        null when answer is not null => "",
+        null or TimeoutException or OperationCanceledException => "no answer",
+        (SocketException or AuthenticationException) and var cause => cause.Message,
+        _ => failure.Message,
+    };
+
+    private sealed record Peer(NodeId Id, PeerAnswer? Last, int Failures, string Error, string? Stranger);
 }
 
 internal sealed record PeerAnswer(NodeId Id, StatusReply Reply, TimeSpan ClockOffset, TimeSpan ClockOffsetError)

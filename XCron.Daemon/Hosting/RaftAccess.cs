@@ -24,6 +24,8 @@ internal sealed class RaftAccess(ClusterNode cluster) : ILocalNode, IPeerDialer
 
     public string? WhyUndecided => cluster.WhyUndecided;
 
+    public string? WhySecondCluster => cluster.WhySecondCluster;
+
     public bool IsLeader => cluster.Node?.Leadership.Role == RaftRole.Leader;
 
     public Membership Membership => Node.Status.Membership;

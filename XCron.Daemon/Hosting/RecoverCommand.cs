@@ -15,6 +15,10 @@ internal static class RecoverCommand
 {
     private const int NotDone = 1;
 
+    private const string MoveRisk =
+        "The risk: if this directory is an old copy, you can lose acknowledged changes. If the original ever runs\n"
+        + "again, there can be two leaders, and runs can be sent twice. So delete the original's raft_dir.\n";
+
     public static int Run(ConfigurationOutcome.Recover recover, TextWriter output, TextWriter errors)
     {
         var path = recover.Options.RaftDir;
@@ -48,6 +52,7 @@ internal static class RecoverCommand
             RecoverAction.ForceNewCluster =>
                 recovery.ForceNewCluster(recover.Options.Peer.Self, recover.Ask.CutsDamage),
             RecoverAction.Rejoin => recovery.Leave(),
+            RecoverAction.Moved => recovery.TrustMove(),
             _ => throw new UnreachableException($"No action: {recover.Ask.Action}."),
         };
 
@@ -58,7 +63,9 @@ internal static class RecoverCommand
         {
             case RecoveryOutcome.Done done:
                 var folder = Path.Combine(recover.Options.RaftDir, done.Folder);
-                output.Write($"Done. The old files are in {folder}. xcron does not delete them.\n");
+                output.Write(done.Folder.Length == 0
+                    ? "Done.\n"
+                    : $"Done. The old files are in {folder}. xcron does not delete them.\n");
                 output.Write(NextOf(recover.Ask.Action, done));
                 return 0;
             case RecoveryOutcome.Refused refused:
@@ -81,12 +88,14 @@ internal static class RecoverCommand
             + "rejects nodes of the old one.\n",
         RecoverAction.Rejoin =>
             "The data of this node would be moved away. Data that only this node has would be lost to the cluster.\n",
+        RecoverAction.Moved => "This node would count at once, before the cluster has recorded its move.\n" + MoveRisk,
         _ => throw new UnreachableException($"No action: {action}."),
     };
 
     private static string NextOf(RecoverAction action, RecoveryOutcome.Done done) => action switch
     {
         RecoverAction.CutDamage => "Start the node.\n",
+        RecoverAction.Moved => MoveRisk + "Start the node.\n",
         RecoverAction.ForceNewCluster =>
             $"Epoch {done.Membership!.Epoch}, members: {done.Membership}. Start this node. On each of the others, run\n"
             + "\"recover --rejoin\", and start them with the address of this node in [peer] join.\n",
@@ -107,9 +116,11 @@ internal static class DirectoryText
         Line("readable", $"entries up to {report.LastIndex} of term {report.LastTerm}; known to be committed: up to "
             + $"{report.Commit}; snapshot up to {report.SnapshotIndex}; newest term {report.Term}");
         foreach (var damage in report.Damage)
-            Line("damaged", $"{damage.File}, byte {damage.Offset}: {damage.What}");
+            Line("damaged", damage.IsOutdated ? damage.What : $"{damage.File}, byte {damage.Offset}: {damage.What}");
         if (report.Damage.Count > 0)
             Line("lost here", Lost(report));
+        if (report.WhyOut is { } why)
+            Line("out", why);
         return text.ToString();
 
         void Line(string name, string value) =>

@@ -109,7 +109,7 @@ internal sealed class Scheduler : IAsyncDisposable
         _settings = new SharedSettings(options);
         _poll = new PeerPoll(_raft, around.Dialer, options.Peer.SharedSecret, _settings, around.LookInterval, _time);
         _clusterView = new ClusterView(
-            _raft, _state, _liveness, Readiness, _poll, _settings, PartOptions.HttpAddress(options), around.Machine,
+            _raft, _state, _liveness, Readiness, _poll, _settings, options, around.Machine,
             () => _backups?.Figures, _time);
         var figures = _clusterView.ForAlerts(_firing) with
         {

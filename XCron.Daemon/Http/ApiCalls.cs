@@ -449,7 +449,8 @@ internal static class ApiCalls
     public static readonly ApiCall WhoAmI = Declare(
         new("/xcron/whoami", ApiRole.Read, "Shows the label, the role and the prefix of your API key.")
         {
-            Binding = Pipeline.Get(FieldTable.Empty, static scope => new WhoAmIOperation(scope.State.Guard?.Prefix)),
+            Binding = Pipeline.Get(
+                FieldTable.Empty, static scope => new WhoAmIOperation(scope.State.Guard?.Prefix, scope.Parts.Cluster)),
             ServesPrefix = true,
         });
 

@@ -7,6 +7,9 @@ namespace XCron.Daemon.Operations;
 /// <summary>The cluster as one node sees it. Thread-safe.</summary>
 internal interface IClusterView
 {
+    /// <summary>Null until this node runs in a cluster.</summary>
+    Guid? ClusterId { get; }
+
     /// <summary>Returns what is known from the log and from the last answers of the members. Never blocks.</summary>
     ClusterFigures Read();
 
@@ -22,6 +25,12 @@ internal interface IClusterView
 /// <summary>The cluster as one node sees it.</summary>
 internal sealed record ClusterFigures
 {
+    /// <inheritdoc cref="IClusterView.ClusterId"/>
+    public Guid? ClusterId { get; init; }
+
+    /// <summary>While the node that was asked has not started its log: its address, and what it waits for.</summary>
+    public (string Host, string Why)? NotStarted { get; init; }
+
     /// <summary>The node that was asked.</summary>
     public required NodeId Self { get; init; }
 
@@ -95,6 +104,15 @@ internal sealed record MemberFigures
 
     /// <summary>Why it is not ready, or null.</summary>
     public string? NotReady { get; init; }
+
+    /// <summary>Who answers at its address, if that is another node.</summary>
+    public string? Stranger { get; init; }
+
+    /// <inheritdoc cref="ClusterNode.WhySecondCluster"/>
+    public string? SecondCluster { get; init; }
+
+    /// <summary>Whether it would form a cluster of its own after the loss of its disk.</summary>
+    public bool NamesNoPeers { get; init; }
 
     /// <summary>The names of the settings in which it does not agree with most nodes.</summary>
     public IReadOnlyList<string> OddSettings { get; init; } = [];

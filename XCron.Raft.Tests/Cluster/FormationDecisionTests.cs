@@ -79,12 +79,24 @@ internal sealed class FormationDecisionTests
     }
 
     [Test]
+    public void A_name_that_leads_to_a_node_of_another_cluster_is_asked_again()
+    {
+        var other = new Membership(Guid.NewGuid(), [new(new NodeId(8), "x:1"), new(new NodeId(9), "y:1")]);
+        var stranger = new PeerIdentity(new NodeId(8), "x:1", ["x:1", "y:1"]) { InitialMembership = other };
+
+        var decision = FormationDecision.Decide(
+            new NodeId(1), "a:1", Hosts, new Dictionary<string, IdentifyReply> { ["b:1"] = stranger.Reply() }, new());
+
+        Assert.That((decision as FormationDecision.Disagree)?.Why, Does.StartWith("b:1 leads to x:1"));
+    }
+
+    [Test]
     public void One_that_was_to_form_the_cluster_and_was_given_up_since_enters_as_new()
     {
         var others = new Membership(Cluster.ClusterId, Cluster.Members.Where(member => member.Id.Value != 1));
         var identity = new PeerIdentity(new NodeId(2), "b:1", Hosts)
         {
-            InitialMembership = Cluster, InForce = () => others,
+            InitialMembership = Cluster, Raft = new InMemoryMembers(new NodeId(2), others),
         };
 
         var decision = Decide(identity.Reply());

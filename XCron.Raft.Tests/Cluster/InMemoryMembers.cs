@@ -23,6 +23,8 @@ internal sealed class InMemoryMembers(NodeId self, Membership membership) : IMem
 
     public Membership? CommittedMembership => IsCommitted ? Membership : null;
 
+    public (LogIndex Index, Membership Membership) LastCommitted { get; private set; } = (new LogIndex(1), membership);
+
     public HashSet<NodeId> CaughtUp { get; } = [];
 
     /// <summary>Who was not heard, and for how long; all others were a moment ago.</summary>
@@ -40,11 +42,12 @@ internal sealed class InMemoryMembers(NodeId self, Membership membership) : IMem
 
     public LogIndex LastIndex { get; set; }
 
-    public LogIndex? LastIndexOf(NodeId id) => LastIndex;
+    public LogIndex AcknowledgedBy(Member member) => LastIndex;
 
     public void Become(params Member[] members)
     {
         Membership = new Membership(Membership.ClusterId, members);
+        LastCommitted = (LastCommitted.Index.Next, Membership);
         Changed?.Invoke();
     }
 

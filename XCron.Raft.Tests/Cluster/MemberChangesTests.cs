@@ -1,6 +1,7 @@
 using Google.Protobuf;
 using XCron.Raft.Cluster;
 using XCron.Raft.Cluster.Wire;
+using XCron.Raft.Testing;
 using Change = XCron.Raft.Cluster.Wire.MemberRequest.Types.Action;
 
 namespace XCron.Raft.Tests.Cluster;
@@ -434,8 +435,14 @@ internal sealed class MemberChangesTests
         ClusterId = ByteString.CopyFrom(ClusterId.ToByteArray()),
     };
 
-    private Admission AdmissionOf(InMemoryMembers raft) =>
-        new(raft, _dialer, Options, ["j:1"], _time, new Random(1), Traces.None, new());
+    private Admission AdmissionOf(InMemoryMembers raft)
+    {
+        var seat = new Seat(new MemoryDisk(), Options, Traces.None);
+        var watch = new SeatWatch(raft, seat, new PeerIdentity(raft.Self, Options.Address, []), Options.Terms);
+        return new(
+            raft, _dialer, seat, watch, Options, ["j:1"], _time, new Random(1), Traces.None, new(),
+            _changes.AnswerAsync);
+    }
 
     /// <summary>Only nodes of version 2 may join, and only odd ones may vote.</summary>
     private sealed class Choosy : ClusterRules

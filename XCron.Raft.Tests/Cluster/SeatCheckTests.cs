@@ -42,16 +42,6 @@ internal sealed class SeatCheckTests
         await AssertStopsAsync(Check("x:1", "b:1").WaitAsync(null, Assert.Fail, CancellationToken.None), "x:1");
     }
 
-    [Test]
-    public async Task A_copy_that_has_started_stops_if_its_original_returns_before_the_move()
-    {
-        Run(1, "a:1");
-
-        var watching = Check().WatchAsync(new InMemoryMembers(new NodeId(1), Stored), CancellationToken.None);
-
-        await AssertStopsAsync(watching, "a:1");
-    }
-
     [TestCase("z:1", AddressBook.Nowhere)]
     [TestCase("c:1", "c:1")]
     public async Task Old_addresses_are_not_dialed_if_all_members_have_new_ones(string third, string dialed)

@@ -199,6 +199,8 @@ internal abstract class TransportContract
 
         public long ProcessTag => 1;
 
+        public Origin? Origin { get; init; }
+
         public ConcurrentQueue<Message> Received { get; } = new();
 
         public byte[] Snapshot => _disk.ReadAll(SnapshotName.For(Mark.Index, Mark.Term));

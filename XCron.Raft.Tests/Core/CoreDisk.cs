@@ -96,7 +96,7 @@ internal sealed class CoreDisk
     /// <summary>What a process finds once it has written down that it is a new one.</summary>
     public RecoveredState BeginProcess()
     {
-        HardState = HardState with { Process = ProposalId.NextProcess(HardState.Process) };
+        HardState = HardState with { Process = ProposalId.NextProcess(HardState.Process, randomBits: 0) };
         return Recover();
     }
 

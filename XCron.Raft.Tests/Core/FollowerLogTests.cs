@@ -131,7 +131,7 @@ internal sealed class FollowerLogTests
 
         Assert.That(
             () => node.Receive(Say.Append(2, 1, 2, 1, 1, commit: 1, Make.Command(2, 2))),
-            Throws.TypeOf<InvariantException>().With.Message.Contains("never truncated"));
+            Throws.TypeOf<LogDivergedException>().With.Message.Contains("committed entry 2 of term 1"));
     }
 
     // S14, figure 2: "If leaderCommit > commitIndex, set commitIndex = min(leaderCommit, index of last new entry)".

@@ -50,7 +50,7 @@ internal sealed class QuorumTests
                 HighestOfMajority([.. incoming.Select(id => matched[id - 1])]),
                 HighestOfMajority([.. outgoing.Select(id => matched[id - 1])]));
 
-            var actual = Quorum.CommittedIndex(membership, id => matched[(int)id.Value - 1]);
+            var actual = Quorum.CommittedIndex(membership, id => (matched[(int)id.Value - 1], Weight.Unmoved));
 
             Assert.That(actual, Is.EqualTo(expected), string.Join(' ', matched));
         }
@@ -91,7 +91,7 @@ internal sealed class QuorumTests
         {
             Assert.That(Quorum.IsMajority(membership, id => id.Value is 1 or 4 or 5), Is.False);
             Assert.That(
-                Quorum.CommittedIndex(membership, id => Make.At(id.Value is 1 or 4 or 5 ? 9 : 2)),
+                Quorum.CommittedIndex(membership, id => (Make.At(id.Value is 1 or 4 or 5 ? 9 : 2), Weight.Unmoved)),
                 Is.EqualTo(Make.At(2)));
         }
     }
@@ -107,11 +107,11 @@ internal sealed class QuorumTests
                 if ((yes & no) != 0)
                     continue;
 
-                var tally = new VoteTally(membership);
+                var tally = new VoteTally(membership, new Seating(membership, membership));
                 for (var id = 1; id <= 4; id++)
                 {
                     if (Has(yes | no, id))
-                        tally.Count(Make.Id(id), Has(yes, id));
+                        tally.Count(Make.Id(id), null, Has(yes, id));
                 }
 
                 var isWon = IsMajority(incoming, yes) && IsMajority(outgoing, yes);
@@ -124,13 +124,13 @@ internal sealed class QuorumTests
     [Test]
     public void A_voter_counts_once_and_cannot_change_its_vote()
     {
-        var tally = new VoteTally(Make.Cluster(3));
+        var tally = new VoteTally(Make.Cluster(3), new Seating(Make.Cluster(3), Make.Cluster(3)));
 
-        tally.Count(Make.Id(1), granted: true);
-        tally.Count(Make.Id(1), granted: true);
-        tally.Count(Make.Id(2), granted: false);
-        tally.Count(Make.Id(2), granted: true);
-        tally.Count(Make.Id(9), granted: true);
+        tally.Count(Make.Id(1), null, granted: true);
+        tally.Count(Make.Id(1), null, granted: true);
+        tally.Count(Make.Id(2), null, granted: false);
+        tally.Count(Make.Id(2), null, granted: true);
+        tally.Count(Make.Id(9), null, granted: true);
 
         Assert.That((tally.IsWon, tally.IsLost), Is.EqualTo((false, false)));
     }

@@ -134,7 +134,7 @@ internal sealed class SafetyTests
         Message[] messages = [Say.Append(2, 1, 2, 1, 1, commit: 1), Say.Heartbeat(2, 1, 2), Say.Offer(2, 1, 2, 9, 2)];
 
         foreach (var message in messages)
-            Assert.That(() => node.Receive(message), Throws.TypeOf<InvariantException>(), $"{message}");
+            Assert.That(() => node.Receive(message), Throws.TypeOf<LogDivergedException>(), $"{message}");
     }
 
     // S9, thesis §10.2.1: "If the leader's disk is slow, it may even commit an entry before it has been written to its

@@ -13,11 +13,11 @@ internal sealed class GrpcServers : IAsyncDisposable
     private readonly List<WebApplication> _servers = [];
 
     /// <returns>The address of the server.</returns>
-    public async Task<string> StartAsync(Action<WebApplication> map)
+    public async Task<string> StartAsync(Action<WebApplication> map, IPEndPoint? at = null)
     {
         var builder = WebApplication.CreateEmptyBuilder(new());
-        builder.WebHost.UseKestrelCore().ConfigureKestrel(static kestrel =>
-            kestrel.Listen(IPAddress.Loopback, 0, static port => port.Protocols = HttpProtocols.Http2));
+        builder.WebHost.UseKestrelCore().ConfigureKestrel(kestrel =>
+            kestrel.Listen(at ?? new(IPAddress.Loopback, 0), static port => port.Protocols = HttpProtocols.Http2));
         builder.Services.AddRouting().AddGrpc();
         var server = builder.Build();
         _servers.Add(server);

@@ -30,7 +30,8 @@ internal sealed class MemberServiceTests
     {
         var identity = new PeerIdentity(Server, _options.Address, PeerHosts);
         var station = new MemberStation(
-            identity, _options, new InMemoryDialer(), new(), new AdmissionMark(new MemoryDisk(), Traces.None),
+            identity, _options, new InMemoryDialer(), new Seat(new MemoryDisk(), _options, Traces.None),
+            new AdmissionMark(new MemoryDisk(), Traces.None),
             TimeProvider.System, new Random(1), Traces.None);
 
         var builder = WebApplication.CreateSlimBuilder();

@@ -123,6 +123,8 @@ internal sealed class PeerLaneTests
 
         public long ProcessTag => 1;
 
+        public Origin? Origin { get; init; }
+
         public void Superseded(long epoch)
         {
             // Nobody says so.

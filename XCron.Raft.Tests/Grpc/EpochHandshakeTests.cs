@@ -26,7 +26,7 @@ internal sealed class EpochHandshakeTests
         var refusal = Assert.Throws<RpcException>(() => Check(new Node(new NodeId(2), Cluster, epoch)));
 
         Assert.That(refusal!.Status.Detail, Does.Contain(why));
-        Assert.That(Handshake.IsPermanent(refusal), Is.True);
+        Assert.That(Handshake.IsRefusal(refusal), Is.True);
         long? told = epoch == 0 ? 1 : null;
         Assert.That(Handshake.NewerEpochOf(refusal), Is.EqualTo(told), "told to the older side");
         Assert.That(string.Join(",", Host.SupersededBy), Is.EqualTo(epoch == 2 ? "2" : ""), "the older side knows it");
@@ -47,6 +47,8 @@ internal sealed class EpochHandshakeTests
     private sealed record Node(NodeId Self, Guid ClusterId, long Epoch) : IRaftTransportHost
     {
         public long ProcessTag => 1;
+
+        public Origin? Origin { get; init; }
 
         public List<long> SupersededBy { get; } = [];
 

@@ -56,6 +56,6 @@ internal sealed class HandshakeTests
     {
         var refusal = Assert.Throws<RpcException>(() => Handshake.Check(hello, to, _host, Secret));
         Assert.That(refusal!.Status.Detail, Does.Contain(why));
-        Assert.That(Handshake.IsPermanent(refusal), "it is not tried again and again");
+        Assert.That(Handshake.IsRefusal(refusal), "the caller closes its connection");
     }
 }

@@ -23,7 +23,10 @@ internal sealed class WireCodecTests
             From = Way.From, To = Way.To, Term = Way.Term, PreVote = true, LastIndex = Make.At(5),
             LastTerm = new Term(4), Transfer = true,
         },
-        new Message.VoteResponse { From = Way.From, To = Way.To, Term = Way.Term, PreVote = true, Granted = true },
+        new Message.VoteResponse
+        {
+            From = Way.From, To = Way.To, Term = Way.Term, PreVote = true, Granted = true, Receiver = "a:1",
+        },
         new Message.AppendRequest
         {
             From = Way.From, To = Way.To, Term = Way.Term, PrevIndex = Make.At(2), PrevTerm = new Term(1),
@@ -47,7 +50,8 @@ internal sealed class WireCodecTests
         new Message.Heartbeat
         {
             From = Way.From, To = Way.To, Term = Way.Term, Commit = Make.At(3), Match = Make.At(2), Round = 6,
-            Proposal = new ProposalId(Way.To, 3, 4), IsNews = true, LedMs = 8,
+            Proposal = new ProposalId(Way.To, 3, 4), IsNews = true, LedMs = 8, MatchTerm = new Term(4),
+            Receiver = "a:1",
         },
         new Message.HeartbeatResponse
         {
@@ -114,7 +118,8 @@ internal sealed class WireCodecTests
         {
             foreach (var message in Messages)
             {
-                foreach (var field in message.GetType().GetProperties())
+                // The origin travels in the handshake.
+                foreach (var field in message.GetType().GetProperties().Where(one => one.Name != nameof(Origin)))
                 {
                     var type = field.PropertyType;
                     var ofNothing = type.IsValueType ? Activator.CreateInstance(type) : null;

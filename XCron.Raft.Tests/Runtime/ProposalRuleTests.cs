@@ -173,7 +173,8 @@ internal sealed class ProposalRuleTests
     public void An_entry_from_a_copy_of_the_directory_completes_no_proposal()
     {
         var (outcomes, _) = ThreeProposals();
-        var copies = Enumerable.Range(0, 3).Select(static _ => ProposalId.NextProcess(Process));
+        var copies = Enumerable.Range(0, 3)
+            .Select(static _ => ProposalId.NextProcess(Process, new RaftOptions().ProcessBits));
 
         outcomes.Take([EntryOf(Process + 1, 2)], []);
 

@@ -114,6 +114,8 @@ internal sealed class SnapshotInstallerTests
     /// <summary>Remembers what is asked; the test answers.</summary>
     private sealed class HandTransport : IRaftTransport
     {
+        public Origin? Origin { get; set; }
+
         public int Fetches { get; private set; }
 
         public long Offset { get; private set; }

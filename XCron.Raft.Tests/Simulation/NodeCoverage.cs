@@ -73,7 +73,8 @@ internal sealed class NodeCoverage(Coverage coverage)
         if (committed == core.Term || log.LastIndex == log.Commit)
             return;
 
-        var counted = Quorum.CommittedIndex(core.Membership, id => id == core.Self ? log.Durable : MatchOf(core, id));
+        var counted = Quorum.CommittedIndex(
+            core.Membership, id => (id == core.Self ? log.Durable : MatchOf(core, id), Weight.Unmoved));
         if (counted > log.Commit)
             coverage.Reached(RareEvent.OldTermOnMajorityNotCommitted);
     }

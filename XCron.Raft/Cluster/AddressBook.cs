@@ -17,6 +17,9 @@ internal sealed class AddressBook
 
     private readonly Lock _gate = new();
 
+    // The members whose addresses in the log are not dialled. Replaced like _found.
+    private volatile ImmutableHashSet<(NodeId Id, string Address)> _left = [];
+
     /// <summary>Returns where to connect to a member.</summary>
     public string Of(Member member) => _found.GetValueOrDefault((member.Id, member.Address), member.Address);
 
@@ -32,31 +35,49 @@ internal sealed class AddressBook
         return address;
     }
 
-    /// <summary>Whether all members have left their addresses in the log. Set before the node starts.</summary>
-    public bool HaveAllMoved { get; private set; }
+    /// <summary>The addresses at which members were found.</summary>
+    public IEnumerable<string> FoundHosts =>
+        _found.Values.Where(static address => address != Nowhere).Order(StringComparer.Ordinal);
+
+    /// <summary>Whether the member has this address from before <see cref="AllMoved"/>.</summary>
+    public bool HasLeft(Member member) => _left.Contains((member.Id, member.Address));
 
     /// <summary>Keeps this node away from the old addresses, where the originals of copies may start again.</summary>
     public void AllMoved(Membership membership)
     {
-        HaveAllMoved = true;
+        _left = [.. membership.Members.Select(static member => (member.Id, member.Address))];
         foreach (var member in membership.Members)
-            Found(member, Nowhere, membership);
+            Found(member, Nowhere);
     }
 
-    /// <summary>Records where a member answers, and removes void entries. Returns whether the address is new.</summary>
-    public bool Found(Member member, string address, Membership membership)
+    /// <summary>The member has called from its address in the log. An original would not know this node's.</summary>
+    public void Stayed(Member member)
+    {
+        lock (_gate)
+            _left = _left.Remove((member.Id, member.Address));
+    }
+
+    /// <summary>Records where a member answers. Returns whether the address is new.</summary>
+    public bool Found(Member member, string address)
     {
         lock (_gate)
         {
             if (Of(member) == address)
                 return false;
 
-            var current = _found.RemoveRange(
-                _found.Keys.Where(known => membership.Find(known.Id)?.Address != known.Address));
             _found = member.Address == address
-                ? current.Remove((member.Id, member.Address))
-                : current.SetItem((member.Id, member.Address), address);
+                ? _found.Remove((member.Id, member.Address))
+                : _found.SetItem((member.Id, member.Address), address);
             return true;
         }
+    }
+
+    /// <summary>Removes the void entries. Another member may get their addresses.</summary>
+    public void Follow(Membership membership)
+    {
+        lock (_gate)
+            (_found, _left) = (_found.RemoveRange(_found.Keys.Where(IsVoid)), _left.Except(_left.Where(IsVoid)));
+
+        bool IsVoid((NodeId Id, string Address) entry) => membership.Find(entry.Id)?.Address != entry.Address;
     }
 }

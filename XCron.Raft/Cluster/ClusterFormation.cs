@@ -80,10 +80,14 @@ internal sealed class ClusterFormation(
         var asked = identity.PeerHosts
             .Where(address => address != identity.Address)
             .Select(address => AskAsync(address, round.Token))
-            .ToArray();
+            .ToList();
         var decision = Decide(replies);
-        await foreach (var answered in Task.WhenEach(asked))
+
+        // WhenEach and CancelAsync would go on in the thread pool, where a simulation cannot follow.
+        while (asked.Count > 0)
         {
+            var answered = await Task.WhenAny(asked);
+            asked.Remove(answered);
             var (address, reply) = await answered;
             if (reply is null || IsFinal(decision))
                 continue;
@@ -91,11 +95,13 @@ internal sealed class ClusterFormation(
             replies[address] = reply;
             decision = Decide(replies);
             if (IsFinal(decision))
-                await round.CancelAsync();
+                EndRound();
         }
 
         cancellationToken.ThrowIfCancellationRequested();
         return decision;
+
+        void EndRound() => round.Cancel();
     }
 
     private static bool IsFinal(FormationDecision decision) =>

@@ -64,6 +64,12 @@ internal sealed partial class ClusterTrace(ILogger logger)
     [LoggerMessage(4052, LogLevel.Warning, "This node was at {Known}, and does not start at {Address} yet: {Why}.")]
     public partial void MoveWaits(string known, string address, string why);
 
+    [LoggerMessage(4053, LogLevel.Error, "Not ready: {Why}.")]
+    public partial void Diverged(string why);
+
+    [LoggerMessage(4054, LogLevel.Error, "There are two clusters: {Why}.")]
+    public partial void SecondCluster(string why);
+
     [LoggerMessage(4040, LogLevel.Information, "Node {Id} at {Address} has caught up and is now a voting member.")]
     public partial void LearnerPromoted(NodeId id, string address);
 
@@ -96,8 +102,8 @@ internal sealed partial class ClusterTrace(ILogger logger)
         "The file {Name} could not be written: {Why}. It records that the cluster has added this node. Trying again")]
     public partial void AdmissionNotNoted(string name, string why);
 
-    [LoggerMessage(171, LogLevel.Warning, "The file {Name} cannot be written, so the next start takes longer: {Why}")]
-    public partial void AddressNotNoted(string name, string why);
+    [LoggerMessage(171, LogLevel.Warning, "The file {Name} cannot be written: {Why}. It records this node's moves")]
+    public partial void SeatNotNoted(string name, string why);
 
     [LoggerMessage(4070, LogLevel.Warning,
         "Everybody who can reach port {Port} can read and change the data. Set SharedSecret on all nodes")]

@@ -54,6 +54,14 @@ internal abstract record FormationDecision
         if (FindIdConflict(self, selfAddress, peerHosts, heard, terms) is { } conflict)
             return new Impossible(conflict);
 
+        // An old entry in DNS can lead to a node of another cluster, and joining cannot be undone.
+        if (Array.Find(heard, peer => IsStranger(peer.Address, peer.Reply, peerHosts)) is ({ } host, var stranger))
+        {
+            return new Disagree(
+                $"{host} leads to {stranger.Address}, whose cluster has no address of {terms.Peers}. To join that "
+                + $"cluster, use {terms.Join}.");
+        }
+
         var withCluster = Array.FindAll(
             heard, peer => !peer.Reply.ClusterId.IsEmpty || !peer.Reply.InitialMembership.IsEmpty);
         if (Array.FindAll(withCluster, peer => peer.Reply.Standing == Standing.NotAlone) is { Length: > 0 } settled)
@@ -67,6 +75,10 @@ internal abstract record FormationDecision
 
         return unheard.Length > 0 ? new Wait(unheard) : new Form(MembershipOf(self, selfAddress, heard));
     }
+
+    private static bool IsStranger(string address, IdentifyReply reply, IReadOnlyList<string> peerHosts) =>
+        !reply.ClusterId.IsEmpty && reply.Address != address
+        && !KnownMembership.AddressesOf(reply).Concat(reply.PeerHosts).Intersect(peerHosts).Any();
 
     private static string? FindIdConflict(
         NodeId self, string selfAddress, IReadOnlyList<string> peerHosts, (string Address, IdentifyReply Reply)[] heard,

@@ -23,6 +23,9 @@ internal interface IMemberAccess
     /// <summary>The membership in force, if it is committed. Null while it could still be undone.</summary>
     Membership? CommittedMembership { get; }
 
+    /// <summary>The newest membership that is known to be committed, and its index.</summary>
+    (LogIndex Index, Membership Membership) LastCommitted { get; }
+
     /// <summary>How often the cluster was recovered from a lost quorum, as far as this node knows.</summary>
     long Epoch { get; }
 
@@ -47,8 +50,11 @@ internal interface IMemberAccess
     /// <summary>While this node leads: how long a peer has been silent; null if the node is not a peer.</summary>
     TimeSpan? SilentFor(NodeId id);
 
-    /// <summary>This node's last entry, or the last that a peer has acknowledged to it. Null if unknown.</summary>
-    LogIndex? LastIndexOf(NodeId id);
+    /// <summary>The last entry in this node's log.</summary>
+    LogIndex LastIndex { get; }
+
+    /// <summary>While this node leads: the last entry that a member has acknowledged from its address, or 0.</summary>
+    LogIndex AcknowledgedBy(Member member);
 
     ValueTask<bool> ReadBarrierAsync(CancellationToken cancellationToken);
 

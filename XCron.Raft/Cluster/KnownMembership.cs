@@ -1,10 +1,9 @@
+using Google.Protobuf;
 using XCron.Raft.Cluster.Wire;
 
 namespace XCron.Raft.Cluster;
 
-/// <summary>
-/// Reads the members of a cluster from the answer of one of its nodes, for a node that wants to join.
-/// </summary>
+/// <summary>Reads a node's cluster and its members from the node's answer.</summary>
 internal static class KnownMembership
 {
     /// <summary>
@@ -46,17 +45,39 @@ internal static class KnownMembership
             : null;
     }
 
-    /// <summary>Returns the members that a node knows, or none if they cannot be read.</summary>
-    public static IEnumerable<Member> MembersOf(IdentifyReply node)
+    /// <summary>Returns null if the bytes are empty or cannot be read.</summary>
+    public static Membership? Of(ByteString encoded)
     {
         try
         {
-            return Membership.Decode(node.Membership.Span).Members;
+            return encoded.IsEmpty ? null : Membership.Decode(encoded.Span);
         }
         catch (Exception unreadable) when (unreadable is FormatException or ArgumentException)
         {
-            return [];
+            return null;
         }
+    }
+
+    /// <summary>Returns the addresses of the members that a node knows.</summary>
+    public static IEnumerable<string> AddressesOf(IdentifyReply node) =>
+        Of(node.Membership)?.Members.Select(static member => member.Address) ?? [];
+
+    /// <summary>Returns null if the node has no cluster yet.</summary>
+    public static Guid? ClusterOf(IdentifyReply node) =>
+        node.ClusterId.Length == 16 ? new Guid(node.ClusterId.Span) : null;
+
+    /// <summary>Names a node that is not the one that was called. Returns null if it is.</summary>
+    /// <param name="node">Its answer.</param>
+    /// <param name="members">The cluster of the caller.</param>
+    /// <param name="address">That of the member that was called. Null if any node of the cluster will do.</param>
+    public static string? StrangerOf(IdentifyReply node, Membership members, string? address)
+    {
+        var id = new NodeId(node.NodeId);
+        if (ClusterOf(node) is { } cluster && cluster != members.ClusterId)
+            return $"node {id} of another cluster, {cluster}";
+
+        var isExpected = members.Find(id)?.Address == address || members.Members.All(one => one.Address != address);
+        return isExpected ? null : $"another node, {id}";
     }
 
     /// <summary>Returns why a node of the given epoch is refused, or null if it is not.</summary>

@@ -13,6 +13,7 @@ internal sealed class LoneNode(
     ClusterRules rules,
     PeerIdentity identity,
     IAdmissionMark mark,
+    ForeignCalls foreign,
     IMemberDialer dialer,
     MemberOptions options,
     TimeProvider time,
@@ -44,14 +45,20 @@ internal sealed class LoneNode(
     /// <summary>Whether this node does not know yet that its cluster is the one to remain.</summary>
     public bool IsUndecided => _others.Length > 0 && Standing != Standing.NotAlone;
 
-    /// <summary>Why this node is undecided, or null if it is not.</summary>
-    public string? WhyUndecided => !IsUndecided ? null : _decision switch
+    /// <summary>Why this node takes no data and nobody may join it, or null.</summary>
+    public string? WhyUndecided => !IsUndecided ? WhyContested : _decision switch
     {
         LoneDecision.Split split => LoneDecision.HowToMerge(split.Hosts, options.Terms),
         LoneDecision.Wait wait => $"this node first started alone, and waits for {string.Join(", ", wait.Hosts)} to "
             + $"form one cluster. To keep it alone, remove {options.Terms.Peers} and {options.Terms.Join}",
         _ => "this node first started alone, and is forming one cluster with the other nodes",
     };
+
+    /// <summary>A caller that has proved nothing must not be able to stop a node that has data.</summary>
+    private string? WhyContested =>
+        foreign.Problem is { } problem && Standing != Standing.NotAlone && (options.IsGuarded || rules.IsEmpty)
+            ? problem
+            : null;
 
     /// <summary>Ends when this node is not alone any more, or leaves.</summary>
     public async Task RunAsync(IMemberAccess raft, CancellationToken stopping)

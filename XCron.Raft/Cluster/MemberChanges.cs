@@ -13,22 +13,21 @@ internal sealed class MemberChanges(
 
     private readonly MembershipCoordinator _coordinator = new(raft, dialer, options, timeProvider, rules);
 
-    public ReportedMoves Moves { get; } = new(raft, options.Terms);
-
     /// <param name="action">The change.</param>
     /// <param name="host">The address of the member concerned.</param>
     /// <param name="cancellationToken">Abandons the wait, not the change.</param>
-    public Task<MemberOutcome> ChangeAsync(
-        MemberRequest.Types.Action action, string host, CancellationToken cancellationToken) =>
-        ProposeAsync(new() { SharedSecret = options.SharedSecret, Host = host, Action = action }, cancellationToken);
+    public async Task<MemberOutcome> ChangeAsync(
+        MemberRequest.Types.Action action, string host, CancellationToken cancellationToken)
+    {
+        var request = new MemberRequest { SharedSecret = options.SharedSecret, Host = host, Action = action };
+        return MemberReplies.Read(await ProposeAsync(request, cancellationToken));
+    }
 
     /// <summary>
     /// Answers a request of another node. A request that was already forwarded is not forwarded again.
     /// </summary>
     public async Task<MemberReply> AnswerAsync(MemberRequest request, CancellationToken cancellationToken)
     {
-        if (Moves.Heard(request) is { } refusal)
-            return refusal;
         if (request.Forwarded)
             return await _coordinator.CarryOutAsync(request, cancellationToken);
 
@@ -36,10 +35,10 @@ internal sealed class MemberChanges(
         if (request.Action == MemberRequest.Types.Action.Vouch)
             return await AskLeaderAsync(request, cancellationToken);
 
-        return MemberReplies.Of(await ProposeAsync(request, cancellationToken));
+        return await ProposeAsync(request, cancellationToken);
     }
 
-    private async Task<MemberOutcome> ProposeAsync(MemberRequest request, CancellationToken cancellationToken)
+    private async Task<MemberReply> ProposeAsync(MemberRequest request, CancellationToken cancellationToken)
     {
         using var late = new CancellationTokenSource(options.RequestTimeout, timeProvider);
         using var ending = CancellationTokenSource.CreateLinkedTokenSource(late.Token, cancellationToken);
@@ -51,15 +50,15 @@ internal sealed class MemberChanges(
                 isUnderWay = true;
                 var reply = await AskLeaderAsync(request, ending.Token);
                 isUnderWay = false;
-                if (MemberReplies.Read(reply) is { } answer)
-                    return answer;
+                if (reply.Status != MemberReply.Types.Status.NotLeader)
+                    return reply;
 
                 await Task.Delay(RetryDelay, timeProvider, ending.Token);
             }
         }
         catch (OperationCanceledException) when (ending.IsCancellationRequested)
         {
-            return isUnderWay ? new MemberOutcome.Unknown() : new MemberOutcome.NoLeader();
+            return isUnderWay ? MemberReplies.Of(new MemberOutcome.Unknown()) : MemberReplies.NotLeader;
         }
     }
 

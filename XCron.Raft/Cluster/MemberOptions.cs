@@ -11,6 +11,9 @@ internal sealed record MemberOptions
 
     public string SharedSecret { get; init; } = "";
 
+    /// <summary>Whether callers must pass a secret or TLS.</summary>
+    public bool IsGuarded { get; init; }
+
     public ClusterTerms Terms { get; init; } = new();
 
     /// <summary>A member that the leader has heard within this time runs, so no other node gets its place.</summary>
@@ -31,6 +34,7 @@ internal sealed record MemberOptions
         Address = options.Address,
         Join = options.Join,
         SharedSecret = options.SharedSecret,
+        IsGuarded = options.SharedSecret.Length > 0 || options.PeerTls is not null,
         Terms = options.Terms,
         SilenceTimeout = 2 * options.Raft.ElectionTimeout,
         RequestTimeout = options.Raft.RequestTimeout,

@@ -15,8 +15,12 @@ internal static class MemberReplies
     public static MemberReply Refused(string why) =>
         new() { Status = MemberReply.Types.Status.Refused, Message = why };
 
-    public static MemberReply OldCopy(string host, NodeId id, ClusterTerms terms) =>
-        Refused($"{host} lacks entries that node {id} has acknowledged, so its {terms.Directory} is an old copy");
+    public static MemberReply OldCopy(string host, NodeId id, ClusterTerms terms) => new()
+    {
+        Status = MemberReply.Types.Status.Refused,
+        Message = $"{host} lacks entries that node {id} has acknowledged, so its {terms.Directory} is an old copy",
+        OldCopy = true,
+    };
 
     /// <summary>The leader vouches for the data of the cluster. A majority has just confirmed that it leads.</summary>
     public static MemberReply Vouched(Membership membership, long epoch) => new()
@@ -42,11 +46,10 @@ internal static class MemberReplies
         _ => throw new UnreachableException($"No outcome: {outcome}."),
     };
 
-    /// <summary>Returns null if the request must be sent again.</summary>
-    public static MemberOutcome? Read(MemberReply reply) => reply.Status switch
+    public static MemberOutcome Read(MemberReply reply) => reply.Status switch
     {
         MemberReply.Types.Status.Done => new MemberOutcome.Done(),
-        MemberReply.Types.Status.NotLeader => null,
+        MemberReply.Types.Status.NotLeader => new MemberOutcome.NoLeader(),
         MemberReply.Types.Status.Refused => new MemberOutcome.Refused(reply.Message),
         _ => new MemberOutcome.Unknown(), // includes values of newer versions
     };

@@ -1,15 +1,18 @@
+using System.Collections.Concurrent;
+using XCron.Raft.Cluster.Wire;
+
 namespace XCron.Raft.Cluster;
 
 /// <summary>
-/// Finds unreachable members whose addresses have changed. They may be at hosts that are in the configuration but not
-/// in the log, or at hosts that they have reported. If a member answers there, this node uses that address, so that the
-/// cluster can elect a leader. The member then asks for the change in the log itself (<see cref="Admission"/>).
+/// Asks around while this node has no leader. So it finds members that have moved and whose votes are needed, and
+/// learns whether it still has its own seat. A member that it finds asks for the change in the log itself (<see
+/// cref="Admission"/>). Finding a member gives it no weight, so a wrong address costs only time.
 /// </summary>
 internal sealed class MemberSearch(
     IMemberAccess raft,
     IMemberDialer dialer,
     AddressBook addresses,
-    ReportedMoves moves,
+    SeatWatch seat,
     IReadOnlyList<string> hosts,
     MemberOptions options,
     TimeProvider timeProvider,
@@ -17,6 +20,9 @@ internal sealed class MemberSearch(
     ClusterTrace trace)
 {
     private readonly RoundWaits _backoff = new(options, random);
+
+    // The address from which each member has last called, if the log has another one.
+    private readonly ConcurrentDictionary<NodeId, string> _callers = new();
 
     public async Task RunAsync(CancellationToken stopping)
     {
@@ -34,57 +40,90 @@ internal sealed class MemberSearch(
         }
     }
 
-    /// <summary>Asks every host where a missing member may be, once.</summary>
-    public async Task LookAsync(CancellationToken cancellationToken)
+    /// <summary>A node has called from this address. Thread-safe.</summary>
+    public void Heard(NodeId id, string address)
     {
-        moves.NoteProgress();
-        string[] reported = [.. moves.Take()];
-        var membership = raft.Membership;
-        var isAnybodyMissing = membership.Members.Any(
-            member => member.Id != raft.Self && raft.CannotReach(member.Id));
-        if (!isAnybodyMissing)
+        if (raft.Membership.Find(id) is not { } member || !Member.IsAddress(address))
             return;
 
-        // What was found elsewhere may have been a copy.
-        foreach (var member in membership.Members.Where(member => addresses.Of(member) != member.Address))
-        {
-            if (await StillAnswersAsync(member, cancellationToken))
-                addresses.Found(member, member.Address, membership);
-        }
-
-        var strange = hosts.Where(
-            host => host != options.Address && membership.Members.All(member => member.Address != host));
-        await Task.WhenAll(strange.Union(reported).Select(host => AskAsync(host, membership, cancellationToken)));
+        if (member.Address == address)
+            addresses.Stayed(member);
+        else
+            _callers[id] = address;
     }
 
-    private async Task<bool> StillAnswersAsync(Member member, CancellationToken cancellationToken) =>
-        !addresses.HaveAllMoved
-        && await dialer.StillAnswersAsync(member, raft.Self, options, timeProvider, cancellationToken);
+    /// <summary>Asks every host where a member may be, once.</summary>
+    /// <exception cref="FormationException">Another process has this node's seat.</exception>
+    public async Task LookAsync(CancellationToken cancellationToken)
+    {
+        var (membership, leader) = (raft.Membership, raft.Leader);
+        addresses.Follow(membership);
+        var isSettled = leader != NodeId.None && (leader == raft.Self || !raft.CannotReach(leader))
+            && seat.FormerAddress is null && membership.Members.All(member => addresses.Of(member) == member.Address);
+        if (isSettled)
+            return;
 
-    private async Task AskAsync(string host, Membership membership, CancellationToken cancellationToken)
+        var nodes = await AskAroundAsync(membership, cancellationToken);
+        seat.Heed([.. nodes.Select(static node => node.Reply)]);
+        foreach (var member in membership.Members.Where(member => member.Id != raft.Self))
+        {
+            if (HostOf(member, nodes) is { } host && addresses.Found(member, host) && host != member.Address)
+                trace.MemberFound(member.Id, member.Address, host);
+        }
+    }
+
+    /// <summary>Prefers the address in the log, because a process elsewhere may be a copy.</summary>
+    private string? HostOf(Member member, Answer[] nodes)
+    {
+        var own = Array.FindAll(nodes, node => node.Reply.NodeId == member.Id.Value);
+        if (!addresses.HasLeft(member)
+            && Array.Exists(own, node => node.Host == member.Address && node.Reply.Address == member.Address))
+            return member.Address;
+
+        // The old process of a member neither moves nor knows more. A node before 0.6 does not say which it is.
+        var index = raft.LastCommitted.Index.Value;
+        var moved = own.Where(node => !node.Reply.HasMoving || node.Reply.Moving || node.Reply.CommittedIndex > index)
+            .OrderByDescending(static node => node.Reply.HasMoving)
+            .ThenByDescending(node => node.Host == addresses.Of(member));
+        return moved.FirstOrDefault()?.Host;
+    }
+
+    /// <summary>Returns the answers from this cluster and epoch. It also asks the hosts that they name.</summary>
+    private async Task<Answer[]> AskAroundAsync(Membership membership, CancellationToken cancellationToken)
+    {
+        var logged = membership.Members.Select(static member => member.Address);
+        string[] avoided = [options.Address, .. membership.Members.Where(addresses.HasLeft).Select(one => one.Address)];
+        string[] known = [.. logged, .. addresses.FoundHosts, .. hosts, .. _callers.Values];
+        _callers.Clear();
+        var first = await AskAsync(known.Except(avoided), cancellationToken);
+        var named = first.SelectMany(static node =>
+            node.Reply.FoundHosts.Concat(KnownMembership.AddressesOf(node.Reply)));
+        return [.. first, .. await AskAsync(named.Except([.. known, .. avoided]), cancellationToken)];
+    }
+
+    private async Task<Answer[]> AskAsync(IEnumerable<string> asked, CancellationToken cancellationToken) =>
+        [.. (await Task.WhenAll(asked.Select(host => AskAsync(host, cancellationToken)))).OfType<Answer>()];
+
+    private async Task<Answer?> AskAsync(string host, CancellationToken cancellationToken)
     {
         try
         {
             var reply = await dialer.ProbeAsync(host, raft.Self, options, timeProvider, cancellationToken);
-            var isOurs = reply.ClusterId.Length == 16 && new Guid(reply.ClusterId.Span) == membership.ClusterId;
-            if (isOurs && membership.Find(new NodeId(reply.NodeId)) is { } member && member.Id != raft.Self
-                && addresses.Of(member) != host && !await StillAnswersAsync(member, cancellationToken)
-                && addresses.Found(member, host, membership))
-            {
-                trace.MemberFound(member.Id, member.Address, host);
-            }
+            var isOurs = KnownMembership.Of(reply.Membership) is { } theirs
+                && (theirs.ClusterId, theirs.Epoch) == (raft.Membership.ClusterId, raft.Epoch);
+            return isOurs ? new Answer(host, reply) : null;
         }
-        catch (PeerCallException failure) when (failure.Refused)
+        catch (PeerCallException failure)
         {
-            trace.SecretRefused(host, failure.Message);
-        }
-        catch (PeerCallException)
-        {
-            // Nobody is there yet. The host is asked again later.
+            if (failure.Refused)
+                trace.SecretRefused(host, failure.Message);
+            return null;
         }
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
         {
-            // No answer in time. The host is asked again later.
+            return null; // no answer in time
         }
     }
+
+    private sealed record Answer(string Host, IdentifyReply Reply);
 }

@@ -15,32 +15,37 @@ internal sealed class MemberStation
 
     private readonly MemberOptions _options;
     private readonly IMemberDialer _dialer;
-    private readonly AddressBook _addresses;
     private readonly IAdmissionMark _mark;
+    private readonly ForeignCalls _foreign;
     private readonly TimeProvider _time;
     private readonly Random _random;
     private readonly ClusterTrace _trace;
 
-    // Written by the start, read by requests. The last two are null until the node runs.
+    // Written by the start, read by requests. All but the stage are null until the node runs.
     private volatile string _stage = Starting;
     private volatile MemberChanges? _changes;
+    private volatile MemberSearch? _search;
     private volatile Admission? _admission;
+    private volatile SeatWatch? _watch;
 
     public MemberStation(
-        PeerIdentity identity, MemberOptions options, IMemberDialer dialer, AddressBook addresses, IAdmissionMark mark,
+        PeerIdentity identity, MemberOptions options, IMemberDialer dialer, Seat seat, IAdmissionMark mark,
         TimeProvider time, Random random, ClusterTrace trace)
     {
-        (Identity, _options, _dialer, _addresses, _mark) = (identity, options, dialer, addresses, mark);
+        (Identity, _options, _dialer, Seat, _mark) = (identity, options, dialer, seat, mark);
         (_time, _random, _trace) = (time, random, trace);
-        identity.Lone = Lone = new LoneNode(identity.Rules, identity, mark, dialer, options, time, trace);
-        Seat = new SeatCheck(identity, dialer, addresses, options, time, trace);
+        _foreign = new ForeignCalls(options, time, trace);
+        identity.Lone = Lone = new LoneNode(identity.Rules, identity, mark, _foreign, dialer, options, time, trace);
     }
 
     public PeerIdentity Identity { get; }
 
     public LoneNode Lone { get; }
 
-    public SeatCheck Seat { get; }
+    public Seat Seat { get; }
+
+    /// <inheritdoc cref="ClusterNode.WhySecondCluster"/>
+    public string? WhySecondCluster => _foreign.Problem;
 
     /// <summary>Why a running node does not follow its cluster closely, or null if it does.</summary>
     public static string? WhyNotInStep(RaftStatus raft)
@@ -58,29 +63,36 @@ internal sealed class MemberStation
 
     /// <param name="raft">Null until the node runs.</param>
     public string? WhyNotReady(RaftStatus? raft) => raft is null ? _stage : Lone.WhyUndecided
+        ?? _watch?.WhyNotSeated(_admission?.Refusal)
         ?? (_admission?.Refusal is { } refusal ? $"the cluster does not add this node: {refusal}" : WhyNotInStep(raft));
 
     /// <summary>Forms or joins a cluster, or checks that the directory is no copy. Then the node may start.</summary>
+    /// <returns>What its transport must tell the peers.</returns>
     /// <exception cref="FormationException">Waiting cannot help.</exception>
-    public async Task PrepareAsync(RaftDirectory directory, AddressMark address, CancellationToken stopping)
+    /// <exception cref="LogDamagedException">The directory is outdated.</exception>
+    public async Task<Origin> PrepareAsync(RaftDirectory directory, CancellationToken stopping)
     {
-        if (directory.InitialMembership is not null)
+        Seat.ThrowIfLost();
+        if (Seat.WhyDiverged is { } diverged)
         {
-            await Seat.WaitAsync(address.ReadMembersUnlessSet(), why => _stage = why, stopping);
+            _trace.Diverged(_stage = diverged);
+            await Task.Delay(Timeout.InfiniteTimeSpan, _time, stopping);
         }
-        else if (await FindClusterAsync(stopping) is var membership && membership.Find(Identity.Self) is null)
+
+        var stored = directory.InitialMembership is null ? null : Seat.ReadMembersUnlessHere();
+        var origin = Seat.OriginOf(stored, Identity.Self);
+        if (directory.InitialMembership is null)
         {
-            // Before the write, so that a single node learns as early as possible that it must keep its cluster.
-            Identity.Told = membership;
-            directory.Join(membership);
+            await BindAsync(directory, stopping);
         }
         else
         {
-            directory.Form(membership);
-            Identity.InitialMembership = membership;
+            await new SeatCheck(Identity, _dialer, Identity.Addresses, _options, _time, _trace)
+                .WaitAsync(stored, why => _stage = why, stopping);
         }
 
         _stage = Starting;
+        return Identity.Origin = origin;
     }
 
     /// <summary>Starts the loops for a running node, and returns them. If one fails, the node must stop.</summary>
@@ -88,12 +100,13 @@ internal sealed class MemberStation
     {
         string[] hosts = [.. Identity.PeerHosts, .. _options.Join];
         var rules = Identity.Rules;
-        Identity.InForce = () => raft.Membership.WithEpoch(raft.Epoch);
+        Identity.Raft = raft;
+        var watch = _watch = new SeatWatch(raft, Seat, Identity, _options.Terms);
         var changes = _changes = new MemberChanges(raft, _dialer, _options, _time, rules);
-        var admission = _admission =
-            new Admission(raft, _dialer, _options, hosts, _time, NewRandom(), _trace, rules, changes.AnswerAsync);
-        var search =
-            new MemberSearch(raft, _dialer, _addresses, changes.Moves, hosts, _options, _time, NewRandom(), _trace);
+        var admission = _admission = new Admission(
+            raft, _dialer, Seat, watch, _options, hosts, _time, NewRandom(), _trace, rules, changes.AnswerAsync);
+        var search = _search =
+            new MemberSearch(raft, _dialer, Identity.Addresses, watch, hosts, _options, _time, NewRandom(), _trace);
         return
         [
             Lone.RunAsync(raft, stopping),
@@ -119,8 +132,20 @@ internal sealed class MemberStation
         ?? Task.FromResult<MemberOutcome>(new MemberOutcome.NoLeader());
 
     /// <summary>Answers another node.</summary>
-    public Task<MemberReply> AnswerAsync(MemberRequest request, CancellationToken cancellationToken) =>
-        _changes?.AnswerAsync(request, cancellationToken) ?? Task.FromResult(MemberReplies.NotLeader);
+    public IdentifyReply Answer(IdentifyRequest request)
+    {
+        _search?.Heard(new NodeId(request.NodeId), request.Address);
+        return Identity.Reply();
+    }
+
+    /// <summary>Answers another node.</summary>
+    public Task<MemberReply> AnswerAsync(MemberRequest request, CancellationToken cancellationToken)
+    {
+        _search?.Heard(new NodeId(request.NodeId), request.Host);
+        return _changes?.AnswerAsync(request, cancellationToken) ?? Task.FromResult(MemberReplies.NotLeader);
+    }
+
+    public void CalledByOther(ForeignCall call) => _foreign.Note(call, isAlone: Lone.Standing != Standing.NotAlone);
 
     /// <inheritdoc cref="ClusterNode.IdentifyAsync"/>
     public async Task<NodeDescription> IdentifyAsync(string address, CancellationToken cancellationToken)
@@ -133,6 +158,26 @@ internal sealed class MemberStation
         catch (OperationCanceledException late) when (!cancellationToken.IsCancellationRequested)
         {
             throw new PeerCallException($"{address}: no answer", refused: false, late);
+        }
+    }
+
+    private async Task BindAsync(RaftDirectory directory, CancellationToken stopping)
+    {
+        // From now on, others can put this address into a membership. Later it must not look like that of a copy.
+        if (Identity.PeerHosts.Count + _options.Join.Count > 0)
+            Seat.TryNoteAsking();
+
+        var membership = await FindClusterAsync(stopping);
+        if (membership.Find(Identity.Self) is null)
+        {
+            // Before the write, so that a single node learns as early as possible that it must keep its cluster.
+            Identity.Told = membership;
+            directory.Join(membership);
+        }
+        else
+        {
+            directory.Form(membership);
+            Identity.InitialMembership = membership;
         }
     }
 

@@ -75,10 +75,17 @@ internal sealed class MembershipCoordinator(
 
         if (request.NodeId == 0)
             return MemberReplies.Refused("it has no id");
-        if (request.LastIndex > 0 && raft.Membership.Find(new NodeId(request.NodeId)) is { } known
-            && known.Address != request.Host && raft.LastIndexOf(known.Id)?.Value > request.LastIndex)
+
+        if (raft.Membership.Find(new NodeId(request.NodeId)) is { } known && known.Address != request.Host)
         {
-            return MemberReplies.OldCopy(request.Host, known.Id, options.Terms);
+            // If two copies ask, the second must not take the seat from the first: both would retire.
+            if (request.MovesFrom.Length > 0 && request.MovesFrom != known.Address)
+                return MemberReplies.Refused($"node {known.Id} is at {known.Address} now, not at {request.MovesFrom}");
+
+            // The leader of a later term may have shortened the node's log.
+            if (request.LastIndex > 0 && raft.AcknowledgedBy(known).Value > request.LastIndex
+                && request.Term <= raft.Term.Value)
+                return MemberReplies.OldCopy(request.Host, known.Id, options.Terms);
         }
 
         // The node may have asked before it was removed, or may not know yet that it was a member.
@@ -164,7 +171,10 @@ internal sealed class MembershipCoordinator(
                 return MemberReplies.Refused($"{moved.Address} is node {new NodeId(node.NodeId)}, not {moved.Id}");
         }
 
-        return MemberReplies.Of(await raft.AddLearnerAsync(moved, cancellationToken));
+        // The original counts for nothing once the move is in a log. So append it only if it can be committed.
+        return await raft.ReadBarrierAsync(cancellationToken) && raft.Membership.Find(known.Id) == known
+            ? MemberReplies.Of(await raft.AddLearnerAsync(moved, cancellationToken))
+            : MemberReplies.NotLeader;
     }
 
     private async Task<MemberReply> EnterAsync(NodeDescription node, CancellationToken cancellationToken)

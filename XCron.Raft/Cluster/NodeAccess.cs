@@ -24,6 +24,10 @@ internal sealed class NodeAccess(RaftNode node, IRaftTransport transport, long l
     public Membership? CommittedMembership =>
         node.Status is var status && status.MembershipIndex <= status.Commit ? status.Membership : null;
 
+    public (LogIndex Index, Membership Membership) LastCommitted => node.Status.LastCommitted;
+
+    public LogIndex LastIndex => node.Status.LastIndex;
+
     public long Epoch => Math.Max(leastEpoch, Membership.Epoch);
 
     /// <summary>Whether a majority of the voters has all committed entries, without counting the given one.</summary>
@@ -39,6 +43,9 @@ internal sealed class NodeAccess(RaftNode node, IRaftTransport transport, long l
             : status.Peers.Any(peer => peer.Id == voter && peer.Match >= status.Commit));
     }
 
+    public static LogIndex AcknowledgedBy(RaftStatus status, Member member) =>
+        status.Peers.FirstOrDefault(peer => peer.Id == member.Id && peer.Address == member.Address)?.Match ?? default;
+
     public bool CannotReach(NodeId id) => transport.CannotReach(id);
 
     public bool IsCaughtUp(NodeId id) => PeerOf(id) is { IsCaughtUp: true };
@@ -47,7 +54,7 @@ internal sealed class NodeAccess(RaftNode node, IRaftTransport transport, long l
 
     public TimeSpan? SilentFor(NodeId id) => PeerOf(id)?.SinceContact;
 
-    public LogIndex? LastIndexOf(NodeId id) => id == Self ? node.Status.LastIndex : PeerOf(id)?.Match;
+    public LogIndex AcknowledgedBy(Member member) => AcknowledgedBy(node.Status, member);
 
     public ValueTask<bool> ReadBarrierAsync(CancellationToken cancellationToken) =>
         node.ReadBarrierAsync(cancellationToken);

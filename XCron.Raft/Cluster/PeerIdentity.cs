@@ -12,7 +12,8 @@ internal sealed class PeerIdentity(NodeId self, string address, IReadOnlyList<st
     // Each is set once, while the node starts. Other nodes may ask before or after that, and both answers are correct.
     private volatile Membership? _initial;
     private volatile Membership? _told;
-    private volatile Func<Membership?> _inForce = static () => null;
+    private volatile Origin? _origin;
+    private volatile IMemberAccess? _raft;
 
     public NodeId Self => self;
 
@@ -34,12 +35,22 @@ internal sealed class PeerIdentity(NodeId self, string address, IReadOnlyList<st
         set => _told = value;
     }
 
-    /// <summary>Returns the configuration in force, or null before the node runs. Called for each answer.</summary>
-    public Func<Membership?> InForce
+    /// <summary>Null until the Raft node may start.</summary>
+    public Origin? Origin
     {
-        get => _inForce;
-        set => _inForce = value;
+        get => _origin;
+        set => _origin = value;
     }
+
+    /// <summary>Null before the node runs.</summary>
+    public IMemberAccess? Raft
+    {
+        get => _raft;
+        set => _raft = value;
+    }
+
+    /// <summary>Where this node has found members that have moved.</summary>
+    public AddressBook Addresses { get; init; } = new();
 
     /// <summary>
     /// The configuration in the first entry of this node's log, from its disk or from forming the cluster.
@@ -63,7 +74,17 @@ internal sealed class PeerIdentity(NodeId self, string address, IReadOnlyList<st
         reply.PeerHosts.AddRange(peerHosts);
         if (_initial is { } initial)
             reply.InitialMembership = UnsafeByteOperations.UnsafeWrap(initial.Encode());
-        if ((_inForce() ?? _initial ?? _told) is { } membership)
+        if (_origin is { } origin)
+            reply.Moving = origin.IsMoving;
+        reply.FoundHosts.AddRange(Addresses.FoundHosts);
+        var raft = _raft;
+        if (raft?.LastCommitted is var (index, committed))
+        {
+            reply.CommittedMembership = UnsafeByteOperations.UnsafeWrap(committed.Encode());
+            reply.CommittedIndex = index.Value;
+        }
+
+        if ((raft?.Membership.WithEpoch(raft.Epoch) ?? _initial ?? _told) is { } membership)
         {
             reply.Membership = UnsafeByteOperations.UnsafeWrap(membership.Encode());
             reply.ClusterId = UnsafeByteOperations.UnsafeWrap(membership.ClusterId.ToByteArray());
@@ -71,7 +92,7 @@ internal sealed class PeerIdentity(NodeId self, string address, IReadOnlyList<st
 
         // Read last: a node that has just formed its cluster alone must not show that cluster without its standing.
         if (Lone is { } lone)
-            (reply.IsUndecided, reply.Standing) = (lone.IsUndecided, lone.Standing);
+            (reply.IsUndecided, reply.Standing) = (lone.WhyUndecided is not null, lone.Standing);
         return reply;
     }
 }

@@ -3,8 +3,8 @@ using XCron.Raft.Cluster.Wire;
 namespace XCron.Raft.Cluster;
 
 /// <summary>
-/// Tells a node that has moved from a copy of its directory. Two processes with one node id would vote twice and do
-/// their work twice. The check comes before the Raft node starts, and only asks other nodes who they are, so it changes
+/// Tells a node that has moved from a copy of its directory. A copy that is started by mistake would take the seat of
+/// its original. The check comes before the Raft node starts, and only asks other nodes who they are, so it changes
 /// nothing in a cluster that is running.
 /// </summary>
 internal sealed class SeatCheck(
@@ -18,6 +18,17 @@ internal sealed class SeatCheck(
 
     private readonly ClusterTerms _terms = options.Terms;
 
+    /// <exception cref="FormationException">The answer is from another process of this node.</exception>
+    public static void RefuseCopy(IdentifyReply? node, PeerIdentity identity, ClusterTerms terms)
+    {
+        if (node is null || node.NodeId != identity.Self.Value || node.Incarnation == identity.Incarnation)
+            return;
+
+        throw new FormationException(
+            $"Node {identity.Self} still answers at {node.Address}, so this {terms.Directory} is a copy of its "
+            + $"directory. To move the node, stop it there first. {terms.HowToTestCopy}");
+    }
+
     /// <summary>Returns when the Raft node may start.</summary>
     /// <param name="stored">The members in the directory; null if this node's address is known to be the same.</param>
     /// <param name="waiting">Is told why the node waits.</param>
@@ -29,7 +40,7 @@ internal sealed class SeatCheck(
         {
             // A cloned machine has the configuration of the original too.
             if (identity.PeerHosts.Count + options.Join.Count > 0)
-                RefuseCopy(await ProbeAsync(identity.Address, stopping));
+                RefuseCopy(await ProbeAsync(identity.Address, stopping), identity, _terms);
             return;
         }
 
@@ -43,18 +54,6 @@ internal sealed class SeatCheck(
         }
     }
 
-    /// <summary>Returns when the cluster knows this node at its address. Until then, an original may return.</summary>
-    /// <exception cref="FormationException">This directory is a copy.</exception>
-    public async Task WatchAsync(IMemberAccess raft, CancellationToken stopping)
-    {
-        while (raft.CommittedMembership?.Find(identity.Self)?.Address != identity.Address)
-        {
-            if (raft.Membership.Find(identity.Self) is { } own && own.Address != identity.Address)
-                RefuseCopy(await ProbeAsync(own.Address, stopping));
-            await Task.Delay(Interval, time, stopping);
-        }
-    }
-
     /// <summary>Looks once for a node whose address has changed. Returns null if the node may start.</summary>
     /// <exception cref="FormationException">This directory is a copy.</exception>
     public async Task<string?> WhyWaitAsync(Membership stored, CancellationToken stopping)
@@ -63,9 +62,14 @@ internal sealed class SeatCheck(
         var running = await FindAsync(addresses, stored.ClusterId, stopping);
 
         // The members may have changed since the copy was made.
-        var newer = running.SelectMany(KnownMembership.MembersOf).Select(static member => member.Address)
-            .Except(addresses);
+        var newer = running.SelectMany(KnownMembership.AddressesOf).Except(addresses);
         running = [.. running, .. await FindAsync(newer, stored.ClusterId, stopping)];
+
+        // Once the move is in a log, it is the original that has to go.
+        if (Array.Exists(running, HasThisAddress))
+            return null;
+        foreach (var node in running)
+            RefuseCopy(node, identity, _terms);
 
         // If a known address leads to this process, only its spelling has changed.
         if (identity.PeerHosts.Count == 0 || running.Any(IsThisProcess))
@@ -73,6 +77,8 @@ internal sealed class SeatCheck(
 
         // The original may be down for a moment. Then only the peers show which nodes this one is meant for.
         var named = await FindAsync(identity.PeerHosts.Except([identity.Address]), stored.ClusterId, stopping);
+        foreach (var node in named)
+            RefuseCopy(node, identity, _terms);
         if (running.Length > 0 && !running.Any(node => named.Any(other => other.Address == node.Address)))
         {
             return $"its cluster still runs at {string.Join(", ", running.Select(static node => node.Address))}, "
@@ -99,26 +105,17 @@ internal sealed class SeatCheck(
             IdentifyReply? reply = null;
             for (var probe = 0; probe < MaxProbes && reply is null; probe++)
                 reply = await ProbeAsync(address, stopping);
-            RefuseCopy(reply);
             return reply;
         }));
-        var id = cluster.ToByteArray();
-        return [.. replies.OfType<IdentifyReply>().Where(reply => reply.ClusterId.Span.SequenceEqual(id))];
+        return [.. replies.OfType<IdentifyReply>().Where(reply => KnownMembership.ClusterOf(reply) == cluster)];
     }
 
     private Task<IdentifyReply?> ProbeAsync(string address, CancellationToken stopping) =>
         dialer.TryProbeAsync(address, identity.Self, options, time, stopping);
 
+    private bool HasThisAddress(IdentifyReply node) => !node.CommittedMembership.IsEmpty
+        && KnownMembership.Of(node.Membership)?.Find(identity.Self)?.Address == identity.Address;
+
     private bool IsThisProcess(IdentifyReply node) =>
         node.NodeId == identity.Self.Value && node.Incarnation == identity.Incarnation;
-
-    private void RefuseCopy(IdentifyReply? node)
-    {
-        if (node is null || node.NodeId != identity.Self.Value || IsThisProcess(node))
-            return;
-
-        throw new FormationException(
-            $"Node {identity.Self} still answers at {node.Address}, so this {_terms.Directory} is a copy of its "
-            + $"directory. To move the node, stop it there first. {_terms.HowToTestCopy}");
-    }
 }

@@ -17,7 +17,7 @@ internal sealed class Candidate : Role
         _core = core;
         _isPreVote = isPreVote;
         _isTransfer = isTransfer;
-        _tally = new VoteTally(core.Membership);
+        _tally = new VoteTally(core.Membership, core.Log.Seating);
     }
 
     public override RaftRole Kind => _isPreVote ? RaftRole.PreCandidate : RaftRole.Candidate;
@@ -53,7 +53,7 @@ internal sealed class Candidate : Role
 
         // Its own vote counts only when it is on disk, like any vote.
         if (_isPreVote)
-            Count(_core.Self, granted: true, nowMs);
+            Count(_core.Self, _core.Options.Origin, granted: true, nowMs);
     }
 
     public override void Tick(long nowMs)
@@ -80,8 +80,8 @@ internal sealed class Candidate : Role
     {
         switch (message)
         {
-            case Message.VoteResponse response when response.PreVote == _isPreVote:
-                Count(response.From, response.Granted, nowMs);
+            case Message.VoteResponse vote when vote.PreVote == _isPreVote && _core.IsReceiver(vote.Receiver):
+                Count(vote.From, vote.Origin, vote.Granted, nowMs);
                 break;
             case Message.AppendRequest or Message.Heartbeat or Message.SnapshotOffer:
                 // Another one won this term.
@@ -100,14 +100,14 @@ internal sealed class Candidate : Role
         var writtenInMs = _core.NowMs - _begunMs;
         if (writtenInMs > _core.Options.ElectionTimeoutMs / 2)
             _core.Clock.Restart(_core.NowMs + writtenInMs);
-        Count(_core.Self, granted: true, _core.NowMs);
+        Count(_core.Self, _core.Options.Origin, granted: true, _core.NowMs);
     }
 
     public override void ReadIndex(long readId, long nowMs) => _core.Outbox.Add(new Effect.ReadFailed(readId));
 
-    private void Count(NodeId voter, bool granted, long nowMs)
+    private void Count(NodeId voter, Origin? origin, bool granted, long nowMs)
     {
-        _tally.Count(voter, granted);
+        _tally.Count(voter, origin, granted);
         if (_tally.IsWon && _isPreVote)
             _core.BecomeCandidate(nowMs);
         else if (_tally.IsWon)
@@ -120,14 +120,15 @@ internal sealed class Candidate : Role
 }
 
 /// <summary>The votes of one campaign. Each voter counts once.</summary>
-internal sealed class VoteTally(Membership membership)
+internal sealed class VoteTally(Membership membership, Seating seating)
 {
-    private readonly Dictionary<NodeId, bool> _votes = [];
+    private readonly Dictionary<NodeId, Weight> _votes = [];
 
-    public bool IsWon => Quorum.IsMajority(membership, id => _votes.TryGetValue(id, out var granted) && granted);
+    public bool IsWon => Quorum.IsReached(membership, id => _votes.GetValueOrDefault(id, Weight.None));
 
-    /// <summary>Whether so many voters have refused that a majority is no longer possible.</summary>
-    public bool IsLost => !Quorum.IsMajority(membership, id => !_votes.TryGetValue(id, out var granted) || granted);
+    /// <summary>Whether so many voters have refused that a quorum is no longer possible.</summary>
+    public bool IsLost => !Quorum.IsReached(membership, id => _votes.GetValueOrDefault(id, Weight.Unmoved));
 
-    public void Count(NodeId voter, bool granted) => _votes.TryAdd(voter, granted);
+    public void Count(NodeId voter, Origin? origin, bool granted) =>
+        _votes.TryAdd(voter, granted ? seating.WeightOf(voter, origin) : Weight.None);
 }

@@ -25,6 +25,13 @@ internal sealed class ConfigurationHistory
     public LogIndex CurrentIndex => _configurations[^1].Index;
 
     /// <summary>
+    /// The newest configuration that is known to be committed. A leader appends one only after it has committed the one
+    /// before.
+    /// </summary>
+    public (LogIndex Index, Membership Membership) LastCommitted(LogIndex commit) =>
+        CurrentIndex <= commit || _configurations.Count == 1 ? _configurations[^1] : _configurations[^2];
+
+    /// <summary>
     /// Whether a node votes in the current configuration, or in an older one that can take effect again.
     /// </summary>
     public bool MayBeNeeded(NodeId id) => _configurations.Exists(entry => entry.Membership.IsVoter(id));

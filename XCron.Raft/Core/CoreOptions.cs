@@ -5,6 +5,9 @@ internal sealed record CoreOptions
 {
     public required NodeId Self { get; init; }
 
+    /// <summary>This process. Null if it does not know its address.</summary>
+    public Origin? Origin { get; init; }
+
     /// <summary>
     /// The shortest silence before a campaign. Each wait is random, from this value to twice this value.
     /// </summary>

@@ -10,6 +10,7 @@ internal sealed class Follower(RaftCore core) : Role
     // rise.
     private LogIndex _leaderCommit;
     private LogIndex _verified;
+    private string? _leaderAt;
     private LogIndex? _installing; // the snapshot that is being pulled for this leader
 
     public override RaftRole Kind => RaftRole.Follower;
@@ -45,12 +46,12 @@ internal sealed class Follower(RaftCore core) : Role
         switch (message)
         {
             case Message.AppendRequest append:
-                HearLeader(append.From, nowMs);
+                HearLeader(append, nowMs);
                 Append(append);
                 break;
             case Message.Heartbeat heartbeat:
-                HearLeader(heartbeat.From, nowMs);
-                Follow(heartbeat.Commit, heartbeat.Match);
+                HearLeader(heartbeat, nowMs);
+                Follow(heartbeat.Commit, MatchOf(heartbeat));
                 core.Proposals.Acknowledged(heartbeat.Proposal, heartbeat.LedMs);
                 if (heartbeat.IsNews)
                     break;
@@ -76,7 +77,7 @@ internal sealed class Follower(RaftCore core) : Role
                     core.BecomeCandidate(nowMs, isTransfer: true);
                 break;
             case Message.SnapshotOffer offer:
-                HearLeader(offer.From, nowMs);
+                HearLeader(offer, nowMs);
                 Consider(offer);
                 break;
             case Message.ReadIndexResponse response:
@@ -135,16 +136,35 @@ internal sealed class Follower(RaftCore core) : Role
             _installing = null;
     }
 
-    private void HearLeader(NodeId leader, long nowMs)
+    private void HearLeader(Message message, long nowMs)
     {
-        Invariant.Require(core.Leader == NodeId.None || core.Leader == leader, "a term has one leader");
-        core.SetLeader(leader);
+        _leaderAt ??= message.Origin?.Address;
+        if ((core.Leader != NodeId.None && core.Leader != message.From) || _leaderAt != message.Origin?.Address)
+            throw LogDivergedException.OfTwoLeaders(core.Term, core.Leader, message.From);
+
+        core.SetLeader(message.From);
         core.Clock.HeardLeader(nowMs);
+    }
+
+    /// <summary>Returns the last entry that this process has acknowledged to the leader.</summary>
+    /// <exception cref="LogDamagedException">It is not in the log.</exception>
+    private LogIndex MatchOf(Message.Heartbeat heartbeat)
+    {
+        if (!core.IsReceiver(heartbeat.Receiver))
+            return LogIndex.Zero;
+
+        var (log, match, term) = (core.Log, heartbeat.Match, heartbeat.MatchTerm);
+        var hasTerm = term > default(Term);
+        if (hasTerm)
+            log.RequireAgreement(match, term);
+        var isMissing = match > log.LastIndex || (hasTerm && match > log.Commit && !log.View.Matches(match, term));
+        return isMissing ? throw LogDamagedException.OfOutdatedLog(match) : match;
     }
 
     private void Append(Message.AppendRequest append)
     {
         var log = core.Log;
+        log.RequireAgreement(append.PrevIndex, append.PrevTerm);
         if (append.Entries.Length > 0 && !log.HasRoom)
             return; // the leader hears of it with the next heartbeat and sends it again when there is room
 
@@ -165,6 +185,8 @@ internal sealed class Follower(RaftCore core) : Role
 
         foreach (var entry in append.Entries)
         {
+            if (entry.Index <= log.Commit)
+                log.RequireAgreement(entry.Index, entry.Term);
             if (entry.Index <= log.View.Base || log.View.Matches(entry.Index, entry.Term))
                 continue;
 
@@ -208,6 +230,8 @@ internal sealed class Follower(RaftCore core) : Role
 
     private void Consider(Message.SnapshotOffer offer)
     {
+        core.Log.RequireAgreement(offer.Index, offer.EntryTerm);
+
         // The entries in a leader's snapshot are committed. If the log has the last of them, there is nothing to load.
         if (core.Log.View.Matches(offer.Index, offer.EntryTerm))
             core.CommitTo(offer.Index);

@@ -23,6 +23,7 @@ internal sealed class Leader : Role
     private readonly DuplicateFilter _proposals;
     private readonly LogIndex _firstOfTerm;
     private long _nextHeartbeatMs;
+    private bool _hasOpenMove;
 
     /// <param name="core">It already has the new term.</param>
     /// <param name="nowMs">Now.</param>
@@ -104,7 +105,7 @@ internal sealed class Leader : Role
             return ChangeAdmission.Refused(why);
 
         // A configuration is in force as soon as it is appended. Without a majority, it could not even be undone.
-        var canWork = Quorum.IsMajority(target, _peers.CanWrite) && !Links.WouldSplit(target);
+        var canWork = _peers.HaveQuorum(target, _peers.CanWrite) && !Links.WouldSplit(target);
         if (!target.Voters.SequenceEqual(current.Voters) && !canWork)
             return ChangeAdmission.Refused(ChangeRefusal.NoMajority);
 
@@ -112,7 +113,7 @@ internal sealed class Leader : Role
         return new ChangeAdmission(true, begun.Index, begun.Term, default);
     }
 
-    public bool IsCaughtUp(NodeId id) => _peers.IsCaughtUp(id, _core.NowMs);
+    public bool IsCaughtUp(NodeId id) => _peers.IsCaughtUp(id);
 
     public TransferRefusal? Transfer(NodeId target, long nowMs) => _handover.Ask(target, nowMs);
 
@@ -121,7 +122,7 @@ internal sealed class Leader : Role
         if (!_handover.LeadsOn(nowMs) || nowMs < _nextHeartbeatMs)
             return;
 
-        if (!HearsMajority(nowMs))
+        if (!_peers.HaveQuorum(_core.Membership, _peers.IsHeard))
         {
             // CheckQuorum (thesis §6.2): a leader that is cut off must notice that it no longer leads.
             _core.BecomeFollower(_core.Term, NodeId.None, nowMs);
@@ -141,10 +142,9 @@ internal sealed class Leader : Role
 
     public override void Step(Message message, long nowMs)
     {
-        var isLeaders = message is
-            Message.AppendRequest or Message.Heartbeat or Message.SnapshotOffer or Message.TimeoutNow;
-        Invariant.Require(!isLeaders, "a term has one leader");
-        if (!_peers.TryGet(message.From, out var peer))
+        if (message is Message.AppendRequest or Message.Heartbeat or Message.SnapshotOffer or Message.TimeoutNow)
+            throw LogDivergedException.OfTwoLeaders(_core.Term, _core.Self, message.From);
+        if (SenderOf(message) is not { } peer)
             return;
 
         peer.LastContactMs = nowMs;
@@ -189,6 +189,7 @@ internal sealed class Leader : Role
         // It does this only once, because the next configuration is no longer joint.
         if (IsJoint && IsMembershipCommitted && _core.Log.Commit >= _firstOfTerm && !_handover.IsUnderWay)
             Append(MembershipChange.LastStep(_core.Membership));
+        FinishMove();
         if (_peers.FollowMembership(nowMs))
             _reads.Confirm(); // those who answered may be a majority now, and nobody else left to answer
         _reads.Begin();
@@ -253,7 +254,7 @@ internal sealed class Leader : Role
     private void Commit()
     {
         var log = _core.Log;
-        var index = Quorum.CommittedIndex(_core.Membership, MatchOf);
+        var index = Quorum.CommittedIndex(_core.Membership, StoredBy);
 
         // Raft §5.4.2: only entries of the current term are counted; earlier ones are committed along with them.
         if (index <= log.Commit || index < _firstOfTerm)
@@ -263,18 +264,40 @@ internal sealed class Leader : Role
         _reads.Begin();
     }
 
-    private LogIndex MatchOf(NodeId id)
+    private (LogIndex Match, Weight Weight) StoredBy(NodeId id)
     {
         if (id == _core.Self)
-            return _core.Log.Durable;
+            return (_core.Log.Durable, _core.OwnWeight);
 
-        return _peers.TryGet(id, out var peer) ? peer.Match : LogIndex.Zero;
+        return _peers.TryGet(id, out var peer) ? (peer.Match, _peers.WeightOf(peer)) : default;
     }
 
-    private bool HearsMajority(long nowMs) => Quorum.IsMajority(
-        _core.Membership,
-        id => id == _core.Self
-            || (_peers.TryGet(id, out var peer) && nowMs - peer.LastContactMs < _core.Options.ElectionTimeoutMs));
+    /// <summary>Returns null if the message is to be ignored. Only the process in a seat may propose or read.</summary>
+    private PeerProgress? SenderOf(Message message)
+    {
+        if (message is Message.AppendResponse or Message.HeartbeatResponse)
+            return _peers.Answering(message);
+
+        return _core.Log.Seating.WeightOf(message.From, message.Origin) == Weight.Unmoved
+            && _peers.TryGet(message.From, out var peer) ? peer : null;
+    }
+
+    /// <summary>
+    /// A node that restarts counts a moved member only if its disk says that the move is committed. The commit index is
+    /// written with the next entry, so append one.
+    /// </summary>
+    private void FinishMove()
+    {
+        if (_core.Log.Seating.HasOpenMove)
+        {
+            _hasOpenMove = true;
+        }
+        else if (_hasOpenMove && !_handover.IsUnderWay)
+        {
+            _hasOpenMove = false;
+            Append(EntryKind.NoOp, default);
+        }
+    }
 
     private LogEntry Append(Membership membership) => Append(EntryKind.Configuration, membership.Encode());
 

@@ -36,7 +36,7 @@ internal sealed class LeaderReads(
     /// <summary>Call this when a peer has answered or the members have changed.</summary>
     public void Confirm()
     {
-        if (!rounds.IsAsking || !Quorum.IsMajority(core.Membership, HasAnswered))
+        if (!rounds.IsAsking || !peers.HaveQuorum(core.Membership, HasAnswered))
             return;
 
         var index = rounds.Index;
@@ -52,8 +52,7 @@ internal sealed class LeaderReads(
             Answer(read, null);
     }
 
-    private bool HasAnswered(NodeId id) =>
-        id == core.Self || (peers.TryGet(id, out var peer) && peer.AckedRound >= rounds.Round);
+    private bool HasAnswered(PeerProgress peer) => peer.AckedRound >= rounds.Round;
 
     private void Answer(ReadRounds.Read read, LogIndex? index)
     {

@@ -31,7 +31,7 @@ internal sealed class LeadershipHandover(RaftCore core, PeerSet peers)
 
         var isNamed = target != NodeId.None;
         if (!isNamed)
-            target = peers.BestSuccessor(nowMs);
+            target = peers.BestSuccessor();
         if (target == NodeId.None)
             return TransferRefusal.NoTarget;
         if (!core.Membership.Voters.Contains(target))
@@ -72,7 +72,7 @@ internal sealed class LeadershipHandover(RaftCore core, PeerSet peers)
         if (_transfer is not null || !isRemoved)
             return;
 
-        var successor = peers.BestSuccessor(nowMs);
+        var successor = peers.BestSuccessor();
         if (successor == NodeId.None)
             core.BecomeFollower(core.Term, NodeId.None, nowMs);
         else
@@ -90,7 +90,7 @@ internal sealed class LeadershipHandover(RaftCore core, PeerSet peers)
 
         // Entries that are not on this disk can be committed with the disks of the others.
         var successor = _transfer is null && _resignation.WantsHandOver(nowMs)
-            ? peers.BestSuccessor(nowMs, mustBeWell: true)
+            ? peers.BestSuccessor(mustBeWell: true)
             : NodeId.None;
         if (successor == NodeId.None || IsNoReplacement(successor))
             return;
@@ -109,8 +109,8 @@ internal sealed class LeadershipHandover(RaftCore core, PeerSet peers)
         if (links.Broken.Length == 0 || _transfer is not null || !_resignation.MayHandOver(nowMs))
             return;
 
-        var successor = peers.BestSuccessor(nowMs, mustBeWell: true);
-        var isBetter = peers.IsCaughtUp(successor, nowMs) && links.CountCutOff(successor) < links.CountCutOff(core.Self)
+        var successor = peers.BestSuccessor(mustBeWell: true);
+        var isBetter = peers.IsCaughtUp(successor) && links.CountCutOff(successor) < links.CountCutOff(core.Self)
             && links.HasMajority(successor, core.Membership);
         if (!isBetter)
             return;

@@ -16,6 +16,9 @@ internal abstract record Message
 
     public required Term Term { get; init; }
 
+    /// <summary>The process that sent it, or null if that is not known. The receiving transport sets this.</summary>
+    public Origin? Origin { get; set; }
+
     /// <summary>
     /// Whether this message makes an earlier one unnecessary: both accept entries of the same leader, and this one
     /// accepts more.
@@ -48,6 +51,9 @@ internal abstract record Message
         public required bool PreVote { get; init; }
 
         public required bool Granted { get; init; }
+
+        /// <summary>The address of the process that has asked, or null if it is not known.</summary>
+        public string? Receiver { get; init; }
     }
 
     /// <summary>Entries that directly follow PrevIndex (Raft §5.3).</summary>
@@ -113,6 +119,12 @@ internal abstract record Message
         /// <summary>The last entry up to which the receiver's log is known to match the leader's log.</summary>
         public required LogIndex Match { get; init; }
 
+        /// <summary>The term of that entry. 0 from a leader before 0.6.</summary>
+        public Term MatchTerm { get; init; }
+
+        /// <summary>The address of the process that has acknowledged that entry, or null if it is not known.</summary>
+        public string? Receiver { get; init; }
+
         public required long Round { get; init; }
 
         /// <summary>The newest proposal of the receiver that the leader has appended or rejected.</summary>
@@ -175,6 +187,7 @@ internal abstract record Message
 
         public required Term EntryTerm { get; init; }
     }
+
     /// <summary>
     /// The leader hands over. The receiver should start an election immediately (thesis §3.10), if its log still has
     /// the same end as the leader's.

@@ -23,6 +23,9 @@ internal sealed class PeerProgress(NodeId id, LogIndex next, long nowMs)
 
     public NodeId Id => id;
 
+    /// <summary>The process of which all this is true. Null until it has answered, or if it is not known.</summary>
+    public Origin? Origin { get; set; }
+
     public PeerState State { get; private set; } = PeerState.Probe;
 
     /// <summary>The last entry that the peer is known to have. Only rises.</summary>

@@ -15,9 +15,43 @@ internal sealed class PeerSet(RaftCore core)
 
     public IReadOnlyCollection<PeerProgress> All => _peers.Values;
 
-    public VoterLinks Links => field ??= new VoterLinks(core, id => Heard(id, core.NowMs));
+    public VoterLinks Links => field ??= new VoterLinks(core, Heard);
 
     public bool TryGet(NodeId id, [NotNullWhen(true)] out PeerProgress? peer) => _peers.TryGetValue(id, out peer);
+
+    /// <summary>
+    /// Returns the progress of the process that has sent an answer. If that is not the process that answered before,
+    /// nothing is known about its log. Null if the answer counts for nothing.
+    /// </summary>
+    public PeerProgress? Answering(Message answer)
+    {
+        if (!_peers.TryGetValue(answer.From, out var peer)
+            || core.Log.Seating.WeightOf(answer.From, answer.Origin) == Weight.None)
+            return null;
+
+        if (peer.Origin is { } before && before.Address != answer.Origin?.Address)
+        {
+            peer = _peers[peer.Id] = new PeerProgress(peer.Id, core.Log.LastIndex.Next, core.NowMs)
+            {
+                DepartsAt = peer.DepartsAt, FarewellDeadlineMs = peer.FarewellDeadlineMs,
+            };
+        }
+
+        peer.Origin = answer.Origin;
+        return peer;
+    }
+
+    public Weight WeightOf(PeerProgress peer) => core.Log.Seating.WeightOf(peer.Id, peer.Origin);
+
+    /// <summary>Whether this node and the peers for which something holds are a quorum.</summary>
+    public bool HaveQuorum(Membership membership, Func<PeerProgress, bool> holds) => Quorum.IsReached(
+        membership,
+        id => id == core.Self ? core.OwnWeight
+            : _peers.TryGetValue(id, out var peer) && holds(peer) ? WeightOf(peer)
+            : Weight.None);
+
+    /// <summary>Whether the peer has sent a message within the last election timeout.</summary>
+    public bool IsHeard(PeerProgress peer) => core.NowMs - peer.LastContactMs < core.Options.ElectionTimeoutMs;
 
     /// <summary>Whether the disk of any peer is low or full. Disks that hang do not count.</summary>
     public bool HaveLittleSpace
@@ -74,24 +108,24 @@ internal sealed class PeerSet(RaftCore core)
         }
     }
 
-    /// <summary>Whether a member is this node, or was heard recently and has a disk that works.</summary>
-    public bool CanWrite(NodeId id) => id == core.Self || Heard(id, core.NowMs) is { Disk: < DiskHealth.Full };
+    /// <summary>Whether a peer was heard recently and has a disk that works.</summary>
+    public bool CanWrite(PeerProgress peer) => IsHeard(peer) && peer.Disk < DiskHealth.Full;
 
     /// <summary>Whether a peer is so close that it would not delay commits.</summary>
-    public bool IsCaughtUp(NodeId id, long nowMs) =>
-        Heard(id, nowMs) is { State: PeerState.Replicate } peer
+    public bool IsCaughtUp(NodeId id) =>
+        Heard(id) is { State: PeerState.Replicate } peer
         && core.Log.LastIndex - peer.Match <= core.Options.MaxPromotionLag;
 
     /// <summary>
     /// The voter that is most up to date. Voters with a healthy disk, state machine and links are preferred.
     /// <see cref="NodeId.None"/> if no voter has been heard recently.
     /// </summary>
-    public NodeId BestSuccessor(long nowMs, bool mustBeWell = false)
+    public NodeId BestSuccessor(bool mustBeWell = false)
     {
         PeerProgress? best = null;
         foreach (var voter in core.Membership.Voters)
         {
-            if (Heard(voter, nowMs) is { } peer
+            if (Heard(voter) is { } peer
                 && (!mustBeWell || peer is { Disk: DiskHealth.Well, IsApplyStalled: false })
                 && (best is null || NeedOf(peer).CompareTo(NeedOf(best)) < 0))
                 best = peer;
@@ -100,11 +134,9 @@ internal sealed class PeerSet(RaftCore core)
         return best?.Id ?? NodeId.None;
     }
 
-    /// <summary>The peer, if it has sent a message within the last election timeout.</summary>
-    private PeerProgress? Heard(NodeId id, long nowMs) =>
-        _peers.TryGetValue(id, out var peer) && nowMs - peer.LastContactMs < core.Options.ElectionTimeoutMs
-            ? peer
-            : null;
+    /// <summary>The peer, if it was heard recently and fills its seat.</summary>
+    private PeerProgress? Heard(NodeId id) =>
+        _peers.TryGetValue(id, out var peer) && IsHeard(peer) && WeightOf(peer) == Weight.Unmoved ? peer : null;
 
     private (DiskHealth Disk, bool Hangs, int CutOff, long Behind) NeedOf(PeerProgress peer) =>
         (peer.Disk, peer.IsApplyStalled, Links.CountCutOff(peer.Id), -peer.Match.Value);

@@ -48,7 +48,21 @@ internal sealed class ProposalForwarding(RaftCore core, long process)
     private readonly Queue<(long Number, Term Term)> _inDoubt = new();
 
     /// <summary>The id of this process in its proposals.</summary>
-    public long Process => process;
+    public long Process { get; private set; } = process;
+
+    /// <summary>
+    /// Whether the log has proposals of a later process of this node, because this directory is an older copy. A leader
+    /// would take all proposals of this process for duplicates.
+    /// </summary>
+    public bool IsOutnumbered => core.Log.CommittedProcessOf(core.Self) > Process;
+
+    /// <summary>Goes on under another id. No proposal may be open.</summary>
+    public void Renumber(long later)
+    {
+        (Process, _settled, _taken, _sent) = (later, 0, 0, 0);
+        _refused.Clear();
+        _inDoubt.Clear();
+    }
 
     /// <summary>
     /// Adds a proposal. It ends as a committed entry with this number, or with a <see cref="Effect.ProposalRefused"/>.
@@ -115,7 +129,8 @@ internal sealed class ProposalForwarding(RaftCore core, long process)
             _refused.Clear();
         }
 
-        if (_sent == _last)
+        // A node that has moved does no work until its move is committed, because the original may still do it.
+        if (_sent == _last || (core.OwnWeight != Weight.Unmoved && core.Membership.Members.Length > 1))
             return;
 
         if (core.Role is Leader leader)
@@ -129,7 +144,7 @@ internal sealed class ProposalForwarding(RaftCore core, long process)
     public void Acknowledged(in ProposalId newest, long ledMs)
     {
         _leaderStart = (core.Term, core.NowMs - ledMs);
-        var number = newest.Process == process ? newest.Number : 0;
+        var number = newest.Process == Process ? newest.Number : 0;
         if (number > _taken || _taken == _sent)
         {
             _taken = Math.Clamp(number, _taken, _sent);
@@ -196,7 +211,7 @@ internal sealed class ProposalForwarding(RaftCore core, long process)
         {
             _sent++;
             if (_open.TryGetValue(_sent, out var proposed)
-                && leader.Propose(new ProposalId(core.Self, process, _sent), proposed) is { } reason)
+                && leader.Propose(new ProposalId(core.Self, Process, _sent), proposed) is { } reason)
             {
                 Refused(_sent, reason);
             }
@@ -237,7 +252,7 @@ internal sealed class ProposalForwarding(RaftCore core, long process)
             From = core.Self,
             To = core.Leader,
             Term = core.Term,
-            Process = process,
+            Process = Process,
             After = _sent,
             ExpiresMs = batch[0].DeadlineMs == 0 ? 0 : Math.Max(1, batch[0].DeadlineMs - _leaderStart.Ms),
             Proposals = [.. batch],

@@ -1,6 +1,9 @@
 namespace XCron.Raft.Core;
 
-/// <summary>Computes majorities, including those of joint configurations (Raft §6).</summary>
+/// <summary>
+/// Computes quorums. A quorum is a majority of all voters that is made of unmoved ones, or else every voter. A joint
+/// configuration needs one in each half (Raft §6).
+/// </summary>
 internal static class Quorum
 {
     private const int StackVoters = 16;
@@ -19,35 +22,51 @@ internal static class Quorum
         return ascending[(matched.Length - 1) / 2];
     }
 
-    /// <summary>The same for a membership. In a joint configuration, both majorities must have stored it.</summary>
-    public static LogIndex CommittedIndex(Membership membership, Func<NodeId, LogIndex> matchOf)
+    /// <summary>The highest index that a quorum has stored.</summary>
+    public static LogIndex CommittedIndex(Membership membership, Func<NodeId, (LogIndex Match, Weight Weight)> storedBy)
     {
-        var incoming = CommittedIndex(membership.Voters.AsSpan(), matchOf);
+        var incoming = CommittedIndex(membership.Voters.AsSpan(), storedBy);
         return membership.Outgoing.IsEmpty
             ? incoming
-            : LogIndex.Min(incoming, CommittedIndex(membership.Outgoing.AsSpan(), matchOf));
+            : LogIndex.Min(incoming, CommittedIndex(membership.Outgoing.AsSpan(), storedBy));
     }
 
-    /// <summary>Whether <paramref name="holds"/> is true for a majority, in both configurations.</summary>
-    public static bool IsMajority(Membership membership, Func<NodeId, bool> holds) =>
-        IsMajority(membership.Voters.AsSpan(), holds)
-        && (membership.Outgoing.IsEmpty || IsMajority(membership.Outgoing.AsSpan(), holds));
+    /// <summary>Whether the voters that have a weight are a quorum.</summary>
+    public static bool IsReached(Membership membership, Func<NodeId, Weight> weightOf) =>
+        IsReached(membership.Voters.AsSpan(), weightOf)
+        && (membership.Outgoing.IsEmpty || IsReached(membership.Outgoing.AsSpan(), weightOf));
 
-    private static LogIndex CommittedIndex(ReadOnlySpan<NodeId> voters, Func<NodeId, LogIndex> matchOf)
+    /// <summary>Counts every voter as unmoved. Use it only for estimates, on which safety does not depend.</summary>
+    public static bool IsMajority(Membership membership, Func<NodeId, bool> holds) =>
+        IsReached(membership, id => holds(id) ? Weight.Unmoved : Weight.None);
+
+    private static LogIndex CommittedIndex(
+        ReadOnlySpan<NodeId> voters, Func<NodeId, (LogIndex Match, Weight Weight)> storedBy)
     {
-        Span<LogIndex> matched = voters.Length <= StackVoters
+        Span<LogIndex> byUnmoved = voters.Length <= StackVoters
             ? stackalloc LogIndex[voters.Length]
             : new LogIndex[voters.Length];
+        var byAll = new LogIndex(long.MaxValue);
         for (var i = 0; i < voters.Length; i++)
-            matched[i] = matchOf(voters[i]);
-        return CommittedIndex(matched);
+        {
+            var (match, weight) = storedBy(voters[i]);
+            byUnmoved[i] = weight == Weight.Unmoved ? match : LogIndex.Zero;
+            byAll = LogIndex.Min(byAll, weight == Weight.None ? LogIndex.Zero : match);
+        }
+
+        return LogIndex.Max(CommittedIndex(byUnmoved), byAll);
     }
 
-    private static bool IsMajority(ReadOnlySpan<NodeId> voters, Func<NodeId, bool> holds)
+    private static bool IsReached(ReadOnlySpan<NodeId> voters, Func<NodeId, Weight> weightOf)
     {
-        var count = 0;
+        var (unmoved, all) = (0, 0);
         foreach (var voter in voters)
-            count += holds(voter) ? 1 : 0;
-        return count > voters.Length / 2;
+        {
+            var weight = weightOf(voter);
+            unmoved += weight == Weight.Unmoved ? 1 : 0;
+            all += weight == Weight.None ? 0 : 1;
+        }
+
+        return unmoved > voters.Length / 2 || all == voters.Length;
     }
 }

@@ -95,6 +95,9 @@ internal sealed class RaftCore
     /// </summary>
     public bool CanCampaign => Log.MayBeNeeded(Self) && Disk != DiskHealth.Stalled;
 
+    /// <summary>How much this process counts.</summary>
+    public Weight OwnWeight => Log.Seating.WeightOf(Self, Options.Origin);
+
     /// <summary>Whether the term and vote are on disk.</summary>
     public bool IsHardStateDurable => !_hardStateChanged && _hardStateSequence <= Log.DurableSequence;
 
@@ -254,6 +257,18 @@ internal sealed class RaftCore
         Outbox.Drain(Log.PendingSequence, IsHardStateDurable ? 0 : _hardStateSequence, into);
         while (Log.TakeApply() is { } apply)
             into.Add(apply);
+    }
+
+    /// <summary>Whether a message with this receiver is for this process, and not for a copy of its node.</summary>
+    public bool IsReceiver(string? address) =>
+        address is null || Options.Origin is null || address == Options.Origin.Address;
+
+    /// <summary>Call this if <see cref="ProposalForwarding.IsOutnumbered"/>, after giving up all proposals.</summary>
+    public void RenumberProposals()
+    {
+        var process = ProposalId.NextProcess(Log.CommittedProcessOf(Self), Random.Next());
+        SetHardState(_hardState with { Process = process });
+        Proposals.Renumber(process);
     }
 
     public void SetLeader(NodeId leader) => Leader = leader;

@@ -23,6 +23,7 @@ internal sealed class ReplicaLog
     private LogIndex _settled;
     private long _sequence;
     private long _unappliedBytes; // of entries that are committed and not applied
+    private (Membership Current, Membership Committed, Seating Seating)? _seating;
 
     public ReplicaLog(CoreOptions options, RecoveredState recovered)
     {
@@ -73,6 +74,20 @@ internal sealed class ReplicaLog
 
     public LogIndex MembershipIndex => _configurations.CurrentIndex;
 
+    /// <inheritdoc cref="ConfigurationHistory.LastCommitted"/>
+    public (LogIndex Index, Membership Membership) LastCommitted => _configurations.LastCommitted(Commit);
+
+    public Seating Seating
+    {
+        get
+        {
+            var (current, committed) = (Membership, LastCommitted.Membership);
+            if (_seating?.Current != current || _seating.Value.Committed != committed)
+                _seating = (current, committed, new Seating(current, committed));
+            return _seating.Value.Seating;
+        }
+    }
+
     /// <inheritdoc cref="ConfigurationHistory.MayBeNeeded"/>
     public bool MayBeNeeded(NodeId voter) => _configurations.MayBeNeeded(voter);
 
@@ -89,6 +104,26 @@ internal sealed class ReplicaLog
 
     /// <summary>The newest committed proposal of this process.</summary>
     public long CommittedNumberOf(NodeId node, long process) => _proposals.NumberOf(node, process);
+
+    /// <summary>The process of this node's newest committed proposal, or 0.</summary>
+    public long CommittedProcessOf(NodeId node) => _proposals.Of(node).Process;
+
+    /// <summary>
+    /// Checks that a leader's log with this entry can contain all that is committed here. It always does (Raft §5.4),
+    /// unless some directories were replaced by older copies. Terms never fall along a log, so the check also works for
+    /// entries that this log does not have.
+    /// </summary>
+    /// <exception cref="LogDivergedException">It cannot.</exception>
+    public void RequireAgreement(LogIndex index, Term term)
+    {
+        var known = LogIndex.Max(_view.Base, LogIndex.Min(index, Commit));
+        var own = _view.TermAt(known);
+        if (index < known ? term > own : index > known ? term < own : term != own)
+        {
+            throw new LogDivergedException(
+                $"It has committed entry {known} of term {own}, but the leader has entry {index} of term {term}.");
+        }
+    }
 
     /// <summary>The newest proposals in the whole log, including uncommitted entries.</summary>
     public DuplicateFilter AllProposals()
@@ -181,6 +216,7 @@ internal sealed class ReplicaLog
             return true;
         }
 
+        RequireAgreement(mark.Index, mark.Term);
         Invariant.Require(mark.Index > Commit, "what is committed is never dropped for a snapshot");
         _view.Reset(mark);
         _configurations.Reset(mark);

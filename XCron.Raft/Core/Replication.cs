@@ -186,6 +186,9 @@ internal sealed class Heartbeats(RaftCore core, ReadRounds rounds, DuplicateFilt
     /// <param name="isNews">Whether it only reports a new commit index. Such a heartbeat is not answered.</param>
     public void SendTo(PeerProgress peer, bool isNews = false)
     {
+        // A peer that is behind the start of the log gets a snapshot, and needs no commit index until then.
+        var view = core.Log.View;
+        var isKnown = peer.Match >= view.Base;
         peer.CommitSent = core.Log.Commit;
         core.Outbox.Send(new Message.Heartbeat
         {
@@ -193,7 +196,9 @@ internal sealed class Heartbeats(RaftCore core, ReadRounds rounds, DuplicateFilt
             To = peer.Id,
             Term = core.Term,
             Commit = core.Log.Commit,
-            Match = peer.Match,
+            Match = isKnown ? peer.Match : LogIndex.Zero,
+            MatchTerm = isKnown ? view.TermAt(peer.Match) : default,
+            Receiver = peer.Origin?.Address,
             Round = rounds.Round,
             Proposal = proposals.Of(peer.Id),
             IsNews = isNews,

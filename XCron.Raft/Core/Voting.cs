@@ -3,6 +3,9 @@ namespace XCron.Raft.Core;
 /// <summary>Decides for whom a node votes (Raft §5.2, §5.4.1; thesis §4.2.3, §9.6).</summary>
 internal sealed class Voting(RaftCore core)
 {
+    // The address of the process that got the last vote. A copy of that node must not get the same vote again.
+    private string? _votedAt;
+
     /// <summary>A PreVote is not binding. Nothing is written, and no timer is restarted.</summary>
     public void AnswerPreVote(Message.VoteRequest request, long nowMs)
     {
@@ -17,6 +20,7 @@ internal sealed class Voting(RaftCore core)
             Term = granted ? request.Term : core.Term,
             PreVote = true,
             Granted = granted,
+            Receiver = request.Origin?.Address,
         });
     }
 
@@ -34,12 +38,16 @@ internal sealed class Voting(RaftCore core)
     public void AnswerVote(Message.VoteRequest request, long nowMs)
     {
         // This node has already voted for the candidate. Repeat the answer.
-        var isFree = core.Vote == NodeId.None ? core.Leader == NodeId.None : core.Vote == request.From;
+        var address = request.Origin?.Address;
+        var isFree = core.Vote == NodeId.None
+            ? core.Leader == NodeId.None
+            : core.Vote == request.From && _votedAt == address;
         var granted = isFree && IsUpToDate(request);
         if (granted)
         {
             // A node that votes for another one stops asking for votes itself.
             core.VoteFor(request.From);
+            _votedAt = address;
             if (core.Role.Kind == RaftRole.PreCandidate)
                 core.BecomeFollower(core.Term, NodeId.None, nowMs);
             else
@@ -49,6 +57,7 @@ internal sealed class Voting(RaftCore core)
         core.Outbox.SendWhenDurable(new Message.VoteResponse
         {
             From = core.Self, To = request.From, Term = core.Term, PreVote = false, Granted = granted,
+            Receiver = address,
         });
     }
 

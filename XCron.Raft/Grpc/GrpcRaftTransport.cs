@@ -61,6 +61,8 @@ public sealed class GrpcRaftTransport : IRaftTransport
     /// </summary>
     public ServerServiceDefinition Service { get; }
 
+    Origin? IRaftTransport.Origin { get; set; }
+
     void IRaftTransport.Start(IRaftTransportHost host) => _host = host;
 
     void IRaftTransport.SetPeers(IReadOnlyList<Member> peers)
@@ -77,6 +79,7 @@ public sealed class GrpcRaftTransport : IRaftTransport
 
             foreach (var (key, lane) in _lanes)
             {
+                lane.IsMember = _peers.Contains(key.Peer);
                 if (!_peers.Contains(key.Peer) && _departing.Add(lane))
                     _tasks.Run(() => EndLaterAsync(key, lane));
             }

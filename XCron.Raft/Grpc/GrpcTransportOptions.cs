@@ -1,5 +1,6 @@
 using System.Net;
 using System.Net.Security;
+using XCron.Raft.Cluster;
 
 namespace XCron.Raft.Grpc;
 
@@ -80,6 +81,9 @@ public sealed class GrpcTransportOptions
 
     /// <summary>Finds the addresses of a host name, and may block. Default: the system's lookup.</summary>
     internal Func<string, IPAddress[]> LookUp { get; init; } = Dns.GetHostAddresses;
+
+    /// <summary>Is told of each stream that a node of another cluster tries to open. Must not block.</summary>
+    internal Action<ForeignCall>? CalledByOther { get; init; }
 
     /// <summary>Where time comes from. Default: the system's.</summary>
     public TimeProvider TimeProvider { get; init; } = TimeProvider.System;

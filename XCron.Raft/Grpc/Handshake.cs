@@ -3,6 +3,7 @@ using System.Security.Cryptography;
 using System.Text;
 using Google.Protobuf;
 using Grpc.Core;
+using XCron.Raft.Cluster;
 using XCron.Raft.Grpc.Wire;
 using XCron.Raft.Runtime;
 
@@ -28,7 +29,45 @@ internal static class Handshake
         Epoch = host.Epoch,
         Process = host.ProcessTag,
         PushesSnapshots = true,
+        Address = host.Origin?.Address ?? "",
+        Moving = host.Origin is { IsMoving: true },
+        Trusted = host.Origin is { IsTrusted: true },
     };
+
+    /// <summary>The process that has sent a request. Null if it states no address.</summary>
+    public static Origin? OriginOf(Hello hello) =>
+        hello.Address.Length == 0 ? null : new(hello.Address) { IsMoving = hello.Moving, IsTrusted = hello.Trusted };
+
+    /// <summary>Checks the first answer on a stream, and returns the process that has sent it.</summary>
+    /// <param name="answer">The handshake of the node that was called.</param>
+    /// <param name="peer">The member that was meant.</param>
+    /// <param name="location">The address that was dialled. It stands for a process that states none.</param>
+    /// <param name="host">This node.</param>
+    /// <param name="secret">The shared secret.</param>
+    public static Origin? CheckAnswer(
+        Envelope answer, Member peer, string location, IRaftTransportHost host, string secret)
+    {
+        Check(answer.Hello, new NodeId(answer.To), host, secret);
+        if (answer.From != peer.Id.Value)
+            throw Refusal($"node {new NodeId(answer.From)} answers there, not {peer.Id}");
+
+        return host.Origin is null
+            ? null
+            : OriginOf(answer.Hello) ?? new(location) { IsMoving = location != peer.Address };
+    }
+
+    /// <summary>
+    /// Returns the call if it comes from another cluster that has a member at this node. A node without a secret is
+    /// open to all, so it does not compare the caller's.
+    /// </summary>
+    public static ForeignCall? ForeignCallOf(Hello? hello, IRaftTransportHost host, string secret)
+    {
+        // A node before 0.6 names no seat, so each of its calls counts.
+        var isForeign = hello is { ClusterId.Length: 16 } && new Guid(hello.ClusterId.Span) != host.ClusterId
+            && (secret.Length == 0 || IsSecret(hello.SharedSecret, secret))
+            && (hello.Seat.Length > 0 || hello.Address.Length == 0);
+        return isForeign ? new(new Guid(hello!.ClusterId.Span), hello.Address, hello.Seat) : null;
+    }
 
     public static Envelope EnvelopeOf(IRaftTransportHost host, NodeId peer, string secret) => new()
     {
@@ -66,8 +105,8 @@ internal static class Handshake
             ? epoch
             : null;
 
-    /// <summary>Whether only an operator can fix this failure.</summary>
-    public static bool IsPermanent(RpcException failure) =>
+    /// <summary>Whether a node has answered, and one of the two does not accept the other.</summary>
+    public static bool IsRefusal(RpcException failure) =>
         failure.StatusCode is StatusCode.FailedPrecondition or StatusCode.PermissionDenied;
 
     /// <summary>The time that this takes reveals at most the length of the secret.</summary>

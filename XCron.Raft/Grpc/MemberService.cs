@@ -10,7 +10,7 @@ namespace XCron.Raft.Grpc;
 internal sealed class MemberService(string secret, Func<MemberStation?> station) : ClusterPeer.ClusterPeerBase
 {
     public override Task<IdentifyReply> Identify(IdentifyRequest request, ServerCallContext context) =>
-        Task.FromResult(StationFor(request.SharedSecret).Identity.Reply());
+        Task.FromResult(StationFor(request.SharedSecret).Answer(request));
 
     public override Task<MemberReply> ChangeMembers(MemberRequest request, ServerCallContext context) =>
         StationFor(request.SharedSecret).AnswerAsync(request, context.CancellationToken);

@@ -1,67 +1,108 @@
 using System.Collections.Concurrent;
 using System.Net;
 using Grpc.Core;
-using Grpc.Net.Client;
 using XCron.Raft.Cluster;
 using XCron.Raft.Cluster.Wire;
 
 namespace XCron.Raft.Grpc;
 
-/// <summary>One HTTP/2 connection to each peer's address, for all calls outside the log. Thread-safe.</summary>
+/// <summary>
+/// One HTTP/2 connection to each peer's address, for all calls outside the log. Before the first call to a member on a
+/// connection, it asks who is there. Thread-safe.
+/// </summary>
 internal sealed class PeerChannels(
     MemberOptions options, GrpcTransportOptions transport, AddressBook addresses, ClusterTrace trace)
     : IMemberDialer, IDisposable
 {
-    private const int WindowBytes = 1024 * 1024;
-
     /// <summary>The error code of HTTP/2 with which a server refuses callers without TLS (RFC 9113).</summary>
     private const long InadequateSecurity = 0xc;
 
-    private static readonly TimeSpan KeepAliveDelay = TimeSpan.FromSeconds(1);
-    private static readonly TimeSpan KeepAliveTimeout = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan RemindInterval = TimeSpan.FromMinutes(1);
 
-    // The callers already wait between attempts, so the channel must not add a long wait of its own.
-    private static readonly TimeSpan ReconnectBackoff = TimeSpan.FromMilliseconds(50);
+    private readonly Lock _gate = new();
 
-    // One entry for each address in a membership, in the configuration or in a request to add a node.
-    private readonly ConcurrentDictionary<string, Lazy<GrpcChannel>> _channels = new(StringComparer.Ordinal);
+    // Guarded by the gate. One entry for each address in a membership, in the configuration or in a request.
+    private readonly Dictionary<string, PeerConnection> _connections = new(StringComparer.Ordinal);
     private readonly ConcurrentDictionary<string, long> _toldAt = new(StringComparer.Ordinal);
 
+    /// <summary>Returns the members that are expected at their addresses, or null if none are known.</summary>
+    public Func<Membership?> Members { get; init; } = static () => null;
+
     public Task<IdentifyReply> IdentifyAsync(
-        string address, IdentifyRequest request, CancellationToken cancellationToken) => CallAsync(
+        string address, IdentifyRequest request, CancellationToken cancellationToken) => UseAsync(
         address,
         address,
-        (invoker, call) => new ClusterPeer.ClusterPeerClient(invoker).IdentifyAsync(request, call),
+        async connection =>
+        {
+            var node = await connection.IdentifyAsync(request, cancellationToken).ConfigureAwait(false);
+            if (node.Address != address)
+                Drop(address, connection);
+            return node;
+        },
         cancellationToken);
 
+    /// <summary>Any node of the cluster may answer, because the caller's list of members can be old.</summary>
     public Task<MemberReply> ChangeMembersAsync(
         string address, MemberRequest request, CancellationToken cancellationToken) => CallAsync(
         address,
+        isForAnyNode: true,
         (invoker, call) => new ClusterPeer.ClusterPeerClient(invoker).ChangeMembersAsync(request, call),
         cancellationToken);
 
     /// <summary>Calls the member that has this address in the log, even if it has moved.</summary>
     public Task<T> CallAsync<T>(
         string address, Func<CallInvoker, CallOptions, AsyncUnaryCall<T>> start, CancellationToken cancellationToken) =>
-        CallAsync(address, addresses.Of(address), start, cancellationToken);
+        CallAsync(address, isForAnyNode: false, start, cancellationToken);
 
     public void Dispose()
     {
-        foreach (var channel in _channels.Values.Where(static channel => channel.IsValueCreated))
-            channel.Value.Dispose();
-        _channels.Clear();
+        lock (_gate)
+        {
+            foreach (var connection in _connections.Values)
+                connection.Dispose();
+            _connections.Clear();
+        }
     }
 
-    private async Task<T> CallAsync<T>(
-        string address, string location, Func<CallInvoker, CallOptions, AsyncUnaryCall<T>> start,
+    private Task<T> CallAsync<T>(
+        string address, bool isForAnyNode, Func<CallInvoker, CallOptions, AsyncUnaryCall<T>> start,
         CancellationToken cancellationToken)
+    {
+        var location = addresses.Of(address);
+        return UseAsync(address, location, CheckAndCallAsync, cancellationToken);
+
+        async Task<T> CheckAndCallAsync(PeerConnection connection)
+        {
+            if (Members() is { } members)
+            {
+                var request = new IdentifyRequest { SharedSecret = options.SharedSecret };
+                var node = connection.Node
+                    ?? await connection.IdentifyAsync(request, cancellationToken).ConfigureAwait(false);
+                if (KnownMembership.StrangerOf(node, members, isForAnyNode ? null : address) is { } stranger)
+                {
+                    Drop(location, connection);
+                    throw PeerCallException.OfStranger(address, stranger);
+                }
+            }
+
+            return await start(connection.Invoker, new CallOptions(cancellationToken: cancellationToken))
+                .ConfigureAwait(false);
+        }
+    }
+
+    private async Task<T> UseAsync<T>(
+        string address, string location, Func<PeerConnection, Task<T>> use, CancellationToken cancellationToken)
     {
         try
         {
-            var channel = _channels.GetOrAdd(location, static (key, self) => new(() => self.Connect(key)), this).Value;
-            return await start(channel.CreateCallInvoker(), new CallOptions(cancellationToken: cancellationToken))
-                .ConfigureAwait(false);
+            try
+            {
+                return await UseOnceAsync(location, use).ConfigureAwait(false);
+            }
+            catch (RpcException failure) when (PeerConnection.HadEnded(failure))
+            {
+                return await UseOnceAsync(location, use).ConfigureAwait(false);
+            }
         }
         catch (RpcException failure)
         {
@@ -78,6 +119,47 @@ internal sealed class PeerChannels(
         catch (UriFormatException failure)
         {
             throw new PeerCallException($"{address}: {failure.Message}", refused: false, failure);
+        }
+    }
+
+    private async Task<T> UseOnceAsync<T>(string location, Func<PeerConnection, Task<T>> use)
+    {
+        PeerConnection connection;
+        lock (_gate)
+        {
+            var former = _connections.GetValueOrDefault(location);
+            if (former is { HasEnded: false })
+            {
+                connection = former;
+            }
+            else
+            {
+                // The dialer remembers the addresses of the name, in case DNS fails.
+                connection = _connections[location] =
+                    new PeerConnection(location, former?.Dialer ?? new PeerDialer(transport), options, transport);
+                former?.Release();
+            }
+
+            connection.Hold();
+        }
+
+        try
+        {
+            return await use(connection).ConfigureAwait(false);
+        }
+        finally
+        {
+            connection.Release();
+        }
+    }
+
+    /// <summary>The name may have led to the wrong node, so the next call looks it up again.</summary>
+    private void Drop(string location, PeerConnection connection)
+    {
+        lock (_gate)
+        {
+            if (_connections.GetValueOrDefault(location) == connection && _connections.Remove(location))
+                connection.Release();
         }
     }
 
@@ -98,32 +180,5 @@ internal sealed class PeerChannels(
 
         _toldAt[address] = time.GetTimestamp();
         trace.TlsDiffers(address, difference);
-    }
-
-    private GrpcChannel Connect(string address)
-    {
-        var handler = new SocketsHttpHandler
-        {
-            ConnectTimeout = options.ConnectTimeout,
-            ConnectCallback = new PeerDialer(transport).ConnectAsync,
-            KeepAlivePingDelay = KeepAliveDelay,
-            KeepAlivePingTimeout = KeepAliveTimeout,
-            KeepAlivePingPolicy = HttpKeepAlivePingPolicy.WithActiveRequests,
-            PooledConnectionIdleTimeout = Timeout.InfiniteTimeSpan,
-            EnableMultipleHttp2Connections = true,
-            InitialHttp2StreamWindowSize = WindowBytes,
-            UseProxy = false,
-            UseCookies = false,
-            AllowAutoRedirect = false,
-        };
-        return GrpcChannel.ForAddress($"{(transport.PeerTls is null ? "http" : "https")}://{address}", new()
-        {
-            HttpHandler = handler,
-            DisposeHttpClient = true,
-            ThrowOperationCanceledOnCancellation = true,
-            MaxRetryAttempts = 1,
-            InitialReconnectBackoff = ReconnectBackoff,
-            MaxReconnectBackoff = ReconnectBackoff,
-        });
     }
 }

@@ -14,7 +14,7 @@ namespace XCron.Raft.Grpc;
 /// </summary>
 internal sealed class PeerLane : IAsyncDisposable
 {
-    private static readonly TimeSpan RefusedRetry = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan WrongSecretRetry = TimeSpan.FromSeconds(10);
 
     private readonly Member _peer;
     private readonly Lane _lane;
@@ -34,6 +34,10 @@ internal sealed class PeerLane : IAsyncDisposable
     private volatile Channel<Message>? _outbox;
     private long _connectedAt;
     private bool _saidWhyNot;
+    private string? _saidRefusal;
+
+    // Written by the transport, read by the running task.
+    private volatile bool _isMember = true;
 
     public PeerLane(
         Member peer,
@@ -61,6 +65,12 @@ internal sealed class PeerLane : IAsyncDisposable
     /// <summary>The address according to the membership.</summary>
     public string Address => _peer.Address;
 
+    /// <summary>False while the lane only stays to tell a node of its removal.</summary>
+    public bool IsMember
+    {
+        set => _isMember = value;
+    }
+
     public void Send(Message message) => _outbox?.Writer.TryWrite(message);
 
     public async ValueTask DisposeAsync()
@@ -84,13 +94,11 @@ internal sealed class PeerLane : IAsyncDisposable
                 wait = RedialAfter();
                 Say("the stream ended");
             }
-            catch (RpcException failure) when (Handshake.IsPermanent(failure) && !stop.IsCancellationRequested)
+            catch (RpcException failure) when (Handshake.IsRefusal(failure) && !stop.IsCancellationRequested)
             {
-                RaftTrace.PeerRefuses(_logger, _peer.Id, _location, failure.Status.Detail);
-                if (Handshake.NewerEpochOf(failure) is { } newer && newer > _host.Epoch)
-                    _host.Superseded(newer);
-                _processes.Failed(_peer.Id, failure);
-                wait = RefusedRetry;
+                Refused(failure);
+                if (failure.StatusCode == StatusCode.PermissionDenied)
+                    wait = WrongSecretRetry;
             }
             catch (Exception failure)
             {
@@ -117,6 +125,24 @@ internal sealed class PeerLane : IAsyncDisposable
         }
     }
 
+    /// <summary>The name may have led to another node. So the next attempt looks it up again.</summary>
+    private void Refused(RpcException refusal)
+    {
+        if (_saidRefusal != refusal.Status.Detail)
+            RaftTrace.PeerRefuses(_logger, _peer.Id, _location, _saidRefusal = refusal.Status.Detail);
+        if (Handshake.NewerEpochOf(refusal) is { } newer && newer > _host.Epoch)
+            _host.Superseded(newer);
+        _processes.Failed(_peer.Id, refusal);
+        Disconnect();
+    }
+
+    private void Disconnect()
+    {
+        var former = _connection;
+        _connection = null;
+        former?.Channel.Dispose();
+    }
+
     /// <summary>
     /// If the stream had lasted for a while, connect again immediately. If the connection is then refused, the peer's
     /// process has ended.
@@ -130,13 +156,11 @@ internal sealed class PeerLane : IAsyncDisposable
     /// <summary>An invalid address, which a log can contain, fails like any other attempt to connect.</summary>
     private Connection Locate()
     {
-        var former = _connection;
         _location = _options.Locate?.Invoke(_peer) ?? _peer.Address;
-        if (former is not null && former.Address == _location)
+        if (_connection is { } former && former.Address == _location)
             return former;
 
-        _connection = null;
-        former?.Channel.Dispose();
+        Disconnect();
         return _connection = Connection.To(_location, _lane, _options);
     }
 
@@ -147,15 +171,15 @@ internal sealed class PeerLane : IAsyncDisposable
             ? client.Replicate(cancellationToken: ending.Token)
             : client.Control(cancellationToken: ending.Token);
         var outbox = MessageQueue.Create();
-        var process = await ShakeHandsAsync(call, ending).ConfigureAwait(false);
+        var (process, origin) = await ShakeHandsAsync(call, ending).ConfigureAwait(false);
         _processes.Reached(_peer.Id, process);
         _outbox = outbox;
         _connectedAt = _options.TimeProvider.GetTimestamp();
-        _saidWhyNot = false;
+        (_saidWhyNot, _saidRefusal) = (false, null);
         RaftTrace.PeerConnected(_logger, _peer.Id, _location, _lane.ToString());
 
         var writing = WriteAsync(call.RequestStream, outbox.Reader, ending.Token);
-        var reading = ReadAsync(client, call.ResponseStream, ending.Token);
+        var reading = ReadAsync(client, origin, call.ResponseStream, ending.Token);
         var first = await Task.WhenAny(writing, reading).ConfigureAwait(false);
         await ending.CancelAsync().ConfigureAwait(false);
         await Task.WhenAll(writing, reading).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
@@ -164,19 +188,20 @@ internal sealed class PeerLane : IAsyncDisposable
     }
 
     /// <returns>The process of the peer.</returns>
-    private async Task<long> ShakeHandsAsync(
+    private async Task<(long Tag, Origin? Origin)> ShakeHandsAsync(
         AsyncDuplexStreamingCall<Envelope, Envelope> call, CancellationTokenSource ending)
     {
         ending.CancelAfter(_options.ConnectTimeout);
         var hello = Handshake.EnvelopeOf(_host, _peer.Id, _options.SharedSecret);
+        hello.Hello.Seat = _isMember ? _peer.Address : "";
         await call.RequestStream.WriteAsync(hello, ending.Token).ConfigureAwait(false);
         if (!await call.ResponseStream.MoveNext(ending.Token).ConfigureAwait(false))
             throw new IOException("the stream ended before the handshake");
 
         var answer = call.ResponseStream.Current;
-        Handshake.Check(answer.Hello, new NodeId(answer.To), _host, _options.SharedSecret);
+        var origin = Handshake.CheckAnswer(answer, _peer, _location, _host, _options.SharedSecret);
         ending.CancelAfter(Timeout.InfiniteTimeSpan);
-        return answer.Hello.Process;
+        return (answer.Hello.Process, origin);
     }
 
     private static async Task WriteAsync(
@@ -200,14 +225,19 @@ internal sealed class PeerLane : IAsyncDisposable
     }
 
     private async Task ReadAsync(
-        RaftPeer.RaftPeerClient client, IAsyncStreamReader<Envelope> stream, CancellationToken ending)
+        RaftPeer.RaftPeerClient client, Origin? origin, IAsyncStreamReader<Envelope> stream, CancellationToken ending)
     {
         while (await stream.MoveNext(ending).ConfigureAwait(false))
         {
             if (stream.Current.SnapshotWanted is { } wanted)
+            {
                 _push(client, wanted);
+            }
             else if (WireCodec.Decode(stream.Current) is { } message && message.From == _peer.Id)
+            {
+                message.Origin = origin;
                 _host.Deliver(message);
+            }
         }
     }
 

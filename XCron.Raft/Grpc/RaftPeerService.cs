@@ -21,7 +21,16 @@ internal sealed class RaftPeerService(
     CancellationToken stopping)
     : RaftPeer.RaftPeerBase
 {
+    private const int MaxSaid = 16;
+
+    private static readonly TimeSpan RemindInterval = TimeSpan.FromSeconds(10);
+
     private readonly SnapshotSender _snapshots = new(options);
+    private readonly Lock _gate = new();
+
+    // Guarded by the gate: the reasons for refusals that were logged since this time.
+    private readonly HashSet<string> _said = [];
+    private long _saidSince;
 
     public override Task Replicate(
         IAsyncStreamReader<Envelope> requestStream,
@@ -86,7 +95,7 @@ internal sealed class RaftPeerService(
         {
             var hello = Handshake.EnvelopeOf(host, peer, options.SharedSecret);
             await answers.WriteAsync(hello, ending.Token).ConfigureAwait(false);
-            var reading = ReadAsync(host, peer, requests, ending.Token);
+            var reading = ReadAsync(host, peer, Handshake.OriginOf(first.Hello), requests, ending.Token);
             var writing = WriteAsync(outbox, answers, ending.Token);
             await Task.WhenAny(reading, writing).ConfigureAwait(false);
             await ending.CancelAsync().ConfigureAwait(false);
@@ -109,8 +118,26 @@ internal sealed class RaftPeerService(
         }
         catch (RpcException refusal)
         {
-            RaftTrace.PeerRefused(logger, context.Peer, refusal.Status.Detail);
+            if (IsNews(refusal.Status.Detail))
+                RaftTrace.PeerRefused(logger, context.Peer, refusal.Status.Detail);
+            if (Handshake.ForeignCallOf(hello, host, options.SharedSecret) is { } call)
+                options.CalledByOther?.Invoke(call);
             throw;
+        }
+    }
+
+    /// <summary>Callers try again every second, which is too often for the log.</summary>
+    private bool IsNews(string reason)
+    {
+        lock (_gate)
+        {
+            if (options.TimeProvider.GetElapsedTime(_saidSince) >= RemindInterval)
+            {
+                _saidSince = options.TimeProvider.GetTimestamp();
+                _said.Clear();
+            }
+
+            return _said.Count < MaxSaid && _said.Add(reason);
         }
     }
 
@@ -124,12 +151,16 @@ internal sealed class RaftPeerService(
         $"another process runs as node {peer}. If this lasts, its data directory was copied: stop one of the two"));
 
     private static async Task ReadAsync(
-        IRaftTransportHost host, NodeId peer, IAsyncStreamReader<Envelope> requests, CancellationToken ending)
+        IRaftTransportHost host, NodeId peer, Origin? origin, IAsyncStreamReader<Envelope> requests,
+        CancellationToken ending)
     {
         while (await requests.MoveNext(ending).ConfigureAwait(false))
         {
-            if (WireCodec.Decode(requests.Current) is { } message && message.From == peer)
-                host.Deliver(message);
+            if (WireCodec.Decode(requests.Current) is not { } message || message.From != peer)
+                continue;
+
+            message.Origin = origin;
+            host.Deliver(message);
         }
     }
 

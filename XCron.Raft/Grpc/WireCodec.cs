@@ -31,6 +31,8 @@ internal static class WireCodec
                 {
                     Commit = heartbeat.Commit.Value,
                     Match = heartbeat.Match.Value,
+                    MatchTerm = heartbeat.MatchTerm.Value,
+                    Receiver = heartbeat.Receiver ?? "",
                     Round = heartbeat.Round,
                     Process = heartbeat.Proposal.Process,
                     Proposal = heartbeat.Proposal.Number,
@@ -62,7 +64,10 @@ internal static class WireCodec
                 };
                 break;
             case Message.VoteResponse response:
-                envelope.VoteResponse = new VoteResponse { PreVote = response.PreVote, Granted = response.Granted };
+                envelope.VoteResponse = new VoteResponse
+                {
+                    PreVote = response.PreVote, Granted = response.Granted, Receiver = response.Receiver ?? "",
+                };
                 break;
             case Message.ProposeRequest request:
                 envelope.ProposeRequest = new ProposeRequest
@@ -142,6 +147,8 @@ internal static class WireCodec
                     Term = term,
                     Commit = new LogIndex(body.Commit),
                     Match = new LogIndex(body.Match),
+                    MatchTerm = new Term(body.MatchTerm),
+                    Receiver = NullIfEmpty(body.Receiver),
                     Round = body.Round,
                     Proposal = new ProposalId(to, body.Process, body.Proposal),
                     IsNews = body.News,
@@ -177,6 +184,7 @@ internal static class WireCodec
                 new Message.VoteResponse
                 {
                     From = from, To = to, Term = term, PreVote = body.PreVote, Granted = body.Granted,
+                    Receiver = NullIfEmpty(body.Receiver),
                 },
             Envelope.BodyOneofCase.ProposeRequest when envelope.ProposeRequest is var body =>
                 new Message.ProposeRequest
@@ -250,6 +258,8 @@ internal static class WireCodec
             Entries = entries,
         };
     }
+
+    private static string? NullIfEmpty(string text) => text.Length == 0 ? null : text;
 
     private static NodeId[] IdsOf(RepeatedField<ulong> ids) =>
         ids.Count == 0 ? [] : [.. ids.Select(static id => new NodeId(id))];

@@ -106,8 +106,6 @@ internal sealed class HostedCluster(
         {
             if (await RepairIfDamagedAsync(starting).ConfigureAwait(false) is { } why)
                 await StopApplicationAsync(why, failure: null).ConfigureAwait(false);
-            else
-                await node.Completion.ConfigureAwait(false);
         }
         catch (OperationCanceledException) when (_stopping.IsCancellationRequested)
         {
@@ -115,20 +113,21 @@ internal sealed class HostedCluster(
         }
         catch (Exception failure)
         {
-            await StopApplicationAsync(failure.Message, failure is FormationException ? null : failure)
-                .ConfigureAwait(false);
+            var isExplained = failure is FormationException or LogDivergedException;
+            await StopApplicationAsync(failure.Message, isExplained ? null : failure).ConfigureAwait(false);
         }
     }
 
-    /// <returns>Null if the node runs, and otherwise why it does not.</returns>
+    /// <returns>Null if the node has run until it was stopped, and otherwise why it cannot run.</returns>
     private async Task<string?> RepairIfDamagedAsync(Task starting)
     {
         try
         {
             await starting.ConfigureAwait(false);
+            await node.Completion.ConfigureAwait(false);
             return null;
         }
-        catch (LogDamagedException damage)
+        catch (LogDamagedException damage) when (starting.IsFaulted || damage.IsOutdated)
         {
             await node.DisposeAsync().ConfigureAwait(false);
             using var recovery = RaftRecovery.Open(options.Directory);

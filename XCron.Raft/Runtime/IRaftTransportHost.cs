@@ -16,6 +16,9 @@ internal interface IRaftTransportHost
     /// <summary>A random number that identifies this process of the node. Never 0.</summary>
     long ProcessTag { get; }
 
+    /// <inheritdoc cref="IRaftTransport.Origin"/>
+    Origin? Origin { get; }
+
     /// <summary>
     /// Another node of this cluster has a newer epoch, so the cluster was recovered without this node.
     /// </summary>

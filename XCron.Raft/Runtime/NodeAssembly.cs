@@ -36,6 +36,8 @@ internal sealed class NodeAssembly : IRaftTransportHost
 
     public long ProcessTag { get; } = (uint)Guid.NewGuid().GetHashCode() + 1L;
 
+    public Origin? Origin => Parts.Transport.Origin;
+
     public LoopClock Clock { get; }
 
     public ProposalPool Proposals { get; } = new();
@@ -80,8 +82,8 @@ internal sealed class NodeAssembly : IRaftTransportHost
         var log = OpenLog(disk, identity, options, snapshot, applier, store.Damaged);
         foreach (var damage in store.Damaged)
             RaftTrace.SnapshotDamaged(logger, damage.File, damage.Offset, damage.What);
-        var recovered = node.Recover(log, initial, snapshot, trigger.Proposals);
-        var coreOptions = CoreOptionsOf(self, options, stateMachine);
+        var recovered = node.Recover(log, initial, snapshot, trigger.Proposals, options.ProcessBits);
+        var coreOptions = CoreOptionsOf(self, options, stateMachine) with { Origin = transport.Origin };
         var core = new RaftCore(coreOptions, recovered, new Random(options.Seed), node.Clock.NowMs);
         outcomes.Process = core.Proposals.Process;
         node.Parts = new NodeParts
@@ -122,7 +124,8 @@ internal sealed class NodeAssembly : IRaftTransportHost
     private bool Report(NodeInput input) => Loop.TryReport(input);
 
     private RecoveredState Recover(
-        WriteAheadLog log, Membership initial, SnapshotMark? snapshot, ImmutableArray<ProposalId> proposals)
+        WriteAheadLog log, Membership initial, SnapshotMark? snapshot, ImmutableArray<ProposalId> proposals,
+        int processBits)
     {
         var recovery = log.Recovery;
         if (recovery.Torn is { } torn)
@@ -135,7 +138,7 @@ internal sealed class NodeAssembly : IRaftTransportHost
             // The first entry is the same in every log: the configuration with which the cluster was formed. It counts
             // as committed.
             var first = new LogEntry(new LogIndex(1), FormationTerm, EntryKind.Configuration, initial.Encode());
-            var hardState = new HardState(FormationTerm, NodeId.None, ProposalId.NextProcess(default));
+            var hardState = new HardState(FormationTerm, NodeId.None, ProposalId.NextProcess(default, processBits));
             log.Append(null, null, [first], hardState, first.Index);
             log.Flush();
             return new RecoveredState(hardState, null, [first], first.Index);
@@ -147,7 +150,8 @@ internal sealed class NodeAssembly : IRaftTransportHost
             snapshot?.Index.Value ?? 0,
             log.LastIndex.Value,
             recovery.Commit.Value);
-        return new RecoveredState(BeginProcess(log, recovery, proposals), snapshot, recovery.Entries, recovery.Commit)
+        var begun = BeginProcess(log, proposals, processBits);
+        return new RecoveredState(begun, snapshot, recovery.Entries, recovery.Commit)
         {
             Told = joins && snapshot is null ? initial : null,
             Applied = recovery.Applied,
@@ -160,12 +164,13 @@ internal sealed class NodeAssembly : IRaftTransportHost
     /// Written to disk before the process proposes anything. The numbers in the log count too, because a recovered
     /// directory may have lost its own record.
     /// </summary>
-    private HardState BeginProcess(WriteAheadLog log, LogRecovery recovery, ImmutableArray<ProposalId> applied)
+    private HardState BeginProcess(WriteAheadLog log, ImmutableArray<ProposalId> applied, int processBits)
     {
+        var recovery = log.Recovery;
         var last = recovery.HardState.Process;
         foreach (var id in applied.Concat(recovery.Entries.Select(static entry => entry.Proposal)))
             last = id.Node == Self ? Math.Max(last, id.Process) : last;
-        var hardState = recovery.HardState with { Process = ProposalId.NextProcess(last) };
+        var hardState = recovery.HardState with { Process = ProposalId.NextProcess(last, processBits) };
         log.Append(null, null, [], hardState, recovery.Commit);
         log.Flush();
         return hardState;

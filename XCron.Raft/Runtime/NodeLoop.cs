@@ -119,6 +119,8 @@ internal sealed class NodeLoop : Station<NodeInput>
             Take(input, nowMs);
         FollowDisk(nowMs);
         FollowApplier(nowMs);
+        if (_core.Proposals.IsOutnumbered)
+            RenumberProposals();
         ProposeGathered(nowMs);
 
         _effects.Clear();
@@ -294,6 +296,13 @@ internal sealed class NodeLoop : Station<NodeInput>
             else
                 proposal.Complete(AwaitedOutcomes.UnknownOutcome);
         }
+    }
+
+    private void RenumberProposals()
+    {
+        GiveUpOlder(long.MaxValue, RejectReason.NoLeader);
+        _core.RenumberProposals();
+        _parts.Outcomes.Process = _core.Proposals.Process;
     }
 
     private void CarryOut(Effect effect, long nowMs)

@@ -107,8 +107,16 @@ internal sealed class AwaitedOutcomes(NodeId self)
     // Invariant: none below is pending.
     private long _oldest = 1;
 
-    /// <summary>Set after the log is read, before the first proposal.</summary>
-    public long Process { get; set; }
+    /// <summary>Set only while no proposal is pending.</summary>
+    public long Process
+    {
+        private get;
+        set
+        {
+            lock (_gate)
+                field = value;
+        }
+    }
 
     public int Count
     {

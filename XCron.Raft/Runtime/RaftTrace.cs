@@ -46,6 +46,9 @@ internal static partial class RaftTrace
     [LoggerMessage(12, LogLevel.Critical, "The node stops, because it can no longer trust its state")]
     public static partial void NodeFailed(ILogger logger, Exception failure);
 
+    [LoggerMessage(59, LogLevel.Critical, "The node stops. {Why}")]
+    public static partial void LogDoesNotFit(ILogger logger, string why);
+
     [LoggerMessage(13, LogLevel.Information, "Connected to {Peer} at {Address} ({Lane})")]
     public static partial void PeerConnected(ILogger logger, NodeId peer, string address, string lane);
 

@@ -62,6 +62,7 @@ internal sealed class StatusBoard
             peers.Add(new PeerStatus(peer.Id, peer.Match, TimeSpan.FromMilliseconds(silentMs))
             {
                 IsCaughtUp = _core.IsCaughtUp(peer.Id),
+                Address = peer.Origin?.Address,
             });
         }
 
@@ -79,6 +80,7 @@ internal sealed class StatusBoard
             InstallingSnapshot = _core.InstallingSnapshot,
             Membership = _core.Membership,
             MembershipIndex = _core.Log.MembershipIndex,
+            LastCommitted = _core.Log.LastCommitted,
             LogBytes = _parts.Log.DurableBytes,
             Disk = _core.Disk,
             PendingProposals = _parts.Outcomes.Count,

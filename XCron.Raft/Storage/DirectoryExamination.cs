@@ -22,7 +22,10 @@ internal sealed class DirectoryExamination
         var identity = ReadIdentity(isExpected: logs.Length + snapshots.Length > 0);
         var owner = identity is null ? OwnerByFiles(logs, snapshots)
             : identity.IsFormed ? new LogIdentity(identity.ClusterId, identity.Node) : null;
-        var findings = new DirectoryFindings { Identity = identity, Owner = owner, Damage = _damage };
+        var seat = SeatFile.Load(_disk);
+        if (seat.Loss == SeatLoss.Outdated)
+            _damage.Add(new LogDamagedException(seat.Cause));
+        var findings = new DirectoryFindings { Identity = identity, Owner = owner, Seat = seat, Damage = _damage };
         if (owner is null)
             return findings;
 
@@ -146,6 +149,8 @@ internal sealed record DirectoryFindings
     /// The owner of the files, from the identity file or from the other files. Null if they have none.
     /// </summary>
     public LogIdentity? Owner { get; init; }
+
+    public SeatNotes Seat { get; init; } = new();
 
     /// <summary>The damage in the order in which it was found. Empty if there is none.</summary>
     public IReadOnlyList<LogDamagedException> Damage { get; init; } = [];

@@ -41,6 +41,25 @@ internal interface IDisk
     long FreeBytes { get; }
 }
 
+/// <summary>Steps that take several operations of a disk.</summary>
+internal static class DiskSteps
+{
+    /// <summary>Writes a small file under a temporary name and renames it, so that a crash leaves it whole.</summary>
+    public static void Replace(this IDisk disk, string name, string asideName, ReadOnlySpan<byte> content)
+    {
+        if (disk.Exists(asideName))
+            disk.Delete(asideName);
+        using (var file = disk.Create(asideName))
+        {
+            file.Write(0, content);
+            file.Sync();
+        }
+
+        disk.Rename(asideName, name);
+        disk.SyncDirectory();
+    }
+}
+
 /// <summary>An open file. Positions and lengths are in bytes.</summary>
 internal interface IDiskFile : IDisposable
 {

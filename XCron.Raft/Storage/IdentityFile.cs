@@ -64,19 +64,7 @@ internal static class IdentityFile
     }
 
     /// <summary>Replaces the file. After a crash, either the old or the new file exists.</summary>
-    public static void Save(IDisk disk, NodeIdentity identity)
-    {
-        if (disk.Exists(AsideName))
-            disk.Delete(AsideName);
-        using (var file = disk.Create(AsideName))
-        {
-            file.Write(0, Encode(identity));
-            file.Sync();
-        }
-
-        disk.Rename(AsideName, Name);
-        disk.SyncDirectory();
-    }
+    public static void Save(IDisk disk, NodeIdentity identity) => disk.Replace(Name, AsideName, Encode(identity));
 
     /// <summary>Reads the file, which must have the given format.</summary>
     public static NodeIdentity Load(IDisk disk, uint expected)

@@ -97,7 +97,7 @@ public sealed class TestNode<TState>
     {
         public async Task<IdentifyReply> IdentifyAsync(
             string address, IdentifyRequest request, CancellationToken cancellationToken) =>
-            (await FindAsync(address, cancellationToken).ConfigureAwait(false)).Identity.Reply();
+            (await FindAsync(address, cancellationToken).ConfigureAwait(false)).Answer(request);
 
         public async Task<MemberReply> ChangeMembersAsync(
             string address, MemberRequest request, CancellationToken cancellationToken) =>

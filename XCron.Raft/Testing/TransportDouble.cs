@@ -20,6 +20,8 @@ internal abstract class TransportDouble(string address, Func<long> nowMs) : IRaf
 
     public string Address => address;
 
+    public Origin? Origin { get; set; }
+
     protected bool IsRunning => _isRunning;
 
     protected IRaftTransportHost? Host => _host;
@@ -43,9 +45,13 @@ internal abstract class TransportDouble(string address, Func<long> nowMs) : IRaf
 
     public void Send(Message message)
     {
+        if (!IsRunning || (!Route.IsAnswer(message) && AddressOf(message.To) is null))
+            return;
+
         // A field that the codec forgets is lost here too. Appends are too many for that, and have their own tests.
-        if (IsRunning && (Route.IsAnswer(message) || AddressOf(message.To) is not null))
-            Carry(message is Message.AppendRequest ? message : WireCodec.Decode(WireCodec.Encode(message))!);
+        var received = message is Message.AppendRequest ? message : WireCodec.Decode(WireCodec.Encode(message))!;
+        received.Origin = Origin;
+        Carry(received);
     }
 
     public bool CannotReach(NodeId peer) => Find(peer) is not { IsRunning: true } other || !Dials(other);

@@ -57,7 +57,9 @@ internal sealed class PrefixGuardTests
 
         Assert.That(
             (me.Data.GetRawText(), write.Code),
-            Is.EqualTo(("""{"role":"read","keys":true,"prefix":"pay/","label":"pay"}""", 1061)));
+            Is.EqualTo((
+                $$"""{"role":"read","keys":true,"prefix":"pay/","label":"pay","cluster_id":"{{FixedCluster.Id}}"}""",
+                1061)));
     }
 
     [TestCase("createTask", "{" + Hourly + "," + Callback + "}", "name is missing")]

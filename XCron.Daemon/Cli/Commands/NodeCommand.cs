@@ -44,7 +44,10 @@ internal static class NodeCommand
     private static async Task<int> ListAsync(Invocation cli)
     {
         var reply = await cli.Api.SendAsync<ClusterResponse>(ApiRequest.Get("cluster"));
-        var table = new Table("NODE", "ROLE", "STATE", "SHARDS", "LAG", new("VERSION", MinCells: 7));
+        var table = new Table("NODE", "ROLE", "STATE", "SHARDS", "LAG", new("VERSION", MinCells: 7), "ID", "CLUSTER");
+
+        // A terminal has no room for the cluster's id in each row, and a script expects only rows.
+        var (cluster, isPipe) = (reply.Data.ClusterId, cli.Terminal.Width is null);
         foreach (var member in reply.Data.Members)
         {
             table.Add(
@@ -53,13 +56,20 @@ internal static class NodeCommand
                 Words.Join(", ", member.Up ? "up" : "down", member.Drained == true ? "drained" : null),
                 Words.Number(member.Shards),
                 member.Lag is { } lag ? Words.Number(lag) : Words.Nothing,
-                member.Version ?? Words.Nothing);
+                member.Version ?? Words.Nothing,
+                member.Id,
+                isPipe ? cluster : null);
         }
 
         if (cli.IsJson)
+        {
             cli.Terminal.Json(reply.Json);
-        else
-            table.WriteTo(cli.Terminal);
+            return ExitCode.Ok;
+        }
+
+        table.WriteTo(cli.Terminal);
+        if (!isPipe && cluster is not null)
+            cli.Terminal.Line(Styled.Dim($"cluster {cluster}"));
         return ExitCode.Ok;
     }
 

@@ -99,6 +99,12 @@ internal static class StatusCommand
                 cluster.CanLose is { } spare && cluster.Members.Count() > 1 ? $"can lose {spare}" : null,
                 cluster.Leader is null ? null : $"leader {cluster.Leader}",
                 versions.Length == 0 ? null : $"version {versions}"));
+            if (cluster.ClusterId is { } id)
+            {
+                var ids = cluster.Members.Select(static member => $"{member.Id} at {member.Host}");
+                yield return ("ids", Words.Join(", ", [$"cluster {id}", .. ids]));
+            }
+
             if (BackupOf(cli, cluster) is { } backup)
                 yield return ("backup", backup);
         }

@@ -31,6 +31,7 @@ internal sealed class ClusterOperation(IClusterView clusterView) : IQueryOperati
 
     public static ClusterResponse ResponseOf(ClusterFigures cluster) => new()
     {
+        ClusterId = cluster.ClusterId?.ToString(),
         Leader = LeaderName(cluster),
         Term = cluster.Term,
         Self = cluster.Self.ToString(),
@@ -60,6 +61,8 @@ internal sealed class ClusterOperation(IClusterView clusterView) : IQueryOperati
         Machine = member.Machine is { } machine ? MachineOf(machine) : null,
         Drained = member.IsDrained,
         NotReady = member.NotReady,
+        Stranger = member.Stranger,
+        SecondCluster = member.SecondCluster,
         SettingsDiffer = member.OddSettings.Count == 0 ? null : member.OddSettings,
         Backups = member.Backups,
     };

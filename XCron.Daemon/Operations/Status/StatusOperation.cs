@@ -58,7 +58,9 @@ internal sealed class StatusOperation(
     /// <summary>Never empty. A stale node says only what it has from the other nodes themselves.</summary>
     private Finding[] FindWithoutState(ClusterFigures cluster)
     {
-        Finding[] nodes = [.. OfNodes(cluster)];
+        Finding[] nodes = cluster.NotStarted is var (self, why) && state.Guard is null
+            ? [new() { Kind = FindingKinds.NodeNotReady, Name = self, Detail = why }]
+            : [.. OfNodes(cluster)];
         var host = clusterView.HostOf(cluster.Self);
         var isOwnFault = cluster.Members.Any(member => member.Id != cluster.Self && member.FollowsLog)
             && nodes.Any(found => found.Kind == FindingKinds.NodeNotReady && found.Name == host);
@@ -92,6 +94,14 @@ internal sealed class StatusOperation(
                 yield return new() { Kind = FindingKinds.SettingsDiffer, Name = member.Host, Detail = names };
             if (member.IsDrained)
                 yield return new() { Kind = FindingKinds.NodeDrained, Name = member.Host };
+            if (member.NamesNoPeers && cluster.Members.Count > 1)
+                yield return new() { Kind = FindingKinds.JoinMissing, Name = member.Host, Detail = JoinLineOf(member) };
+        }
+
+        string JoinLineOf(MemberFigures member)
+        {
+            var others = cluster.Members.Where(other => other.Id != member.Id);
+            return $"join = [{string.Join(", ", others.Select(static other => $"\"{other.Host}\""))}]";
         }
     }
 }

@@ -5,7 +5,8 @@ using XCron.Daemon.Tasks;
 namespace XCron.Daemon.Operations.Teams;
 
 /// <summary>GET /xcron/whoami: what the API key is, and whether the API requires one.</summary>
-internal sealed class WhoAmIOperation(NamePrefix? prefix) : IQueryOperation<NoParameters, WhoAmIResponse>
+internal sealed class WhoAmIOperation(NamePrefix? prefix, IClusterView clusterView)
+    : IQueryOperation<NoParameters, WhoAmIResponse>
 {
     public ApiError? Read(QueryValues query, out NoParameters request) => NoParameters.Read(out request);
 
@@ -16,5 +17,6 @@ internal sealed class WhoAmIOperation(NamePrefix? prefix) : IQueryOperation<NoPa
             Keys = caller.KeyId is not null,
             Prefix = prefix?.Text,
             Label = caller.KeyLabel,
+            ClusterId = clusterView.ClusterId?.ToString(),
         });
 }

@@ -1,4 +1,4 @@
-namespace XCron.Daemon.Tests.Simulation;
+namespace XCron.Raft.Tests.Simulation;
 
 /// <summary>The clock of one process: its machine's, and timers that die with it.</summary>
 internal sealed class ProcessClock(MachineClock machine) : TimeProvider

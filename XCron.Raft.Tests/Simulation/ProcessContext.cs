@@ -1,4 +1,4 @@
-namespace XCron.Daemon.Tests.Simulation;
+namespace XCron.Raft.Tests.Simulation;
 
 /// <summary>
 /// Where everything asynchronous of one simulated process goes on: in the order it became ready, when the simulation

@@ -1,13 +1,13 @@
 using System.Runtime.ExceptionServices;
 using XCron.Raft.Runtime;
-using XCron.Raft.Tests.Simulation;
 
-namespace XCron.Daemon.Tests.Simulation;
+namespace XCron.Raft.Tests.Simulation;
 
 /// <summary>
 /// Turns the stations of a process's node when they have work or are due, some of them a little late.
 /// </summary>
-internal sealed class ProcessStations(NodeAssembly node, SimulatedMachine machine, VirtualTime time, Random random)
+internal sealed class ProcessStations(
+    NodeAssembly node, MachineClock clock, Func<int> diskLatencyMs, VirtualTime time, Random random)
 {
     private const long None = -1;
 
@@ -43,7 +43,7 @@ internal sealed class ProcessStations(NodeAssembly node, SimulatedMachine machin
         }
 
         var isWaitedFor = node.Parts.Writer.Waiting > 0;
-        if (IsTime(ref _writeMs, isWaitedFor, machine.DiskLatencyMs, nowMs) || (!isWaitedFor && nowMs >= _writerDueMs))
+        if (IsTime(ref _writeMs, isWaitedFor, diskLatencyMs(), nowMs) || (!isWaitedFor && nowMs >= _writerDueMs))
         {
             node.Parts.Writer.RunOnce();
             _writerDueMs = TrueMsAfter(node.Parts.Writer.SleepMs == 0 ? 1 : node.Parts.Writer.SleepMs);
@@ -88,5 +88,5 @@ internal sealed class ProcessStations(NodeAssembly node, SimulatedMachine machin
 
     private long TrueMsAfter(int sleepMs) => sleepMs == Timeout.Infinite
         ? long.MaxValue
-        : Math.Max(time.NowMs, machine.Clock.TrueMsOf(machine.Clock.MonotonicMs + sleepMs));
+        : Math.Max(time.NowMs, clock.TrueMsOf(clock.MonotonicMs + sleepMs));
 }

@@ -1,6 +1,4 @@
-using XCron.Raft.Tests.Simulation;
-
-namespace XCron.Daemon.Tests.Simulation;
+namespace XCron.Raft.Tests.Simulation;
 
 /// <summary>
 /// The clocks of one machine in true time: a monotonic one that may run a little fast or slow, and a wall clock that

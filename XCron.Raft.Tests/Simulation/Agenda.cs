@@ -1,6 +1,4 @@
-using XCron.Raft.Tests.Simulation;
-
-namespace XCron.Daemon.Tests.Simulation;
+namespace XCron.Raft.Tests.Simulation;
 
 /// <summary>What the world outside the processes does, in true time and in order.</summary>
 internal sealed class Agenda(VirtualTime time)
