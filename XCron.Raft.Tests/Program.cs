@@ -9,7 +9,8 @@ namespace XCron.Raft.Tests;
 /// </summary>
 internal static class Program
 {
-    private const string Usage = "usage: simulate [--seeds N] [--from S] [--nodes 1..7] [--history FILE (one seed)]";
+    private const string Usage =
+        "usage: simulate [--seeds N] [--from S] [--workload seats | [--nodes 1..7] [--history FILE (one seed)]]";
 
     public static async Task<int> Main(string[] args)
     {

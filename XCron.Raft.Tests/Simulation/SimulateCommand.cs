@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Globalization;
+using XCron.Raft.Tests.Simulation.Seats;
 
 namespace XCron.Raft.Tests.Simulation;
 
@@ -19,6 +20,8 @@ internal sealed record SimulateCommand
 
     private string? HistoryFile { get; init; }
 
+    private bool IsAboutSeats { get; init; }
+
     /// <returns>Null where the options are wrong.</returns>
     public static SimulateCommand? Parse(ReadOnlySpan<string> options)
     {
@@ -32,6 +35,7 @@ internal sealed record SimulateCommand
                 "--from" when number > 0 => command with { From = number },
                 "--nodes" when number is >= 1 and <= 7 => command with { Nodes = number },
                 "--history" => command with { HistoryFile = value },
+                "--workload" when value == "seats" => command with { IsAboutSeats = true },
                 _ => null,
             };
             if (next is null)
@@ -40,12 +44,17 @@ internal sealed record SimulateCommand
             command = next;
         }
 
-        return options.IsEmpty && (command.HistoryFile is null || command.Seeds == 1) ? command : null;
+        var isWrong = (command.HistoryFile is not null && command.Seeds > 1)
+            || command is { IsAboutSeats: true } and ({ Nodes: not null } or { HistoryFile: not null });
+        return options.IsEmpty && !isWrong ? command : null;
     }
 
     /// <returns>The process's exit code.</returns>
     public int Run()
     {
+        if (IsAboutSeats)
+            return SeatsCommand.Run(From, Seeds);
+
         var start = Stopwatch.GetTimestamp();
         var total = new SimulationFigures();
         var coverage = new Coverage();

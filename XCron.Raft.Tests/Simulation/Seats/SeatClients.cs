@@ -1,0 +1,58 @@
+namespace XCron.Raft.Tests.Simulation.Seats;
+
+/// <summary>Write to and read from any process that runs, whether or not it is ready.</summary>
+internal sealed class SeatClients(SeatWorld world)
+{
+    private const int MaxGapMs = 150;
+
+    private readonly List<long> _acknowledged = [];
+    private long _lastId;
+
+    /// <summary>The writes that the main cluster has acknowledged.</summary>
+    public IReadOnlyList<long> Acknowledged => _acknowledged;
+
+    public void Begin()
+    {
+        var machine = world.Machines[world.Random.Next(world.Machines.Count)];
+
+        // A second cluster often stays empty for a while.
+        if (machine.Process is { Raft: not null, Station.Lone.WhyUndecided: null } process
+            && (process.Cluster == world.Witness.Main || world.Random.Next(8) == 0))
+            process.Run(world.Random.Next(3) == 0 ? () => ReadAsync(process) : () => WriteAsync(process));
+        world.Agenda.After(world.Random.Next(1, MaxGapMs), Begin);
+    }
+
+    /// <returns>Whether it was acknowledged.</returns>
+    public async Task<bool> WriteAsync(SeatProcess process)
+    {
+        var (id, raft) = (++_lastId, process.Raft!);
+        var command = new KeyValueCommand(id, Key: 0, id, Expected: null).Encode(padding: 0);
+        if (await raft.ProposeAsync(command, ProposalUrgency.Ordinary) is not ProposeOutcome.Applied)
+            return false;
+
+        var members = process.Core!.Log.LastCommitted.Membership;
+        SeatWitness.Require(
+            members.Find(process.Id) is not { } own || own.Address == process.Machine.Address
+                || members.Members.Length == 1 || process.Transport.Origin!.IsTrusted || HasHeldSeat(process),
+            $"{process.Machine.Address} has written before its move was committed");
+        if (process.Cluster == world.Witness.Main)
+            _acknowledged.Add(id);
+        return true;
+    }
+
+    /// <summary>A copy may have taken its seat while the write was on its way.</summary>
+    private static bool HasHeldSeat(SeatProcess process) => process.Station.Seat.Notes.Asked.IsEmpty;
+
+    private async Task ReadAsync(SeatProcess process)
+    {
+        var (newest, checkQuorum) = (_acknowledged.LastOrDefault(), world.Witness.ReadBegins(process));
+        if (!await process.Raft!.ReadBarrierAsync(CancellationToken.None))
+            return;
+
+        checkQuorum();
+        var isPromised = world.Witness.IsSafe && process.Cluster == world.Witness.Main && newest > 0;
+        SeatWitness.Require(
+            !isPromised || process.State.Holds(newest),
+            $"{process.Machine.Address} reads a state without the acknowledged write {newest}");
+    }
+}

@@ -1,0 +1,258 @@
+using XCron.Raft.Storage;
+
+namespace XCron.Raft.Tests.Simulation.Seats;
+
+/// <summary>What operators do, step by step. The simulation's witness checks every step too.</summary>
+[FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
+internal sealed class SeatStoryTests
+{
+    private const int PatienceMs = 30_000;
+    private const int Writes = 20;
+
+    private SeatSimulation _simulation = null!;
+
+    private SeatWorld World => _simulation.World;
+
+    [Test]
+    public void An_original_that_starts_again_elects_nobody_and_retires()
+    {
+        var (a, b, original) = FormThree();
+        original.Kill();
+        var copy = StartCopy(original.Disk);
+        Until(() => copy.IsReady);
+        b.Kill();
+        Write(a);
+
+        (a.PausedUntilMs, copy.PausedUntilMs) = (long.MaxValue, long.MaxValue);
+        original.Start();
+        b.Start();
+        Until(() => original.Exit is not null);
+
+        Assert.That(original.Exit!.Message, Does.Contain($"has moved to {copy.Address}"));
+        World.GoOn(PatienceMs);
+        Assert.That((original.Process?.Raft, b.Process!.Raft!.Leader), Is.EqualTo(((ProcessNode?)null, NodeId.None)));
+        _simulation.Settle();
+    }
+
+    [Test]
+    public void An_old_copy_beside_a_node_that_is_behind_waits_and_names_the_missing_node()
+    {
+        var (a, b, original) = FormThree();
+        var old = original.Disk.Fork();
+        b.Kill();
+        Write(a);
+        a.Kill();
+        World.Scrap(original);
+
+        b.Start();
+        var copy = StartCopy(old);
+        World.GoOn(PatienceMs);
+
+        Assert.That(b.Process!.Raft!.Leader, Is.EqualTo(NodeId.None));
+        Assert.That(copy.Process!.WhyNotReady, Does.Contain($"waits for {a.Address}.").And.Contain("TrustMove"));
+        _simulation.Settle();
+    }
+
+    [Test]
+    public void A_copy_that_was_refused_as_old_stays_out_under_the_next_leader()
+    {
+        var (a, _, original) = FormThree();
+        var old = original.Disk.Fork();
+        Write(a);
+        original.Kill();
+        var copy = StartCopy(old);
+        Until(() => copy.Exit is not null);
+
+        a.Kill();
+        a.Start();
+        World.GoOn(PatienceMs);
+
+        Assert.That(copy.Notes.Cause, Does.Contain("old copy"));
+        Assert.That(World.Witness.Committed.Membership!.Find(copy.Id)!.Address, Is.EqualTo(original.Address));
+        _simulation.Settle();
+    }
+
+    [Test]
+    public void An_old_copy_that_takes_the_seat_can_propose()
+    {
+        var (a, _, original) = FormThree();
+        var old = original.Disk.Fork();
+        for (var restarts = 0; restarts < 3; restarts++)
+        {
+            original.Kill();
+            original.Start();
+            Write(original);
+        }
+
+        World.Scrap(original);
+        a.Kill();
+        a.Start();
+        var copy = StartCopy(old);
+
+        Write(copy);
+    }
+
+    [Test]
+    public void A_trusted_move_counts_beside_a_dead_node_and_only_once()
+    {
+        var (a, b, original) = FormThree();
+        b.Kill();
+        World.Scrap(original);
+        var moved = StartCopy(original.Disk);
+        Assert.That(World.GoOnUntil(() => moved.IsReady, PatienceMs), Is.False);
+
+        moved.Recover(static recovery => recovery.TrustMove());
+        moved.Start();
+
+        Write(a);
+        Until(() => moved.Notes is { IsTrusted: false } notes && notes.Address == moved.Address);
+    }
+
+    [Test]
+    public void Any_number_of_nodes_move_at_once_with_their_old_configuration(
+        [Range(2, 5)] int voters, [Values] bool areAllButOne)
+    {
+        var machines = Form(new SeatPlan { Seed = 1, Voters = voters, Learners = 1 });
+        foreach (var machine in machines.Skip(1).Take(areAllButOne ? voters : 1))
+        {
+            World.Scrap(machine);
+            StartCopy(machine.Disk, machine).StaysLearner = machine.StaysLearner;
+        }
+
+        Until(() => World.Machines.All(static machine => machine.IsReady));
+
+        var addresses = World.Witness.Committed.Membership!.Members.Select(static member => member.Address);
+        Assert.That(addresses, Is.EquivalentTo(World.Machines.Select(static machine => machine.Address)));
+    }
+
+    [Test]
+    public void A_node_that_goes_back_before_it_hears_of_its_move_does_not_retire()
+    {
+        var (_, _, original) = FormThree();
+        World.Scrap(original);
+        var moved = StartCopy(original.Disk);
+        Until(() => World.Witness.Committed.Membership!.Find(moved.Id)!.Address == moved.Address);
+        World.Scrap(moved);
+
+        var back = World.Build(original.Address);
+        (back.Disk, back.Peers) = (moved.Disk, original.Peers);
+        back.Start();
+
+        Write(back);
+    }
+
+    [TestCase(false, false, ExpectedResult = false)]
+    [TestCase(false, true, ExpectedResult = true)]
+    [TestCase(true, true, ExpectedResult = false)]
+    public bool A_first_node_with_an_empty_disk_says_that_it_is_a_second_cluster(bool isGuarded, bool hasData)
+    {
+        var machines = Form(new SeatPlan { Seed = 1, Grows = true, IsGuarded = isGuarded });
+        var (first, others) = (machines[0], machines[1..]);
+        first.Kill();
+        first.Disk = new SimulatedDisk();
+        Array.ForEach(others, other => World.Cut(first, other, hasData ? PatienceMs : 0));
+        first.Start();
+        if (hasData)
+            Write(first);
+
+        World.Heal();
+        Until(() => first.Process!.Station.WhySecondCluster is not null);
+        var wasReady = first.IsReady;
+
+        Array.ForEach(others, static other => other.Kill());
+        Assert.That(World.GoOnUntil(() => first.Process!.Station.WhySecondCluster is null, 59_000), Is.False);
+        Until(() => first is { IsReady: true, Process.Station.WhySecondCluster: null });
+        return wasReady;
+    }
+
+    [Test]
+    public void A_reverted_node_replaces_itself()
+    {
+        var (a, _, c) = FormThree();
+        var (old, id) = (c.Disk.Fork(), c.Id);
+        Write(a);
+
+        Revert(c, old);
+
+        Until(() => c.Id != id);
+        Write(c);
+        Assert.That(c.Process!.State.Commands, Is.EqualTo(a.Process!.State.Commands).And.Count.EqualTo(2 * Writes));
+    }
+
+    [Test]
+    public void A_former_leader_with_the_only_copy_of_changes_keeps_them_and_says_so()
+    {
+        var (a, b, c) = FormThree();
+        var old = c.Disk.Fork();
+        b.Kill();
+        Write(a);
+        var last = a.Process!.Raft!.LastIndex;
+        a.Kill();
+        Revert(c, old);
+        b.Start();
+        Write(b);
+
+        a.Start();
+        Until(() => a.Notes.Loss == SeatLoss.Diverged);
+        World.GoOn(PatienceMs);
+
+        Assert.That(a.Process!.WhyNotReady, Does.Contain("may hold changes").And.Contain("To save them"));
+        Assert.That(DirectoryExamination.Examine(a.Disk).Last, Is.EqualTo(last));
+        Write(b);
+    }
+
+    private SeatMachine[] Form(SeatPlan plan)
+    {
+        _simulation = new SeatSimulation(plan);
+        Until(() => World.Machines.All(static machine => machine.IsReady)
+            && World.Witness.Committed.Membership is { Outgoing.IsEmpty: true } members
+            && members.Voters.Length == plan.Voters);
+        World.GoOn(3000);
+        return [.. World.Machines];
+    }
+
+    /// <summary>The first is the leader.</summary>
+    private (SeatMachine A, SeatMachine B, SeatMachine C) FormThree()
+    {
+        var machines = Form(new SeatPlan { Seed = 1 }).OrderBy(static one => !one.Process!.Raft!.IsLeader).ToArray();
+        return (machines[0], machines[1], machines[2]);
+    }
+
+    /// <summary>Starts a copy of a disk at a new address, with the configuration of another machine.</summary>
+    private SeatMachine StartCopy(SimulatedDisk disk, SeatMachine? like = null)
+    {
+        like ??= World.Machines[0];
+        var copy = World.Build();
+        (copy.Disk, copy.Peers, copy.Join) = (disk.Fork(), like.Peers, like.Join);
+        copy.Kill();
+        copy.Start();
+        return copy;
+    }
+
+    private void Revert(SeatMachine machine, SimulatedDisk old)
+    {
+        World.Witness.IsSafe = false;
+        machine.Kill();
+        machine.Disk = old;
+        machine.Kill();
+        machine.Start();
+    }
+
+    private void Write(SeatMachine machine)
+    {
+        for (var written = 0; written < Writes; written++)
+        {
+            bool? isDone = null;
+            Until(() => machine.IsReady);
+            var process = machine.Process!;
+            process.Run(async () => isDone = await _simulation.Clients.WriteAsync(process));
+            Until(() => isDone is not null);
+            Assert.That(isDone, Is.True, $"{machine}");
+        }
+
+        World.GoOn(200);
+    }
+
+    private void Until(Func<bool> holds) =>
+        Assert.That(World.GoOnUntil(holds, PatienceMs), () => string.Join('\n', World.Machines));
+}
