@@ -17,10 +17,11 @@ internal sealed class SeatWatch
     private readonly LogIndex _startIndex;
     private readonly string?[] _startAddresses;
 
-    // Written by the search, read by all: the newest committed membership that another node has shown, and where a node
-    // has this one if that is an address which this directory has never asked for.
+    // Written by the search, read by all: the newest committed membership that another node has shown, where a node has
+    // this one if that is an address which this directory has never asked for, and the silent voters of other logs.
     private volatile Shown? _shown;
     private volatile string? _copyAt;
+    private volatile Member[] _silentVoters = [];
 
     /// <summary>Create this right after the start of the node.</summary>
     public SeatWatch(IMemberAccess raft, Seat seat, PeerIdentity identity, ClusterTerms terms)
@@ -58,12 +59,11 @@ internal sealed class SeatWatch
         }
 
         var moved = $"this node has moved from {former} to {Here}, and the cluster has not recorded that yet";
-        var missing = _raft.Membership.Members
-            .Where(member => member.Id != _raft.Self && _raft.Membership.IsVoter(member.Id))
-            .Where(member => _raft.CannotReach(member.Id))
-            .Select(static member => member.Address).ToArray();
+        var missing = OtherVotersOf(_raft.Membership).Where(member => _raft.CannotReach(member.Id))
+            .UnionBy(_silentVoters, static member => member.Id).Select(static member => member.Address).ToArray();
         return refusal is not null ? $"{moved}. The cluster refuses: {refusal}"
             : _raft.Leader != NodeId.None || missing.Length == 0 ? moved
+            : _identity.Origin is { IsTrusted: true } ? $"{moved}. It waits for {string.Join(", ", missing)}"
             : $"{moved}. It waits for {string.Join(", ", missing)}. If "
                 + $"{(missing is [_] ? "that node is" : "those nodes are")} lost for good, {_terms.HowToTrustMove}";
     }
@@ -103,12 +103,14 @@ internal sealed class SeatWatch
         if (_shown is { } shown && shown.Index > _raft.LastCommitted.Index)
             RetireIfTaken(shown.Index, shown.Members);
 
-        string?[] addresses =
-        [
-            .. others.Where(node => node.CommittedIndex >= _startIndex.Value || node.CommittedMembership.IsEmpty)
-                .Select(static node => KnownMembership.Of(node.Membership)).OfType<Membership>().Select(AddressIn),
-        ];
+        var lists = others.Where(node => node.CommittedIndex >= _startIndex.Value || node.CommittedMembership.IsEmpty)
+            .Select(static node => KnownMembership.Of(node.Membership)).OfType<Membership>().ToArray();
+        var addresses = Array.ConvertAll(lists, AddressIn);
         _copyAt = Array.Find(addresses, IsForeign);
+
+        // The only node that can win an election may have a voter that this log does not have yet.
+        _silentVoters =
+            [.. lists.SelectMany(OtherVotersOf).Where(voter => others.All(node => node.NodeId != voter.Id.Value))];
 
         // Once the move is in a log, it is the original that has to go.
         if (FormerAddress is { } former && AddressIn(_raft.Membership) != Here && !addresses.Contains(Here))
@@ -133,6 +135,9 @@ internal sealed class SeatWatch
         && (notes.Index > _startIndex ? address != notes.Address : !_startAddresses.Contains(address));
 
     private string? AddressIn(Membership membership) => membership.Find(_raft.Self)?.Address;
+
+    private IEnumerable<Member> OtherVotersOf(Membership membership) =>
+        membership.Members.Where(member => member.Id != _raft.Self && membership.IsVoter(member.Id));
 
     private sealed record Shown(LogIndex Index, Membership Members);
 }

@@ -51,9 +51,14 @@ internal static class Handshake
         if (answer.From != peer.Id.Value)
             throw Refusal($"node {new NodeId(answer.From)} answers there, not {peer.Id}");
 
-        return host.Origin is null
-            ? null
-            : OriginOf(answer.Hello) ?? new(location) { IsMoving = location != peer.Address };
+        if (host.Origin is null)
+            return null;
+
+        // A stale name can lead to the original of a moved node. It counts for nothing, so it must not keep the lane.
+        var origin = OriginOf(answer.Hello) ?? new(location) { IsMoving = location != peer.Address };
+        return origin.IsMoving || origin.IsTrusted || origin.Address == location || origin.Address == peer.Address
+            ? origin
+            : throw Refusal($"the process that answers there has the address {origin.Address}");
     }
 
     /// <summary>

@@ -39,7 +39,8 @@ internal sealed class SeatFaults(SeatWorld world)
         Action<SeatMachine>[] faults =
         [
             Crash, Crash, Crash, Freeze, Freeze, Partition, Partition, CutLink, SwapNames, Meet, Save, SaveAll,
-            Copy, Copy, Copy, Copy, Move, Move, MoveMany, Wipe, WipeFirst, Grow, Revert, Revert, RevertTwo,
+            Copy, Copy, Copy, Copy, Move, Move, MoveMany, Wipe, WipeFirst, Grow, Revert, Revert, RevertOthers,
+            MoveInJointChange,
         ];
         Pick(faults)(machine);
     }
@@ -74,6 +75,22 @@ internal sealed class SeatFaults(SeatWorld world)
     {
         world.Tell($"{machine.Address} freezes");
         machine.PausedUntilMs = world.NowMs + OutageMs();
+    }
+
+    /// <summary>The leader dies, and the others wake up in one instant. So they campaign in one term.</summary>
+    private void FreezeAll()
+    {
+        var untilMs = world.NowMs + MaxOutageMs / 2;
+        world.Tell("all freeze");
+        foreach (var machine in Ours)
+        {
+            if (machine.Process?.Raft is { IsLeader: true })
+                Crash(machine);
+            else
+                machine.PausedUntilMs = untilMs;
+        }
+
+        world.GoOn(MaxOutageMs / 2 + Random.Next(1000));
     }
 
     private void Partition(SeatMachine machine)
@@ -146,11 +163,51 @@ internal sealed class SeatFaults(SeatWorld world)
         copy.StartsAtMs = world.NowMs + Random.Next(500);
         if (Random.Next(4) > 0)
             world.Cut(copy, original, 4 * MaxOutageMs);
+        switch (Random.Next(4))
+        {
+            case 0:
+                MisleadToOriginal(copy, original);
+                return;
+            case 1 when isLive && world.GoOnUntil(() => copy.Process?.Raft is not null, MaxOutageMs):
+                FreezeAll();
+                return;
+        }
+
         if (Random.Next(2) == 0)
             CutLink(original);
         if (Random.Next(2) == 0)
             Crash(Pick(Ours));
     }
+
+    /// <summary>As soon as a leader has the move, the new name leads to the old machine.</summary>
+    private void MisleadToOriginal(SeatMachine copy, SeatMachine original)
+    {
+        original.Kill();
+        original.StartsAtMs = world.NowMs + MaxOutageMs;
+        if (!LeaderComesToHave(members => members.Members.Any(member => member.Address == copy.Address)))
+            return;
+
+        world.Tell($"{copy.Address} leads to {original.Address}");
+        world.Mislead(copy.Address, original, OutageMs());
+        Crash(copy);
+        original.Start();
+    }
+
+    /// <summary>Voters move while the leader changes the voters.</summary>
+    private void MoveInJointChange(SeatMachine machine)
+    {
+        var before = world.Story.Count;
+        Pick<Action<SeatMachine>>([Grow, Wipe])(machine);
+        if (world.Story.Count == before || !LeaderComesToHave(static members => !members.Outgoing.IsEmpty))
+            return;
+
+        var moving = Array.FindAll(Ours, one => one.Process?.Raft is { IsLeader: false } && Random.Next(2) == 0);
+        Array.ForEach(moving, Move);
+    }
+
+    private bool LeaderComesToHave(Func<Membership, bool> holds) => world.GoOnUntil(
+        () => world.Machines.Any(one => one.Process?.Raft is { IsLeader: true } raft && holds(raft.Membership)),
+        MaxOutageMs);
 
     /// <summary>Moves the only directory of a node to a new address, or back to its last one.</summary>
     private void Move(SeatMachine machine)
@@ -221,14 +278,14 @@ internal sealed class SeatFaults(SeatWorld world)
         machine.Start();
     }
 
-    /// <summary>Two machines go back in time while a third is down, which may have the only copy of changes.</summary>
-    private void RevertTwo(SeatMachine machine)
+    /// <summary>All go back in time while one is down, which then has the only copy of some changes.</summary>
+    private void RevertOthers(SeatMachine machine)
     {
         if (!world.Plan.HasReverts)
             return;
 
         Crash(machine);
-        foreach (var other in Ours.Where(other => other != machine).Take(2))
+        foreach (var other in Ours.Where(other => other != machine))
             Revert(other);
     }
 

@@ -137,6 +137,7 @@ internal sealed class SeatProcess
             return;
         }
 
+        SeatWitness.Require(Machine.Notes.Loss == SeatLoss.None, $"{Machine.Address} starts after losing its seat");
         var options = new RaftOptions
         {
             SegmentBytes = 16 * 1024,

@@ -15,6 +15,7 @@ internal sealed class SeatWitness(SeatWorld world)
     private readonly Dictionary<(Guid?, LogIndex), (Term Term, ulong Hash)> _applied = [];
     private readonly Dictionary<(Guid?, Term), string> _leaders = [];
     private readonly Dictionary<(SeatProcess Voter, Term Term), string?> _votes = [];
+    private readonly HashSet<(SeatMachine, string Why)> _exits = [];
     private readonly ConditionalWeakTable<SeatProcess, Heard> _heard = [];
 
     public int[] Counts { get; } = new int[Enum.GetValues<SeatEvent>().Length];
@@ -131,7 +132,8 @@ internal sealed class SeatWitness(SeatWorld world)
 
     public void Exited(SeatMachine machine, Exception exit)
     {
-        world.Tell($"{machine.Address} exits: {exit.Message}");
+        if (_exits.Add((machine, exit.Message)))
+            world.Tell($"{machine.Address} exits: {exit.Message}");
         if (exit is not FormationException)
         {
             Require(!IsSafe, $"{machine.Address} distrusts its log, although no directory was reverted");
