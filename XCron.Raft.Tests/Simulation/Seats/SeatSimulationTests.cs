@@ -9,6 +9,7 @@ internal sealed class SeatSimulationTests
 
     [TestCase(218, Description = "A moved node did not name a lost voter that only another log had.")]
     [TestCase(857, Description = "A stale name led a lane to the original of a moved node, for good.")]
+    [TestCase(2419, Description = "Two copies took the seat from each other, and both retired.")]
     public void A_seed_that_has_found_a_fault_passes(int seed) =>
         Assert.That(SeatsCommand.Simulate(seed, seeds: 1, threads: 1).Failures, Is.Empty);
 
