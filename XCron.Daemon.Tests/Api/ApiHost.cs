@@ -83,6 +83,7 @@ internal sealed class ApiHost
             Rates = () => Rates,
             Keys = keys ?? ApiKeys.Off,
             TimeSettled = Task.CompletedTask,
+            RefuseAll = static () => null,
             Observers = new ApiObservers
             {
                 Audit = audit is null ? null : new AuditTrail(keys ?? ApiKeys.Off, new Listener<AuditTrail>(audit)),

@@ -81,6 +81,10 @@ internal sealed class SeatTests : DaemonFixture
         Assert.That(create.Errors, Does.Contain("different clusters"));
         Assert.That(await first.ReadinessAsync(), Does.Contain("second cluster"));
 
+        // A client would believe that the task is gone, and the real cluster would still send it.
+        var delete = await first.PostAsync("/xcron/deleteTask", $$"""{"task_id": "{{ids[0]}}"}""");
+        Assert.That($"{delete}", Does.Contain("\"code\":1050").And.Contain("second cluster"));
+
         await first.KillAsync();
         Assert.That((await first.RunAsync("recover", "--rejoin", "--yes")).Code, Is.Zero);
         first.Environment["XCRON_PEER__JOIN"] = others[0].Address;

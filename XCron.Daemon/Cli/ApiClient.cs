@@ -77,7 +77,8 @@ internal sealed class ApiClient(
                 failures.AddRange([.. clusters, "Name only the nodes of one cluster."]);
                 if (isInDoubt)
                     break;
-                throw new CommandException(ExitCode.Unavailable, TwoClusters) { Details = failures };
+                throw new CommandException(ExitCode.Unavailable, TwoClusters)
+                    { Details = refusal is null ? failures : [.. failures, $"The refusal was: {refusal.Message}"] };
             }
 
             await using var watch = Watch(index, request.Timeout);

@@ -295,9 +295,9 @@ internal sealed class Scheduler : IAsyncDisposable
     }
 
     /// <summary>Not 1040, which tells the client of a create that the task exists.</summary>
-    private ApiError? RefuseGrowth(long moreBytes) => _raft.WhyUndecided is { } why
+    private ApiError? RefuseUndecided() => _raft.WhyUndecided is { } why
         ? new ApiError(ApiCode.NoLeader, $"{why}. Nothing was written", ApiReason.NotWritten)
-        : _memory.Refusal(moreBytes);
+        : null;
 
     /// <summary>How many other voters are running and are not stopping.</summary>
     private int StayingVoters => _state.Ownership.Live.Count(live => live.Session.Node != Session.Node
@@ -348,7 +348,7 @@ internal sealed class Scheduler : IAsyncDisposable
             Settings = PartOptions.Api(options),
             Budget = new MemoryBudget
             {
-                RefuseGrowth = RefuseGrowth,
+                RefuseGrowth = moreBytes => RefuseUndecided() ?? _memory.Refusal(moreBytes),
                 MaxTaskBytes = () => _memory.LimitBytes,
                 MaxMessageBytes = () => _memory.MaxMessageBytes,
             },
@@ -359,6 +359,7 @@ internal sealed class Scheduler : IAsyncDisposable
             Rates = _around.Rates,
             Keys = keys,
             TimeSettled = SettleAsync(),
+            RefuseAll = () => RefuseUndecided() is { } refusal && _state.IsEmpty ? refusal : null,
             Observers = new ApiObservers
             {
                 Audit = options.Log.Audit

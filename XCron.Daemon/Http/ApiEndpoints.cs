@@ -197,7 +197,8 @@ internal sealed class ApiEndpoints
             return error;
         if (prefix is not null)
             route = _limitedRoutes.GetOrAdd(prefix, static (team, api) => api.RoutesOf(team), this)[route.Call.Path];
-        return route.Refusal;
+        return route.Refusal
+            ?? (_parts.RefuseAll() is { } refusal && route.Call.Codes.Contains(ApiCode.NoLeader) ? refusal : null);
     }
 
     private IEnumerable<string> NamesUnderPrefix() => _routes.Keys

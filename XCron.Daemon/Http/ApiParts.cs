@@ -1,3 +1,4 @@
+using XCron.Daemon.Contract;
 using XCron.Daemon.Diagnostics;
 using XCron.Daemon.Operations;
 using XCron.Daemon.Operations.Cluster;
@@ -34,6 +35,12 @@ internal sealed record ApiParts
 
     /// <summary>Completes when this node has compared its clock and its version with those of the others.</summary>
     public required Task TimeSettled { get; init; }
+
+    /// <summary>
+    /// The error for every call that needs the cluster, or null. An empty node that may belong to another cluster must
+    /// not tell a client that its task does not exist.
+    /// </summary>
+    public required Func<ApiError?> RefuseAll { get; init; }
 
     public required ApiObservers Observers { get; init; }
 }
