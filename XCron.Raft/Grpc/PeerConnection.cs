@@ -6,12 +6,13 @@ using XCron.Raft.Cluster.Wire;
 namespace XCron.Raft.Grpc;
 
 /// <summary>
-/// A gRPC channel that connects only once, so that all its calls reach the same process. An ordinary channel reconnects
-/// unnoticed, and the address may lead to another node by then. Thread-safe.
+/// A gRPC channel whose calls all reach the process in <see cref="Node"/>. An ordinary channel reconnects unnoticed,
+/// and the address may lead to another node by then. Thread-safe.
 /// </summary>
 internal sealed class PeerConnection : IDisposable
 {
     private const int WindowBytes = 1024 * 1024;
+    private const string Ended = "the connection has ended";
 
     private static readonly TimeSpan KeepAliveDelay = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan KeepAliveTimeout = TimeSpan.FromSeconds(2);
@@ -20,11 +21,12 @@ internal sealed class PeerConnection : IDisposable
     private static readonly TimeSpan ReconnectBackoff = TimeSpan.FromMilliseconds(50);
 
     private readonly GrpcChannel _channel;
+    private readonly Lock _gate = new();
 
     // The calls in progress, and one for the creator. Changed by all of them.
     private int _holders = 1;
 
-    // Written by attempts to connect and by calls, read by later ones.
+    // Written by attempts to connect and by calls, read by later ones. The gate orders the last two.
     private volatile bool _hasConnected;
     private volatile bool _hasEnded;
     private volatile IdentifyReply? _node;
@@ -71,9 +73,17 @@ internal sealed class PeerConnection : IDisposable
     public static bool HadEnded(RpcException failure) =>
         failure.Status.DebugException?.GetBaseException() is EndedException;
 
-    public async Task<IdentifyReply> IdentifyAsync(IdentifyRequest request, CancellationToken cancellationToken) =>
-        _node = await new ClusterPeer.ClusterPeerClient(Invoker)
+    public async Task<IdentifyReply> IdentifyAsync(IdentifyRequest request, CancellationToken cancellationToken)
+    {
+        var node = await new ClusterPeer.ClusterPeerClient(Invoker)
             .IdentifyAsync(request, cancellationToken: cancellationToken).ConfigureAwait(false);
+        lock (_gate)
+        {
+            return _hasEnded
+                ? throw new RpcException(new Status(StatusCode.Unavailable, Ended, new EndedException()))
+                : _node = node;
+        }
+    }
 
     public void Hold() => Interlocked.Increment(ref _holders);
 
@@ -89,10 +99,12 @@ internal sealed class PeerConnection : IDisposable
     private async ValueTask<Stream> ConnectOnceAsync(
         SocketsHttpConnectionContext context, CancellationToken cancellationToken)
     {
-        if (_hasConnected)
+        // While no node is known, let the handler try again. Only its last attempt says why a server refuses.
+        lock (_gate)
         {
-            _hasEnded = true;
-            throw new EndedException();
+            _hasEnded = _hasConnected;
+            if (_node is not null)
+                throw new EndedException();
         }
 
         var stream = await Dialer.ConnectAsync(context, cancellationToken).ConfigureAwait(false);
@@ -100,5 +112,5 @@ internal sealed class PeerConnection : IDisposable
         return stream;
     }
 
-    private sealed class EndedException() : IOException("the connection has ended");
+    private sealed class EndedException() : IOException(Ended);
 }
