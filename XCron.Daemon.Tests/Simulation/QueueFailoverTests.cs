@@ -79,12 +79,15 @@ internal sealed class QueueFailoverTests
         Assert.That(cluster.World.Machines.Max(static one => one.Process!.State.Counters.Completed), Is.EqualTo(60));
     }
 
-    /// <summary>With flushes of a second, single seeds use between 82 and 100 % of the rate.</summary>
-    [Test]
+    /// <summary>With flushes of a second, single seeds use 79 to 100 % of the rate, so a mean needs many.</summary>
+    [TestCase(150, 8)]
+    [TestCase(600, 8)]
+    [TestCase(1000, 48)]
     [Category("Slow")]
     public void With_slow_disks_the_rate_is_used_and_it_is_not_exceeded_when_they_are_fast_again(
-        [Values(150, 600, 1000)] int flushMs) => Assert.That(
-        Enumerable.Range(1, 8).Average(seed => SendWithSlowDisks(seed, flushMs)), Is.AtLeast(PerSecond * 20 * 0.9));
+        int flushMs, int seeds) => Assert.That(
+        Enumerable.Range(1, seeds).Average(seed => SendWithSlowDisks(seed, flushMs)),
+        Is.AtLeast(PerSecond * 20 * 0.9));
 
     [Test]
     public void Tasks_that_leave_a_paused_queue_no_longer_wait_in_it_whichever_node_then_owns_them()
