@@ -230,6 +230,8 @@ internal sealed class RepairTests : IDisposable
         await _world.DoAsync("import", backup);
         var runId = _world.Calls[0].RunId;
 
+        // Otherwise the time is left to the schedule.
+        await _world.DoAsync("updateTask", """{"name": "job", "format": "@yearly"}""");
         await _world.DoAsync("retryRun", $$"""{"run_id": "{{runId}}"}""");
 
         Assert.That(_world.Calls.Select(static call => call.RunId), Is.EqualTo([runId, runId]));

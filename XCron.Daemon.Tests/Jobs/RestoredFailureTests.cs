@@ -87,6 +87,30 @@ internal sealed class RestoredFailureTests
     }
 
     [Test]
+    public async Task A_failure_that_is_newer_than_the_backup_is_sent_once_by_the_schedule_and_not_by_a_repair(
+        [Values("+5s", "5 0 * * * *")] string format)
+    {
+        using var world = new JobWorld { Respond = JobWorld.Always(HttpStatusCode.InternalServerError) };
+        await world.CreateAsync("job", format, Once);
+        var backup = await world.BackupAsync();
+        await world.PassAsync(8);
+        world.Respond = JobWorld.Always(HttpStatusCode.OK);
+        await world.DoAsync("deleteTask", Key);
+        await world.DoAsync("import?paused=true", backup);
+        await world.SeededAsync();
+
+        var id = world.Calls[0].RunId;
+        var retry = await world.PostAsync("retryRun", $$"""{"run_id": "{{id}}"}""");
+        await world.DoAsync("runFailed", """{"since": "-1h"}""");
+        await world.PassAsync(2);
+        await world.DoAsync("resumeTask", Key);
+        await world.PassAsync(2);
+
+        Assert.That(retry.Message, Does.Contain("the schedule has yet to run this time"));
+        Assert.That(world.Calls.Select(static call => call.RunId), Has.Exactly(2).Items.And.All.EqualTo(id));
+    }
+
+    [Test]
     public async Task The_failure_of_a_task_whose_name_is_taken_is_left_out()
     {
         using var old = await FailAsync("+5s");

@@ -90,7 +90,7 @@ internal sealed class RetryRunOperation(StateAccess state, MemoryBudget budget)
             return state.ErrorOf(ResultCode.Settled, request.Key)!;
         if (time.IsBodyForgotten)
             return state.ErrorOf(ResultCode.BodyForgotten, request.Key)!;
-        if (time is { Latest: null, HasOwnBody: false }
+        if (time is { Latest: null, HasOwnBody: false } or { IsDueAgain: true, Standing: not Standing.Succeeded }
             && (task.IsStillDue(time.ScheduledMs) || time.ScheduledMs > state.NowMs))
         {
             var isHeld = state.Tasks.Order.HoldOf(task, time.ScheduledMs) is not null;

@@ -19,7 +19,7 @@ internal abstract record Repair
     public static Repair ForNamed(TimeAccount time) => time switch
     {
         { Standing: Standing.Succeeded } => new Nothing(time.Standing),
-        { Standing: Standing.Coming } or { Latest.IsOpen: true } => new Wait(time.Standing),
+        { Standing: Standing.Coming } or { Latest.IsOpen: true } or { IsDueAgain: true } => new Wait(time.Standing),
         { IsBodyForgotten: true } => new Nothing(time.Standing),
         { Latest.Ended: { } run } => new Retry(run),
         _ => new MakeUp(time.ScheduledMs),

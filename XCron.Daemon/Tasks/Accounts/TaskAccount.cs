@@ -171,6 +171,8 @@ internal sealed class TaskAccount(TaskRecord task, IFailedRuns? listed = null)
         {
             HasOwnBody = hasOwnBody,
             IsBodyForgotten = hasOwnBody && (body is null || !task.TakesOwnBodies),
+            IsDueAgain = latest is { IsOnlyListed: true, HasOwnBody: false } && latest.ScheduledMs > ForgottenUntilMs
+                && task.IsStillDue(latest.ScheduledMs),
             Latest = latest,
             Skip = skip,
             Debt = entry is { State: not DebtState.Dismissed } ? entry : null,

@@ -28,6 +28,12 @@ internal sealed record TimeAccount(long ScheduledMs)
     /// <summary>Whether the task can no longer send that body. Nothing may then be sent for this time.</summary>
     public bool IsBodyForgotten { get; init; }
 
+    /// <summary>
+    /// Whether the task was restored to a state from before this time's run, so that the schedule will use the time
+    /// again. It would do that even after a successful retry.
+    /// </summary>
+    public bool IsDueAgain { get; init; }
+
     /// <summary>Whether the task has no run, no debt and no dismissal for this time.</summary>
     public bool IsUnheard => this is { Latest: null, Debt: null, Standing: not Standing.Dismissed };
 
