@@ -3,8 +3,11 @@ using XCron.Raft;
 namespace XCron.Daemon.Cluster;
 
 /// <summary>Log messages about the other daemons. Event ids 4021 to 4061.</summary>
-internal sealed partial class PeersTrace(ILogger<PeersTrace> logger)
+internal sealed partial class PeersTrace(ILogger logger)
 {
+    /// <summary>Filters of logs have this name, so it does not follow the namespace.</summary>
+    public const string Category = "XCron.Daemon.Cluster.PeersTrace";
+
     private readonly ILogger _logger = logger;
 
     [LoggerMessage(4060, LogLevel.Information, "The cluster uses version {Version}.")]

@@ -58,7 +58,7 @@ internal sealed class Scheduler : IAsyncDisposable
         var steadyTime = new SteadyTime(around.Clock);
         (_options, _around, _raft, _time) = (options, around, around.Raft, new ClusterTime(steadyTime));
         _logger = around.Loggers.CreateLogger(DaemonTrace.Category);
-        _peersTrace = new PeersTrace(around.Loggers.CreateLogger<PeersTrace>());
+        _peersTrace = new PeersTrace(around.Loggers.CreateLogger(PeersTrace.Category));
         _version = new VersionRaiser(_raft, _state, around.Dialer, around.Peer, _time, _peersTrace);
         _replica = new VersionGuard(_raft, _state, _version.RaiseAsync);
         _rules = new MemberRules(_raft, _state, around.Dialer) { Protection = PartOptions.Protection(options) };
