@@ -1,9 +1,9 @@
 using System.Reflection;
 using System.Text.RegularExpressions;
-using XCron.Daemon.Configuration;
-using XCron.Daemon.Contract;
-using XCron.Daemon.Http;
-using XCron.Daemon.Tasks.Tables;
+using XCron.Daemon.Api.Http;
+using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Hosting.Configuration;
+using XCron.Daemon.State.Tables;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Tests;

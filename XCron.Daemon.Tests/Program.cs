@@ -1,5 +1,5 @@
 using System.Runtime.CompilerServices;
-using XCron.Daemon.Tasks.Machine;
+using XCron.Daemon.State.Machine;
 using XCron.Daemon.Tests.Fuzzing;
 using XCron.Daemon.Tests.Simulation;
 using XCron.Daemon.Tests.Soak;

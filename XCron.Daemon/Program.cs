@@ -1,7 +1,7 @@
 using System.Diagnostics;
 using XCron.Daemon.Cli.Commands;
-using XCron.Daemon.Configuration;
 using XCron.Daemon.Hosting;
+using XCron.Daemon.Hosting.Configuration;
 
 if (CliProgram.Handles(args))
     return await CliProgram.RunInThisProcessAsync(args);

@@ -1,6 +1,6 @@
 using System.Diagnostics;
 using System.Globalization;
-using XCron.Daemon.Schedules;
+using XCron.Daemon.Basics.Schedules;
 
 namespace bench;
 

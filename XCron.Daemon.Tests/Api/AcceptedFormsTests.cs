@@ -2,9 +2,9 @@ using System.IO.Compression;
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
-using XCron.Daemon.Definitions;
-using XCron.Daemon.Operations;
-using XCron.Daemon.Tests.Formats.Times;
+using XCron.Daemon.Api.Definitions;
+using XCron.Daemon.Api.Operations;
+using XCron.Daemon.Tests.Basics.Formats.Times;
 
 namespace XCron.Daemon.Tests.Api;
 

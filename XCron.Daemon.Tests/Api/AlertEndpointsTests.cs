@@ -1,6 +1,6 @@
-using XCron.Daemon.Contract;
-using XCron.Daemon.Http;
-using XCron.Daemon.Tasks.Encodings;
+using XCron.Daemon.Api.Http;
+using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.State.Encodings;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Tests.Api;

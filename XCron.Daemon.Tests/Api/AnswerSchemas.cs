@@ -1,8 +1,8 @@
 using System.Buffers;
 using System.Text;
 using System.Text.Json;
-using XCron.Daemon.Contract;
-using XCron.Daemon.Http;
+using XCron.Daemon.Api.Http;
+using XCron.Daemon.Basics.Contract;
 
 namespace XCron.Daemon.Tests.Api;
 

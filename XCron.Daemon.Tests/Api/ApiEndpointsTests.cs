@@ -1,7 +1,7 @@
 using System.Text;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
-using XCron.Daemon.Http;
+using XCron.Daemon.Api.Http;
 using XCron.Raft;
 
 namespace XCron.Daemon.Tests.Api;

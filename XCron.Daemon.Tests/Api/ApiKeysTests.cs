@@ -2,8 +2,8 @@ using System.Net;
 using System.Security.Cryptography;
 using System.Text;
 using Microsoft.AspNetCore.Http;
-using XCron.Daemon.Contract;
-using XCron.Daemon.Http;
+using XCron.Daemon.Api.Http;
+using XCron.Daemon.Basics.Contract;
 
 namespace XCron.Daemon.Tests.Api;
 

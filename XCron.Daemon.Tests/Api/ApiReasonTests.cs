@@ -1,8 +1,8 @@
 using System.Text.Json;
-using XCron.Daemon.Contract;
-using XCron.Daemon.Http;
-using XCron.Daemon.Operations;
-using XCron.Daemon.Tasks;
+using XCron.Daemon.Api.Http;
+using XCron.Daemon.Api.Operations;
+using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.State;
 using XCron.Raft;
 
 namespace XCron.Daemon.Tests.Api;

@@ -1,4 +1,4 @@
-using XCron.Daemon.Tasks.Machine;
+using XCron.Daemon.State.Machine;
 using XCron.Raft;
 
 namespace XCron.Daemon.Tests.Api;

@@ -1,6 +1,6 @@
-using XCron.Daemon.Contract;
-using XCron.Daemon.Http;
-using XCron.Daemon.Operations.Runs;
+using XCron.Daemon.Api.Http;
+using XCron.Daemon.Api.Operations.Runs;
+using XCron.Daemon.Basics.Contract;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Tests.Api;

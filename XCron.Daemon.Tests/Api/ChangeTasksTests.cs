@@ -1,11 +1,11 @@
 using System.Net;
 using System.Text.Json;
-using XCron.Daemon.Tasks.Encodings;
+using XCron.Daemon.State.Encodings;
 using XCron.Daemon.Tests.Jobs;
-using XCron.Daemon.Tests.Tasks;
+using XCron.Daemon.Tests.State;
 using XCron.Proto.Tasks;
 using XCron.Raft;
-using static XCron.Daemon.Tests.Api.Apply.ApplyCalls;
+using static XCron.Daemon.Tests.Api.Operations.Apply.ApplyCalls;
 
 namespace XCron.Daemon.Tests.Api;
 

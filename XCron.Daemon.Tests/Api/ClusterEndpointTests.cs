@@ -1,5 +1,5 @@
-using XCron.Daemon.Diagnostics;
-using XCron.Daemon.Tasks.Tables;
+using XCron.Daemon.Node.Diagnostics;
+using XCron.Daemon.State.Tables;
 using XCron.Raft;
 
 namespace XCron.Daemon.Tests.Api;

@@ -1,7 +1,7 @@
-using XCron.Daemon.Alerts;
-using XCron.Daemon.Configuration;
+using XCron.Daemon.Api.Http;
 using XCron.Daemon.Hosting;
-using XCron.Daemon.Http;
+using XCron.Daemon.Hosting.Configuration;
+using XCron.Daemon.Node.Alerts;
 
 namespace XCron.Daemon.Tests.Api;
 

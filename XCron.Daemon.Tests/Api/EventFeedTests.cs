@@ -1,7 +1,7 @@
 using System.Text;
 using System.Threading.Channels;
-using XCron.Daemon.Http;
-using XCron.Daemon.Operations.Tasks;
+using XCron.Daemon.Api.Http;
+using XCron.Daemon.Api.Operations.Tasks;
 using XCron.Raft;
 using XCron.Raft.Tests.Cluster;
 

@@ -1,8 +1,8 @@
 using Microsoft.AspNetCore.Http;
-using XCron.Daemon.Contract;
-using XCron.Daemon.Definitions;
-using XCron.Daemon.Formats.Json;
-using XCron.Daemon.Http;
+using XCron.Daemon.Api.Definitions;
+using XCron.Daemon.Api.Http;
+using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Basics.Formats.Json;
 
 namespace XCron.Daemon.Tests.Api;
 

@@ -1,5 +1,5 @@
-using XCron.Daemon.Operations;
-using XCron.Daemon.Tasks;
+using XCron.Daemon.Api.Operations;
+using XCron.Daemon.State;
 using XCron.Raft;
 
 namespace XCron.Daemon.Tests.Api;

@@ -1,4 +1,4 @@
-using XCron.Daemon.Tasks;
+using XCron.Daemon.State;
 using XCron.Raft;
 
 namespace XCron.Daemon.Tests.Api;

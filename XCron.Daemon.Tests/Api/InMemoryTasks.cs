@@ -1,9 +1,9 @@
 using Google.Protobuf;
-using XCron.Daemon.Tasks;
-using XCron.Daemon.Tasks.Encodings;
-using XCron.Daemon.Tasks.Store;
-using XCron.Daemon.Tasks.Tables;
-using XCron.Daemon.Tests.Tasks;
+using XCron.Daemon.State;
+using XCron.Daemon.State.Encodings;
+using XCron.Daemon.State.Store;
+using XCron.Daemon.State.Tables;
+using XCron.Daemon.Tests.State;
 using XCron.Proto.Tasks;
 using XCron.Raft;
 

@@ -1,7 +1,7 @@
 using System.Text.Json;
-using XCron.Daemon.Overview;
-using XCron.Daemon.Tasks.Encodings;
-using XCron.Daemon.Tests.Tasks;
+using XCron.Daemon.Node.Overview;
+using XCron.Daemon.State.Encodings;
+using XCron.Daemon.Tests.State;
 
 namespace XCron.Daemon.Tests.Api;
 

@@ -1,7 +1,7 @@
 using System.Text.Json;
-using XCron.Daemon.Tasks;
-using XCron.Daemon.Tasks.Commands;
-using XCron.Daemon.Tasks.Machine;
+using XCron.Daemon.State;
+using XCron.Daemon.State.Commands;
+using XCron.Daemon.State.Machine;
 
 namespace XCron.Daemon.Tests.Api;
 
@@ -200,7 +200,7 @@ internal sealed class ListTasksEndpointTests
             ? cursor.GetString()
             : null;
 
-    private static byte[] Plain(long id) => Tasks.StateFixture.PutCommand(id, Tasks.StateFixture.Definition());
+    private static byte[] Plain(long id) => State.StateFixture.PutCommand(id, State.StateFixture.Definition());
 
     private void Fill(int count)
     {

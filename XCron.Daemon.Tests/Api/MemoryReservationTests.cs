@@ -1,5 +1,5 @@
 using System.Text;
-using XCron.Daemon.Tasks.Machine;
+using XCron.Daemon.State.Machine;
 
 namespace XCron.Daemon.Tests.Api;
 

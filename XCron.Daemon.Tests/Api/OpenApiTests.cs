@@ -1,9 +1,9 @@
 using System.Text;
 using System.Text.Json;
 using Google.Protobuf;
-using XCron.Daemon.Callbacks;
-using XCron.Daemon.Tasks;
-using XCron.Daemon.Tasks.Store;
+using XCron.Daemon.Node.Callbacks;
+using XCron.Daemon.State;
+using XCron.Daemon.State.Store;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Tests.Api;
@@ -296,7 +296,7 @@ internal sealed class OpenApiTests
 
         Assert.That(CommonCodes.Concat(Contract.SelectMany(call => call.Codes)).Distinct(), Is.EquivalentTo(table));
         Assert.That(
-            typeof(Daemon.Contract.ApiCode).GetFields().Select(field => (int)field.GetRawConstantValue()!),
+            typeof(Daemon.Basics.Contract.ApiCode).GetFields().Select(field => (int)field.GetRawConstantValue()!),
             Is.EquivalentTo(table));
     }
 

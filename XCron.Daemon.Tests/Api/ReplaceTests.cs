@@ -1,5 +1,5 @@
 using System.Net;
-using XCron.Daemon.Tasks.Encodings;
+using XCron.Daemon.State.Encodings;
 using XCron.Daemon.Tests.Jobs;
 
 namespace XCron.Daemon.Tests.Api;

@@ -2,8 +2,8 @@ using System.IO.Pipelines;
 using System.Net;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
-using XCron.Daemon.Contract;
-using XCron.Daemon.Http;
+using XCron.Daemon.Api.Http;
+using XCron.Daemon.Basics.Contract;
 using XCron.Raft.Tests.Cluster;
 
 namespace XCron.Daemon.Tests.Api;

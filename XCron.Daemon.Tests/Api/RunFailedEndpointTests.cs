@@ -1,10 +1,10 @@
-using XCron.Daemon.Overview;
-using XCron.Daemon.Tasks;
-using XCron.Daemon.Tasks.Commands;
-using XCron.Daemon.Tasks.Encodings;
-using XCron.Daemon.Tasks.Machine;
-using XCron.Daemon.Tasks.Tables;
-using XCron.Daemon.Tests.Tasks;
+using XCron.Daemon.Node.Overview;
+using XCron.Daemon.State;
+using XCron.Daemon.State.Commands;
+using XCron.Daemon.State.Encodings;
+using XCron.Daemon.State.Machine;
+using XCron.Daemon.State.Tables;
+using XCron.Daemon.Tests.State;
 using XCron.Proto.Tasks;
 using XCron.Raft;
 

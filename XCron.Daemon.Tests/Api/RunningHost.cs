@@ -1,8 +1,8 @@
-using XCron.Daemon.Tasks;
-using XCron.Daemon.Tasks.Commands;
-using XCron.Daemon.Tasks.Encodings;
-using XCron.Daemon.Tasks.Machine;
-using XCron.Daemon.Tests.Tasks;
+using XCron.Daemon.State;
+using XCron.Daemon.State.Commands;
+using XCron.Daemon.State.Encodings;
+using XCron.Daemon.State.Machine;
+using XCron.Daemon.Tests.State;
 using XCron.Proto.Tasks;
 using XCron.Raft;
 

@@ -1,6 +1,6 @@
 using System.Text.Json;
-using XCron.Daemon.Operations.Tasks;
-using XCron.Daemon.Tasks;
+using XCron.Daemon.Api.Operations.Tasks;
+using XCron.Daemon.State;
 
 namespace XCron.Daemon.Tests.Api;
 

@@ -1,9 +1,9 @@
-using XCron.Daemon.Contract;
-using XCron.Daemon.Tasks;
-using XCron.Daemon.Tasks.Commands;
-using XCron.Daemon.Tasks.Machine;
-using XCron.Daemon.Tasks.Store;
-using XCron.Daemon.Tests.Tasks;
+using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.State;
+using XCron.Daemon.State.Commands;
+using XCron.Daemon.State.Machine;
+using XCron.Daemon.State.Store;
+using XCron.Daemon.Tests.State;
 using XCron.Proto.Tasks;
 using XCron.Raft;
 

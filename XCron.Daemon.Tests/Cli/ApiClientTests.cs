@@ -6,13 +6,13 @@ using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Logging;
+using XCron.Daemon.Api.Http;
+using XCron.Daemon.Api.Operations;
+using XCron.Daemon.Basics.Contract;
 using XCron.Daemon.Cli;
 using XCron.Daemon.Cli.Output;
-using XCron.Daemon.Contract;
-using XCron.Daemon.Http;
-using XCron.Daemon.Operations;
 using XCron.Daemon.Tests.EndToEnd;
-using XCron.Daemon.Tests.Firing;
+using XCron.Daemon.Tests.Node.Firing;
 using XCron.Raft;
 using XCron.Raft.Tests.EndToEnd;
 

@@ -2,8 +2,8 @@ using System.CommandLine;
 using System.CommandLine.Parsing;
 using XCron.Daemon.Cli;
 using XCron.Daemon.Cli.Commands;
-using XCron.Daemon.Configuration;
-using XCron.Daemon.Tests.Configuration;
+using XCron.Daemon.Hosting.Configuration;
+using XCron.Daemon.Tests.Hosting.Configuration;
 
 namespace XCron.Daemon.Tests.Cli;
 

@@ -1,6 +1,6 @@
 using System.Diagnostics;
 using XCron.Daemon.Tests.EndToEnd;
-using XCron.Daemon.Tests.Tls;
+using XCron.Daemon.Tests.Node.Tls;
 using XCron.Raft.Tests.EndToEnd;
 
 namespace XCron.Daemon.Tests.Cli;

@@ -1,5 +1,5 @@
 using XCron.Daemon.Cli;
-using XCron.Daemon.Tests.Firing;
+using XCron.Daemon.Tests.Node.Firing;
 
 namespace XCron.Daemon.Tests.Cli;
 

@@ -3,8 +3,8 @@ using System.Net;
 using System.Security.Cryptography;
 using System.Text;
 using System.Text.Json;
-using XCron.Daemon.Alerts;
-using XCron.Daemon.Tasks;
+using XCron.Daemon.Node.Alerts;
+using XCron.Daemon.State;
 
 namespace XCron.Daemon.Tests.EndToEnd;
 

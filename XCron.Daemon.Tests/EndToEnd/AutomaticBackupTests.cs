@@ -1,5 +1,5 @@
 using XCron.Daemon.Cli;
-using XCron.Daemon.Tests.Backups;
+using XCron.Daemon.Tests.Api.Backups;
 using XCron.Daemon.Tests.Cli;
 
 namespace XCron.Daemon.Tests.EndToEnd;

@@ -6,8 +6,8 @@ using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Logging;
-using XCron.Daemon.Callbacks;
-using XCron.Daemon.Http;
+using XCron.Daemon.Api.Http;
+using XCron.Daemon.Node.Callbacks;
 using XCron.Daemon.Tests.Cli;
 
 namespace XCron.Daemon.Tests.EndToEnd;

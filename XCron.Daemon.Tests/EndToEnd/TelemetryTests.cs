@@ -7,7 +7,7 @@ using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
-using XCron.Daemon.Tests.Diagnostics.Otlp;
+using XCron.Daemon.Tests.Node.Diagnostics.Otlp;
 using XCron.Raft.Tests.EndToEnd;
 
 namespace XCron.Daemon.Tests.EndToEnd;

@@ -3,7 +3,7 @@ using System.Net.Sockets;
 using System.Security.Authentication;
 using System.Security.Cryptography.X509Certificates;
 using System.Text;
-using XCron.Daemon.Tests.Tls;
+using XCron.Daemon.Tests.Node.Tls;
 
 namespace XCron.Daemon.Tests.EndToEnd;
 

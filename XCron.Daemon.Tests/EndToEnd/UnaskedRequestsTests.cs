@@ -1,6 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
-using XCron.Daemon.Tests.Tls;
+using XCron.Daemon.Tests.Node.Tls;
 
 namespace XCron.Daemon.Tests.EndToEnd;
 

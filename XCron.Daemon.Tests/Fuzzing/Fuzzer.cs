@@ -1,6 +1,6 @@
 using System.Text;
 using Microsoft.AspNetCore.Http;
-using XCron.Daemon.Http;
+using XCron.Daemon.Api.Http;
 using XCron.Daemon.Tests.Api;
 
 namespace XCron.Daemon.Tests.Fuzzing;

@@ -1,5 +1,5 @@
 using System.Text;
-using XCron.Daemon.Http;
+using XCron.Daemon.Api.Http;
 using XCron.Daemon.Tests.Api;
 
 namespace XCron.Daemon.Tests.Fuzzing;

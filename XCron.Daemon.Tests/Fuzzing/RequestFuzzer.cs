@@ -1,5 +1,5 @@
 using System.Text;
-using XCron.Daemon.Http;
+using XCron.Daemon.Api.Http;
 
 namespace XCron.Daemon.Tests.Fuzzing;
 

@@ -1,13 +1,13 @@
 using System.Globalization;
 using System.Text;
 using System.Text.Json;
-using XCron.Daemon.Configuration;
-using XCron.Daemon.Contract;
-using XCron.Daemon.Definitions;
-using XCron.Daemon.Formats.Times;
-using XCron.Daemon.Http;
-using XCron.Daemon.Tests.Configuration;
-using XCron.Daemon.Tests.Formats.Times;
+using XCron.Daemon.Api.Definitions;
+using XCron.Daemon.Api.Http;
+using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Basics.Formats.Times;
+using XCron.Daemon.Hosting.Configuration;
+using XCron.Daemon.Tests.Basics.Formats.Times;
+using XCron.Daemon.Tests.Hosting.Configuration;
 
 namespace XCron.Daemon.Tests.Fuzzing;
 

@@ -5,7 +5,7 @@ using Microsoft.AspNetCore.Http.Features;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging.Abstractions;
 using XCron.Daemon.Hosting;
-using XCron.Daemon.Tests.Firing;
+using XCron.Daemon.Tests.Node.Firing;
 
 namespace XCron.Daemon.Tests.Hosting;
 

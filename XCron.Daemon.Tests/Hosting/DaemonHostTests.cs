@@ -1,6 +1,6 @@
 using Microsoft.Extensions.Configuration;
-using XCron.Daemon.Configuration;
 using XCron.Daemon.Hosting;
+using XCron.Daemon.Hosting.Configuration;
 
 namespace XCron.Daemon.Tests.Hosting;
 

@@ -1,7 +1,7 @@
 using System.Net;
-using XCron.Daemon.Callbacks;
-using XCron.Daemon.Configuration;
 using XCron.Daemon.Hosting;
+using XCron.Daemon.Hosting.Configuration;
+using XCron.Daemon.Node.Callbacks;
 
 namespace XCron.Daemon.Tests.Hosting;
 

@@ -1,5 +1,5 @@
 using System.Net;
-using XCron.Daemon.Tasks;
+using XCron.Daemon.State;
 
 namespace XCron.Daemon.Tests.Jobs;
 

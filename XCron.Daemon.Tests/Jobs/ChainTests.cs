@@ -1,5 +1,5 @@
 using System.Net;
-using XCron.Daemon.Contract;
+using XCron.Daemon.Basics.Contract;
 
 namespace XCron.Daemon.Tests.Jobs;
 

@@ -1,7 +1,7 @@
 using System.Net;
 using System.Text.Json;
-using XCron.Daemon.Tasks;
-using static XCron.Daemon.Tests.Api.Apply.ApplyCalls;
+using XCron.Daemon.State;
+using static XCron.Daemon.Tests.Api.Operations.Apply.ApplyCalls;
 using static XCron.Daemon.Tests.Jobs.DebtWorld;
 
 namespace XCron.Daemon.Tests.Jobs;

@@ -1,7 +1,7 @@
 using System.Net;
-using XCron.Daemon.Alerts;
-using XCron.Daemon.Contract;
-using XCron.Daemon.Tests.Firing;
+using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Node.Alerts;
+using XCron.Daemon.Tests.Node.Firing;
 using XCron.Proto.Tasks;
 using static XCron.Daemon.Tests.Jobs.DebtWorld;
 

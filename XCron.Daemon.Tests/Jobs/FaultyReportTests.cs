@@ -1,7 +1,7 @@
 using System.Text;
 using System.Text.Json;
-using XCron.Daemon.Operations.Runs;
-using XCron.Daemon.Tasks.Rules;
+using XCron.Daemon.Api.Operations.Runs;
+using XCron.Daemon.State.Rules;
 
 namespace XCron.Daemon.Tests.Jobs;
 

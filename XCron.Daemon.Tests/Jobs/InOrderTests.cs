@@ -1,8 +1,8 @@
 using System.Globalization;
 using System.Net;
 using System.Text.Json;
-using XCron.Daemon.Alerts;
-using XCron.Daemon.Tasks;
+using XCron.Daemon.Node.Alerts;
+using XCron.Daemon.State;
 using XCron.Proto.Tasks;
 using static XCron.Daemon.Tests.Jobs.DebtWorld;
 

@@ -1,8 +1,8 @@
 using System.Net;
 using System.Text.Json;
-using XCron.Daemon.Contract;
-using XCron.Daemon.Http;
-using XCron.Daemon.Tasks.Tables;
+using XCron.Daemon.Api.Http;
+using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.State.Tables;
 using static XCron.Daemon.Tests.Jobs.DebtWorld;
 
 namespace XCron.Daemon.Tests.Jobs;

@@ -1,6 +1,6 @@
 using System.Net;
-using XCron.Daemon.Contract;
-using XCron.Daemon.Tests.Firing;
+using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Tests.Node.Firing;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Tests.Jobs;

@@ -1,6 +1,6 @@
-using XCron.Daemon.Contract;
-using XCron.Daemon.Tasks;
-using XCron.Daemon.Tests.Tasks;
+using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.State;
+using XCron.Daemon.Tests.State;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Tests.Jobs;

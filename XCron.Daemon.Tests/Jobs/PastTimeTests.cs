@@ -1,8 +1,8 @@
 using System.Net;
 using System.Text.Json;
-using XCron.Daemon.Firing;
-using XCron.Daemon.Firing.Claiming;
-using XCron.Daemon.Tasks.Machine;
+using XCron.Daemon.Node.Firing;
+using XCron.Daemon.Node.Firing.Claiming;
+using XCron.Daemon.State.Machine;
 
 namespace XCron.Daemon.Tests.Jobs;
 

@@ -1,11 +1,11 @@
 using System.Globalization;
 using System.Net;
 using System.Text.Json.Nodes;
-using XCron.Daemon.Tasks;
-using XCron.Daemon.Tasks.Commands;
-using XCron.Daemon.Tasks.Runs;
-using XCron.Daemon.Tasks.Tables;
-using XCron.Daemon.Tests.Tasks;
+using XCron.Daemon.State;
+using XCron.Daemon.State.Commands;
+using XCron.Daemon.State.Runs;
+using XCron.Daemon.State.Tables;
+using XCron.Daemon.Tests.State;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Tests.Jobs;

@@ -1,9 +1,9 @@
 using System.Net;
-using XCron.Daemon.Tasks;
-using XCron.Daemon.Tasks.Accounts;
-using XCron.Daemon.Tasks.Machine;
+using XCron.Daemon.State;
+using XCron.Daemon.State.Accounts;
+using XCron.Daemon.State.Machine;
 using XCron.Daemon.Tests.Api;
-using XCron.Daemon.Tests.Tasks;
+using XCron.Daemon.Tests.State;
 
 namespace XCron.Daemon.Tests.Jobs;
 

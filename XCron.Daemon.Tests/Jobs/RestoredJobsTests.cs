@@ -1,6 +1,6 @@
 using System.Net;
-using XCron.Daemon.Tasks.Machine;
-using XCron.Daemon.Tasks.Tables;
+using XCron.Daemon.State.Machine;
+using XCron.Daemon.State.Tables;
 
 namespace XCron.Daemon.Tests.Jobs;
 

@@ -1,9 +1,9 @@
 using System.Text;
 using System.Text.Json;
-using XCron.Daemon.Operations.Runs;
-using XCron.Daemon.Tasks;
-using XCron.Daemon.Tasks.Commands;
-using XCron.Daemon.Tasks.Rules;
+using XCron.Daemon.Api.Operations.Runs;
+using XCron.Daemon.State;
+using XCron.Daemon.State.Commands;
+using XCron.Daemon.State.Rules;
 using XCron.Proto.Tasks;
 using static XCron.Daemon.Tests.Jobs.DebtWorld;
 

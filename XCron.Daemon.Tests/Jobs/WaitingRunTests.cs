@@ -1,7 +1,7 @@
 using System.Net;
-using XCron.Daemon.Tasks.Rules;
-using XCron.Daemon.Tasks.Store;
-using XCron.Daemon.Tests.Tasks;
+using XCron.Daemon.State.Rules;
+using XCron.Daemon.State.Store;
+using XCron.Daemon.Tests.State;
 
 namespace XCron.Daemon.Tests.Jobs;
 

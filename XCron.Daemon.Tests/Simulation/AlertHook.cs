@@ -1,7 +1,7 @@
 using System.Net;
-using XCron.Daemon.Alerts;
-using XCron.Daemon.Tasks;
-using XCron.Daemon.Tasks.Runs;
+using XCron.Daemon.Node.Alerts;
+using XCron.Daemon.State;
+using XCron.Daemon.State.Runs;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Tests.Simulation;

@@ -1,5 +1,5 @@
-using XCron.Daemon.Tasks.Encodings;
-using XCron.Daemon.Tasks.Runs;
+using XCron.Daemon.State.Encodings;
+using XCron.Daemon.State.Runs;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Tests.Simulation;

@@ -1,5 +1,5 @@
-using XCron.Daemon.Firing.Claiming;
-using XCron.Daemon.Tests.Firing;
+using XCron.Daemon.Node.Firing.Claiming;
+using XCron.Daemon.Tests.Node.Firing;
 
 namespace XCron.Daemon.Tests.Simulation;
 

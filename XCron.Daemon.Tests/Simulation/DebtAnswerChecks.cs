@@ -1,6 +1,6 @@
 using System.Globalization;
 using System.Text.Json;
-using XCron.Daemon.Contract;
+using XCron.Daemon.Basics.Contract;
 
 namespace XCron.Daemon.Tests.Simulation;
 

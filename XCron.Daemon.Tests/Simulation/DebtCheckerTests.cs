@@ -1,7 +1,7 @@
 using System.Text.Json;
-using XCron.Daemon.Contract;
-using XCron.Daemon.Tasks;
-using XCron.Daemon.Tasks.Runs;
+using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.State;
+using XCron.Daemon.State.Runs;
 using XCron.Proto.Tasks;
 using XCron.Raft.Tests.Simulation;
 

@@ -1,4 +1,4 @@
-using XCron.Daemon.Tasks.Runs;
+using XCron.Daemon.State.Runs;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Tests.Simulation;

@@ -1,9 +1,9 @@
 using System.Collections.Immutable;
-using XCron.Daemon.Tasks;
-using XCron.Daemon.Tasks.Encodings;
-using XCron.Daemon.Tasks.Machine;
-using XCron.Daemon.Tasks.Runs;
-using XCron.Daemon.Tasks.Store;
+using XCron.Daemon.State;
+using XCron.Daemon.State.Encodings;
+using XCron.Daemon.State.Machine;
+using XCron.Daemon.State.Runs;
+using XCron.Daemon.State.Store;
 using XCron.Proto.Tasks;
 using XCron.Raft;
 

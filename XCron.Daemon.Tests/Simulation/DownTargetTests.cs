@@ -1,11 +1,11 @@
 using System.Globalization;
 using System.Net;
-using XCron.Daemon.Firing;
-using XCron.Daemon.Tasks;
-using XCron.Daemon.Tasks.Machine;
-using XCron.Daemon.Tasks.Runs;
-using XCron.Daemon.Tasks.Store;
-using XCron.Daemon.Tests.Firing;
+using XCron.Daemon.Node.Firing;
+using XCron.Daemon.State;
+using XCron.Daemon.State.Machine;
+using XCron.Daemon.State.Runs;
+using XCron.Daemon.State.Store;
+using XCron.Daemon.Tests.Node.Firing;
 
 namespace XCron.Daemon.Tests.Simulation;
 

@@ -1,4 +1,4 @@
-using XCron.Daemon.Tasks;
+using XCron.Daemon.State;
 
 namespace XCron.Daemon.Tests.Simulation;
 

@@ -1,7 +1,7 @@
 using System.Text.Json;
-using XCron.Daemon.Tasks;
-using XCron.Daemon.Tasks.Runs;
-using XCron.Daemon.Tasks.Store;
+using XCron.Daemon.State;
+using XCron.Daemon.State.Runs;
+using XCron.Daemon.State.Store;
 using XCron.Raft;
 using XCron.Raft.Tests.Simulation;
 

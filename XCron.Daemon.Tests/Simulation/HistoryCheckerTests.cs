@@ -1,4 +1,4 @@
-using XCron.Daemon.Tasks;
+using XCron.Daemon.State;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Tests.Simulation;

@@ -1,8 +1,8 @@
 using System.Globalization;
 using System.Text.Json;
 using System.Text.Json.Nodes;
-using XCron.Daemon.Tasks;
-using XCron.Daemon.Tasks.Runs;
+using XCron.Daemon.State;
+using XCron.Daemon.State.Runs;
 
 namespace XCron.Daemon.Tests.Simulation;
 

@@ -1,8 +1,8 @@
 using Google.Protobuf;
-using XCron.Daemon.Tasks;
-using XCron.Daemon.Tasks.Rules;
-using XCron.Daemon.Tasks.Runs;
-using XCron.Daemon.Tasks.Store;
+using XCron.Daemon.State;
+using XCron.Daemon.State.Rules;
+using XCron.Daemon.State.Runs;
+using XCron.Daemon.State.Store;
 using XCron.Proto.Tasks;
 using XCron.Raft.Tests.Simulation;
 

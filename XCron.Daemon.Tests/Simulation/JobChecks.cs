@@ -1,6 +1,6 @@
-using XCron.Daemon.Tasks;
-using XCron.Daemon.Tasks.Runs;
-using XCron.Daemon.Tasks.Store;
+using XCron.Daemon.State;
+using XCron.Daemon.State.Runs;
+using XCron.Daemon.State.Store;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Tests.Simulation;

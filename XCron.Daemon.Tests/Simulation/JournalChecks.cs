@@ -1,5 +1,5 @@
-using XCron.Daemon.Contract;
-using XCron.Daemon.Tasks;
+using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.State;
 
 namespace XCron.Daemon.Tests.Simulation;
 

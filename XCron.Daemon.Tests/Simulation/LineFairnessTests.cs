@@ -1,10 +1,10 @@
 using System.Globalization;
 using System.Net;
-using XCron.Daemon.Firing;
-using XCron.Daemon.Tasks.Commands;
-using XCron.Daemon.Tasks.Machine;
-using XCron.Daemon.Tests.Firing;
-using XCron.Daemon.Tests.Tasks;
+using XCron.Daemon.Node.Firing;
+using XCron.Daemon.State.Commands;
+using XCron.Daemon.State.Machine;
+using XCron.Daemon.Tests.Node.Firing;
+using XCron.Daemon.Tests.State;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Tests.Simulation;

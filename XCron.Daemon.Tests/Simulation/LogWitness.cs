@@ -1,7 +1,7 @@
-using XCron.Daemon.Tasks;
-using XCron.Daemon.Tasks.Commands;
-using XCron.Daemon.Tasks.Machine;
-using XCron.Daemon.Tasks.Store;
+using XCron.Daemon.State;
+using XCron.Daemon.State.Commands;
+using XCron.Daemon.State.Machine;
+using XCron.Daemon.State.Store;
 using XCron.Proto.Tasks;
 using XCron.Raft;
 

@@ -1,6 +1,6 @@
 using System.Globalization;
-using XCron.Daemon.Tasks;
-using XCron.Daemon.Tasks.Runs;
+using XCron.Daemon.State;
+using XCron.Daemon.State.Runs;
 
 namespace XCron.Daemon.Tests.Simulation;
 

@@ -1,7 +1,7 @@
 using System.Globalization;
-using XCron.Daemon.Contract;
-using XCron.Daemon.Tasks;
-using XCron.Daemon.Tasks.Runs;
+using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.State;
+using XCron.Daemon.State.Runs;
 
 namespace XCron.Daemon.Tests.Simulation;
 

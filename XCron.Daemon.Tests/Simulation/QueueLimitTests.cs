@@ -1,11 +1,11 @@
 using System.Net;
 using Google.Protobuf;
-using XCron.Daemon.Callbacks;
-using XCron.Daemon.Firing;
-using XCron.Daemon.Tasks;
-using XCron.Daemon.Tasks.Commands;
-using XCron.Daemon.Tasks.Runs;
-using XCron.Daemon.Tests.Firing;
+using XCron.Daemon.Node.Callbacks;
+using XCron.Daemon.Node.Firing;
+using XCron.Daemon.State;
+using XCron.Daemon.State.Commands;
+using XCron.Daemon.State.Runs;
+using XCron.Daemon.Tests.Node.Firing;
 using XCron.Proto.Tasks;
 using XCron.Raft;
 

@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
-using XCron.Daemon.Tasks;
-using XCron.Daemon.Tasks.Runs;
+using XCron.Daemon.State;
+using XCron.Daemon.State.Runs;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Tests.Simulation;

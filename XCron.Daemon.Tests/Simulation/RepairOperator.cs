@@ -1,6 +1,6 @@
 using System.Globalization;
-using XCron.Daemon.Contract;
-using XCron.Daemon.Tasks.Runs;
+using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.State.Runs;
 
 namespace XCron.Daemon.Tests.Simulation;
 

@@ -1,5 +1,5 @@
-using XCron.Daemon.Tasks;
-using XCron.Daemon.Tasks.Runs;
+using XCron.Daemon.State;
+using XCron.Daemon.State.Runs;
 
 namespace XCron.Daemon.Tests.Simulation;
 

@@ -1,5 +1,5 @@
-using XCron.Daemon.Tasks;
-using XCron.Daemon.Tests.Tasks;
+using XCron.Daemon.State;
+using XCron.Daemon.Tests.State;
 using XCron.Daemon.Tests.Upgrades;
 
 namespace XCron.Daemon.Tests.Simulation;

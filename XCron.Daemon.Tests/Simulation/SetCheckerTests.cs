@@ -1,8 +1,8 @@
 using System.Text.Json;
 using Google.Protobuf;
-using XCron.Daemon.Contract;
-using XCron.Daemon.Tasks;
-using XCron.Daemon.Tasks.Store;
+using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.State;
+using XCron.Daemon.State.Store;
 using XCron.Proto.Tasks;
 using XCron.Raft.Tests.Simulation;
 

@@ -1,6 +1,6 @@
 using System.Text.Json;
-using XCron.Daemon.Contract;
-using XCron.Daemon.Tasks.Encodings;
+using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.State.Encodings;
 
 namespace XCron.Daemon.Tests.Simulation;
 

@@ -1,8 +1,8 @@
 using System.Globalization;
 using System.Text;
 using System.Text.Json;
-using XCron.Daemon.Contract;
-using XCron.Daemon.Tasks;
+using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.State;
 using XCron.Daemon.Tests.Api;
 
 namespace XCron.Daemon.Tests.Simulation;

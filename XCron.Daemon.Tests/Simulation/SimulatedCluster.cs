@@ -1,5 +1,5 @@
-using XCron.Daemon.Tasks;
-using XCron.Daemon.Tasks.Store;
+using XCron.Daemon.State;
+using XCron.Daemon.State.Store;
 
 namespace XCron.Daemon.Tests.Simulation;
 

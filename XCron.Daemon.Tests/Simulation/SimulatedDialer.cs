@@ -1,6 +1,6 @@
 using System.Net.Sockets;
 using Grpc.Core;
-using XCron.Daemon.Cluster;
+using XCron.Daemon.Node.Cluster;
 using XCron.Proto.Cluster;
 using XCron.Raft;
 using XCron.Raft.Cluster;

@@ -1,8 +1,8 @@
 using System.Globalization;
 using System.Net;
-using XCron.Daemon.Callbacks;
-using XCron.Daemon.Tasks;
-using XCron.Daemon.Tests.Firing;
+using XCron.Daemon.Node.Callbacks;
+using XCron.Daemon.State;
+using XCron.Daemon.Tests.Node.Firing;
 using XCron.Raft;
 
 namespace XCron.Daemon.Tests.Simulation;

@@ -1,4 +1,4 @@
-using XCron.Daemon.Firing.Claiming;
+using XCron.Daemon.Node.Firing.Claiming;
 
 namespace XCron.Daemon.Tests.Simulation;
 

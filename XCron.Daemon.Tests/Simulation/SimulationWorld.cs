@@ -1,4 +1,4 @@
-using XCron.Daemon.Tasks;
+using XCron.Daemon.State;
 using XCron.Raft;
 using XCron.Raft.Runtime;
 using XCron.Raft.Tests.Simulation;

@@ -1,8 +1,8 @@
-using XCron.Daemon.Tasks;
-using XCron.Daemon.Tasks.Machine;
-using XCron.Daemon.Tasks.Rules;
-using XCron.Daemon.Tasks.Store;
-using XCron.Daemon.Tests.Tasks;
+using XCron.Daemon.State;
+using XCron.Daemon.State.Machine;
+using XCron.Daemon.State.Rules;
+using XCron.Daemon.State.Store;
+using XCron.Daemon.Tests.State;
 using XCron.Daemon.Tests.Upgrades;
 
 namespace XCron.Daemon.Tests.Simulation;

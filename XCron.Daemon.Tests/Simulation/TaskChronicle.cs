@@ -1,8 +1,8 @@
-using XCron.Daemon.Tasks;
-using XCron.Daemon.Tasks.Accounts;
-using XCron.Daemon.Tasks.Encodings;
-using XCron.Daemon.Tasks.Runs;
-using XCron.Daemon.Tasks.Store;
+using XCron.Daemon.State;
+using XCron.Daemon.State.Accounts;
+using XCron.Daemon.State.Encodings;
+using XCron.Daemon.State.Runs;
+using XCron.Daemon.State.Store;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Tests.Simulation;

@@ -1,5 +1,5 @@
 using Google.Protobuf;
-using XCron.Daemon.Tasks;
+using XCron.Daemon.State;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Tests.Simulation;

@@ -1,9 +1,9 @@
-using XCron.Daemon.Alerts;
-using XCron.Daemon.Callbacks;
-using XCron.Daemon.Configuration;
-using XCron.Daemon.Contract;
-using XCron.Daemon.Operations.Cluster;
-using XCron.Daemon.Operations.Status;
+using XCron.Daemon.Api.Operations.Cluster;
+using XCron.Daemon.Api.Operations.Status;
+using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Hosting.Configuration;
+using XCron.Daemon.Node.Alerts;
+using XCron.Daemon.Node.Callbacks;
 
 namespace XCron.Daemon.Tests.Simulation;
 

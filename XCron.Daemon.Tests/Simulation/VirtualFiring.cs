@@ -1,8 +1,8 @@
 using Microsoft.Extensions.Logging.Abstractions;
-using XCron.Daemon.Firing;
-using XCron.Daemon.Firing.Station;
-using XCron.Daemon.Tasks;
-using XCron.Daemon.Tests.Firing;
+using XCron.Daemon.Node.Firing;
+using XCron.Daemon.Node.Firing.Station;
+using XCron.Daemon.State;
+using XCron.Daemon.Tests.Node.Firing;
 using XCron.Raft;
 using XCron.Raft.Tests.Simulation;
 

@@ -1,4 +1,4 @@
-using XCron.Daemon.Contract;
+using XCron.Daemon.Basics.Contract;
 
 namespace XCron.Daemon.Tests.Simulation;
 

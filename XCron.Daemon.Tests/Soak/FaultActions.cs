@@ -1,5 +1,5 @@
 using System.Globalization;
-using XCron.Daemon.Tests.Tls;
+using XCron.Daemon.Tests.Node.Tls;
 
 namespace XCron.Daemon.Tests.Soak;
 

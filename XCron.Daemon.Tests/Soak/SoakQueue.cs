@@ -1,6 +1,6 @@
 using System.Collections.Concurrent;
 using Microsoft.AspNetCore.Http;
-using XCron.Daemon.Contract;
+using XCron.Daemon.Basics.Contract;
 
 namespace XCron.Daemon.Tests.Soak;
 

@@ -1,9 +1,9 @@
 using System.Text.Json.Nodes;
 using Google.Protobuf;
-using XCron.Daemon.Tasks;
-using XCron.Daemon.Tasks.Commands;
+using XCron.Daemon.State;
+using XCron.Daemon.State.Commands;
 using XCron.Daemon.Tests.Api;
-using XCron.Daemon.Tests.Api.Backups;
+using XCron.Daemon.Tests.Api.Operations.Backup;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Tests.Upgrades;

@@ -1,5 +1,5 @@
 using System.IO.Compression;
-using XCron.Daemon.Diagnostics;
+using XCron.Daemon.Node.Diagnostics;
 using XCron.Daemon.Tests.EndToEnd;
 
 namespace XCron.Daemon.Tests.Upgrades;
@@ -14,7 +14,7 @@ internal static class RecordCommand
 
     private const string Far = LastingWork.Far;
 
-    public static readonly string Folder = Path.Combine(DocumentsTests.Root, "XCron.Daemon.Tests", "Upgrades");
+    public static readonly string Folder = Path.Combine(DocumentsTests.Root, "XCron.Daemon.Tests", "Fixtures");
 
     /// <param name="name">The end of the files' names. Null: the number of this version.</param>
     public static async Task RunAsync(string? name)

@@ -1,10 +1,10 @@
 using System.IO.Compression;
 using System.Runtime.Loader;
 using Google.Protobuf;
-using XCron.Daemon.Tasks;
-using XCron.Daemon.Tasks.Machine;
+using XCron.Daemon.State;
+using XCron.Daemon.State.Machine;
 using XCron.Daemon.Tests.Jobs;
-using XCron.Daemon.Tests.Tasks;
+using XCron.Daemon.Tests.State;
 using XCron.Proto.Tasks;
 using XCron.Raft;
 

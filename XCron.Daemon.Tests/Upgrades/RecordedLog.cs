@@ -1,5 +1,5 @@
 using System.Security.Cryptography;
-using XCron.Daemon.Tests.Tasks;
+using XCron.Daemon.Tests.State;
 using XCron.Raft;
 
 namespace XCron.Daemon.Tests.Upgrades;

@@ -1,7 +1,7 @@
 using System.Text;
-using XCron.Daemon.Tasks;
-using XCron.Daemon.Tasks.Machine;
-using XCron.Daemon.Tests.Compatibility;
+using XCron.Daemon.State;
+using XCron.Daemon.State.Machine;
+using XCron.Daemon.Tests.State.Compatibility;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Tests.Upgrades;

@@ -2,9 +2,9 @@ using System.Collections;
 using System.Text.Json.Nodes;
 using Google.Protobuf;
 using Google.Protobuf.Reflection;
-using XCron.Daemon.Tasks;
-using XCron.Daemon.Tasks.Store;
-using XCron.Daemon.Tasks.Tables;
+using XCron.Daemon.State;
+using XCron.Daemon.State.Store;
+using XCron.Daemon.State.Tables;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Tests.Upgrades;

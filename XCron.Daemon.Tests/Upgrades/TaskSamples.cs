@@ -1,5 +1,5 @@
 using System.Text.Json.Nodes;
-using XCron.Daemon.Tasks;
+using XCron.Daemon.State;
 
 namespace XCron.Daemon.Tests.Upgrades;
 

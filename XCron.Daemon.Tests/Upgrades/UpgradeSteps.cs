@@ -1,5 +1,5 @@
 using System.Text.Json;
-using XCron.Daemon.Tasks;
+using XCron.Daemon.State;
 using XCron.Daemon.Tests.EndToEnd;
 
 namespace XCron.Daemon.Tests.Upgrades;

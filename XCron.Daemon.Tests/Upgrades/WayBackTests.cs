@@ -1,4 +1,4 @@
-using XCron.Daemon.Tasks;
+using XCron.Daemon.State;
 using XCron.Daemon.Tests.EndToEnd;
 
 namespace XCron.Daemon.Tests.Upgrades;

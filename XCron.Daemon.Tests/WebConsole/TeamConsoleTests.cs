@@ -1,6 +1,6 @@
 using System.Net;
 using System.Net.Http.Headers;
-using XCron.Daemon.Http;
+using XCron.Daemon.Api.Http;
 using XCron.Daemon.Tests.EndToEnd;
 using static Microsoft.Playwright.Assertions;
 

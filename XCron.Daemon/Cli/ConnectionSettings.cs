@@ -1,8 +1,8 @@
 using System.Globalization;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
-using XCron.Daemon.Diagnostics;
-using XCron.Daemon.Formats.Text;
+using XCron.Daemon.Basics.Formats.Text;
+using XCron.Daemon.Node.Diagnostics;
 
 namespace XCron.Daemon.Cli;
 

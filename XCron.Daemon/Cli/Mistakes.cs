@@ -1,6 +1,6 @@
 using System.CommandLine;
 using System.CommandLine.Parsing;
-using XCron.Daemon.Formats.Text;
+using XCron.Daemon.Basics.Formats.Text;
 
 namespace XCron.Daemon.Cli;
 

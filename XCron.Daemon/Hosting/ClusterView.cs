@@ -1,14 +1,14 @@
-using XCron.Daemon.Alerts;
-using XCron.Daemon.Cluster;
-using XCron.Daemon.Configuration;
-using XCron.Daemon.Contract;
-using XCron.Daemon.Diagnostics;
-using XCron.Daemon.Firing.Station;
-using XCron.Daemon.Operations;
-using XCron.Daemon.Tasks.Tables;
+using XCron.Daemon.Api.Operations;
+using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Hosting.Configuration;
+using XCron.Daemon.Node.Alerts;
+using XCron.Daemon.Node.Cluster;
+using XCron.Daemon.Node.Diagnostics;
+using XCron.Daemon.Node.Firing.Station;
+using XCron.Daemon.State.Tables;
 using XCron.Proto.Cluster;
 using XCron.Raft;
-using MachineFigures = XCron.Daemon.Diagnostics.MachineFigures;
+using MachineFigures = XCron.Daemon.Node.Diagnostics.MachineFigures;
 
 namespace XCron.Daemon.Hosting;
 

@@ -1,6 +1,6 @@
 using System.Runtime.InteropServices;
-using XCron.Daemon.Configuration;
-using XCron.Daemon.Diagnostics;
+using XCron.Daemon.Hosting.Configuration;
+using XCron.Daemon.Node.Diagnostics;
 
 namespace XCron.Daemon.Hosting;
 

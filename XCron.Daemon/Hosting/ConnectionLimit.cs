@@ -5,8 +5,8 @@ using Microsoft.AspNetCore.Connections.Features;
 using Microsoft.AspNetCore.Http.Features;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
-using XCron.Daemon.Diagnostics;
-using XCron.Daemon.Http;
+using XCron.Daemon.Api.Http;
+using XCron.Daemon.Node.Diagnostics;
 
 namespace XCron.Daemon.Hosting;
 

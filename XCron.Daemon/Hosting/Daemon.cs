@@ -1,11 +1,11 @@
 using System.Diagnostics;
 using System.Net;
 using System.Runtime.InteropServices;
-using XCron.Daemon.Compatibility.Version01;
-using XCron.Daemon.Configuration;
-using XCron.Daemon.Diagnostics;
-using XCron.Daemon.Schedules;
-using XCron.Daemon.Tls;
+using XCron.Daemon.Basics.Schedules;
+using XCron.Daemon.Hosting.Configuration;
+using XCron.Daemon.Node.Diagnostics;
+using XCron.Daemon.Node.Tls;
+using XCron.Daemon.State.Compatibility.Version01;
 using XCron.Raft;
 
 namespace XCron.Daemon.Hosting;

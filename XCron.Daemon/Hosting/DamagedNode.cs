@@ -1,6 +1,6 @@
-using XCron.Daemon.Configuration;
-using XCron.Daemon.Diagnostics;
-using XCron.Daemon.Tls;
+using XCron.Daemon.Hosting.Configuration;
+using XCron.Daemon.Node.Diagnostics;
+using XCron.Daemon.Node.Tls;
 using XCron.Raft;
 
 namespace XCron.Daemon.Hosting;

@@ -1,7 +1,7 @@
 using System.Buffers;
 using Microsoft.AspNetCore.Http.Features;
 using Microsoft.AspNetCore.Server.Kestrel.Core.Features;
-using XCron.Daemon.Http;
+using XCron.Daemon.Api.Http;
 
 namespace XCron.Daemon.Hosting;
 

@@ -1,4 +1,4 @@
-using MachineFigures = XCron.Daemon.Diagnostics.MachineFigures;
+using MachineFigures = XCron.Daemon.Node.Diagnostics.MachineFigures;
 
 namespace XCron.Daemon.Hosting;
 

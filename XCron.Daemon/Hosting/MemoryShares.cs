@@ -1,4 +1,4 @@
-using XCron.Daemon.Overview;
+using XCron.Daemon.Node.Overview;
 
 namespace XCron.Daemon.Hosting;
 

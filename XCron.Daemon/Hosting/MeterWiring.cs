@@ -1,14 +1,14 @@
-using XCron.Daemon.Alerts;
-using XCron.Daemon.Backups;
-using XCron.Daemon.Cluster;
-using XCron.Daemon.Configuration;
-using XCron.Daemon.Diagnostics;
-using XCron.Daemon.Firing;
-using XCron.Daemon.Firing.Station;
-using XCron.Daemon.Http;
-using XCron.Daemon.Operations.Status;
-using XCron.Daemon.Overview;
-using XCron.Daemon.Tasks.Tables;
+using XCron.Daemon.Api.Backups;
+using XCron.Daemon.Api.Http;
+using XCron.Daemon.Api.Operations.Status;
+using XCron.Daemon.Hosting.Configuration;
+using XCron.Daemon.Node.Alerts;
+using XCron.Daemon.Node.Cluster;
+using XCron.Daemon.Node.Diagnostics;
+using XCron.Daemon.Node.Firing;
+using XCron.Daemon.Node.Firing.Station;
+using XCron.Daemon.Node.Overview;
+using XCron.Daemon.State.Tables;
 using XCron.Raft;
 
 namespace XCron.Daemon.Hosting;

@@ -1,13 +1,13 @@
-using XCron.Daemon.Callbacks;
-using XCron.Daemon.Cluster;
-using XCron.Daemon.Configuration;
-using XCron.Daemon.Contract;
-using XCron.Daemon.Diagnostics;
-using XCron.Daemon.Firing;
-using XCron.Daemon.Http;
-using XCron.Daemon.Operations;
-using XCron.Daemon.Timing;
-using XCron.Daemon.Tls;
+using XCron.Daemon.Api.Http;
+using XCron.Daemon.Api.Operations;
+using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Basics.Timing;
+using XCron.Daemon.Hosting.Configuration;
+using XCron.Daemon.Node.Callbacks;
+using XCron.Daemon.Node.Cluster;
+using XCron.Daemon.Node.Diagnostics;
+using XCron.Daemon.Node.Firing;
+using XCron.Daemon.Node.Tls;
 using XCron.Raft;
 
 namespace XCron.Daemon.Hosting;
@@ -43,9 +43,9 @@ internal static class PartOptions
         RequestTimeout = options.RequestTimeout,
     };
 
-    public static Protection Protection(XCronOptions options) =>
-        (options.Auth.ApiKeys.Count > 0 ? Cluster.Protection.ApiKeys : default)
-        | (options.Callback.SigningSecrets.Count > 0 ? Cluster.Protection.SigningSecrets : default);
+    public static Protection ProtectionOf(XCronOptions options) =>
+        (options.Auth.ApiKeys.Count > 0 ? Protection.ApiKeys : default)
+        | (options.Callback.SigningSecrets.Count > 0 ? Protection.SigningSecrets : default);
 
     public static ClusterOptions Node(XCronOptions options, TlsStation tls) => new()
     {

@@ -2,7 +2,7 @@ using System.Net.Sockets;
 using System.Security.Authentication;
 using Google.Protobuf;
 using Google.Protobuf.Collections;
-using XCron.Daemon.Cluster;
+using XCron.Daemon.Node.Cluster;
 using XCron.Proto.Cluster;
 using XCron.Raft;
 

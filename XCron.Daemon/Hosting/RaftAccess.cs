@@ -1,6 +1,6 @@
-using XCron.Daemon.Cluster;
-using XCron.Daemon.Tasks;
-using XCron.Daemon.Tasks.Encodings;
+using XCron.Daemon.Node.Cluster;
+using XCron.Daemon.State;
+using XCron.Daemon.State.Encodings;
 using XCron.Proto.Cluster;
 using XCron.Raft;
 

@@ -1,9 +1,9 @@
-using XCron.Daemon.Callbacks;
-using XCron.Daemon.Cluster;
-using XCron.Daemon.Diagnostics;
-using XCron.Daemon.Firing.Station;
-using XCron.Daemon.Tasks;
-using XCron.Daemon.Tasks.Tables;
+using XCron.Daemon.Node.Callbacks;
+using XCron.Daemon.Node.Cluster;
+using XCron.Daemon.Node.Diagnostics;
+using XCron.Daemon.Node.Firing.Station;
+using XCron.Daemon.State;
+using XCron.Daemon.State.Tables;
 using XCron.Raft;
 
 namespace XCron.Daemon.Hosting;

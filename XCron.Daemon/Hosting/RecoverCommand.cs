@@ -1,8 +1,8 @@
 using System.Diagnostics;
 using System.Globalization;
 using System.Text;
-using XCron.Daemon.Compatibility.Version01;
-using XCron.Daemon.Configuration;
+using XCron.Daemon.Hosting.Configuration;
+using XCron.Daemon.State.Compatibility.Version01;
 using XCron.Raft;
 
 namespace XCron.Daemon.Hosting;

@@ -1,19 +1,19 @@
-using XCron.Daemon.Alerts;
-using XCron.Daemon.Backups;
-using XCron.Daemon.Cluster;
-using XCron.Daemon.Configuration;
-using XCron.Daemon.Contract;
-using XCron.Daemon.Diagnostics;
-using XCron.Daemon.Firing;
-using XCron.Daemon.Firing.Claiming;
-using XCron.Daemon.Firing.Station;
-using XCron.Daemon.Http;
-using XCron.Daemon.Operations;
-using XCron.Daemon.Overview;
-using XCron.Daemon.Reach;
-using XCron.Daemon.Tasks;
-using XCron.Daemon.Tasks.Machine;
-using XCron.Daemon.Timing;
+using XCron.Daemon.Api.Backups;
+using XCron.Daemon.Api.Http;
+using XCron.Daemon.Api.Operations;
+using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Basics.Timing;
+using XCron.Daemon.Hosting.Configuration;
+using XCron.Daemon.Node.Alerts;
+using XCron.Daemon.Node.Cluster;
+using XCron.Daemon.Node.Diagnostics;
+using XCron.Daemon.Node.Firing;
+using XCron.Daemon.Node.Firing.Claiming;
+using XCron.Daemon.Node.Firing.Station;
+using XCron.Daemon.Node.Overview;
+using XCron.Daemon.Node.Reach;
+using XCron.Daemon.State;
+using XCron.Daemon.State.Machine;
 using XCron.Raft;
 
 namespace XCron.Daemon.Hosting;
@@ -61,7 +61,7 @@ internal sealed class Scheduler : IAsyncDisposable
         _peersTrace = new PeersTrace(around.Loggers.CreateLogger(PeersTrace.Category));
         _version = new VersionRaiser(_raft, _state, around.Dialer, around.Peer, _time, _peersTrace);
         _replica = new VersionGuard(_raft, _state, _version.RaiseAsync);
-        _rules = new MemberRules(_raft, _state, around.Dialer) { Protection = PartOptions.Protection(options) };
+        _rules = new MemberRules(_raft, _state, around.Dialer) { Protection = PartOptions.ProtectionOf(options) };
         Session = new OwnerSession(_raft.Self, around.Incarnation);
         _firingOptions = PartOptions.Firing(options, around, () => _memory!.IsScarce || _raft.IsDiskFull);
         _firingOptions.Sender.Accounts.Replace(options.Callback.Credentials, around.CallbackTls);
@@ -175,7 +175,7 @@ internal sealed class Scheduler : IAsyncDisposable
         _settings.Reload(options);
         _alerts.Reload(options.Alerts);
         ApiParts.Keys.Replace(options.Auth.ApiKeys);
-        _rules.Protection = PartOptions.Protection(options);
+        _rules.Protection = PartOptions.ProtectionOf(options);
     }
 
     /// <summary>

@@ -2,9 +2,9 @@ using System.Security.Cryptography;
 using System.Text;
 using Google.Protobuf;
 using Google.Protobuf.Collections;
-using XCron.Daemon.Callbacks;
-using XCron.Daemon.Configuration;
-using XCron.Daemon.Diagnostics;
+using XCron.Daemon.Hosting.Configuration;
+using XCron.Daemon.Node.Callbacks;
+using XCron.Daemon.Node.Diagnostics;
 
 namespace XCron.Daemon.Hosting;
 

@@ -1,8 +1,8 @@
-using XCron.Daemon.Cluster;
-using XCron.Daemon.Diagnostics;
-using XCron.Daemon.Firing;
-using XCron.Daemon.Firing.Claiming;
-using XCron.Daemon.Tls;
+using XCron.Daemon.Node.Cluster;
+using XCron.Daemon.Node.Diagnostics;
+using XCron.Daemon.Node.Firing;
+using XCron.Daemon.Node.Firing.Claiming;
+using XCron.Daemon.Node.Tls;
 
 namespace XCron.Daemon.Hosting;
 

@@ -1,8 +1,8 @@
-using XCron.Daemon.Contract;
-using XCron.Daemon.Diagnostics;
-using XCron.Daemon.Firing.Claiming;
-using XCron.Daemon.Tasks.Rules;
-using XCron.Daemon.Tasks.Tables;
+using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Node.Diagnostics;
+using XCron.Daemon.Node.Firing.Claiming;
+using XCron.Daemon.State.Rules;
+using XCron.Daemon.State.Tables;
 
 namespace XCron.Daemon.Hosting;
 

@@ -1,11 +1,11 @@
 using Google.Protobuf;
 using Grpc.Core;
-using XCron.Daemon.Alerts;
-using XCron.Daemon.Callbacks;
-using XCron.Daemon.Cluster;
-using XCron.Daemon.Firing.Station;
-using XCron.Daemon.Operations.Runs;
-using XCron.Daemon.Tasks;
+using XCron.Daemon.Api.Operations.Runs;
+using XCron.Daemon.Node.Alerts;
+using XCron.Daemon.Node.Callbacks;
+using XCron.Daemon.Node.Cluster;
+using XCron.Daemon.Node.Firing.Station;
+using XCron.Daemon.State;
 using XCron.Proto.Cluster;
 using XCron.Proto.Tasks;
 using XCron.Raft;

@@ -2,7 +2,7 @@ using System.IO.Pipelines;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.AspNetCore.Server.Kestrel.Https;
-using XCron.Daemon.Tls;
+using XCron.Daemon.Node.Tls;
 
 namespace XCron.Daemon.Hosting;
 

@@ -1,8 +1,8 @@
 using System.Net;
 using System.Runtime.CompilerServices;
 using System.Text;
-using XCron.Daemon.Http;
-using XCron.Daemon.Tasks;
+using XCron.Daemon.Api.Http;
+using XCron.Daemon.State;
 using XCron.Raft;
 
 namespace XCron.Daemon.Hosting;

@@ -2,7 +2,7 @@ using System.Collections.Concurrent;
 using System.Reflection;
 using System.Text;
 using System.Text.RegularExpressions;
-using XCron.Daemon.Diagnostics;
+using XCron.Daemon.Node.Diagnostics;
 
 namespace XCron.Daemon.WebConsole;
 

@@ -1,11 +1,11 @@
 using Google.Protobuf;
 using Microsoft.Extensions.Logging.Abstractions;
-using XCron.Daemon.Callbacks;
-using XCron.Daemon.Firing;
-using XCron.Daemon.Tasks;
-using XCron.Daemon.Tasks.Encodings;
-using XCron.Daemon.Tasks.Runs;
-using XCron.Daemon.Tasks.Store;
+using XCron.Daemon.Node.Callbacks;
+using XCron.Daemon.Node.Firing;
+using XCron.Daemon.State;
+using XCron.Daemon.State.Encodings;
+using XCron.Daemon.State.Runs;
+using XCron.Daemon.State.Store;
 using XCron.Proto.Tasks;
 
 namespace bench.Layers;

@@ -1,10 +1,10 @@
 using Google.Protobuf;
 using Microsoft.Extensions.Logging.Abstractions;
-using XCron.Daemon.Firing;
-using XCron.Daemon.Firing.Station;
-using XCron.Daemon.Tasks;
-using XCron.Daemon.Tasks.Commands;
-using XCron.Daemon.Tasks.Machine;
+using XCron.Daemon.Node.Firing;
+using XCron.Daemon.Node.Firing.Station;
+using XCron.Daemon.State;
+using XCron.Daemon.State.Commands;
+using XCron.Daemon.State.Machine;
 using XCron.Proto.Tasks;
 using XCron.Raft;
 

@@ -1,9 +1,9 @@
 using System.Text;
-using XCron.Daemon.Callbacks;
-using XCron.Daemon.Definitions;
-using XCron.Daemon.Tasks;
-using XCron.Daemon.Tasks.Encodings;
-using XCron.Daemon.Tasks.Runs;
+using XCron.Daemon.Api.Definitions;
+using XCron.Daemon.Node.Callbacks;
+using XCron.Daemon.State;
+using XCron.Daemon.State.Encodings;
+using XCron.Daemon.State.Runs;
 
 namespace XCron.Daemon.Tests.Api.Definitions;
 

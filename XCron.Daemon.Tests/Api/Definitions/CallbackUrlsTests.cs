@@ -1,5 +1,5 @@
 using System.Text;
-using XCron.Daemon.Definitions;
+using XCron.Daemon.Api.Definitions;
 
 namespace XCron.Daemon.Tests.Api.Definitions;
 

@@ -1,6 +1,6 @@
 using System.Buffers;
 using Google.Protobuf;
-using XCron.Daemon.Definitions;
+using XCron.Daemon.Api.Definitions;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Tests.Api.Definitions;

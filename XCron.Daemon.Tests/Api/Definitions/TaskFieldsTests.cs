@@ -1,9 +1,9 @@
 using System.Text.Json;
 using Google.Protobuf;
 using Google.Protobuf.Reflection;
-using XCron.Daemon.Contract;
-using XCron.Daemon.Definitions;
-using XCron.Daemon.Tasks;
+using XCron.Daemon.Api.Definitions;
+using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.State;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Tests.Api.Definitions;

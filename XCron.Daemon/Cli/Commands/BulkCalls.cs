@@ -1,5 +1,5 @@
 using System.Text.Json.Nodes;
-using XCron.Daemon.Contract;
+using XCron.Daemon.Basics.Contract;
 
 namespace XCron.Daemon.Cli.Commands;
 

@@ -2,8 +2,8 @@ using System.Buffers;
 using System.CommandLine;
 using System.Text;
 using System.Text.Json.Nodes;
-using XCron.Daemon.Contract;
-using XCron.Daemon.Formats.Times;
+using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Basics.Formats.Times;
 
 namespace XCron.Daemon.Cli.Commands;
 

@@ -1,7 +1,7 @@
 using System.CommandLine;
 using System.Text;
 using System.Text.Json.Nodes;
-using XCron.Daemon.Contract;
+using XCron.Daemon.Basics.Contract;
 
 namespace XCron.Daemon.Cli.Commands;
 

@@ -2,7 +2,7 @@ using System.CommandLine;
 using System.Globalization;
 using System.Text;
 using System.Text.RegularExpressions;
-using XCron.Daemon.Contract;
+using XCron.Daemon.Basics.Contract;
 
 namespace XCron.Daemon.Cli.Commands;
 

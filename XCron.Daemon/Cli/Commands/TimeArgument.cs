@@ -1,8 +1,8 @@
 using System.CommandLine;
 using System.Globalization;
 using System.Text;
-using XCron.Daemon.Contract;
-using XCron.Daemon.Formats.Times;
+using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Basics.Formats.Times;
 
 namespace XCron.Daemon.Cli.Commands;
 

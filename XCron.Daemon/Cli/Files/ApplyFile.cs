@@ -2,8 +2,8 @@ using System.Diagnostics;
 using System.Globalization;
 using System.Text;
 using System.Text.RegularExpressions;
-using XCron.Daemon.Definitions;
-using XCron.Daemon.Formats.Json;
+using XCron.Daemon.Api.Definitions;
+using XCron.Daemon.Basics.Formats.Json;
 
 namespace XCron.Daemon.Cli.Files;
 

@@ -1,9 +1,9 @@
 using System.IO.Compression;
 using System.IO.Pipelines;
 using System.Text.Json;
-using XCron.Daemon.Contract;
-using XCron.Daemon.Formats.Input;
-using XCron.Daemon.Formats.Json;
+using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Basics.Formats.Input;
+using XCron.Daemon.Basics.Formats.Json;
 
 namespace XCron.Daemon.Cli.Files;
 

@@ -1,5 +1,5 @@
 using System.Text.RegularExpressions;
-using XCron.Daemon.Formats.Text;
+using XCron.Daemon.Basics.Formats.Text;
 
 namespace XCron.Daemon.Cli.Files;
 

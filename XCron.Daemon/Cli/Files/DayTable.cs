@@ -1,4 +1,4 @@
-using XCron.Daemon.Formats.Text;
+using XCron.Daemon.Basics.Formats.Text;
 
 namespace XCron.Daemon.Cli.Files;
 

@@ -1,6 +1,6 @@
 using System.Text;
-using XCron.Daemon.Definitions;
-using XCron.Daemon.Schedules;
+using XCron.Daemon.Api.Definitions;
+using XCron.Daemon.Basics.Schedules;
 
 namespace XCron.Daemon.Cli.Files;
 

@@ -2,7 +2,7 @@ using System.Globalization;
 using System.Text.RegularExpressions;
 using NodaTime;
 using NodaTime.TimeZones;
-using XCron.Daemon.Schedules;
+using XCron.Daemon.Basics.Schedules;
 
 namespace XCron.Daemon.Cli.Files;
 

@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Text;
 using System.Text.RegularExpressions;
-using XCron.Daemon.Formats.Text;
+using XCron.Daemon.Basics.Formats.Text;
 
 namespace XCron.Daemon.Cli.Files;
 

@@ -3,10 +3,10 @@ using System.Globalization;
 using System.Text;
 using System.Text.Json.Nodes;
 using System.Text.Unicode;
+using XCron.Daemon.Api.Definitions;
+using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Basics.Schedules;
 using XCron.Daemon.Cli.Output;
-using XCron.Daemon.Contract;
-using XCron.Daemon.Definitions;
-using XCron.Daemon.Schedules;
 
 namespace XCron.Daemon.Cli.Files;
 

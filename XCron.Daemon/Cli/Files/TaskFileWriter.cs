@@ -2,8 +2,8 @@ using System.Buffers;
 using System.Globalization;
 using System.Text;
 using System.Text.Json;
-using XCron.Daemon.Contract;
-using XCron.Daemon.Definitions;
+using XCron.Daemon.Api.Definitions;
+using XCron.Daemon.Basics.Contract;
 
 namespace XCron.Daemon.Cli.Files;
 

@@ -1,6 +1,6 @@
 using System.Text;
 using System.Text.Unicode;
-using XCron.Daemon.Formats.Input;
+using XCron.Daemon.Basics.Formats.Input;
 
 namespace XCron.Daemon.Cli.Files;
 

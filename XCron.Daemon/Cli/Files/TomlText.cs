@@ -1,10 +1,10 @@
 using System.Runtime.InteropServices;
 using System.Text;
 using System.Text.Json;
+using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Basics.Formats.Json;
+using XCron.Daemon.Basics.Formats.Text;
 using XCron.Daemon.Cli.Output;
-using XCron.Daemon.Contract;
-using XCron.Daemon.Formats.Json;
-using XCron.Daemon.Formats.Text;
 
 namespace XCron.Daemon.Cli.Files;
 

@@ -1,6 +1,6 @@
 using System.Globalization;
 using System.Text.RegularExpressions;
-using XCron.Daemon.Formats.Text;
+using XCron.Daemon.Basics.Formats.Text;
 
 namespace XCron.Daemon.Cli.Files;
 

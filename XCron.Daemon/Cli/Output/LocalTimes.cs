@@ -1,6 +1,6 @@
 using System.Globalization;
-using XCron.Daemon.Contract;
-using XCron.Daemon.Schedules;
+using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Basics.Schedules;
 
 namespace XCron.Daemon.Cli.Output;
 

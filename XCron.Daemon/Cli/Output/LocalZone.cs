@@ -1,5 +1,5 @@
 using System.Text.RegularExpressions;
-using XCron.Daemon.Schedules;
+using XCron.Daemon.Basics.Schedules;
 
 namespace XCron.Daemon.Cli.Output;
 

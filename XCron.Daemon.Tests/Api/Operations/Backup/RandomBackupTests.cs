@@ -1,0 +1,133 @@
+using Google.Protobuf;
+using XCron.Daemon.State.Commands;
+using XCron.Daemon.State.Machine;
+using XCron.Daemon.State.Runs;
+using XCron.Daemon.State.Tables;
+using XCron.Daemon.Tests.State;
+using XCron.Proto.Tasks;
+
+namespace XCron.Daemon.Tests.Api.Operations.Backup;
+
+/// <summary>Every state that random commands reach is backed up and restored, and the two states are equal.</summary>
+[Category("Slow")]
+internal sealed class RandomBackupTests
+{
+    private const int Seeds = 15;
+    private const int SeedsWithoutOrder = 10;
+    private const int CommandCount = 500;
+
+    /// <summary>Random commands make too few failures to fill their log, and no items of these kinds.</summary>
+    private static readonly byte[] RareItems = TaskCommands.EncodeRestore(new Restore
+    {
+        Items =
+        {
+            new RestoreItem
+            {
+                Failure = new()
+                {
+                    Failed = new() { TaskId = 1, Run = new() { Status = (int)RunStatus.Failed, EndMs = 2 } },
+                    ForgottenUntilMs = 1,
+                },
+            },
+            new RestoreItem
+            {
+                Task = new()
+                {
+                    TaskId = 77,
+                    CreateTimeMs = 1000,
+                    Definition = new TaskDefinition(Tests.Node.Firing.Sample.Periodic("@daily"))
+                    {
+                        AsyncTimeoutMs = 60_000, AsyncMustReport = true,
+                    }.ToByteString(),
+                    NextDueMs = 1_900_022_400_000,
+                    TakenTimes = { new TimeRange { FirstMs = 1000, LastMs = 2000 } },
+                },
+            },
+        },
+    });
+
+    [Test]
+    public async Task A_restored_state_equals_the_old_one_in_every_stored_field()
+    {
+        var stored = new StoredState();
+        var replayed = Environment.GetEnvironmentVariable("XCRON_SEED");
+        foreach (var seed in int.TryParse(replayed, out var one) ? [one] : Enumerable.Range(1, Seeds))
+            await RunAsync(seed, stored);
+
+        Assert.That(
+            replayed is null ? stored.NeverSet : [],
+            Is.Empty,
+            "No state had these fields. Let the random commands set them, or list them in StoredState.LeftOut.");
+    }
+
+    private static async Task RunAsync(int seed, StoredState stored)
+    {
+        var state = new SchedulerState();
+        var (host, log, source) = (new ApiHost(state: state), new AppliedLog(state), new RichCommands(seed, state));
+        foreach (var command in RichCommands.Beginning)
+            log.Apply(command);
+        if (seed % 2 == 0)
+            log.Apply(RareItems);
+        var (last, random) = ("", new Random(seed));
+        for (var i = 0; i < CommandCount; i++)
+        {
+            if (source.Next() is not { } command)
+                continue;
+
+            log.Apply((seed > SeedsWithoutOrder ? RandomOrder.Enrich(command, state, random) : command).ToByteArray());
+            if (state.StateHash() is var hash && hash == last)
+                continue;
+            last = hash;
+            await AssertIsRestoredAsync(host, state, stored, $"seed {seed}, command {i}");
+            if (i % 10 == 0)
+                await AssertPausedRestoreIsRestoredAsync(host, stored, $"seed {seed}, command {i}, paused");
+            if (i % 5 == 0)
+                await AssertExportIsImportedAsync(host, state, $"seed {seed}, command {i}");
+        }
+    }
+
+    private static async Task AssertIsRestoredAsync(ApiHost host, SchedulerState state, StoredState stored, string when)
+    {
+        var restored = new SchedulerState();
+        var backup = await host.SaveAsync("backup");
+
+        var import = await new ApiHost(state: restored).PostAsync("/xcron/import", backup);
+
+        Assert.That(import.Code, Is.Zero, () => $"{when}: {import.Text}\n{backup}");
+        var (before, after) = (await stored.OfAsync(state), await stored.OfAsync(restored));
+        Assert.That(after, Has.Count.EqualTo(before.Count), when);
+        foreach (var (old, now) in before.Zip(after).Where(static pair => !pair.First.Equals(pair.Second)))
+            Assert.Fail($"{when}:\n{old}\nwas restored as\n{now}");
+    }
+
+    private static async Task AssertPausedRestoreIsRestoredAsync(ApiHost host, StoredState stored, string when)
+    {
+        var paused = new SchedulerState();
+        var pausedHost = new ApiHost(state: paused);
+
+        var import = await pausedHost.PostAsync("/xcron/import?paused=true", await host.SaveAsync("backup"));
+
+        Assert.That(import.Code, Is.Zero, () => $"{when}: {import.Text}");
+        await AssertIsRestoredAsync(pausedHost, paused, stored, when);
+    }
+
+    private static async Task AssertExportIsImportedAsync(ApiHost host, SchedulerState state, string when)
+    {
+        var imported = new SchedulerState();
+        var log = new AppliedLog(imported);
+        log.Apply(RichCommands.SetCalendar);
+        foreach (var queue in state.Queues.All)
+            log.Apply(TaskCommands.EncodeQueue(new SetQueue { Name = queue.Name }));
+        var export = await host.SaveAsync("export");
+
+        var import = await new ApiHost(state: imported).PostAsync("/xcron/import", export);
+
+        Assert.That(import.Code, Is.Zero, () => $"{when}: {import.Text}\n{export}");
+        Assert.That(RunsOf(imported), Is.EqualTo(RunsOf(state)), when);
+
+        static IEnumerable<(long, long, int, long, bool)> RunsOf(SchedulerState state) =>
+            from task in StateFixture.AllOf(state)
+            from run in RestoredTask.OpenRunsOf(SnapshotFormat.MessageOf(task))
+            select (task.Id.Value, run.Sequence, run.Attempt, run.RetryAtMs, run.Unsent);
+    }
+}

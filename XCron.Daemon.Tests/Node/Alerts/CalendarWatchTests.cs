@@ -1,0 +1,46 @@
+using XCron.Daemon.Basics.Schedules;
+using XCron.Daemon.Node.Alerts;
+using XCron.Daemon.State.Commands;
+using XCron.Daemon.Tests.Jobs;
+using XCron.Proto.Tasks;
+
+namespace XCron.Daemon.Tests.Node.Alerts;
+
+/// <summary>The clock starts on 2027-01-15.</summary>
+[FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
+internal sealed class CalendarWatchTests : IDisposable
+{
+    private readonly JobWorld _world = new();
+
+    public void Dispose() => _world.Dispose();
+
+    [TestCase(Language.English, "calendar cn has dates only through 2027-02-06", "calendar cn was extended")]
+    [TestCase(Language.Chinese, "日历 cn 的日期只到 2027-02-06", "日历 cn 已延长")]
+    public async Task A_calendar_in_use_is_an_incident_from_21_days_before_through_until_it_is_extended(
+        Language language, string begins, string ends)
+    {
+        var options = new AlertOptions { Language = language };
+        var address = new RecordAlert { Address = 1, Configured = { 1 } };
+        await _world.Replica.ProposeAsync(TaskCommands.EncodeAlert(address));
+        await _world.DoAsync("setCalendar", """{"name": "unused", "through": "2027-01-20"}""");
+        await _world.DoAsync("setCalendar", """{"name": "cn", "through": "2027-02-06"}""");
+        await _world.CreateAsync("pay", "0 9 1 * *", "\"calendar\": \"cn\"");
+        Assert.That(await NewsAsync(options, told: 0), Is.Null);
+
+        _world.Clock.Advance(86_400_000);
+        Assert.That(await NewsAsync(options, told: 0), Is.EqualTo(begins));
+        Assert.That(await NewsAsync(options, told: 1), Is.Null);
+        var listed = (await _world.GetAsync("listAlerts")).GetProperty("incidents")[0];
+        Assert.That(listed.GetProperty("kind").GetString(), Is.EqualTo("calendar_ending"));
+
+        await _world.DoAsync("setCalendar", """{"name": "cn", "through": "2027-12-31"}""");
+        Assert.That(await NewsAsync(options, told: 1), Does.StartWith(ends));
+    }
+
+    private async Task<string?> NewsAsync(AlertOptions options, long told)
+    {
+        var self = _world.Tasks.Ownership.Of(Notifier.Shard);
+        await new CalendarWatch(_world.Tasks, _world.Replica, self, options, _world.Clock).TurnAsync();
+        return AlertMessage.Compose(_world.Tasks.Alerts, told, options)?.Summary;
+    }
+}

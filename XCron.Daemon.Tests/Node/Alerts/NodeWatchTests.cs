@@ -1,0 +1,241 @@
+using Microsoft.Extensions.Logging.Abstractions;
+using XCron.Daemon.Basics.Schedules;
+using XCron.Daemon.Node.Alerts;
+using XCron.Daemon.Node.Callbacks;
+using XCron.Daemon.Node.Diagnostics;
+using XCron.Daemon.State;
+using XCron.Daemon.State.Commands;
+using XCron.Daemon.State.Tables;
+using XCron.Daemon.Tests.Node.Firing;
+using XCron.Proto.Tasks;
+using XCron.Raft;
+
+namespace XCron.Daemon.Tests.Node.Alerts;
+
+[FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
+internal sealed class NodeWatchTests
+{
+    private static readonly OwnerSession Self = new(new NodeId(1), 11);
+
+    private readonly MemoryLog _log = new();
+    private readonly ManualClock _clock = new(1_800_000_000_000);
+    private readonly NodeWatch _watch;
+    private readonly NodeWatch _watchOfNobody;
+    private string? _missed;
+    private BackupFigures? _backups;
+    private bool _isUpToDate = true;
+    private long _overdueMs;
+    private double? _freeDisk = 0.5;
+    private MemberHealth[] _members = [new(Self.Node, "a:1", true), new(new NodeId(2), "b:1", true)];
+
+    public NodeWatchTests()
+    {
+        _log.AssignAll(Self);
+        var figures = new NodeFigures
+        {
+            OldestOverdueMs = () => _overdueMs, FreeDiskShare = () => _freeDisk, Members = () => _members,
+            MissedServices = () => _missed, IsUpToDate = () => _isUpToDate, Backups = () => _backups,
+        };
+        var options = new AlertOptions { To = [Address] };
+        _watch = new NodeWatch(
+            _log.Tasks, new MemoryProposer(_log), Self, options, figures, _clock, NullLogger.Instance);
+        _watchOfNobody = new NodeWatch(
+            _log.Tasks, new MemoryProposer(_log), Self, new AlertOptions(), figures, _clock, NullLogger.Instance);
+        _log.Apply(TaskCommands.EncodeAlert(new RecordAlert { Address = Address.Hash, Configured = { Address.Hash } }));
+    }
+
+    private static AlertAddress Address =>
+        AlertAddress.TryParse("https://ops.test/", out var to) ? to : throw new FormatException();
+
+    [Test]
+    public async Task Late_runs_are_an_incident_until_they_are_clearly_on_time_again()
+    {
+        Assert.That(await TurnAsync(60_000), Is.Empty);
+        Assert.That(await TurnAsync(75_000), Is.EqualTo(new[] { "runs_late a:1: the oldest is 75 s late" }));
+        Assert.That(await TurnAsync(59_000), Has.Length.EqualTo(1));
+        Assert.That(await TurnAsync(0), Is.Empty);
+        Assert.That(_log.Tasks.Alerts.News, Is.EqualTo(2));
+    }
+
+    [TestCase(true)]
+    [TestCase(false)]
+    public async Task Two_failed_backups_are_an_incident_that_a_restart_does_not_end(bool areSwitchedOff)
+    {
+        _backups = new() { Failures = 1, Error = "no space" };
+        Assert.That(await TurnAsync(), Is.Empty);
+        _backups = _backups with { Failures = 2 };
+        Assert.That(await TurnAsync(), Is.EqualTo(["backup_failing a:1: no space"]));
+        _backups = _backups with { Error = "no disk" };
+        await TurnAsync();
+        _backups = new();
+        Assert.That(await TurnAsync(), Is.EqualTo(["backup_failing a:1: no disk"]));
+        _backups = areSwitchedOff ? null : new() { Works = true };
+        Assert.That(await TurnAsync(), Is.Empty);
+    }
+
+    [Test]
+    public async Task A_disk_that_is_nearly_full_is_an_incident_until_there_is_space()
+    {
+        _freeDisk = 0.07;
+        Assert.That(await TurnAsync(), Is.EqualTo(new[] { "disk_nearly_full a:1: 7 % are free" }));
+        _freeDisk = 0.11;
+        Assert.That(await TurnAsync(), Has.Length.EqualTo(1));
+        _freeDisk = null;
+        Assert.That(await TurnAsync(), Has.Length.EqualTo(1));
+        _freeDisk = 0.2;
+        Assert.That(await TurnAsync(), Is.Empty);
+    }
+
+    [Test]
+    public async Task The_incident_about_missed_services_follows_them_and_has_words_in_each_language()
+    {
+        _missed = "http://pay:80 (refused)";
+        await TurnAsync();
+        _missed = "http://shop:80 (refused)";
+        Assert.That(await TurnAsync(), Is.EqualTo(new[] { $"node_cannot_reach a:1: {_missed}" }));
+        Assert.That(_log.Tasks.Alerts.Incidents.Single().HasNews);
+        Assert.That(TextIn(Language.English), Is.EqualTo($"cannot reach a service: {_missed}."));
+        Assert.That(TextIn(Language.Chinese), Is.EqualTo($"无法访问某个服务：{_missed}。"));
+        _missed = null;
+        Assert.That(await TurnAsync(), Is.Empty);
+        Assert.That(TextIn(Language.English), Does.StartWith("no longer misses"));
+
+        string TextIn(Language language) =>
+            AlertMessage.Compose(_log.Tasks.Alerts, 0, new() { Language = language })!.Lines[0].Text;
+    }
+
+    [Test]
+    public async Task A_stale_node_reports_only_its_disk_and_does_not_count_the_silence_of_that_time()
+    {
+        (_freeDisk, _members) = (0.05, [_members[0], _members[1] with { IsUp = false }]);
+        await TurnAsync();
+        _isUpToDate = false;
+        _clock.Advance(100_000);
+        Assert.That(await TurnAsync(100_000), Is.EqualTo(new[] { "disk_nearly_full a:1: 5 % are free" }));
+        _isUpToDate = true;
+        Assert.That(await TurnAsync(), Has.Length.EqualTo(1));
+    }
+
+    [Test]
+    public async Task A_member_is_gone_after_half_a_minute_and_then_is_back_or_was_removed()
+    {
+        var (self, other) = (_members[0], _members[1]);
+        _members = [self, other with { IsUp = false }];
+        await TurnAsync();
+        _clock.Advance(29_000);
+        Assert.That(await TurnAsync(), Is.Empty);
+        _clock.Advance(1_000);
+        Assert.That(await TurnAsync(), Is.EqualTo(new[] { "member_gone b:1: " }));
+        _members = [self, other];
+        Assert.That(await TurnAsync(), Is.Empty);
+        Assert.That(_log.Tasks.Alerts.Incidents.Single().Detail, Is.Empty);
+
+        _members = [self, other with { IsUp = false }];
+        await TurnAsync();
+        _clock.Advance(30_000);
+        Assert.That(await TurnAsync(), Has.Length.EqualTo(1));
+        _members = [self];
+        Assert.That(await TurnAsync(), Is.Empty);
+        Assert.That(_log.Tasks.Alerts.Incidents.Single().Detail, Is.EqualTo("is no longer a member"));
+    }
+
+    [Test]
+    public async Task The_silence_of_a_member_counts_from_before_this_node_had_the_turn()
+    {
+        _members = [_members[0], _members[1] with { IsUp = false }];
+        _log.AssignAll(new OwnerSession(new NodeId(3), 33));
+        await TurnAsync();
+        _clock.Advance(30_000);
+        _log.AssignAll(Self);
+
+        Assert.That(await TurnAsync(), Is.EqualTo(new[] { "member_gone b:1: " }));
+    }
+
+    [Test]
+    public async Task The_silence_of_a_member_counts_from_before_this_node_started()
+    {
+        _members = [_members[0], _members[1] with { IsUp = false, LastRenewal = _clock.GetUtcNow().AddMinutes(-1) }];
+        Assert.That(await TurnAsync(), Is.Empty, "it may be starting too");
+        _clock.Advance(10_000);
+
+        Assert.That(await TurnAsync(), Is.EqualTo(new[] { "member_gone b:1: " }));
+    }
+
+    [Test]
+    public async Task Where_the_last_address_was_taken_out_nothing_waits_to_be_told()
+    {
+        _freeDisk = 0.05;
+        await TurnAsync();
+        _freeDisk = 0.5;
+        await TurnAsync();
+        Assert.That(_log.Tasks.Alerts.Incidents, Has.Count.EqualTo(1), "over, and not told");
+
+        await _watchOfNobody.TurnAsync();
+        Assert.That(_log.Tasks.Alerts.Addresses, Is.Not.Empty, "another node may have it");
+        var watch = new AddressWatch(
+            _log.Tasks, new MemoryProposer(_log), Self, new AlertOptions(), static _ => true, _clock);
+        await watch.TurnAsync();
+        _clock.Advance((long)AddressWatch.ForgetsAfter.TotalMilliseconds);
+        await watch.TurnAsync();
+
+        Assert.That(_log.Tasks.Alerts.Incidents, Is.Empty);
+        Assert.That(_log.Tasks.Alerts.Addresses, Is.Empty);
+    }
+
+    [Test]
+    [CancelAfter(30_000)]
+    public async Task A_watch_goes_on_after_an_exception_and_logs_it_once(CancellationToken cancellationToken)
+    {
+        using var stopping = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        var (turns, said) = (0, new List<string>());
+        var figures = new NodeFigures
+        {
+            OldestOverdueMs = Fail, FreeDiskShare = static () => null, Members = () => _members,
+        };
+        var station = new AlertStation(
+            _log.Tasks, new MemoryProposer(_log), Self, new AlertOptions { To = [Address] }, figures,
+            static (_, _) => Task.FromResult(new CallbackAnswer { IsOk = true }), TimeProvider.System,
+            new Listener<AlertStation>(said));
+
+        await station.RunAsync(TimeSpan.FromMilliseconds(1), stopping.Token);
+
+        Assert.That(turns, Is.EqualTo(3));
+        Assert.That(said.Single(), Does.StartWith("Watching the nodes failed"));
+
+        long Fail()
+        {
+            if (++turns == 3)
+                stopping.Cancel();
+            throw new InvalidOperationException();
+        }
+    }
+
+    [Test]
+    public async Task An_address_gets_at_most_ten_test_messages_a_minute()
+    {
+        var figures = new NodeFigures
+        {
+            OldestOverdueMs = static () => 0, FreeDiskShare = static () => null, Members = static () => [],
+        };
+        var station = new AlertStation(
+            _log.Tasks, new MemoryProposer(_log), Self, new AlertOptions { To = [Address] }, figures,
+            static (_, _) => Task.FromResult(new CallbackAnswer { IsOk = true }), _clock, NullLogger.Instance);
+        for (var i = 0; i < 10; i++)
+            Assert.That(await station.TestAsync(station.Addresses[0], CancellationToken.None), Is.Not.Null);
+        Assert.That(await station.TestAsync(station.Addresses[0], CancellationToken.None), Is.Null);
+        _clock.Advance(61_000);
+        Assert.That(await station.TestAsync(station.Addresses[0], CancellationToken.None), Is.Not.Null);
+    }
+
+    /// <summary>What goes on after a look.</summary>
+    private async Task<string[]> TurnAsync(long overdueMs = 0)
+    {
+        _overdueMs = overdueMs;
+        await _watch.TurnAsync();
+        return
+        [
+            .. _log.Tasks.Alerts.Incidents.Where(static incident => incident.Closed == 0)
+                .Select(static incident => $"{IncidentNames.Of(incident.Kind)} {incident.Name}: {incident.Detail}"),
+        ];
+    }
+}

@@ -1,0 +1,347 @@
+using System.Text;
+using Microsoft.Extensions.Logging.Abstractions;
+using XCron.Daemon.Node.Alerts;
+using XCron.Daemon.Node.Callbacks;
+using XCron.Daemon.State;
+using XCron.Daemon.State.Commands;
+using XCron.Daemon.State.Tables;
+using XCron.Daemon.Tests.Node.Firing;
+using XCron.Proto.Tasks;
+using XCron.Raft;
+
+namespace XCron.Daemon.Tests.Node.Alerts;
+
+/// <summary>Two nodes with one log, and an address that hears what they say.</summary>
+[FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
+internal sealed class NotifierTests
+{
+    private const long StartMs = 1_800_000_100_000;
+    private const int TurnMs = 1000;
+
+    private static readonly OwnerSession First = new(new NodeId(1), 11);
+    private static readonly OwnerSession Second = new(new NodeId(2), 22);
+
+    private readonly MemoryLog _log = new();
+    private readonly ManualClock _clock = new(StartMs);
+    private readonly List<string> _heard = [];
+    private readonly List<AlertMessage> _offered = [];
+    private Func<CallbackAnswer> _answer = static () => new CallbackAnswer { IsOk = true, HttpStatus = 200 };
+
+    [SetUp]
+    public async Task BeginAsync()
+    {
+        _log.AssignAll(First);
+
+        // The address becomes known while there is nothing to tell.
+        await TurnAsync(Node(First), 1);
+    }
+
+    [Test]
+    public async Task A_failure_is_told_once_and_once_that_it_is_over()
+    {
+        var node = Node(First);
+        End(1, ok: false);
+        await TurnAsync(node, 10);
+        Assert.That(_heard, Is.Empty, "what comes within ten seconds is told together");
+        End(2, ok: false);
+        End(1, ok: false);
+        await TurnAsync(node, 30);
+        End(1, ok: false);
+        await TurnAsync(node, 30);
+        End(1, ok: true);
+        End(1, ok: true);
+        await TurnAsync(node, 30);
+
+        Assert.That(_heard, Is.EqualTo(new[] { "task-1 and task-2 failed", "task-1 succeeds again" }));
+    }
+
+    [Test]
+    public async Task Another_node_goes_on_where_the_notifier_died_whether_it_had_told_or_not()
+    {
+        End(1, ok: false);
+        await TurnAsync(Node(First), 5);
+        _log.AssignAll(Second);
+        var second = Node(Second);
+        await TurnAsync(second, 30);
+        Assert.That(_heard, Is.EqualTo(new[] { "task-1 failed" }));
+
+        _log.AssignAll(First);
+        await TurnAsync(Node(First), 30);
+        await TurnAsync(second, 30);
+        Assert.That(_heard, Has.Count.EqualTo(1), "the log says that it was told");
+    }
+
+    [Test]
+    public async Task Nodes_that_restart_in_turn_neither_postpone_messages_nor_send_them_more_often()
+    {
+        End(1, ok: false);
+        await RestartInTurnAsync(seconds: 12);
+        Assert.That(_heard, Is.EqualTo(new[] { "task-1 failed" }));
+
+        End(1, ok: true);
+        await RestartInTurnAsync(seconds: 8);
+        Assert.That(_heard, Has.Count.EqualTo(1));
+        await RestartInTurnAsync(seconds: 4);
+        Assert.That(_heard, Has.Count.EqualTo(2));
+
+        async Task RestartInTurnAsync(int seconds)
+        {
+            for (var restart = 0; restart < seconds / 2; restart++)
+            {
+                var self = restart % 2 == 0 ? Second : First;
+                _log.AssignAll(self);
+                await TurnAsync(Node(self), 2);
+            }
+        }
+    }
+
+    [Test]
+    public async Task What_was_told_is_not_told_again_while_it_cannot_be_recorded()
+    {
+        var node = Node(First);
+        End(1, ok: false);
+        node.Proposer.NextFault = static () => MemoryProposer.Fault.UnknownAndLost;
+        await TurnAsync(node, 60);
+        Assert.That(_heard, Has.Count.EqualTo(1));
+
+        node.Proposer.NextFault = static () => MemoryProposer.Fault.None;
+        await TurnAsync(node, 2);
+        Assert.That(_log.Tasks.Alerts.Addresses.Single().Told, Is.EqualTo(1));
+    }
+
+    [Test]
+    public async Task What_was_told_is_recorded_although_another_node_tells_by_now()
+    {
+        var first = Node(First);
+        End(1, ok: false);
+        first.Proposer.NextFault = static () => MemoryProposer.Fault.Rejected;
+        await TurnAsync(first, 12);
+        _log.AssignAll(Second);
+        first.Proposer.NextFault = static () => MemoryProposer.Fault.None;
+        await TurnAsync(first, 1);
+        await TurnAsync(Node(Second), 30);
+
+        Assert.That(_heard, Has.Count.EqualTo(1));
+    }
+
+    [Test]
+    public async Task A_node_that_was_cut_off_tells_nothing()
+    {
+        var node = Node(First);
+        End(1, ok: false);
+        node.Proposer.Barrier = static () => false;
+        await TurnAsync(node, 60);
+
+        Assert.That(_heard, Is.Empty);
+    }
+
+    [TestCase(400, "poison", "task-1 failed")]
+    [TestCase(403, "poison", "task-1 failed")]
+    [TestCase(200, "task-1", "this address refused an alert; see xcron status")]
+    public async Task A_message_that_is_refused_for_its_content_is_shortened_and_blocks_no_later_one(
+        int status, string forbidden, string shortened)
+    {
+        var node = Node(First);
+        List<AlertMessage> taken = [];
+        _answer = () =>
+        {
+            if (_offered[^1].Lines.Any(line => $"{line.Subject} {line.Text}".Contains(forbidden)))
+                return new CallbackAnswer { IsOk = false, HttpStatus = status, Error = "refused" };
+            taken.Add(_offered[^1]);
+            return new CallbackAnswer { IsOk = true, HttpStatus = 200 };
+        };
+
+        End(1, ok: false, "poison");
+        await TurnAsync(node, 12);
+        End(2, ok: false, "no stock");
+        await TurnAsync(node, 600);
+
+        Assert.That(taken.Select(static message => message.Summary), Is.EqualTo([shortened, "task-2 failed"]));
+        Assert.That((taken[0].Count, taken[1].Incidents.Single().Detail), Is.EqualTo((1, "no stock")));
+    }
+
+    [Test]
+    public async Task An_address_that_refuses_everything_gets_all_details_once_it_is_mended(
+        [Values(200, 401, 404, 429)] int status)
+    {
+        var node = Node(First);
+        _answer = () => new CallbackAnswer { IsOk = false, HttpStatus = status, Error = "refused" };
+        End(1, ok: false, "no stock");
+        await TurnAsync(node, 100);
+        End(2, ok: false, "no money");
+        await TurnAsync(node, 100);
+
+        _offered.Clear();
+        _answer = static () => new CallbackAnswer { IsOk = true, HttpStatus = 200 };
+        await TurnAsync(node, 400);
+
+        Assert.That(_offered.Single().Incidents.Select(static one => one.Detail), Is.EqualTo(["no stock", "no money"]));
+    }
+
+    [Test]
+    public async Task A_message_that_did_not_arrive_is_sent_again_ever_more_seldom()
+    {
+        var node = Node(First);
+        _answer = static () => new CallbackAnswer { IsOk = false, HttpStatus = 500, Error = "HTTP 500" };
+        End(1, ok: false);
+        await TurnAsync(node, 600);
+        var tries = _heard.Count;
+        _answer = static () => new CallbackAnswer { IsOk = true, HttpStatus = 200 };
+        await TurnAsync(node, 320);
+        await TurnAsync(node, 320);
+
+        using (Assert.EnterMultipleScope())
+        {
+            // After 10, 20, 40, 80, 160 and 320 s; never more than five minutes apart.
+            Assert.That(tries, Is.EqualTo(6));
+            Assert.That(_heard, Has.Count.EqualTo(tries + 1));
+            Assert.That(_log.Tasks.Alerts.Messages.Select(static message => message.Error), Is.EqualTo(
+                Enumerable.Repeat("HTTP 500", tries).Append("")));
+        }
+    }
+
+    [Test]
+    public async Task A_new_address_is_told_of_what_goes_on_and_not_of_what_is_over()
+    {
+        End(1, ok: false);
+        End(2, ok: false);
+        End(2, ok: true);
+        await TurnAsync(Node(First, "https://new.test/"), 30);
+
+        Assert.That(_heard, Is.EqualTo(new[] { "task-1 failed" }));
+    }
+
+    [Test]
+    public async Task Feishu_is_told_some_time_after_a_full_or_half_hour()
+    {
+        const string Address = "feishu+https://a.test/";
+        var node = Node(First, Address);
+        await TurnAsync(node, 1);
+        _clock.Advance(1_800_000 - (_clock.NowMs % 1_800_000));
+        var hourMs = _clock.NowMs;
+        End(1, ok: false);
+        await TurnAsync(node, 19);
+        Assert.That(_heard, Is.Empty);
+
+        while (_heard.Count == 0)
+            await TurnAsync(node, 1);
+        Assert.That(_clock.NowMs - hourMs, Is.InRange(20_000, 61_000));
+    }
+
+    [Test]
+    public async Task An_address_with_a_prefix_is_told_only_of_its_tasks_and_does_not_hold_back_the_others()
+    {
+        var node = Node(First, "https://team.test/#prefix=task-2");
+        await TurnAsync(node, 1);
+        End(1, ok: false);
+        End(2, ok: false);
+        _log.Apply(TaskCommands.EncodeIncident(new ReportIncident { Kind = IncidentKind.MemberGone, NodeId = 2 }));
+        await TurnAsync(node, 15);
+        End(1, ok: true);
+        _log.Apply(TaskCommands.EncodeIncident(new() { Kind = IncidentKind.MemoryNearlyFull, Detail = "other/" }));
+        await TurnAsync(node, 60);
+        var kept = _log.Tasks.Alerts.Incidents.Select(static incident => incident.Name).ToArray();
+        await TurnAsync(node, (int)Notifier.SkipsAfter.TotalSeconds);
+
+        using (Assert.EnterMultipleScope())
+        {
+            Assert.That(_heard, Is.EqualTo((string[])["task-2 failed"]));
+            Assert.That(kept, Does.Contain("task-1"));
+            Assert.That(_log.Tasks.Alerts.Incidents.Select(static one => one.Name), Does.Not.Contain("task-1"));
+        }
+    }
+
+    [Test]
+    public async Task An_address_with_a_prefix_is_warned_if_its_tasks_may_fail_unnamed()
+    {
+        var node = Node(First, "https://team.test/#prefix=pay/");
+        await TurnAsync(node, 1);
+        for (var task = 1; task <= IncidentTable.MostTasks + 1; task++)
+            End(task, ok: false);
+        await TurnAsync(node, 15);
+
+        Assert.That(
+            _heard.Single(), Is.EqualTo("further tasks may have failed, because too many fail to name them all"));
+    }
+
+    [TestCase("", "\"name\":\"pay\",\"title\":\"结算 <!here> [a](b) @all\"")]
+    [TestCase("slack+", "*结算 (!here) (a)(b) @\u200Ball (pay)*")]
+    [TestCase("wecom+", "**结算 (!here) (a)(b) @\u200Ball (pay)**")]
+    public void A_message_shows_the_title_of_a_task_as_text(string product, string expected)
+    {
+        const string Title = "结算 <!here> [a](b) @all";
+        _log.Create(1, 1000, new TaskDefinition { Type = TaskType.Periodic, Name = "pay", Title = Title });
+        End(1, ok: false);
+        Assert.That(AlertAddress.TryParse($"{product}https://a.test/", out var to));
+
+        var message = AlertMessage.Compose(_log.Tasks.Alerts, told: 0, new AlertOptions(), _log.Tasks)!;
+
+        var notice = AlertFormat.Write(to!, message, "1", _clock.GetUtcNow());
+        Assert.That(Encoding.UTF8.GetString(notice.Body.Span), Does.Contain(expected));
+    }
+
+    private static async Task TurnAsync(TestNode node, int turns)
+    {
+        for (; turns > 0; turns--)
+            await node.TurnAsync();
+    }
+
+    private TestNode Node(OwnerSession self, string address = "https://ops.test/hook")
+    {
+        Assert.That(AlertAddress.TryParse(address, out var to));
+        var replica = new MemoryReplica(_log);
+        var proposer = new MemoryProposer(_log, replica);
+        var options = new AlertOptions { To = [to!] };
+        var watch = new AddressWatch(replica.Tasks, proposer, self, options, static _ => true, _clock);
+        var notifier = new Notifier(
+            to!, replica.Tasks, proposer, self, options, HearAsync, _clock, NullLogger.Instance);
+        return new TestNode(proposer, async () =>
+        {
+            _clock.Advance(TurnMs);
+            replica.Follow();
+            await watch.TurnAsync();
+            await notifier.TurnAsync(CancellationToken.None);
+        });
+    }
+
+    private Task<CallbackAnswer> HearAsync(AlertMessage message, string id, CancellationToken stopping)
+    {
+        _heard.Add(message.Summary);
+        _offered.Add(message);
+        return Task.FromResult(_answer());
+    }
+
+    /// <summary>A run of the task, which is created with its first.</summary>
+    private void End(long id, bool ok, string error = "")
+    {
+        var task = new TaskId(id);
+        if (_log.Tasks.Find(task) is null)
+        {
+            _log.Create(
+                id, 1000, new TaskDefinition { Type = TaskType.Periodic, Name = $"task-{id}", Url = "http://x/" });
+        }
+
+        var owner = _log.Tasks.Ownership.Of(ShardId.Of(task));
+        var record = _log.Tasks.Find(task)!;
+        _log.Apply(TaskCommands.EncodeClaims(owner, _clock.NowMs, [new ClaimRun
+        {
+            TaskId = id,
+            Revision = record.Revision,
+            Action = ClaimAction.Start,
+            ScheduledMs = record.NextDueMs,
+            NextDueMs = record.NextDueMs + 1000,
+        }]));
+        var run = _log.Tasks.Find(task)!.Run!;
+        _log.Apply(TaskCommands.EncodeFinish(owner, [new FinishAttempt
+        {
+            TaskId = id,
+            RunSequence = run.Sequence,
+            Attempt = run.Attempt,
+            Outcome = ok ? AttemptOutcome.Succeeded : AttemptOutcome.Failed,
+            Error = error,
+            EndMs = _clock.NowMs,
+        }]));
+    }
+
+    private sealed record TestNode(MemoryProposer Proposer, Func<Task> TurnAsync);
+}

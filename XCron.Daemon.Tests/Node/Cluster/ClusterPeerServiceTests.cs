@@ -1,0 +1,29 @@
+using Grpc.Core;
+using XCron.Daemon.Node.Cluster;
+using XCron.Proto.Cluster;
+
+namespace XCron.Daemon.Tests.Node.Cluster;
+
+internal sealed class ClusterPeerServiceTests
+{
+    private static readonly ClusterPeerService Service =
+        new(new() { SharedSecret = "s3cret" }, static _ => new StatusReply { AppliedIndex = 7 })
+        {
+            Probe = static (_, _) => Task.FromResult(new ProbeReply()),
+            Test = static (_, _) => Task.FromResult(new TestReply()),
+        };
+
+    [Test]
+    public async Task It_says_how_it_is() =>
+        Assert.That((await Service.Status(new() { SharedSecret = "s3cret" }, null!)).AppliedIndex, Is.EqualTo(7));
+
+    [Test]
+    public void A_wrong_secret_is_refused_everywhere()
+    {
+        var isRefusal = Throws.TypeOf<RpcException>().With.Property("StatusCode").EqualTo(StatusCode.PermissionDenied);
+
+        Assert.That(() => Service.Status(new() { SharedSecret = "guess" }, null!), isRefusal);
+        Assert.That(() => Service.ProbeService(new(), null!), Throws.TypeOf<RpcException>());
+        Assert.That(() => Service.TestCallback(new(), null!), Throws.TypeOf<RpcException>());
+    }
+}

@@ -1,0 +1,107 @@
+using XCron.Daemon.Node.Cluster;
+using XCron.Daemon.State;
+using XCron.Daemon.State.Commands;
+using XCron.Daemon.State.Machine;
+using XCron.Daemon.Tests.Api;
+using XCron.Raft;
+using XCron.Raft.Tests.Cluster;
+
+namespace XCron.Daemon.Tests.Node.Cluster;
+
+[CancelAfter(10_000)]
+internal sealed class VersionRaiserTests
+{
+    private static readonly PeerOptions Options = new();
+
+    private ManualTime _time = null!;
+    private SchedulerState _state = null!;
+    private InMemoryRaft _raft = null!;
+    private KnownPeers _dialer = null!;
+    private VersionRaiser _raiser = null!;
+
+    [SetUp]
+    public void SetUp()
+    {
+        (_time, _dialer, _state) = (new ManualTime(), new KnownPeers(), ApiHost.NewState(ClusterVersion.V02));
+        _raft = new InMemoryRaft(1, 2, 3) { Propose = new InMemoryReplica(new AppliedLog(_state).Apply).ProposeAsync };
+        _raiser = new VersionRaiser(_raft, _state, _dialer, Options, _time, Traces.None);
+    }
+
+    [Test]
+    public async Task The_version_rises_when_the_last_member_knows_it(CancellationToken cancellationToken)
+    {
+        Start(2, ClusterVersions.Newest);
+        Start(3, ClusterVersion.V02);
+        var running = _raiser.RunAsync(cancellationToken);
+        await _raiser.Settled;
+        Assert.That(_raft.Proposals, Is.Zero);
+
+        Start(3, ClusterVersions.Newest);
+        await _time.FireUntilAsync(running, Options.MostBackoff);
+
+        Assert.That(_state.Version, Is.EqualTo(ClusterVersions.Newest));
+    }
+
+    [Test]
+    public async Task Members_that_are_old_or_down_are_named(CancellationToken cancellationToken)
+    {
+        Start(2, ClusterVersion.V02);
+
+        Assert.That(await _raiser.RaiseAsync(cancellationToken), Is.EqualTo(new MemberOutcome.Refused(
+            "node2:8899 runs 0.2 (upgrade it); node3:8899 does not respond (start or remove it)")));
+    }
+
+    [Test]
+    public async Task An_earlier_answer_of_a_member_does_not_count(CancellationToken cancellationToken)
+    {
+        Start(2, ClusterVersions.Newest);
+        await _raiser.RaiseAsync(cancellationToken);
+        _dialer.Identities.Clear();
+        Start(3, ClusterVersions.Newest);
+
+        await _raiser.RaiseAsync(cancellationToken);
+
+        Assert.That(_raft.Proposals, Is.Zero);
+    }
+
+    [Test]
+    public async Task Another_node_cannot_answer_for_a_member(CancellationToken cancellationToken)
+    {
+        Start(2, ClusterVersions.Newest);
+        _dialer.Identities[InMemoryRaft.AddressOf(3)] = static () => Node(9, ClusterVersions.Newest);
+
+        await _raiser.RaiseAsync(cancellationToken);
+
+        Assert.That(_raft.Proposals, Is.Zero);
+    }
+
+    [Test]
+    public async Task A_member_that_joins_during_the_round_is_asked_too(CancellationToken cancellationToken)
+    {
+        Start(2, ClusterVersions.Newest);
+        Start(4, ClusterVersion.V02);
+        _dialer.Identities[InMemoryRaft.AddressOf(3)] = () =>
+        {
+            _raft.ChangeMembers(1, 2, 3, 4);
+            return Node(3, ClusterVersions.Newest);
+        };
+
+        Assert.That(
+            await _raiser.RaiseAsync(cancellationToken),
+            Is.EqualTo(new MemberOutcome.Refused("node4:8899 runs 0.2 (upgrade it)")));
+    }
+
+    [Test]
+    public async Task A_node_that_is_behind_catches_up_before_it_refuses(CancellationToken cancellationToken)
+    {
+        _raft.ReadBarrier = async _ => await _raft.Propose(TaskCommands.EncodeRaise()) is ProposeOutcome.Applied;
+
+        Assert.That(await _raiser.RaiseAsync(cancellationToken), Is.EqualTo(new MemberOutcome.Done()));
+    }
+
+    private void Start(ulong id, ClusterVersion version) => _dialer.Identities[InMemoryRaft.AddressOf(id)] =
+        () => Node(id, version);
+
+    private static NodeDescription Node(ulong id, ClusterVersion version) =>
+        new(new NodeId(id), InMemoryRaft.AddressOf(id), (uint)version, default);
+}

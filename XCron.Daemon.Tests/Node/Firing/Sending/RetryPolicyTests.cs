@@ -1,0 +1,119 @@
+using XCron.Daemon.Node.Callbacks;
+using XCron.Daemon.Node.Firing.Sending;
+using XCron.Daemon.State;
+using XCron.Daemon.State.Store;
+
+namespace XCron.Daemon.Tests.Node.Firing.Sending;
+
+internal sealed class RetryPolicyTests
+{
+    private const long End = 1_700_000_000_000;
+    private static readonly CallbackAnswer Failed = new() { IsOk = false, HttpStatus = 500 };
+    private readonly RetryPolicy _policy = new(new Random(7));
+
+    [TestCase(0, 1000)]
+    [TestCase(1, 2000)]
+    [TestCase(2, 4000)]
+    [TestCase(3, 8000)]
+    public void The_wait_doubles_within_a_fifth(int failures, double expectedMs)
+    {
+        for (var i = 0; i < 200; i++)
+        {
+            var waitMs = _policy.RetryAtMs(Sample.OneShot(), Record(failures), Failed, End) - End;
+
+            Assert.That(waitMs, Is.InRange((expectedMs * 0.8) - 1, expectedMs * 1.2));
+        }
+    }
+
+    [TestCase(90, 10_000, 8_000)]
+    [TestCase(3, 8_500, 6_400)]
+    [TestCase(0, 1_000, 800)]
+    public void The_wait_varies_and_is_never_longer_than_max_backoff(int failures, long maxMs, long leastMs)
+    {
+        var definition = Sample.OneShot();
+        (definition.MaxAttempts, definition.MaxBackoffMs) = (100, maxMs);
+
+        var waitsMs = Enumerable.Range(0, 200)
+            .Select(_ => _policy.RetryAtMs(definition, Record(failures), Failed, End) - End).ToHashSet();
+
+        Assert.That(waitsMs, Has.Count.GreaterThan(100).And.All.InRange(leastMs, maxMs));
+    }
+
+    [Test]
+    public void The_last_attempt_is_not_followed_by_another()
+    {
+        Assert.That(_policy.RetryAtMs(Sample.OneShot(), Record(failures: 4), Failed, End), Is.Zero);
+    }
+
+    [Test]
+    public void An_answer_that_wants_no_retry_ends_the_run()
+    {
+        var answer = Failed with { IsFinal = true };
+
+        Assert.That(_policy.RetryAtMs(Sample.OneShot(), Record(0), answer, End), Is.Zero);
+    }
+
+    [Test]
+    public void Retry_after_is_the_least_wait()
+    {
+        var answer = Failed with { RetryAfterMs = 90_000 };
+
+        var waitMs = _policy.RetryAtMs(Sample.OneShot(), Record(0), answer, End) - End;
+
+        Assert.That(waitMs, Is.EqualTo(90_000));
+    }
+
+    [Test]
+    public void Retry_after_counts_up_to_the_longest_wait()
+    {
+        var answer = Failed with { RetryAfterMs = 86_400_000 };
+
+        var waitMs = _policy.RetryAtMs(Sample.OneShot(), Record(0), answer, End) - End;
+
+        Assert.That(waitMs, Is.EqualTo(300_000));
+    }
+
+    [TestCase(500, false)]
+    [TestCase(5000, true)]
+    public void A_retry_comes_only_before_the_next_due_time(long nextDueInMs, bool isRetried)
+    {
+        var record = Record(0) with { NextDueMs = End + nextDueInMs };
+
+        var retryAtMs = _policy.RetryAtMs(Sample.Periodic("* * * * *"), record, Failed, End);
+
+        Assert.That(retryAtMs != 0, Is.EqualTo(isRetried));
+    }
+
+    [Test]
+    public void A_due_time_that_waits_already_leaves_no_room_for_a_retry()
+    {
+        var record = Record(0) with { QueuedDueMs = End - 1, NextDueMs = End + 86_400_000 };
+
+        Assert.That(_policy.RetryAtMs(Sample.Periodic("* * * * *"), record, Failed, End), Is.Zero);
+    }
+
+    [Test]
+    public void The_next_due_time_of_a_paused_task_or_one_that_jitter_moves_ends_no_retry()
+    {
+        var record = Record(0) with { NextDueMs = End + 100 };
+        var definition = Sample.Periodic("* * * * *");
+
+        using (Assert.EnterMultipleScope())
+        {
+            Assert.That(_policy.RetryAtMs(definition, record, Failed, End), Is.Zero);
+            Assert.That(
+                _policy.RetryAtMs(definition, record with { Phase = TaskPhase.Paused }, Failed, End), Is.Not.Zero);
+            Assert.That(_policy.RetryAtMs(definition, record with { NextDelayMs = 60_000 }, Failed, End), Is.Not.Zero);
+        }
+    }
+
+    private static TaskRecord Record(int failures) => new()
+    {
+        Id = new TaskId(5),
+        CreateTimeMs = 1,
+        Definition = [],
+        Revision = 1,
+        Phase = TaskPhase.Scheduled,
+        Run = TestRuns.Claimed(1, End, failures + 1) with { Failures = failures },
+    };
+}

@@ -1,0 +1,47 @@
+using Google.Protobuf;
+using Microsoft.Extensions.Logging.Abstractions;
+using XCron.Daemon.Basics.Schedules;
+using XCron.Daemon.Node.Firing.Station;
+using XCron.Daemon.Tests.Api;
+using XCron.Daemon.Tests.Basics.Schedules;
+using XCron.Daemon.Tests.State;
+using XCron.Proto.Tasks;
+using XCron.Raft;
+
+namespace XCron.Daemon.Tests.Node.Firing;
+
+internal sealed class ZoneUpdatesTests
+{
+    [TestCase("0 9 1 * *", "2027-02-01 01:00:00", "2027-02-01 00:00:00", Description = "is moved")]
+    [TestCase("0 9 1 * *", "2027-02-01 00:00:00", "2027-02-01 00:00:00", Description = "another node has moved it")]
+    [TestCase("30 16 * * *", "2027-01-15 08:30:00", "2027-01-15 08:30:00", Description = "the new time has passed")]
+    [TestCase("@every 30d", "2027-02-01 01:00:00", "2027-02-01 01:00:00", Description = "has no local time")]
+    public async Task A_planned_run_keeps_its_local_time(string format, string planned, string expected)
+    {
+        var directory = Directory.CreateTempSubdirectory("xcron-zones-");
+        try
+        {
+            // Japan goes from UTC+8 to the UTC+9 that the other zones of this process have for it.
+            var file = Path.Combine(directory.FullName, "Japan");
+            await File.WriteAllBytesAsync(file, ZoneTests.FileOf("JST-8"));
+            var zone = Zone.Open("Japan", directory.FullName)!;
+            await File.WriteAllBytesAsync(file, ZoneTests.FileOf("JST-9"));
+            var state = new StateFixture();
+            var definition = new TaskDefinition { Type = TaskType.Periodic, Format = format, Timezone = "Japan" };
+            var task = StateFixture.NewTask(definition.ToByteArray(), Crontab.Ms(planned));
+            state.Apply(StateFixture.CreateCommand(task));
+            var replica = new InMemoryReplica(state.Apply) { Ending = new ProposeOutcome.Unknown() };
+            var updates = new ZoneUpdates(state.State, replica, new FixedTime(), NullLogger.Instance);
+
+            await updates.LookAsync([zone], CancellationToken.None);
+            replica.Ending = null;
+            await updates.LookAsync([zone], CancellationToken.None);
+
+            Assert.That(Crontab.Show(StateFixture.AllOf(state.State).Single().NextDueMs), Is.EqualTo(expected));
+        }
+        finally
+        {
+            directory.Delete(recursive: true);
+        }
+    }
+}

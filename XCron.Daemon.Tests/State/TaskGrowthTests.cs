@@ -1,0 +1,84 @@
+using Google.Protobuf;
+using Microsoft.Extensions.Logging.Abstractions;
+using XCron.Daemon.Node.Firing;
+using XCron.Daemon.Node.Firing.Claiming;
+using XCron.Daemon.Node.Firing.Sending;
+using XCron.Daemon.State;
+using XCron.Daemon.State.Commands;
+using XCron.Daemon.State.Encodings;
+using XCron.Daemon.State.Machine;
+using XCron.Daemon.Tests.Node.Firing;
+using XCron.Proto.Tasks;
+using XCron.Raft;
+
+namespace XCron.Daemon.Tests.State;
+
+/// <summary>What is counted for a task when it is created against what it takes after its runs.</summary>
+internal sealed class TaskGrowthTests
+{
+    private const int Count = 20_000;
+    private const long StartMs = 1_700_000_000_000;
+    private static readonly OwnerSession Self = new(new NodeId(1), 11);
+
+    [TestCase(false, 1)]
+    [TestCase(true, 1)]
+    [TestCase(true, EncodedDefinition.DefaultKeptRuns)]
+    [Category("Slow")]
+    public void Tasks_never_take_more_than_is_counted_for_them_however_often_they_run(bool isPeriodic, int runs)
+    {
+        var log = new SchedulerState();
+        using var inbox = new TimingInbox(Self);
+        var loop = new TimingLoop(
+            log, Self, new FiringOptions(), inbox, new DueQueue(), new AttemptInbox(TimeProvider.System),
+            new ManualClock(StartMs), NullLogger.Instance);
+        Apply(log, Sessions.Renew(Self));
+        for (var id = 1; id <= Count; id++)
+            Create(log, new TaskId((long)id << 22), isPeriodic);
+        while (loop.RunOnce() == 0)
+        {
+            // As long as there is more to arm.
+        }
+
+        var counted = log.TaskBytes;
+        for (var id = 1; id <= Count; id++)
+            Run(log, new TaskId((long)id << 22), isPeriodic, runs);
+
+        var taken = ReachableBytes.From(loop);
+
+        Assert.That(log.TaskBytes, Is.LessThanOrEqualTo(counted));
+        Assert.That(taken, Is.LessThanOrEqualTo(counted));
+        if (!isPeriodic || runs == EncodedDefinition.DefaultKeptRuns)
+            Assert.That(taken, Is.GreaterThan(counted / 3), "not much more is counted than it can take");
+    }
+
+    private static void Create(SchedulerState log, TaskId id, bool isPeriodic)
+    {
+        var definition = isPeriodic ? Sample.Periodic("* * * * *") : Sample.OneShot();
+        definition.Name = $"payment-{id}";
+        Apply(log, StateFixture.PutCommand(id.Value, definition.ToByteArray(), StartMs + 60_000, StartMs));
+    }
+
+    private static void Run(SchedulerState log, TaskId id, bool isPeriodic, int runs)
+    {
+        for (var run = 1; run <= runs; run++)
+        {
+            var record = log.Find(id)!;
+            var start = new ClaimRun { TaskId = id.Value, Revision = record.Revision, Action = ClaimAction.Start };
+            start.ScheduledMs = record.NextDueMs;
+            start.NextDueMs = isPeriodic ? record.NextDueMs + 60_000 : 0;
+            Apply(log, TaskCommands.EncodeClaims(Self, record.NextDueMs, [start]));
+            var sequence = log.Find(id)!.RunSequence;
+            var finish = new FinishAttempt { TaskId = id.Value, RunSequence = sequence, Attempt = 1, HttpStatus = 200 };
+            finish.Outcome = AttemptOutcome.Succeeded;
+            (finish.StartMs, finish.EndMs, finish.ExpireAtMs) = (StartMs, StartMs + 12, StartMs + 86_400_000);
+            Apply(log, TaskCommands.EncodeFinish(Self, [finish]));
+        }
+    }
+
+    private static void Apply(SchedulerState state, byte[] command)
+    {
+        var entry = new LogEntry(new LogIndex(1), new Term(1), EntryKind.Command, command);
+        state.Apply([entry], new ApplyResult[1]);
+    }
+
+}

@@ -1,0 +1,129 @@
+using System.Runtime.InteropServices;
+using Microsoft.Win32.SafeHandles;
+using XCron.Daemon.Node.Diagnostics;
+
+namespace XCron.Daemon.Api.Backups;
+
+/// <summary>Keeps backups as files that only this user can read.</summary>
+/// <param name="directory">An absolute path. It is created if it is missing.</param>
+/// <param name="logDirectory">The directory of the Raft log.</param>
+/// <param name="logReserveBytes">What the log needs to go on, if it is on the same disk.</param>
+internal sealed partial class DirectoryStore(string directory, string logDirectory, Func<long> logReserveBytes)
+    : IBackupStore
+{
+    private const string Unfinished = ".partial";
+    private const int MiB = 1024 * 1024;
+    private const long MaxReserveBytes = 1024 * MiB;
+    private const UnixFileMode Private = UnixFileMode.UserRead | UnixFileMode.UserWrite;
+
+    /// <summary>Each part is flushed by itself, so the log never waits behind a large flush.</summary>
+    public int PartBytes => MiB;
+
+    public Task<IReadOnlyList<string>> ListAsync(string prefix, CancellationToken cancellationToken)
+    {
+        if (OperatingSystem.IsWindows())
+            Directory.CreateDirectory(directory);
+        else
+            Directory.CreateDirectory(directory, Private | UnixFileMode.UserExecute);
+        return Task.FromResult<IReadOnlyList<string>>(
+            [.. new DirectoryInfo(directory).EnumerateFiles($"{prefix}*").Select(static file => file.Name)]);
+    }
+
+    public Task RemoveUnfinishedAsync(string prefix, CancellationToken cancellationToken)
+    {
+        foreach (var path in Directory.GetFiles(directory, $".{prefix}*{Unfinished}"))
+            File.Delete(path);
+        return Task.CompletedTask;
+    }
+
+    public Task<IBackupUpload> BeginAsync(string name, CancellationToken cancellationToken)
+    {
+        // With WriteThrough a write fails if the disk does. Flush(true) can hide that (dotnet/runtime#124722).
+        var options = new FileStreamOptions
+        {
+            Mode = FileMode.CreateNew, Access = FileAccess.Write, Options = FileOptions.WriteThrough, BufferSize = 0,
+        };
+        if (!OperatingSystem.IsWindows())
+            options.UnixCreateMode = Private;
+        var file = new FileStream(Path.Join(directory, $".{name}{Unfinished}"), options);
+        return Task.FromResult<IBackupUpload>(new Upload(this, file, Path.Join(directory, name)));
+    }
+
+    public Task DeleteAsync(string name, CancellationToken cancellationToken)
+    {
+        File.Delete(Path.Join(directory, name));
+        return Task.CompletedTask;
+    }
+
+    public void Dispose()
+    {
+    }
+
+    /// <summary>Windows needs the drive letter. Other systems accept any directory that exists.</summary>
+    private static DriveInfo DiskOf(string path) => new(OperatingSystem.IsWindows() ? Path.GetPathRoot(path)! : path);
+
+    [LibraryImport("libc", EntryPoint = "open", StringMarshalling = StringMarshalling.Utf8)]
+    private static partial int Open(string path, int flags);
+
+    private void RequireSpace(int bytes)
+    {
+        // Some network file systems report no size. Two disks of exactly the same size count as one, which is safe.
+        var disk = DiskOf(directory);
+        var (total, free) = (disk.TotalSize, disk.AvailableFreeSpace);
+        var reserve = Math.Min(total / 10, MaxReserveBytes)
+            + (total == DiskOf(logDirectory).TotalSize ? logReserveBytes() : 0);
+        if (total > 0 && free - bytes < reserve)
+            throw new IOException($"the disk is too full; a backup must leave {reserve / MiB} MiB free");
+    }
+
+    /// <summary>The new name must be durable before older backups are deleted. .NET cannot open a directory.</summary>
+    private void SyncNames()
+    {
+        if (OperatingSystem.IsWindows() || Open(directory, flags: 0) is not (>= 0 and var descriptor))
+            return;
+        using var handle = new SafeFileHandle(descriptor, ownsHandle: true);
+        RandomAccess.FlushToDisk(handle);
+    }
+
+    /// <summary>Its calls block, because the asynchronous ones would block the thread pool instead.</summary>
+    private sealed class Upload(DirectoryStore store, FileStream file, string target) : IBackupUpload
+    {
+        private const int ReadBytes = 64 * 1024;
+
+        private readonly string _temporary = file.Name;
+        private ContentHash _written = new();
+
+        public Task AddAsync(ArraySegment<byte> part, CancellationToken cancellationToken)
+        {
+            store.RequireSpace(part.Count);
+            file.Write(part);
+            _written.Append(part);
+            return Task.CompletedTask;
+        }
+
+        public Task CompleteAsync(CancellationToken cancellationToken)
+        {
+            file.Dispose();
+            var (read, piece) = (new ContentHash(), new byte[ReadBytes]);
+            using (var stored = File.OpenRead(_temporary))
+            {
+                while (!cancellationToken.IsCancellationRequested && stored.Read(piece) is > 0 and var count)
+                    read.Append(piece.AsSpan(0, count));
+            }
+
+            cancellationToken.ThrowIfCancellationRequested();
+            if (read.Value != _written.Value)
+                throw new IOException("the file differs from what was written");
+            File.Move(_temporary, target, overwrite: true);
+            store.SyncNames();
+            return Task.CompletedTask;
+        }
+
+        public ValueTask DisposeAsync()
+        {
+            file.Dispose();
+            File.Delete(_temporary);
+            return ValueTask.CompletedTask;
+        }
+    }
+}

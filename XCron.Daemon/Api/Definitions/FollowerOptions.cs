@@ -1,0 +1,25 @@
+using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Basics.Schedules;
+using XCron.Proto.Tasks;
+
+namespace XCron.Daemon.Api.Definitions;
+
+/// <summary>A follower has no due times, so options about them would be ignored.</summary>
+internal static class FollowerOptions
+{
+    /// <summary>Returns the first such option that is set. Null if there is none, or the task is no follower.</summary>
+    public static TaskField? FindIgnored(in TaskDraft task)
+    {
+        var option = task.IsSet(TaskFields.Jitter) ? TaskFields.Jitter
+            : task.IsSet(TaskFields.Misfire) ? TaskFields.Misfire
+            : task.Number(TaskFields.Overlap) == (long)Overlap.Skip ? (TaskField)TaskFields.Overlap
+            : null;
+        return option is not null && ScheduleParser.ReadAfter(task.Text(TaskFields.Format)) is not null ? option : null;
+    }
+
+    public static ApiError? Check(in TaskDraft task) => FindIgnored(in task) is { } ignored
+        ? ApiError.BadRequest(
+            $"{ignored.Path} is given, but a task with @after has no due times, and its runs wait while it is paused "
+            + "or busy; leave it out")
+        : null;
+}

@@ -1,0 +1,32 @@
+using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Basics.Schedules;
+using XCron.Proto.Tasks;
+
+namespace XCron.Daemon.Api.Definitions;
+
+/// <summary>A task with @manual has no due times, so options about them would be ignored.</summary>
+internal static class ManualOptions
+{
+    private static readonly TaskField[] AboutDueTimes =
+    [
+        TaskFields.Misfire, TaskFields.Jitter, TaskFields.StartAt, TaskFields.EndAt, TaskFields.MaxRuns,
+        TaskFields.InOrder, TaskFields.Needs, TaskFields.DoneWithin, TaskFields.OnlyLatest,
+    ];
+
+    public static ApiError? Check(in TaskDraft task)
+    {
+        if (task.IsOneShot || !task.Bytes(TaskFields.Format).Contains((byte)'@')
+            || !ScheduleParser.IsManual(task.Text(TaskFields.Format)))
+            return null;
+        foreach (var field in AboutDueTimes)
+        {
+            if (task.IsSet(field))
+                return Refuse($"{field.Path} is set");
+        }
+
+        return task.Number(TaskFields.Overlap) == (long)Overlap.Skip ? Refuse("overlap is \"skip\"") : null;
+    }
+
+    private static ApiError Refuse(string what) =>
+        ApiError.BadRequest($"{what}, but a task with @manual has no due times; remove it");
+}

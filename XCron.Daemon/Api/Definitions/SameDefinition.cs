@@ -1,0 +1,35 @@
+using XCron.Daemon.State.Encodings;
+using XCron.Proto.Tasks;
+
+namespace XCron.Daemon.Api.Definitions;
+
+/// <summary>
+/// Compares definitions. The case of header names does not count, nor does a set that the request leaves out.
+/// </summary>
+internal static class SameDefinition
+{
+    /// <param name="repeated">The definition of a request.</param>
+    /// <param name="first">The definition of the task.</param>
+    /// <param name="laterMs">How much later the request came. A start or end such as "+30m" is that much later.</param>
+    public static bool Is(ReadOnlySpan<byte> repeated, ReadOnlySpan<byte> first, long laterMs = 0)
+    {
+        if (repeated.SequenceEqual(first))
+            return true;
+        var (left, right) = (InLowerCase(repeated), InLowerCase(first));
+        if (left.StartAtMs - right.StartAtMs == laterMs)
+            left.StartAtMs = right.StartAtMs;
+        if (left.EndAtMs - right.EndAtMs == laterMs)
+            left.EndAtMs = right.EndAtMs;
+        if (left.Set.Length == 0)
+            left.Set = right.Set;
+        return left.Equals(right);
+    }
+
+    private static TaskDefinition InLowerCase(ReadOnlySpan<byte> encoded)
+    {
+        var definition = EncodedDefinition.Decode([.. encoded]);
+        foreach (var header in definition.Headers)
+            header.Name = header.Name.ToLowerInvariant();
+        return definition;
+    }
+}

@@ -1,0 +1,86 @@
+using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Basics.Schedules;
+using XCron.Daemon.State.Accounts;
+using XCron.Daemon.State.Encodings;
+using XCron.Daemon.State.Rules;
+using XCron.Daemon.State.Store;
+using XCron.Proto.Tasks;
+
+namespace XCron.Daemon.Api.Definitions;
+
+/// <summary>The rules about calendar, day_off and working_days in creates and updates.</summary>
+internal static class TaskCalendar
+{
+    /// <summary>Returns the error if the three fields do not fit each other and the schedule, or null.</summary>
+    /// <param name="task">A periodic task.</param>
+    /// <param name="schedule">The schedule of its format.</param>
+    /// <param name="terms">Null if it has no calendar.</param>
+    public static ApiError? Check(in TaskDraft task, ISchedule schedule, out CalendarTerms? terms)
+    {
+        if (task.IsSet(TaskFields.Calendar))
+        {
+            terms = new CalendarTerms(
+                task.Text(TaskFields.Calendar),
+                (DayOff)task.Number(TaskFields.DayOff),
+                task.Number(TaskFields.WorkingDays));
+            return Check(terms.Value, schedule);
+        }
+
+        terms = null;
+        return task.IsSet(TaskFields.WorkingDays) ? NeedsCalendar(TaskFields.WorkingDays)
+            : task.IsSet(TaskFields.DayOff) || task.Has(TaskFields.DayOff) ? NeedsCalendar(TaskFields.DayOff)
+            : null;
+    }
+
+    public static ApiError? Check(CalendarTerms terms, ISchedule schedule) =>
+        terms.RuleBy(CalendarTerms.EveryDay).Check(schedule) is { } message ? ApiError.BadRequest(message) : null;
+
+    public static ApiError NeedsCalendar(TaskField field) => ApiError.BadRequest(
+        $"{field.Name} is set, but calendar is not; give the name of a calendar, or remove {field.Name}");
+
+    /// <summary>
+    /// Whether an update keeps the way in which due times become runs. A new calendar is then like a change of the old
+    /// one, and is handled by <see cref="SetPlan"/>.
+    /// </summary>
+    public static bool IsSameRule(in TaskDraft task, in TaskDraft before) =>
+        task.IsSame(TaskFields.DayOff, in before) && task.IsSame(TaskFields.WorkingDays, in before)
+        && (task.IsSet(TaskFields.Calendar) || !before.IsSet(TaskFields.Calendar));
+
+    /// <summary>
+    /// Completes an update that replaces the due time of a task with a calendar. If the expression stays, the task
+    /// remembers its runs, so that none of them comes again on another day.
+    /// </summary>
+    public static void SetPlan(
+        UpdateTask update, in TaskDraft task, TaskRecord record, bool isSameGrid, CalendarTable calendars, long nowMs)
+    {
+        // With an earlier start_at, the old plan would make up for the times before the old one.
+        var before = TaskDraft.Decode(record.Definition);
+        var isKept = isSameGrid && update.NextDueMs == record.NextDueMs && task.IsSame(TaskFields.StartAt, in before);
+        var plan = update.Plan = CalendarPlanner.Outdate(isKept ? record.Plan ?? new CalendarPlan() : task.Plan)!;
+        if (!isKept)
+            plan.StartMs = Math.Min(plan.StartMs, update.NextDueMs - 1);
+        var after = record with
+        {
+            Definition = update.Definition.ToByteArray(),
+            NextDueMs = update.NextDueMs,
+            NextDelayMs = (int)update.NextDelayMs,
+            QueuedDueMs = update.DropsQueued ? update.QueuedDueMs : record.QueuedDueMs,
+            Plan = plan,
+        };
+        if (CalendarPlanner.Of(after, calendars) is not { } planner)
+            return;
+
+        if (!isKept && task.IsSame(TaskFields.Format, in before) && task.IsSame(TaskFields.Timezone, in before)
+            && task.IsSame(TaskFields.WorkingDays, in before))
+        {
+            plan.UsedMs = record.Plan?.UsedMs ?? new TaskAccount(record).LastDueMs;
+            plan.UsedMark = record.Plan?.UsedMark ?? (plan.UsedMs == 0 ? 0 : planner.MarkWithoutCalendar(plan.UsedMs));
+            plan.QueuedMark = record.Plan?.QueuedMark ?? 0;
+        }
+
+        // An update can only set a due time. If the new plan needs more than that, or moves debts, the owner makes it.
+        if (new TaskAccount(record).DebtCount == 0
+            && planner.Replan(after, nowMs) is { NextDueMs: not 0, Missed: 0, DropsQueued: false } claim)
+            (update.NextDueMs, update.NextDelayMs, update.Plan) = (claim.NextDueMs, claim.NextDelayMs, claim.Plan);
+    }
+}

@@ -1,0 +1,209 @@
+using System.Collections.Concurrent;
+using Microsoft.AspNetCore.Connections;
+using XCron.Daemon.Api.Operations.Overview;
+using XCron.Daemon.Api.Operations.Runs;
+using XCron.Daemon.Api.Operations.Teams;
+using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.State;
+
+namespace XCron.Daemon.Api.Http;
+
+/// <summary>Routes requests to their endpoint, and makes sure that every request gets a JSON response.</summary>
+internal sealed class ApiEndpoints
+{
+    private const string Prefix = "/xcron/";
+
+    private static readonly ApiError TooManyConnections = new(
+        ApiCode.Overloaded,
+        "this node has no free file descriptor or memory for another connection; nothing was written, try again");
+
+    private static readonly ApiError NoMemory = new(
+        ApiCode.Overloaded, "this node has not enough memory for the response; try again, or request less at once");
+
+    private static readonly ApiError NoTime = new(
+        ApiCode.NoLeader,
+        "this node has not caught up with a majority that confirms its clock since it started (its /readyz says "
+        + "why); nothing was written, try again",
+        ApiReason.NotWritten);
+
+    private readonly ApiParts _parts;
+    private readonly Dictionary<string, Route> _routes;
+
+    // Made for the first request with a prefix, because a reload can bring new ones.
+    private readonly ConcurrentDictionary<NamePrefix, Dictionary<string, Route>> _limitedRoutes = new();
+    private readonly StatsOperation _stats;
+    private readonly Authors _authors;
+    private readonly ApiError _unknownPath;
+
+    public ApiEndpoints(ApiParts parts)
+    {
+        ArgumentNullException.ThrowIfNull(parts);
+        _authors = new Authors(parts.State, parts.Keys, parts.Budget);
+        _parts = parts = parts with { State = parts.State with { Replica = _authors } };
+        _stats = new StatsOperation(parts.State, parts.Settings, parts.Runs, parts.Cluster, parts.Rates);
+        Reports = new ReportThrottle(parts.State.Replica, parts.State.Time);
+        Events = new EventFeed(
+            parts.State, parts.Cluster, parts.Settings, parts.Keys, _stats.Current,
+            exception => parts.Observers.ReportDefect(Guid.Empty, ApiCalls.Events.Path, exception));
+        _routes = RoutesOn(parts);
+        _unknownPath = new ApiError(
+            ApiCode.NoSuchPath,
+            $"this path does not exist; paths under {Prefix} are {string.Join(", ", NamesUnderPrefix())}");
+    }
+
+    /// <summary>Register this as an observer of the state, and stop it before the web server.</summary>
+    public EventFeed Events { get; }
+
+    /// <summary>Run its loop while the API serves.</summary>
+    public ReportThrottle Reports { get; }
+
+    public bool Serves(string path) => _routes.ContainsKey(path);
+
+    /// <summary>
+    /// Handles all paths under /xcron/ and the OpenAPI document. Other requests continue to the next middleware.
+    /// </summary>
+    public void Map(IApplicationBuilder app) => app.Use(next => context => IsOwn(context.Request.Path.Value)
+        ? HandleAsync(context)
+        : next(context));
+
+    /// <summary>Responds to all requests that no other middleware has handled. Map this last.</summary>
+    public void MapRest(IApplicationBuilder app) => app.Run(HandleAsync);
+
+    public async Task HandleAsync(HttpContext context)
+    {
+        var requestId = NewRequestId();
+        var request = context.Request;
+        var route = _routes.GetValueOrDefault(request.Path.Value ?? "");
+        try
+        {
+            if (route is null)
+                await ResponseWriter.ErrorAsync(context, requestId, _unknownPath);
+            else if (request.Method != route.Call.Method)
+                await RefuseMethodAsync(context, requestId, route.Call.Method);
+            else if (Refuse(request, ref route) is { } refusal)
+                await ResponseWriter.ErrorAsync(context, requestId, refusal);
+            else if (route.Call.NeedsTime && !_parts.TimeSettled.IsCompleted && !await TimeSettlesAsync())
+                await ResponseWriter.ErrorAsync(context, requestId, NoTime);
+            else if (_parts.Observers.Audit is { } audit && route.Call.Role >= ApiRole.Write
+                && HttpMethods.IsPost(request.Method))
+                await audit.HandleAsync(context, requestId, route.Call, route.Endpoint);
+            else if (await route.Endpoint.HandleAsync(context, requestId) is { } error)
+                await ResponseWriter.ErrorAsync(context, requestId, error);
+        }
+        catch (Exception exception) when (IsClientGone(context, exception))
+        {
+            // The client has left, so there is no response. Proposed commands continue.
+            context.Abort();
+        }
+        catch (Exception exception) when (GuardErrors.Of(exception) is { } error && !context.Response.HasStarted)
+        {
+            await ResponseWriter.ErrorAsync(context, requestId, error);
+        }
+        catch (OutOfMemoryException) when (HttpMethods.IsGet(request.Method) && !context.Response.HasStarted)
+        {
+            context.Response.Clear();
+            await ResponseWriter.ErrorAsync(context, requestId, NoMemory);
+        }
+        catch (Exception exception)
+        {
+            _parts.Observers.ReportDefect(requestId, request.Path, exception);
+            await AnswerDefectAsync(context, requestId);
+        }
+
+        _parts.Observers.RequestFinished(route?.Call.Path ?? "other", context.Response.StatusCode);
+    }
+
+    /// <summary>Responds to a request on a connection that exceeds the limit.</summary>
+    public async Task RefuseAsync(HttpContext context)
+    {
+        // With HTTP/2, the web server would log a warning about this header for each request.
+        if (!HttpProtocol.IsHttp2(context.Request.Protocol))
+            context.Response.Headers.Connection = "close";
+        await ResponseWriter.ErrorAsync(context, NewRequestId(), TooManyConnections);
+        _parts.Observers.RequestFinished("other", context.Response.StatusCode);
+    }
+
+    private Dictionary<string, Route> RoutesOn(ApiParts parts)
+    {
+        var scope = new CallScope(parts, _stats, Reports, Events, _authors);
+        return ApiCalls.All.ToDictionary(
+            static call => call.Path,
+            call => new Route(call, EndpointOf(call), call.ServesPrefix ? null : parts.State.Guard?.WholeCluster),
+            StringComparer.Ordinal);
+
+        IApiEndpoint EndpointOf(ApiCall call)
+        {
+            var endpoint = call.Binding.CreateEndpoint(scope, call);
+            return call.IsStream ? new RevocableEndpoint(endpoint, parts.Keys) : endpoint;
+        }
+    }
+
+    private Dictionary<string, Route> RoutesOf(NamePrefix prefix)
+    {
+        var (state, runs) = TeamAccess.Limit(_parts.State, _parts.Runs, prefix);
+        return RoutesOn(_parts with { State = state, Runs = runs });
+    }
+
+    private async Task<bool> TimeSettlesAsync()
+    {
+        await _parts.TimeSettled.WaitAsync(_parts.Settings.RequestTimeout, _parts.State.Time)
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
+        return _parts.TimeSettled.IsCompleted;
+    }
+
+    /// <summary>Sorts by time.</summary>
+    private Guid NewRequestId() => Guid.CreateVersion7(_parts.State.Time.GetUtcNow());
+
+    private static bool IsClientGone(HttpContext context, Exception exception) => exception switch
+    {
+        ConnectionResetException or ConnectionAbortedException => true,
+        OperationCanceledException or IOException => context.RequestAborted.IsCancellationRequested,
+        _ => false,
+    };
+
+    private static Task RefuseMethodAsync(HttpContext context, Guid requestId, string allowed)
+    {
+        context.Response.Headers.Allow = allowed;
+        var error = new ApiError(
+            ApiCode.NoSuchPath,
+            $"the method is {context.Request.Method}; for this path it must be {allowed}",
+            ApiReason.MethodNotAllowed);
+        return ResponseWriter.ErrorAsync(context, requestId, error, StatusCodes.Status405MethodNotAllowed);
+    }
+
+    private static async Task AnswerDefectAsync(HttpContext context, Guid requestId)
+    {
+        if (context.Response.HasStarted)
+        {
+            // Abort the connection, so that the client does not mistake a partial response for a complete one.
+            context.Abort();
+            return;
+        }
+
+        context.Response.Clear();
+        await ResponseWriter.ErrorAsync(
+            context, requestId, new ApiError(ApiCode.Defect, "a bug in xcron; find this uuid in the log"));
+    }
+
+    private static bool IsOwn(string? path) =>
+        path is not null && (path.StartsWith(Prefix, StringComparison.Ordinal) || path == ApiCalls.OpenApi.Path);
+
+    /// <summary>Returns the error, or null. For a key with a prefix, changes to the route of that prefix.</summary>
+    private ApiError? Refuse(HttpRequest request, ref Route route)
+    {
+        if (HttpMethods.IsPost(request.Method) && CrossSite.Refuses(request))
+            return CrossSite.Refusal;
+        if (_parts.Keys.Refuse(request, route.Call.Role, out var prefix) is { } error)
+            return error;
+        if (prefix is not null)
+            route = _limitedRoutes.GetOrAdd(prefix, static (team, api) => api.RoutesOf(team), this)[route.Call.Path];
+        return route.Refusal
+            ?? (_parts.RefuseAll() is { } refusal && route.Call.Codes.Contains(ApiCode.NoLeader) ? refusal : null);
+    }
+
+    private IEnumerable<string> NamesUnderPrefix() => _routes.Keys
+        .Where(static path => path.StartsWith(Prefix, StringComparison.Ordinal))
+        .Select(static path => path[Prefix.Length..]);
+
+    private sealed record Route(ApiCall Call, IApiEndpoint Endpoint, ApiError? Refusal);
+}

@@ -1,0 +1,64 @@
+using XCron.Daemon.Api.Operations;
+using XCron.Daemon.Api.Operations.Cluster;
+using XCron.Daemon.Api.Operations.Runs;
+using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Node.Diagnostics;
+using XCron.Daemon.Node.Overview;
+
+namespace XCron.Daemon.Api.Http;
+
+/// <summary>
+/// What the host connects the API to. Only <see cref="ApiEndpoints"/> and <see cref="ApiCalls"/> see all of it. An
+/// operation gets the few parts that it needs.
+/// </summary>
+internal sealed record ApiParts
+{
+    public required StateAccess State { get; init; }
+
+    public required ApiSettings Settings { get; init; }
+
+    public required MemoryBudget Budget { get; init; }
+
+    public required IRecentRuns Runs { get; init; }
+
+    public required IClusterView Cluster { get; init; }
+
+    public required ChangeMembers ChangeMembers { get; init; }
+
+    public required TestSender Sender { get; init; }
+
+    /// <summary>The current rates, or null if they are not known yet.</summary>
+    public required Func<RateFigures?> Rates { get; init; }
+
+    /// <summary>If there are no keys, the API is open.</summary>
+    public required ApiKeys Keys { get; init; }
+
+    /// <summary>Completes when this node has compared its clock and its version with those of the others.</summary>
+    public required Task TimeSettled { get; init; }
+
+    /// <summary>
+    /// The error for every call that needs the cluster, or null. An empty node that may belong to another cluster must
+    /// not tell a client that its task does not exist.
+    /// </summary>
+    public required Func<ApiError?> RefuseAll { get; init; }
+
+    public required ApiObservers Observers { get; init; }
+}
+
+/// <summary>Who is told what happens in the API.</summary>
+internal sealed record ApiObservers
+{
+    /// <summary>The audit log, or null.</summary>
+    public required AuditTrail? Audit { get; init; }
+
+    public required WarningLog Warnings { get; init; }
+
+    /// <summary>Told of every exception that ended a request, with the request's uuid. Must not throw.</summary>
+    public required Action<Guid, string, Exception> ReportDefect { get; init; }
+
+    /// <summary>Called when the log has not taken the report of a worker, whose silence then proves nothing.</summary>
+    public required Action NoteOutage { get; init; }
+
+    /// <summary>Called for every response with the path, or "other" for unknown paths, and the code.</summary>
+    public required Action<string, int> RequestFinished { get; init; }
+}

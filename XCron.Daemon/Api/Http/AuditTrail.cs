@@ -1,0 +1,89 @@
+using System.Text;
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using System.Text.RegularExpressions;
+using Microsoft.AspNetCore.Http.Features;
+using XCron.Daemon.Api.Operations;
+using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Node.Diagnostics;
+
+namespace XCron.Daemon.Api.Http;
+
+/// <summary>
+/// Logs every call that can change something, with the client, the response, the names of the tasks and of the fields
+/// that changed, and every download of a backup or an export. The log is written before the response is sent.
+/// </summary>
+internal sealed partial class AuditTrail(ApiKeys keys, ILogger logger)
+{
+    private const string NoKey = "no key";
+
+    private static readonly JsonDocumentOptions Deep = new() { MaxDepth = ResponseJson.MaxDepth };
+
+    /// <summary>Null if the request is not written to an audit log.</summary>
+    public static AuditNotes? NotesOf(HttpContext context) => context.Features.Get<AuditNotes>();
+
+    public async ValueTask HandleAsync(HttpContext context, Guid requestId, ApiCall call, IApiEndpoint endpoint)
+    {
+        var sent = context.Features.GetRequiredFeature<IHttpResponseBodyFeature>();
+        using var answer = new MemoryStream();
+        var kept = new StreamResponseBodyFeature(answer);
+        context.Features.Set<IHttpResponseBodyFeature>(kept);
+        var notes = new AuditNotes();
+        context.Features.Set(notes);
+        try
+        {
+            await RespondAsync(context, requestId, endpoint);
+            await kept.CompleteAsync();
+        }
+        finally
+        {
+            // If there is no response, the client has left, and the change may have been made.
+            context.Features.Set(sent);
+            var response = WithoutValues(call, Encoding.UTF8.GetString(answer.GetBuffer(), 0, (int)answer.Length));
+            logger.Changed(
+                call.Path, keys.LabelOf(context.Request) ?? NoKey, context.Connection.RemoteIpAddress, requestId,
+                response + notes);
+        }
+
+        await sent.Writer.WriteAsync(answer.GetBuffer().AsMemory(0, (int)answer.Length), context.RequestAborted);
+    }
+
+    /// <summary>Call this before the first byte, because a download that breaks off has shown secrets too.</summary>
+    public void NoteDownload(HttpContext context, Guid requestId) => logger.Changed(
+        context.Request.Path.Value!, keys.LabelOf(context.Request) ?? NoKey, context.Connection.RemoteIpAddress,
+        requestId, "download");
+
+    private static async Task RespondAsync(HttpContext context, Guid requestId, IApiEndpoint endpoint)
+    {
+        try
+        {
+            if (await endpoint.HandleAsync(context, requestId) is { } error)
+                await ResponseWriter.ErrorAsync(context, requestId, error);
+        }
+        catch (Exception exception) when (GuardErrors.Of(exception) is { } error)
+        {
+            await ResponseWriter.ErrorAsync(context, requestId, error);
+        }
+    }
+
+    /// <summary>Returns the response without messages, and without the values that apply has compared.</summary>
+    private static string WithoutValues(ApiCall call, string response)
+    {
+        if (call == ApiCalls.Apply && response.Length > 0 && JsonNode.Parse(response, null, Deep) is { } envelope)
+        {
+            foreach (var change in envelope["data"]?["changes"]?.AsArray() ?? [])
+            {
+                change!.AsObject().Remove("before");
+                change.AsObject().Remove("after");
+            }
+
+            response = envelope.ToJsonString();
+        }
+
+        return Message().Replace(response, "");
+    }
+
+    /// <summary>An error message quotes the wrong value, which can be a secret. So the log does not get it.</summary>
+    [GeneratedRegex(""","message":"(?:[^"\\]|\\.)*["]""")]
+    private static partial Regex Message();
+}

@@ -1,0 +1,92 @@
+using Google.Protobuf;
+using XCron.Daemon.Api.Operations;
+using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.State;
+using XCron.Daemon.State.Commands;
+using XCron.Daemon.State.Rules;
+using XCron.Proto.Tasks;
+using XCron.Raft;
+
+namespace XCron.Daemon.Api.Http;
+
+/// <summary>
+/// Adds to each command who has asked for it, so that the state can write the journal. All operations propose through
+/// this, so none of them has to think of it. The author belongs to the asynchronous flow of its request. Thread-safe.
+/// </summary>
+internal sealed class Authors(StateAccess state, ApiKeys keys, MemoryBudget budget) : IReplica
+{
+    private readonly AsyncLocal<Author?> _current = new();
+
+    // Interlocked: all requests take a number. It starts at another one on each node.
+    private long _calls = state.Time.GetTimestamp() & uint.MaxValue;
+
+    /// <summary>Whether the current call has a note.</summary>
+    public bool HasNote() => _current.Value is { Note.Length: > 0 };
+
+    /// <summary>The commands that the calling method proposes from now on have this author.</summary>
+    public Author Begin(HttpContext context, string note, bool isBulk = false)
+    {
+        var address = context.Connection.RemoteIpAddress;
+        var label = keys.ConfiguredLabelOf(context.Request);
+        var user = context.Request.Headers[ApiLimits.UserHeader].ToString();
+        AuditTrail.NotesOf(context)?.Note = note;
+        return _current.Value = new Author
+        {
+            TimeMs = state.NowMs,
+
+            // A bulk resume of what xcron itself has paused must leave the pauses of a key with such a label.
+            By = (label is TaskWords.PausedByRestore or TaskWords.PausedBy410 ? $"key {label}" : label)
+                ?? (address is { IsIPv4MappedToIPv6: true } ? address.MapToIPv4() : address)?.ToString() ?? "",
+            User = RunEnding.Cut(user, ApiLimits.MaxUserCharacters),
+            Note = note,
+            Call = Interlocked.Increment(ref _calls),
+            IsBulk = isBulk,
+        };
+    }
+
+    public ValueTask<ProposeOutcome> ProposeAsync(ReadOnlyMemory<byte> command)
+    {
+        if (_current.Value is not { } author
+            || (CreateCommand.Is(command.Span) && !new CreateCommand(command.Span).NeedsAuthor()))
+            return state.Replica.ProposeAsync(command);
+        return !state.Tasks.Version.Has(Rule.Journal)
+            ? ProposeBeforeUpgradeAsync(command, author)
+            : ProposeAsync(command, author);
+    }
+
+    public ValueTask<bool> ReadBarrierAsync(CancellationToken cancellationToken) =>
+        state.Replica.ReadBarrierAsync(cancellationToken);
+
+    /// <summary>Older releases know no author. A note must not be lost, so its call fails until the upgrade.</summary>
+    private async ValueTask<ProposeOutcome> ProposeBeforeUpgradeAsync(ReadOnlyMemory<byte> command, Author author)
+    {
+        // This node may only be behind, as after a restart. Its change would then be missing from the journal.
+        if (!await state.Replica.ReadBarrierAsync(CancellationToken.None))
+            return new ProposeOutcome.Rejected(RejectReason.NoLeader);
+        return await (!state.Tasks.Version.Has(Rule.Journal) && author.Note.Length == 0
+            ? state.Replica.ProposeAsync(command)
+            : ProposeAsync(command, author));
+    }
+
+    private ValueTask<ProposeOutcome> ProposeAsync(ReadOnlyMemory<byte> command, Author author)
+    {
+        if (author is not { Note: "", User: "" } && !HasRoomForNotes(command.Span, author))
+            author = new Author(author) { IsMemoryShort = true };
+        byte[] authored = [.. command.Span, .. new TaskCommand { Author = author }.ToByteArray()];
+        return state.Replica.ProposeAsync(authored);
+    }
+
+    /// <summary>
+    /// Each task that a command pauses keeps the user and the note, if they fit. Those of many tasks leave a fifth of
+    /// the memory free for other teams. The journal has them in any case.
+    /// </summary>
+    private bool HasRoomForNotes(ReadOnlySpan<byte> command, Author author)
+    {
+        var notes = MayPause(TaskCommand.Parser.ParseFrom(command));
+        var moreBytes = notes > 1 ? ((long)notes * author.CalculateSize()) + (budget.MaxTaskBytes() / 5) : 0;
+        return budget.RefuseGrowth(moreBytes) is null;
+
+        static int MayPause(TaskCommand one) =>
+            one.Batch?.Steps.Sum(MayPause) ?? one.Create?.Tasks.Count ?? (one.Pause is null ? 0 : 1);
+    }
+}

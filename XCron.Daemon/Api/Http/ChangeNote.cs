@@ -1,0 +1,75 @@
+using System.Runtime.CompilerServices;
+using System.Text.Json;
+using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Basics.Formats.Json;
+
+namespace XCron.Daemon.Api.Http;
+
+/// <summary>
+/// The field <c>note</c>, which every call that changes something takes. It is no part of the change, so it is taken
+/// out of the body before the call reads that.
+/// </summary>
+internal static class ChangeNote
+{
+    public static readonly Field Field =
+        new("note", FieldType.Text, $"a string of at most {ApiLimits.MaxNoteCharacters} characters")
+        {
+            Doc = "Why, for the journal. A task that this call pauses shows it too.",
+        };
+
+    private static readonly ObjectReader<StrongBox<string>> Reader = new ObjectReader<StrongBox<string>>()
+        .CheckedText(Field, static (box, note) => Fits(box.Value = note));
+
+    public static bool Fits(string note) => note.EnumerateRunes().Count() <= ApiLimits.MaxNoteCharacters;
+
+    public static FieldTable AddTo(FieldTable body) =>
+        new(body.Prefix, [.. body.Fields, Field]) { Schema = body.Schema };
+
+    /// <summary>Returns the error, or null.</summary>
+    /// <param name="body">If it has a note, it is replaced by a copy that has spaces there.</param>
+    /// <param name="note">Empty if there is none.</param>
+    public static ApiError? Take(ref ReadOnlyMemory<byte> body, out string note)
+    {
+        note = "";
+        if (body.Span.IndexOf("\"note\""u8) < 0)
+            return null;
+        if (Find(body.Span, out var notJson) is not { } member || notJson is not null)
+            return notJson;
+        var box = new StrongBox<string>("");
+        var error = Reader.ReadDocument((byte[])[(byte)'{', .. body.Span[member], (byte)'}'], box);
+
+        // One comma goes with it: the next one, or else the one before it.
+        var (rest, start, end) = (body.ToArray(), member.Start.Value, member.End.Value);
+        var next = end + rest.AsSpan(end).IndexOfAnyExcept(" \t\r\n"u8);
+        if (next >= end && rest[next] == ',')
+            end = next + 1;
+        else if (rest.AsSpan(0, start).LastIndexOf((byte)',') is >= 0 and var comma)
+            start = comma;
+        rest.AsSpan(start..end).Fill((byte)' ');
+        (body, note) = (rest, box.Value!);
+        return error ?? (Find(rest, out _) is null ? null : Reader.Fields.Duplicate(0));
+    }
+
+    /// <summary>The call itself says what is wrong before a note. It would take the note for a mistake.</summary>
+    private static Range? Find(ReadOnlySpan<byte> body, out ApiError? errorAfterNote)
+    {
+        errorAfterNote = null;
+        Range? found = null;
+        var json = new Utf8JsonReader(body, new JsonReaderOptions { MaxDepth = ResponseJson.MaxDepth });
+        try
+        {
+            for (json.Read(); json.Read() && json is { TokenType: JsonTokenType.PropertyName, CurrentDepth: 1 };)
+            {
+                var (start, isNote) = ((int)json.TokenStartIndex, json.ValueSpan.SequenceEqual(Field.Utf8Name));
+                json.Skip();
+                found ??= isNote ? start..(int)json.BytesConsumed : null;
+            }
+        }
+        catch (JsonException exception)
+        {
+            errorAfterNote = found is null ? null : StrictJson.NotJson(exception);
+        }
+
+        return found;
+    }
+}

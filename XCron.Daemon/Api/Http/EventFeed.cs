@@ -1,0 +1,395 @@
+using System.Buffers;
+using System.Text;
+using System.Text.Json;
+using System.Threading.Channels;
+using XCron.Daemon.Api.Operations;
+using XCron.Daemon.Api.Operations.Cluster;
+using XCron.Daemon.Api.Operations.Runs;
+using XCron.Daemon.Api.Operations.Tasks;
+using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Basics.Formats.Json;
+using XCron.Daemon.Node.Overview;
+using XCron.Daemon.State;
+using XCron.Daemon.State.Encodings;
+using XCron.Daemon.State.Runs;
+using XCron.Daemon.State.Store;
+using XCron.Daemon.State.Tables;
+
+namespace XCron.Daemon.Api.Http;
+
+/// <summary>
+/// Collects changes and sends them to all readers twice a second. Readers without a filter get the same bytes. Collects
+/// nothing while there are no readers. If a reader is too slow, it misses events and is told to load its data again.
+/// Thread-safe.
+/// </summary>
+internal sealed class EventFeed(
+    StateAccess state, IClusterView clusterView, ApiSettings settings, ApiKeys keys, Func<StatsResponse> readStats,
+    Action<Exception> reportDefect) : IStateObserver
+{
+    /// <summary>For each API key, so that no key can take the streams of the others.</summary>
+    public const int MostReaders = 300;
+
+    /// <summary>How many messages can wait for a reader. This is about 10 seconds.</summary>
+    private const int MostWaiting = 20;
+
+    /// <summary>
+    /// The highest number of runs and of tasks in a message. If there are more, it has the newest runs and the first
+    /// tasks, and ends with a reset.
+    /// </summary>
+    private const int MostTold = 25;
+
+    /// <summary>How many of each are collected for a message before the filters of the readers are applied.</summary>
+    private const int MostGathered = 1000;
+
+    private const int MostGatheredBytes = 8 << 20;
+
+    private const int InitialBytes = 4096;
+
+    private static readonly TimeSpan Turn = TimeSpan.FromMilliseconds(500);
+    private static readonly byte[] Reset = ResetWith(waitSeconds: 0);
+    private static readonly byte[] Alive = "event: alive\ndata: {}\n\n"u8.ToArray();
+
+    private readonly RunPresenter _runPresenter = new(state, clusterView, settings);
+    private readonly Lock _lock = new();
+
+    // The following fields are guarded by the lock.
+    private readonly List<Reader> _readers = [];
+    private Dictionary<TaskId, TaskRecord?> _tasks = [];
+    private Queue<(TaskRecord Before, FinishedRun Run)> _ended = [];
+    private HashSet<(TaskId Task, NamePrefix Prefix)> _left = [];
+    private long _gatheredBytes;
+    private bool _hasNewReader;
+    private Task _turning = Task.CompletedTask;
+    private bool _isStopped;
+
+    // Written under the lock, and read by the applier without it. A change that is missed this way is not expected by
+    // any reader yet.
+    private volatile bool _isWatched;
+
+    // Those of the readers, each once. Written and read like _isWatched.
+    private volatile NamePrefix[] _prefixes = [];
+
+    public TimeProvider Time => state.Time;
+
+    public ApiKeys Keys => keys;
+
+    /// <summary>Adds a reader. Null if its key has too many, or if this node is stopping.</summary>
+    /// <param name="filter">Selects the tasks, or null for all.</param>
+    /// <param name="prefix">That of the reader's key, or null.</param>
+    /// <param name="key">Identifies the reader's key. Null if the API has no keys.</param>
+    public ChannelReader<ReadOnlyMemory<byte>>? TryOpen(
+        TaskFilter? filter = null, NamePrefix? prefix = null, string? key = null)
+    {
+        lock (_lock)
+        {
+            if (_isStopped || _readers.Count(reader => reader.Key == key) == MostReaders)
+                return null;
+            var reader = new Reader(Channel.CreateBounded<ReadOnlyMemory<byte>>(MostWaiting), filter, prefix, key);
+            _readers.Add(reader);
+            NotePrefixes();
+            _hasNewReader = true;
+            if (!_isWatched)
+                _turning = TurnAsync(_turning);
+            _isWatched = true;
+            return reader.Messages.Reader;
+        }
+    }
+
+    public void Close(ChannelReader<ReadOnlyMemory<byte>> reader)
+    {
+        lock (_lock)
+        {
+            _readers.RemoveAll(known => known.Messages.Reader == reader);
+            NotePrefixes();
+            _isWatched = _readers.Count > 0;
+        }
+    }
+
+    /// <summary>Ends all streams and rejects new ones. The returned task completes soon.</summary>
+    public Task StopAsync()
+    {
+        lock (_lock)
+        {
+            _isStopped = true;
+        }
+
+        EndStreams();
+        return _turning;
+    }
+
+    public void TaskChanged(TaskId id, TaskRecord? record)
+    {
+        if (!_isWatched)
+            return;
+        lock (_lock)
+        {
+            if ((_tasks.Count < MostGathered || _tasks.ContainsKey(id)) && Fits(record))
+                _tasks[id] = record;
+        }
+    }
+
+    public void NameReleased(TaskId id, ReadOnlySpan<byte> name)
+    {
+        if (!_isWatched || _prefixes.Length == 0)
+            return;
+        lock (_lock)
+        {
+            foreach (var prefix in _prefixes)
+            {
+                if (prefix.Covers(name) && (_tasks.Count < MostGathered || _tasks.ContainsKey(id)))
+                    _left.Add((id, prefix));
+            }
+        }
+    }
+
+    public void RunEnded(TaskRecord before, FinishedRun run)
+    {
+        if (!_isWatched)
+            return;
+        lock (_lock)
+        {
+            if (_ended.Count == MostGathered)
+                _gatheredBytes -= _ended.Dequeue().Before.EstimateBytes();
+            if (Fits(before))
+                _ended.Enqueue((before, run));
+        }
+    }
+
+    public void StateReplaced()
+    {
+        lock (_lock)
+        {
+            foreach (var reader in _readers)
+                reader.Send(Reset);
+        }
+    }
+
+    private void NotePrefixes() =>
+        _prefixes = [.. _readers.Select(static reader => reader.Prefix).OfType<NamePrefix>().Distinct()];
+
+    private bool Fits(TaskRecord? record) => (_gatheredBytes += record?.EstimateBytes() ?? 0) <= MostGatheredBytes;
+
+    /// <summary>Runs as long as there are readers.</summary>
+    private async Task TurnAsync(Task before)
+    {
+        // Continue without the lock of the caller that opens the first stream.
+        await before.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
+        try
+        {
+            var members = "";
+            for (var turn = 0L; TakeChanges() is { } changes; turn++)
+            {
+                var common = new ArrayBufferWriter<byte>(InitialBytes);
+                var cluster = clusterView.Read();
+                if (members != (members = SignOf(cluster)) || changes.HasNewReader)
+                {
+                    cluster = await clusterView.AskAsync(CancellationToken.None);
+                    Write(common, "cluster", ClusterOperation.ResponseOf(cluster));
+                }
+
+                // This also shows that the stream is alive.
+                if (turn % 2 == 0)
+                    Write(common, "stats", readStats());
+                SendEach(changes, common.WrittenSpan, turn % 2 == 0 ? Alive : []);
+                await Task.Delay(Turn, state.Time);
+            }
+        }
+        catch (Exception exception)
+        {
+            reportDefect(exception);
+            EndStreams();
+        }
+    }
+
+    /// <summary>The changes since the last call. Null if there are no readers any more.</summary>
+    private Changes? TakeChanges()
+    {
+        lock (_lock)
+        {
+            if (_isStopped || _readers.Count == 0)
+                return null;
+            var isCut = _gatheredBytes > MostGatheredBytes || Math.Max(_ended.Count, _tasks.Count) == MostGathered;
+            var changes = new Changes(_tasks, _ended, _left, [.. _readers], _hasNewReader, isCut);
+            (_tasks, _ended, _left, _gatheredBytes, _hasNewReader) = ([], [], [], 0, false);
+            return changes;
+        }
+    }
+
+    /// <summary>Readers with the same prefix and without a filter get the same bytes.</summary>
+    /// <param name="changes">Those of this turn.</param>
+    /// <param name="common">The events about the whole cluster.</param>
+    /// <param name="alive">Replaces them for readers with a prefix.</param>
+    private void SendEach(Changes changes, ReadOnlySpan<byte> common, ReadOnlySpan<byte> alive)
+    {
+        foreach (var team in changes.Readers.GroupBy(static reader => reader.Prefix))
+        {
+            var visible = team.Key is { } prefix ? changes.Within(prefix) : changes;
+            var ending = team.Key is null ? common : alive;
+            ReadOnlyMemory<byte>? toAll = null;
+            foreach (var reader in team)
+            {
+                var message = reader.Filter is null
+                    ? toAll ??= Encode(visible, null, ending)
+                    : Encode(visible, reader.Filter, ending);
+                if (!message.IsEmpty)
+                    reader.Send(message);
+            }
+        }
+    }
+
+    private ReadOnlyMemory<byte> Encode(Changes changes, TaskFilter? filter, ReadOnlySpan<byte> common)
+    {
+        // The reader must load its data again anyway, so single events are left out.
+        if (changes.IsCut && filter is null)
+            return (byte[])[.. common, .. BusyReset(changes)];
+
+        var message = new ArrayBufferWriter<byte>(InitialBytes);
+        var runs = changes.Ended.Where(ended => IsWanted(ended.Before)).ToList();
+        foreach (var (before, run) in runs.TakeLast(MostTold))
+            Write(message, "run", _runPresenter.Of(TaskRun.Of(before, run)));
+
+        // A deleted task has no data that could be filtered.
+        var tasks = changes.Tasks.Where(task => task.Value is null || IsWanted(task.Value)).ToList();
+        foreach (var task in tasks.Take(MostTold))
+        {
+            if (task.Value is { Runs: { } open } record)
+            {
+                foreach (var run in open.AsSpan())
+                    Write(message, "run", _runPresenter.Of(TaskRun.Of(record, run)));
+            }
+
+            Write(message, "task", EventOf(task.Key, task.Value));
+        }
+
+        message.Write(common);
+        if (Math.Max(runs.Count, tasks.Count) > MostTold || changes.IsCut)
+            message.Write(changes.IsCut ? BusyReset(changes) : Reset);
+        return message.WrittenMemory;
+
+        // Filters by the newest state of the task, even for an ended run.
+        bool IsWanted(TaskRecord record) =>
+            filter is null || filter.Matches(changes.Tasks.GetValueOrDefault(record.Id) ?? record);
+    }
+
+    /// <summary>Tells readers how long to wait between loads. With more readers, each waits longer.</summary>
+    private static byte[] BusyReset(Changes changes)
+    {
+        const int SecondsPerReader = 3;
+        const int MostSeconds = 15;
+        return ResetWith(Math.Min(MostSeconds, SecondsPerReader * changes.Readers.Length));
+    }
+
+    private static byte[] ResetWith(int waitSeconds)
+    {
+        var message = new ArrayBufferWriter<byte>();
+        Write(message, "reset", new ResetEvent { Wait = waitSeconds });
+        return message.WrittenSpan.ToArray();
+    }
+
+    private static string SignOf(ClusterFigures cluster) =>
+        $"{cluster.Leader} {cluster.CanLose} {cluster.BrokenLinks.Count} " + string.Join(' ', cluster.Members.Select(
+            static member => $"{member.Id} {member.Host} {member.Role} {member.IsUp} {member.IsDrained} "
+                + $"{member.NotReady is null} {member.OddSettings.Count}"));
+
+    private static void Write(ArrayBufferWriter<byte> message, string name, object data)
+    {
+        Encoding.ASCII.GetBytes($"event: {name}\ndata: ", message);
+        using (var json = new Utf8JsonWriter(message, ResponseJson.WriterOptions))
+            ResponseJson.Write(json, data);
+        message.Write("\n\n"u8);
+    }
+
+    private TaskEvent EventOf(TaskId id, TaskRecord? record) => new()
+    {
+        TaskId = id.ToString(),
+        Name = record is null ? null : ResponseValue.OrNull(EncodedDefinition.NameOf(record.Definition)),
+        State = record is null ? null : TaskStates.Of(record, state.Time),
+        NextRunTime = record is null ? null : Moment.OrNull(TaskStates.NextRunMs(record)),
+    };
+
+    private void EndStreams()
+    {
+        lock (_lock)
+        {
+            foreach (var reader in _readers)
+                reader.Messages.Writer.TryComplete();
+        }
+    }
+
+    private sealed record Changes(
+        Dictionary<TaskId, TaskRecord?> Tasks,
+        Queue<(TaskRecord Before, FinishedRun Run)> Ended,
+        HashSet<(TaskId Task, NamePrefix Prefix)> Left,
+        Reader[] Readers,
+        bool HasNewReader,
+        bool IsCut)
+    {
+        /// <summary>The changes that a key with a prefix sees. A task that has left the prefix is deleted.</summary>
+        public Changes Within(NamePrefix prefix) => this with
+        {
+            Tasks = Tasks.Where(task => prefix.Covers(task.Value) || Left.Contains((task.Key, prefix)))
+                .ToDictionary(static task => task.Key, task => prefix.Covers(task.Value) ? task.Value : null),
+            Ended = new(Ended.Where(ended => prefix.Covers(ended.Before))),
+        };
+    }
+
+    private sealed record Reader(
+        Channel<ReadOnlyMemory<byte>> Messages, TaskFilter? Filter, NamePrefix? Prefix, string? Key)
+    {
+        public void Send(ReadOnlyMemory<byte> message)
+        {
+            if (Messages.Writer.TryWrite(message))
+                return;
+            while (Messages.Reader.TryRead(out _))
+            {
+                // The reader has missed an event, so the waiting ones are useless too.
+            }
+
+            Messages.Writer.TryWrite(Reset);
+        }
+    }
+}
+
+/// <summary>
+/// GET /xcron/events: sends changes as server-sent events until the client leaves or this node stops.
+/// </summary>
+internal sealed class EventsEndpoint(EventFeed feed, NamePrefix? prefix) : IStreamEndpoint
+{
+    private static readonly ApiError NoMore = new(
+        ApiCode.Overloaded,
+        $"this node is stopping, or it already has {EventFeed.MostReaders} readers of events with this API key, which "
+        + "is the limit");
+
+    public static readonly FieldTable Parameters = new("", [.. TaskFilter.Fields]);
+
+    public async ValueTask<ApiError?> HandleAsync(HttpContext context, Guid requestId, QueryValues query)
+    {
+        if (TaskFilter.Read(query, feed.Time, out var filter) is { } error)
+            return error;
+        var key = feed.Keys.IdOf(context.Request);
+        if (feed.TryOpen(context.Request.QueryString.HasValue ? filter : null, prefix, key) is not { } events)
+            return NoMore;
+
+        // If all connections are in use, a stream gives way to other calls. Its reader can connect again.
+        var connection = context.Features.Get<IClientConnection>();
+        connection?.BeginWait();
+        try
+        {
+            await ResponseWriter.BeginEventsAsync(context, requestId);
+            var writer = context.Response.BodyWriter;
+            while (await events.WaitToReadAsync(context.RequestAborted))
+            {
+                while (events.TryRead(out var message))
+                    writer.Write(message.Span);
+                await writer.FlushAsync(context.RequestAborted);
+            }
+        }
+        finally
+        {
+            connection?.EndWait();
+            feed.Close(events);
+        }
+
+        return null;
+    }
+}

@@ -1,0 +1,17 @@
+using XCron.Daemon.Api.Operations;
+using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.State.Machine;
+
+namespace XCron.Daemon.Api.Http;
+
+/// <summary>The guards of the log and of a prefix refuse a request with an exception, wherever it has got to.</summary>
+internal static class GuardErrors
+{
+    /// <summary>The error if a guard has thrown this exception. Otherwise null.</summary>
+    public static ApiError? Of(Exception exception) => exception switch
+    {
+        UpgradeNeededException needed => UpgradeCheck.ErrorOf("this request", needed.Obstacle),
+        OutsidePrefixException outside => outside.Error,
+        _ => null,
+    };
+}

@@ -1,0 +1,39 @@
+using XCron.Daemon.Api.Operations;
+using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Basics.Schedules;
+
+namespace XCron.Daemon.Api.Http;
+
+/// <summary>Reads each fact from the HTTP request only when an operation asks for it.</summary>
+internal sealed class HttpCaller(HttpContext context, ApiKeys keys) : ICaller
+{
+    public CancellationToken Aborted => context.RequestAborted;
+
+    public AuditNotes? Audit => AuditTrail.NotesOf(context);
+
+    public ApiRole Role => keys.RoleOf(context.Request);
+
+    public string? KeyId => keys.IdOf(context.Request);
+
+    public string? KeyLabel => keys.ConfiguredLabelOf(context.Request);
+
+    public Audience Audience => new(LanguageOf(context.Request), Role >= ApiRole.Write);
+
+    public bool HasSentQuery => QueryParameters.ReadNone(context.Request.QueryString) is not null;
+
+    /// <summary>The first supported language in the order of the request, or English.</summary>
+    private static Language LanguageOf(HttpRequest request)
+    {
+        var asked = request.GetTypedHeaders().AcceptLanguage;
+        foreach (var language in asked.OrderByDescending(static language => language.Quality ?? 1))
+        {
+            var tag = language.Value.AsSpan();
+            if (tag.StartsWith("zh", StringComparison.OrdinalIgnoreCase))
+                return Language.Chinese;
+            if (tag.StartsWith("en", StringComparison.OrdinalIgnoreCase))
+                return Language.English;
+        }
+
+        return Language.English;
+    }
+}

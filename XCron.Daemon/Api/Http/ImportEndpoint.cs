@@ -1,0 +1,95 @@
+using XCron.Daemon.Api.Operations;
+using XCron.Daemon.Api.Operations.Backup;
+using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Basics.Formats.Json;
+using XCron.Daemon.State;
+using XCron.Proto.Tasks;
+
+namespace XCron.Daemon.Api.Http;
+
+/// <summary>POST /xcron/import: reads an export or a backup.</summary>
+internal sealed class ImportEndpoint(
+    StateAccess state, ApiSettings settings, MemoryBudget budget, WarningLog warningLog, TaskValidator validator,
+    Authors authors) : IStreamEndpoint
+{
+    private const string DryRun = "dry_run";
+    private const string Paused = "paused";
+    private const string Replace = "replace";
+    private const string TrueOrFalse = "\"true\" or \"false\" (the default)";
+
+    public static readonly FieldTable Parameters = new(
+        "",
+        [
+            new(DryRun, FieldType.Boolean, TrueOrFalse)
+            {
+                Doc = "Finds what the import would refuse, and writes nothing.",
+            },
+            new(Paused, FieldType.Boolean, TrueOrFalse)
+            {
+                Doc = "Creates every unfinished task paused. Nothing of it is sent until it is resumed.",
+            },
+            new(Replace, FieldType.Boolean, TrueOrFalse)
+            {
+                Doc = "A periodic task replaces one that has its name and another id. Its chain is then paused.",
+            },
+            ChangeNote.Field,
+        ]);
+
+    private static readonly ApiError OneDryRun = new(
+        ApiCode.Overloaded, "this node is already checking an import, and has memory for only one; try again");
+
+    // Changed by requests on different threads.
+    private int _dryRuns;
+
+    public async ValueTask<ApiError?> HandleAsync(HttpContext context, Guid requestId, QueryValues query)
+    {
+        if (Array.Find([DryRun, Paused, Replace], flag => query[flag] is not (null or "true" or "false")) is { } wrong)
+            return query.Refuse(wrong, query[wrong]!);
+        var (note, isPaused) = (query[ChangeNote.Field.Name] ?? "", query[Paused] == "true");
+        if (!ChangeNote.Fits(note))
+            return query.Refuse(ChangeNote.Field.Name, note);
+        if ((isPaused || note.Length > 0) && await state.RefuseUntilUpgradedAsync(
+            Rule.Journal, isPaused ? Paused : ChangeNote.Field.Name, context.RequestAborted) is { } tooOld)
+            return tooOld;
+        var replaces = query[Replace] == "true";
+        if (replaces
+            && await state.RefuseUntilUpgradedAsync(Rule.ReplacingRestores, Replace, context.RequestAborted) is { } old)
+            return old;
+
+        // The order in which tasks are written depends on the queues and tasks that exist.
+        if (!await state.Replica.ReadBarrierAsync(context.RequestAborted))
+            return WriteOutcome.OfBarrier;
+
+        // The journal has the user and the note. A million tasks do not each need them.
+        var author = authors.Begin(context, note, isBulk: true);
+        var pause = new PauseMessage { By = TaskWords.PausedByRestore, TimeMs = author.TimeMs };
+        var options = new ImportOptions(pause, isPaused, replaces);
+        if (query[DryRun] == "true")
+            return await CheckAsync(context, requestId, options);
+        await ImportAsync(context, requestId, new ClusterTarget(state, warningLog), options);
+        return null;
+    }
+
+    private async Task<ApiError?> CheckAsync(HttpContext context, Guid requestId, ImportOptions options)
+    {
+        try
+        {
+            if (Interlocked.Increment(ref _dryRuns) > 1)
+                return OneDryRun;
+            await ImportAsync(context, requestId, new DryRunTarget(state), options);
+            return null;
+        }
+        finally
+        {
+            Interlocked.Decrement(ref _dryRuns);
+        }
+    }
+
+    private async Task ImportAsync(HttpContext context, Guid requestId, IImportTarget target, ImportOptions options)
+    {
+        var report = new ImportReport(isDryRun: target is DryRunTarget, new ComingSends(state, settings, target));
+        using (var import = new FileImport(state, settings, budget, validator, target, report, options))
+            await import.RunAsync(context.Request.BodyReader, context.RequestAborted);
+        await ResponseWriter.DataAsync(context, requestId, report.ToResponse(), report.Error);
+    }
+}

@@ -1,0 +1,62 @@
+using Microsoft.AspNetCore.WebUtilities;
+using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Basics.Formats.Json;
+using XCron.Daemon.Basics.Formats.Text;
+
+namespace XCron.Daemon.Api.Http;
+
+/// <summary>Reads a query string strictly. Rejects unknown parameters and unexpected duplicates.</summary>
+internal static class QueryParameters
+{
+    private const int MaxRepeats = 16;
+
+    /// <param name="query">With or without its question mark.</param>
+    /// <param name="table">The allowed parameters.</param>
+    /// <param name="values">The values.</param>
+    /// <returns>The error, or null.</returns>
+    public static ApiError? Read(QueryString query, FieldTable table, out QueryValues values)
+    {
+        values = new QueryValues(table);
+        foreach (var pair in new QueryStringEnumerable(query.Value))
+        {
+            var name = pair.DecodeName().ToString();
+            var place = Array.IndexOf(table.Names, name);
+            if (place < 0)
+                return Unknown(name, table.Names);
+            var count = values.All(name).Count;
+            if (count > 0 && !table.Fields[place].IsRepeated)
+                return ApiError.BadRequest($"query parameter \"{name}\" is given twice");
+            if (count == MaxRepeats)
+                return ApiError.BadRequest($"query parameter \"{name}\" is given more than {MaxRepeats} times");
+            values.Add(name, pair.DecodeValue().ToString());
+        }
+
+        for (var place = 0; place < table.Fields.Count; place++)
+        {
+            if (table.Fields[place].IsRequired && values[table.Names[place]] is null)
+                return Missing(table, place);
+        }
+
+        return null;
+    }
+
+    /// <summary>For a call without query parameters.</summary>
+    public static ApiError? ReadNone(QueryString query) => query.HasValue && query.Value.Length > 1
+        ? ApiError.BadRequest("this call takes no query parameters; put the fields into the JSON body")
+        : null;
+
+    private static ApiError Missing(FieldTable table, int parameter) => ApiError.BadRequest(
+        $"query parameter \"{table.Names[parameter]}\" is missing; must be {table.Expected(parameter)}");
+
+    private static ApiError Unknown(string name, string[] known)
+    {
+        const int MaxShown = 64;
+        if (known.Length == 0)
+            return ApiError.BadRequest("this call takes no query parameters");
+        var shown = name.Length <= MaxShown ? name : name[..MaxShown];
+        var likely = NearestName.Find(shown, known);
+        return ApiError.BadRequest(likely is null
+            ? $"unknown query parameter \"{shown}\"; known are {string.Join(", ", known)}"
+            : $"unknown query parameter \"{shown}\"; did you mean \"{likely}\"?");
+    }
+}

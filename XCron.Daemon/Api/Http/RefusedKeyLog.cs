@@ -1,0 +1,26 @@
+using XCron.Daemon.Node.Diagnostics;
+
+namespace XCron.Daemon.Api.Http;
+
+/// <summary>
+/// Logs who sends a key that is not valid, so that a forgotten client can be found. Each address gets one line a
+/// minute, and one for each removed key. Thread-safe.
+/// </summary>
+internal sealed class RefusedKeyLog(ILogger logger, TimeProvider time)
+{
+    // Separate, so that strangers who guess keys cannot hide a forgotten client.
+    private readonly LogThrottle _unknown = new(time);
+    private readonly LogThrottle _removed = new(time);
+
+    /// <param name="request">Its path is that of a call.</param>
+    /// <param name="removedLabel">The label of the key, if it was valid earlier.</param>
+    public void Write(HttpRequest request, string? removedLabel)
+    {
+        var client = request.HttpContext.Connection.RemoteIpAddress;
+        var address = $"{(client is { IsIPv4MappedToIPv6: true } ? client.MapToIPv4() : client)}";
+        if (removedLabel is null && _unknown.MaySay(address))
+            logger.UnknownKeyRefused(request.Path, address);
+        else if (removedLabel is not null && _removed.MaySay($"{address} {removedLabel}"))
+            logger.RemovedKeyRefused(request.Path, address, removedLabel);
+    }
+}

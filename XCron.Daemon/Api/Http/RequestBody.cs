@@ -1,0 +1,148 @@
+using System.Buffers;
+using System.IO.Pipelines;
+using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Basics.Formats.Input;
+
+namespace XCron.Daemon.Api.Http;
+
+/// <summary>
+/// The whole body of a request as one piece of UTF-8, if possible without copying. Dispose frees it.
+/// </summary>
+internal readonly struct RequestBody : IDisposable
+{
+    private readonly PipeReader? _reader;
+    private readonly SequencePosition _end;
+    private readonly byte[]? _rented;
+    private readonly long _heldBytes;
+
+    private RequestBody(ApiError error) => Error = error;
+
+    private RequestBody(ReadOnlyMemory<byte> json, long heldBytes) => (Json, _heldBytes) = (json, heldBytes);
+
+    private RequestBody(PipeReader reader, in ReadOnlySequence<byte> bytes, long heldBytes = 0)
+    {
+        _reader = reader;
+        _heldBytes = heldBytes;
+        _end = bytes.End;
+        if (bytes.IsSingleSegment)
+        {
+            Json = bytes.First;
+            return;
+        }
+
+        var length = (int)bytes.Length;
+        _rented = ArrayPool<byte>.Shared.Rent(length);
+        bytes.CopyTo(_rented);
+        Json = _rented.AsMemory(0, length);
+    }
+
+    /// <summary>Valid until the body is disposed.</summary>
+    public ReadOnlyMemory<byte> Json { get; }
+
+    /// <summary>The error if there is no body, or null.</summary>
+    public ApiError? Error { get; }
+
+    public static ValueTask<RequestBody> ReadAsync(HttpRequest request, int maxBytes)
+    {
+        if (request.ContentLength > maxBytes)
+            return ValueTask.FromResult(new RequestBody(TooLarge(maxBytes)));
+        var reader = request.BodyReader;
+        try
+        {
+            if (!reader.TryRead(out var read))
+                return ReadOnAsync(request, maxBytes);
+            if (read.IsCompleted && read.Buffer.Length <= maxBytes)
+                return ValueTask.FromResult(new RequestBody(reader, read.Buffer).Decoded(request, maxBytes));
+            reader.AdvanceTo(read.Buffer.Start, read.Buffer.Length > maxBytes ? read.Buffer.Start : read.Buffer.End);
+        }
+        catch (IOException exception) when (BrokenBody.IsNoHttp(exception))
+        {
+            return ValueTask.FromResult(new RequestBody(Unreadable(exception, maxBytes)));
+        }
+
+        return ReadOnAsync(request, maxBytes);
+    }
+
+    public void Dispose()
+    {
+        _reader?.AdvanceTo(_end);
+        ClientMemory.Release(_heldBytes);
+        if (_rented is not null)
+            ArrayPool<byte>.Shared.Return(_rented);
+    }
+
+    /// <remarks>
+    /// This needs no cancellation token, because the server ends the read if the client leaves or is too slow.
+    /// </remarks>
+    private static async ValueTask<RequestBody> ReadOnAsync(HttpRequest request, int maxBytes)
+    {
+        var (reader, heldBytes) = (request.BodyReader, 0L);
+        var connection = request.HttpContext.Features.Get<IClientConnection>();
+        connection?.BeginWait();
+        try
+        {
+            while (true)
+            {
+                var read = await reader.ReadAsync();
+                var error = read.Buffer.Length > maxBytes ? TooLarge(maxBytes)
+                    : ClientMemory.TryHold(read.Buffer.Length - heldBytes) ? null : ClientMemory.Refusal;
+                if (error is not null)
+                {
+                    reader.AdvanceTo(read.Buffer.End);
+                    return new RequestBody(error);
+                }
+
+                heldBytes = read.Buffer.Length;
+                if (read.IsCompleted)
+                {
+                    var body = new RequestBody(reader, read.Buffer, heldBytes);
+                    heldBytes = 0; // the body releases them
+                    return body.Decoded(request, maxBytes);
+                }
+
+                reader.AdvanceTo(read.Buffer.Start, read.Buffer.End);
+            }
+        }
+        catch (IOException exception) when (BrokenBody.IsNoHttp(exception))
+        {
+            return new RequestBody(Unreadable(exception, maxBytes));
+        }
+        finally
+        {
+            ClientMemory.Release(heldBytes);
+            connection?.EndWait();
+        }
+    }
+
+    /// <summary>This body if it is plain UTF-8. Otherwise a decoded copy, and this one is disposed.</summary>
+    private RequestBody Decoded(HttpRequest request, int maxBytes)
+    {
+        if (BodyDecoding.IsPlain(Json.Span))
+            return this;
+        var (json, heldBytes) = (Json.ToArray(), _heldBytes);
+        ClientMemory.Hold(heldBytes);
+        Dispose();
+        var error = BodyDecoding.Decode(ref json, request.Headers.ContentEncoding.ToString(), maxBytes, ref heldBytes);
+        if (error is null)
+            return new RequestBody(json, heldBytes);
+        ClientMemory.Release(heldBytes);
+        return new RequestBody(error);
+    }
+
+    /// <summary>The limits of the server, and invalid HTTP such as a broken chunk.</summary>
+    private static ApiError Unreadable(IOException exception, int maxBytes) =>
+        exception is BadHttpRequestException { StatusCode: StatusCodes.Status413PayloadTooLarge }
+            ? TooLarge(maxBytes)
+            : ApiError.BadRequest($"the body could not be read: {exception.Message}");
+
+    private static ApiError TooLarge(int maxBytes) =>
+        new(ApiCode.TooLarge, $"the request is larger than max_request_bytes ({maxBytes})");
+}
+
+/// <summary>Tells a connection that its request is only waiting. The server may then close the connection.</summary>
+internal interface IClientConnection
+{
+    void BeginWait();
+
+    void EndWait();
+}

@@ -1,0 +1,88 @@
+using System.ComponentModel;
+using System.Reflection;
+using System.Text.Json.Serialization.Metadata;
+using XCron.Daemon.Api.Definitions;
+using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Basics.Formats.Json;
+
+namespace XCron.Daemon.Api.Http;
+
+/// <summary>Derives the fields of responses for the OpenAPI document from their records.</summary>
+internal static class ResponseFields
+{
+    private const string Data = "data";
+    private const string Message = "message";
+    private const string Reason = "reason";
+
+    /// <summary>The envelope of the errors of a call.</summary>
+    public static FieldTable RefusalOf(ApiCall call) => call.Data == typeof(PreviewResponse)
+        ? Refusal("PreviewRefusal", typeof(PreviewResponse), "Only for an ambiguous expression: its readings.")
+        : call.Data == typeof(ApplyResponse)
+        ? Refusal("ApplyRefusal", typeof(ApplyResponse), "Only if items are wrong: all their errors.")
+        : call.Data == typeof(ChangeTasksResponse)
+        ? Refusal("ChangeTasksRefusal", typeof(ChangeTasksResponse), "Only if it had begun: what was done so far.")
+        : Refusal("Refusal", typeof(ImportResponse), "Only for an import: what happened to its lines.");
+
+    /// <summary>The envelope of a success with this record as its data.</summary>
+    public static FieldTable Success(Type data) => new(
+        "",
+        [
+            .. Of(typeof(Envelope)).Fields.Where(static field => field.Name is not (Reason or Message)).Select(field =>
+                field.Name == Data ? field with { IsRequired = true, Fields = () => Of(data) } : field),
+        ]);
+
+    /// <summary>The reason is neither required nor an enum, so generated clients can read other versions.</summary>
+    private static FieldTable Refusal(string schema, Type data, string doc) => new(
+        "",
+        [
+            .. Of(typeof(Envelope)).Fields.Select(each => each.Name switch
+            {
+                Reason => each with { Doc = $"{each.Doc} {ApiReason.Describe()}" },
+                Message => each with { IsRequired = true },
+                Data => each with { Doc = doc, Fields = () => Of(data) },
+                _ => each,
+            }),
+        ])
+    {
+        Schema = schema,
+    };
+
+    private static FieldTable Of(Type record) => new("", [.. ResponseJson.ContractOf(record).Properties.Select(Of)])
+    {
+        Schema = record.GetCustomAttribute<SchemaAttribute>()?.Name,
+    };
+
+    private static Field Of(JsonPropertyInfo property)
+    {
+        if (property.DeclaringType == typeof(TaskResponse) && property.PropertyType == typeof(RawJson))
+            return TaskJson.ShownOptions.Fields.Single(option => option.Name == property.Name);
+
+        var type = Nullable.GetUnderlyingType(property.PropertyType) ?? property.PropertyType;
+        var json = ResponseJson.ContractOf(type);
+        var isCollection = json.Kind is JsonTypeInfoKind.Enumerable or JsonTypeInfoKind.Dictionary;
+        var inner = isCollection ? json.ElementType! : type;
+        var isRecord = ResponseJson.ContractOf(inner).Kind == JsonTypeInfoKind.Object;
+        var doc = ResponseJson.Find<DescriptionAttribute>(property)?.Description
+            ?? throw new InvalidOperationException($"{property.DeclaringType}.{property.Name} has no description.");
+        return new Field(property.Name, TypeOf(type), "")
+        {
+            Doc = inner == typeof(Moment) ? $"{doc} In Unix seconds, with up to three decimals." : doc,
+            IsRequired = property.IsRequired,
+            IsNullable = property.IsRequired
+                ? property.IsGetNullable
+                : ResponseJson.Find<WrittenWithAttribute>(property) is not null,
+            Fields = isRecord ? () => Of(inner) : null,
+            ValueType = isCollection && !isRecord ? TypeOf(inner) : null,
+        };
+    }
+
+    private static FieldType TypeOf(Type type) =>
+        type == typeof(string) || type == typeof(Moment) || type == typeof(Guid) ? FieldType.Text
+        : type == typeof(int) || type == typeof(long) ? FieldType.Integer
+        : type == typeof(double) || type == typeof(decimal) ? FieldType.Number
+        : type == typeof(RawJson) ? FieldType.ObjectOrArray
+        : type == typeof(bool) ? FieldType.Boolean
+        : type.IsValueType ? throw new InvalidOperationException($"A response cannot have a field of {type}.")
+        : ResponseJson.ContractOf(type).Kind == JsonTypeInfoKind.Enumerable ? FieldType.Array
+        : FieldType.Object;
+}

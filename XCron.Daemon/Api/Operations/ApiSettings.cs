@@ -1,0 +1,36 @@
+namespace XCron.Daemon.Api.Operations;
+
+/// <summary>What the configuration says about calls. It does not change while the process runs.</summary>
+internal sealed record ApiSettings
+{
+    public const int DefaultMaxRequestBytes = 256 * 1024;
+
+    /// <summary>The reason why xcron may not call a URL, or null.</summary>
+    public required Func<Uri, string?> RefuseTarget { get; init; }
+
+    /// <summary>The time zone of periodic tasks without a timezone: default_timezone, or that of the machine.</summary>
+    public required string DefaultTimezone { get; init; }
+
+    /// <summary>The product's version, as shown by stats.</summary>
+    public required string Version { get; init; }
+
+    /// <summary>How long a finished task can be queried.</summary>
+    public required TimeSpan CompletedRetention { get; init; }
+
+    /// <summary>How late a run can start before it counts as missed.</summary>
+    public TimeSpan MisfireThreshold { get; init; } = TimeSpan.FromMinutes(1);
+
+    /// <summary>After this time, a due run that has not started is late.</summary>
+    public TimeSpan LateAfter { get; init; } = TimeSpan.FromMinutes(1);
+
+    /// <summary>The size of the largest body in bytes (max_request_bytes).</summary>
+    public required int MaxRequestBytes { get; init; }
+
+    public required TimeSpan RequestTimeout { get; init; }
+
+    /// <summary>The setting log_url, with {run_id}, {name}, {from} and {to} still in it. Empty for no links.</summary>
+    public string LogUrl { get; init; } = "";
+
+    /// <summary>When a task that finishes now is removed.</summary>
+    public long ExpireAtMs(long nowMs) => nowMs + (long)CompletedRetention.TotalMilliseconds;
+}

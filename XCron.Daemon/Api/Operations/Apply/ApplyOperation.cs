@@ -1,0 +1,118 @@
+using XCron.Daemon.Api.Definitions;
+using XCron.Daemon.Api.Operations.Calendars;
+using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.State;
+using XCron.Daemon.State.Commands;
+using XCron.Raft;
+
+namespace XCron.Daemon.Api.Operations.Apply;
+
+/// <summary>POST /xcron/apply: makes a set of tasks what the request says, with one log entry.</summary>
+internal sealed class ApplyOperation(
+    StateAccess state, ApiSettings settings, MemoryBudget budget, WarningLog warningLog)
+    : IBodyOperation<ApplyRequest, ApplyResponse>
+{
+    /// <summary>
+    /// How often the plan is made again because somebody has changed one of its items in the meantime.
+    /// </summary>
+    private const int MaxAttempts = 16;
+
+    /// <summary>
+    /// For the request and for its log entry. max_request_bytes would allow only a few hundred tasks.
+    /// </summary>
+    private static readonly int MaxBytes = new RaftOptions().MaxEntryBytes;
+
+    private static readonly ApiError TooLarge = new(
+        ApiCode.TooLarge,
+        $"the request or its changes are larger than {MaxBytes} bytes, the limit of apply; nothing was changed, so "
+        + "split the tasks into several sets");
+
+    private static readonly ApiError Restless = new(
+        ApiCode.Conflict,
+        "the tasks kept changing during this call; nothing was changed, try again",
+        ApiReason.ConcurrentChange);
+
+    private static readonly ApiError Outdated = new(
+        ApiCode.Conflict,
+        "the cluster has changed since this plan was made, or the request has; nothing was changed, so look at a new "
+        + "plan",
+        ApiReason.ConcurrentChange);
+
+    private readonly OptimisticChange _change = new(state.Replica, MaxAttempts, Restless);
+
+    public BodyRules Rules => new() { MaxBytes = MaxBytes, TooLarge = TooLarge, IsKept = true };
+
+    public ApiError? Read(ReadOnlyMemory<byte> body, out ApplyRequest request)
+    {
+        request = new ApplyRequest();
+        return request.Read(body);
+    }
+
+    public async ValueTask<ApiResult<ApplyResponse>> RunAsync(ApplyRequest request, ICaller caller)
+    {
+        caller.Audit?.Purpose = $"set {request.Set}";
+        var error = state.Guard?.RefuseName("set", request.Set)
+            ?? await state.RefuseUntilUpgradedAsync(Rule.Batches, "apply", caller.Aborted);
+        if (error is not null)
+            return error;
+
+        var (start, leadMs) = (state.Time.GetTimestamp(), 0L);
+        var result = await _change.RunAsync(TimedTryAsync, caller.Aborted);
+
+        // Also without a change: an earlier call may have just made it, and its response was lost.
+        if (result.Error is null && !request.IsDryRun && (request.Prunes || request.Queues.Count > 0))
+            await state.AwaitRecalls(caller.Aborted);
+        return result;
+
+        async Task<ApiResult<ApplyResponse>?> TimedTryAsync()
+        {
+            var attempt = await TryAsync(request, leadMs);
+
+            // The old schedule may have passed the first run of a new one on the way to the log. So the next plan
+            // begins new schedules at about the time when it will be applied.
+            leadMs = (long)state.Time.GetElapsedTime(start).TotalMilliseconds;
+            start = state.Time.GetTimestamp();
+            return attempt;
+        }
+    }
+
+    /// <summary>Returns null if the state has changed before the batch was applied.</summary>
+    private async Task<ApiResult<ApplyResponse>?> TryAsync(ApplyRequest request, long leadMs)
+    {
+        using var plan = new ApplyPlan(state);
+        plan.AddCalendars(request);
+        plan.AddQueues(request);
+        var tasks = new ApplyTaskPlanner(plan, request, settings, leadMs);
+        using var memory = new MemoryReservation(budget);
+        var noMemory = memory.AddAll(tasks.AddSteps());
+        plan.ReportCalendarUpdates(new CalendarForecast(state, settings), tasks.Rescheduled);
+        var response = plan.Report.ToResponse(request.IsDryRun);
+        if (plan.Report.Error is { } wrong)
+            return new ApiResult<ApplyResponse>(response, wrong);
+
+        // Also with an old plan, so that a call whose response was lost can be repeated.
+        if (plan.Batch.Steps.Count == 0)
+            return response;
+
+        // The batch expects what the fingerprint stands for, so no edit gets between this check and the log.
+        var fingerprint = request.IsDryRun || request.Plan is not null ? plan.FingerprintOf(request) : null;
+        if (request.Plan is not null && request.Plan != fingerprint)
+            return Outdated;
+        var command = TaskCommands.EncodeBatch(plan.Batch);
+        if ((command.Length + ApiLimits.MaxAuthorBytes > MaxBytes ? TooLarge : noMemory) is { } refusal)
+            return refusal;
+        if (request.IsDryRun && !state.Tasks.Version.Knows(command) && await state.RefuseUntilUpgradedAsync(
+            new Rule(ClusterVersions.Newest), "this request", CancellationToken.None) is { } tooOld)
+            return tooOld;
+        if (request.IsDryRun)
+            return response with { Plan = fingerprint };
+
+        var outcome = await state.Replica.ProposeAsync(command);
+        if (outcome is not ProposeOutcome.Applied applied)
+            return WriteOutcome.Of(outcome)!;
+        if (applied.Result.Code != ResultCode.Ok)
+            return null;
+        tasks.LogWarnings(warningLog);
+        return response;
+    }
+}

@@ -1,0 +1,279 @@
+using System.Text;
+using Google.Protobuf;
+using XCron.Daemon.Api.Definitions;
+using XCron.Daemon.Api.Operations.Tasks;
+using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Basics.Formats.Text;
+using XCron.Daemon.State;
+using XCron.Daemon.State.Commands;
+using XCron.Daemon.State.Encodings;
+using XCron.Daemon.State.Store;
+using XCron.Daemon.State.Tables;
+using XCron.Proto.Tasks;
+
+namespace XCron.Daemon.Api.Operations.Apply;
+
+/// <summary>
+/// Adds the tasks of a request to a plan that already has its queues and calendars. Use it only once.
+/// </summary>
+internal sealed class ApplyTaskPlanner
+{
+    private const int MaxNamed = 10;
+
+    private readonly ApplyPlan _plan;
+    private readonly ApplyRequest _request;
+    private readonly ITaskReader _state;
+    private readonly TaskValidator _validator;
+    private readonly TaskPlanner _planner;
+    private readonly byte[] _set;
+    private readonly long _nowMs;
+    private readonly long _leadMs;
+
+    // The valid tasks of the request and the pruned ones, by name.
+    private readonly Dictionary<string, (ApplyItem Item, PlannedTask Task)> _tasks = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, int> _depths = new(StringComparer.Ordinal);
+
+    /// <param name="plan">Gets the steps.</param>
+    /// <param name="request">The request.</param>
+    /// <param name="settings">For the checks of tasks.</param>
+    /// <param name="leadMs">How far from now the changed schedules of existing tasks begin.</param>
+    public ApplyTaskPlanner(ApplyPlan plan, ApplyRequest request, ApiSettings settings, long leadMs)
+    {
+        (_plan, _request, _state) = (plan, request, plan.State.Tasks);
+        _validator = new TaskValidator(plan.State, settings, plan.Calendars);
+        _planner = new TaskPlanner(plan.State, settings, _validator);
+        _set = Encoding.UTF8.GetBytes(request.Set);
+        _nowMs = plan.State.NowMs;
+        _leadMs = leadMs;
+    }
+
+    /// <summary>The existing tasks that the steps delete, pause, resume or give another schedule.</summary>
+    public IEnumerable<TaskId> Rescheduled =>
+        from one in _tasks.Values
+        where one.Task.Before is not null && (one.Task.MovesRuns || one.Task.Definition.IsEmpty)
+        select one.Task.Before!.Id;
+
+    /// <summary>Adds the steps. Returns about how much more memory they need.</summary>
+    public long AddSteps()
+    {
+        foreach (var (item, json) in _plan.ItemsOf(ApplyItem.Task, _request.Tasks))
+            PlanTask(item, json);
+        if (_request.Prunes)
+            PlanPrune();
+
+        var warnings = new ChangeWarnings(
+            _plan.State,
+            _plan.Calendars,
+            name => _tasks.GetValueOrDefault(name).Task is { Steps.Count: > 0 } task ? task : null);
+
+        // A predecessor is defined before its followers. Deletes come last, and begin at the ends of chains.
+        var changed = _tasks.Values.Where(static one => one.Task.Steps.Count > 0).ToArray();
+        var (growth, bytes) = (new GrowthEstimate(_state), 0L);
+        foreach (var (item, task) in changed.OrderBy(one =>
+            one.Task.Definition.IsEmpty ? (1, -DepthOf(one.Item.Name!)) : (0, DepthOf(one.Item.Name!))))
+        {
+            foreach (var step in task.Steps)
+            {
+                if (ErrorOf(_plan.Add(step), item, task) is { } error)
+                    _plan.Report.Refuse(item, error);
+            }
+
+            bytes += growth.Add(task.Before, task.Definition.Span);
+            _plan.Report.Add(ChangeOf(item, task));
+            _plan.Report.WarnOfEffects(item, warnings.Of(task));
+        }
+
+        // A task with an error of its own would look missing.
+        if (_plan.Report.Error is null)
+            CheckOrder();
+        return bytes + _plan.Batch.Steps.Sum(step => step.SetCalendar is { } calendar
+            && _state.Calendars.Find(calendar.Name) is null ? StoredCalendar.BytesOf(calendar) : 0);
+    }
+
+    /// <summary>Logs the warnings that tasks have got. Call this after the batch was applied.</summary>
+    public void LogWarnings(WarningLog warningLog)
+    {
+        foreach (var (item, task) in _tasks.Values)
+        {
+            if (task.Steps.Count > 0 && !task.Definition.IsEmpty && _state.FindByName(item.Name!) is { } stored)
+                warningLog.Report(stored.Id, task.Definition.Span, task.Before?.Definition);
+        }
+    }
+
+    private void CheckOrder()
+    {
+        var errors = 0;
+        foreach (var fault in _state.Order.NewCheck().Change(_plan.Batch.Steps).NewFaults())
+        {
+            // The task may just have been renamed. The log then refuses the batch.
+            if (!_tasks.TryGetValue(fault.Cause, out var cause))
+                continue;
+            if (fault.IsWarning)
+                _plan.Report.WarnOfEffects(cause.Item, [OrderFaults.WarningOf(fault, _plan.State.Guard)]);
+            else if (++errors <= OrderFaults.MaxShown)
+                _plan.Report.Refuse(cause.Item, OrderFaults.ErrorOf(fault, _plan.State.Guard));
+            else
+                return;
+        }
+    }
+
+    private void PlanTask(ApplyItem item, ReadOnlyMemory<byte> json)
+    {
+        var task = new TaskDraft();
+        var errors = TaskItem.Read(json, _set, ref task);
+        var record = item.Name is null ? null : _state.FindByName(item.Name);
+        if (record is not null && RefuseOwner(record) is { } foreign)
+            errors.Add(foreign);
+        PlannedTask? planned = null;
+        if (errors.Count == 0 && PlanTask(ref task, record, out planned) is { } error)
+        {
+            // The validator stops at an error in the schedule, and the callback can have another one.
+            errors.Add(error);
+            if (_validator.CompleteRest(ref task) is { } other && other != error)
+                errors.Add(other);
+        }
+
+        errors.ForEach(each => _plan.Report.Refuse(item, each));
+        if (planned is null)
+            return;
+        _tasks[item.Name!] = (item, planned);
+        _plan.Batch.Expected.Add(Expectations.OfTask(item.Name!, record));
+        _plan.Report.Warn(item, TaskWarnings.Of(planned.Definition.Span));
+        if (record is { IsFinished: true } && !planned.MovesRuns)
+            _plan.Report.Warn(item, ["The task has finished and does not run. Change end_at or max_runs to go on."]);
+        if (planned.Steps.Count == 0)
+            _plan.Report.CountUnchanged();
+    }
+
+    private ApiError? PlanTask(ref TaskDraft task, TaskRecord? record, out PlannedTask? planned)
+    {
+        if (record is null)
+            return _planner.Create(ref task, null, _nowMs, out planned);
+
+        // A delay counts from the create, or each apply would move it.
+        planned = null;
+        if (_planner.Normalize(ref task, record.CreateTimeMs) is { } error)
+            return error;
+        TaskItem.KeepSameJson(ref task, TaskDraft.Decode(record.Definition));
+        return _planner.Update(ref task, record, _nowMs + _leadMs, out planned);
+    }
+
+    private ApiError? RefuseOwner(TaskRecord record)
+    {
+        var set = EncodedDefinition.SetOf(record.Definition);
+        var why = EncodedDefinition.TypeOf(record.Definition) != TaskType.Periodic
+            ? "a one-time task; choose another name, or delete that task"
+            : set.IsEmpty ? _request.Adopts ? null : "a task of no set; to take it over, apply with adopt"
+            : set.SequenceEqual(_set) ? null
+            : $"a task of the set {Shown.Text(set)}; choose another name, or change its set with updateTask";
+        return why is null ? null : new ApiError(ApiCode.Conflict, $"name belongs to {why}", ApiReason.NameTaken);
+    }
+
+    private void PlanPrune()
+    {
+        var members = _state.Sets.TasksOf(_request.Set);
+        _plan.Batch.Expected.Add(Expectations.OfSet(_request.Set, members));
+        foreach (var record in members.Order().Select(_state.Find).OfType<TaskRecord>())
+        {
+            var name = EncodedDefinition.NameOf(record.Definition);
+            if (_plan.Lists(ApplyItem.Task, name) || !EncodedDefinition.SetOf(record.Definition).SequenceEqual(_set))
+                continue;
+            var delete = new TaskCommand { Delete = new DeleteTask { TaskId = record.Id.Value } };
+            _tasks[name] = (new ApplyItem(ApplyItem.Task, null, name), new(record, ByteString.Empty, [delete]));
+            _plan.Batch.Expected.Add(Expectations.OfTask(name, record));
+        }
+    }
+
+    /// <summary>How many tasks are before this one in its chain. In a cycle, it is any number.</summary>
+    private int DepthOf(string name)
+    {
+        var unknown = new Stack<string>();
+        var earlier = name;
+        for (; earlier is not null && _depths.TryAdd(earlier, 0); earlier = PredecessorOf(earlier))
+            unknown.Push(earlier);
+        var depth = earlier is null ? -1 : _depths[earlier];
+        while (unknown.TryPop(out var next))
+            _depths[next] = ++depth;
+        return _depths[name];
+    }
+
+    private string? PredecessorOf(string name) => EncodedDefinition.AfterOf(
+        _tasks.TryGetValue(name, out var one) && one.Task.Definition is { IsEmpty: false } definition
+            ? definition.Span
+            : _state.FindByName(name)?.Definition)?.Name;
+
+    /// <summary>
+    /// Null also if a listed item is missing because of its own errors, or if a task has just changed.
+    /// </summary>
+    private ApiError? ErrorOf(int code, ApplyItem item, PlannedTask task)
+    {
+        var definition = task.Definition.Span;
+        return code switch
+        {
+            ResultCode.Ok => null,
+            ResultCode.NoPredecessor when _plan.Lists(ApplyItem.Task, PredecessorOf(item.Name!)!) => null,
+            ResultCode.NoSuchQueue when _plan.Lists(
+                ApplyItem.Queue, Encoding.UTF8.GetString(EncodedDefinition.QueueOf(definition))) => null,
+            ResultCode.NoSuchCalendar
+                when _plan.Lists(ApplyItem.Calendar, EncodedDefinition.CalendarOf(definition)!.Value.Name) => null,
+            ResultCode.HasFollowers => new ApiError(
+                ApiCode.Conflict,
+                $"prune would delete this task, but other tasks run after it: {FollowersOf(item.Name!, task.Before!)}; "
+                + "list it, or change their format",
+                ApiReason.HasFollowers),
+            ResultCode.JobAtWork => _plan.State.ErrorOf(code, new TaskKey(task.Before!.Id, null)),
+            _ => StateErrors.OfDefinition(code, definition),
+        };
+    }
+
+    /// <summary>The followers that a pruned task would still have.</summary>
+    private string FollowersOf(string name, TaskRecord record)
+    {
+        var others = record.Followers.Select(_state.Find).OfType<TaskRecord>()
+            .Select(static follower => EncodedDefinition.NameOf(follower.Definition) is not "" and var own
+                ? own
+                : $"task {follower.Id}")
+            .Where(follower => !_tasks.ContainsKey(follower));
+        var listed = _tasks.Where(one => EncodedDefinition.AfterOf(one.Value.Task.Definition.Span)?.Name == name);
+        var names = listed.Select(static one => one.Key).Concat(others).Take(MaxNamed);
+        return string.Join(", ", names.DefaultIfEmpty(StateErrors.UnseenTasks));
+    }
+
+    private ApplyChange ChangeOf(ApplyItem item, PlannedTask task)
+    {
+        var nextRunBefore = Moment.OrNull(task.Before is null ? 0 : TaskStates.NextRunMs(task.Before));
+        if (task.Definition.IsEmpty)
+        {
+            return new ApplyChange
+            {
+                Kind = item.Kind, Name = item.Name!, Action = "delete", Fields = [], NextRunBefore = nextRunBefore,
+            };
+        }
+
+        var after = TaskDraft.Decode(task.Definition.Memory);
+        ApplyChange change;
+        if (task.Before is { } record)
+        {
+            // The stored paused is what was last asked for. Show whether the task is paused, unless nothing else
+            // differs.
+            var before = TaskDraft.Decode(record.Definition);
+            var wasPaused = record.Phase == TaskPhase.Paused;
+            if (wasPaused != task.IsPaused)
+                before.Set(TaskFields.Paused, wasPaused ? 1 : 0);
+            else if (!before.IsSame(TaskFields.Set, in after))
+                before.Set(TaskFields.Paused, after.Number(TaskFields.Paused));
+            change = FieldValues.Update(
+                item, _plan.Values.Of(in before, in after), _plan.Values.Of(in after, in before));
+        }
+        else
+        {
+            var plain = new TaskDraft();
+            plain.Set(TaskFields.Set, _set);
+            change = FieldValues.Creation(item, _plan.Values.Of(in after, in plain));
+        }
+
+        return task.MovesRuns
+            ? change with { NextRunBefore = nextRunBefore, NextRunAfter = Moment.OrNull(task.NextRunMs) }
+            : change;
+    }
+}

@@ -1,0 +1,107 @@
+using System.Text;
+using System.Text.Json;
+using XCron.Daemon.Api.Definitions;
+using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Basics.Formats.Json;
+using XCron.Daemon.Basics.Formats.Text;
+using XCron.Proto.Tasks;
+
+namespace XCron.Daemon.Api.Operations.Apply;
+
+/// <summary>Reads a task of an apply.</summary>
+internal static class TaskItem
+{
+    private const int MaxErrors = 10;
+
+    private static readonly ApiError NotPeriodic = new(
+        ApiCode.BadType,
+        "type is 2, or format is a timestamp; apply takes only periodic tasks, so use createTask for this one");
+
+    /// <summary>Reads the item as a task of the set. Returns its errors.</summary>
+    public static List<ApiError> Read(ReadOnlyMemory<byte> item, byte[] set, ref TaskDraft task)
+    {
+        if (TaskJson.Read(item, ref task) is { } first)
+            return [.. ErrorsOfFields(item, around: null).Prepend(first).Distinct().Take(MaxErrors)];
+
+        if (!task.Has(TaskFields.Type))
+            task.Set(TaskFields.Type, (long)TaskType.Periodic);
+        task.MarkGiven(TaskFields.Type);
+        TaskValidator.CompleteType(ref task);
+        List<ApiError> errors = task.IsOneShot ? [NotPeriodic] : [];
+        if (!task.Has(TaskFields.Name))
+            errors.Add(TaskFields.Name.Missing());
+        if (task.Has(TaskFields.Set) && !task.Bytes(TaskFields.Set).SequenceEqual(set))
+        {
+            errors.Add(ApiError.BadRequest(
+                $"set is {Shown.Text(task.Bytes(TaskFields.Set))}; must be the set of the request, {Shown.Text(set)}, "
+                + "or be left out"));
+        }
+
+        task.Set(TaskFields.Set, set);
+        return errors;
+    }
+
+    /// <summary>
+    /// Keeps the stored body and expect if they differ only in how the JSON is spaced or escaped. That depends on the
+    /// tool that made the request.
+    /// </summary>
+    public static void KeepSameJson(ref TaskDraft task, in TaskDraft stored)
+    {
+        foreach (var field in (ReadOnlySpan<TaskField>)[TaskFields.Body, TaskFields.Expect])
+        {
+            var none = field == TaskFields.Body && !task.IsGet ? "{}"u8 : "null"u8;
+            if (!task.IsSame(field, in stored) && HaveSameTokens(
+                task.IsSet(field) ? task.Bytes(field) : none, stored.IsSet(field) ? stored.Bytes(field) : none))
+                task.Set(field, stored.Bytes(field).ToArray());
+        }
+    }
+
+    /// <summary>A reader stops at its first error, so this reads each field by itself.</summary>
+    private static List<ApiError> ErrorsOfFields(ReadOnlyMemory<byte> fields, string? around)
+    {
+        List<ApiError> errors = [];
+        var json = new StrictJson(fields);
+        json.OpenDocument();
+        while (errors.Count < MaxErrors && json.NextEntry(out var utf8Name))
+        {
+            var (name, value) = (JsonEncodedText.Encode(utf8Name).Value, json.SkipValue());
+            if (around is null && value.Span is [(byte)'{', ..]
+                && Array.Exists(TaskFields.All, field => field is ObjectField && field.Name == name))
+            {
+                errors.AddRange(ErrorsOfFields(value, name));
+                continue;
+            }
+
+            var alone = $"{{\"{name}\":{Encoding.UTF8.GetString(value.Span)}}}";
+            var task = new TaskDraft();
+            if (TaskJson.Read(Encoding.UTF8.GetBytes(around is null ? alone : $"{{\"{around}\":{alone}}}"), ref task)
+                is { } error)
+                errors.Add(error);
+        }
+
+        return errors;
+    }
+
+    private static bool HaveSameTokens(ReadOnlySpan<byte> one, ReadOnlySpan<byte> other)
+    {
+        var left = new Utf8JsonReader(one);
+        var right = new Utf8JsonReader(other);
+        try
+        {
+            while (left.Read())
+            {
+                if (!right.Read() || left.TokenType != right.TokenType || !(left.ValueIsEscaped || right.ValueIsEscaped
+                    ? left.GetString() == right.GetString()
+                    : left.ValueSpan.SequenceEqual(right.ValueSpan)))
+                    return false;
+            }
+
+            return true;
+        }
+        catch (InvalidOperationException)
+        {
+            // A string has half of a surrogate pair, so only its bytes can be compared.
+            return false;
+        }
+    }
+}

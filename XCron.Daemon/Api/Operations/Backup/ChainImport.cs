@@ -1,0 +1,175 @@
+using XCron.Daemon.Api.Definitions;
+using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Basics.Schedules;
+using XCron.Daemon.State;
+using XCron.Daemon.State.Accounts;
+using XCron.Daemon.State.Commands;
+using XCron.Daemon.State.Encodings;
+using XCron.Daemon.State.Rules;
+using XCron.Daemon.State.Store;
+using XCron.Daemon.State.Tables;
+using XCron.Proto.Tasks;
+
+namespace XCron.Daemon.Api.Operations.Backup;
+
+/// <summary>
+/// Writes the tasks whose state depends on tasks of the cluster: a chain that replaces some, and a follower that joins
+/// one. Each is one log entry, which names the revisions that it was computed from. So a crash leaves a whole chain or
+/// none of it, and a run that ends meanwhile makes the log refuse the entry, which is then computed again.
+/// </summary>
+internal sealed class ChainImport(StateAccess state, IImportTarget target, ImportBatch batch, ImportReport report)
+{
+    private const int MaxTries = 8;
+    private const int MaxShownTimes = 20;
+
+    /// <summary>The clocks of two nodes can differ by this much.</summary>
+    private const long MaxOffsetMs = 10_000;
+
+    private readonly ScheduleCache _schedules = new();
+
+    // The periodic tasks of the file. None of them is replaced, whatever name it has by now.
+    private readonly HashSet<long> _read = [];
+    private readonly HashSet<string> _refused = new(StringComparer.Ordinal);
+
+    /// <summary>The pause for chains that replace tasks. Null if the import replaces none.</summary>
+    public PauseMessage? Pause { get; init; }
+
+    /// <summary>0 for an export.</summary>
+    public long BackupMs { get; set; }
+
+    public void NoteRead(TaskRecordMessage task)
+    {
+        if (Pause is not null && EncodedDefinition.TypeOf(task.Definition.Span) == TaskType.Periodic)
+            _read.Add(task.TaskId);
+    }
+
+    /// <summary>The task of the cluster that this one replaces, or null.</summary>
+    public TaskRecord? FindReplaced(TaskRecordMessage task) =>
+        Pause is not null && target.FindNamesake(task) is { } other && !_read.Contains(other.Id.Value) ? other : null;
+
+    /// <summary>Whether it would take the task that was not replaced for the one that it needs.</summary>
+    public bool NeedsRefused(TaskRecordMessage task) =>
+        _refused.Count > 0 && EncodedDefinition.NeedsOf(task.Definition.Span).Any(_refused.Contains);
+
+    /// <summary>The watched task of the cluster whose successes this one follows, or null.</summary>
+    public TaskRecord? FindJoined(ReadOnlySpan<byte> definition) =>
+        EncodedDefinition.AfterOf(definition) is { When: AfterWhen.Succeeds } after
+        && target.FindByName(after.Name) is { IsWatched: true } predecessor ? predecessor : null;
+
+    /// <param name="chain">In the order in which they must be written.</param>
+    /// <param name="replaces">Whether they replace tasks, and so are all paused.</param>
+    public async Task WriteAsync(IReadOnlyList<HeldTask> chain, bool replaces)
+    {
+        await batch.WriteAsync();
+        for (var tries = 1; !report.HasStopped; tries++)
+        {
+            var (command, replaced) = (new Restore(), new List<ReplacedTask>());
+            var error = chain.Select(held => Add(command, held.Item.Task, replaces, replaced)).ToList()
+                .Find(static error => error is not null) ?? ImportBatch.RefuseSize(command);
+            var codes = error is null ? await batch.SendAsync(command, chain[0].Line) : [];
+            if (codes is [ResultCode.Changed, ..] && tries < MaxTries)
+                continue;
+
+            var isWritten = codes is [ResultCode.Ok, ..];
+            foreach (var (index, (item, line, _)) in chain.Index())
+            {
+                if (error is not null)
+                    report.Reject(line, error);
+                else if (codes.Count > 0)
+                    batch.Count(codes[index], isWritten ? command.Items[index] : item, TaskLineKind.Instance, line);
+            }
+
+            if (isWritten)
+                replaced.ForEach(report.CountReplaced);
+            else if (replaces)
+                _refused.UnionWith(chain.Select(static held => NameOf(held.Item.Task)));
+            return;
+        }
+    }
+
+    private static string NameOf(TaskRecordMessage task) => EncodedDefinition.NameOf(task.Definition.Span);
+
+    private static ApiError CannotReplace(TaskRecordMessage task, string why) => new(
+        ApiCode.Conflict, $"\"{NameOf(task)}\" cannot be replaced, and its chain stays as it is: {why}",
+        ApiReason.LimitReached);
+
+    private static ReplacedTask Describe(TaskRecord task, TaskRecord replaced, Succession succession) => new()
+    {
+        Name = EncodedDefinition.NameOf(task.Definition),
+        TaskId = task.Id.ToString(),
+        ReplacedTaskId = replaced.Id.ToString(),
+        Differs = !SameDefinition.Is(task.Definition, replaced.Definition),
+        Runs = succession.RunCount,
+        Settled = [.. succession.Ended.Where(static time => time.IsSettled).TakeLast(MaxShownTimes).Select(TimeOf)],
+        Failed = [.. succession.Ended.Where(static time => !time.IsSettled).TakeLast(MaxShownTimes).Select(TimeOf)],
+    };
+
+    private static Moment TimeOf(TimeAccount time) => new(time.ScheduledMs);
+
+    /// <summary>Adds a task to the command. Returns why it cannot be written, or null.</summary>
+    private ApiError? Add(Restore command, TaskRecordMessage line, bool replaces, List<ReplacedTask> shown)
+    {
+        var (task, nowMs) = (RestoredTask.RecordOf(line, null, target.Queues), state.NowMs);
+        var joined = task.IsFollower ? FindJoined(task.Definition) : null;
+        if (!task.IsFollower || (joined is not null && !task.IsWatched))
+            task = DebtRules.Watch(task, joined?.Ledger!.Terms ?? EncodedDefinition.WatchOf(task.Definition), 0);
+        if (replaces && FindReplaced(line) is { } replaced)
+        {
+            if (replaced.Ledger is { OlderCount: > 0 })
+                return CannotReplace(line, "it owes more times than it can list; dismiss the oldest first");
+            var succession = new Succession(replaced, state.Tasks.Failures, DueTimesOf, nowMs);
+            task = succession.PassTo(task);
+            Expect(command, replaced, isReplaced: true);
+            shown.Add(Describe(task, replaced, succession));
+            if (succession.MayLackMakeUps)
+            {
+                report.Warn(
+                    $"\"{NameOf(line)}\" has had runs by hand, and no longer remembers all its runs. If one made up a "
+                    + "time from before the task was declared again, dismiss that time before you resume the task.");
+            }
+        }
+
+        if (joined is not null)
+        {
+            var (due, heardMs) = (DueTimesOf(task), BackupMs - MaxOffsetMs);
+            task = MissedSuccesses.Owe(task, Up(joined), due, heardMs, nowMs);
+            Expect(command, joined, isReplaced: false);
+        }
+
+        var message = SnapshotFormat.MessageOf(task with { Links = null });
+        message.Predecessor = line.Predecessor;
+        message.Followers.Add(line.Followers);
+        if (replaces)
+            RestoredTask.Hold(message, Pause!);
+        command.Items.Add(new RestoreItem { Task = message });
+        return RestoredTask.Refusal(message) is { } why ? CannotReplace(line, $"with the runs of both, {why}") : null;
+    }
+
+    private void Expect(Restore command, TaskRecord task, bool isReplaced)
+    {
+        var expected = new ExpectedTask { TaskId = task.Id.Value, Revision = task.Revision, Replace = isReplaced };
+        if (state.Tasks.Version.Has(Rule.ReplacingRestores))
+            command.Expected.Add(expected);
+    }
+
+    /// <summary>The task, and the steps of the cluster before it.</summary>
+    private List<TaskRecord> Up(TaskRecord task)
+    {
+        List<TaskRecord> steps = [task];
+        var seen = new HashSet<TaskId>();
+        while (EncodedDefinition.AfterOf(steps[^1].Definition) is { } after
+            && target.FindByName(after.Name) is { } earlier && seen.Add(earlier.Id))
+            steps.Add(earlier);
+        return steps;
+    }
+
+    /// <summary>Those of the first task in its chain. For a follower, they include the taken ones.</summary>
+    private DueTimes? DueTimesOf(TaskRecord task)
+    {
+        var first = Up(task)[^1];
+        return EncodedDefinition.TypeOf(first.Definition) != TaskType.Periodic || first.IsFollower
+            || EncodedDefinition.DelayOf(first.Definition) != 0 || EncodedDefinition.IsManual(first.Definition)
+                ? null
+                : _schedules.FindDueTimes(task.IsFollower ? first with { Taken = null } : first, target.Calendars);
+    }
+}

@@ -1,0 +1,136 @@
+using System.Runtime.InteropServices;
+using XCron.Daemon.Basics.Contract;
+using XCron.Proto.Tasks;
+
+namespace XCron.Daemon.Api.Operations.Backup;
+
+/// <summary>What has happened to the lines of an import.</summary>
+internal sealed class ImportReport(bool isDryRun, ComingSends sends)
+{
+    private const int MaxErrors = 100;
+
+    private const int MaxReplaced = 100;
+
+    private const string Empty = "The file is empty, so nothing was imported.";
+
+    private readonly Dictionary<ILineKind, (long Created, long Unchanged)> _counts = [];
+    private readonly SortedList<(long Line, long Order), Rejection> _errors = [];
+    private readonly List<ReplacedTask> _firstReplaced = [];
+    private readonly HashSet<string> _fileWarnings = [];
+    private readonly WarningList _taskWarnings = new();
+    private (long Line, ApiError Error)? _stop;
+    private long? _cutAfter;
+    private long _lines;
+    private long _finished;
+    private long _failed;
+    private long _replaced;
+
+    public bool HasStopped => _stop is not null;
+
+    /// <summary>The error of the whole import, or null.</summary>
+    public ApiError? Error => (_stop, _cutAfter) switch
+    {
+        ({ } stop, _) => (HasWritten ? stop.Error.AfterEarlierWrites() : stop.Error) with
+        {
+            Message = $"the import {(isDryRun ? "would stop" : "stopped")} at line {stop.Line}: "
+                + $"{OfTheRest(stop.Error.Message)}; {Written}; you can repeat the import",
+        },
+        (_, { } line) => ApiError.BadRequest(
+            $"the backup is cut off after line {line}: its last line is missing; {Written}; import the whole file"),
+        _ when _failed > 0 => _errors.Values[0].Error with
+        {
+            StatedReason = ApiReason.LinesRejected,
+            Message = $"{_failed} of {_lines} lines were rejected; the first is line {_errors.Keys[0].Line}: "
+                + $"{_errors.Values[0].Error.Message}; see data for the others",
+        },
+        _ => null,
+    };
+
+    private (long Created, long Unchanged) Tasks => _counts.GetValueOrDefault(TaskLineKind.Instance);
+
+    private bool HasWritten => !isDryRun && _counts.Values.Any(static count => count.Created > 0);
+
+    private string Written => isDryRun
+        ? $"before that, {Tasks.Created} tasks would be created, {Tasks.Unchanged} unchanged and {_failed} refused"
+        : $"before that, {Tasks.Created} tasks were created, {Tasks.Unchanged} were unchanged and {_failed} failed";
+
+    public void CountLine() => _lines++;
+
+    public void CountCreated(ILineKind kind, RestoreItem item)
+    {
+        CollectionsMarshal.GetValueRefOrAddDefault(_counts, kind, out _).Created++;
+        if (item.Task is { } task)
+            sends.Count(task);
+    }
+
+    public void CountUnchanged(ILineKind kind) =>
+        CollectionsMarshal.GetValueRefOrAddDefault(_counts, kind, out _).Unchanged++;
+
+    public void CountReplaced(ReplacedTask task)
+    {
+        if (++_replaced <= MaxReplaced)
+            _firstReplaced.Add(task);
+    }
+
+    public void CountFinished() => _finished++;
+
+    /// <summary>The results of a batch come after the errors of later lines, so the errors are sorted.</summary>
+    public void Reject(long line, ApiError error, bool isReplaceable = false, long unsettled = 0)
+    {
+        _errors.Add((line, _failed++), new(error, isReplaceable, unsettled));
+        if (_errors.Count > MaxErrors)
+            _errors.RemoveAt(MaxErrors);
+    }
+
+    /// <summary>A warning about the whole file, which is said once.</summary>
+    public void Warn(string warning) => _fileWarnings.Add(warning);
+
+    public void Warn(long line, string[] warnings)
+    {
+        if (warnings.Length > 0)
+            _taskWarnings.Add($"line {line}", warnings);
+    }
+
+    /// <summary>Nothing is written from this line on. Only the first reason counts.</summary>
+    public void Stop(long line, ApiError error) => _stop ??= (line, error);
+
+    public void NoteCutOff(long lastLine) => _cutAfter ??= lastLine;
+
+    public ImportResponse ToResponse() => new()
+    {
+        DryRun = isDryRun,
+        Lines = _lines,
+        Created = Tasks.Created,
+        Unchanged = Tasks.Unchanged,
+        Finished = _finished,
+        Failed = _failed,
+        Replaced = _replaced,
+        ReplacedTasks = _replaced == 0 ? null : _firstReplaced,
+        Overdue = sends.Overdue,
+        OverdueTasks = sends.FirstOverdue,
+        OneTime = sends.OneTime,
+        Errors = _errors.Select(static error => new RejectedLine
+        {
+            Line = error.Key.Line,
+            Code = error.Value.Error.Code,
+            Reason = error.Value.Error.Reason,
+            Message = error.Value.Error.Message,
+            Replaceable = error.Value.IsReplaceable,
+            Unsettled = error.Value.Unsettled,
+        }),
+        Others = BackupFormat.Kinds.Where(IsOther).Select(CountsOf).ToArray() is [_, ..] others ? others : null,
+        Warnings = _lines == 0 && !HasStopped ? [Empty] : [.. _fileWarnings, .. _taskWarnings.ToArray()],
+    };
+
+    private bool IsOther(ILineKind kind) => kind != TaskLineKind.Instance && _counts.ContainsKey(kind);
+
+    private ImportedKind CountsOf(ILineKind kind) =>
+        new() { Kind = kind.Plural, Created = _counts[kind].Created, Unchanged = _counts[kind].Unchanged };
+
+    /// <summary>The errors of a write speak of a whole request, but an import has written earlier batches.</summary>
+    private static string OfTheRest(string message) => message
+        .Replace("Nothing was written", "The rest was not written", StringComparison.Ordinal)
+        .Replace("nothing was written", "the rest was not written", StringComparison.Ordinal);
+
+    private sealed record Rejection(ApiError Error, bool IsReplaceable, long Unsettled);
+}

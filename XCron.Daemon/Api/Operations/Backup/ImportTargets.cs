@@ -1,0 +1,107 @@
+using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.State;
+using XCron.Daemon.State.Commands;
+using XCron.Daemon.State.Encodings;
+using XCron.Daemon.State.Store;
+using XCron.Proto.Tasks;
+using XCron.Raft;
+
+namespace XCron.Daemon.Api.Operations.Backup;
+
+/// <summary>Where an import writes.</summary>
+internal interface IImportTarget
+{
+    /// <summary>The queues, including those that were written.</summary>
+    QueueTable Queues { get; }
+
+    CalendarTable Calendars { get; }
+
+    /// <summary>The memory of what was written, if the state does not count it.</summary>
+    long UncountedBytes { get; }
+
+    /// <summary>Returns a <see cref="ResultCode"/> for each item, or no codes and the error.</summary>
+    Task<(IReadOnlyList<int> Codes, ApiError? Error)> WriteAsync(Restore command);
+
+    /// <summary>Makes the lists of all runs show the history that was written.</summary>
+    Task ShowHistoryAsync();
+
+    TaskRecord? Find(TaskId id);
+
+    TaskRecord? FindByName(string name);
+
+    /// <summary>The periodic task with another id that has the name of this periodic task, or null.</summary>
+    TaskRecord? FindNamesake(TaskRecordMessage task) =>
+        EncodedDefinition.TypeOf(task.Definition.Span) == TaskType.Periodic
+        && EncodedDefinition.NameOf(task.Definition.Span) is not "" and var name && FindByName(name) is { } other
+        && other.Id.Value != task.TaskId && EncodedDefinition.TypeOf(other.Definition) == TaskType.Periodic
+            ? other
+            : null;
+
+    /// <summary>The warnings of a task that was just written.</summary>
+    string[] WarningsOf(TaskRecordMessage task);
+}
+
+/// <summary>Writes to the log.</summary>
+internal sealed class ClusterTarget(StateAccess state, WarningLog warningLog) : IImportTarget
+{
+    public QueueTable Queues => state.Tasks.Queues;
+
+    public CalendarTable Calendars => state.Tasks.Calendars;
+
+    public long UncountedBytes => 0;
+
+    public async Task<(IReadOnlyList<int> Codes, ApiError? Error)> WriteAsync(Restore command)
+    {
+        // The version never falls, and the import lets only such items pass that the version at that time can take.
+        var outcome = await state.Replica.ProposeAsync(state.Tasks.Version.Has(Rule.Backups)
+            ? TaskCommands.EncodeRestore(command)
+            : TaskCommands.EncodeImport(command.Items.Select(static item => ImportHandler.TaskOf(item)!)));
+        return outcome is ProposeOutcome.Applied applied
+            ? (TaskCommands.DecodeImported(applied.Result.Data.Span), null)
+            : ([], WriteOutcome.Of(outcome));
+    }
+
+    /// <summary>If this fails, the history is still stored. A node then shows it after its next start.</summary>
+    public async Task ShowHistoryAsync() =>
+        await state.Replica.ProposeAsync(TaskCommands.EncodeRestore(new Restore { ShowsHistory = true }));
+
+    public TaskRecord? Find(TaskId id) => state.Tasks.Find(id);
+
+    public TaskRecord? FindByName(string name) => state.Tasks.FindByName(name);
+
+    public string[] WarningsOf(TaskRecordMessage task) =>
+        warningLog.Report(new TaskId(task.TaskId), task.Definition.Span);
+}
+
+/// <summary>
+/// Applies the items to a copy, by the rules of the log. So it finds what the real import would refuse. It needs the
+/// memory that the real import would need, and stops at the same limit.
+/// </summary>
+internal sealed class DryRunTarget : IImportTarget
+{
+    private readonly RestoreTrial _trial;
+
+    public DryRunTarget(StateAccess state)
+    {
+        _trial = new RestoreTrial(state.Tasks);
+        using var view = state.Tasks.View();
+        _trial.Load(view.Header);
+    }
+
+    public QueueTable Queues => _trial.Tables.Queues;
+
+    public CalendarTable Calendars => _trial.Tables.Calendars;
+
+    public long UncountedBytes => _trial.Tables.TaskBytes - _trial.CopiedBytes;
+
+    public Task<(IReadOnlyList<int> Codes, ApiError? Error)> WriteAsync(Restore command) =>
+        Task.FromResult<(IReadOnlyList<int>, ApiError?)>((_trial.Apply(command), null));
+
+    public Task ShowHistoryAsync() => Task.CompletedTask;
+
+    public TaskRecord? Find(TaskId id) => _trial.Find(id);
+
+    public TaskRecord? FindByName(string name) => _trial.FindByName(name);
+
+    public string[] WarningsOf(TaskRecordMessage task) => TaskWarnings.Of(task.Definition.Span);
+}

@@ -1,0 +1,57 @@
+using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Basics.Formats.Json;
+using XCron.Daemon.State.Runs;
+using XCron.Proto.Tasks;
+
+namespace XCron.Daemon.Api.Operations.Backup;
+
+/// <summary>The fields of a watched task in a line.</summary>
+internal static class LedgerTables
+{
+    private static readonly string[] States = ["in_time", "outstanding", "dismissed"];
+
+    /// <summary>A debt has not succeeded, so the first status stands for none.</summary>
+    private static readonly string[] Statuses = ["due", .. RunTables.Statuses[1..]];
+
+    public static LineTable<LedgerMessage> Ledger { get; } = new LineTable<LedgerMessage>("ledger.")
+        .Seconds("done_within", UnixTime.LastMs, one => one.WithinMs, (one, value) => one.WithinMs = value).Required()
+            .Doc("The task's own, or that of its chain.")
+        .Flag("only_latest", one => one.OnlyLatest, (one, value) => one.OnlyLatest = value)
+        .Time("free_until", one => one.FreeUntilMs, (one, value) => one.FreeUntilMs = value)
+            .Doc("Due times up to this one owe nothing.")
+        .Time("dismissed_until", one => one.DismissedUntilMs, (one, value) => one.DismissedUntilMs = value)
+        .Time(
+            "next_owed_time", one => one.NextOwedMs < UnixTime.LastDueMs ? one.NextOwedMs : 0,
+            (one, value) => one.NextOwedMs = value)
+            .Doc("The first due time that is not among the debts yet, if that is later than due_time.")
+        .Time("change_time", one => one.ChangedMs, (one, value) => one.ChangedMs = value)
+        .Count("older_count", one => one.OlderCount, (one, value) => one.OlderCount = value)
+            .Doc("The first debt stands for this many times, up to older_until.")
+        .Time("older_until", one => one.OlderUntilMs, (one, value) => one.OlderUntilMs = value)
+        .Count("later_count", one => one.LaterCount, (one, value) => one.LaterCount = value)
+            .Doc("With in_order: how many times after the last debt are outstanding too.")
+        .Time("skip_until", one => one.SkipUntilMs, (one, value) => one.SkipUntilMs = value)
+            .Doc("Dismissed times up to this one are not sent, although in_order is off now.");
+
+    public static LineTable<DebtLine> Debt { get; } = new LineTable<DebtLine>("debts.")
+        .Time("scheduled_time", one => one.Debt.ScheduledMs, (one, ms) => one.Debt = one.Debt with { ScheduledMs = ms })
+            .Required()
+        .Time("deadline", one => one.Debt.DeadlineMs, (one, ms) => one.Debt = one.Debt with { DeadlineMs = ms })
+            .Required()
+        .Choice(
+            "state", States,
+            one => (int)one.Debt.State, (one, value) => one.Debt = one.Debt with { State = (DebtState)value })
+        .Choice(
+            "status", Statuses, one => (int)(one.Debt.Status ?? 0),
+            (one, value) => one.Debt = one.Debt with { Status = value == 0 ? null : (RunStatus)value })
+        .Choice(
+            "work", RunTables.Works,
+            one => (int)one.Debt.Work, (one, value) => one.Debt = one.Debt with { Work = (Work)value })
+            .WrittenIf(one => one.Debt.Work != Work.None);
+}
+
+/// <summary>A debt while its fields are read.</summary>
+internal sealed class DebtLine
+{
+    public Debt Debt { get; set; }
+}

@@ -1,0 +1,35 @@
+using Google.Protobuf;
+using XCron.Daemon.Api.Definitions;
+using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Basics.Formats.Json;
+
+namespace XCron.Daemon.Api.Operations.Backup;
+
+/// <summary>The body of a callback in a line. Receivers may check its exact bytes.</summary>
+internal static class LineBody
+{
+    public static readonly string Expected =
+        $"a string that holds a JSON object, array or string, nested at most {StrictJson.MaxObjectDepth} deep";
+
+    /// <summary>
+    /// Whether the body is written as a string. In an export, line breaks between its tokens would end the line. In a
+    /// backup, a string also survives tools that reformat JSON.
+    /// </summary>
+    public static bool NeedsText(ReadOnlySpan<byte> body, bool isBackup) =>
+        isBackup ? !body.IsEmpty : HasLineBreaks(body);
+
+    /// <summary>A run can have begun without a body. Exports have always shown that as an empty object.</summary>
+    public static void Write(LineWriter line, string name, ReadOnlySpan<byte> body) =>
+        line.Json.WriteString(name, body.IsEmpty && !line.IsBackup ? "{}"u8 : body);
+
+    public static bool Read(ref StrictJson json, FieldTable table, int field, out ByteString body)
+    {
+        var isText = json.Text(table, field, out var text);
+        body = ByteString.CopyFrom(text);
+        return isText && (body.IsEmpty || BodyField.WhyNotStorable(body.Memory) is not { } why
+            || json.Fail(ApiError.BadRequest($"{table.Path(field)} {why}; must be {Expected}")));
+    }
+
+    /// <summary>Export never writes line breaks into an object. So a tool such as jq has indented this one.</summary>
+    public static bool HasLineBreaks(ReadOnlySpan<byte> body) => body.ContainsAny((byte)'\r', (byte)'\n');
+}

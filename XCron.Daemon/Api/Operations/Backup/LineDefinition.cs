@@ -1,0 +1,137 @@
+using System.Text;
+using System.Text.Json;
+using Google.Protobuf;
+using XCron.Daemon.Api.Definitions;
+using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Basics.Formats.Json;
+using XCron.Daemon.Basics.Schedules;
+using XCron.Daemon.State.Commands;
+using XCron.Daemon.State.Store;
+using XCron.Proto.Tasks;
+
+namespace XCron.Daemon.Api.Operations.Backup;
+
+/// <summary>The definition of a task in its line. It is read as strictly as createTask reads it.</summary>
+internal static class LineDefinition
+{
+    public static readonly Field Field = new(
+        BackupLines.TaskKey, FieldType.Object, "an object with the fields of createTask")
+    {
+        IsRequired = true,
+        Fields = static () => TaskFields.Task.Create,
+    };
+
+    private const string Reformatted =
+        "The file was reformatted. The bodies of callbacks were imported without white space, and the tool may have "
+        + "rewritten their numbers. A backup keeps the exact bytes.";
+
+    private static readonly ApiError TwoBodies =
+        ApiError.BadRequest("body_text and a body in task.callback are both given; use only one of them");
+
+    private static readonly ApiError BadExpect =
+        ApiError.BadRequest("expect_text must hold a JSON object, and task.callback must then have no expect");
+
+    /// <summary>The expect of a task if a line could not keep its bytes as JSON, or null.</summary>
+    public static ByteString? ExpectTextOf(TaskRecordMessage record)
+    {
+        var task = TaskDraft.Decode(record.Definition.Memory);
+        var expect = task.Bytes(TaskFields.Expect);
+        return expect is [(byte)'{', ..] && (LineBody.HasLineBreaks(expect) || !Ascii.IsValid(expect))
+            ? ByteString.CopyFrom(expect)
+            : null;
+    }
+
+    public static void Write(Utf8JsonWriter json, TaskLine line)
+    {
+        var definition = line.Record.Definition.Memory;
+        if (line.ExpectText is not null)
+        {
+            var task = TaskDraft.Decode(definition);
+            task.Reset(TaskFields.Expect);
+            definition = task.Encode();
+        }
+
+        json.WriteStartObject(Field.Name);
+        TaskJson.WriteCreate(json, definition, withBody: line.BodyText is null);
+        json.WriteEndObject();
+    }
+
+    /// <summary>Keeps the JSON for <see cref="Read"/>, which needs the other fields of the line.</summary>
+    public static bool Keep(ref StrictJson json, FieldTable table, int field, TaskLine line)
+    {
+        if (!json.Object(table, field))
+            return false;
+        line.Task = json.SkipValue();
+        return json.Error is null;
+    }
+
+    /// <summary>The next apply would start a task of a set again, and a follower in order can get late times.</summary>
+    public static bool IsKeptWhenFinished(TaskLine line)
+    {
+        var task = new TaskDraft();
+        return TaskJson.Read(line.Task, ref task) is null && (task.IsSet(TaskFields.Set)
+            || (task.IsSet(TaskFields.InOrder) && !task.IsSet(TaskFields.DoneWithin)));
+    }
+
+    /// <summary>Completes the record of a line with its definition, and with the values that follow from it.</summary>
+    public static LineContent Read(TaskLine line, LineContext context)
+    {
+        var (record, fields) = (line.Record, new TaskDraft());
+        if (TaskJson.Read(line.Task, ref fields) is { } wrong)
+            return LineContent.Of(wrong);
+        if (fields.IsSet(TaskFields.IfExists))
+            return LineContent.Of(ApiError.BadRequest("task.if_exists is given, but an import replaces no tasks"));
+        var isReformatted = LineBody.HasLineBreaks(fields.Bytes(TaskFields.Body));
+        if (isReformatted)
+            fields.Set(TaskFields.Body, CompactJson.Of(fields.Bytes(TaskFields.Body)));
+        if (line.BodyText is { IsEmpty: false } body)
+        {
+            if (fields.IsSet(TaskFields.Body))
+                return LineContent.Of(TwoBodies);
+            fields.Set(TaskFields.Body, body.Memory);
+        }
+
+        if (line.ExpectText is { } expect)
+        {
+            if (fields.IsSet(TaskFields.Expect) || expect.Span is not [(byte)'{', .., (byte)'}'])
+                return LineContent.Of(BadExpect);
+            fields.Set(TaskFields.Expect, expect.Memory);
+        }
+
+        var nowMs = context.NowMs;
+        if (record.CreateTimeMs == 0)
+            record.CreateTimeMs = nowMs;
+
+        // A schedule that has begun is not compared with any clock: it was valid when the task was stored. A new one
+        // starts from now, except that a delay counts from the create time.
+        var format = fields.Text(TaskFields.Format);
+        var isFollower = ScheduleParser.ReadAfter(format) is not null;
+        var hasBegun = context.IsBackup || RestoredTask.HasWork(record) || line.IsFinished || isFollower
+            || (record.Phase == (int)TaskPhase.Paused && ScheduleParser.ReadDelayMs(format) != 0);
+        fields.DueMs = !hasBegun ? 0 : record.NextDueMs != 0 ? record.NextDueMs : record.CreateTimeMs;
+        var fromMs = hasBegun ? 0 : fields.Type == TaskType.Periodic ? nowMs : record.CreateTimeMs;
+        if (context.Validator.Complete(ref fields, fromMs) is { } error)
+            return LineContent.Of(error);
+
+        // As a create encodes it, so that the same task has the same bytes and the same jitter.
+        record.Definition = UnsafeByteOperations.UnsafeWrap(fields.Encode());
+
+        // A task of a backup was accepted once, perhaps under a higher max_request_bytes.
+        if (!context.IsBackup && context.Validator.CheckSize(record.Definition.Length) is { } tooLarge)
+            return LineContent.Of(tooLarge);
+        if (!hasBegun)
+            (record.NextDueMs, record.Plan) = (fields.FirstDueMs, fields.Plan);
+        if (!context.IsBackup && record is { NextDueMs: not 0, NextDelayMs: 0 })
+            record.NextDelayMs = Jitter.DelayMs(record.TaskId, record.NextDueMs, fields.MostDelayMs);
+        if (line.State.Length == 0 && fields.IsSet(TaskFields.Paused))
+            record.Phase = (int)TaskPhase.Paused;
+        if (line.IsFinished && record.ExpireAtMs == 0 && !context.IsBackup)
+            record.ExpireAtMs = context.Settings.ExpireAtMs(nowMs);
+        return new LineContent(new RestoreItem { Task = record })
+        {
+            Warning = isReformatted ? Reformatted : null,
+            IsInChain = isFollower || line.HasFollowers,
+            HasFollowers = line.HasFollowers,
+        };
+    }
+}

@@ -1,0 +1,54 @@
+using System.Text;
+using Google.Protobuf;
+using XCron.Daemon.Api.Definitions;
+using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.State.Commands;
+using XCron.Daemon.State.Compatibility;
+using XCron.Proto.Tasks;
+
+namespace XCron.Daemon.Api.Operations.Backup;
+
+/// <summary>
+/// The lines that the import of xcron 0.2 takes. While the cluster has its version, exports have only such lines, and
+/// imports write no others.
+/// </summary>
+internal static class LinesOf02
+{
+    private const long MsPerSecond = 1000;
+
+    public static bool Include(RestoreItem item) =>
+        ImportHandler.TaskOf(item) is { } task && CommandsOf02.Include(TaskCommands.EncodeImport([task]))
+        && WasValidAtCreate(item.Task);
+
+    /// <summary>Changes a task of an export into the nearest one that 0.2 takes. No run is lost or added.</summary>
+    public static void Adapt(TaskRecordMessage task)
+    {
+        var runs = RestoredTask.OpenRunsOf(task);
+        foreach (var run in runs)
+            run.Unsent = false;
+
+        // 0.2 refuses a waiting due time beside a run that waits for a time. So the time is due again.
+        if (task.QueuedDueMs != 0 && Array.Exists(runs, static run => run.RetryAtMs != 0))
+            (task.NextDueMs, task.QueuedDueMs) = (task.QueuedDueMs, 0);
+
+        // Nodes of 0.3 store new forms of times, also before the cluster has their version. The line has the exact
+        // time as its due_time.
+        var fields = TaskDraft.Decode(task.Definition.Memory);
+        if (!fields.IsOneShot || (!TextsOf02.IsNewFormat(fields.Text(TaskFields.Format)) && WasValidAtCreate(task)))
+            return;
+        var dueMs = Math.Min(Math.Max(task.NextDueMs, task.CreateTimeMs), UnixTime.LastMs);
+        fields.Set(TaskFields.Format, Encoding.UTF8.GetBytes(UnixTime.Format(dueMs - (dueMs % MsPerSecond))));
+        fields.Reset(TaskFields.Timezone);
+        task.Definition = UnsafeByteOperations.UnsafeWrap(fields.Encode());
+    }
+
+    /// <summary>0.2 checks a line like a create at its create_time, so its times must not have passed then.</summary>
+    private static bool WasValidAtCreate(TaskRecordMessage task)
+    {
+        var fields = TaskDraft.Decode(task.Definition.Memory);
+        if (!fields.IsOneShot)
+            return !fields.IsSet(TaskFields.EndAt) || fields.Number(TaskFields.EndAt) > task.CreateTimeMs;
+        var format = fields.Bytes(TaskFields.Format);
+        return OneShotTime.Read(format, fields.Bytes(TaskFields.Timezone), task.CreateTimeMs, out _) is null;
+    }
+}

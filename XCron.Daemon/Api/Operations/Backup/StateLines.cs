@@ -1,0 +1,61 @@
+using System.IO.Pipelines;
+using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Basics.Formats.Json;
+using XCron.Daemon.State;
+using XCron.Daemon.State.Tables;
+
+namespace XCron.Daemon.Api.Operations.Backup;
+
+/// <summary>Writes the state of one moment as a backup or an export, as fast as the destination takes it.</summary>
+internal static class StateLines
+{
+    /// <summary>The first line of a backup, in the newest format that all members read.</summary>
+    public static BackupHeader HeaderOf(StateView view, long nowMs, string release) => new()
+    {
+        Version = (ClusterVersion)view.Header.Version switch
+        {
+            ClusterVersion.V02 or ClusterVersion.V03 => BackupLines.VersionOf03,
+            ClusterVersion.V04 => BackupLines.VersionOf04,
+            ClusterVersion.V05 => BackupLines.Version,
+        },
+        TimeMs = nowMs,
+        Release = release,
+    };
+
+    /// <summary>Writes an export if there is no header. Ends early if the reader of the destination has left.</summary>
+    public static async Task WriteAsync(
+        PipeWriter destination, StateView view, BackupHeader? header, CancellationToken cancellationToken)
+    {
+        var isBackup = header is not null;
+        using var writer = new LineWriter(destination, isBackup);
+        var counts = new BackupFormat.LastLine();
+        if (header is not null)
+        {
+            BackupHeader.Table.Write(writer, header);
+            await writer.EndLineAsync(cancellationToken);
+        }
+
+        // 0.2 reads no backups, so they keep everything.
+        var isFor02 = !isBackup && !((ClusterVersion)view.Header.Version).Has(Rule.Backups);
+        foreach (var kind in isBackup ? BackupFormat.Kinds : [TaskLineKind.Instance])
+        {
+            foreach (var item in kind.ItemsOf(view))
+            {
+                if (isFor02)
+                    LinesOf02.Adapt(item.Task);
+                kind.Write(writer, item);
+                counts[kind]++;
+                if (!await writer.EndLineAsync(cancellationToken))
+                    return;
+            }
+        }
+
+        if (isBackup)
+        {
+            BackupFormat.Last.Write(writer, counts);
+            await writer.EndLineAsync(cancellationToken);
+        }
+
+        await destination.FlushAsync(cancellationToken);
+    }
+}

@@ -1,0 +1,141 @@
+using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.State;
+using XCron.Daemon.State.Accounts;
+using XCron.Daemon.State.Encodings;
+using XCron.Daemon.State.Rules;
+using XCron.Daemon.State.Store;
+using XCron.Proto.Tasks;
+
+namespace XCron.Daemon.Api.Operations.Calendars;
+
+/// <summary>
+/// Finds the tasks whose coming runs a new version of a calendar changes, by planning each as its owner would. It is
+/// for one request, whose calendars share the time limit.
+/// </summary>
+internal sealed class CalendarForecast(StateAccess state, ApiSettings settings)
+{
+    private const int MaxTasks = 20;
+    private const int MaxChanges = 5;
+
+    private static readonly TimeSpan MaxTime = TimeSpan.FromSeconds(2);
+
+    private readonly long _start = state.Time.GetTimestamp();
+    private readonly long _nowMs = state.NowMs;
+    private readonly DuePlanner _due = new(settings.MisfireThreshold, settings.ExpireAtMs);
+    private readonly ScheduleCache _schedules = new();
+    private readonly ScheduleWarnings _frequencies = new(state.NowMs);
+
+    /// <param name="before">The stored calendar.</param>
+    /// <param name="after">The calendar that replaces it.</param>
+    /// <param name="leftOut">Tasks that the same request deletes or gives another schedule.</param>
+    /// <param name="warnings">About the watched tasks.</param>
+    public CalendarEffect Of(
+        StoredCalendar before, StoredCalendar after, IEnumerable<TaskId> leftOut, out string[] warnings)
+    {
+        var found = new WarningList();
+        TaskId[] ids = before.Hash == after.Hash ? [] : [.. state.Tasks.Calendars.TasksOf(after.Name).Except(leftOut)];
+        Array.Sort(ids);
+        var (oldTable, newTable, days) = (TableOf(before), TableOf(after), new ChangedDays(before, after, _nowMs));
+        List<AffectedTask> starting = [], others = [];
+        var (affected, runsNow, notChecked) = (0, 0, ids.Length);
+        foreach (var id in ids.TakeWhile(_ => state.Time.GetElapsedTime(_start) < MaxTime))
+        {
+            // The task may just have been deleted or got another calendar.
+            if (state.Tasks.Find(id) is not { } task || newTable.Of(task) is null)
+            {
+                notChecked--;
+                continue;
+            }
+
+            var terms = EncodedDefinition.TermsOf(task.Definition);
+            if (_schedules.FindPlanner(task, terms, oldTable) is not { } oldPlanner
+                || _schedules.FindPlanner(task, terms, newTable) is not { } planner)
+                continue;
+
+            notChecked--;
+            if (task.IsWatched)
+                found.Add(WarningsOf(task, terms, oldPlanner, planner));
+            if (task.IsInOrder)
+                found.Add(BacklogWarnings.OfNewDays(state, task, task, newTable));
+            var old = new ComingTimes(task, oldPlanner, _nowMs);
+            var next = new ComingTimes(old.Task, planner, _nowMs);
+            var differences = new RunDifferences(
+                old, next, planner.Zone, days.For(EncodedDefinition.CalendarOf(task.Definition)!.Value));
+            if (!differences.DroppedAndAdded().Any())
+                continue;
+
+            var runsNowMs = RunsNowMs(next, terms) is not 0 and var dueMs && dueMs != RunsNowMs(old, terms) ? dueMs : 0;
+            affected++;
+            runsNow += runsNowMs == 0 ? 0 : 1;
+            if ((runsNowMs == 0 ? others : starting) is { Count: < MaxTasks } shown)
+                shown.Add(Present(task, differences, runsNowMs));
+        }
+
+        warnings = found.ToArray();
+        return new CalendarEffect
+        {
+            Affected = affected,
+            RunsNow = runsNow,
+            NotChecked = notChecked,
+            Tasks = [.. starting.Concat(others).Take(MaxTasks)],
+        };
+    }
+
+    private static CalendarTable TableOf(StoredCalendar calendar)
+    {
+        var table = new CalendarTable();
+        table.Put(calendar);
+        return table;
+    }
+
+    private static AffectedTask Present(TaskRecord task, RunDifferences differences, long runsNowMs)
+    {
+        var changes = differences.First(MaxChanges + 1);
+        return new AffectedTask
+        {
+            TaskId = task.Id.ToString(),
+            Name = ResponseValue.OrNull(EncodedDefinition.NameOf(task.Definition)),
+            Paused = task.Phase == TaskPhase.Paused,
+            RunsNow = Moment.OrNull(runsNowMs),
+            Changes = [.. changes.Take(MaxChanges)],
+            More = changes.Count > MaxChanges,
+        };
+    }
+
+    private IEnumerable<string> WarningsOf(
+        TaskRecord task, ScheduleTerms terms, CalendarPlanner oldPlanner, CalendarPlanner planner)
+    {
+        if (_frequencies.OfRarer(task, oldPlanner.Schedule, planner.Schedule) is { } rarer)
+            yield return rarer;
+        var account = new TaskAccount(task);
+        if (account.DebtCount == 0 || task.IsInOrder)
+            yield break;
+
+        var claim = DebtPlanner.Complete(planner.Replan(task, _nowMs), task, terms, planner.Schedule, _nowMs)!;
+        var replanned = new TaskAccount(DebtRules.Replan(planner.AsReplanned(task, _nowMs), claim.Owed, _nowMs));
+        var ended = EncodedDefinition.WatchOf(task.Definition).OnlyLatest
+            ? account.DebtCount - replanned.DebtCount
+            : account.Times.Count(timeMs => account.At(timeMs).Debt is not null && replanned.At(timeMs).Debt is null);
+        if (ended > 0)
+            yield return DebtWarnings.OfEnded(ended, DebtWarnings.NameOf(task));
+    }
+
+    /// <summary>The due time that has passed and that misfire lets run, or 0.</summary>
+    private long RunsNowMs(ComingTimes times, in ScheduleTerms terms)
+    {
+        var task = times.Task;
+        if (task.Phase == TaskPhase.Paused || task.NextDueMs == 0 || task.NextRunMs > _nowMs
+            || (terms.Overlap == Overlap.Skip && task.Runs?.CountUnderWay() > 0))
+            return 0;
+
+        // The debts of waiting times are still those of the former calendar.
+        if (task.IsInOrder
+            && state.Tasks.Order.HoldOf(DebtRules.Replan(task, new OwedTimes(), _nowMs), task.NextDueMs) is not null)
+            return 0;
+        return _due.Consume(new() { Action = ClaimAction.Start }, task, terms, times.Schedule, _nowMs) switch
+        {
+            { Action: ClaimAction.Start } start => start.ScheduledMs,
+            var skip => skip.NextDueMs + skip.NextDelayMs <= _nowMs ? skip.NextDueMs : 0,
+        };
+    }
+}

@@ -1,0 +1,56 @@
+using XCron.Daemon.Api.Definitions;
+using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.State.Encodings;
+using XCron.Daemon.State.Store;
+using XCron.Proto.Tasks;
+
+namespace XCron.Daemon.Api.Operations.Calendars;
+
+/// <summary>Shows a calendar.</summary>
+internal static class CalendarPresenter
+{
+    private const int MaxShownTasks = 20;
+
+    /// <summary>A task that runs at least once a month has usually run since an earlier day.</summary>
+    private const int RecentDays = 31;
+
+    public static CalendarResponse Of(CalendarMessage calendar, StateAccess state)
+    {
+        var tasks = state.Tasks;
+        var ids = Array.FindAll(tasks.Calendars.TasksOf(calendar.Name), state.Shows);
+        return new CalendarResponse
+        {
+            Name = calendar.Name,
+            Weekdays = CalendarJson.WeekdaysOf(calendar),
+            Off = CalendarJson.TextsOf(calendar.Off),
+            On = CalendarJson.TextsOf(calendar.On),
+            Through = StoredCalendar.ThroughOf(calendar) is { } through ? CalendarJson.TextOf(through) : null,
+            Tasks = ids.Length,
+            UsedBy = ids.OrderBy(static id => id.Value).Take(MaxShownTasks).Select(tasks.Find).OfType<TaskRecord>()
+                .Select(static task => new CalendarUser
+                {
+                    TaskId = task.Id.ToString(),
+                    Name = ResponseValue.OrNull(EncodedDefinition.NameOf(task.Definition)),
+                }),
+        };
+    }
+
+    /// <summary>About a calendar that replaces another, or is new.</summary>
+    public static IEnumerable<string> WarningsOf(StoredCalendar calendar, StoredCalendar? before, StateAccess state)
+    {
+        // This day has ended in every time zone.
+        var past = DateOnly.FromDateTime(state.Time.GetUtcNow().UtcDateTime.AddHours(-36));
+        if (calendar.Through <= past)
+            yield return $"through is {calendar.Through:O}, which has passed, so only weekdays count.";
+        if (before is null || state.Tasks.Calendars.CountTasks(calendar.Name) == 0)
+            yield break;
+
+        var changed = Enumerable.Range(0, RecentDays).Select(days => past.AddDays(-days))
+            .Where(date => calendar.Days.IsWorkingDay(date) != before.Days.IsWorkingDay(date));
+        foreach (var date in changed.Take(1))
+        {
+            yield return $"This changes {date:O}, which has passed. A run that now falls on a past day counts as "
+                + "missed, and the misfire of its task decides. A task with in_order sends it.";
+        }
+    }
+}

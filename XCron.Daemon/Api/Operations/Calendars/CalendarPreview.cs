@@ -1,0 +1,57 @@
+using XCron.Daemon.Api.Definitions;
+using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Basics.Schedules;
+using XCron.Daemon.State.Encodings;
+
+namespace XCron.Daemon.Api.Operations.Calendars;
+
+/// <summary>Explains what a calendar does to the runs in a preview.</summary>
+internal sealed class CalendarPreview(ScheduleParse.Parsed parsed, CalendarTerms terms, StoredCalendar calendar)
+{
+    private const int MaxDaysOff = 100;
+
+    private readonly WorkRule _rule = terms.RuleBy(calendar.Days);
+
+    public ISchedule Schedule => _rule.Apply(parsed);
+
+    /// <summary>The days off on which the expression is due, as far as they concern the runs of a period.</summary>
+    public DayOffResponse[] DaysOff(long afterMs, long lastRunMs)
+    {
+        if (terms.WorkingDays != 0)
+            return [];
+
+        // The runs of the days off just before the period can move into it.
+        var (firstDate, lastDate) = (parsed.Zone.DateOf(afterMs), parsed.Zone.DateOf(lastRunMs));
+        if (terms.DayOff == DayOff.Next && calendar.Days.Nearest(firstDate.AddDays(-1), -1) is { } working)
+            afterMs = parsed.Zone.EndOf(working);
+        return
+        [
+            .. DueDates(afterMs).TakeWhile(date => date <= lastDate || _rule.RunDayOf(date) <= lastDate)
+                .Where(date => !calendar.Days.IsWorkingDay(date)).Take(MaxDaysOff)
+                .Select(date => new DayOffResponse
+                {
+                    Date = CalendarJson.TextOf(date),
+                    MovedTo = _rule.RunDayOf(date) is { } moved ? CalendarJson.TextOf(moved) : null,
+                }),
+        ];
+    }
+
+    public string? Warning(long lastRunMs) => parsed.Zone.DateOf(lastRunMs) > calendar.Through
+        ? $"The calendar \"{calendar.Name}\" has dates only through {calendar.Through:O}. After that, only its "
+            + "weekdays count, so later runs can change when you extend it."
+        : null;
+
+    private IEnumerable<DateOnly> DueDates(long afterMs)
+    {
+        // If no working day follows, all later dates move back, so the search has a limit.
+        const int MaxDates = WorkCalendar.MaxYears * 366;
+        for (var count = 0; count < MaxDates && parsed.Schedule.NextAfter(afterMs) is not 0 and var dueMs; count++)
+        {
+            var date = parsed.Zone.DateOf(dueMs);
+            if (date.Year > WorkCalendar.LastYear)
+                yield break;
+            yield return date;
+            afterMs = Math.Max(dueMs, parsed.Zone.EndOf(date));
+        }
+    }
+}

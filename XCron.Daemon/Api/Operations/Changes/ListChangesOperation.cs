@@ -1,0 +1,181 @@
+using System.Collections.Immutable;
+using System.Globalization;
+using System.Text;
+using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Basics.Formats.Json;
+using XCron.Daemon.State;
+using XCron.Daemon.State.Encodings;
+using XCron.Daemon.State.Store;
+using XCron.Daemon.State.Tables;
+using XCron.Proto.Tasks;
+
+namespace XCron.Daemon.Api.Operations.Changes;
+
+/// <summary>GET /xcron/listChanges: reads the journal, newest first.</summary>
+internal sealed class ListChangesOperation(StateAccess state)
+    : IQueryOperation<ListChangesOperation.Query, JournalResponse>
+{
+    /// <summary>A page ends early when its entries are larger than this.</summary>
+    private const int MaxPageBytes = 1024 * 1024;
+
+    public static readonly FieldTable Parameters = new(
+        "",
+        [
+            TaskKey.IdField with { Doc = "Only changes of this task, which may be deleted." },
+            TaskKey.NameField with { Doc = "Only changes of what has or had this name." },
+            new("name_prefix", FieldType.Text, Names.Expected) { Doc = "Only changes of names that begin with this." },
+            new("by", FieldType.Text, "the by of a change") { Doc = "Only changes by this key or address." },
+            Field.OfTime("since", "Only changes at this time or later."),
+            Field.OfTime("until", "Only earlier changes."),
+            PageLimit.Field,
+            new("cursor", FieldType.Text, "the next_cursor of the page before"),
+            ReadConsistency.Parameter,
+        ]);
+
+    public ApiError? Read(QueryValues query, out Query request)
+    {
+        request = new Query { Prefix = query["name_prefix"] ?? "", By = query["by"] };
+        if (query["name_prefix"] is { } prefix && !Names.IsName(Encoding.UTF8.GetBytes(prefix)))
+            return query.Refuse("name_prefix", prefix);
+        if (query["cursor"] is { } cursor
+            && !long.TryParse(cursor, NumberStyles.None, CultureInfo.InvariantCulture, out request.BeforeOrder))
+            return query.Refuse("cursor", cursor);
+        var hasKey = (query["task_id"] ?? query["name"]) is not null;
+        return (hasKey ? TaskKey.Read(query["task_id"], query["name"], out request.Key) : null)
+            ?? query.ReadTime("since", state.NowMs, ref request.SinceMs)
+            ?? query.ReadTime("until", state.NowMs, ref request.UntilMs)
+            ?? PageLimit.Read(query, out request.Limit) ?? ReadConsistency.Read(query, out request.Consistency);
+    }
+
+    public async ValueTask<ApiResult<JournalResponse>> RunAsync(Query request, ICaller caller)
+    {
+        if (await request.Consistency.AwaitAsync(state, caller.Aborted) is { } error)
+            return error;
+
+        // The task that has the name now may have had another one, or may be in a summary.
+        var task = request.Key == default ? null : request.Key.FindIn(state.Tasks);
+        var (journal, taskId) = (state.Tasks.Journal, (task?.Id ?? request.Key.Id).Value);
+        var entries = journal.Entries;
+        var (changes, bytes, lastOrder, hasMore) = (new List<JournalChange>(), 0, 0L, false);
+        var (names, isInDoubt, hasCreate) = (new HashSet<string> { NameOf(request, task) }, false, false);
+        foreach (var found in Search(entries, request, taskId))
+        {
+            if (Show(found, task) is not { } entry || !Matches(entry, request, taskId))
+            {
+                isInDoubt |= MayMatch(found, request, task, names);
+                continue;
+            }
+
+            hasCreate |= entry.TimeMs <= task?.CreateTimeMs;
+            if (request.Key != default && entry.FormerName.Length > 0)
+                names.Add(entry.FormerName);
+            if (hasMore = changes.Count == request.Limit || bytes > MaxPageBytes)
+                break;
+            changes.Add(JournalPresenter.Of(entry));
+            (bytes, lastOrder) = (bytes + entry.CalculateSize(), entry.Order);
+        }
+
+        // Nothing can have happened to a task before its create, but the create itself may have been dropped.
+        var lacksCreate = !hasCreate && !hasMore && IsPeriodic(task)
+            && request is { By: null, BeforeOrder: long.MaxValue, UntilMs: long.MaxValue };
+        var fromMs = Math.Max(
+            request.SinceMs, request.Key.Name is null && !lacksCreate ? (task?.CreateTimeMs + 1) ?? 0 : 0);
+        return new JournalResponse
+        {
+            Changes = changes,
+            NextCursor = hasMore ? lastOrder.ToString(CultureInfo.InvariantCulture) : null,
+            Complete = state.Tasks.Version.Has(Rule.Journal)
+                && !isInDoubt && !names.Any(name => journal.MayLack(name, fromMs)),
+        };
+    }
+
+    /// <summary>Most entries are left out without decoding them.</summary>
+    private static IEnumerable<ChangeEntry> Search(ImmutableList<JournalEntry> entries, Query query, long taskId)
+    {
+        var text = Encoding.UTF8.GetBytes(query.Key.Name ?? query.Prefix);
+        for (var index = entries.Count - 1; index >= 0; index--)
+        {
+            var stored = entries[index];
+            var mayMatch = stored.TaskId == 0 || stored.TaskId == taskId
+                || (query.Key.Id == default && stored.Encoded.Span.IndexOf(text) >= 0);
+            if (stored.Order < query.BeforeOrder && mayMatch && stored.Decode() is var entry
+                && (query.By is null || entry.By == query.By)
+                && entry.TimeMs >= query.SinceMs && entry.TimeMs < query.UntilMs)
+                yield return entry;
+        }
+    }
+
+    private static bool Matches(ChangeEntry entry, Query query, long taskId)
+    {
+        var isOfTask = taskId != 0 && (entry.TaskId == taskId || entry.Tasks.Contains(taskId));
+        IList<string> names = entry.IsSummary ? entry.Names : [entry.Name, entry.FormerName];
+        return (query.Key == default || isOfTask || names.Any(name => name == query.Key.Name))
+            && names.Append(entry.Name).Any(name => name.StartsWith(query.Prefix, StringComparison.Ordinal));
+    }
+
+    private static bool IsPeriodic(TaskRecord? task) =>
+        task is not null && EncodedDefinition.TypeOf(task.Definition) == TaskType.Periodic;
+
+    /// <summary>Whether it is a summary that may have a matching task, although what is shown of it has none.</summary>
+    private bool MayMatch(ChangeEntry entry, Query query, TaskRecord? task, HashSet<string> names)
+    {
+        if (!entry.IsSummary)
+            return false;
+
+        // Before its create, another task may have had the name. The summaries of 0.4 have no names.
+        var lacksNames = query.Key.Id == default && entry.Names.Count == 0;
+        var lacksSome = IsPeriodic(task)
+            ? (entry.Count > entry.Tasks.Count && entry.Tasks.Count == ChangeSummary.MaxRemembered)
+                || (lacksNames && entry.Tasks.Count > 0 && entry.TimeMs < task!.CreateTimeMs)
+            : entry.Count > entry.Tasks.Count || lacksNames;
+        if (lacksSome && names.Any(name => name.StartsWith(entry.Name, StringComparison.Ordinal)))
+            return true;
+
+        // Nothing says which name a deleted id had, or which team.
+        return query.Key.Id != default && task is null && Show(entry, task) is not null
+            && (lacksSome || !IsVisible(entry));
+    }
+
+    /// <summary>What the names begin with that the query is about.</summary>
+    private string NameOf(Query query, TaskRecord? task)
+    {
+        var name = query.Key.Name ?? (task is null ? query.Prefix : EncodedDefinition.NameOf(task.Definition));
+        return state.Guard is { Prefix: var own } && !own.Covers(name) ? own.Text : name;
+    }
+
+    /// <summary>A team gets its own part of a summary of several teams. Null if it may see nothing.</summary>
+    private ChangeEntry? Show(ChangeEntry entry, TaskRecord? task)
+    {
+        if (IsVisible(entry))
+            return entry;
+
+        var own = state.Guard!.Prefix;
+        string[] names = [.. entry.Names.Where(own.Covers)];
+        if (names.Length == 0)
+            return null;
+
+        var part = new ChangeEntry(entry) { Name = own.Text, Count = names.Length, Debts = 0 };
+        part.Names.Clear();
+        part.Names.Add(names);
+        part.Tasks.Clear();
+        part.Tasks.Add(entry.Tasks.Where(id => id == task?.Id.Value));
+        return part;
+    }
+
+    private bool IsVisible(ChangeEntry entry) => state.Guard is not { Prefix: var prefix }
+        || entry.Kind == ChangeKind.Calendar
+        || (entry.Kind != ChangeKind.Node && prefix.Covers(entry.Name)
+            && (entry.FormerName.Length == 0 || prefix.Covers(entry.FormerName)));
+
+    internal sealed class Query
+    {
+        public TaskKey Key;
+        public string Prefix = "";
+        public string? By;
+        public long SinceMs;
+        public long UntilMs = long.MaxValue;
+        public long BeforeOrder = long.MaxValue;
+        public int Limit;
+        public ReadConsistency Consistency;
+    }
+}

@@ -1,0 +1,160 @@
+using XCron.Daemon.Api.Operations.Runs;
+using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Basics.Formats.Json;
+using XCron.Daemon.Basics.Schedules;
+using XCron.Daemon.Node.Overview;
+using XCron.Daemon.State;
+using XCron.Daemon.State.Accounts;
+using XCron.Daemon.State.Encodings;
+using XCron.Daemon.State.Runs;
+using XCron.Daemon.State.Store;
+using XCron.Daemon.State.Tables;
+using XCron.Proto.Tasks;
+
+namespace XCron.Daemon.Api.Operations.Cluster;
+
+/// <summary>GET /xcron/listAlerts: the alert addresses, the current incidents, and the last messages.</summary>
+internal sealed class ListAlertsOperation(
+    StateAccess state, ApiSettings settings, TestSender sender, IRecentRuns recentRuns)
+    : IQueryOperation<ReadConsistency, AlertListResponse>
+{
+    /// <summary>The highest number of incidents in a response. Others are only counted.</summary>
+    private const int MostIncidents = 100;
+
+    public static readonly FieldTable Parameters = new("", [ReadConsistency.Parameter]);
+
+    public ApiError? Read(QueryValues query, out ReadConsistency request) => ReadConsistency.Read(query, out request);
+
+    public async ValueTask<ApiResult<AlertListResponse>> RunAsync(ReadConsistency request, ICaller caller)
+    {
+        if (await request.AwaitAsync(state, caller.Aborted) is { } error)
+            return error;
+        return ResponseOf(state.Tasks.Alerts);
+    }
+
+    private AlertListResponse ResponseOf(AlertState alerts)
+    {
+        var open = alerts.Incidents.Where(static incident => incident.Closed == 0).Reverse().ToArray();
+        var targets = sender.AlertTargets();
+        return new AlertListResponse
+        {
+            Addresses = targets.Select(static target => target.Name),
+
+            // A flood of failed orders must not hide a settlement that is not done, or a node that is gone.
+            Incidents = open.OrderBy(static incident => incident.Kind == IncidentKind.TaskFailing).Take(MostIncidents)
+                .OrderByDescending(static incident => incident.Opened).Select(IncidentOf),
+            More = Math.Max(0, open.Length - MostIncidents),
+            HeldBack = FindHeldBack(state, settings, recentRuns),
+            Messages = alerts.Messages.Reverse().Select(message => MessageOf(message, targets)),
+        };
+    }
+
+    private IncidentResponse IncidentOf(Incident incident)
+    {
+        var (task, isOfTask) = (new TaskId((long)incident.Subject), incident.IsOfTask());
+        var record = isOfTask ? state.Tasks.Find(task) : null;
+        return new IncidentResponse
+        {
+            Kind = IncidentNames.Of(incident.Kind),
+            Name = ResponseValue.OrNull(incident.Name),
+            Title = ResponseValue.OrNull(EncodedDefinition.TitleOf(record?.Definition)),
+            Since = new Moment(incident.BeganMs),
+            Detail = ResponseValue.OrNull(incident.Kind == IncidentKind.RunsOutstanding && record is not null
+                ? DebtCauses.Describe(
+                    record, state.Tasks.Order.CauseOf, DebtCauses.ZoneOf(record, state.Tasks.Find) ?? Zone.Utc,
+                    Language.English)
+                : incident.Detail),
+            TaskId = isOfTask ? task.ToString() : null,
+            RunId = incident.Kind == IncidentKind.TaskFailing ? RunId.Format(task, incident.RunSequence) : null,
+            FailedRuns = incident.Count,
+            Outstanding = incident.Outstanding,
+        };
+    }
+
+    /// <summary>Only a task with an old open run can have held another run back for long.</summary>
+    public static HeldTask[] FindHeldBack(StateAccess state, ApiSettings settings, IRecentRuns recentRuns)
+    {
+        var lateMs = state.NowMs - (long)settings.LateAfter.TotalMilliseconds;
+        var held =
+            from id in recentRuns.ReadOpen().Where(run => run.Type == TaskType.Periodic && run.ScheduledMs < lateMs)
+                .Select(static run => run.Task).Distinct()
+            let task = state.Tasks.Find(id)
+            where task is { IsWatched: false, Phase: TaskPhase.Scheduled, Runs: not null }
+            let sinceMs = DebtCauses.HeldBackSinceMs(task)
+            where sinceMs < lateMs
+            orderby sinceMs, id
+            select new HeldTask
+            {
+                TaskId = id.ToString(),
+                Name = ResponseValue.OrNull(EncodedDefinition.NameOf(task.Definition)),
+                Title = ResponseValue.OrNull(EncodedDefinition.TitleOf(task.Definition)),
+                Since = new Moment(sinceMs),
+            };
+        return [.. held.Take(MostIncidents)];
+    }
+
+    private static SentAlert MessageOf(RecordAlert message, IReadOnlyList<AlertTarget> targets) => new()
+    {
+        Time = new Moment(message.SentMs),
+        Address = targets.FirstOrDefault(target => target.Hash == message.Address)?.Name,
+        Title = message.Title,
+        Status = message.Error.Length == 0 ? "ok" : "failed",
+        Error = ResponseValue.OrNull(message.Error),
+    };
+}
+
+/// <summary>
+/// POST /xcron/testAlert: sends a test message, now and from this node. For a key with a prefix, only the addresses
+/// within that prefix exist, also when positions are counted.
+/// </summary>
+internal sealed class TestAlertOperation(TestSender sender, NamePrefix? prefix)
+    : IBodyOperation<TestAlertRequest, AlertTestResponse>
+{
+    private static readonly ObjectReader<TestAlertRequest> Reader = new ObjectReader<TestAlertRequest>().Integer(
+        new("address", FieldType.Integer, "an integer, the position of an address in [alerts] to, starting at 1")
+        {
+            Doc = "By default, xcron tests all addresses. For a key with a prefix, only those of its team count.",
+        },
+        1, int.MaxValue, static (request, address) => request.Address = address);
+
+    private static readonly ApiError TooMany = new(
+        ApiCode.Overloaded, "this address can take 10 test messages per minute; try again later");
+
+    public static FieldTable Fields => Reader.Fields;
+
+    private ApiError NoTarget => new(
+        ApiCode.Conflict,
+        prefix is null
+            ? "no alert address is configured; add one to [alerts] to"
+            : $"no alert address is limited to {prefix}; add one that ends with #prefix={prefix} to [alerts] to");
+
+    public ApiError? Read(ReadOnlyMemory<byte> body, out TestAlertRequest request) =>
+        Reader.ReadDocument(body, request = new TestAlertRequest());
+
+    public async ValueTask<ApiResult<AlertTestResponse>> RunAsync(TestAlertRequest request, ICaller caller)
+    {
+        var targets = sender.AlertTargets()
+            .Where(target => prefix is null || (target.Prefix is { } limit && prefix.Covers(limit.Text))).ToArray();
+        if (targets.Length == 0)
+            return NoTarget;
+        if (request.Address > targets.Length)
+        {
+            var list = prefix is null ? "in [alerts] to" : $"among the addresses for {prefix}";
+            return ApiError.BadRequest(
+                $"address is {request.Address}; must be 1 to {targets.Length}, a position {list}");
+        }
+
+        var chosen = request.Address == 0 ? targets : [targets[request.Address - 1]];
+        var tests = await Task.WhenAll(chosen.Select(async to => (to.Name, Test: await to.Test(caller.Aborted))));
+        return tests.Any(static test => test.Test is null) ? TooMany : new AlertTestResponse
+        {
+            Results = tests.Select(static each => new AddressTest(each.Test!.ToResponse(), each.Name)),
+        };
+    }
+}
+
+internal sealed class TestAlertRequest
+{
+    /// <summary>The position in [alerts] to, starting at 1. 0 for all addresses.</summary>
+    public int Address { get; set; }
+}

@@ -1,0 +1,170 @@
+using System.Diagnostics;
+using System.Globalization;
+using Google.Protobuf;
+using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Basics.Formats.Json;
+using XCron.Daemon.Basics.Formats.Text;
+using XCron.Daemon.State;
+using XCron.Proto.Tasks;
+using XCron.Raft;
+
+namespace XCron.Daemon.Api.Operations.Cluster;
+
+/// <summary>POST /xcron/addPeer, /xcron/removePeer and /xcron/transferLeader: one action each.</summary>
+internal sealed class MemberOperation(
+    StateAccess state, IClusterView cluster, ChangeMembers changeMembers, Func<bool> hasNote, MemberAction action)
+    : IBodyOperation<MemberBody, MemberChangeResponse>
+{
+    private static readonly ObjectReader<MemberBody> Reader = MemberBody.NewReader();
+
+    // A leader may have made the change before its connection broke, and a removal may have drained its node.
+    private static readonly ApiError NoLeader = new(
+        ApiCode.NoLeader,
+        "no leader responded within request_timeout; the outcome is unknown, and you can safely repeat the call",
+        ApiReason.OutcomeUnknown);
+
+    private static readonly ApiError Unknown = new(
+        ApiCode.NoLeader,
+        "the leader has not confirmed the change; the outcome is unknown. GET /xcron/cluster shows the "
+        + "result, and you can safely repeat the call",
+        ApiReason.OutcomeUnknown);
+
+    public static FieldTable Fields => Reader.Fields;
+
+    public ApiError? Read(ReadOnlyMemory<byte> body, out MemberBody request) =>
+        Reader.ReadDocument(body, request = new());
+
+    public async ValueTask<ApiResult<MemberChangeResponse>> RunAsync(MemberBody request, ICaller caller)
+    {
+        if (hasNote() && await state.RefuseUntilUpgradedAsync(Rule.DrainedNodes, "note", caller.Aborted) is { } tooOld)
+            return tooOld;
+
+        var before = cluster.Read();
+        var member = request.FindIn(before)?.Id;
+        var (word, isChange) = action switch
+        {
+            MemberAction.Add => (ChangeAction.Add, member is null),
+            MemberAction.Remove => (ChangeAction.Remove, true),
+            _ => (ChangeAction.Lead, member != before.Leader),
+        };
+        var entry = request.CommandOf(word, state.Tasks.Ownership, cluster);
+
+        // A removed node cannot write, so a node that removes itself writes the entry first.
+        var isLeaving = action == MemberAction.Remove && member == before.Self;
+        var isRecorded = !isChange || (isLeaving && await TryRecordAsync(entry));
+        var outcome = await changeMembers(action, request.Host, caller.Aborted);
+        if (isLeaving && outcome is MemberOutcome.Refused)
+            await TryRecordAsync(new ChangeNode(entry) { IsWithdrawn = true });
+        if (ErrorOf(outcome) is { } error)
+            return error;
+
+        if (action == MemberAction.Remove && member is { } removed)
+            entry.Gone.Add(removed.Value);
+        isRecorded = isRecorded || (!isLeaving && await TryRecordAsync(entry));
+        return new MemberChangeResponse
+        {
+            Host = request.Host,
+            Warnings = isRecorded ? null : ["the change was made, but it could not be written to the journal"],
+        };
+    }
+
+    private static ApiError? ErrorOf(MemberOutcome answer) => answer switch
+    {
+        MemberOutcome.Done => null,
+        MemberOutcome.Refused refused => new ApiError(ApiCode.Conflict, refused.Why),
+        MemberOutcome.NoLeader => NoLeader,
+        MemberOutcome.Unknown => Unknown,
+        _ => throw new UnreachableException($"No answer: {answer}."),
+    };
+
+    /// <summary>Tries twice, because the change may just have ended the term of the leader.</summary>
+    private async Task<bool> TryRecordAsync(ChangeNode entry)
+    {
+        var command = new TaskCommand { Node = entry }.ToByteArray();
+        return !state.Tasks.Version.Has(Rule.DrainedNodes)
+            || await state.Replica.ProposeAsync(command) is ProposeOutcome.Applied
+            || await state.Replica.ProposeAsync(command) is ProposeOutcome.Applied;
+    }
+}
+
+/// <summary>POST /xcron/drainPeer.</summary>
+internal sealed class DrainOperation(StateAccess state, IClusterView cluster)
+    : IBodyOperation<MemberBody, MemberChangeResponse>
+{
+    private static readonly ObjectReader<MemberBody> Reader = MemberBody.NewReader().Flag(
+        "drained", "False resumes the node. The default is true.", static (body, value) => body.IsDrained = value);
+
+    public static FieldTable Fields => Reader.Fields;
+
+    public ApiError? Read(ReadOnlyMemory<byte> body, out MemberBody request) =>
+        Reader.ReadDocument(body, request = new());
+
+    public async ValueTask<ApiResult<MemberChangeResponse>> RunAsync(MemberBody request, ICaller caller)
+    {
+        if (await state.RefuseUntilUpgradedAsync(Rule.DrainedNodes, "drainPeer", caller.Aborted) is { } tooOld)
+            return tooOld;
+        if (!await state.Replica.ReadBarrierAsync(caller.Aborted))
+            return WriteOutcome.OfBarrier;
+        var figures = cluster.Read();
+        if (request.FindIn(figures) is not { } member)
+        {
+            var hosts = string.Join(", ", figures.Members.Select(static one => one.Host));
+            return new ApiError(ApiCode.Conflict, $"{request.Host} is not a member; the members are {hosts}");
+        }
+
+        var command = request.CommandOf(
+            request.IsDrained ? ChangeAction.Drain : ChangeAction.Resume, state.Tasks.Ownership, cluster);
+        command.NodeId = member.Id.Value;
+        var outcome = await state.Replica.ProposeAsync(new TaskCommand { Node = command }.ToByteArray());
+        if (WriteOutcome.Of(outcome) is { } error)
+            return error;
+
+        var stillSends = request.IsDrained && state.Tasks.Ownership.Owners.Any(owner => owner.Node == member.Id);
+        return new MemberChangeResponse
+        {
+            Host = request.Host,
+            Warnings = stillSends ? [$"{request.Host} keeps sending until another node can take its work"] : null,
+        };
+    }
+}
+
+/// <summary>The body of a call about one member.</summary>
+internal sealed class MemberBody
+{
+    private const string ExpectedHost = "host:port at which the other nodes reach the node, such as \"10.0.0.1:8899\"";
+
+    public string Host { get; private set; } = "";
+
+    public bool IsDrained { get; set; } = true;
+
+    public static ObjectReader<MemberBody> NewReader() => new ObjectReader<MemberBody>().Add(
+        new("host", FieldType.Text, ExpectedHost) { IsRequired = true, Doc = "The node's address." }, ReadHost);
+
+    public MemberFigures? FindIn(ClusterFigures cluster) =>
+        cluster.Members.FirstOrDefault(member => member.Host.Equals(Host, StringComparison.OrdinalIgnoreCase));
+
+    /// <summary>It also ends the drains of nodes that have left without a command, such as replaced ones.</summary>
+    public ChangeNode CommandOf(ChangeAction action, Ownership ownership, IClusterView cluster) => new()
+    {
+        Action = action,
+        Host = Host,
+        Gone = { ownership.Drained.Where(node => cluster.HostOf(node) is null).Select(static node => node.Value) },
+    };
+
+    private static bool ReadHost(ref StrictJson json, FieldTable table, int field, MemberBody body) =>
+        json.String(table, field, out var text) && (IsHost(body.Host = text.ToLowerInvariant())
+            || json.Fail(ApiError.BadRequest($"host is {Shown.Text(body.Host)}; must be {ExpectedHost}")));
+
+    private static bool IsHost(string text)
+    {
+        var colon = text.LastIndexOf(':');
+        var hasPort = colon > 0
+            && int.TryParse(text.AsSpan(colon + 1), NumberStyles.None, CultureInfo.InvariantCulture, out var port)
+            && port is > 0 and <= 65535;
+        return hasPort && Uri.CheckHostName(text[..colon]) != UriHostNameType.Unknown;
+    }
+}
+
+/// <summary>Changes the members of the cluster. The host is the "host:port" of the member.</summary>
+internal delegate Task<MemberOutcome> ChangeMembers(
+    MemberAction action, string host, CancellationToken cancellationToken);

@@ -1,0 +1,142 @@
+using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.State;
+using XCron.Raft;
+
+namespace XCron.Daemon.Api.Operations;
+
+/// <summary>The cluster as one node sees it. Thread-safe.</summary>
+internal interface IClusterView
+{
+    /// <summary>Null until this node runs in a cluster.</summary>
+    Guid? ClusterId { get; }
+
+    /// <summary>Returns what is known from the log and from the last answers of the members. Never blocks.</summary>
+    ClusterFigures Read();
+
+    /// <summary>
+    /// Returns the same with new answers. Takes half a second if a member does not answer.
+    /// </summary>
+    Task<ClusterFigures> AskAsync(CancellationToken cancellationToken);
+
+    /// <summary>Returns the address of a member as "host:port", or null if the node is not a member.</summary>
+    string? HostOf(NodeId id);
+}
+
+/// <summary>The cluster as one node sees it.</summary>
+internal sealed record ClusterFigures
+{
+    /// <inheritdoc cref="IClusterView.ClusterId"/>
+    public Guid? ClusterId { get; init; }
+
+    /// <summary>While the node that was asked has not started its log: its address, and what it waits for.</summary>
+    public (string Host, string Why)? NotStarted { get; init; }
+
+    /// <summary>The node that was asked.</summary>
+    public required NodeId Self { get; init; }
+
+    /// <summary><see cref="NodeId.None"/> while there is no leader.</summary>
+    public required NodeId Leader { get; init; }
+
+    public required long Term { get; init; }
+
+    public required ClusterVersion Version { get; init; }
+
+    public required IReadOnlyList<MemberFigures> Members { get; init; }
+
+    /// <summary>False if the state of the node that was asked can be stale.</summary>
+    public bool IsUpToDate { get; init; }
+
+    /// <summary>How many more voters may fail in the worst case.</summary>
+    public int CanLose { get; init; }
+
+    public IReadOnlyList<BrokenLink> BrokenLinks { get; init; } = [];
+}
+
+/// <summary>
+/// One member. Values that only the member itself knows are null if it did not answer.
+/// </summary>
+internal sealed record MemberFigures
+{
+    public required NodeId Id { get; init; }
+
+    /// <summary>The address for its peers, "host:port".</summary>
+    public required string Host { get; init; }
+
+    /// <summary>The address for clients, "host:port".</summary>
+    public string? HttpHost { get; init; }
+
+    /// <summary>leader, follower, candidate or learner.</summary>
+    public required string Role { get; init; }
+
+    public required bool IsVoter { get; init; }
+
+    public long? Term { get; init; }
+
+    public long? CommitIndex { get; init; }
+
+    public long? AppliedIndex { get; init; }
+
+    /// <summary>How many entries it is behind the leader.</summary>
+    public long? Lag { get; init; }
+
+    /// <summary>How many of the 256 shards it owns.</summary>
+    public required int Shards { get; init; }
+
+    public required bool IsUp { get; init; }
+
+    /// <summary>Since when it has been up or down, in Unix milliseconds.</summary>
+    public long? SinceMs { get; init; }
+
+    public string? Version { get; init; }
+
+    /// <summary>Its wall clock minus the clock of the node that was asked; null if it was not measured.</summary>
+    public TimeSpan? ClockOffset { get; init; }
+
+    /// <summary>How far <see cref="ClockOffset"/> may be wrong.</summary>
+    public TimeSpan? ClockOffsetError { get; init; }
+
+    public MachineLoad? Machine { get; init; }
+
+    public bool IsDrained { get; init; }
+
+    /// <summary>Whether a majority can count on it.</summary>
+    public bool FollowsLog { get; init; }
+
+    /// <summary>Why it is not ready, or null.</summary>
+    public string? NotReady { get; init; }
+
+    /// <summary>Who answers at its address, if that is another node.</summary>
+    public string? Stranger { get; init; }
+
+    /// <inheritdoc cref="ClusterNode.WhySecondCluster"/>
+    public string? SecondCluster { get; init; }
+
+    /// <summary>Whether it would form a cluster of its own after the loss of its disk.</summary>
+    public bool NamesNoPeers { get; init; }
+
+    /// <summary>The names of the settings in which it does not agree with most nodes.</summary>
+    public IReadOnlyList<string> OddSettings { get; init; } = [];
+
+    /// <summary>Null if it writes no automatic backups.</summary>
+    public MemberBackups? Backups { get; init; }
+}
+
+/// <summary>The load of a member's machine.</summary>
+internal sealed record MachineLoad
+{
+    /// <summary>The part of all cores that is in use, from 0 to 1.</summary>
+    public required double CpuShare { get; init; }
+
+    public required long MemoryTotalBytes { get; init; }
+
+    public required long MemoryAvailableBytes { get; init; }
+
+    public required long DiskTotalBytes { get; init; }
+
+    public required long DiskFreeBytes { get; init; }
+
+    /// <summary>The load average of the last minute.</summary>
+    public required double Load { get; init; }
+
+    public required long ProcessResidentBytes { get; init; }
+}

@@ -1,0 +1,77 @@
+using System.Text;
+using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Basics.Formats.Text;
+using XCron.Daemon.State;
+using XCron.Daemon.State.Encodings;
+using XCron.Daemon.State.Tables;
+
+namespace XCron.Daemon.Api.Operations;
+
+/// <summary>
+/// Limits a key to the names that begin with its prefix. Such a key gets operations of its own, on a state in which
+/// other tasks do not exist: they cannot be read, and no command can reach them. So an operation cannot forget the
+/// prefix. The node that gets the request enforces this, before it proposes anything. Thread-safe.
+/// </summary>
+internal sealed class PrefixGuard(NamePrefix prefix)
+{
+    public NamePrefix Prefix => prefix;
+
+    /// <summary>The error for everything that cannot be limited to a prefix.</summary>
+    public ApiError WholeCluster { get; } = new(
+        ApiCode.NotAllowed,
+        $"this call is about the whole cluster, and the key is limited to names that begin with \"{prefix}\"");
+
+    /// <summary>The error for a calendar in an apply that does not exist.</summary>
+    public ApiError NewCalendar => new(
+        ApiCode.NotAllowed,
+        $"the calendar does not exist, but all teams share calendars, and the key is limited to \"{Prefix}\"; "
+        + "create it with a key without a prefix");
+
+    /// <summary>The warning for a calendar in an apply that differs from the stored one.</summary>
+    public string OtherCalendar =>
+        $"This differs from the stored calendar, which a key that is limited to \"{Prefix}\" cannot change. The tasks "
+        + "follow the stored one. Remove the calendar from the file.";
+
+    /// <summary>Returns the error if the key cannot give this name to something, or null.</summary>
+    /// <param name="field">The field of the request.</param>
+    /// <param name="name">Its value, or empty if it is missing.</param>
+    public ApiError? RefuseName(string field, string name) => Prefix.Covers(name) ? null : new ApiError(
+        ApiCode.NotAllowed,
+        $"{field} is {(name.Length == 0 ? "missing" : Shown.Text(name))}; must begin with \"{Prefix}\", the prefix of "
+        + "the key");
+
+    /// <summary>
+    /// Returns the error if the key cannot store this definition, or null. A queue or another task outside the prefix
+    /// does not exist. A task can keep the set, queue, predecessor and needs that a key with more rights gave it.
+    /// </summary>
+    /// <param name="definition">The encoded definition.</param>
+    /// <param name="before">The one that it replaces, or empty.</param>
+    public ApiError? RefuseTask(ReadOnlySpan<byte> definition, ReadOnlySpan<byte> before = default)
+    {
+        if (RefuseName("name", EncodedDefinition.NameOf(definition)) is { } error)
+            return error;
+        if (IsNewAndOutside(EncodedDefinition.SetOf(definition), EncodedDefinition.SetOf(before)))
+            return RefuseName("set", Encoding.UTF8.GetString(EncodedDefinition.SetOf(definition)));
+        if (IsNewAndOutside(EncodedDefinition.QueueOf(definition), EncodedDefinition.QueueOf(before)))
+            return StateErrors.OfDefinition(ResultCode.NoSuchQueue, definition);
+        foreach (var need in EncodedDefinition.NeedsOf(definition))
+        {
+            if (!Prefix.Covers(need) && !EncodedDefinition.NeedsOf(before).Contains(need))
+                return OrderFaults.ErrorOf(new(OrderFaultKind.Missing, "", need), guard: null);
+        }
+
+        return EncodedDefinition.AfterOf(definition) is { } after && !Prefix.Covers(after.Name)
+            && after.Name != EncodedDefinition.AfterOf(before)?.Name
+            ? StateErrors.OfDefinition(ResultCode.NoPredecessor, definition)
+            : null;
+    }
+
+    private bool IsNewAndOutside(ReadOnlySpan<byte> name, ReadOnlySpan<byte> before) =>
+        !name.IsEmpty && !Prefix.Covers(name) && !name.SequenceEqual(before);
+}
+
+/// <summary>A key with a prefix has asked for something that it may not do. Nothing was written.</summary>
+internal sealed class OutsidePrefixException(ApiError error) : InvalidOperationException(error.Message)
+{
+    public ApiError Error => error;
+}

@@ -1,0 +1,84 @@
+using XCron.Daemon.Api.Definitions;
+using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Basics.Formats.Json;
+using XCron.Daemon.Node.Overview;
+using XCron.Daemon.State.Commands;
+using XCron.Daemon.State.Store;
+using XCron.Proto.Tasks;
+
+namespace XCron.Daemon.Api.Operations.Queues;
+
+/// <summary>POST /xcron/setQueue: creates a queue, or changes the given fields.</summary>
+internal sealed class SetQueueOperation(StateAccess state) : IBodyOperation<SetQueue, QueueResponse>
+{
+    public ApiError? Read(ReadOnlyMemory<byte> body, out SetQueue request) =>
+        QueueJson.ReadInto(body, request = new SetQueue());
+
+    public async ValueTask<ApiResult<QueueResponse>> RunAsync(SetQueue request, ICaller caller)
+    {
+        var outcome = await state.Replica.ProposeAsync(TaskCommands.EncodeQueue(request));
+        if (state.ErrorOf(outcome, default) is { } error)
+            return error;
+        if (request.Paused)
+            await state.AwaitRecalls(caller.Aborted);
+
+        // This node has applied the command, so the queue exists unless another command has deleted it since.
+        return ResponseOf(request.Name);
+    }
+
+    private QueueResponse ResponseOf(string name) =>
+        QueuePresenter.Of(state.FindQueue(name) ?? new TaskQueue(name, number: 0));
+}
+
+/// <summary>POST /xcron/deleteQueue.</summary>
+internal sealed class DeleteQueueOperation(StateAccess state) : IBodyOperation<string, DeleteQueueResponse>
+{
+    public ApiError? Read(ReadOnlyMemory<byte> body, out string request) => NameBody.Read(body, out request);
+
+    public async ValueTask<ApiResult<DeleteQueueResponse>> RunAsync(string request, ICaller caller)
+    {
+        var outcome = await state.Replica.ProposeAsync(TaskCommands.EncodeDeleteQueue(request));
+        var error = state.ErrorOf(outcome, new Subject { Name = request });
+        return error is null ? new DeleteQueueResponse { Name = request } : error;
+    }
+}
+
+/// <summary>GET /xcron/listQueues: returns all queues with their limits and counts.</summary>
+internal sealed class ListQueuesOperation(StateAccess state, IRecentRuns recentRuns)
+    : IQueryOperation<ReadConsistency, QueueListResponse>
+{
+    public static readonly FieldTable Parameters = new("", [ReadConsistency.Parameter]);
+
+    public ApiError? Read(QueryValues query, out ReadConsistency request) => ReadConsistency.Read(query, out request);
+
+    public async ValueTask<ApiResult<QueueListResponse>> RunAsync(ReadConsistency request, ICaller caller)
+    {
+        if (await request.AwaitAsync(state, caller.Aborted) is { } error)
+            return error;
+        return List();
+    }
+
+    private QueueListResponse List()
+    {
+        var queues = state.AllQueues().ToList();
+        var shown = queues.Select(QueuePresenter.Of);
+        return new QueueListResponse { Queues = state.Guard is null ? shown.Prepend(DefaultBeside(queues)) : shown };
+    }
+
+    /// <summary>The default queue is not in the table. Its counts are those that no other queue has.</summary>
+    private QueueResponse DefaultBeside(List<TaskQueue> others)
+    {
+        var counters = state.Tasks.Counters;
+        return new QueueResponse
+        {
+            Name = TaskQueue.Default,
+            MaxConcurrent = null,
+            MaxPerSecond = null,
+            Paused = false,
+            Tasks = Math.Max(0, counters.Tasks - others.Sum(static queue => queue.Tasks)),
+            Waiting = 0,
+            Running = Math.Max(0, counters.Running - others.Sum(static queue => queue.Open)),
+            Failed = Math.Max(0, recentRuns.ReadFailing().Tasks - others.Sum(static queue => queue.Failed)),
+        };
+    }
+}

@@ -1,0 +1,35 @@
+using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Basics.Formats.Json;
+
+namespace XCron.Daemon.Api.Operations;
+
+/// <summary>The parameter consistency of reads: whether the node must first make sure that it is up to date.</summary>
+internal readonly record struct ReadConsistency(bool IsStale)
+{
+    private const string Linearizable = "linearizable";
+    private const string Stale = "stale";
+
+    public static readonly Field Parameter =
+        new("consistency", FieldType.Text, "\"linearizable\" (the default) or \"stale\"")
+        {
+            Doc = "With stale, the node answers from its own memory without asking the leader.",
+        };
+
+    private static readonly ApiError NoBarrier = new(
+        ApiCode.NoLeader,
+        "no leader or no majority responded within request_timeout; with consistency=stale the node answers from its "
+        + "own memory",
+        ApiReason.NotWritten);
+
+    /// <summary>Returns the error, or null.</summary>
+    public static ApiError? Read(QueryValues values, out ReadConsistency consistency)
+    {
+        var text = values[Parameter.Name];
+        consistency = new ReadConsistency(text == Stale);
+        return text is null or Linearizable or Stale ? null : values.Refuse(Parameter.Name, text);
+    }
+
+    /// <summary>Waits until this node can answer. Returns the error if it cannot, or null.</summary>
+    public async ValueTask<ApiError?> AwaitAsync(StateAccess state, CancellationToken cancellationToken) =>
+        IsStale || await state.Replica.ReadBarrierAsync(cancellationToken) ? null : NoBarrier;
+}

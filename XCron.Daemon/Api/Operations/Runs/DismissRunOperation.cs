@@ -1,0 +1,149 @@
+using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Basics.Formats.Json;
+using XCron.Daemon.State;
+using XCron.Daemon.State.Commands;
+using XCron.Daemon.State.Encodings;
+using XCron.Daemon.State.Rules;
+using XCron.Proto.Tasks;
+using XCron.Raft;
+
+namespace XCron.Daemon.Api.Operations.Runs;
+
+/// <summary>POST /xcron/dismissRun: settles times without a run.</summary>
+internal sealed class DismissRunOperation(StateAccess state, ApiSettings settings)
+    : IBodyOperation<DismissRunOperation.Request, DismissResponse>
+{
+    /// <summary>How often the command is computed again because the task has changed in the meantime.</summary>
+    private const int MaxAttempts = 8;
+
+    private static readonly ObjectReader<Request> Reader = new ObjectReader<Request>()
+        .Text(TaskKey.IdField, static (request, id) => request.Id = id)
+        .Text(TaskKey.NameField, static (request, name) => request.Name = name)
+        .Add(
+            Field.OfTime("scheduled_time", "The time to dismiss. Use this or until."),
+            static (ref json, table, field, request) => json.Time(table, field, request.NowMs, out request.ScheduledMs)
+                && (request.ScheduledMs != 0 || json.Refuse(table, field)))
+        .Add(
+            Field.OfTime(
+                "until",
+                "Dismisses all due times up to and including this time. It can be in the future, for a planned pause; "
+                    + "a later call replaces it."),
+            static (ref json, table, field, request) => json.Time(table, field, request.NowMs, out request.UntilMs)
+                && (request.UntilMs != 0 || json.Refuse(table, field)))
+        .Flag(
+            "skip", "With in_order: also dismisses times that have had no attempt. They will never be sent.",
+            static (request, value) => request.Skips = value);
+
+    private readonly OptimisticChange _change = new(state.Replica, MaxAttempts, StateErrors.Restless);
+
+    public static FieldTable Fields => Reader.Fields;
+
+    public ApiError? Read(ReadOnlyMemory<byte> body, out Request request)
+    {
+        request = new Request { NowMs = state.NowMs };
+        var error = Reader.ReadDocument(body, request) ?? TaskKey.Read(request.Id, request.Name, out request.Key);
+        if (error is not null)
+            return error;
+        return (request.ScheduledMs, request.UntilMs) switch
+        {
+            (0, 0) => ApiError.BadRequest("scheduled_time and until are both missing; one of them is required"),
+            (not 0, not 0) => ApiError.BadRequest("scheduled_time and until are both given; use only one of them"),
+            _ => null,
+        };
+    }
+
+    public async ValueTask<ApiResult<DismissResponse>> RunAsync(Request request, ICaller caller)
+    {
+        caller.Audit?.AddTask(request.Key, state.Tasks);
+        caller.Audit?.Purpose = (request.UntilMs != 0 ? "until " : "scheduled_time ")
+            + UnixTime.Format(Math.Max(request.UntilMs, request.ScheduledMs));
+        return await _change.RunAsync(() => TryAsync(request, caller.Aborted), caller.Aborted);
+    }
+
+    /// <summary>Returns null if the task has changed before the command was applied.</summary>
+    private async Task<ApiResult<DismissResponse>?> TryAsync(Request request, CancellationToken aborted)
+    {
+        if (request.Key.FindIn(state.Tasks) is not { } task)
+            return request.Key.NotFound();
+        if (request.ScheduledMs > state.NowMs && !task.IsInOrder && !(request.Skips && task.IsFollower))
+        {
+            return ApiError.BadRequest(
+                $"scheduled_time is {UnixTime.Format(request.ScheduledMs)}, which has not come yet; to dismiss future "
+                + "times, use until");
+        }
+
+        if (task is { IsWatched: false, Runs: null, LastRun: null, OwnBodies: null })
+            return state.ErrorOf(ResultCode.NotWatched, request.Key)!;
+        if (!task.IsWatched && await state.RefuseUntilUpgradedAsync(
+            Rule.StoredDismissals, "dismissing a run without done_within", aborted) is { } tooOld)
+            return task.HasAnyFailure ? tooOld : state.ErrorOf(ResultCode.NotWatched, request.Key)!;
+
+        // A time of a paused task is not named before its deadline, and can be dismissed all the same.
+        var nowMs = state.NowMs;
+        task = CalendarPlanner.AsReplanned(task, state.Tasks.Calendars, nowMs);
+        var due = task is { IsWatched: true, NextDueMs: not 0 }
+            ? new ScheduleCache().FindDueTimes(task, state.Tasks.Calendars)
+            : null;
+        var account = state.AccountOf(task);
+        var givenMs = Math.Max(request.ScheduledMs, request.UntilMs);
+        var times = new ScheduledTimes(state, account);
+        var foundMs = request.UntilMs > nowMs ? null : times.Find(givenMs);
+        if (foundMs is null && request is { Skips: true, UntilMs: 0 })
+            return times.NoSuchTime(givenMs);
+
+        var timeMs = foundMs ?? givenMs;
+        var command = new DismissRun
+        {
+            TaskId = task.Id.Value,
+            Revision = task.Revision,
+            ScheduledMs = request.ScheduledMs == 0 ? 0 : timeMs,
+            UntilMs = request.UntilMs == 0 ? 0 : timeMs,
+            NowMs = nowMs,
+            Owed = DebtPlanner.Name(task, due, nowMs),
+        };
+        var check = new DismissalCheck(state, account, command);
+        if (state.Tasks.Version.Has(Rule.TimesInOrder))
+        {
+            // In order, the watch must list the times for which there is room now.
+            command.NextOwedMs = task.IsInOrder ? 1 : due?.NextAfter(nowMs) ?? 0;
+            command.ExpireAtMs = settings.ExpireAtMs(nowMs);
+            command.Ahead = foundMs is not null && check.IsAhead(request.Skips);
+        }
+
+        if (check.Refuse(request.Skips) is { } refusal)
+            return refusal;
+
+        var outcome = await state.Replica.ProposeAsync(TaskCommands.EncodeDismiss(command));
+        if (outcome is ProposeOutcome.Applied { Result.Code: ResultCode.Changed })
+            return null;
+        if (state.ErrorOf(outcome, request.Key) is { } error)
+            return error;
+
+        var result = DismissResult.Parser.ParseFrom(((ProposeOutcome.Applied)outcome).Result.Data.Span);
+
+        // The log cannot tell which of the times that a task in order only counts come after until.
+        var left = command is { UntilMs: not 0, Owed.Later: > 0 } && result.Dismissed > command.Owed.Later
+            && result.Outstanding == 0
+            ? due!.Count(timeMs, Math.Max(timeMs, nowMs - EncodedDefinition.WatchOf(task.Definition).WithinMs))
+            : 0;
+        return new DismissResponse
+        {
+            TaskId = task.Id.ToString(),
+            Dismissed = result.Dismissed - left,
+            Outstanding = result.Outstanding + left,
+            Warnings = check.WarningsOf(result.Dismissed) is [_, ..] warnings ? warnings : null,
+        };
+    }
+
+    internal sealed class Request
+    {
+        /// <summary>The time from which a delay in the request counts.</summary>
+        public long NowMs;
+        public string? Id;
+        public string? Name;
+        public TaskKey Key;
+        public long ScheduledMs;
+        public long UntilMs;
+        public bool Skips;
+    }
+}

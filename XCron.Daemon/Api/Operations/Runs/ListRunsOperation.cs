@@ -1,0 +1,279 @@
+using System.Buffers;
+using System.Buffers.Binary;
+using System.Buffers.Text;
+using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Basics.Formats.Json;
+using XCron.Daemon.Node.Overview;
+using XCron.Daemon.State;
+using XCron.Daemon.State.Accounts;
+using XCron.Daemon.State.Encodings;
+using XCron.Daemon.State.Store;
+
+namespace XCron.Daemon.Api.Operations.Runs;
+
+/// <summary>
+/// GET /xcron/listRuns: the runs of one task, or the latest runs of all tasks. Runs in progress come first, followed by
+/// the others from new to old.
+/// </summary>
+internal sealed class ListRunsOperation(
+    StateAccess state, IRecentRuns recentRuns, ComingRuns comingRuns, IClusterView clusterView, ApiSettings settings)
+    : IQueryOperation<ListRunsOperation.Request, RunListResponse>
+{
+    private const string Due = RunPresenter.Due;
+    private const string Failed = "failed";
+    private const string Outstanding = UnsettledRuns.Outstanding;
+    private const string Unsettled = UnsettledRuns.Unsettled;
+    private const string Status = "status";
+    private const string UrlPrefix = "url_prefix";
+    private const string Since = "since";
+    private const string Until = "until";
+    private const string EndedSince = "ended_since";
+    private const string NamePrefix = "name_prefix";
+    private const string Queue = "queue";
+    private const string Cursor = "cursor";
+    private const string Statuses = "ok, failed, skipped, cancelled, running, waiting, due, outstanding, unsettled";
+
+    public static readonly FieldTable Parameters = new(
+        "",
+        [
+            TaskKey.IdField with { Doc = "Only runs of this task. Use either this or name." },
+            TaskKey.NameField with { Doc = "Only runs of the task with this name. Use either this or task_id." },
+            new(Status, FieldType.Text, $"one of {Statuses}")
+            {
+                Doc = "due: future runs, the next one first. waiting: due runs that wait for their queue. "
+                    + "outstanding: due times that have not succeeded within done_within, the oldest first. "
+                    + "unsettled: all times of one task that have neither succeeded nor been dismissed.",
+            },
+            new(UrlPrefix, FieldType.Text, "the beginning of callback.url, as it was given"),
+            Field.OfTime(Since, "Only runs with this scheduled_time or a later one."),
+            Field.OfTime(Until, "Only runs with an earlier scheduled_time."),
+            Field.OfTime(EndedSince, "Only runs that ended at this time or later."),
+            new(NamePrefix, FieldType.Text, "the beginning of the task's name"),
+            new(Queue, FieldType.Text, Names.Expected) { Doc = "Only runs of tasks in this queue." },
+            PageLimit.Field,
+            new(Cursor, FieldType.Text, "the data.next_cursor of the previous page"),
+            ReadConsistency.Parameter,
+        ]);
+
+    private readonly RunPresenter _presenter = new(state, clusterView, settings);
+
+    public ApiError? Read(QueryValues query, out Request? request)
+    {
+        request = null;
+        TaskKey key = default;
+        var (id, name) = (query[TaskKey.IdField.Name], query[TaskKey.NameField.Name]);
+        var isOfOneTask = id is not null || name is not null;
+        if (isOfOneTask && TaskKey.Read(id, name, out key) is { } badKey)
+            return badKey;
+        if (query[Status] is { } status and not ("ok" or "failed" or "skipped" or "cancelled"
+            or RunPresenter.Running or RunPresenter.Waiting or Due or Outstanding or Unsettled))
+            return query.Refuse(Status, status);
+        if (query[Status] == Unsettled && !isOfOneTask)
+            return ApiError.BadRequest("status is unsettled, so task_id or name is required");
+        var (sinceMs, untilMs, endedSinceMs) = (0L, long.MaxValue, 0L);
+        var nowMs = state.NowMs;
+        var badTime = query.ReadTime(Since, nowMs, ref sinceMs)
+            ?? query.ReadTime(Until, nowMs, ref untilMs) ?? query.ReadTime(EndedSince, nowMs, ref endedSinceMs);
+        if (badTime is not null)
+            return badTime;
+        if (endedSinceMs != 0
+            && query[Status] is Due or Outstanding or Unsettled or RunPresenter.Running or RunPresenter.Waiting)
+            return ApiError.BadRequest($"ended_since is given, but status is {query[Status]}; leave one of them out");
+        RunPlace? after = null;
+        if (query[Cursor] is { } cursor && (after = ReadCursor(cursor)) is null)
+            return query.Refuse(Cursor, cursor);
+        if (PageLimit.Read(query, out var limit) is { } badLimit)
+            return badLimit;
+        if (ReadConsistency.Read(query, out var consistency) is { } badConsistency)
+            return badConsistency;
+        request = new Request
+        {
+            Task = isOfOneTask ? key : null,
+            Status = query[Status],
+            UrlPrefix = query[UrlPrefix] ?? "",
+            Queue = query[Queue],
+            SinceMs = sinceMs,
+            UntilMs = untilMs,
+            EndedSinceMs = endedSinceMs,
+            NamePrefix = query[NamePrefix] ?? "",
+            After = after,
+            Limit = limit,
+            Consistency = consistency,
+        };
+        return null;
+    }
+
+    public async ValueTask<ApiResult<RunListResponse>> RunAsync(Request request, ICaller caller)
+    {
+        if (await request.Consistency.AwaitAsync(state, caller.Aborted) is { } error)
+            return error;
+        if (request.Task is { } key && (request.Record = key.FindIn(state.Tasks)) is null)
+            return key.NotFound();
+        return Find(request);
+    }
+
+    private static string WriteCursor(RunPlace last)
+    {
+        Span<byte> cursor = stackalloc byte[4 * sizeof(long)];
+        BinaryPrimitives.WriteInt64BigEndian(cursor, last.EndMs);
+        BinaryPrimitives.WriteInt64BigEndian(cursor[8..], last.TimeMs);
+        BinaryPrimitives.WriteInt64BigEndian(cursor[16..], last.Task.Value);
+        BinaryPrimitives.WriteInt64BigEndian(cursor[24..], last.Sequence);
+        return Base64Url.EncodeToString(cursor);
+    }
+
+    private static RunPlace? ReadCursor(string text)
+    {
+        Span<byte> cursor = stackalloc byte[4 * sizeof(long)];
+        if (text.Length != Base64Url.GetEncodedLength(cursor.Length) ||
+            Base64Url.DecodeFromChars(text, cursor, out _, out var written) != OperationStatus.Done ||
+            written != cursor.Length)
+        {
+            return null;
+        }
+
+        return new RunPlace(
+            BinaryPrimitives.ReadInt64BigEndian(cursor),
+            BinaryPrimitives.ReadInt64BigEndian(cursor[8..]),
+            new TaskId(BinaryPrimitives.ReadInt64BigEndian(cursor[16..])),
+            BinaryPrimitives.ReadInt64BigEndian(cursor[24..]));
+    }
+
+    /// <summary>Failed runs are also listed after the history has dropped them.</summary>
+    private static IEnumerable<TaskRun> RowsOf(TaskAccount account, Request request) =>
+    [
+        .. from run in account.Runs where run.IsOpen select TaskRun.Of(account.Task, run.Open!),
+        .. from row in account.Rows.Concat(request.Status == Failed ? account.OlderFailures : [])
+           select TaskRun.Of(account.Task, row),
+    ];
+
+    private List<TaskRun> Known(Request request, TaskAccount? account, int most)
+    {
+        var found = new FirstFew<TaskRun, RunPlace>(most);
+        foreach (var run in account is null ? recentRuns.Read() : RowsOf(account, request))
+        {
+            if (request.Matches(run))
+                found.Add(run, run.Place);
+        }
+
+        return found.Take();
+    }
+
+    private RunListResponse Find(Request request)
+    {
+        var account = request.Record is null ? null : state.AccountOf(request.Record);
+        if (request is { Status: Outstanding or Unsettled } or { Status: RunPresenter.Waiting, Record.IsInOrder: true })
+        {
+            var unsettled = new UnsettledRuns(state, _presenter);
+            var rows = unsettled.Find(request);
+            return new RunListResponse
+            {
+                Runs = rows.Take(request.Limit).Select(static one => one.Row),
+                Complete = account is not { Task.IsWatched: false } || request.Status == Outstanding
+                    || (IsComplete(request, account) && unsettled.ListsAllSkipped(request, account)),
+                NextCursor = rows.Count > request.Limit ? WriteCursor(rows[request.Limit - 1].Place) : null,
+            };
+        }
+
+        // Read one more than the page needs, to know whether there is another page.
+        var runs = request.Status == Due ? [] : Known(request, account, request.Limit + 1);
+
+        // Runs that have not started are the last ones in the order.
+        if (request.Status is Due or RunPresenter.Waiting)
+            runs.AddRange(comingRuns.Find(request.ToDueQuery(state.NowMs)));
+        var attempts = request.Record is null ? null : recentRuns.ReadAttempts(request.Record.Id);
+        var urls = new Dictionary<TaskId, string?>();
+        var repairs = new RepairPresenter(state, account);
+        return new RunListResponse
+        {
+            Runs = runs.Take(request.Limit).Select(run => repairs.With(
+                account is null && HasFormerUrl(run, urls)
+                    ? _presenter.Of(run) with { UrlChanged = true }
+                    : _presenter.Of(run, account, attempts?[run.Place.Sequence]),
+                run)),
+            Complete = IsComplete(request, account),
+            NextCursor = runs.Count > request.Limit ? WriteCursor(runs[request.Limit - 1].Place) : null,
+        };
+    }
+
+    /// <summary>The recent runs of all tasks keep the beginning of the URL that they had when they ended.</summary>
+    private bool HasFormerUrl(TaskRun run, Dictionary<TaskId, string?> urls)
+    {
+        if (run.Ended is null)
+            return false;
+        if (!urls.TryGetValue(run.Task, out var url))
+        {
+            url = state.Tasks.Find(run.Task) is { } task ? EncodedDefinition.UrlOf(task.Definition) : null;
+            urls[run.Task] = url;
+        }
+
+        return url is not null && url != run.Url
+            && (run.Url.Length < TaskRun.ShortestCut || !url.StartsWith(run.Url, StringComparison.Ordinal));
+    }
+
+    private bool IsComplete(Request request, TaskAccount? account)
+    {
+        if (request.Status is Due or RunPresenter.Waiting or RunPresenter.Running)
+            return request.Record is not null || request.Status == Due || recentRuns.HasAllOpen;
+        var forgottenUntilMs = account?.ForgottenUntilMs
+            ?? recentRuns.ForgottenUntilMs(onlyFailed: request.Status == Failed);
+        return forgottenUntilMs == 0 || forgottenUntilMs < Math.Max(request.SinceMs, request.EndedSinceMs);
+    }
+
+    internal sealed class Request
+    {
+        public required TaskKey? Task { get; init; }
+
+        public TaskRecord? Record { get; set; }
+
+        public required string? Status { get; init; }
+
+        public required string UrlPrefix { get; init; }
+
+        public required string? Queue { get; init; }
+
+        public required long SinceMs { get; init; }
+
+        public required long UntilMs { get; init; }
+
+        public required long EndedSinceMs { get; init; }
+
+        public required string NamePrefix { get; init; }
+
+        public required RunPlace? After { get; init; }
+
+        public required int Limit { get; init; }
+
+        public required ReadConsistency Consistency { get; init; }
+
+        public bool Matches(TaskRun run) =>
+            Covers(run.ScheduledMs, run.LastScheduledMs, run.Place)
+            && (Status is null || Status == StatusOf(run) || (Status == Failed && run.Ended is { IsFailure: true }))
+            && (run.Ended?.EndMs ?? 0) >= EndedSinceMs && MatchesTask(run);
+
+        public bool MatchesTask(TaskRun run) =>
+            run.Url.StartsWith(UrlPrefix, StringComparison.Ordinal) && (Queue ?? run.Queue) == run.Queue
+            && run.Name.StartsWith(NamePrefix, StringComparison.Ordinal);
+
+        /// <summary>Whether a row for these scheduled times is within since and until, and after the cursor.</summary>
+        public bool Covers(long firstMs, long lastMs, RunPlace place) =>
+            lastMs >= SinceMs && firstMs < UntilMs && (After is not { } after || after.CompareTo(place) < 0);
+
+        public DueQuery ToDueQuery(long nowMs) => new()
+        {
+            Only = Record?.Id,
+            MissesNothing = Record is { IsInOrder: true },
+            SinceMs = SinceMs,
+            UntilMs = Status == RunPresenter.Waiting ? Math.Min(UntilMs, nowMs) : UntilMs,
+            After = After,
+            UrlPrefix = UrlPrefix,
+            NamePrefix = NamePrefix,
+            Queue = Queue,
+            OnlyWaiting = Status == RunPresenter.Waiting,
+            Most = Limit + 1,
+        };
+
+        private static string StatusOf(TaskRun run) =>
+            run.Ended is { } ended ? RunPresenter.StatusName(ended.Status) : RunPresenter.StatusName(run.Open!);
+    }
+}

@@ -1,0 +1,119 @@
+using System.Diagnostics;
+using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Node.Overview;
+using XCron.Daemon.State;
+using XCron.Daemon.State.Accounts;
+using XCron.Daemon.State.Encodings;
+using XCron.Daemon.State.Runs;
+using XCron.Daemon.State.Store;
+using XCron.Daemon.State.Tables;
+
+namespace XCron.Daemon.Api.Operations.Runs;
+
+/// <summary>Adds to the rows of one response what the accounts of their tasks say about them.</summary>
+/// <param name="state">Has the tasks.</param>
+/// <param name="only">The account, if all rows are of one task.</param>
+internal sealed class RepairPresenter(StateAccess state, TaskAccount? only)
+{
+    /// <summary>An account holds a whole history, so only a few are kept.</summary>
+    private const int MaxAccounts = 32;
+
+    private readonly Dictionary<TaskId, TaskAccount?> _accounts = [];
+
+    public static string NameOf(Repair repair) => repair switch
+    {
+        Repair.Retry => RepairWords.Retry,
+        Repair.MakeUp => RepairWords.MakeUp,
+        Repair.Wait => RepairWords.Wait,
+        Repair.Nothing => RepairWords.None,
+        _ => throw new UnreachableException($"No repair: {repair}."),
+    };
+
+    public TaskTime? NextRepairOf(TaskAccount account)
+    {
+        var task = account.Task;
+        if (Backlog.Of(task, state.Tasks, state.NowMs) is { } backlog)
+            return Of(backlog);
+
+        return account.NextRepair is not { } time ? null : new TaskTime
+        {
+            TaskId = task.Id.ToString(),
+            Name = ResponseValue.OrNull(EncodedDefinition.NameOf(task.Definition)),
+            ScheduledTime = new Moment(time.ScheduledMs),
+            Repair = NameOf(Repair.For(time)),
+        };
+    }
+
+    public TaskTime Of(Backlog backlog) => Of(backlog.Root) with
+    {
+        Repair = backlog.Time is null ? RepairWords.None : NameOf(Repair.For(backlog.Time)),
+        Cause = backlog.Cause?.Name() ?? "missing",
+        Waiting = backlog.Waiting,
+        NeedsPerson = backlog.NeedsPerson,
+    };
+
+    /// <summary>Null unless the time has come, and another one holds it back.</summary>
+    public TaskTime? WaitOf(TaskRecord task, long timeMs) =>
+        task.IsInOrder && timeMs != 0 && timeMs <= state.NowMs && state.Tasks.Order.HoldOf(task, timeMs) is { } hold
+            ? Of(hold)
+            : null;
+
+    public TaskRunResponse With(TaskRunResponse row, TaskRecord task, TimeAccount time) => row with
+    {
+        Repair = NameOf(Repair.For(time)),
+        Dismissed = time.Standing == Standing.Dismissed,
+        InDoubt = Repair.For(time) is Repair.Retry or Repair.MakeUp && Repair.IsInDoubt(task, time, keepsId: true),
+        WaitsFor = Repair.For(time) is Repair.Wait ? WaitOf(task, time.ScheduledMs) : null,
+    };
+
+    /// <summary>Of several rows of one time, only that of its latest run has the repair.</summary>
+    public TaskRunResponse With(TaskRunResponse row, TaskRun run)
+    {
+        if (run.Ended?.Status == RunStatus.Ok || AccountOf(run.Task) is not { } account)
+            return row with { Repair = RepairWords.None };
+        if (run.Ended is { Missed: > 1 } skips)
+            return WithSkipped(row, account, skips);
+
+        var time = account.At(run.ScheduledMs);
+        var isLatest = (time.Latest?.Sequence ?? run.Place.Sequence) == run.Place.Sequence;
+        if (run.DueMs != 0 && time.Standing != Standing.Dismissed)
+        {
+            var wait = WaitOf(account.Task, run.DueMs);
+            var status = wait is null ? row.Status : RunPresenter.Waiting;
+            return row with { Repair = RepairWords.Wait, WaitsFor = wait, Status = status };
+        }
+
+        return isLatest
+            ? With(row, account.Task, time)
+            : row with { Repair = RepairWords.None, Dismissed = time.Standing == Standing.Dismissed };
+    }
+
+    private TaskTime Of(Hold hold) => state.Guard?.Prefix.Covers(hold.Name) == false
+        ? new() { ScheduledTime = new Moment(hold.ScheduledMs) }
+        : new()
+        {
+            TaskId = hold.Task?.Id.ToString(),
+            Name = ResponseValue.OrNull(hold.Name),
+            ScheduledTime = new Moment(hold.ScheduledMs),
+        };
+
+    private TaskRunResponse WithSkipped(TaskRunResponse row, TaskAccount account, FinishedRun skips)
+    {
+        var times = new ScheduledTimes(state, account).Within(skips).Select(account.At)
+            .Where(static time => time.Latest is null);
+        return (times.FirstOrDefault(static time => time.IsUnsettled) ?? times.FirstOrDefault()) is { } first
+            ? With(row, account.Task, first)
+            : row with { Repair = RepairWords.None };
+    }
+
+    private TaskAccount? AccountOf(TaskId id)
+    {
+        if (only is not null)
+            return only;
+        if (_accounts.TryGetValue(id, out var account))
+            return account;
+        if (_accounts.Count == MaxAccounts)
+            _accounts.Clear();
+        return _accounts[id] = state.Tasks.Find(id) is { } task ? state.AccountOf(task) : null;
+    }
+}

@@ -1,0 +1,184 @@
+using System.Text;
+using System.Text.Unicode;
+using Google.Protobuf;
+using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Basics.Formats.Json;
+using XCron.Daemon.Basics.Formats.Text;
+using XCron.Daemon.State.Rules;
+using XCron.Daemon.State.Runs;
+using XCron.Proto.Tasks;
+
+namespace XCron.Daemon.Api.Operations.Runs;
+
+/// <summary>
+/// Reads the body of reportRun. Unlike other requests, a report counts whenever its token and its status are valid,
+/// because a refused "ok" would have finished work sent again. Whatever else is wrong is cut or dropped with a warning.
+/// </summary>
+internal static class ReportReader
+{
+    private const string Token = "token";
+    private const string Status = "status";
+    private const string Message = "message";
+    private const string Worker = "worker";
+    private const string Log = "log";
+
+    private const string ExpectedToken = "the header X-Xcron-Report-Token of the callback";
+
+    private const int MaxWarnings = 10;
+
+    /// <summary>How many different values of one field are read.</summary>
+    private const int MaxRepeats = 16;
+
+    private static readonly ObjectReader<ReportRun> Reader = new ObjectReader<ReportRun>()
+        .Add(new(Token, FieldType.Text, ExpectedToken) { IsRequired = true }, ReadToken)
+        .CheckedText(new(Status, FieldType.Text, "one of running, ok, failed") { IsRequired = true }, TrySetStatus)
+        .Number(
+            new("progress", FieldType.Number, "a number, 0 to 1") { Doc = "How much of the work is done." },
+            0, 1, static (report, progress) => report.Progress = progress)
+        .Text(
+            new(Message, FieldType.Text, $"a string of at most {ReportRules.MaxMessageBytes} bytes")
+            {
+                Doc = "What the worker is doing, or why it failed. Lists and alerts show it. A longer one is cut.",
+            },
+            static (report, message) => report.Message = message)
+        .Text(
+            new(Worker, FieldType.Text, $"a string of at most {ReportRules.MaxWorkerBytes} bytes")
+            {
+                Doc = "The instance that does the work, such as its host name. A longer one is cut.",
+            },
+            static (report, worker) => report.Worker = worker)
+        .Text(
+            new(Log, FieldType.Text, $"a string of at most {ReportRules.MaxLogBytes} bytes")
+            {
+                Doc = "The last lines of the worker's log, or a stack trace. It replaces the previous one, and is "
+                    + "never part of an alert. Of a longer one, the end is kept.",
+            },
+            static (report, log) => report.Log = log)
+        .Flag(
+            "retry", "For failed: false fails the run for good. By default it is retried like any failed run.",
+            static (report, mayRetry) => report.NoRetry = !mayRetry);
+
+    // Does not repeat the token, which may be almost right.
+    private static readonly ApiError NoToken =
+        ApiError.BadRequest($"token is not one that xcron made; must be {ExpectedToken}, unchanged");
+
+    public static FieldTable Fields => Reader.Fields;
+
+    /// <summary>Returns the error, or null if the report counts. Its texts are cut to fit the memory.</summary>
+    public static ApiError? Read(
+        ReadOnlyMemory<byte> body, int maxMessageBytes, out ReportRun report, out string[] warnings)
+    {
+        (report, warnings) = (new ReportRun(), []);
+        List<string> faults = [];
+        var error = Reader.ReadGivenFields(body, report, out var seen);
+        if (error is null && Fields.FirstMissing(seen) is { } missing)
+            return missing;
+        if (error is not null && !TrySalvage(body.Span, report = new ReportRun(), faults))
+            return error;
+
+        FitTexts(report, maxMessageBytes, faults);
+        warnings = faults.Count == 0 && error is not null ? [error.Message] : [.. faults.Distinct().Take(MaxWarnings)];
+        return null;
+    }
+
+    private static bool ReadToken(ref StrictJson json, FieldTable table, int field, ReportRun report)
+    {
+        if (!json.String(table, field, out var token))
+            return false;
+        if (!ReportToken.TryParse(token.Trim(), out var task, out var secret))
+            return json.Fail(NoToken);
+        (report.TaskId, report.Secret) = (task.Value, ByteString.CopyFrom(secret));
+        return true;
+    }
+
+    private static bool TrySetStatus(ReportRun report, string status)
+    {
+        report.Status = Ascii.EqualsIgnoreCase(status, "running") ? ReportStatus.Running
+            : Ascii.EqualsIgnoreCase(status, "ok") ? ReportStatus.Ok
+            : Ascii.EqualsIgnoreCase(status, "failed") ? ReportStatus.Failed
+            : ReportStatus.Unspecified;
+        return report.Status != ReportStatus.Unspecified;
+    }
+
+    /// <summary>Reads each field by itself. False unless the body has one valid token and one valid status.</summary>
+    private static bool TrySalvage(ReadOnlySpan<byte> body, ReportRun report, List<string> faults)
+    {
+        var fields = LooseJson.FieldsOf(Encoding.UTF8.GetString(body), out var isWhole)
+            .ToLookup(static field => field.Name, static field => field.Value);
+        if (!Utf8.IsValid(body))
+            faults.Add("the body is not valid UTF-8; the invalid bytes were replaced");
+        if (!isWhole)
+            faults.Add("the body is not JSON to its end; the rest was ignored");
+
+        for (var field = 0; field < Fields.Names.Length; field++)
+        {
+            string[] values = [.. fields[Fields.Names[field]].Where(static value => value != "null")];
+            if (values.Length > 1)
+                faults.Add($"{Fields.Duplicate(field).Message}; the last valid value counts");
+            var parts = values.Distinct().TakeLast(MaxRepeats).Select(value => ReadAlone(field, value, faults))
+                .OfType<ReportRun>().ToList();
+
+            // Nobody knows which of two tokens or statuses is meant.
+            if (Fields.Names[field] is Token or Status && parts.Distinct().Count() != 1)
+                return false;
+            report.MergeFrom(parts.LastOrDefault());
+        }
+
+        faults.AddRange(fields.Select(static field => field.Key).Except(Fields.Names).Take(MaxWarnings)
+            .Select(static name => $"ignored: {Fields.Unknown(Encoding.UTF8.GetBytes(name)).Message}"));
+        return true;
+    }
+
+    /// <summary>Returns a report with only this field, or null if its value is wrong.</summary>
+    private static ReportRun? ReadAlone(int field, string value, List<string> faults)
+    {
+        if (Fields.Names[field] is Message or Worker or Log && value.StartsWith('"'))
+        {
+            var text = LooseJson.Unescape(value);
+            return Fields.Names[field] switch
+            {
+                Message => new ReportRun { Message = text },
+                Worker => new ReportRun { Worker = text },
+                _ => new ReportRun { Log = text },
+            };
+        }
+
+        var part = new ReportRun();
+        var alone = Encoding.UTF8.GetBytes($"{{\"{Fields.Names[field]}\":{value}}}");
+        if (Reader.ReadGivenFields(alone, part, out _) is null)
+            return part;
+        faults.Add($"ignored: {Fields.Names[field]} is not {Fields.Expected(field)}");
+        return null;
+    }
+
+    /// <summary>While memory is short, a worker is cut like a message, and a log is dropped.</summary>
+    private static void FitTexts(ReportRun report, int maxMessageBytes, List<string> faults)
+    {
+        var isScarce = maxMessageBytes < ReportRules.MaxMessageBytes;
+        var maxWorkerBytes = Math.Min(maxMessageBytes, ReportRules.MaxWorkerBytes);
+        if (report.HasLog)
+            report.Log = Fit(Log, report.Log, isScarce ? 0 : ReportRules.MaxLogBytes, Utf8Text.CutToEnd);
+        if (report.HasWorker)
+            report.Worker = Fit(Worker, report.Worker, maxWorkerBytes, Utf8Text.Cut);
+        if (report.HasMessage)
+            report.Message = Fit(Message, report.Message, maxMessageBytes, Utf8Text.Cut);
+
+        string Fit(string name, string text, int maxBytes, Func<string, int, string> cut)
+        {
+            // The state masks only whole tokens, and the cut can go through one.
+            text = ReportToken.Mask(text, report.Secret.Span);
+            var fitting = cut(text, maxBytes);
+            if (Encoding.UTF8.GetByteCount(text) is var bytes && bytes > maxBytes)
+            {
+                var why = isScarce ? " while the memory for tasks is short" : "";
+                faults.Insert(0, $"cut: {name} has {bytes} bytes; must have at most {maxBytes}{why}");
+            }
+            else if (fitting != text)
+            {
+                faults.Add($"{name} has half of a surrogate pair, which was replaced");
+            }
+
+            return fitting;
+        }
+    }
+}

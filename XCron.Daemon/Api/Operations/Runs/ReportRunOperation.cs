@@ -1,0 +1,104 @@
+using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.State;
+using XCron.Daemon.State.Commands;
+using XCron.Daemon.State.Rules;
+using XCron.Daemon.State.Store;
+using XCron.Proto.Tasks;
+using XCron.Raft;
+
+namespace XCron.Daemon.Api.Operations.Runs;
+
+/// <summary>
+/// POST /xcron/reportRun: the worker of a long job says how it is going. The token is its only credential, so a report
+/// is written to the log only if its token is valid and it changes something.
+/// </summary>
+internal sealed class ReportRunOperation(
+    StateAccess state, ApiSettings settings, MemoryBudget budget, ReportThrottle throttle, Action noteOutage)
+    : IBodyOperation<ReportRequest, ReportResponse>
+{
+    private const string IgnoredQuery = "ignored: the query parameters; put the fields into the JSON body";
+
+    // Does not repeat the token, which may be almost right.
+    private static readonly ApiError UnknownToken = new(
+        ApiCode.NoSuchTask,
+        "no run has this token: it is wrong, or its task was deleted or has forgotten the run; stop reporting",
+        ApiReason.RunNotFound);
+
+    private static readonly ApiError AlreadyOk = new(
+        ApiCode.Conflict, "this run has already succeeded, so it cannot fail; nothing was changed", ApiReason.RunEnded);
+
+    public BodyRules Rules => new() { ToleratesQuery = true };
+
+    public ApiError? Read(ReadOnlyMemory<byte> body, out ReportRequest request)
+    {
+        var error = ReportReader.Read(body, budget.MaxMessageBytes(), out var report, out var warnings);
+        request = new ReportRequest(report, warnings);
+        return error;
+    }
+
+    public async ValueTask<ApiResult<ReportResponse>> RunAsync(ReportRequest request, ICaller caller)
+    {
+        var (code, error) = await ReportAsync(request.Report, caller.Aborted);
+        if (error is not null)
+            return error;
+        return code switch
+        {
+            ResultCode.UnknownRun => UnknownToken,
+            ResultCode.AlreadyOk => AlreadyOk,
+            _ => new ReportResponse
+            {
+                Stop = code == ResultCode.Stop,
+                Warnings = caller.HasSentQuery ? [.. request.Warnings, IgnoredQuery] : request.Warnings,
+            },
+        };
+    }
+
+    private async ValueTask<(int Code, ApiError? Error)> ReportAsync(
+        ReportRun report, CancellationToken cancellationToken)
+    {
+        report.NowMs = state.NowMs;
+        report.ExpireAtMs = settings.ExpireAtMs(report.NowMs);
+        throttle.AddWaitingDetails(report);
+
+        // A report always counts, so it does not wait for an upgrade.
+        if (!state.Tasks.Version.Has(Rule.RunDetails))
+        {
+            report.ClearWorker();
+            report.ClearLog();
+        }
+
+        // This node may be behind, so only the current state can show that a report changes nothing.
+        var (code, after) = Judge(report);
+        var isCurrent = after is null;
+        if (isCurrent)
+        {
+            if (!await state.Replica.ReadBarrierAsync(cancellationToken))
+                return (0, WriteOutcome.OfBarrier);
+            (code, after) = Judge(report);
+        }
+
+        if (after is null)
+            return (code, null);
+        if (report.Status == ReportStatus.Running && !throttle.TryPass(report))
+        {
+            // The throttle has kept the report, and writes it later.
+            return isCurrent || await state.Replica.ReadBarrierAsync(cancellationToken)
+                ? (Judge(report).Code, null)
+                : (0, WriteOutcome.Of(new ProposeOutcome.Unknown()));
+        }
+
+        var outcome = await state.Replica.ProposeAsync(TaskCommands.EncodeReport(report));
+        if (outcome is ProposeOutcome.Applied applied)
+            return ((int)applied.Result.Code, null);
+
+        noteOutage();
+        return (0, WriteOutcome.Of(outcome));
+    }
+
+    private (int Code, TaskRecord? After) Judge(ReportRun report) =>
+        ReportRules.Judge(state.Tasks.Find(new TaskId(report.TaskId)), report, state.Tasks.Version);
+}
+
+/// <param name="Report">The command, without its times.</param>
+/// <param name="Warnings">What was cut or dropped from the body.</param>
+internal readonly record struct ReportRequest(ReportRun Report, string[] Warnings);

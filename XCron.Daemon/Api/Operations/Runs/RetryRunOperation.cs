@@ -1,0 +1,169 @@
+using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Basics.Formats.Json;
+using XCron.Daemon.Basics.Schedules;
+using XCron.Daemon.State;
+using XCron.Daemon.State.Accounts;
+using XCron.Daemon.State.Encodings;
+using XCron.Daemon.State.Rules;
+using XCron.Daemon.State.Runs;
+using XCron.Raft;
+
+namespace XCron.Daemon.Api.Operations.Runs;
+
+/// <summary>POST /xcron/retryRun: repairs one run or one scheduled time, with its own id.</summary>
+internal sealed class RetryRunOperation(StateAccess state, MemoryBudget budget)
+    : IBodyOperation<RetryRunOperation.Request, ChangeResponse>
+{
+    private static readonly ObjectReader<Request> Reader = new ObjectReader<Request>()
+        .CheckedText(
+            new("run_id", FieldType.Text, "the id of a run, as listRuns shows it")
+            {
+                Doc = "The latest run of its scheduled time, which has failed or was cancelled.",
+            },
+            static (request, id) => (request.Run = RunId.Parse(id)) is not null)
+        .Integer(
+            new("attempt", FieldType.Integer, "an integer, 1 or more")
+            {
+                Doc = "Retries only if the run's last attempt has this number. This makes the call safe to repeat.",
+            },
+            1, int.MaxValue, static (request, attempt) => request.Attempt = attempt)
+        .Text(TaskKey.IdField, static (request, id) => request.Id = id)
+        .Text(TaskKey.NameField, static (request, name) => request.Name = name)
+        .Add(
+            Field.OfTime("scheduled_time", "With task_id or name, in place of run_id: the time to retry or make up."),
+            static (ref json, table, field, request) => json.Time(table, field, request.NowMs, out request.TimeMs)
+                && (request.TimeMs != 0 || json.Refuse(table, field)))
+        .Flag(
+            "unless_settled", "Refuses a time that has succeeded, was dismissed or is no longer owed.",
+            static (request, value) => request.UnlessSettled = value)
+        .Flag("dry_run", "Says what the call would do.", static (request, value) => request.IsDryRun = value);
+
+    public static FieldTable Fields => Reader.Fields;
+
+    public ApiError? Read(ReadOnlyMemory<byte> body, out Request request)
+    {
+        if (Reader.ReadDocument(body, request = new Request { NowMs = state.NowMs }) is { } error)
+            return error;
+        if (request.Run is { } run)
+        {
+            request.Key = new TaskKey(run.Task, null);
+            return request is { Id: null, Name: null, TimeMs: 0 }
+                ? null
+                : ApiError.BadRequest("run_id is given, so task_id, name and scheduled_time must be left out");
+        }
+
+        return request.TimeMs == 0
+            ? ApiError.BadRequest("run_id is missing; give it, or task_id or name with a scheduled_time")
+            : TaskKey.Read(request.Id, request.Name, out request.Key);
+    }
+
+    public async ValueTask<ApiResult<ChangeResponse>> RunAsync(Request request, ICaller caller)
+    {
+        caller.Audit?.AddTask(request.Key, state.Tasks);
+        if (await state.RefuseUntilUpgradedAsync(Rule.RetriesById, "retryRun", caller.Aborted) is { } tooOld)
+            return tooOld;
+        if (!await state.Replica.ReadBarrierAsync(caller.Aborted))
+            return WriteOutcome.OfBarrier;
+        if (request.Key.FindIn(state.Tasks) is not { } task)
+            return request.Key.NotFound();
+
+        var account = state.AccountOf(task);
+        if (request.Run is { } run)
+        {
+            if (account.FindRun(run.Sequence) is { HasOwnBody: true } own && !account.At(own.ScheduledMs).HasOwnBody)
+                return state.ErrorOf(ResultCode.BodyForgotten, request.Key)!;
+            return account.OfRun(run.Sequence) is { } ofRun
+                ? await RepairAsync(request, account, ofRun)
+                : state.ErrorOf(ResultCode.NothingToRetry, request.Key)!;
+        }
+
+        var times = new ScheduledTimes(state, account);
+        return times.Find(request.TimeMs) is { } timeMs
+            ? await RepairAsync(request, account, account.At(timeMs))
+            : times.NoSuchTime(request.TimeMs);
+    }
+
+    private async Task<ApiResult<ChangeResponse>> RepairAsync(Request request, TaskAccount account, TimeAccount time)
+    {
+        var task = account.Task;
+        if (request.UnlessSettled && time.IsSettled)
+            return state.ErrorOf(ResultCode.Settled, request.Key)!;
+        if (time.IsBodyForgotten)
+            return state.ErrorOf(ResultCode.BodyForgotten, request.Key)!;
+        if (time is { Latest: null, HasOwnBody: false } or { IsDueAgain: true, Standing: not Standing.Succeeded }
+            && (task.IsStillDue(time.ScheduledMs) || time.ScheduledMs > state.NowMs))
+        {
+            var isHeld = state.Tasks.Order.HoldOf(task, time.ScheduledMs) is not null;
+            return state.ErrorOf(isHeld ? ResultCode.EarlierTimeOpen : ResultCode.StillDue, request.Key)!;
+        }
+
+        var (repair, commands) = (Repair.ForNamed(time), new RepairCommands(state, request.UnlessSettled));
+        var command = repair switch
+        {
+            Repair.MakeUp => commands.MakeUp(account, time.ScheduledMs),
+            Repair.Retry or Repair.Wait when time.Latest is { } run && request.Means(run)
+                && (!run.IsOpen || OrderRules.CanHasten(task, run.Open!)) =>
+                commands.Retry(account, run.Sequence, run.Attempt),
+            _ => null,
+        };
+        var result = new ChangeResult(task.Id, time.Latest?.Sequence ?? 0)
+        {
+            Running = repair is Repair.Wait,
+            Existing = command is null,
+        };
+
+        // The memory that is counted for a task includes only its first open run.
+        if (command is not null && repair is not Repair.Wait && task.Runs is not null
+            && budget.RefuseGrowth(0) is { } noMemory)
+            return noMemory;
+        if (command is not null && !request.IsDryRun)
+        {
+            var outcome = await state.Replica.ProposeAsync(command);
+            if (state.ErrorOf(outcome, request.Key) is { } error)
+                return error;
+            result = ChangeResult.Decode(((ProposeOutcome.Applied)outcome).Result.Data.Span);
+        }
+
+        var warning = result.Existing ? null : WarningOf(account, time);
+        return ChangePresenter.ResponseOf(result, warning is null ? null : [warning]) with
+        {
+            ScheduledTime = new Moment(time.ScheduledMs),
+            Repair = !result.Existing ? (repair is Repair.MakeUp ? RepairWords.MakeUp : RepairWords.Retry)
+                : result.Running ? RepairWords.Wait
+                : RepairWords.None,
+            Settled = time.IsSettled,
+            Dismissed = time.Standing == Standing.Dismissed,
+        };
+    }
+
+    private string? WarningOf(TaskAccount account, TimeAccount time) => time.Standing switch
+    {
+        Standing.Dismissed => "This time was dismissed, so its work may have been done in another way.",
+        _ when time is { IsUnsettled: false, Latest: null } && state.Tasks.Find(account.Task.Predecessor) is { } earlier
+            && EncodedDefinition.AfterOf(account.Task.Definition)?.When == AfterWhen.Succeeds
+            && state.AccountOf(earlier).At(time.ScheduledMs).IsUnsettled =>
+            "The task before this one has not succeeded for this time. Its success would start this one.",
+        Standing.NotOwed => "The task does not owe this time. It may have succeeded or have been dismissed.",
+        Standing.Unknown when time.ScheduledMs <= account.ForgottenUntilMs =>
+            "The task has forgotten this time (keep_runs). It may have succeeded or have been dismissed.",
+        _ => null,
+    };
+
+    internal sealed class Request
+    {
+        /// <summary>The time from which a delay in the request counts.</summary>
+        public long NowMs;
+        public (TaskId Task, long Sequence)? Run;
+        public int Attempt;
+        public string? Id;
+        public string? Name;
+        public TaskKey Key;
+        public long TimeMs;
+        public bool UnlessSettled;
+        public bool IsDryRun;
+
+        /// <summary>False if the caller has seen an earlier run or attempt than this one.</summary>
+        public bool Means(RunAccount latest) =>
+            (Run?.Sequence ?? latest.Sequence) == latest.Sequence && (Attempt == 0 || Attempt == latest.Attempt);
+    }
+}

@@ -1,0 +1,115 @@
+using System.Text;
+using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Basics.Formats.Json;
+using XCron.Daemon.Node.Overview;
+using XCron.Daemon.State;
+using XCron.Daemon.State.Encodings;
+using XCron.Daemon.State.Runs;
+
+namespace XCron.Daemon.Api.Operations.Runs;
+
+/// <summary>The request of runFailed.</summary>
+internal sealed class RunFilter
+{
+    public const string SameId = "same_id";
+
+    private static readonly ObjectReader<RunFilter> Reader = new ObjectReader<RunFilter>()
+        .Add(
+            Field.OfTime("since", "Only runs with this scheduled_time or a later one."),
+            static (ref json, table, field, filter) => json.Time(table, field, filter.NowMs, out filter.SinceMs))
+        .Add(
+            Field.OfTime("until", "Only runs with an earlier scheduled_time."),
+            static (ref json, table, field, filter) => json.Time(table, field, filter.NowMs, out filter.UntilMs))
+        .Add(
+            Field.OfTime("ended_since", "Only runs that failed at this time or later."),
+            static (ref json, table, field, filter) => json.Time(table, field, filter.NowMs, out filter.EndedSinceMs))
+        .CheckedText(
+            new("url_prefix", FieldType.Text, "the beginning of callback.url, as it was given")
+            {
+                Doc = "Only runs that called a URL with this beginning.",
+            },
+            static (filter, text) => (filter.UrlPrefix = text).Length > 0)
+        .Name(
+            new("queue", FieldType.Text, Names.Expected)
+            {
+                Doc = "Only runs of tasks in this queue.",
+                TakesNumber = true,
+            },
+            static (filter, name) => filter.Queue = name)
+        .CheckedText(
+            new("error", FieldType.Text, "the error of a run, as listRuns shows it"),
+            static (filter, text) => (filter.Error = text).Length > 0)
+        .Add(
+            new("run_ids", FieldType.Array, "an array with at least one run_id, as listRuns shows them")
+            {
+                Doc = "Only these runs, even if they were dismissed.",
+                ValueType = FieldType.Text,
+            },
+            ReadRunIds)
+        .Name(
+            new("set", FieldType.Text, Names.Expected)
+            {
+                Doc = "Only runs of the tasks that are now in this set of apply.",
+                TakesNumber = true,
+            },
+            static (filter, name) => filter.Set = Encoding.UTF8.GetBytes(name))
+        .Flag(
+            SameId,
+            "Retries each run with its own run id, as retryRun does. This is no filter.",
+            static (filter, value) => filter.KeepsIds = value);
+
+    private static readonly ApiError NoFilter = ApiError.BadRequest(
+        $"the request has no filter; must have at least one of {string.Join(", ", Fields.Names.Except([SameId]))}");
+
+    /// <summary>The time from which a delay in the request counts.</summary>
+    public long NowMs;
+    public long SinceMs;
+    public long UntilMs = long.MaxValue;
+    public long EndedSinceMs;
+    public bool KeepsIds;
+    public string UrlPrefix = "";
+    public string? Queue;
+    public byte[]? Set;
+    public string? Error;
+    public HashSet<(TaskId Task, long Sequence)>? Runs;
+
+    /// <summary>No run that matches has ended before this.</summary>
+    public long EarliestEndMs => Math.Max(SinceMs, EndedSinceMs);
+
+    public static FieldTable Fields => Reader.Fields;
+
+    /// <summary>The last field is the only one that is no filter.</summary>
+    public ApiError? Read(ReadOnlyMemory<byte> body) => Reader.ReadGivenFields(body, this, out var seen)
+        ?? (seen == 0 || seen == 1U << (Fields.Names.Length - 1) ? NoFilter : null);
+
+    public bool Matches(TaskRun run) =>
+        run.Ended is { IsFailure: true } && run.ScheduledMs >= SinceMs && run.ScheduledMs < UntilMs
+        && run.Ended.EndMs >= EndedSinceMs && MatchesTarget(run) && (Error is null || run.Ended.Error == Error)
+        && Runs?.Contains((run.Task, run.Ended.Sequence)) != false;
+
+    public bool MatchesSet(ReadOnlySpan<byte> definition) =>
+        Set is null || EncodedDefinition.SetOf(definition).SequenceEqual(Set);
+
+    public bool MatchesTarget(TaskRun run) => HasPrefix(run.Url) && (Queue is null || run.Queue == Queue);
+
+    /// <summary>"http://shop/" selects "http://shop" too, and neither "http://shop2" nor its other ports.</summary>
+    private bool HasPrefix(string url) =>
+        url.StartsWith(UrlPrefix, StringComparison.Ordinal) || $"{url}/" == UrlPrefix;
+
+    private static bool ReadRunIds(ref StrictJson json, FieldTable table, int field, RunFilter filter)
+    {
+        filter.Runs = [];
+        if (!json.Array(table, field))
+            return false;
+        while (json.NextElement() && json.String(table, field, out var text))
+        {
+            if (RunId.Parse(text) is not { } run)
+                return json.Refuse(table, field);
+            filter.Runs.Add(run);
+        }
+
+        return filter.Runs.Count == 0
+            ? json.Fail(ApiError.BadRequest($"run_ids is empty; must be {table.Expected(field)}"))
+            : json.Error is null;
+    }
+}

@@ -1,0 +1,145 @@
+using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Node.Overview;
+using XCron.Daemon.State;
+using XCron.Daemon.State.Accounts;
+using XCron.Daemon.State.Runs;
+using XCron.Daemon.State.Store;
+using XCron.Raft;
+
+namespace XCron.Daemon.Api.Operations.Runs;
+
+/// <summary>Shows a run.</summary>
+internal sealed class RunPresenter(StateAccess state, IClusterView clusterView, ApiSettings settings)
+{
+    public const string Running = "running";
+    public const string Waiting = "waiting";
+    public const string Due = "due";
+
+    public const string HungUp =
+        "xcron hung up, because the response was still open at the timeout; this may have ended the work";
+
+    /// <summary>A run with the fields of its task, and with those of the attempts that came before its last.</summary>
+    /// <param name="run">The run.</param>
+    /// <param name="only">The account of its task if the call is about one task. Only such calls show logs.</param>
+    /// <param name="attempts">Those that this node remembers.</param>
+    public TaskRunResponse Of(TaskRun run, TaskAccount? only = null, IEnumerable<FinishedRun>? attempts = null)
+    {
+        var shown = run.Open is { } open ? Of(run.Task, run.Name, open, only)
+            : run.Ended is { } ended ? Of(run.Task, run.Name, ended, only)
+            : OfDue(run);
+
+        // This node may have forgotten attempts, but the state has the one that decides the work.
+        FinishedRun[] earlier =
+        [
+            .. (attempts ?? []).Append(run.Open?.DecidingAttempt ?? run.Ended?.DecidingAttempt).OfType<FinishedRun>()
+                .Where(attempt => attempt.Attempt < shown.Attempt).DistinctBy(static attempt => attempt.Attempt)
+                .OrderByDescending(static attempt => attempt.Attempt),
+        ];
+        return new TaskRunResponse(shown, run.Task.ToString(), (int)run.Type, run.Url)
+        {
+            Name = ResponseValue.OrNull(run.Name),
+            Title = run.Title,
+            Queue = run.Queue == TaskQueue.Default ? null : run.Queue,
+            EarlierAttempts = earlier.Length == 0 ? null : earlier.Select(attempt => Of(run.Task, run.Name, attempt)),
+        };
+    }
+
+    public RunResponse Of(TaskId task, string name, FinishedRun run, TaskAccount? only = null) => Link(name, new()
+    {
+        // Skipped due times had no run, so they have no id.
+        RunId = run.Sequence == 0 ? null : RunId.Format(task, run.Sequence),
+        ScheduledTime = new Moment(run.ScheduledMs),
+        StartTime = Moment.OrNull(run.StartMs),
+        EndTime = Moment.OrNull(run.EndMs),
+        Attempt = run.Attempt,
+        Status = StatusName(run.Status),
+        Work = run switch
+        {
+            { Status: RunStatus.Ok } => "done",
+            { Status: RunStatus.Skipped, Work: Work.None } => Work.NotStarted.Name(),
+            _ => run.Work.Name(),
+        },
+        Dismissed = run is { IsDismissed: true, Missed: <= 1 },
+        WorkDetail = ResponseValue.OrNull(run.WorkDetail),
+        Missed = run.Missed,
+        MissedUntil = run.Missed == 0 ? null : new Moment(run.LastScheduledMs),
+        UrlChanged = run.IsUrlChanged,
+        HttpStatus = ResponseValue.OrNull(run.HttpStatus),
+        Error = ResponseValue.OrNull(run.Error),
+        Address = ResponseValue.OrNull(run.Address),
+        Answer = ResponseValue.OrNull(run.Answer),
+        Warning = run.HasHungUp ? HungUp : null,
+        Node = NameOf(new NodeId(run.NodeId)),
+        Progress = run.Progress,
+        Message = ResponseValue.OrNull(run.Message),
+        Worker = ResponseValue.OrNull(run.Worker),
+        Log = LogOf(run.Log, run.Sequence, only),
+        OwnBody = run.HasOwnBody,
+        AfterRunId = ResponseValue.OrNull(run.AfterRun),
+    });
+
+    /// <summary>The address of a node, or its id if the address is unknown, or null.</summary>
+    public string? NameOf(NodeId node) =>
+        node == NodeId.None ? null : clusterView.HostOf(node) ?? node.ToString();
+
+    /// <summary>The name of a status in the API.</summary>
+    public static string StatusName(RunStatus status) => status switch
+    {
+        RunStatus.Ok => "ok",
+        RunStatus.Failed => "failed",
+        RunStatus.Skipped => "skipped",
+        RunStatus.Cancelled => "cancelled",
+    };
+
+    /// <inheritdoc cref="StatusName(RunStatus)"/>
+    public static string StatusName(OpenRun run) =>
+        run.State == RunState.Stopping ? StatusName(RunStatus.Cancelled) : run.IsWaiting ? Waiting : Running;
+
+    /// <summary>A run in progress, with the result of its last failed attempt if there is one.</summary>
+    public RunResponse Of(TaskId task, string name, OpenRun run, TaskAccount? only)
+    {
+        var last = run.LastAttempt;
+        var isWaiting = !run.IsUnderWay;
+        return Link(name, new RunResponse
+        {
+            RunId = RunId.Format(task, run.Sequence),
+            ScheduledTime = new Moment(run.ScheduledMs),
+            StartTime = Moment.OrNull(isWaiting && last is not null ? last.StartMs : run.ClaimedMs),
+            Attempt = run.Attempt,
+            Status = StatusName(run),
+            Dismissed = run.Marks.HasFlag(RunMarks.Dismissed),
+            UrlChanged = run.IsUrlChanged,
+            HttpStatus = ResponseValue.OrNull(last?.HttpStatus ?? 0),
+            Error = ResponseValue.OrNull(last?.Error ?? ""),
+            Address = ResponseValue.OrNull(last?.Address ?? ""),
+            Answer = ResponseValue.OrNull(last?.Answer ?? ""),
+            Node = NameOf(new NodeId(isWaiting ? last?.NodeId ?? 0 : run.Job?.NodeId ?? run.ClaimedBy.Node.Value)),
+            AcceptTime = Moment.OrNull(run.Job?.AcceptedMs ?? 0),
+            HeartbeatTime = Moment.OrNull(run.Job?.HeardMs ?? 0),
+            Progress = run.Job?.Progress,
+            Message = ResponseValue.OrNull(run.Job?.Message ?? ""),
+            Worker = ResponseValue.OrNull((isWaiting ? last?.Worker : run.Job?.Worker) ?? ""),
+            Log = LogOf(run.Job is { Log: not "" } job ? job.Log : last?.Log ?? "", run.Sequence, only),
+            OwnBody = run.HasOwnBody,
+            AfterRunId = ResponseValue.OrNull(run.AfterRun),
+        });
+    }
+
+    private static string? LogOf(string log, long sequence, TaskAccount? only) =>
+        only is null ? null : ResponseValue.OrNull(log.Length > 0 ? log : only.KeptLogOf(sequence));
+
+    private RunResponse Link(string name, RunResponse run) =>
+        LogLink.Of(settings.LogUrl, name, run) is { } url ? run with { LogUrl = url } : run;
+
+    private RunResponse OfDue(TaskRun run)
+    {
+        var nowMs = state.NowMs;
+        var isWaiting = run.Queue != TaskQueue.Default && run.DueMs <= nowMs;
+        return new RunResponse
+        {
+            RunId = null,
+            ScheduledTime = new Moment(run.DueMs),
+            Status = isWaiting ? Waiting : Due,
+        };
+    }
+}

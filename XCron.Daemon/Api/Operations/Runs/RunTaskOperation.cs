@@ -1,0 +1,144 @@
+using Google.Protobuf;
+using XCron.Daemon.Api.Definitions;
+using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Basics.Formats.Json;
+using XCron.Daemon.Basics.Formats.Text;
+using XCron.Daemon.Basics.Schedules;
+using XCron.Daemon.State;
+using XCron.Daemon.State.Commands;
+using XCron.Daemon.State.Encodings;
+using XCron.Daemon.State.Rules;
+using XCron.Daemon.State.Runs;
+using XCron.Daemon.State.Store;
+using XCron.Proto.Tasks;
+
+namespace XCron.Daemon.Api.Operations.Runs;
+
+/// <summary>POST /xcron/runTask: starts one extra run.</summary>
+internal sealed class RunTaskOperation(StateAccess state, MemoryBudget budget)
+    : IBodyOperation<RunTaskOperation.Request, ChangeResponse>
+{
+    private const string ExpectedRun = "the run_id of one of the task's runs, such as \"289057701458138645-1\"";
+
+    private static readonly ObjectReader<Request> Reader = new ObjectReader<Request>()
+        .Text(TaskKey.IdField, static (request, id) => request.Id = id)
+        .Text(TaskKey.NameField, static (request, name) => request.Name = name)
+        .Add(
+            Field.OfTime(
+                "scheduled_time",
+                "The past time for which to start the run. By default now. Each time gets only one run: if you repeat "
+                    + "the request, you get the run_id of the first one."),
+            static (ref json, table, field, request) => json.Time(table, field, request.NowMs, out request.ScheduledMs)
+                && (request.ScheduledMs != 0 || json.Refuse(table, field)))
+        .Text(
+            new("again", FieldType.Text, ExpectedRun)
+            {
+                Doc = "Instead of scheduled_time: repeats this run, which must have ended.",
+            },
+            static (request, runId) => request.Again = runId)
+        .Add(
+            new("body", FieldType.ObjectOrArray, $"a JSON object or array of at most {OwnBodies.MaxBodyBytes} bytes")
+            {
+                Doc = "For a periodic task: an extra run sends this in place of the task's body. It counts for no due "
+                    + "time. Not with scheduled_time or again.",
+            },
+            static (ref json, table, field, request) =>
+                json.RawValue(table, field, out var raw) && TrySetBody(ref json, request, "body", raw))
+        .Add(
+            new("text", FieldType.Text, "a string") { Doc = "Like body, for a text that is sent as it is." },
+            static (ref json, table, field, request) => json.Text(table, field, out var text)
+                && TrySetBody(ref json, request, "text", StoredBody.OfText(text)));
+
+    public static FieldTable Fields => Reader.Fields;
+
+    public ApiError? Read(ReadOnlyMemory<byte> body, out Request request) =>
+        Reader.ReadDocument(body, request = new Request { NowMs = state.NowMs }) ?? request switch
+        {
+            { ScheduledMs: not 0, Again: not "" } =>
+                ApiError.BadRequest("scheduled_time and again are both given; use only one of them"),
+            { Body.IsEmpty: false } and not { ScheduledMs: 0, Again: "" } => ApiError.BadRequest(
+                "body or text is given, so scheduled_time and again must be left out; such a run is always a new one"),
+            { Again: not "" and var again } when !RunId.IsOne(again) =>
+                ApiError.BadRequest($"again is {Shown.Text(again)}; must be {ExpectedRun}"),
+            _ => TaskKey.Read(request.Id, request.Name, out request.Key) ?? RefuseFuture(request),
+        };
+
+    public async ValueTask<ApiResult<ChangeResponse>> RunAsync(Request request, ICaller caller)
+    {
+        var (key, body) = (request.Key, request.Body);
+        if (!body.IsEmpty
+            && await state.RefuseUntilUpgradedAsync(Rule.OwnBodies, "a run with a body", caller.Aborted) is { } tooOld)
+            return tooOld;
+
+        // The memory that is counted for a task includes only its first open run, and no body.
+        var task = key.FindIn(state.Tasks);
+        if (task?.Runs is { } open && open.FindAt(request.ScheduledMs) is null
+            && budget.RefuseGrowth(0) is { } noMemory)
+            return noMemory;
+        if (!body.IsEmpty && task is not null && TaskSize.CheckRun(task, body.Length) is { } tooLarge)
+            return tooLarge;
+        using var reservation = new MemoryReservation(budget);
+        if (reservation.AddAll(body.Length) is { } noRoom)
+            return noRoom;
+        caller.Audit?.AddTask(key, state.Tasks);
+
+        // A run with its own body leaves each due time to the schedule, also one that a pause holds back.
+        var isDue = !body.IsEmpty && task is { NextDueMs: not 0 } && request.NowMs > task.NextDueMs
+            && !IsOffSchedule(task, request.NowMs);
+        return await state.ChangeAsync(key, TaskCommands.EncodeRun(new RunTask
+        {
+            TaskId = key.Id.Value,
+            Name = key.Name ?? "",
+            NowMs = isDue ? request.NowMs - 1 : request.NowMs,
+            ScheduledMs = request.ScheduledMs,
+            Again = request.Again,
+            OffSchedule = task is not null && IsOffSchedule(task, request.ScheduledMs),
+            Body = body,
+        }));
+    }
+
+    private static bool TrySetBody(ref StrictJson json, Request request, string name, ReadOnlyMemory<byte> stored)
+    {
+        if (!request.Body.IsEmpty)
+            return json.Fail(ApiError.BadRequest("body and text are both given; leave one of them out"));
+        request.Body = ByteString.CopyFrom(stored.Span);
+        return stored.Length <= OwnBodies.MaxBodyBytes || json.Fail(new ApiError(
+            ApiCode.TooLarge, $"{name} has {stored.Length} bytes as JSON; must have at most {OwnBodies.MaxBodyBytes}"));
+    }
+
+    private static ApiError? RefuseFuture(Request request) => request.ScheduledMs <= request.NowMs
+        ? null
+        : ApiError.BadRequest(
+            $"scheduled_time is {UnixTime.Format(request.ScheduledMs)}; must not be later than now, "
+            + UnixTime.Format(request.NowMs));
+
+    /// <summary>
+    /// Whether the time is after the next due time of a task that is behind, for example a paused one, and is not one
+    /// of its due times. Clients send the current time, so that they can safely repeat the call.
+    /// </summary>
+    private bool IsOffSchedule(TaskRecord task, long scheduledMs)
+    {
+        if (task.NextDueMs == 0 || scheduledMs <= task.NextDueMs)
+            return false;
+        if (CalendarPlanner.Of(task, state.Tasks.Calendars) is { } calendar)
+            return !calendar.IsDue(scheduledMs);
+        var terms = EncodedDefinition.TermsOf(task.Definition);
+        return terms.Type == TaskType.OneShot
+            || (ScheduleParser.Parse(terms.Format, terms.Timezone, task.NextDueMs) is ScheduleParse.Parsed parsed
+                && parsed.Schedule.NextAfter(scheduledMs - 1) != scheduledMs);
+    }
+
+    internal sealed class Request
+    {
+        /// <summary>When the request was read.</summary>
+        public long NowMs;
+        public string? Id;
+        public string? Name;
+        public TaskKey Key;
+        public long ScheduledMs;
+        public string Again = "";
+
+        /// <summary>As a definition stores it. Empty if the run sends the task's body.</summary>
+        public ByteString Body = ByteString.Empty;
+    }
+}

@@ -1,0 +1,107 @@
+using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Node.Overview;
+using XCron.Daemon.State.Accounts;
+using XCron.Daemon.State.Runs;
+
+namespace XCron.Daemon.Api.Operations.Runs;
+
+/// <summary>The lists of listRuns that have one row for each scheduled time, oldest first.</summary>
+internal sealed class UnsettledRuns(StateAccess state, RunPresenter presenter)
+{
+    public const string Outstanding = "outstanding";
+    public const string Unsettled = "unsettled";
+
+    /// <summary>How many times of a task are computed from its schedule, beside those that the state names.</summary>
+    private const int MaxUnnamed = 3000;
+
+    private readonly RepairPresenter _repairs = new(state, null);
+
+    /// <summary>Returns one row more than the page needs, if there is one.</summary>
+    public List<(RunPlace Place, TaskRunResponse Row)> Find(ListRunsOperation.Request request)
+    {
+        var found = new FirstFew<(TaskAccount Account, long TimeMs), RunPlace>(request.Limit + 1);
+        var (isOutstanding, isWaiting) = (request.Status == Outstanding, request.Status == RunPresenter.Waiting);
+        var tasks = request.Record is { } only ? [(0, only.Id)] : state.Tasks.Debts.FindOutstanding();
+        foreach (var (oldestMs, id) in tasks)
+        {
+            if (found.Last is { } last && oldestMs > -last.EndMs)
+                break;
+            if ((request.Record ?? state.Tasks.Find(id)) is not { } task || !request.MatchesTask(TaskRun.Due(task, 0)))
+                continue;
+
+            var account = state.AccountOf(task);
+            foreach (var timeMs in isOutstanding ? account.Outstanding.Select(TimeOf) : UnsettledOf(account, isWaiting))
+            {
+                var place = RunPlace.OfDue(timeMs, id);
+                if (request.Covers(timeMs, Math.Max(timeMs, isOutstanding ? account.OlderDebts.UntilMs : 0), place))
+                    found.Add((account, timeMs), place);
+            }
+        }
+
+        return found.Take().ConvertAll(one =>
+        {
+            var row = RowOf(one.Account, one.Account.At(one.TimeMs), isOnlyTask: request.Record is not null);
+            row = isWaiting ? row with { Status = RunPresenter.Waiting } : row;
+            return (RunPlace.OfDue(one.TimeMs, one.Account.Task.Id), row);
+        });
+
+        static long TimeOf(Debt debt) => debt.ScheduledMs;
+    }
+
+    /// <summary>
+    /// For a task without a ledger. False if a row of skipped times has some that the list lacks, because they are too
+    /// many or the schedule no longer tells them.
+    /// </summary>
+    public bool ListsAllSkipped(ListRunsOperation.Request request, TaskAccount account)
+    {
+        var (times, room) = (new ScheduledTimes(state, account), MaxUnnamed);
+        foreach (var row in account.Skips.Where(static row => row.Missed > 2))
+        {
+            var listed = times.Within(row).Take(room).ToList();
+            room -= listed.Count;
+            if (!row.IsDismissed && !account.Task.IsFollower && listed.Distinct().Count() < row.Missed
+                && request.Covers(
+                    row.ScheduledMs, row.LastScheduledMs, RunPlace.OfDue(row.LastScheduledMs, account.Task.Id)))
+                return false;
+        }
+
+        return true;
+    }
+
+    private IEnumerable<long> UnsettledOf(TaskAccount account, bool onlyWaiting)
+    {
+        var times = new ScheduledTimes(state, account);
+        return (account.Task.IsInOrder ? times.Waiting() : [])
+            .Concat(account.Skips.Where(static row => row.Missed > 2).SelectMany(times.Within))
+            .Take(MaxUnnamed).Select(account.At).Where(static time => time.IsUnsettled).Concat(account.Unsettled)
+            .Where(time => !onlyWaiting || time is { Standing: Standing.Coming } or { Latest.Open.IsWaiting: true })
+            .Select(static time => time.ScheduledMs).Distinct();
+    }
+
+    private TaskRunResponse RowOf(TaskAccount account, TimeAccount time, bool isOnlyTask)
+    {
+        var (task, older) = (account.Task, account.OlderDebts);
+        var isOlder = time.Debt is not null && time.ScheduledMs <= older.UntilMs;
+        var row = _repairs.With(presenter.Of(TaskRun.Of(task, time), isOnlyTask ? account : null), task, time) with
+        {
+            ScheduledTime = new Moment(time.ScheduledMs),
+            Missed = isOlder ? older.Count : 0,
+            MissedUntil = isOlder ? new Moment(older.UntilMs) : null,
+        };
+        if (time.Debt is not { } debt)
+            return row;
+        if (debt.State == DebtState.Outstanding)
+        {
+            var cause = state.Tasks.Order.CauseOf(task, debt);
+            row = row with { OutstandingSince = new Moment(debt.DeadlineMs), Cause = cause.Name() };
+        }
+
+        if (time.Latest?.Open is { } open)
+            return open.State == RunState.AwaitingRetry ? row with { Work = time.Work.Name() } : row;
+        return row with
+        {
+            Status = debt.Status is { } status ? RunPresenter.StatusName(status) : RunPresenter.Due,
+            Work = time.Work.Name() ?? (debt.Status == RunStatus.Skipped ? Work.NotStarted.Name() : null),
+        };
+    }
+}

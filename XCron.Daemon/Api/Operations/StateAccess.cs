@@ -1,0 +1,34 @@
+using XCron.Daemon.State;
+using XCron.Daemon.State.Accounts;
+using XCron.Daemon.State.Store;
+using XCron.Daemon.State.Tables;
+using XCron.Raft;
+
+namespace XCron.Daemon.Api.Operations;
+
+/// <summary>The replicated state, as far as one API key may read and change it.</summary>
+internal sealed record StateAccess
+{
+    public required IReplica Replica { get; init; }
+
+    public required ITaskReader Tasks { get; init; }
+
+    /// <summary>The clock for the times in commands.</summary>
+    public required TimeProvider Time { get; init; }
+
+    /// <summary>Raises the cluster version, or says which members prevent that.</summary>
+    public required Func<CancellationToken, Task<MemberOutcome>> RaiseVersion { get; init; }
+
+    /// <summary>Waits until no node can start an attempt of a deleted task any more.</summary>
+    public required Func<CancellationToken, Task> AwaitRecalls { get; init; }
+
+    /// <summary>Null unless the key is limited to a prefix.</summary>
+    public PrefixGuard? Guard { get; init; }
+
+    public long NowMs => Time.GetUtcNow().ToUnixTimeMilliseconds();
+
+    public TaskAccount AccountOf(TaskRecord task) => new(task, Tasks.Failures);
+
+    /// <summary>Whether a response may mention this task, to which another task or a calendar refers.</summary>
+    public bool Shows(TaskId task) => Guard is null || Tasks.Find(task) is not null;
+}

@@ -1,0 +1,107 @@
+using XCron.Daemon.Api.Operations.Cluster;
+using XCron.Daemon.Api.Operations.Runs;
+using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Basics.Formats.Json;
+using XCron.Daemon.Node.Overview;
+using XCron.Daemon.State.Tables;
+
+namespace XCron.Daemon.Api.Operations.Status;
+
+/// <summary>
+/// GET /xcron/status: the one list of problems and notices. A key with a prefix gets those of its tasks and queues.
+/// </summary>
+internal sealed class StatusOperation(
+    StateAccess state, ApiSettings settings, IRecentRuns recentRuns, IClusterView clusterView, TestSender sender)
+    : IQueryOperation<ReadConsistency, StatusResponse>
+{
+    public static readonly FieldTable Parameters = new("", [ReadConsistency.Parameter]);
+
+    private readonly TaskFindings _tasks = new(state, recentRuns);
+
+    public ApiError? Read(QueryValues query, out ReadConsistency request) => ReadConsistency.Read(query, out request);
+
+    public async ValueTask<ApiResult<StatusResponse>> RunAsync(ReadConsistency request, ICaller caller)
+    {
+        var hasRead = await request.AwaitAsync(state, caller.Aborted) is null;
+        var cluster = state.Guard is null ? await clusterView.AskAsync(caller.Aborted) : clusterView.Read();
+        if (!(request.IsStale ? cluster.IsUpToDate : hasRead))
+            return ResponseOf(FindWithoutState(cluster), []);
+
+        await recentRuns.Seeded.WaitAsync(caller.Aborted);
+        var holdups = _tasks.FindHoldups();
+        var problems = FindProblems(cluster, holdups[true]);
+        return ResponseOf(
+            problems,
+            [
+                .. NoticesOf(cluster).Where(one => !problems.Any(any => (any.Kind, any.Name) == (one.Kind, one.Name))),
+                .. holdups[false],
+                .. _tasks.FindPaused(),
+                .. Findings.OfHeld(ListAlertsOperation.FindHeldBack(state, settings, recentRuns)),
+            ]);
+    }
+
+    /// <summary>Waits for no other node, and walks through no list of all tasks.</summary>
+    public int CountProblems()
+    {
+        var cluster = clusterView.Read();
+        return (cluster.IsUpToDate ? FindProblems(cluster, _tasks.FindHoldups()[true]) : FindWithoutState(cluster))
+            .Length;
+    }
+
+    private static StatusResponse ResponseOf(Finding[] problems, Finding[] notices) => new()
+    {
+        Ok = problems.Length == 0,
+        Problems = problems.Select(FindingText.Utc.WithMessage),
+        Notices = notices.Select(FindingText.Utc.WithMessage),
+    };
+
+    /// <summary>Never empty. A stale node says only what it has from the other nodes themselves.</summary>
+    private Finding[] FindWithoutState(ClusterFigures cluster)
+    {
+        Finding[] nodes = cluster.NotStarted is var (self, why) && state.Guard is null
+            ? [new() { Kind = FindingKinds.NodeNotReady, Name = self, Detail = why }]
+            : [.. OfNodes(cluster)];
+        var host = clusterView.HostOf(cluster.Self);
+        var isOwnFault = cluster.Members.Any(member => member.Id != cluster.Self && member.FollowsLog)
+            && nodes.Any(found => found.Kind == FindingKinds.NodeNotReady && found.Name == host);
+        return isOwnFault ? nodes : [new() { Kind = FindingKinds.NoLeader }, .. nodes];
+    }
+
+    private Finding[] FindProblems(ClusterFigures cluster, IEnumerable<Finding> holdups) => Findings.Join(
+        OfNodes(cluster).Concat(FindUndeliverable()),
+        state.Tasks.OpenIncidents.Select(static incident => new Finding
+        {
+            Kind = IncidentNames.Of(incident.Kind),
+            Name = ResponseValue.OrNull(incident.Name),
+            Detail = ResponseValue.OrNull(incident.Detail),
+            Since = new Moment(incident.BeganMs),
+        }),
+        [.. holdups, .. _tasks.FindProblems()]);
+
+    private IEnumerable<Finding> OfNodes(ClusterFigures cluster) =>
+        state.Guard is null ? Findings.OfNodes(ClusterOperation.ResponseOf(cluster)) : [];
+
+    private IEnumerable<Finding> FindUndeliverable() =>
+        from failed in state.Guard is null ? AlertTurns.Undeliverable(state.Tasks.Alerts, state.Tasks.Ownership) : []
+        let name = sender.AlertTargets().FirstOrDefault(target => target.Hash == failed.Address)?.Name
+        select new Finding { Kind = FindingKinds.AlertsUndeliverable, Name = name, Detail = failed.Error };
+
+    private IEnumerable<Finding> NoticesOf(ClusterFigures cluster)
+    {
+        foreach (var member in state.Guard is null ? cluster.Members : [])
+        {
+            if (string.Join(", ", member.OddSettings) is not "" and var names)
+                yield return new() { Kind = FindingKinds.SettingsDiffer, Name = member.Host, Detail = names };
+            if (member.IsDrained)
+                yield return new() { Kind = FindingKinds.NodeDrained, Name = member.Host };
+            if (member.NamesNoPeers && cluster.Members.Count > 1)
+                yield return new() { Kind = FindingKinds.JoinMissing, Name = member.Host, Detail = JoinLineOf(member) };
+        }
+
+        string JoinLineOf(MemberFigures member)
+        {
+            var others = cluster.Members.Where(other => other.Id != member.Id);
+            return $"join = [{string.Join(", ", others.Select(static other => $"\"{other.Host}\""))}]";
+        }
+    }
+}

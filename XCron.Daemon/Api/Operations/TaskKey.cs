@@ -1,0 +1,70 @@
+using System.Globalization;
+using System.Text;
+using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Basics.Formats.Json;
+using XCron.Daemon.Basics.Formats.Text;
+using XCron.Daemon.State;
+using XCron.Daemon.State.Store;
+using XCron.Daemon.State.Tables;
+
+namespace XCron.Daemon.Api.Operations;
+
+/// <summary>Identifies a task by its id or by its name.</summary>
+/// <param name="Id">The id, or 0.</param>
+/// <param name="Name">The name, or null.</param>
+internal readonly record struct TaskKey(TaskId Id, string? Name)
+{
+    public static Field IdField { get; } =
+        new("task_id", FieldType.Text, Names.ExpectedId) { Doc = "Use this or name.", TakesNumber = true };
+
+    public static Field NameField { get; } =
+        new("name", FieldType.Text, Names.Expected) { Doc = "Use this or task_id.", TakesNumber = true };
+
+    /// <summary>Creates a key from exactly one of the two values. Returns the error, or null.</summary>
+    public static ApiError? Read(string? id, string? name, out TaskKey key)
+    {
+        key = default;
+        if (id is null && name is null)
+            return ApiError.BadRequest("task_id and name are both missing; one of them is required");
+        if (id is not null && name is not null)
+            return ApiError.BadRequest("task_id and name are both given; use only one of them");
+        if (name is not null)
+        {
+            key = new TaskKey(default, name);
+            return Names.IsName(Encoding.UTF8.GetBytes(name))
+                ? null
+                : ApiError.BadRequest($"name is {Shown.Text(name)}; must be {Names.Expected}");
+        }
+
+        if (!long.TryParse(id, NumberStyles.None, CultureInfo.InvariantCulture, out var value) || value <= 0)
+            return ApiError.BadRequest($"task_id is {Shown.Text(id!)}; must be {Names.ExpectedId}");
+        key = new TaskKey(new TaskId(value), null);
+        return null;
+    }
+
+    public TaskRecord? FindIn(ITaskReader tasks) => Name is null ? tasks.Find(Id) : tasks.FindByName(Name);
+
+    public ApiError NotFound() => new(
+        ApiCode.NoSuchTask, Name is null ? $"there is no task {Id}" : $"there is no task named \"{Name}\"");
+}
+
+/// <summary>Reads a body that identifies a task.</summary>
+internal sealed class TaskKeyBody
+{
+    private static readonly ObjectReader<TaskKeyBody> Reader = new ObjectReader<TaskKeyBody>()
+        .Text(TaskKey.IdField, static (body, id) => body._id = id)
+        .Text(TaskKey.NameField, static (body, name) => body._name = name);
+
+    private string? _id;
+    private string? _name;
+
+    public static FieldTable Fields => Reader.Fields;
+
+    /// <summary>Returns the error of the request, or null.</summary>
+    public static ApiError? Read(ReadOnlyMemory<byte> body, out TaskKey key)
+    {
+        key = default;
+        var read = new TaskKeyBody();
+        return Reader.ReadDocument(body, read) ?? TaskKey.Read(read._id, read._name, out key);
+    }
+}

@@ -1,0 +1,79 @@
+using XCron.Daemon.Api.Definitions;
+using XCron.Daemon.Basics.Schedules;
+using XCron.Daemon.State.Encodings;
+using XCron.Proto.Tasks;
+
+namespace XCron.Daemon.Api.Operations;
+
+/// <summary>Finds what is valid in a task, but may not mean what its author thinks.</summary>
+internal static class TaskWarnings
+{
+    /// <summary>Every create runs each check, so a check must return at once for a task that it is not about.</summary>
+    private static readonly Check[] Checks =
+    [
+        AmbiguousFormat,
+        BodyField.Warning,
+        SilentJob,
+    ];
+
+    /// <summary>A warning about an encoded definition, in whole sentences and without secrets, or null.</summary>
+    private delegate string? Check(ReadOnlySpan<byte> definition);
+
+    public static string[] Of(ReadOnlySpan<byte> definition)
+    {
+        string[] warnings = [];
+        foreach (var check in Checks)
+        {
+            if (check(definition) is { } warning)
+                warnings = [.. warnings, warning];
+        }
+
+        return warnings;
+    }
+
+    private static string? AmbiguousFormat(ReadOnlySpan<byte> definition) =>
+        EncodedDefinition.TypeOf(definition) == TaskType.Periodic
+            ? ScheduleParser.FindAmbiguity(EncodedDefinition.FormatOf(definition))?.Warning
+            : null;
+
+    private static string? SilentJob(ReadOnlySpan<byte> definition)
+    {
+        if (!EncodedDefinition.IsAsync(definition))
+            return null;
+        var (timeoutMs, heartbeatMs) = EncodedDefinition.AsyncOf(definition);
+        var cause = heartbeatMs == 0 ? "async has no heartbeat"
+            : heartbeatMs > timeoutMs ? "async.heartbeat is longer than async.timeout"
+            : null;
+        return cause is null
+            ? null
+            : $"{cause}, so a worker that dies is noticed only after async.timeout, {SecondsField.Text(timeoutMs)} s. "
+                + "Set a shorter async.heartbeat, and let the worker report more often than that.";
+    }
+}
+
+/// <summary>The warnings of a call with many tasks. It keeps the first ones and counts the others.</summary>
+internal sealed class WarningList
+{
+    private const int MaxWarnings = 100;
+
+    private readonly List<string> _first = [];
+    private long _others;
+
+    /// <param name="source">Names the task in the request, such as "line 3".</param>
+    /// <param name="warnings">Those of the task.</param>
+    public void Add(string source, IEnumerable<string> warnings) =>
+        Add(warnings.Select(warning => $"{source}: {warning}"));
+
+    public void Add(IEnumerable<string> warnings)
+    {
+        foreach (var warning in warnings)
+        {
+            if (_first.Count < MaxWarnings)
+                _first.Add(warning);
+            else
+                _others++;
+        }
+    }
+
+    public string[] ToArray() => _others == 0 ? [.. _first] : [.. _first, $"Warnings that are not shown: {_others}."];
+}

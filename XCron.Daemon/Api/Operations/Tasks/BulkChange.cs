@@ -1,0 +1,248 @@
+using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Basics.Formats.Input;
+using XCron.Daemon.State;
+using XCron.Daemon.State.Accounts;
+using XCron.Daemon.State.Commands;
+using XCron.Daemon.State.Encodings;
+using XCron.Daemon.State.Store;
+using XCron.Daemon.State.Tables;
+using XCron.Proto.Tasks;
+
+namespace XCron.Daemon.Api.Operations.Tasks;
+
+/// <summary>
+/// One call of changeTasks. It writes one small log entry after another, so claims and results pass between them. It is
+/// not atomic, but can be repeated.
+/// </summary>
+internal sealed class BulkChange(
+    StateAccess state, ApiSettings settings, TaskFilter filter, BulkAction action, bool isDryRun)
+{
+    private const int MaxSteps = 500;
+    private const int MaxShown = 20;
+
+    /// <summary>What a task of the list needs, here and in the response.</summary>
+    private const int ListedBytes = 64;
+
+    private static readonly long MaxListed = Math.Min(1_000_000, ClientMemory.Most / ListedBytes);
+
+    private static readonly ApiError TooMany = new(
+        ApiCode.TooLarge, $"this node lists at most {MaxListed} tasks, and more match; use narrower filters");
+
+    private static readonly ApiError Edited = new(
+        ApiCode.Conflict,
+        "the task was edited, paused or resumed after it was shown, so it was left alone",
+        ApiReason.ConcurrentChange);
+
+    private readonly List<BulkStep> _steps = [];
+    private readonly List<ListedTask> _listed = [];
+    private readonly List<MatchedTask> _changedTasks = [];
+    private readonly List<MatchedTask> _refusedTasks = [];
+
+    // Tasks with followers are deleted last, and only if all their followers were. Needing counts as following.
+    private readonly HashSet<TaskId> _predecessors = [];
+    private readonly HashSet<TaskId> _deletedFollowers = [];
+    private readonly Dictionary<TaskId, TaskResume> _resumes = [];
+    private readonly Dictionary<TaskId, long> _debts = [];
+    private readonly WarningList _warnings = new();
+    private AuditNotes? _audit;
+    private long _endedDebts;
+    private long _runsNow;
+    private long _changed;
+    private long _unchanged;
+    private long _refused;
+
+    /// <summary>The only tasks that may change, or null for all that match.</summary>
+    public Dictionary<TaskId, ListedTask>? Only { get; init; }
+
+    /// <summary>Whether a dry run lists all tasks that would change, in an order in which they can.</summary>
+    public bool ListsIds { get; init; }
+
+    /// <summary>Returns the error at which it stopped, or null.</summary>
+    /// <param name="audit">Gets the action and the tasks that change, or null.</param>
+    public async Task<ApiError?> RunAsync(AuditNotes? audit)
+    {
+        _audit = isDryRun ? null : audit;
+        audit?.Purpose = $"action {action.ToString().ToLowerInvariant()}";
+        var error = await ChangeAsync(Matches()) ?? await ChangeAsync(Predecessors());
+        if (action == BulkAction.Delete && !isDryRun && (error is null || _changed > 0))
+            await state.AwaitRecalls(CancellationToken.None);
+        return error is null || isDryRun || _changed == 0 ? error : error.AfterEarlierWrites() with
+        {
+            Message = $"{_changed} tasks were changed; repeat the call for the others. It stopped at: {error.Message}",
+        };
+    }
+
+    public ChangeTasksResponse ToResponse() => new()
+    {
+        DryRun = isDryRun,
+        Changed = _changed,
+        Unchanged = _unchanged,
+        Refused = _refused,
+        RunsNow = _runsNow,
+        Tasks = _changedTasks,
+        Errors = _refusedTasks,
+        Warnings = _endedDebts == 0 ? _warnings.ToArray() : [DebtWarnings.OfEnded(_endedDebts, "these tasks")],
+        TaskIds = ListsIds && _listed.Count == _changed ? _listed.Select(static task => task.ToString()) : null,
+    };
+
+    private IEnumerable<TaskRecord> Matches()
+    {
+        // A listed task that is gone needs no change.
+        _unchanged += Only?.Keys.Count(id => state.Tasks.Find(id) is null) ?? 0;
+        using var scan = Only is null ? new TaskScan(state.Tasks) : new TaskScan(state.Tasks, [.. Only.Keys]);
+        while (NextMatch(scan) is { } task)
+        {
+            if (action == BulkAction.Delete && DependentsOf(task).Any())
+                _predecessors.Add(task.Id);
+            else
+                yield return task;
+        }
+    }
+
+    private TaskRecord? NextMatch(TaskScan scan)
+    {
+        while (scan.MoveNext())
+        {
+            var task = new TaskFrame(scan.Frame);
+            if (filter.Matches(task))
+                return task.ToRecord(queue: null);
+        }
+
+        return null;
+    }
+
+    /// <summary>Each comes after its followers. Those that keep a follower come last.</summary>
+    private IEnumerable<TaskRecord> Predecessors()
+    {
+        for (var next = new Stack<TaskId>(_predecessors.OrderDescending()); next.TryPop(out var id);)
+        {
+            if (!_predecessors.Contains(id) || state.Tasks.Find(id) is not { } task || !IsFree(task))
+                continue;
+            _predecessors.Remove(id);
+            yield return task;
+            foreach (var name in EncodedDefinition.NeedsOf(task.Definition))
+                next.Push(state.Tasks.FindByName(name)?.Id ?? default);
+            next.Push(task.Predecessor);
+        }
+
+        foreach (var task in _predecessors.Order().Select(state.Tasks.Find).OfType<TaskRecord>())
+            yield return task;
+    }
+
+    private bool IsFree(TaskRecord task) => DependentsOf(task).All(_deletedFollowers.Contains);
+
+    private IEnumerable<TaskId> DependentsOf(TaskRecord task) => task.IsWatched
+        ? task.Followers.Concat(state.Tasks.Needs.Of(EncodedDefinition.NameOf(task.Definition)))
+        : task.Followers;
+
+    private async Task<ApiError?> ChangeAsync(IEnumerable<TaskRecord> tasks)
+    {
+        foreach (var task in tasks)
+        {
+            Add(task);
+            if (ListsIds && _changed > MaxListed)
+                return TooMany;
+            if (_steps.Count == MaxSteps && await WriteAsync() is { } error)
+                return error;
+        }
+
+        return await WriteAsync();
+    }
+
+    private void Add(TaskRecord task)
+    {
+        var code = Predict(task, IsFree(task));
+        if (code == ResultCode.Ok && action == BulkAction.Delete && (task.IsFollower || task.IsInOrder))
+            _deletedFollowers.Add(task.Id);
+        if (code == ResultCode.Ok && ListsIds && _listed.Count < MaxListed)
+            _listed.Add(ListedTask.Of(task));
+
+        if (code == ResultCode.Ok && action == BulkAction.Resume)
+            _resumes[task.Id] = TaskResume.Make(task, state, settings);
+        if (action == BulkAction.Delete && task.IsWatched)
+            _debts[task.Id] = new TaskAccount(task).DebtCount;
+
+        // The log knows expectations only by name. A task without a name has no followers, so it may go first.
+        var name = EncodedDefinition.NameOf(task.Definition);
+        if (code != ResultCode.Ok || isDryRun)
+            Count(task.Id, name, code);
+        else
+            _steps.Add(new(task.Id, name, CommandFor(task), IsGuarded(name) ? Expectations.OfTask(name, task) : null));
+    }
+
+    private bool IsGuarded(string name) => Only is not null && name.Length > 0;
+
+    private bool IsEdited(TaskRecord task) => Only is not null && !Only[task.Id].Describes(task);
+
+    /// <summary>The <see cref="ResultCode"/> that the step for this task would have.</summary>
+    private int Predict(TaskRecord task, bool isFree) => action switch
+    {
+        BulkAction.Pause when task.IsPausedOnPurpose || !task.CanPause => ResultCode.Unchanged,
+        BulkAction.Resume when task.Phase != TaskPhase.Paused => ResultCode.Unchanged,
+        _ when IsEdited(task) => ResultCode.Changed,
+        BulkAction.Delete when !isFree =>
+            task.Followers.IsEmpty ? ResultCode.BreaksOrder : ResultCode.HasFollowers,
+        BulkAction.Delete when task.FindJobAtWork(state.Tasks.Version) is not null => ResultCode.JobAtWork,
+        _ => ResultCode.Ok,
+    };
+
+    private TaskCommand CommandFor(TaskRecord task) => action switch
+    {
+        BulkAction.Pause => new() { Pause = new PauseTask { TaskId = task.Id.Value } },
+        BulkAction.Resume => new() { Resume = _resumes[task.Id].Command },
+        BulkAction.Delete => new() { Delete = new DeleteTask { TaskId = task.Id.Value } },
+    };
+
+    private async Task<ApiError?> WriteAsync()
+    {
+        var writer = new BulkWriter(state.Replica, (step, code) =>
+            Count(step.Id, step.Name, code == ResultCode.Changed ? Explain(step.Id) : code));
+        var error = await writer.WriteAsync(_steps);
+        _steps.Clear();
+        return error;
+    }
+
+    /// <summary>The log does not say why it has refused an atomic batch, but the task does.</summary>
+    private int Explain(TaskId id) => state.Tasks.Find(id) is not { } task ? ResultCode.UnknownTask
+        : Predict(task, !DependentsOf(task).Any()) is not ResultCode.Ok and var code ? code
+        : ResultCode.Changed;
+
+    private void Count(TaskId id, string name, int code)
+    {
+        _resumes.Remove(id, out var resume);
+        _debts.Remove(id, out var debts);
+        if (code == ResultCode.Ok)
+        {
+            _audit?.AddTask(id, name);
+            _endedDebts += debts;
+            _warnings.Add(resume?.Warnings ?? []);
+            var runsNow = Moment.OrNull(resume?.RunsNowMs ?? 0);
+            _runsNow += runsNow is null ? 0 : 1;
+            if (++_changed <= MaxShown)
+                _changedTasks.Add(Shown() with { Missed = resume?.Missed ?? 0, RunsNow = runsNow });
+        }
+        else if (code is ResultCode.HasFollowers or ResultCode.BreaksOrder or ResultCode.JobAtWork
+            or ResultCode.Changed)
+        {
+            if (++_refused > MaxShown)
+                return;
+            var why = code == ResultCode.Changed && state.Tasks.Find(id) is { } task && IsEdited(task)
+                ? Edited
+                : state.ErrorOf(code, new TaskKey(id, null))!;
+            _refusedTasks.Add(Shown() with { Reason = why.Reason, Message = why.Message });
+        }
+        else
+        {
+            _unchanged++;
+        }
+
+        MatchedTask Shown() => new() { TaskId = id.ToString(), Name = ResponseValue.OrNull(name) };
+    }
+}
+
+internal enum BulkAction
+{
+    Pause,
+    Resume,
+    Delete,
+}

@@ -1,0 +1,54 @@
+using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.State;
+using XCron.Daemon.State.Commands;
+using XCron.Proto.Tasks;
+using XCron.Raft;
+
+namespace XCron.Daemon.Api.Operations.Tasks;
+
+/// <summary>Writes steps of changeTasks to the log.</summary>
+/// <param name="replica">The log.</param>
+/// <param name="count">Gets each step that the log has decided, with its <see cref="ResultCode"/>.</param>
+internal sealed class BulkWriter(IReplica replica, Action<BulkStep, int> count)
+{
+    /// <summary>Returns the error at which it stopped, or null.</summary>
+    /// <param name="steps">Followers before their predecessors. Those without an expectation are written first.</param>
+    public async Task<ApiError?> WriteAsync(List<BulkStep> steps) =>
+        await WriteAsync([.. steps.Where(static step => step.Expected is null)], isAtomic: false)
+        ?? await WriteAsync([.. steps.Where(static step => step.Expected is not null)], isAtomic: true);
+
+    /// <summary>Only an atomic batch has expectations. It is halved until the steps that fail stand alone.</summary>
+    private async Task<ApiError?> WriteAsync(BulkStep[] steps, bool isAtomic)
+    {
+        if (steps.Length == 0)
+            return null;
+        var batch = new Batch { Atomic = isAtomic, Steps = { steps.Select(static step => step.Command) } };
+        if (isAtomic)
+            batch.Expected.AddRange(steps.Select(static step => step.Expected));
+        switch (await replica.ProposeAsync(TaskCommands.EncodeBatch(batch)))
+        {
+            case ProposeOutcome.Applied { Result.Code: ResultCode.Ok } applied:
+                foreach (var (step, answer) in steps.Zip(StepResults.Decode(applied.Result.Data.Span)))
+                    count(step, answer.Code);
+                return null;
+            case ProposeOutcome.Applied when steps is [var only]:
+                count(only, ResultCode.Changed);
+                return null;
+            case ProposeOutcome.Applied:
+                var half = steps.Length / 2;
+                return await WriteAsync(steps[..half], isAtomic) ?? await WriteAsync(steps[half..], isAtomic);
+
+            // The space that is reserved for deletes and pauses is not open to atomic batches.
+            case ProposeOutcome.Rejected { Reason: RejectReason.DiskFull } when isAtomic:
+                return await WriteAsync(steps, isAtomic: false);
+            case var outcome:
+                return WriteOutcome.Of(outcome);
+        }
+    }
+}
+
+/// <param name="Id">The task.</param>
+/// <param name="Name">Its name, or empty.</param>
+/// <param name="Command">A delete, a pause or a resume.</param>
+/// <param name="Expected">What the task must still be when the log gets to the step, or null.</param>
+internal sealed record BulkStep(TaskId Id, string Name, TaskCommand Command, Expectation? Expected);

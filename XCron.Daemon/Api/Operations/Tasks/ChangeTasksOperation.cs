@@ -1,0 +1,139 @@
+using System.Text;
+using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Basics.Formats.Json;
+using XCron.Daemon.State;
+
+namespace XCron.Daemon.Api.Operations.Tasks;
+
+/// <summary>POST /xcron/changeTasks: pauses, resumes or deletes all tasks that match a filter.</summary>
+internal sealed class ChangeTasksOperation(StateAccess state, ApiSettings settings)
+    : IBodyOperation<BulkChange, ChangeTasksResponse>
+{
+    private const int MaxTags = 16;
+
+    /// <summary>A full task_ids fits, however small max_request_bytes is.</summary>
+    private const int MaxTaskIdsBytes = ApiLimits.MaxTaskIds * 48;
+
+    private static readonly ObjectReader<Body> Reader = TaskFilter.Fields
+        .Aggregate(new ObjectReader<Body>(), static (reader, field) => field.IsRepeated
+            ? reader.Add(AsArray(field), ReadTags)
+            : reader.Add(field, ReadFilter))
+        .CheckedText(
+            new("action", FieldType.Text, "\"pause\", \"resume\" or \"delete\"") { IsRequired = true }, TrySetAction)
+        .Flag("dry_run", "Counts the tasks without changing them.", static (body, value) => body.IsDryRun = value)
+        .Add(
+            new(
+                "task_ids",
+                FieldType.Array,
+                $"an array of at most {ApiLimits.MaxTaskIds} ids, or of elements from list_ids")
+            {
+                ValueType = FieldType.Text,
+                Doc = "Only these tasks. An element from list_ids is refused if its task has been edited since.",
+            },
+            ReadTaskIds)
+        .Flag(
+            "list_ids", "With dry_run: returns task_ids, which names every task that would change, as it is now.",
+            static (body, value) => body.ListsIds = value);
+
+    private static readonly ApiError NoFilter = ApiError.BadRequest(
+        "the request has no filter; must have at least one of "
+        + string.Join(", ", TaskFilter.Fields.Select(static field => field.Name).Append("task_ids")));
+
+    private static readonly ApiError NoDryRun = ApiError.BadRequest("list_ids is true, so dry_run must be true too");
+
+    public static FieldTable Fields => Reader.Fields;
+
+    public BodyRules Rules => new() { MaxBytes = Math.Max(settings.MaxRequestBytes, MaxTaskIdsBytes) };
+
+    public ApiError? Read(ReadOnlyMemory<byte> body, out BulkChange? request)
+    {
+        var read = new Body();
+        TaskFilter? filter = null;
+        var error = Reader.ReadDocument(body, read) ?? TaskFilter.Read(read.Filters, state.Time, out filter)
+            ?? (read.Only is null && TaskFilter.Fields.All(each => read.Filters[each.Name] is null) ? NoFilter : null)
+            ?? (read is { ListsIds: true, IsDryRun: false } ? NoDryRun : null);
+        request = error is not null ? null : new BulkChange(state, settings, filter!, read.Action, read.IsDryRun)
+        {
+            Only = read.Only,
+            ListsIds = read.ListsIds,
+        };
+        return error;
+    }
+
+    public async ValueTask<ApiResult<ChangeTasksResponse>> RunAsync(BulkChange request, ICaller caller)
+    {
+        if (await state.RefuseUntilUpgradedAsync(Rule.Batches, "changeTasks", caller.Aborted) is { } tooOld)
+            return tooOld;
+        if (!await state.Replica.ReadBarrierAsync(caller.Aborted))
+            return WriteOutcome.OfBarrier;
+
+        // It goes on if the client leaves, so that a timeout of the client does not leave half of the tasks changed.
+        var error = await request.RunAsync(caller.Audit);
+        return new(request.ToResponse(), error);
+    }
+
+    private static Field AsArray(Field tag) => tag with
+    {
+        Type = FieldType.Array,
+        ValueType = FieldType.Text,
+        Expected = $"an array of at most {MaxTags} texts, each {tag.Expected}",
+        Doc = "Only tasks that have all of these tags.",
+    };
+
+    /// <summary>An empty text is refused, because it would match every task.</summary>
+    private static bool ReadFilter(ref StrictJson json, FieldTable table, int field, Body body)
+    {
+        if (!json.Scalar(out var text) || text.IsEmpty || body.Filters.All(table.Names[field]).Count == MaxTags)
+            return json.Refuse(table, field);
+        body.Filters.Add(table.Names[field], Encoding.UTF8.GetString(text.Span));
+        return true;
+    }
+
+    /// <summary>One tag needs no array.</summary>
+    private static bool ReadTags(ref StrictJson json, FieldTable table, int field, Body body)
+    {
+        if (json.Scalar(out _) || !json.Array(table, field))
+            return ReadFilter(ref json, table, field, body);
+        while (json.NextElement())
+            ReadFilter(ref json, table, field, body);
+        return json.Error is null;
+    }
+
+    private static bool ReadTaskIds(ref StrictJson json, FieldTable table, int field, Body body)
+    {
+        body.Only = [];
+        json.Array(table, field);
+        for (var count = 1; json.NextElement(); count++)
+        {
+            if (count > ApiLimits.MaxTaskIds)
+                json.Fail(ApiError.BadRequest($"task_ids has too many elements; must be {table.Expected(field)}"));
+            else if (!json.Scalar(out var text) || ListedTask.Parse(Encoding.UTF8.GetString(text.Span)) is not { } task)
+                json.Refuse(table, field);
+            else if (task.Fingerprint is not null || !body.Only.ContainsKey(task.Id))
+                body.Only[task.Id] = task;
+        }
+
+        return json.Error is null;
+    }
+
+    private static bool TrySetAction(Body body, string word)
+    {
+        var index = Array.FindIndex(
+            Enum.GetNames<BulkAction>(), name => name.Equals(word, StringComparison.OrdinalIgnoreCase));
+        body.Action = (BulkAction)index;
+        return index >= 0;
+    }
+
+    private sealed class Body
+    {
+        public QueryValues Filters { get; } = new(Fields);
+
+        public BulkAction Action { get; set; }
+
+        public bool IsDryRun { get; set; }
+
+        public Dictionary<TaskId, ListedTask>? Only { get; set; }
+
+        public bool ListsIds { get; set; }
+    }
+}

@@ -1,0 +1,83 @@
+using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.State;
+using XCron.Daemon.State.Commands;
+using XCron.Daemon.State.Encodings;
+
+namespace XCron.Daemon.Api.Operations.Tasks;
+
+/// <summary>The outcome of one task of a create.</summary>
+/// <param name="Task">The id of the new task, or of the existing one with this name.</param>
+/// <param name="IsExisting">Whether the same task already existed under this name.</param>
+/// <param name="Error">The reason why it was not created, or null.</param>
+internal readonly record struct CreateOutcome(TaskId Task, bool IsExisting, ApiError? Error)
+{
+    private const string HasFinished =
+        "The task with this name has already finished, so nothing will run. For another run, call runTask, use another "
+        + "name, or send a new time with \"if_exists\": \"replace\".";
+
+    /// <summary>Whether the task was created, and its id is all that there is to say.</summary>
+    public bool IsPlain => this is { Error: null, Warnings: null or [], IsExisting: false, IsReplaced: false };
+
+    /// <summary>Those of the task, or null if there is no task.</summary>
+    public string[]? Warnings { get; init; }
+
+    /// <summary>The state of the existing task.</summary>
+    public string? State { get; private init; }
+
+    /// <summary>Whether if_exists has changed or replaced a task.</summary>
+    public bool IsReplaced { get; init; }
+
+    /// <summary>Whether a task with a different definition has this name.</summary>
+    public bool IsNameTaken => Error is { Reason: ApiReason.NameTaken };
+
+    /// <summary>The code of a refusal whose error needs the definition of the task, or 0.</summary>
+    public int Unexplained { get; private init; }
+
+    public static CreateOutcome Of(ApiError error) => new(default, false, error);
+
+    public static CreateOutcome OfExisting(TaskId task) => new(task, true, null);
+
+    /// <exception cref="InvalidDataException">The code is not possible for a valid task.</exception>
+    public static CreateOutcome Of(StepResult answer) => answer.Code switch
+    {
+        ResultCode.Ok => new CreateOutcome(answer.Id, answer.Existing, null),
+        ResultCode.NameTaken => new CreateOutcome(answer.Id, false, NameTaken(answer.Id)),
+        ResultCode.NoSuchQueue or ResultCode.NoSuchCalendar or ResultCode.NoPredecessor
+            or ResultCode.TooManyFollowers or ResultCode.Cycle or ResultCode.BreaksOrder or ResultCode.MayHaveRun =>
+            new CreateOutcome(default, false, null) { Unexplained = answer.Code },
+        _ => throw new InvalidDataException($"The state machine answered a create with code {answer.Code}."),
+    };
+
+    /// <summary>
+    /// Adds the warnings of the task's definition, and logs them if the task is new. Adds the state of an existing one.
+    /// </summary>
+    public CreateOutcome WithWarnings(StateAccess state, WarningLog warningLog, ReadOnlySpan<byte> definition)
+    {
+        if (Error is not null)
+            return this;
+        if (!IsExisting)
+        {
+            var own = warningLog.Report(Task, definition);
+            var check = EncodedDefinition.IsInOrder(definition)
+                ? state.Tasks.Order.NewCheck().Add(Task, definition)
+                : null;
+            return this with
+            {
+                Warnings = check is null ? own : [.. own, .. OrderFaults.WarningsOf(check, state.Guard)],
+            };
+        }
+        var task = state.Tasks.Find(Task);
+        var warnings = TaskWarnings.Of(definition);
+        return this with
+        {
+            State = task is null ? null : TaskStates.Of(task, state.Time),
+            Warnings = task is { IsFinished: true, Runs: null } ? [HasFinished, .. warnings] : warnings,
+        };
+    }
+
+    private static ApiError NameTaken(TaskId holder) => new(
+        ApiCode.Conflict,
+        $"name belongs to task {holder}, which has different content; choose another name, or send the same content. "
+        + "To change that task, add \"if_exists\": \"replace\"",
+        ApiReason.NameTaken);
+}

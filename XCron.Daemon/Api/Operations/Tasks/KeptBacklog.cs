@@ -1,0 +1,89 @@
+using XCron.Daemon.Api.Definitions;
+using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Basics.Schedules;
+using XCron.Daemon.State.Accounts;
+using XCron.Daemon.State.Rules;
+using XCron.Daemon.State.Runs;
+using XCron.Daemon.State.Store;
+using XCron.Daemon.State.Tables;
+using XCron.Proto.Tasks;
+
+namespace XCron.Daemon.Api.Operations.Tasks;
+
+/// <summary>The times that wait for a task in order. An edit keeps them or is refused.</summary>
+/// <param name="state">All tasks.</param>
+/// <param name="record">The task as it is.</param>
+/// <param name="times">Not empty, oldest first. For a follower, they include those that have yet to reach it.</param>
+/// <param name="nowMs">The time of the edit.</param>
+internal sealed class KeptBacklog(ITaskReader state, TaskRecord record, List<long> times, long nowMs)
+{
+    private static readonly TaskField[] Schedule =
+        [TaskFields.Format, TaskFields.Timezone, TaskFields.DayOff, TaskFields.WorkingDays];
+
+    /// <summary>Null if the task is not in order, or if no time waits.</summary>
+    public static KeptBacklog? Of(TaskRecord task, ITaskReader state, long nowMs)
+    {
+        if (!task.IsInOrder || state.Unlinked.Contains(task))
+            return null;
+        TaskRecord[] steps = [.. state.Order.Up(task)];
+        long[] owed =
+        [
+            .. steps.SelectMany(static step => new TaskAccount(step).Debts)
+                .Where(static debt => debt.State != DebtState.Dismissed).Select(static debt => debt.ScheduledMs),
+        ];
+
+        // The time of a debt has come, even if the clock of this node is behind.
+        nowMs = owed.Append(nowMs).Max();
+        var times = WaitingTimes.Of(steps[^1], state.Calendars, nowMs);
+        if (task.IsFollower)
+            times = [.. times.Union(owed).Where(timeMs => FollowerRules.Takes(task, timeMs)).Order()];
+        times.RemoveAll(task.Skips);
+        return times.Count == 0 ? null : new KeptBacklog(state, task, times, nowMs);
+    }
+
+    /// <summary>The error if the new definition would drop one of the times, or null.</summary>
+    public ApiError? Refuse(in TaskDraft task, in TaskDraft before)
+    {
+        foreach (var field in Schedule)
+        {
+            if (!task.IsSame(field, in before))
+                return ErrorOf(field);
+        }
+
+        var isCut = times.Count >= WaitingTimes.MaxListed;
+        var unbegun = isCut
+            ? Backlog.CountDue(state.Order.Up(record).Last(), state, nowMs) + (record.IsFollower ? 1 : 0)
+            : times.Count(timeMs => record.Runs?.FindAt(timeMs) is null);
+        if (NewLimit(TaskFields.MaxRuns, in task, in before) < record.CountedRuns + unbegun)
+            return ErrorOf(TaskFields.MaxRuns);
+        if (NewLimit(TaskFields.EndAt, in task, in before) < (isCut ? nowMs : times[^1]))
+            return ErrorOf(TaskFields.EndAt);
+
+        // The times of an interval count from its start.
+        return NewLimit(TaskFields.StartAt, in task, in before) is { } startMs
+            && (startMs > times[0] || ScheduleParser.Parse(task.Text(TaskFields.Format), "UTC", nowMs)
+                is ScheduleParse.Parsed { Schedule: IntervalSchedule })
+                ? ErrorOf(TaskFields.StartAt)
+                : null;
+    }
+
+    public ApiError ErrorOf(TaskField field) => new(
+        ApiCode.Conflict,
+        $"{field.Path} cannot change like this now, because the task is in order and has yet to settle "
+        + $"{WaitingTimes.Name(times, record, state)}; let it catch up, or dismiss these times with skip",
+        ApiReason.EarlierTimeOpen);
+
+    /// <summary>Leaves the next due time where it is. The owner then plans it by the calendar.</summary>
+    public void Keep(UpdateTask update, in TaskDraft task, in TaskDraft before)
+    {
+        (update.ReplacesDue, update.NextDueMs, update.NextDelayMs) = (true, record.NextDueMs, record.NextDelayMs);
+        update.Plan = task.IsSet(TaskFields.Calendar) ? CalendarPlanner.Outdate(record.Plan ?? new()) : null;
+
+        // An earlier start_at does not make up for the times before the old one.
+        if (update.Plan is { StartMs: not 0 } plan)
+            plan.StartMs = Math.Max(plan.StartMs, before.Number(TaskFields.StartAt) - 1);
+    }
+
+    private static long? NewLimit(TaskField field, in TaskDraft task, in TaskDraft before) =>
+        task.IsSet(field) && !task.IsSame(field, in before) ? task.Number(field) : null;
+}

@@ -1,0 +1,403 @@
+using System.Buffers;
+using System.Buffers.Binary;
+using System.Buffers.Text;
+using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Basics.Formats.Input;
+using XCron.Daemon.Basics.Formats.Json;
+using XCron.Daemon.Node.Overview;
+using XCron.Daemon.State;
+using XCron.Daemon.State.Accounts;
+using XCron.Daemon.State.Encodings;
+using XCron.Daemon.State.Store;
+using XCron.Daemon.State.Tables;
+
+namespace XCron.Daemon.Api.Operations.Tasks;
+
+/// <summary>GET /xcron/listTasks: returns matching tasks, page by page.</summary>
+internal sealed class ListTasksOperation(
+    StateAccess state, IRecentRuns recentRuns, IClusterView clusterView, ApiSettings settings)
+    : IQueryOperation<ListTasksRequest, TaskListResponse>
+{
+    private const string Order = "order";
+    private const string Cursor = "cursor";
+    private const string Partial = "partial";
+    private const string Predecessor = "predecessor";
+    private const string Needs = "needs";
+
+    /// <summary>After this time, a search returns what it has found so far.</summary>
+    private static readonly TimeSpan LongestSearch = TimeSpan.FromMilliseconds(50);
+
+    public static readonly FieldTable Parameters = new(
+        "",
+        [
+            .. TaskFilter.Fields,
+            new(Order, FieldType.Text, "one of id (the default), next_run, name, last_failure"),
+            PageLimit.Field,
+            new(Cursor, FieldType.Text, "the data.next_cursor of the previous page, with the same order"),
+            new(Partial, FieldType.Text, "\"true\"")
+            {
+                Doc = "Returns within 0.1 s with the tasks found so far. In the order id, continue with the cursor. In "
+                    + "other orders, data.complete is then false; the same call without partial finds all tasks.",
+            },
+            ReadConsistency.Parameter,
+            new(Predecessor, FieldType.Text, "\"missing\"")
+            {
+                Doc = "Only followers whose predecessor is missing, because an import has not written it.",
+            },
+            new(Needs, FieldType.Text, "\"broken\"")
+            {
+                Doc = "Only tasks that an import has left with a need that is missing, not watched, or in a cycle.",
+            },
+        ]);
+
+    private readonly TaskPresenter _presenter = new(state, clusterView, settings);
+
+    public ApiError? Read(QueryValues query, out ListTasksRequest? request)
+    {
+        var (after, order, limit, consistency) = (default(TaskPlace?), TaskOrder.Id, 0, default(ReadConsistency));
+        var error = TaskFilter.Read(query, state.Time, out var filter)
+            ?? ReadPlace(query, out order, out after)
+            ?? PageLimit.Read(query, out limit)
+            ?? RequireOnly("true", Partial, query)
+            ?? RequireOnly("missing", Predecessor, query)
+            ?? RequireOnly("broken", Needs, query)
+            ?? ReadConsistency.Read(query, out consistency);
+        request = error is not null ? null : new ListTasksRequest(filter!, order, after, limit, consistency)
+        {
+            IsPartial = query[Partial] is not null,
+            IsPredecessorMissing = query[Predecessor] is not null,
+            HasBrokenNeeds = query[Needs] is not null,
+        };
+        return error;
+    }
+
+    public async ValueTask<ApiResult<TaskListResponse>> RunAsync(ListTasksRequest request, ICaller caller)
+    {
+        if (await request.Consistency.AwaitAsync(state, caller.Aborted) is { } error)
+            return error;
+
+        var search = new TaskSearch(state.Tasks, request.Filter, request.Order, request.After, request.Limit);
+        var page = CandidatesOf(request) is { } ids ? FindAmong(search, ids) : Find(search, request.IsPartial);
+        var audience = caller.Audience;
+        return new TaskListResponse
+        {
+            Tasks = page.Tasks.Select(task => _presenter.Of(task, audience)),
+            NextCursor = page.Next?.ToCursor(),
+            Complete = page.IsComplete ? null : false,
+        };
+    }
+
+    private TaskPage Find(TaskSearch search, bool isPartial)
+    {
+        var started = state.Time.GetTimestamp();
+        if (search.Filter.HasFailed && recentRuns.ReadFailingTasks() is { } failing)
+            return search.ReadFailing(failing, isPartial ? HasTime : null);
+        if (search.Order == TaskOrder.Id)
+            return search.ReadById(isPartial || search.Filter.Part is not null ? HasTime : null);
+
+        using var scan = new TaskScan(state.Tasks);
+        return search.Read(scan, isPartial ? HasTime : null);
+
+        bool HasTime() => state.Time.GetElapsedTime(started) < LongestSearch;
+    }
+
+    /// <summary>Null for all tasks.</summary>
+    private TaskId[]? CandidatesOf(ListTasksRequest request)
+    {
+        var unlinked = request.IsPredecessorMissing ? state.Tasks.Unlinked.All() : null;
+        var blocked = request.HasBrokenNeeds ? state.Tasks.Order.NewCheck().FindBlocked() : null;
+        return unlinked is null || blocked is null ? unlinked ?? blocked : [.. unlinked.Intersect(blocked)];
+    }
+
+    private TaskPage FindAmong(TaskSearch search, TaskId[] ids)
+    {
+        using var scan = new TaskScan(state.Tasks, ids);
+        return search.Read(scan, hasTime: null);
+    }
+
+    private static ApiError? RequireOnly(string allowed, string parameter, QueryValues values) =>
+        (values[parameter] ?? allowed) == allowed
+            ? null
+            : values.Refuse(parameter, values[parameter]!);
+
+    private static ApiError? ReadPlace(QueryValues values, out TaskOrder order, out TaskPlace? after)
+    {
+        after = null;
+        order = values[Order] switch
+        {
+            null or "id" => TaskOrder.Id,
+            "next_run" => TaskOrder.NextRun,
+            "name" => TaskOrder.Name,
+            "last_failure" => TaskOrder.LastFailure,
+            _ => default,
+        };
+        if (order == default)
+            return values.Refuse(Order, values[Order]!);
+        if (values[Cursor] is not { } cursor)
+            return null;
+        if (!TaskPlace.TryRead(cursor, order, out var place))
+            return values.Refuse(Cursor, cursor);
+        after = place;
+        return null;
+    }
+}
+
+internal sealed record ListTasksRequest(
+    TaskFilter Filter, TaskOrder Order, TaskPlace? After, int Limit, ReadConsistency Consistency)
+{
+    public bool IsPartial { get; init; }
+
+    public bool IsPredecessorMissing { get; init; }
+
+    public bool HasBrokenNeeds { get; init; }
+}
+
+/// <summary>The order of the tasks.</summary>
+internal enum TaskOrder : byte
+{
+    /// <summary>By id, which is roughly the order in which they were created.</summary>
+    Id = 1,
+
+    /// <summary>By the next run. Tasks without a next run come last.</summary>
+    NextRun = 2,
+
+    /// <summary>By name. Tasks without a name come last.</summary>
+    Name = 3,
+
+    /// <summary>By the last failure, newest first. Tasks that have never failed come last.</summary>
+    LastFailure = 4,
+}
+
+/// <summary>
+/// The position of a task in an order. As a text, it is the cursor after that task. Clients must not interpret it.
+/// </summary>
+/// <param name="Order">The order.</param>
+/// <param name="Key">The first criterion: a time, or whether there is a name.</param>
+/// <param name="Name">The name, if the order is by name.</param>
+/// <param name="Id">Decides between equals.</param>
+internal readonly record struct TaskPlace(TaskOrder Order, long Key, ReadOnlyMemory<byte> Name, TaskId Id)
+    : IComparable<TaskPlace>
+{
+    // Contains the order and the id. For all orders except by id, the key and the name follow.
+    private const int ShortBytes = 1 + sizeof(long);
+    private const int HeadBytes = ShortBytes + sizeof(long);
+
+    /// <summary>The longest name of a task.</summary>
+    public const int MostNameBytes = 128;
+
+    /// <param name="task">The task.</param>
+    /// <param name="order">The order.</param>
+    /// <param name="name">A buffer for the name, if it is needed. The result is valid until the next use of the
+    /// buffer.</param>
+    public static TaskPlace Of(in TaskFrame task, TaskOrder order, byte[] name)
+    {
+        if (order == TaskOrder.Name && EncodedDefinition.Utf8NameOf(task.Definition) is { Length: > 0 } given)
+        {
+            given.CopyTo(name);
+            return new TaskPlace(order, 0, name.AsMemory(0, given.Length), task.Id);
+        }
+
+        var key = order switch
+        {
+            TaskOrder.NextRun => TaskStates.NextRunMs(task) is var nextMs and not 0 ? nextMs : long.MaxValue,
+            TaskOrder.Name => 1,
+            TaskOrder.LastFailure =>
+                task.MayHaveFailed ? -new TaskAccount(task.ToRecord(queue: null)).LastFailureMs : 0,
+            _ => 0,
+        };
+        return new TaskPlace(order, key, default, task.Id);
+    }
+
+    public int CompareTo(TaskPlace other)
+    {
+        var compared = Key.CompareTo(other.Key);
+        if (compared == 0)
+            compared = Name.Span.SequenceCompareTo(other.Name.Span);
+        return compared == 0 ? Id.CompareTo(other.Id) : compared;
+    }
+
+    public string ToCursor()
+    {
+        Span<byte> cursor = stackalloc byte[HeadBytes + MostNameBytes];
+        cursor[0] = (byte)Order;
+        BinaryPrimitives.WriteInt64BigEndian(cursor[1..], Id.Value);
+        if (Order == TaskOrder.Id)
+            return Base64Url.EncodeToString(cursor[..ShortBytes]);
+        BinaryPrimitives.WriteInt64BigEndian(cursor[ShortBytes..], Key);
+        Name.Span.CopyTo(cursor[HeadBytes..]);
+        return Base64Url.EncodeToString(cursor[..(HeadBytes + Name.Length)]);
+    }
+
+    /// <summary>False if the text is not a cursor of this order.</summary>
+    public static bool TryRead(string text, TaskOrder order, out TaskPlace place)
+    {
+        Span<byte> cursor = stackalloc byte[HeadBytes + MostNameBytes];
+        place = default;
+        if (text.Length > Base64Url.GetEncodedLength(cursor.Length) ||
+            Base64Url.DecodeFromChars(text, cursor, out _, out var written) != OperationStatus.Done ||
+            written < ShortBytes || cursor[0] != (byte)order || !(order switch
+            {
+                TaskOrder.Id => written == ShortBytes,
+                TaskOrder.Name => written >= HeadBytes,
+                _ => written == HeadBytes,
+            }))
+        {
+            return false;
+        }
+
+        var isShort = order == TaskOrder.Id;
+        place = new TaskPlace(
+            order,
+            isShort ? 0 : BinaryPrimitives.ReadInt64BigEndian(cursor[ShortBytes..]),
+            isShort ? default : cursor[HeadBytes..written].ToArray(),
+            new TaskId(BinaryPrimitives.ReadInt64BigEndian(cursor[1..])));
+        return place.Id.Value >= 0;
+    }
+}
+
+/// <summary>One page of a listing.</summary>
+/// <param name="Tasks">The tasks in the requested order.</param>
+/// <param name="Next">The position after which the next page starts. Null for the last page.</param>
+internal sealed record TaskPage(List<TaskRecord> Tasks, TaskPlace? Next)
+{
+    /// <summary>False if there was not enough time to check all tasks.</summary>
+    public bool IsComplete { get; init; } = true;
+}
+
+/// <summary>Finds the tasks of one page: the first matching ones after a position. Use it only once.</summary>
+internal sealed class TaskSearch(ITaskReader tasks, TaskFilter filter, TaskOrder order, TaskPlace? after, int limit)
+{
+    /// <summary>
+    /// A range of ids has about this many tasks in each shard. Searching it in all shards takes some 5 ms.
+    /// </summary>
+    public const int RangeInShard = 256;
+
+    /// <summary>With a time limit, check the clock after this many tasks.</summary>
+    private const int BetweenLooksAtTheClock = 1024;
+
+    /// <summary>The highest size of all definitions on a page: 2 MiB, or less on a node with little memory.</summary>
+    private static readonly int MaxBytes = 32 * ClientMemory.UncountedBytes;
+
+    // One more than is shown tells whether there is another page. Large tasks are null here and read again for the
+    // page, because copies of all candidates could need more memory than the node has.
+    private readonly FirstFew<(TaskRecord? Task, TaskPlace Place), TaskPlace> _first = new(limit + 1);
+    private readonly byte[] _name = new byte[TaskPlace.MostNameBytes];
+
+    public TaskFilter Filter => filter;
+
+    public TaskOrder Order => order;
+
+    /// <summary>Checks the tasks of the scan. If the time is up before the end, the page is incomplete.</summary>
+    /// <param name="scan">The tasks.</param>
+    /// <param name="hasTime">Null if there is no time limit.</param>
+    /// <param name="isSorted">Whether the scan has the requested order, so that a full page ends it.</param>
+    public TaskPage Read(TaskScan scan, Func<bool>? hasTime, bool isSorted = false)
+    {
+        for (var looks = 1; scan.MoveNext(); looks++)
+        {
+            var task = new TaskFrame(scan.Frame);
+            if (!Offer(task) && isSorted)
+                break;
+            if (order == TaskOrder.NextRun && _first.Last is { } last)
+                scan.DueByMs = last.Key;
+            if (looks % BetweenLooksAtTheClock == 0 && hasTime?.Invoke() == false)
+            {
+                return isSorted && order == TaskOrder.Id
+                    ? Take(searchedTo: new TaskPlace(order, 0, default, task.Id))
+                    : Take() with { Next = null, IsComplete = false };
+            }
+        }
+
+        return Take();
+    }
+
+    /// <summary>
+    /// Checks only the failing tasks. If a service is down, they can be many. Sorting their ids is much cheaper than
+    /// reading all of them.
+    /// </summary>
+    public TaskPage ReadFailing((TaskId Task, long LastMs)[] failing, Func<bool>? hasTime)
+    {
+        var isSorted = order is TaskOrder.Id or TaskOrder.LastFailure;
+        var places = Array.ConvertAll(failing, one => (Key: order == TaskOrder.Id ? 0 : -one.LastMs, one.Task.Value));
+        if (isSorted && after is { } cursor)
+            places = Array.FindAll(places, place => place.CompareTo((cursor.Key, cursor.Id.Value)) > 0);
+        if (isSorted)
+            Array.Sort(places);
+        using var scan = new TaskScan(tasks, Array.ConvertAll(places, static place => new TaskId(place.Value)));
+        return Read(scan, hasTime, isSorted);
+    }
+
+    /// <summary>
+    /// Checks one range of ids after another until the page is full. If the time is up before that, the page is short,
+    /// and the next one begins with the next range.
+    /// </summary>
+    public TaskPage ReadById(Func<bool>? hasTime)
+    {
+        for (var start = after?.Id ?? default; ;)
+        {
+            var end = EndOfRange(start);
+            using var scan = new TaskScan(tasks, start);
+            while (scan.MoveNext())
+            {
+                // The ids in a shard rise, so if one is too high, all further ones are.
+                var task = new TaskFrame(scan.Frame);
+                if (task.Id.Value > end?.Value || !Offer(task))
+                    scan.SkipShard();
+            }
+
+            if (end is null || _first.IsFull)
+                return Take();
+            start = end.Value;
+            if (hasTime?.Invoke() == false)
+                return Take(searchedTo: new TaskPlace(order, 0, default, start));
+        }
+    }
+
+    /// <summary>Null for the last range. Ids are spread evenly, so one shard can stand for all.</summary>
+    private TaskId? EndOfRange(TaskId start)
+    {
+        using var scan = new TaskScan(tasks, start);
+        for (var count = 1; scan.MoveNext() && ShardId.Of(TaskFrame.IdOf(scan.Frame)).Value == 0; count++)
+        {
+            if (count == RangeInShard)
+                return TaskFrame.IdOf(scan.Frame);
+        }
+
+        return null;
+    }
+
+    /// <summary>Keeps the task if it belongs on the page. False if the page is full of earlier tasks.</summary>
+    private bool Offer(in TaskFrame task)
+    {
+        var place = TaskPlace.Of(task, order, _name);
+        if (!_first.Wants(place))
+            return false;
+        if ((after is null || place.CompareTo(after.Value) > 0) && filter.Matches(task))
+        {
+            place = place with { Name = place.Name.ToArray() };
+            var record = task.MessageBytes <= MaxBytes / limit ? task.ToRecord(tasks.Queues.Of(task.Definition)) : null;
+            _first.Add((record, place), place);
+        }
+
+        return true;
+    }
+
+    /// <summary>Returns as many tasks as fit on a page.</summary>
+    private TaskPage Take(TaskPlace? searchedTo = null)
+    {
+        var found = _first.Take();
+        var page = new List<TaskRecord>(found.Count);
+        var bytes = 0;
+        for (var i = 0; i < found.Count; i++)
+        {
+            var task = found[i].Task ?? tasks.Find(found[i].Place.Id);
+            bytes += task?.Definition.Length ?? 0;
+            if (i == limit || (page.Count > 0 && bytes > MaxBytes))
+                return new TaskPage(page, found[i - 1].Place);
+            if (task is not null)
+                page.Add(task);
+        }
+
+        return new TaskPage(page, searchedTo);
+    }
+}

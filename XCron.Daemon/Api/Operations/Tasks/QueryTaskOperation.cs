@@ -1,0 +1,34 @@
+using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Basics.Formats.Json;
+
+namespace XCron.Daemon.Api.Operations.Tasks;
+
+/// <summary>GET /xcron/queryTask.</summary>
+internal sealed class QueryTaskOperation(StateAccess state, IClusterView clusterView, ApiSettings settings)
+    : IQueryOperation<QueryTaskRequest, TaskResponse>
+{
+    public static readonly FieldTable Parameters =
+        new("", [TaskKey.IdField, TaskKey.NameField, ReadConsistency.Parameter]);
+
+    private readonly TaskPresenter _presenter = new(state, clusterView, settings);
+
+    public ApiError? Read(QueryValues query, out QueryTaskRequest request)
+    {
+        var consistency = default(ReadConsistency);
+        var error = TaskKey.Read(query[TaskKey.IdField.Name], query[TaskKey.NameField.Name], out var key)
+            ?? ReadConsistency.Read(query, out consistency);
+        request = new QueryTaskRequest(key, consistency);
+        return error;
+    }
+
+    public async ValueTask<ApiResult<TaskResponse>> RunAsync(QueryTaskRequest request, ICaller caller)
+    {
+        if (await request.Consistency.AwaitAsync(state, caller.Aborted) is { } error)
+            return error;
+        return request.Key.FindIn(state.Tasks) is { } record
+            ? _presenter.Of(record, caller.Audience, showsLogs: true)
+            : request.Key.NotFound();
+    }
+}
+
+internal readonly record struct QueryTaskRequest(TaskKey Key, ReadConsistency Consistency);

@@ -1,0 +1,82 @@
+using XCron.Daemon.Api.Definitions;
+using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.State;
+using XCron.Daemon.State.Commands;
+using XCron.Daemon.State.Store;
+
+namespace XCron.Daemon.Api.Operations.Tasks;
+
+/// <summary>
+/// Handles creates that are repeated after the time of the task has passed. If a client got no response to the first
+/// create, it repeats the call. It must then get the existing task, and not an error because it is too late.
+/// </summary>
+internal sealed class RepeatedCreate(StateAccess state, WarningLog warningLog, TaskValidator validator)
+{
+    /// <summary>For each request, returns the existing task, or the reason why there is none.</summary>
+    public async ValueTask<CreateOutcome[]> FindAsync(
+        IReadOnlyList<LateCreate> late, CancellationToken cancellationToken)
+    {
+        var names = late.Select(static create => NameIn(create.Json)).ToArray();
+
+        // Another node may have acknowledged the first create, and this node may not have applied it yet.
+        var hasBarrier = Array.TrueForAll(names, static name => name is null)
+            || await state.Replica.ReadBarrierAsync(cancellationToken);
+        return [.. late.Zip(names, (create, name) => Find(create, name, hasBarrier))];
+    }
+
+    /// <summary>
+    /// Corrects outcomes with <see cref="CreateOutcome.IsNameTaken"/> if the existing task differs only in the case of
+    /// its header names. Also adds the errors for missing queues and calendars, and the warnings.
+    /// </summary>
+    /// <param name="command">The applied command.</param>
+    /// <param name="outcomes">One for each of its tasks, in order.</param>
+    public void Complete(ReadOnlySpan<byte> command, Span<CreateOutcome> outcomes)
+    {
+        var place = 0;
+        foreach (var entry in new CreateCommand(command))
+        {
+            var outcome = outcomes[place];
+            if (outcome.IsNameTaken && state.Tasks.Find(outcome.Task) is { } holder
+                && SameDefinition.Is(entry.Definition, holder.Definition, entry.CreateTimeMs - holder.CreateTimeMs))
+                outcome = CreateOutcome.OfExisting(holder.Id);
+            else if (outcome.Unexplained == ResultCode.BreaksOrder)
+                outcome = CreateOutcome.Of(ExplainOrder(entry.Definition));
+            else if (outcome.Unexplained is not 0 and var code)
+                outcome = CreateOutcome.Of(StateErrors.OfDefinition(code, entry.Definition)!);
+            outcomes[place++] = outcome.WithWarnings(state, warningLog, entry.Definition);
+        }
+    }
+
+    private static string? NameIn(ReadOnlyMemory<byte> json)
+    {
+        var task = new TaskDraft();
+        return TaskJson.Read(json, ref task) is null && task.Has(TaskFields.Name) ? task.Text(TaskFields.Name) : null;
+    }
+
+    /// <summary>The fault may be gone, because a later task of the same command has mended it.</summary>
+    private ApiError ExplainOrder(ReadOnlySpan<byte> definition) => OrderFaults.Refuse(state, null, definition)
+        ?? ApiError.BadRequest(
+            "a task that this one needs or follows was created or changed only after it; send this one again, and "
+            + "list each task after those that it needs");
+
+    private CreateOutcome Find(LateCreate create, string? name, bool hasBarrier)
+    {
+        if (name is null)
+            return CreateOutcome.Of(create.Refusal);
+        if (!hasBarrier)
+            return CreateOutcome.Of(WriteOutcome.OfBarrier);
+        return state.Tasks.FindByName(name) is { } record && IsSame(create.Json, record)
+            ? CreateOutcome.OfExisting(record.Id).WithWarnings(state, warningLog, record.Definition)
+            : CreateOutcome.Of(create.Refusal);
+    }
+
+    /// <summary>
+    /// Whether this request would have created the same task if it had arrived when the task was created.
+    /// </summary>
+    private bool IsSame(ReadOnlyMemory<byte> json, TaskRecord record)
+    {
+        var task = new TaskDraft();
+        return (TaskJson.Read(json, ref task) ?? validator.Complete(ref task, record.CreateTimeMs)) is null
+            && SameDefinition.Is(task.Encode(), record.Definition);
+    }
+}

@@ -1,0 +1,311 @@
+using System.Text;
+using XCron.Daemon.Api.Definitions;
+using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Basics.Formats.Json;
+using XCron.Daemon.Basics.Formats.Text;
+using XCron.Daemon.State.Encodings;
+using XCron.Daemon.State.Store;
+using XCron.Proto.Tasks;
+
+namespace XCron.Daemon.Api.Operations.Tasks;
+
+/// <summary>
+/// Filters tasks. Reads only the needed fields of the definitions, because it may have to check very many tasks.
+/// </summary>
+internal sealed class TaskFilter
+{
+    private const int MaxPartChars = 256;
+
+    private const string StateIs = "state";
+    private const string TypeIs = "type";
+    private const string TagIs = "tag";
+    private const string NameBegins = "name_prefix";
+    private const string UrlBegins = "url_prefix";
+    private const string Contains = "q";
+    private const string LastRun = "last_run";
+    private const string QueueIs = "queue";
+    private const string CalendarIs = "calendar";
+    private const string SetIs = "set";
+    private const string PausedByIs = "paused_by";
+
+    private const uint TypeTag = (TaskDefinition.TypeFieldNumber << 3) | WireTag.Varint;
+    private const uint NameTag = (TaskDefinition.NameFieldNumber << 3) | WireTag.Bytes;
+    private const uint UrlTag = (TaskDefinition.UrlFieldNumber << 3) | WireTag.Bytes;
+    private const uint TagsTag = (TaskDefinition.TagsFieldNumber << 3) | WireTag.Bytes;
+    private const uint TagKeyTag = (Tag.KeyFieldNumber << 3) | WireTag.Bytes;
+    private const uint TagValueTag = (Tag.ValueFieldNumber << 3) | WireTag.Bytes;
+
+    /// <summary>If a definition is longer, most of it is the body, which is not searched.</summary>
+    private const int MostSearchedWhole = 1024;
+
+    // The part has no colon, so it cannot match across the name and the value of a tag.
+    private readonly bool _isPlainPart;
+
+    /// <summary>The query parameters of a filter.</summary>
+    public static readonly IReadOnlyList<Field> Fields =
+    [
+        new(StateIs, FieldType.Text, $"one of {string.Join(", ", TaskWords.States)}"),
+        new(TypeIs, FieldType.Integer, TaskFields.Type.Expected),
+        new(TagIs, FieldType.Text, "a tag's name and value such as team:payments")
+        {
+            IsRepeated = true,
+            Doc = "If given several times: only tasks that have all of these tags.",
+        },
+        new(NameBegins, FieldType.Text, Names.Expected),
+        new(UrlBegins, FieldType.Text, "the beginning of callback.url, as it was given"),
+        new(Contains, FieldType.Text, $"1 to {MaxPartChars} characters")
+        {
+            Doc = "A part of the name, the title, callback.url or a tag. The case of A to Z does not matter.",
+        },
+        new(LastRun, FieldType.Text, "\"failed\"") { Doc = "Only tasks whose last run failed." },
+        new(QueueIs, FieldType.Text, Names.Expected) { Doc = "Only tasks in this queue." },
+        new(CalendarIs, FieldType.Text, Names.Expected) { Doc = "Only tasks with this calendar." },
+        new(SetIs, FieldType.Text, Names.Expected) { Doc = "Only tasks of this set of apply." },
+        new(PausedByIs, FieldType.Text, "the paused_by of a task, such as restore")
+        {
+            Doc = "Only tasks that are paused by this key or address, by restore, or by http_410.",
+        },
+    ];
+
+    /// <summary>Null means any. The same applies to the other properties.</summary>
+    public string? State { get; init; }
+
+    public TaskType? Type { get; init; }
+
+    public byte[]? NamePrefix { get; init; }
+
+    public byte[]? UrlPrefix { get; init; }
+
+    /// <summary>A part of the name, the title, the URL or a tag ("team:payments"). Case does not matter.</summary>
+    public byte[]? Part
+    {
+        get;
+        init
+        {
+            field = value;
+            _isPlainPart = value is not null && !value.Contains((byte)':');
+        }
+    }
+
+    /// <summary>Whether to return only tasks whose last run failed.</summary>
+    public bool HasFailed { get; init; }
+
+    /// <summary>The task must have all of these tags.</summary>
+    public IReadOnlyList<TextPair> Tags { get; init; } = [];
+
+    /// <summary>The queue in UTF-8, or empty for the default queue.</summary>
+    public byte[]? Queue { get; init; }
+
+    public string? Calendar { get; init; }
+
+    public byte[]? Set { get; init; }
+
+    public string? PausedBy { get; init; }
+
+    /// <summary>Shows which tasks are waiting for their queue. Required to filter by state.</summary>
+    public TimeProvider? Time { get; init; }
+
+    private bool NeedsDefinition => Type is not null || Queue is not null || NamePrefix is not null ||
+        UrlPrefix is not null || Part is not null || Tags.Count > 0 || Calendar is not null || Set is not null;
+
+    /// <summary>Reads the parameters. Returns the error, or null.</summary>
+    public static ApiError? Read(QueryValues values, TimeProvider time, out TaskFilter? filter)
+    {
+        filter = null;
+        if (values[StateIs] is { } state && !TaskWords.States.Contains(state))
+            return values.Refuse(StateIs, state);
+        if (values[TypeIs] is { } type and not ("1" or "2"))
+            return values.Refuse(TypeIs, type) with { Code = ApiCode.BadType };
+        if (values[Contains] is { Length: 0 or > MaxPartChars } part)
+            return values.Refuse(Contains, part);
+        if (values[LastRun] is { } lastRun and not "failed")
+            return values.Refuse(LastRun, lastRun);
+        foreach (var field in (ReadOnlySpan<string>)[NameBegins, QueueIs, CalendarIs, SetIs])
+        {
+            if (values[field] is { } given && !Names.IsName(Encoding.UTF8.GetBytes(given)))
+                return values.Refuse(field, given);
+        }
+
+        var tags = new List<TextPair>();
+        foreach (var tag in values.All(TagIs).Distinct(StringComparer.Ordinal))
+        {
+            // The name of a tag has no colon, but its value can have one.
+            var colon = tag.IndexOf(':', StringComparison.Ordinal);
+            if (colon < 1)
+                return values.Refuse(TagIs, tag);
+            tags.Add(new TextPair(Encoding.UTF8.GetBytes(tag[..colon]), Encoding.UTF8.GetBytes(tag[(colon + 1)..])));
+        }
+
+        filter = new TaskFilter
+        {
+            State = values[StateIs],
+            Type = values[TypeIs] switch { null => null, "1" => TaskType.Periodic, _ => TaskType.OneShot },
+            NamePrefix = values[NameBegins] is { } name ? Encoding.UTF8.GetBytes(name) : null,
+            UrlPrefix = values[UrlBegins] is { } url ? Encoding.UTF8.GetBytes(url) : null,
+            Part = values[Contains] is { } text ? Encoding.UTF8.GetBytes(text) : null,
+            HasFailed = values[LastRun] is not null,
+            Queue = values[QueueIs] switch
+            {
+                null => null,
+                TaskQueue.Default => [],
+                var named => Encoding.UTF8.GetBytes(named),
+            },
+            Calendar = values[CalendarIs],
+            Set = values[SetIs] is { } set ? Encoding.UTF8.GetBytes(set) : null,
+            PausedBy = values[PausedByIs],
+            Time = time,
+            Tags = tags,
+        };
+        return null;
+    }
+
+    public bool Matches(TaskRecord task) =>
+        (State is null || TaskStates.Of(task, Time!) == State) &&
+        (!HasFailed || task.HasFailed) &&
+        (PausedBy is null || task.Pause?.By == PausedBy) &&
+        (!NeedsDefinition || Matches(task.Definition));
+
+    public bool Matches(in TaskFrame task) =>
+        (State is null || TaskStates.Of(task, Time!) == State) &&
+        (!HasFailed || (task.MayHaveFailed && task.ToRecord(queue: null).HasFailed)) &&
+        (PausedBy is null || (task.Phase == TaskPhase.Paused && task.ToRecord(queue: null).Pause?.By == PausedBy)) &&
+        (!NeedsDefinition || Matches(task.Definition));
+
+    private bool Matches(ReadOnlySpan<byte> definition)
+    {
+        // Most definitions do not contain the part at all. This check is faster than finding each field first.
+        if (_isPlainPart && definition.Length <= MostSearchedWhole && !TextPart.Has(definition, Part))
+            return false;
+        if (Calendar is not null && EncodedDefinition.CalendarOf(definition)?.Name != Calendar)
+            return false;
+        if (Set is not null && !EncodedDefinition.SetOf(definition).SequenceEqual(Set))
+            return false;
+        var type = TaskType.Unspecified;
+        ReadOnlySpan<byte> name = default;
+        ReadOnlySpan<byte> url = default;
+        ReadOnlySpan<byte> queue = default;
+        var tagsFound = 0;
+        var hasPart = Part is null;
+        var reader = new WireReader(definition);
+        while (!reader.AtEnd)
+        {
+            switch (reader.ReadTag())
+            {
+                case TypeTag:
+                    type = (TaskType)reader.ReadVarint();
+                    break;
+                case NameTag:
+                    name = reader.ReadBytes();
+                    break;
+                case UrlTag:
+                    url = reader.ReadBytes();
+                    break;
+                case DefinitionTag.Queue:
+                    queue = reader.ReadBytes();
+                    break;
+                case DefinitionTag.Title when !hasPart:
+                    hasPart = TextPart.Has(reader.ReadBytes(), Part);
+                    break;
+                case TagsTag:
+                    var tag = reader.ReadBytes();
+                    tagsFound += IsAsked(tag) ? 1 : 0;
+                    hasPart = hasPart || HasPart(tag);
+                    break;
+                case var other:
+                    reader.Skip(other);
+                    break;
+            }
+        }
+
+        return (Type is null || Type == type) && (Queue is null || queue.SequenceEqual(Queue)) &&
+            (NamePrefix is null || name.StartsWith(NamePrefix)) && (UrlPrefix is null || url.StartsWith(UrlPrefix)) &&
+            tagsFound == Tags.Count && (hasPart || TextPart.Has(name, Part) || TextPart.Has(url, Part));
+    }
+
+    private bool IsAsked(ReadOnlySpan<byte> tag)
+    {
+        if (Tags.Count == 0)
+            return false;
+        ReadTag(tag, out var key, out var value);
+        foreach (var asked in Tags)
+        {
+            if (key.SequenceEqual(asked.Name) && value.SequenceEqual(asked.Value))
+                return true;
+        }
+
+        return false;
+    }
+
+    private bool HasPart(ReadOnlySpan<byte> tag)
+    {
+        ReadTag(tag, out var key, out var value);
+        if (TextPart.Has(key, Part) || TextPart.Has(value, Part))
+            return true;
+        var colon = Part.AsSpan().IndexOf((byte)':');
+        return colon >= 0 && TextPart.Ends(key, Part.AsSpan(0, colon)) &&
+            TextPart.Begins(value, Part.AsSpan(colon + 1));
+    }
+
+    private static void ReadTag(ReadOnlySpan<byte> tag, out ReadOnlySpan<byte> key, out ReadOnlySpan<byte> value)
+    {
+        key = default;
+        value = default;
+        var reader = new WireReader(tag);
+        while (!reader.AtEnd)
+        {
+            var field = reader.ReadTag();
+            if (field == TagKeyTag)
+                key = reader.ReadBytes();
+            else if (field == TagValueTag)
+                value = reader.ReadBytes();
+            else
+                reader.Skip(field);
+        }
+    }
+}
+
+/// <summary>
+/// Searches a UTF-8 text for a part, ignoring the case of the letters A to Z. Searches over many tasks spend most of
+/// their time here.
+/// </summary>
+internal static class TextPart
+{
+    private const byte CaseBit = 0x20;
+
+    public static bool Has(ReadOnlySpan<byte> text, ReadOnlySpan<byte> part)
+    {
+        if (part.IsEmpty)
+            return true;
+        var (lower, upper) = IsLetter(part[0]) ? ((byte)(part[0] | CaseBit), (byte)(part[0] & ~CaseBit))
+            : (part[0], part[0]);
+        while (text.Length >= part.Length)
+        {
+            var start = text[..(text.Length - part.Length + 1)].IndexOfAny(lower, upper);
+            if (start < 0)
+                return false;
+            if (Begins(text[start..], part))
+                return true;
+            text = text[(start + 1)..];
+        }
+
+        return false;
+    }
+
+    public static bool Begins(ReadOnlySpan<byte> text, ReadOnlySpan<byte> part)
+    {
+        if (text.Length < part.Length)
+            return false;
+        for (var i = 0; i < part.Length; i++)
+        {
+            if (text[i] != part[i] && !((text[i] ^ part[i]) == CaseBit && IsLetter(part[i])))
+                return false;
+        }
+
+        return true;
+    }
+
+    public static bool Ends(ReadOnlySpan<byte> text, ReadOnlySpan<byte> part) =>
+        text.Length >= part.Length && Begins(text[(text.Length - part.Length)..], part);
+
+    private static bool IsLetter(byte letter) => (letter | CaseBit) is >= (byte)'a' and <= (byte)'z';
+}

@@ -1,0 +1,128 @@
+using Google.Protobuf;
+using XCron.Daemon.Api.Definitions;
+using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.State.Accounts;
+using XCron.Daemon.State.Commands;
+using XCron.Daemon.State.Store;
+using XCron.Proto.Tasks;
+
+namespace XCron.Daemon.Api.Operations.Tasks;
+
+/// <summary>
+/// Computes the steps that make a task what the body of a create says, for apply and for if_exists. Unlike in an
+/// update, a field that is left out gets its default.
+/// </summary>
+internal sealed class TaskPlanner(StateAccess state, ApiSettings settings, TaskValidator validator)
+{
+    private readonly TaskUpdate _update = new(validator, state.Tasks);
+
+    /// <summary>Plans a new task, which takes the place of the former one if there is one.</summary>
+    public ApiError? Create(ref TaskDraft task, TaskRecord? former, long nowMs, out PlannedTask? planned)
+    {
+        planned = null;
+        if ((validator.CompleteNew(ref task, nowMs) ?? validator.CheckSize(task.EncodedBytes)) is { } error)
+            return error;
+        var create = new CreateTask
+        {
+            CreateTimeMs = nowMs,
+            FirstDueMs = task.FirstDueMs,
+            Definition = UnsafeByteOperations.UnsafeWrap(task.Encode()),
+            MostDelayMs = task.MostDelayMs,
+            Plan = task.Plan,
+        };
+        var isPaused = task.IsSet(TaskFields.Paused);
+        var step = new TaskCommand { Create = new CreateTasks { Tasks = { create } } };
+        planned = new PlannedTask(former, create.Definition, [step])
+        {
+            MovesRuns = true, NextRunMs = isPaused ? 0 : task.FirstDueMs, IsPaused = isPaused,
+            NextDueMs = task.FirstDueMs,
+        };
+        return null;
+    }
+
+    /// <summary>
+    /// Gives the task the form in which it is stored, so that it can be compared with an existing one. A time that has
+    /// passed is no error here.
+    /// </summary>
+    /// <param name="task">As it was read.</param>
+    /// <param name="delaysFromMs">The time from which a start_at or end_at such as "+1h" counts.</param>
+    public ApiError? Normalize(ref TaskDraft task, long delaysFromMs)
+    {
+        task.DueMs = delaysFromMs;
+        var error = validator.Complete(ref task, nowMs: 0, delaysFromMs);
+        task.DueMs = 0;
+        if (task.IsSet(TaskFields.Timezone))
+            task.MarkGiven(TaskFields.Timezone);
+        return error;
+    }
+
+    /// <summary>
+    /// Plans an update, with no steps if nothing changes. A task with paused is paused. It is resumed if the request
+    /// takes back its own paused, so a pause by an operator stays.
+    /// </summary>
+    /// <param name="task">After <see cref="Normalize"/>, and of the record's type.</param>
+    /// <param name="record">The task as it is.</param>
+    /// <param name="nowMs">The time from which a new schedule counts.</param>
+    /// <param name="planned">Null after an error.</param>
+    public ApiError? Update(ref TaskDraft task, TaskRecord record, long nowMs, out PlannedTask? planned)
+    {
+        planned = null;
+        var before = TaskDraft.Decode(record.Definition);
+        var update = _update.Make(ref task, in before, record, nowMs, out var error);
+        if (update is not null)
+            error ??= state.Guard?.RefuseTask(update.Definition.Span, record.Definition);
+        if (error is not null)
+            return error;
+
+        List<TaskCommand> steps = [];
+        var after = record;
+        if (update is not null)
+        {
+            update.UsedMs = update.ReplacesDue ? new TaskAccount(record).LastDueMs : 0;
+            steps.Add(new TaskCommand { Update = update });
+            after = UpdateTaskHandler.Preview(record, update);
+        }
+
+        if (task.IsSet(TaskFields.Paused) && after is { IsFinished: false, IsPausedOnPurpose: false, HasFuture: true })
+        {
+            steps.Add(new TaskCommand { Pause = new PauseTask { TaskId = record.Id.Value } });
+            after = after with { Phase = TaskPhase.Paused };
+        }
+        else if (after.Phase == TaskPhase.Paused && !task.IsSet(TaskFields.Paused) && before.IsSet(TaskFields.Paused)
+            && task.IsSame(TaskFields.Set, in before))
+        {
+            var resume = TaskResume.Make(after with { Revision = record.Revision }, state, settings).Command;
+            steps.Add(new TaskCommand { Resume = resume });
+            after = after with { Phase = TaskPhase.Scheduled };
+            if (resume.ReplacesDue)
+                after = after with { NextDueMs = resume.NextDueMs, NextDelayMs = (int)resume.NextDelayMs };
+        }
+
+        planned = new PlannedTask(record, UnsafeByteOperations.UnsafeWrap(after.Definition), steps)
+        {
+            MovesRuns = update is { ReplacesDue: true } || after.Phase != record.Phase,
+            NextRunMs = TaskStates.NextRunMs(after),
+            NextDueMs = after.NextDueMs,
+            IsPaused = after.Phase == TaskPhase.Paused,
+        };
+        return null;
+    }
+}
+
+/// <summary>The steps for one task in an atomic batch.</summary>
+/// <param name="Before">The task that has the name now, or null.</param>
+/// <param name="Definition">Its encoded definition afterwards; empty if it is deleted.</param>
+/// <param name="Steps">Empty if nothing changes.</param>
+internal sealed record PlannedTask(TaskRecord? Before, ByteString Definition, List<TaskCommand> Steps)
+{
+    /// <summary>Whether the steps decide when the task runs next.</summary>
+    public bool MovesRuns { get; init; }
+
+    /// <summary>The next run afterwards, or 0.</summary>
+    public long NextRunMs { get; init; }
+
+    /// <summary>The next due time afterwards, also in a pause; or 0.</summary>
+    public long NextDueMs { get; init; }
+
+    public bool IsPaused { get; init; }
+}

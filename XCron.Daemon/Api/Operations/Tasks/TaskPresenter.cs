@@ -1,0 +1,66 @@
+using XCron.Daemon.Api.Definitions;
+using XCron.Daemon.Api.Operations.Runs;
+using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.State;
+using XCron.Daemon.State.Encodings;
+using XCron.Daemon.State.Store;
+
+namespace XCron.Daemon.Api.Operations.Tasks;
+
+/// <summary>Shows a task.</summary>
+internal sealed class TaskPresenter(StateAccess state, IClusterView clusterView, ApiSettings settings)
+{
+    private readonly RunPresenter _runs = new(state, clusterView, settings);
+    private readonly RepairPresenter _repairs = new(state, null);
+
+    public TaskResponse Of(TaskRecord record, Audience audience, bool showsLogs = false)
+    {
+        var definition = EncodedDefinition.Decode(record.Definition);
+        TaskId[] followers = [.. record.Followers.Where(state.Shows)];
+        var account = state.AccountOf(record);
+        var (name, only) = (definition.Name, showsLogs ? account : null);
+        var isUnlinked = state.Tasks.Unlinked.Contains(record);
+        return new TaskResponse
+        {
+            TaskId = record.Id.ToString(),
+            CreateTime = new Moment(record.CreateTimeMs),
+            Type = (int)definition.Type,
+            Format = definition.Format,
+            Description = ScheduleWords.Of(record, definition, audience.Language),
+            State = TaskStates.Of(record, state.Time),
+            RunCount = record.RunCount,
+            FailCount = record.FailCount,
+            NextRunTime = Moment.OrNull(TaskStates.NextRunMs(record)),
+            Paused = record.Phase == TaskPhase.Paused,
+            PausedBy = ResponseValue.OrNull(record.Pause?.By ?? ""),
+            PauseTime = Moment.OrNull(record.Pause?.TimeMs ?? 0),
+            PauseUser = ResponseValue.OrNull(record.Pause?.User ?? ""),
+            PauseNote = ResponseValue.OrNull(record.Pause?.Note ?? ""),
+            LastRun = record.LastRun is { } last ? _runs.Of(record.Id, name, last, only) : null,
+            OpenFailure = record.OpenFailure is { } failure ? _runs.Of(record.Id, name, failure, only) : null,
+            NextRepair = _repairs.NextRepairOf(account),
+            WaitsFor = _repairs.WaitOf(record, record.Runs?.FindNotBegun()?.ScheduledMs ?? record.NextDueMs),
+            Watched = record.IsWatched,
+            Outstanding = account.OutstandingCount,
+            DismissedUntil = account.DismissedUntilMs > state.NowMs ? new Moment(account.DismissedUntilMs) : null,
+            CurrentRun = record.Runs?.FindFirstToExpire(outageEndMs: 0) is { } job
+                ? _runs.Of(record.Id, name, job, only)
+                : null,
+            Predecessor = record.IsFollower && !isUnlinked && state.Shows(record.Predecessor)
+                ? record.Predecessor.ToString()
+                : null,
+            PredecessorMissing = isUnlinked,
+            Followers = followers.Length == 0 ? null : followers.Select(static id => id.ToString()),
+            Recent = account.NewestRows(EncodedDefinition.DefaultKeptRuns)
+                .Select(static run => RunPresenter.StatusName(run.Status)),
+            Owner = OwnerOf(record),
+        }.WithOptions(record.Definition, audience.SeesSecrets);
+    }
+
+    /// <summary>The node that will run the task. Null if it has no future run or no owner.</summary>
+    private string? OwnerOf(TaskRecord record)
+    {
+        var isOver = record is { Runs: null, IsFinished: true };
+        return isOver ? null : _runs.NameOf(state.Tasks.Ownership.Of(record).Node);
+    }
+}

@@ -1,0 +1,146 @@
+using Google.Protobuf;
+using XCron.Daemon.Api.Definitions;
+using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.State;
+using XCron.Daemon.State.Commands;
+using XCron.Daemon.State.Store;
+using XCron.Proto.Tasks;
+using XCron.Raft;
+
+namespace XCron.Daemon.Api.Operations.Tasks;
+
+/// <summary>
+/// Finishes a create with if_exists = replace that has found its name taken. A task that is waiting is updated. One
+/// that has finished, or has another type, makes way for a new task, which has a new id and so new run ids.
+/// </summary>
+internal sealed class TaskReplacement(
+    StateAccess state, ApiSettings settings, MemoryBudget budget, WarningLog warningLog, TaskValidator validator)
+{
+    /// <summary>How often the command is computed again because the task has changed in the meantime.</summary>
+    private const int MaxAttempts = 16;
+
+    /// <summary>How many tasks of one createTasks are replaced at the same time.</summary>
+    private const int MaxAtOnce = 100;
+
+    private readonly OptimisticChange _change = new(state.Replica, MaxAttempts, StateErrors.Restless);
+    private readonly TaskPlanner _planner = new(state, settings, validator);
+
+    public static bool IsAsked(in TaskDraft task) => task.IsSet(TaskFields.IfExists) && task.IsSet(TaskFields.Name);
+
+    /// <summary>Whether the outcome of the plain create may be due to a task with the name.</summary>
+    public static bool IsNeeded(CreateOutcome outcome) =>
+        outcome is { IsNameTaken: true } or { IsExisting: true } or { Error.MayBeRepeatedCreate: true };
+
+    /// <summary>Corrects the outcomes of a createTasks. Of several tasks with one name, the last one stays.</summary>
+    public async Task ReplaceAsync(IEnumerable<ReplacingCreate> asked, CreateOutcome[] outcomes, AuditNotes? audit)
+    {
+        foreach (var some in asked.Where(one => IsNeeded(outcomes[one.Place])).GroupBy(static one => one.Name)
+            .Chunk(MaxAtOnce))
+        {
+            await Task.WhenAll(some.Select(async sameName =>
+            {
+                foreach (var (place, _, json) in sameName)
+                    outcomes[place] = await ReplaceAsync(json, audit);
+            }));
+        }
+    }
+
+    /// <param name="json">A task that could be read, with a name.</param>
+    /// <param name="audit">Gets the fields that change, or null.</param>
+    public async Task<CreateOutcome> ReplaceAsync(byte[] json, AuditNotes? audit)
+    {
+        var (outcome, error) = await _change.RunAsync(() => TryAsync(json, audit), CancellationToken.None);
+        return error is null ? outcome : CreateOutcome.Of(error);
+    }
+
+    /// <summary>Returns null if the task has changed before the command was applied.</summary>
+    private async Task<ApiResult<CreateOutcome>?> TryAsync(byte[] json, AuditNotes? audit)
+    {
+        if (Plan(json, out var name, out var planned) is { } error)
+            return error;
+        var (before, definition, steps) = planned!;
+        if (steps.Count == 0)
+            return CreateOutcome.OfExisting(before!.Id).WithWarnings(state, warningLog, definition.Span);
+
+        using var memory = new MemoryReservation(budget);
+        if (memory.AddAll(GrowthEstimate.OfOnly(state.Tasks, before, definition.Span)) is { } noMemory)
+            return noMemory;
+
+        // Other tasks of a createTasks are written by now, so this must be the error of one task.
+        if (await state.RefuseUntilUpgradedAsync(Rule.Batches, "if_exists", CancellationToken.None) is { } old)
+            return old;
+        var effects = ChangeWarnings.OfOnly(state, planned);
+        var outcome = await state.Replica.ProposeAsync(TaskCommands.EncodeBatch(
+            new Batch { Atomic = true, Steps = { steps }, Expected = { Expectations.OfTask(name, before) } }));
+        if (before is not null
+            && outcome is ProposeOutcome.Applied { Result.Code: ResultCode.Ok } or ProposeOutcome.Unknown)
+            audit?.AddUpdate(before, definition.Memory);
+        if (outcome is not ProposeOutcome.Applied { Result: var result })
+            return WriteOutcome.Of(outcome)!;
+        if (result.Code != ResultCode.Ok)
+            return null;
+
+        var id = steps[0].Create is null ? before!.Id : StepResults.DecodeSingle(result.Data.Span).Id;
+        return new CreateOutcome(id, false, null)
+        {
+            IsReplaced = before is not null,
+            Warnings = [.. effects, .. warningLog.Report(id, definition.Span, before?.Definition)],
+        };
+    }
+
+    private ApiError? Plan(byte[] json, out string name, out PlannedTask? planned)
+    {
+        var task = new TaskDraft();
+        TaskJson.Read(json, ref task);
+        TaskValidator.CompleteType(ref task);
+        name = task.Text(TaskFields.Name);
+        var nowMs = state.NowMs;
+        var error = state.Tasks.FindByName(name) is { } record
+            ? Plan(ref task, record, nowMs, out planned)
+            : _planner.Create(ref task, null, nowMs, out planned);
+        if (error is not null || planned!.Steps.Count == 0)
+            return error;
+        return StateErrors.OfDefinition(new BatchCheck(state.Tasks).Next(planned.Steps[0]), planned.Definition.Span)
+            ?? OrderFaults.Refuse(state, planned.Before, planned.Definition.Span);
+    }
+
+    private ApiError? Plan(ref TaskDraft task, TaskRecord record, long nowMs, out PlannedTask? planned)
+    {
+        planned = null;
+        var before = TaskDraft.Decode(record.Definition);
+        if (!task.IsOneShot && !task.Has(TaskFields.Set))
+            task.Set(TaskFields.Set, before.Bytes(TaskFields.Set).ToArray());
+        if (IsRepeated(task, record))
+        {
+            planned = new PlannedTask(record, ByteString.CopyFrom(record.Definition), []);
+            return null;
+        }
+
+        var staysTask = task.Type == before.Type && (task.IsOneShot ? record.NextDueMs != 0 : !record.IsFinished);
+        if (task.Type != before.Type && KeptBacklog.Of(record, state.Tasks, nowMs) is { } backlog)
+            return backlog.ErrorOf(TaskFields.Type);
+        if (record.Runs is not null && (task.IsOneShot || !staysTask))
+        {
+            return new ApiError(
+                ApiCode.Conflict,
+                $"a run of task {record.Id}, which has this name, is in progress, so the task cannot be replaced; "
+                + "nothing was changed. Wait until the run has ended, or call cancelRun",
+                ApiReason.RunInProgress);
+        }
+
+        return staysTask
+            ? _planner.Normalize(ref task, nowMs) ?? _planner.Update(ref task, record, nowMs, out planned)
+            : _planner.Create(ref task, record, nowMs, out planned);
+    }
+
+    /// <summary>
+    /// Whether the request says what the task is. A delay as the format means another time each time.
+    /// </summary>
+    private bool IsRepeated(TaskDraft task, TaskRecord record) =>
+        !(task.IsOneShot && OneShotTime.IsDelay(task.Bytes(TaskFields.Format)))
+        && _planner.Normalize(ref task, record.CreateTimeMs) is null
+        && SameDefinition.Is(task.Encode(), record.Definition);
+}
+
+/// <summary>A task of createTasks with if_exists = replace, and its position in the request.</summary>
+internal sealed record ReplacingCreate(int Place, string Name, byte[] Json);

@@ -1,0 +1,35 @@
+using XCron.Daemon.Node.Overview;
+using XCron.Daemon.State;
+using XCron.Daemon.State.Runs;
+
+namespace XCron.Daemon.Api.Operations.Teams;
+
+/// <summary>
+/// The recent runs of the tasks with a prefix. A run belongs to the name that its task had at that time, so a task that
+/// was renamed to a name outside the prefix looks like a deleted one.
+/// </summary>
+internal sealed class GuardedRuns(IRecentRuns all, GuardedTasks tasks, PrefixGuard guard) : IRecentRuns
+{
+    public Task Seeded => all.Seeded;
+
+    public bool HasAllOpen => all.HasAllOpen;
+
+    public long ForgottenUntilMs(bool onlyFailed) => all.ForgottenUntilMs(onlyFailed);
+
+    public (TaskId Task, long LastMs)[]? ReadFailingTasks() =>
+        all.ReadFailingTasks()?.Where(failing => tasks.Find(failing.Task) is not null).ToArray();
+
+    public List<TaskRun> Read() => all.Read().FindAll(IsVisible);
+
+    public List<TaskRun> ReadOpen() => all.ReadOpen().FindAll(IsVisible);
+
+    public ILookup<long, FinishedRun> ReadAttempts(TaskId task) =>
+        all.ReadAttempts(tasks.Find(task) is null ? default : task);
+
+    public (int Tasks, long SinceMs) ReadFailing() => throw new OutsidePrefixException(guard.WholeCluster);
+
+    public void AddOutcomes(long fromMs, long stepMs, Span<Outcomes> steps) =>
+        throw new OutsidePrefixException(guard.WholeCluster);
+
+    private bool IsVisible(TaskRun run) => guard.Prefix.Covers(run.Name);
+}

@@ -1,0 +1,114 @@
+using XCron.Daemon.State;
+using XCron.Daemon.State.Encodings;
+using XCron.Daemon.State.Store;
+using XCron.Daemon.State.Tables;
+using XCron.Proto.Tasks;
+using XCron.Raft;
+
+namespace XCron.Daemon.Api.Operations.Teams;
+
+/// <summary>The state without the tasks outside a prefix. What describes all tasks together is refused.</summary>
+internal sealed class GuardedTasks(ITaskReader all, PrefixGuard guard) : ITaskReader
+{
+    public LogIndex Applied => all.Applied;
+
+    public ClusterVersion Version => all.Version;
+
+    public Ownership Ownership => all.Ownership;
+
+    /// <summary>For the queue of a task. <see cref="VisibleQueues"/> has the queues to show.</summary>
+    public QueueTable Queues => all.Queues;
+
+    public CalendarTable Calendars => all.Calendars;
+
+    /// <summary>It has only ids, which <see cref="Find"/> hides.</summary>
+    public SetTable Sets => all.Sets;
+
+    /// <inheritdoc cref="Sets"/>
+    public UnlinkedFollowers Unlinked => all.Unlinked;
+
+    public long SweptDueMs => all.SweptDueMs;
+
+    /// <inheritdoc cref="Sets"/>
+    public DebtTable Debts => all.Debts;
+
+    /// <inheritdoc cref="Sets"/>
+    public NeedsTable Needs => all.Needs;
+
+    /// <summary>Whoever shows a hold asks whether the key sees its task.</summary>
+    public Order Order => all.Order;
+
+    /// <summary>For questions about the runs of a task that the key sees.</summary>
+    public FailureLog Failures => all.Failures;
+
+    /// <summary>listChanges decides which entries the key sees.</summary>
+    public Journal Journal => all.Journal;
+
+    /// <summary>For the limit of memory, which all keys share.</summary>
+    public long TaskBytes => all.TaskBytes;
+
+    public IEnumerable<Incident> OpenIncidents =>
+        all.OpenIncidents.Where(incident => incident.IsOfTask() && Find(new((long)incident.Subject)) is not null);
+
+    public bool IsEmpty => Refuse<bool>();
+
+    public StateCounters Counters => Refuse<StateCounters>();
+
+    public AlertState Alerts => Refuse<AlertState>();
+
+    public TargetWaits TargetWaits => Refuse<TargetWaits>();
+
+    public TaskRecord? Find(TaskId id) => Visible(all.Find(id));
+
+    public TaskRecord? FindByName(string name) => Visible(all.FindByName(name));
+
+    public int CopyFrames(ShardId shard, TaskId after, Span<byte> frames, long dueByMs)
+    {
+        int copied;
+        while ((copied = all.CopyFrames(shard, after, frames, dueByMs)) > 0)
+        {
+            var kept = 0;
+            for (var rest = frames[..copied]; !rest.IsEmpty;)
+            {
+                var frame = rest[..TaskFrame.LengthOf(rest)];
+                var task = new TaskFrame(frame);
+                after = task.Id;
+                rest = rest[frame.Length..];
+                if (!guard.Prefix.Covers(EncodedDefinition.Utf8NameOf(task.Definition)))
+                    continue;
+                frame.CopyTo(frames[kept..]);
+                kept += frame.Length;
+            }
+
+            if (kept > 0)
+                return kept;
+        }
+
+        return copied;
+    }
+
+    public FrozenTasks Freeze() => Refuse<FrozenTasks>();
+
+    public StateView View()
+    {
+        var whole = all.View();
+        var header = new SnapshotHeader
+        {
+            Queues = { whole.Header.Queues.Where(queue => guard.Prefix.Covers(queue.Name)) },
+            Calendars = { whole.Header.Calendars },
+            Version = whole.Header.Version,
+        };
+        return whole with { Header = header, Show = WithoutOtherFollowers };
+    }
+
+    private TaskRecord? Visible(TaskRecord? task) => guard.Prefix.Covers(task) ? task : null;
+
+    /// <summary>A follower that is gone since the view was taken may still be in it, so it is kept.</summary>
+    private TaskRecord? WithoutOtherFollowers(TaskRecord task) => Visible(task) is null ? null : task with
+    {
+        Links = ChainLinks.Of(
+            task.Predecessor, task.Followers.Where(id => all.Find(id) is not { } found || guard.Prefix.Covers(found))),
+    };
+
+    private T Refuse<T>() => throw new OutsidePrefixException(guard.WholeCluster);
+}

@@ -1,0 +1,22 @@
+using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Basics.Formats.Json;
+using XCron.Daemon.State;
+
+namespace XCron.Daemon.Api.Operations.Teams;
+
+/// <summary>GET /xcron/whoami: what the API key is, and whether the API requires one.</summary>
+internal sealed class WhoAmIOperation(NamePrefix? prefix, IClusterView clusterView)
+    : IQueryOperation<NoParameters, WhoAmIResponse>
+{
+    public ApiError? Read(QueryValues query, out NoParameters request) => NoParameters.Read(out request);
+
+    public ValueTask<ApiResult<WhoAmIResponse>> RunAsync(NoParameters request, ICaller caller) =>
+        new(new WhoAmIResponse
+        {
+            Role = caller.Role.Name(),
+            Keys = caller.KeyId is not null,
+            Prefix = prefix?.Text,
+            Label = caller.KeyLabel,
+            ClusterId = clusterView.ClusterId?.ToString(),
+        });
+}

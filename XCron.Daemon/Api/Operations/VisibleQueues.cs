@@ -1,0 +1,43 @@
+using System.Text;
+using XCron.Daemon.State;
+using XCron.Daemon.State.Encodings;
+using XCron.Daemon.State.Store;
+using XCron.Daemon.State.Tables;
+
+namespace XCron.Daemon.Api.Operations;
+
+/// <summary>The queues with the counts that a key may see.</summary>
+internal static class VisibleQueues
+{
+    public static TaskQueue? FindQueue(this StateAccess state, string name) => state.Guard is { } guard
+        ? Array.Find(Count(state, guard.Prefix), queue => queue.Name == name)
+        : state.Tasks.Queues.Find(name);
+
+    public static IEnumerable<TaskQueue> AllQueues(this StateAccess state) =>
+        state.Guard is { } guard ? Count(state, guard.Prefix) : state.Tasks.Queues.All;
+
+    /// <summary>
+    /// Returns copies of the queues that the key sees. A key with more rights can put other tasks into them, so their
+    /// tasks are counted again.
+    /// </summary>
+    private static TaskQueue[] Count(StateAccess state, NamePrefix prefix)
+    {
+        TaskQueue[] queues =
+        [
+            .. state.Tasks.Queues.All.Where(queue => prefix.Covers(queue.Name))
+                .Select(static queue => new TaskQueue(queue.Name, queue.Number) { Limits = queue.Limits }),
+        ];
+        var named = queues.ToDictionary(static queue => queue.Name, StringComparer.Ordinal);
+        using var scan = new TaskScan(state.Tasks);
+        while (queues.Length > 0 && scan.MoveNext())
+        {
+            var task = new TaskFrame(scan.Frame);
+            if (!named.TryGetValue(Encoding.UTF8.GetString(EncodedDefinition.QueueOf(task.Definition)), out var queue))
+                continue;
+            queue.Count(null, task.ToRecord(queue));
+            queue.Waiting += TaskStates.Of(task, state.Time) == TaskStates.Waiting ? 1 : 0;
+        }
+
+        return queues;
+    }
+}

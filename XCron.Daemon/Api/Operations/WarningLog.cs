@@ -1,0 +1,20 @@
+using XCron.Daemon.State;
+
+namespace XCron.Daemon.Api.Operations;
+
+/// <summary>Logs each warning about a task once, when the task gets it.</summary>
+internal sealed class WarningLog(Action<TaskId, string> log)
+{
+    /// <summary>Returns the warnings of a definition that was just stored, and logs those that are new.</summary>
+    /// <param name="task">The task.</param>
+    /// <param name="definition">Its encoded definition.</param>
+    /// <param name="before">Its definition before the call, or empty if it is a new task.</param>
+    public string[] Report(TaskId task, ReadOnlySpan<byte> definition, ReadOnlySpan<byte> before = default)
+    {
+        var warnings = TaskWarnings.Of(definition);
+        var isAllNew = warnings.Length == 0 || before.IsEmpty;
+        foreach (var warning in isAllNew ? warnings : [.. warnings.Except(TaskWarnings.Of(before))])
+            log(task, warning);
+        return warnings;
+    }
+}

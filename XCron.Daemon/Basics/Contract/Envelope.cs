@@ -1,0 +1,48 @@
+using System.ComponentModel;
+using System.Text.Json;
+
+namespace XCron.Daemon.Basics.Contract;
+
+/// <summary>What every response has. If the code is 0, there is data. Otherwise a reason and a message.</summary>
+internal sealed record Envelope
+{
+    [Description("The request's id, also in X-Request-Id.")]
+    public required Guid Uuid { get; init; }
+
+    [Description("0 for success, otherwise an error code.")]
+    public required int Code { get; init; }
+
+    [Description(ResponseTexts.Reason)]
+    public string? Reason { get; init; }
+
+    [Description("The error in words.")]
+    public string? Message { get; init; }
+
+    /// <summary>The record of the call. In an envelope that was read, use <see cref="DataAs"/>.</summary>
+    [Description("The result.")]
+    public object? Data { get; init; }
+
+    /// <summary>The data of an envelope that was read, or null if it has none.</summary>
+    /// <exception cref="JsonException">The data is not such a record.</exception>
+    public TResponse? DataAs<TResponse>()
+        where TResponse : class =>
+        Data is JsonElement data ? data.Deserialize(ResponseJson.TypeOf<TResponse>()) : null;
+}
+
+/// <summary>The data of a call that can succeed, and yet not mean what its author thinks.</summary>
+internal abstract record ResponseWithWarnings
+{
+    [Description("Sentences about what may not be meant as it was written. Left out if there are none.")]
+    public IReadOnlyList<string>? Warnings { get; init => field = value is [] ? null : value; }
+}
+
+/// <summary>The descriptions of fields that several responses have.</summary>
+internal static class ResponseTexts
+{
+    public const string NextCursor = "The parameter cursor of the next page; null at the end.";
+    public const string ExistingState = "With existing: the state of that task, as in queryTask.";
+    public const string Replaced = "True if if_exists has changed or replaced a task with this name.";
+    public const string Reason = "The error as a stable word for programs.";
+    public const string Leader = "The leader's address; null while there is none.";
+    public const string Term = "The newest term of Raft that this node knows.";
+}

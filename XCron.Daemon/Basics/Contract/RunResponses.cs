@@ -1,0 +1,300 @@
+using System.ComponentModel;
+using System.Diagnostics.CodeAnalysis;
+using System.Text.Json.Serialization;
+
+namespace XCron.Daemon.Basics.Contract;
+
+/// <summary>A run by itself. A run that is only due has no attempt.</summary>
+internal record RunResponse
+{
+    [Description("The same for every attempt of a run; null if a due time was skipped.")]
+    public required string? RunId { get; init; }
+
+    [Description("The time for which the run was scheduled.")]
+    public required Moment ScheduledTime { get; init; }
+
+    [Description("When its last attempt started.")]
+    [WrittenWith("attempt")]
+    public Moment? StartTime { get; init; }
+
+    [Description("When it ended; null while it is in progress.")]
+    [WrittenWith("attempt")]
+    public Moment? EndTime { get; init; }
+
+    [Description("The number of its last attempt.")]
+    public int? Attempt { get; init; }
+
+    [Description("One of ok, failed, skipped, cancelled, running, waiting and due.")]
+    public required string Status { get; init; }
+
+    [Description("In listRuns, what the row needs: retry, make_up, wait or none. retryRun does the first two.")]
+    public string? Repair { get; init; }
+
+    [Description("With in_order or needs: the time that holds this one back.")]
+    public TaskTime? WaitsFor { get; init; }
+
+    [Description("True if its scheduled time was dismissed.")]
+    public bool Dismissed { get; init; }
+
+    [Description("True if its work may be done and the task has max_attempts 1. Repair it only by itself.")]
+    public bool InDoubt { get; init; }
+
+    [Description("What the service may have done in all attempts: done, failed, unknown or not_started.")]
+    public string? Work { get; init; }
+
+    [Description("The earlier attempt that work is due to, in words.")]
+    public string? WorkDetail { get; init; }
+
+    [Description("How many due times the row stands for, from scheduled_time on.")]
+    public long Missed { get; init; }
+
+    [Description("The last of these times.")]
+    public Moment? MissedUntil { get; init; }
+
+    [Description("With status=outstanding: the deadline that the time has missed.")]
+    public Moment? OutstandingSince { get; init; }
+
+    [Description("With status=outstanding: paused, queue, earlier_run, running, retrying, failed, skipped, "
+        + "cancelled, needs or late.")]
+    public string? Cause { get; init; }
+
+    [Description("True if the task has got another URL since this run.")]
+    public bool UrlChanged { get; init; }
+
+    [Description("The last HTTP status of the service.")]
+    [WrittenWith("attempt")]
+    public int? HttpStatus { get; init; }
+
+    [Description("Why the last attempt failed.")]
+    [WrittenWith("attempt")]
+    public string? Error { get; init; }
+
+    [Description("The IP address that the last failed attempt went to. Missing behind a proxy.")]
+    public string? Address { get; init; }
+
+    [Description("The beginning of the response, if it is text: of the latest failed run and the latest success.")]
+    public string? Answer { get; init; }
+
+    [Description("Says that xcron hung up, because the response was still open at the timeout.")]
+    public string? Warning { get; init; }
+
+    [Description("The address of the xcron node that sent it.")]
+    [WrittenWith("attempt")]
+    public string? Node { get; init; }
+
+    [Description("When the service accepted the long job; only while a worker has it.")]
+    public Moment? AcceptTime { get; init; }
+
+    [Description("When the worker of the long job last reported.")]
+    public Moment? HeartbeatTime { get; init; }
+
+    [Description("The progress that the worker last reported, from 0 to 1.")]
+    public double? Progress { get; init; }
+
+    [Description("The last message of the worker. Older runs keep it only if the task is watched.")]
+    public string? Message { get; init; }
+
+    [Description("The instance that has or had the long job, as its reports name it.")]
+    public string? Worker { get; init; }
+
+    [Description("The last log of the worker, for open runs, the latest run and the open failure. Only in calls about "
+        + "one task.")]
+    public string? Log { get; init; }
+
+    [Description("The setting log_url, filled in for this run.")]
+    public string? LogUrl { get; init; }
+
+    [Description("True if runTask has given the run a body of its own.")]
+    public bool OwnBody { get; init; }
+
+    [Description("The id of the run that this one follows.")]
+    public string? AfterRunId { get; init; }
+}
+
+/// <summary>A run with the fields of its task: an element of listRuns, and the event run.</summary>
+[Schema("Run")]
+internal sealed record TaskRunResponse : RunResponse
+{
+    public TaskRunResponse()
+    {
+    }
+
+    /// <summary>Copies the fields of the run.</summary>
+    [SetsRequiredMembers]
+    public TaskRunResponse(RunResponse run, string taskId, int type, string url)
+        : base(run) => (TaskId, Type, Url) = (taskId, type, url);
+
+    [Description("The task's id.")]
+    public required string TaskId { get; init; }
+
+    [Description("The task's name.")]
+    public string? Name { get; init; }
+
+    [Description("The task's title.")]
+    public string? Title { get; init; }
+
+    [Description("The task's type, 1 or 2.")]
+    public required int Type { get; init; }
+
+    [Description("What is called. With url_changed, the former URL, or empty if xcron has forgotten it.")]
+    public required string Url { get; init; }
+
+    [Description("The task's queue, unless that is the default one.")]
+    public string? Queue { get; init; }
+
+    [Description("In the runs of one task: recent failed attempts, newest first.")]
+    [JsonPropertyOrder(1)]
+    public IEnumerable<RunResponse>? EarlierAttempts { get; init; }
+}
+
+/// <summary>A scheduled time of a task.</summary>
+internal sealed record TaskTime
+{
+    [Description("The task's id, unless the task is missing or the key does not see it.")]
+    public string? TaskId { get; init; }
+
+    [Description("The task's name.")]
+    public string? Name { get; init; }
+
+    [Description("The scheduled time.")]
+    public required Moment ScheduledTime { get; init; }
+
+    [Description("In next_repair: what the time needs, as in listRuns.")]
+    public string? Repair { get; init; }
+
+    [Description("In next_repair of a task in order: why the time is not done, as in listRuns, or missing.")]
+    public string? Cause { get; init; }
+
+    [Description("With cause: how many due times wait behind it.")]
+    public long Waiting { get; init; }
+
+    [Description("With cause: true if nothing more happens until a person acts.")]
+    public bool NeedsPerson { get; init; }
+}
+
+/// <summary>The values of the field repair.</summary>
+internal static class RepairWords
+{
+    public const string Retry = "retry";
+    public const string MakeUp = "make_up";
+    public const string Wait = "wait";
+    public const string None = "none";
+}
+
+/// <summary>The data of listRuns.</summary>
+internal sealed record RunListResponse
+{
+    [Description("A page of runs, newest first.")]
+    public required IEnumerable<TaskRunResponse> Runs { get; init; }
+
+    [Description("False if xcron may have forgotten runs that match. A missing run may then have taken place.")]
+    public required bool Complete { get; init; }
+
+    [Description(ResponseTexts.NextCursor)]
+    public required string? NextCursor { get; init; }
+}
+
+/// <summary>The data of runFailed.</summary>
+internal sealed record RunFailedResponse
+{
+    [Description("The number of runs that are repeated now.")]
+    public required int Started { get; init; }
+
+    [Description("The number of runs that had already been repeated.")]
+    public required int Existing { get; init; }
+
+    [Description("The number of runs that were left out, because their time is dismissed or no longer owed.")]
+    public int Settled { get; init; }
+
+    [Description("The number of runs that cannot be repeated.")]
+    public required int Refused { get; init; }
+
+    [Description("False if xcron has forgotten failed runs that may match too.")]
+    public required bool Complete { get; init; }
+
+    [Description("The first ten runs that cannot be repeated.")]
+    public required IEnumerable<RefusedRun> Errors { get; init; }
+}
+
+internal sealed record RefusedRun
+{
+    [Description("The failed run.")]
+    public required string RunId { get; init; }
+
+    [Description(ResponseTexts.Reason)]
+    public string? Reason { get; init; }
+
+    [Description("Why it was refused.")]
+    public required string Message { get; init; }
+}
+
+/// <summary>The data of dismissRun.</summary>
+internal sealed record DismissResponse : ResponseWithWarnings
+{
+    [Description("The task's id.")]
+    public required string TaskId { get; init; }
+
+    [Description("How many scheduled times this call has dismissed.")]
+    public required long Dismissed { get; init; }
+
+    [Description("How many due times of the task are still outstanding.")]
+    public required long Outstanding { get; init; }
+}
+
+/// <summary>The data of testCallback.</summary>
+internal record CallbackTestResponse
+{
+    [Description("Either ok or failed.")]
+    public required string Status { get; init; }
+
+    [Description("The HTTP status of the response.")]
+    public required int? HttpStatus { get; init; }
+
+    [Description("Why it failed.")]
+    public required string? Error { get; init; }
+
+    [Description("The duration in seconds.")]
+    public required double Duration { get; init; }
+
+    [Description("The beginning of the response body, if it is text.")]
+    public required string? Answer { get; init; }
+
+    [Description("Only if xcron hung up, because the response was still open at the timeout.")]
+    public string? Warning { get; init; }
+}
+
+internal sealed record ClusterTestResponse : CallbackTestResponse
+{
+    public ClusterTestResponse()
+    {
+    }
+
+    [SetsRequiredMembers]
+    public ClusterTestResponse(CallbackTestResponse test)
+        : base(test)
+    {
+    }
+
+    [Description("With all_nodes: the result of each node. The other fields are then those of the first failure.")]
+    public IReadOnlyList<NodeTest>? Nodes { get; init; }
+}
+
+internal sealed record NodeTest : CallbackTestResponse
+{
+    public NodeTest()
+    {
+    }
+
+    [SetsRequiredMembers]
+    public NodeTest(CallbackTestResponse test, string host)
+        : base(test) => Host = host;
+
+    [Description("The node that has sent it.")]
+    public required string Host { get; init; }
+}
+
+internal sealed record ReportResponse : ResponseWithWarnings
+{
+    [Description("True if the worker should stop: its run was cancelled or has ended, or its attempt has failed.")]
+    public required bool Stop { get; init; }
+}

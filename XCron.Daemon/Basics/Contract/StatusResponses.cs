@@ -1,0 +1,129 @@
+using System.ComponentModel;
+
+namespace XCron.Daemon.Basics.Contract;
+
+/// <summary>The data of status.</summary>
+internal sealed record StatusResponse
+{
+    [Description("Whether there is no problem.")]
+    public required bool Ok { get; init; }
+
+    [Description("What needs a person: first the nodes, then the tasks.")]
+    public required IEnumerable<Finding> Problems { get; init; }
+
+    [Description("What is worth knowing, but can be right.")]
+    public required IEnumerable<Finding> Notices { get; init; }
+}
+
+/// <summary>A problem or a notice. <see cref="FindingKinds"/> says which fields each kind has.</summary>
+[Schema("Finding")]
+internal sealed record Finding
+{
+    [Description("Such as node_down, or the kind of an incident. Later versions add kinds.")]
+    public required string Kind { get; init; }
+
+    [Description("The finding in English, with times in UTC.")]
+    public string? Message { get; init; }
+
+    [Description("The node, queue, calendar or alert address that it is about.")]
+    public string? Name { get; init; }
+
+    [Description("For link_broken: the node that cannot be reached.")]
+    public string? Peer { get; init; }
+
+    [Description("The cause or error, the names of settings, or a number.")]
+    public string? Detail { get; init; }
+
+    [Description("When it began.")]
+    public Moment? Since { get; init; }
+
+    [Description("How many tasks, times or runs it is about.")]
+    public long Count { get; init; }
+
+    [Description("Whether there may be more than count.")]
+    public bool More { get; init; }
+
+    [Description("The first tasks that it is about.")]
+    public IEnumerable<FoundTask>? Tasks { get; init; }
+
+    [Description("For times_waiting: the time that holds back the others.")]
+    public TaskTime? WaitsFor { get; init; }
+}
+
+internal sealed record FoundTask
+{
+    [Description("The task's id.")]
+    public required string TaskId { get; init; }
+
+    [Description("The task's name.")]
+    public string? Name { get; init; }
+
+    [Description("What the task needs or follows.")]
+    public string? Detail { get; init; }
+
+    [Description("Since when it has been held back.")]
+    public Moment? Since { get; init; }
+}
+
+/// <summary>
+/// Scripts use these, so they never change. An incident of a node or a calendar has the kind of the incident, with
+/// name, detail and since.
+/// </summary>
+internal static class FindingKinds
+{
+    public const string NoLeader = "no_leader";
+
+    /// <summary>With name and since.</summary>
+    public const string NodeDown = "node_down";
+
+    /// <summary>With name, and the cause as detail.</summary>
+    public const string NodeNotReady = "node_not_ready";
+
+    /// <summary>With the member's address as name, and who answers there as detail.</summary>
+    public const string Stranger = "stranger";
+
+    /// <summary>With name, and what to do as detail.</summary>
+    public const string SecondCluster = "second_cluster";
+
+    /// <summary>A notice with name, and the line to add as detail.</summary>
+    public const string JoinMissing = "join_missing";
+
+    /// <summary>A notice with name.</summary>
+    public const string NodeDrained = "node_drained";
+
+    /// <summary>With name, peer, and the error as detail.</summary>
+    public const string LinkBroken = "link_broken";
+
+    /// <summary>With name, and the seconds as detail.</summary>
+    public const string ClockWrong = "clock_wrong";
+
+    /// <summary>With name, and the settings as detail. A notice until it is an incident.</summary>
+    public const string SettingsDiffer = "settings_differ";
+
+    /// <summary>With the address as name, and the error as detail.</summary>
+    public const string AlertsUndeliverable = "alerts_undeliverable";
+
+    /// <summary>With waits_for, and the tasks that wait with their count. A problem or a notice.</summary>
+    public const string TimesWaiting = "times_waiting";
+
+    /// <summary>With the count of times.</summary>
+    public const string RunsOutstanding = "runs_outstanding";
+
+    /// <summary>With name, and the count of waiting runs.</summary>
+    public const string QueuePaused = "queue_paused";
+
+    /// <summary>With tasks and count.</summary>
+    public const string NeedsBroken = "needs_broken";
+
+    /// <summary>With tasks and count.</summary>
+    public const string PredecessorMissing = "predecessor_missing";
+
+    /// <summary>With count, and with since unless the key has a prefix.</summary>
+    public const string TasksFailing = "tasks_failing";
+
+    /// <summary>A notice with tasks and count.</summary>
+    public const string TasksPaused = "tasks_paused";
+
+    /// <summary>A notice with tasks and count.</summary>
+    public const string TasksHeldBack = "tasks_held_back";
+}

@@ -1,0 +1,314 @@
+namespace XCron.Daemon.Basics.Schedules;
+
+/// <summary>
+/// Parses one field: a list of values, ranges and steps according to crontab(5), and also "N/s", "?", "fri-sun" and the
+/// signs L, W and #.
+/// </summary>
+internal ref struct FieldParser
+{
+    private const int MaxBeforeLast = 30;
+    private const int MaxNth = 5;
+
+    private readonly FieldSpec _spec;
+    private readonly Dialect _dialect;
+    private readonly ReadOnlySpan<char> _field;
+    private ReadOnlySpan<char> _rest;
+    private FieldValues _values;
+
+    private FieldParser(FieldSpec spec, Dialect dialect, ReadOnlySpan<char> field)
+    {
+        _spec = spec;
+        _dialect = dialect;
+        _field = field;
+        _rest = field;
+    }
+
+    private ScheduleParse.Refusal? Refusal { get; set; }
+
+    /// <summary>Spring's week begins with Monday, and the name of Sunday stands for 7.</summary>
+    private readonly bool IsSpringWeekday => _dialect == Dialect.Spring && _spec.IsDayOfWeek;
+
+    /// <summary>If the field is wrong, returns null and the refusal.</summary>
+    public static FieldValues? Parse(
+        FieldSpec spec, Dialect dialect, ReadOnlySpan<char> field, out ScheduleParse.Refusal? refusal)
+    {
+        var parser = new FieldParser(spec, dialect, field);
+        parser.List();
+        refusal = parser.Refusal;
+        return refusal is null ? parser._values : null;
+    }
+
+    /// <summary>
+    /// Returns whether crontab treats the field as a wildcard, which it does if the field begins with a star.
+    /// </summary>
+    public static bool BeginsWithStar(ReadOnlySpan<char> field) => field[0] is '*' or '?';
+
+    private void List()
+    {
+        var isDay = _spec == FieldSpec.DayOfMonth || _spec.IsDayOfWeek;
+        if (_dialect != Dialect.Cron && _field.Contains('?') && !(isDay && _field is "?"))
+            Refuse($"has {Quote(_field)}, but {_dialect.Name} takes ? only as a whole day field; write *");
+
+        do
+            Element();
+        while (Skip(','));
+
+        if (Refusal is null && !_rest.IsEmpty)
+            RefuseRest();
+    }
+
+    private void Element()
+    {
+        if (Skip('*') || Skip('?') || (_dialect.IsLikeQuartz && _rest is ['/', ..]))
+        {
+            Add(IsSpringWeekday ? 1 : _spec.Low, _spec.High, Skip('/') ? Step() : 1);
+        }
+        else if (_spec == FieldSpec.DayOfMonth && SkipLetter('L'))
+        {
+            LastDay();
+        }
+        else if (_spec.IsDayOfWeek && _dialect.IsLikeQuartz && SkipLetter('L'))
+        {
+            // In Quartz, L alone is the last day of the week.
+            Add(_spec.High, _spec.High, 1);
+        }
+        else
+        {
+            var first = Value(out var isName);
+            if (Refusal is null && !TrySign(first))
+                Range(first, isName);
+        }
+    }
+
+    /// <summary>Reads what follows the L of "L", "L-3", "LW" or "L-3W".</summary>
+    private void LastDay()
+    {
+        var before = Skip('-') ? SignNumber(0, MaxBeforeLast, "L-3 for three days before the last one") : 0;
+        var signs = _values.Signs;
+        _values.Signs = SkipLetter('W')
+            ? signs with { NearestBeforeLast = signs.NearestBeforeLast | 1UL << before }
+            : signs with { BeforeLast = signs.BeforeLast | 1UL << before };
+    }
+
+    /// <summary>Reads the sign of "15W", "friL" or "fri#3", and returns whether there was one.</summary>
+    private bool TrySign(int value)
+    {
+        var signs = _values.Signs;
+        if (_spec == FieldSpec.DayOfMonth && SkipLetter('W'))
+        {
+            _values.Signs = signs with { Nearest = signs.Nearest | 1UL << value };
+        }
+        else if (_spec.IsDayOfWeek && SkipLetter('L'))
+        {
+            _values.Signs = signs with { Last = signs.Last | 1UL << BitOf(value) };
+        }
+        else if (_spec.IsDayOfWeek && Skip('#'))
+        {
+            var nth = SignNumber(1, MaxNth, "fri#3 for the third Friday");
+            _values.Signs = signs with { Nth = signs.Nth | 1UL << (7 * (nth - 1) + BitOf(value)) };
+        }
+        else
+        {
+            return false;
+        }
+
+        return true;
+    }
+
+    private int SignNumber(int low, int high, string example)
+    {
+        var text = Word();
+        var number = text is [>= '0' and <= '9', ..] ? Number(text) : -1;
+        if (number >= low && number <= high)
+            return number;
+        Refuse($"has {Quote(_field)}, where the number after the sign must be {low} to {high}, such as {example}");
+        return low;
+    }
+
+    private void Range(int first, bool firstIsName)
+    {
+        var (last, step) = (first, 1);
+        var isRange = Skip('-');
+        if (isRange)
+        {
+            last = Value(out var lastIsName);
+
+            // At the end of a range, Sunday is day 7, unless the range also begins with Sunday.
+            if (lastIsName && _spec == FieldSpec.DayOfWeek && last == 0 && first > 0)
+                last = 7;
+            if (IsSpringWeekday && first == 7)
+                first = 0;
+        }
+
+        // Quartz accepts a step after a name, and ignores it.
+        if (Skip('/') && Step() is var written && !(firstIsName && _dialect == Dialect.Quartz))
+        {
+            step = written;
+            if (!isRange)
+                last = IsSpringWeekday ? _spec.High : Math.Max(first, _spec.LastDistinct);
+        }
+
+        if (Refusal is not null)
+            return;
+        if (first <= last)
+            Add(first, last, step);
+        else if (_dialect.IsLikeQuartz && _spec != FieldSpec.Year)
+            Add(first, last + _spec.High - _spec.Low + 1, step);
+        else
+            RefuseBackward(first, last, step);
+    }
+
+    /// <summary>Adds the values. Those above the highest one go on from the lowest.</summary>
+    private void Add(int first, int last, int step)
+    {
+        for (var value = first; value <= last; value += step)
+        {
+            if (_spec == FieldSpec.Year)
+                (_values.Years ??= []).Add(value);
+            else
+                _values.Set |= 1UL << BitOf(value > _spec.High ? value - _spec.High - 1 + _spec.Low : value);
+        }
+    }
+
+    private readonly int BitOf(int value) => _spec.IsDayOfWeek ? (value - _spec.Low) % 7 : value;
+
+    private int Value(out bool isName)
+    {
+        // The L of "friL" is not part of the name.
+        var isLast = _spec.IsDayOfWeek && _rest is [>= 'A', _, _, 'L' or 'l', ..];
+        var text = Word(isLast ? 3 : int.MaxValue);
+        isName = !text.IsEmpty && char.IsAsciiLetter(text[0]);
+        if (text.IsEmpty)
+        {
+            RefuseRest();
+            return 0;
+        }
+
+        _values.HasNumber |= !isName;
+        var value = isName ? ValueOfName(text) : Number(text);
+        if (Refusal is null && (value < _spec.Low || value > _spec.High))
+            Refuse($"has {Quote(text)}, which is out of range; must be {_spec.Takes}{YearHint(value)}");
+        return value;
+    }
+
+    private readonly string YearHint(int value) =>
+        _spec.IsDayOfWeek && value >= FieldSpec.Year.Low && value <= FieldSpec.Year.High
+            ? "; a year is the seventh field, so write the second first"
+            : "";
+
+    private int ValueOfName(ReadOnlySpan<char> name)
+    {
+        for (var i = 0; i < _spec.Names.Length; i++)
+        {
+            if (name.Equals(_spec.Names[i], StringComparison.OrdinalIgnoreCase))
+                return i == 0 && IsSpringWeekday ? 7 : _spec.Low + i;
+        }
+
+        var names = _spec.Names.Length == 0
+            ? "takes no names"
+            : $"has three-letter names only: {string.Join(", ", _spec.Names)}";
+        Refuse(name switch
+        {
+            "H" or "h" => $"has {Quote(_field)}: the H of Jenkins is not supported; write a value, or * before a step, "
+                + "and spread the runs with the option jitter",
+            "L" or "l" when _spec.IsDayOfWeek =>
+                "has 'L' without a day; write friL for the last Friday of the month, or sat for every Saturday",
+            "W" or "w" when _spec == FieldSpec.DayOfMonth =>
+                "has 'W' without a day; write 15W for the weekday nearest the 15th, or mon-fri as day-of-week",
+            _ => $"has {Quote(name)}; must be {_spec.Takes}; this field {names}",
+        });
+        return 0;
+    }
+
+    private int Step()
+    {
+        var text = Word();
+        if (text.IsEmpty || !char.IsAsciiDigit(text[0]))
+        {
+            Refuse($"has {Quote(_field)}, where a step must be a number after the slash, such as */5");
+            return 1;
+        }
+
+        var step = Number(text);
+        if (step == 0)
+            Refuse($"has {Quote(_field)}, a step of 0; must be 1 or more, or left out with its slash");
+        return Math.Max(1, step);
+    }
+
+    private ReadOnlySpan<char> Word(int maxLength = int.MaxValue)
+    {
+        var length = 0;
+        if (!_rest.IsEmpty)
+        {
+            var isNumber = char.IsAsciiDigit(_rest[0]);
+            while (length < Math.Min(maxLength, _rest.Length)
+                && (isNumber ? char.IsAsciiDigit(_rest[length]) : char.IsAsciiLetter(_rest[length])))
+            {
+                length++;
+            }
+        }
+
+        var word = _rest[..length];
+        _rest = _rest[length..];
+        return word;
+    }
+
+    private bool Skip(char expected)
+    {
+        if (Refusal is not null || _rest.IsEmpty || _rest[0] != expected)
+            return false;
+        _rest = _rest[1..];
+        return true;
+    }
+
+    private bool SkipLetter(char capital) => Skip(capital) || Skip(char.ToLowerInvariant(capital));
+
+    /// <summary>
+    /// Reads a number of any length. Very large numbers are cut off at a value that is still too large.
+    /// </summary>
+    private static int Number(ReadOnlySpan<char> digits)
+    {
+        const int TooLarge = 1_000_000;
+        var number = 0;
+        foreach (var digit in digits)
+            number = Math.Min(TooLarge, number * 10 + (digit - '0'));
+        return number;
+    }
+
+    private void RefuseBackward(int first, int last, int step) => Refusal = new ScheduleParse.NeverFires(
+        $"{_spec.Name} field {Quote(_field)} never fires: the range {BackwardRange.Show(first, last, step)} runs "
+        + $"backwards; write {BackwardRange.Forward(_spec, first, last, step)}.");
+
+    private void RefuseRest()
+    {
+        if (_rest.IsEmpty || _rest[0] == ',')
+            Refuse($"has {Quote(_field)}, where a value is missing; must be {_spec.Takes}, or *");
+        else if (_rest[0] == '~')
+            Refuse($"has {Quote(_field)}: random times (~) are not supported; use a value, or the option jitter");
+        else if (!char.IsAscii(_rest[0]))
+            Refuse($"has {Quote(_field)}, where U+{(int)_rest[0]:X4} is not ASCII; must be *, or {_spec.Takes}");
+        else
+            Refuse($"has {Quote(_field)}, where {Quote(_rest)} cannot be read; must be *, {_spec.Takes}, "
+                + "ranges such as a-b, steps such as */n or a-b/n, or a list of these with commas");
+    }
+
+    private void Refuse(string what) =>
+        Refusal ??= new ScheduleParse.BadExpression(_spec.Name, $"{_spec.Name} field {what}.");
+
+    private static string Quote(ReadOnlySpan<char> text) => ScheduleParse.Quote(text);
+}
+
+/// <summary>What one field says.</summary>
+internal record struct FieldValues
+{
+    /// <summary>Value n is bit n. Sunday is 0 in every dialect.</summary>
+    public ulong Set { get; set; }
+
+    public DaySigns Signs { get; set; }
+
+    /// <summary>The values of the year field, which do not fit into the bits.</summary>
+    public SortedSet<int>? Years { get; set; }
+
+    /// <summary>Whether a value is written as a number and not as a name.</summary>
+    public bool HasNumber { get; set; }
+}

@@ -1,0 +1,42 @@
+namespace XCron.Daemon.Basics.Schedules;
+
+/// <summary>
+/// The result of parsing an expression. Each message names the field, its value and what would be right.
+/// </summary>
+internal abstract record ScheduleParse
+{
+    private protected ScheduleParse()
+    {
+    }
+
+    /// <summary>Refuses the expression as a whole.</summary>
+    /// <param name="what">The sentence that follows the word "expression", without a period.</param>
+    public static BadExpression Refuse(string what) => new("expression", $"expression {what}.");
+
+    /// <summary>Returns a part of the user's text for a message.</summary>
+    public static string Quote(ReadOnlySpan<char> text)
+    {
+        const int Longest = 40;
+        return text.Length <= Longest
+            ? $"'{text}'"
+            : $"'{text[..(char.IsHighSurrogate(text[Longest - 1]) ? Longest - 1 : Longest)]}...'";
+    }
+
+    /// <param name="Schedule">The schedule.</param>
+    /// <param name="Zone">Its time zone: the one in the expression (CRON_TZ=), or the default.</param>
+    public sealed record Parsed(ISchedule Schedule, Zone Zone) : ScheduleParse
+    {
+        public string Timezone => Zone.Timezone;
+    }
+
+    public abstract record Refusal(string Message) : ScheduleParse;
+
+    /// <param name="Field">The wrong field, such as "minute" or "day-of-week", or "expression" for other
+    /// mistakes.</param>
+    /// <param name="Message">What is wrong and what would be right.</param>
+    public sealed record BadExpression(string Field, string Message) : Refusal(Message);
+
+    public sealed record NeverFires(string Message) : Refusal(Message);
+
+    public sealed record UnknownTimezone(string Timezone, string Message) : Refusal(Message);
+}

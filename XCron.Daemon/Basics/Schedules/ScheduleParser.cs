@@ -1,0 +1,258 @@
+using static XCron.Daemon.Basics.Schedules.ScheduleParse;
+
+namespace XCron.Daemon.Basics.Schedules;
+
+/// <summary>
+/// Parses the "format" of a periodic task: the fields of a cron expression, the same in the wrapper of a dialect, a
+/// macro, an interval, or an <see cref="ExpressionList"/>. A time zone can be in front of it.
+/// </summary>
+internal static class ScheduleParser
+{
+    private const int LongestExpression = 1024;
+    private const string Macros =
+        "@yearly, @annually, @monthly, @weekly, @daily, @midnight, @hourly, @every, @delay, @after and @manual";
+
+    private static readonly char[] Spaces = [' ', '\t'];
+
+    /// <summary>
+    /// Reads an expression as a stored task means it. For one that a user has just written, also see
+    /// <see cref="FindAmbiguity"/>.
+    /// </summary>
+    /// <param name="expression">The expression.</param>
+    /// <param name="defaultTimezone">The IANA time zone for expressions without one.</param>
+    /// <param name="startUnixMs">The start of the task. Intervals count from here, and the first due time is after
+    /// it.</param>
+    public static ScheduleParse Parse(string expression, string defaultTimezone, long startUnixMs)
+    {
+        if (expression.Length > LongestExpression)
+            return Refuse($"is {expression.Length} characters long; must be at most {LongestExpression}");
+
+        var rest = expression.AsSpan().Trim(Spaces);
+        var prefix = TakeZonePrefix(ref rest);
+        var timezone = prefix.IsEmpty ? defaultTimezone : prefix[(prefix.IndexOf('=') + 1)..].ToString();
+        return ZoneCatalog.TryFind(timezone, out var zone)
+            ? Parse(rest, zone, startUnixMs, prefix)
+            : RefuseTimezone(timezone);
+    }
+
+    /// <summary>Reads what follows the time zone. Messages repeat its prefix.</summary>
+    public static ScheduleParse Parse(
+        ReadOnlySpan<char> rest, Zone zone, long startUnixMs, ReadOnlySpan<char> prefix = default)
+    {
+        if (rest.IsEmpty)
+        {
+            return Refuse(
+                $"is empty; must be five fields ({CrontabLine.FiveFields}), six (second first), or one of {Macros}");
+        }
+
+        if (rest.Contains(ExpressionList.Separator))
+            return new ExpressionList(rest.ToString()).Parse(zone, startUnixMs);
+        if (rest[0] == '@')
+            return ParseMacro(rest, zone, startUnixMs);
+        return WrapperOf(rest) is { } wrapper
+            ? ParseWrapped(wrapper, rest, zone, startUnixMs)
+            : ParseBare(BareExpression.Of(rest, prefix), zone, startUnixMs);
+    }
+
+    /// <summary>Returns the meanings of an expression that other schedulers read differently; otherwise null.</summary>
+    public static Ambiguity? FindAmbiguity(string expression)
+    {
+        var rest = expression.AsSpan().Trim(Spaces);
+        var prefix = TakeZonePrefix(ref rest);
+        return expression.Length > LongestExpression ? null
+            : rest.Contains(ExpressionList.Separator)
+                ? new ExpressionList(rest.ToString()).FindAmbiguity(prefix.ToString())
+            : rest is ['@', ..] ? null
+            : BareExpression.Of(rest, prefix).Ambiguity;
+    }
+
+    /// <summary>Returns the refusal of an expression that only tasks which already have it may keep, or null.</summary>
+    public static BadExpression? RefuseIfNew(string expression) =>
+        expression.Contains('?') && FindAmbiguity(expression) is { Verdict: Verdict.RefusedIfNew } ambiguity
+            ? ambiguity.Refusal
+            : null;
+
+    /// <summary>Returns whether the expression begins with a time zone.</summary>
+    public static bool NamesTimezone(string expression)
+    {
+        var rest = expression.AsSpan().Trim(Spaces);
+        return !TakeZonePrefix(ref rest).IsEmpty;
+    }
+
+    /// <summary>Returns whether a valid format is no schedule for xcron 0.2. A single time never is one.</summary>
+    public static bool HasNewSyntax(string format)
+    {
+        var rest = format.AsSpan().Trim(Spaces);
+        TakeZonePrefix(ref rest);
+        if (rest is ['@', ..])
+        {
+            var macro = TakeWord(ref rest).ToString().ToLowerInvariant();
+            return macro == "@every" ? rest.ContainsAny('d', 'w') : FieldsOfMacro(macro) is null;
+        }
+
+        var words = WordsOf(rest);
+        return WrapperOf(rest) is not null || CrontabLine.Read(words, Dialect.Cron, out _)?.HasNewSyntax != false;
+    }
+
+    /// <summary>Returns whether the due times depend on the start, so that tasks cannot share the schedule.</summary>
+    public static bool CountsFromStart(string expression) =>
+        expression.Contains("@every", StringComparison.OrdinalIgnoreCase)
+        || expression.Contains("@delay", StringComparison.OrdinalIgnoreCase)
+        || expression.Contains("rate(", StringComparison.OrdinalIgnoreCase);
+
+    /// <summary>Returns null unless the expression is a valid @after. Needs no time zone.</summary>
+    public static AfterSchedule? ReadAfter(string expression) =>
+        TryTakeMacro(expression, "@after", out var rest) ? AfterSchedule.Of(WordsOf(rest)) : null;
+
+    /// <summary>Returns whether the expression is a valid @manual. Needs no time zone.</summary>
+    public static bool IsManual(string expression) => TryTakeMacro(expression, "@manual", out var rest) && rest.IsEmpty;
+
+    /// <summary>Returns 0 unless the expression is a valid @delay. Needs no time zone.</summary>
+    public static long ReadDelayMs(string expression) =>
+        TryTakeMacro(expression, "@delay", out var rest) && IntervalParser.Read("@delay", rest, out var delayMs) is null
+            ? delayMs
+            : 0;
+
+    public static UnknownTimezone RefuseTimezone(string timezone)
+    {
+        var hint = ZoneCatalog.FindNear(timezone) is { } near ? $", perhaps {near}" : ", such as Asia/Shanghai or UTC";
+        return new UnknownTimezone(
+            timezone, $"timezone {Quote(timezone)} is not known on this machine; must be an IANA time zone{hint}.");
+    }
+
+    public static string[] WordsOf(ReadOnlySpan<char> text) =>
+        text.ToString().Split(Spaces, StringSplitOptions.RemoveEmptyEntries);
+
+    private static bool TryTakeMacro(string expression, string macro, out ReadOnlySpan<char> rest)
+    {
+        rest = expression.AsSpan().Trim(Spaces);
+        TakeZonePrefix(ref rest);
+        return TakeWord(ref rest).Equals(macro, StringComparison.OrdinalIgnoreCase);
+    }
+
+    private static ScheduleParse ParseMacro(ReadOnlySpan<char> rest, Zone zone, long startUnixMs)
+    {
+        var macro = TakeWord(ref rest).ToString();
+        var lower = macro.ToLowerInvariant();
+        switch (lower)
+        {
+            case "@every":
+                return (ScheduleParse?)IntervalParser.Read(lower, rest, out var intervalMs)
+                    ?? new Parsed(new IntervalSchedule(startUnixMs, intervalMs), zone);
+            case "@delay":
+                return (ScheduleParse?)IntervalParser.Read(lower, rest, out var delayMs)
+                    ?? new Parsed(new DelaySchedule(startUnixMs, delayMs), zone);
+            case "@after":
+                return AfterSchedule.Of(WordsOf(rest)) is { } after
+                    ? new Parsed(after, zone)
+                    : Refuse($"has {Quote(rest)} after @after; must be a task's name, alone or with fails or ends");
+            case "@manual":
+                return rest.IsEmpty ? new Parsed(new ManualSchedule(), zone) : RefuseRest(rest, macro);
+            case "@reboot":
+                return Refuse("has @reboot, which xcron does not support because a cluster does not reboot; use times");
+        }
+
+        if (FieldsOfMacro(lower) is not { } fields)
+            return Refuse($"has the unknown macro {Quote(macro)}; must be one of {Macros}");
+        return rest.IsEmpty ? ParseBare(BareExpression.Of(fields, ""), zone, startUnixMs) : RefuseRest(rest, macro);
+    }
+
+    private static BadExpression RefuseRest(ReadOnlySpan<char> rest, string macro) =>
+        Refuse($"has {Quote(rest)} after {macro}; must be only the macro");
+
+    private static string? FieldsOfMacro(string macro) => macro switch
+    {
+        "@yearly" or "@annually" => "0 0 1 1 *",
+        "@monthly" => "0 0 1 * *",
+        "@weekly" => "0 0 * * 0",
+        "@daily" or "@midnight" => "0 0 * * *",
+        "@hourly" => "0 * * * *",
+        _ => null,
+    };
+
+    /// <summary>Returns the word before a parenthesis, in lower case. The "H(0-29)" of Jenkins is no wrapper.</summary>
+    private static string? WrapperOf(ReadOnlySpan<char> text) =>
+        text.IndexOf('(') is > 1 and var open && char.IsAsciiLetter(text[0]) && !text[..open].ContainsAny(Spaces)
+            ? text[..open].ToString().ToLowerInvariant()
+            : null;
+
+    private static ScheduleParse ParseWrapped(string wrapper, ReadOnlySpan<char> text, Zone zone, long startUnixMs)
+    {
+        var dialect = Dialect.Wrapped.FirstOrDefault(known => known.Wrapper == wrapper);
+        if (wrapper == "at")
+            return Refuse("has at(), which runs once; use type 2 with the date and time as its format");
+        if (dialect is null && wrapper != "rate")
+        {
+            return Refuse(
+                $"has the unknown wrapper {Quote(text[..wrapper.Length])}; must be quartz() for Quartz and xxl-job, "
+                + "spring(), or cron() or rate() for AWS");
+        }
+
+        if (text[^1] != ')')
+            return Refuse($"begins with {wrapper}( and must end with a closing parenthesis");
+
+        var words = WordsOf(text[(wrapper.Length + 1)..^1]);
+        if (dialect is null)
+        {
+            return (ScheduleParse?)IntervalParser.ReadRate(words, out var intervalMs)
+                ?? new Parsed(new IntervalSchedule(startUnixMs, intervalMs), zone);
+        }
+
+        if (dialect == Dialect.Spring && words is [['@', ..] macro])
+        {
+            return IsManual(macro)
+                ? Refuse("has @manual in spring(); write it without the wrapper")
+                : ParseMacro(macro, zone, startUnixMs);
+        }
+
+        return CrontabLine.Read(words, dialect, out var refusal) is { } line
+            ? ScheduleOf(line, zone, startUnixMs)
+            : refusal!;
+    }
+
+    private static ScheduleParse ParseBare(BareExpression expression, Zone zone, long startUnixMs)
+    {
+        var (line, refusal) = (expression.Line, expression.Refusal);
+        if (line?.HasNewSyntax != false && expression.Ambiguity is { Verdict: Verdict.Refused } ambiguity)
+            return refusal is NeverFires ? new NeverFires(ambiguity.Message) : ambiguity.Refusal;
+        if (line is not null)
+            return ScheduleOf(line, zone, startUnixMs);
+        return HasCommand(expression.Words)
+            ? Refuse("has a command after its five fields; leave it out, and let callback.url start the work")
+            : refusal!;
+    }
+
+    /// <summary>Returns whether this looks like a whole line of a crontab.</summary>
+    private static bool HasCommand(string[] words) =>
+        words.Length > 5 && words.Skip(5).Any(static word => word is ['/' or '.' or '~', not (>= '0' and <= '9'), ..])
+        && CrontabLine.Read(words[..5], Dialect.Cron, out _) is not null;
+
+    private static ScheduleParse ScheduleOf(CrontabLine line, Zone zone, long startUnixMs)
+    {
+        // A schedule with years ends. It must still be readable at its last due time, and after that.
+        var schedule = new CrontabSchedule(line.LocalTimes, zone);
+        if (schedule.NextAfter(line.Fields.Years is null ? startUnixMs : 0) != 0)
+            return new Parsed(schedule, zone);
+
+        var year = line.Fields.Years is null ? "" : $" in year {Word(CrontabLine.Year)}";
+        return new NeverFires(
+            $"expression never fires: in {zone.Timezone} no day with day-of-month {Word(CrontabLine.DayOfMonth)}, "
+            + $"month {Word(CrontabLine.Month)} and day-of-week {Word(CrontabLine.DayOfWeek)}{year} has the time "
+            + $"minute {Word(CrontabLine.Minute)} hour {Word(CrontabLine.Hour)}; give days and times that exist.");
+
+        string Word(int index) => Quote(line.Words[index]);
+    }
+
+    /// <summary>Removes and returns a first word such as "TZ=Asia/Tokyo"; empty if there is none.</summary>
+    private static ReadOnlySpan<char> TakeZonePrefix(scoped ref ReadOnlySpan<char> rest) =>
+        rest.StartsWith("CRON_TZ=") || rest.StartsWith("TZ=") ? TakeWord(ref rest) : [];
+
+    /// <summary>Removes and returns the first word, and removes the spaces after it.</summary>
+    private static ReadOnlySpan<char> TakeWord(scoped ref ReadOnlySpan<char> rest)
+    {
+        var end = rest.IndexOfAny(' ', '\t');
+        var word = end < 0 ? rest : rest[..end];
+        rest = rest[word.Length..].TrimStart(Spaces);
+        return word;
+    }
+}

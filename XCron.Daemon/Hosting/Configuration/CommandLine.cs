@@ -1,0 +1,156 @@
+namespace XCron.Daemon.Hosting.Configuration;
+
+/// <summary>The parsed command line.</summary>
+internal sealed record CommandLine
+{
+    public CommandLineAsk Ask { get; private init; }
+
+    /// <summary>The file given with --conf, or null.</summary>
+    public string? ConfPath { get; private init; }
+
+    public IReadOnlyList<Setting> Settings { get; private init; } = [];
+
+    public IReadOnlyList<string> Errors { get; private init; } = [];
+
+    public static CommandLine Parse(IReadOnlyList<string> arguments)
+    {
+        string? confPath = null;
+        var settings = new List<Setting>();
+        var errors = new List<string>();
+        for (var i = 0; i < arguments.Count; i++)
+        {
+            var argument = arguments[i];
+            if (AskOf(argument) is { } ask)
+                return new CommandLine { Ask = ask };
+            if (!argument.StartsWith("--", StringComparison.Ordinal) && argument.Split('=')[0] != "-conf")
+            {
+                errors.Add(Unexpected(argument));
+                continue;
+            }
+
+            var equals = argument.IndexOf('=');
+            var option = equals < 0 ? argument : argument[..equals];
+            string value;
+            if (equals >= 0)
+                value = argument[(equals + 1)..];
+            else if (i + 1 < arguments.Count && !arguments[i + 1].StartsWith("--", StringComparison.Ordinal))
+                value = arguments[++i];
+            else
+            {
+                errors.Add($"option {option}: has no value; write {option} VALUE or {option}=VALUE.");
+                continue;
+            }
+
+            if (option is not ("-conf" or "--conf"))
+                settings.Add(new Setting(
+                    option[2..], RawValue.Untyped(value), SettingOrigin.CommandLine, $"option {option}"));
+            else if (confPath is null && value.Length > 0)
+                confPath = value;
+            else
+                errors.Add($"option {option}: must have one file name, and only once.");
+        }
+
+        foreach (var twice in settings.GroupBy(setting => setting.Path).Where(group => group.Count() > 1))
+            errors.Add($"option --{twice.Key}: is given {twice.Count()} times; must be given only once.");
+        return new CommandLine { ConfPath = confPath, Settings = settings, Errors = errors };
+    }
+
+    private static CommandLineAsk? AskOf(string argument) => argument switch
+    {
+        "--help" or "-h" => CommandLineAsk.Help,
+        "--version" => CommandLineAsk.Version,
+        "--default-conf" => CommandLineAsk.DefaultFile,
+        "--hash-key" => CommandLineAsk.HashKey,
+        _ => null,
+    };
+
+    private static string Unexpected(string argument)
+    {
+        // The address of a hook is a secret.
+        if (argument.Contains("://", StringComparison.Ordinal))
+            return "A URL stands where an option must be. Separate several values of an option by commas.";
+
+        var name = argument.TrimStart('-').Split('=')[0];
+        var meant = argument.StartsWith('-') && NearMiss.Find(name) is { } key ? $"; did you mean {key.Option}?" : ".";
+        return $"\"{argument}\" is not an option{meant}";
+    }
+}
+
+/// <summary>What the command line asks the program to do.</summary>
+internal enum CommandLineAsk
+{
+    Run = 0,
+    Help = 1,
+    Version = 2,
+    DefaultFile = 3,
+    HashKey = 4,
+}
+
+/// <summary>What "xcron_server recover" should do with a data directory.</summary>
+/// <param name="Action">The action.</param>
+/// <param name="CutsDamage">Whether forcing a new cluster may drop the data after damage.</param>
+/// <param name="IsConfirmed">Whether to do it; otherwise the command only shows what it would do.</param>
+internal sealed record RecoverAsk(RecoverAction Action, bool CutsDamage, bool IsConfirmed)
+{
+    public const string Command = "recover";
+
+    private const string Show = "--show";
+    private const string Cut = "--cut-damage";
+    private const string Force = "--force-new-cluster";
+    private const string Rejoin = "--rejoin";
+    private const string Moved = "--moved";
+    private const string Yes = "--yes";
+
+    /// <summary>
+    /// Removes the command and its switches from the arguments. Returns null if the command is not there.
+    /// </summary>
+    /// <param name="arguments">All arguments. The command must be the first.</param>
+    /// <param name="rest">The other arguments, which are settings as for a start.</param>
+    /// <param name="error">Which switches cannot be used together, or null.</param>
+    public static RecoverAsk? Parse(
+        IReadOnlyList<string> arguments, out IReadOnlyList<string> rest, out string? error)
+    {
+        rest = arguments;
+        error = null;
+        if (arguments.Count == 0 || arguments[0] != Command)
+            return null;
+
+        string[] switches = [Show, Cut, Force, Rejoin, Moved, Yes];
+        var given = arguments.Skip(1).Where(switches.Contains).ToHashSet(StringComparer.Ordinal);
+        rest = [.. arguments.Skip(1).Where(argument => !given.Contains(argument))];
+        var isConfirmed = given.Remove(Yes);
+        var cuts = given.Contains(Cut);
+        if (given.Contains(Force))
+            given.Remove(Cut);
+        if (given.Count > 1)
+            error = $"{Command}: {string.Join(" and ", given.Order(StringComparer.Ordinal))} cannot be used together.";
+
+        var action = (given.Count == 1 ? given.Single() : Show) switch
+        {
+            Cut => RecoverAction.CutDamage,
+            Force => RecoverAction.ForceNewCluster,
+            Rejoin => RecoverAction.Rejoin,
+            Moved => RecoverAction.Moved,
+            _ => RecoverAction.Show,
+        };
+        return new RecoverAsk(action, cuts, isConfirmed);
+    }
+}
+
+internal enum RecoverAction
+{
+    /// <summary>Shows what the directory contains.</summary>
+    Show = 0,
+
+    /// <summary>Continues with the data before the damage.</summary>
+    CutDamage = 1,
+
+    /// <summary>Makes this node the only member of its cluster, after a majority was lost.</summary>
+    ForceNewCluster = 2,
+
+    /// <summary>Moves the data away, so that the node can join as a new one.</summary>
+    Rejoin = 3,
+
+    /// <summary>Lets a node count at its new address before the cluster has recorded the move.</summary>
+    Moved = 4,
+}

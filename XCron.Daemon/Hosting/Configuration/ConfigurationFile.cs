@@ -1,0 +1,65 @@
+using System.Globalization;
+using System.Text;
+
+namespace XCron.Daemon.Hosting.Configuration;
+
+/// <summary>
+/// The configuration file at one moment. Two readings are equal if they have the same content. Dates are not compared,
+/// because a rename or a changed symbolic link can bring a file that is older.
+/// </summary>
+/// <param name="Name">The path as it was given. Null if none was given and there is no xcron.toml.</param>
+/// <param name="Text">The content, which has secrets.</param>
+/// <param name="Error">Why the file cannot be read, or null.</param>
+internal sealed record ConfigurationFile(string? Name, string Text = "", string? Error = null)
+{
+    public const string DefaultName = "xcron.toml";
+
+    private const long MaxBytes = 1024 * 1024;
+
+    private static readonly UTF8Encoding Utf8 = new(encoderShouldEmitUTF8Identifier: false, throwOnInvalidBytes: true);
+
+    /// <summary>A pipe has its content only once, and opening it again may block.</summary>
+    public bool IsPipe { get; private init; }
+
+    /// <param name="environment">Has the working directory, and may name the file.</param>
+    /// <param name="optionPath">The value of --conf, or null.</param>
+    public static ConfigurationFile Read(ProcessEnvironment environment, string? optionPath)
+    {
+        var variable = environment.Environment.GetValueOrDefault(EnvironmentSettings.FileVariable, "");
+        var (name, namedBy) = (optionPath, variable) switch
+        {
+            ({ } option, _) => (option, "option --conf"),
+            (_, { Length: > 0 }) => (variable, $"environment {EnvironmentSettings.FileVariable}"),
+            _ => (DefaultName, null),
+        };
+        var path = Path.Combine(environment.WorkingDirectory, name);
+        if (!File.Exists(path))
+            return namedBy is null ? new(Name: null) : Wrong($"{namedBy}: the file \"{name}\" does not exist.");
+
+        try
+        {
+            using var stream = File.Open(path, FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete);
+            if (stream.CanSeek && stream.Length > MaxBytes)
+            {
+                return Wrong(string.Create(
+                    CultureInfo.InvariantCulture, $"{name}: is {stream.Length} bytes; must be at most {MaxBytes}."));
+            }
+
+            using var reader = new StreamReader(stream, Utf8);
+            return new(name, reader.ReadToEnd()) { IsPipe = !stream.CanSeek };
+        }
+        catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
+        {
+            return Wrong($"{name}: cannot be read: {exception.Message}");
+        }
+        catch (DecoderFallbackException)
+        {
+            return Wrong($"{name}: is not UTF-8; must be, as TOML requires.");
+        }
+
+        ConfigurationFile Wrong(string error) => new(name, Error: error);
+    }
+
+    /// <summary>Returns the name, and never the content.</summary>
+    public override string ToString() => Name ?? DefaultName;
+}

@@ -1,0 +1,287 @@
+using System.Net;
+using XCron.Daemon.Api.Backups;
+using XCron.Daemon.Basics.Schedules;
+using XCron.Daemon.Node.Alerts;
+using XCron.Daemon.Node.Callbacks;
+using XCron.Daemon.Node.Diagnostics;
+
+namespace XCron.Daemon.Hosting.Configuration;
+
+/// <summary>
+/// Reads the file, the environment and the command line, and checks all settings before anything starts. The command
+/// line overrides the environment, which overrides the file.
+/// </summary>
+/// <remarks>
+/// This is not a provider of Microsoft.Extensions.Configuration, for three reasons. There, every value is text, without
+/// a line number or a type. Lists from two sources are merged item by item, so a shorter list in the environment would
+/// keep the last peers of the file. And unknown keys are ignored silently.
+/// </remarks>
+internal static class ConfigurationLoader
+{
+    public static ConfigurationOutcome Load(ProcessEnvironment environment) => Load(environment, changed: null);
+
+    /// <summary>Checks a changed file as a start would. Its errors are for the log, so they quote no value.</summary>
+    /// <returns>A <see cref="ConfigurationOutcome.Run"/> or a <see cref="ConfigurationOutcome.Refused"/>.</returns>
+    public static ConfigurationOutcome LoadAgain(ConfigurationOutcome.Run running, ConfigurationFile changed) =>
+        Load(running.Environment, changed);
+
+    /// <summary>Returns the running configuration, with the reloadable settings of the newer one.</summary>
+    public static ConfigurationOutcome.Run Merge(ConfigurationOutcome.Run running, ConfigurationOutcome.Run newer)
+    {
+        var (values, old) = (running.Values.WithReloadableOf(newer.Values), running.Options);
+        var options = Bind(
+            values, running.Environment, old.Peer.Self, old.DefaultTimezone, old.Tls,
+            newer.Options.Callback.Credentials);
+        return running with { Options = options, File = newer.File, Values = values };
+    }
+
+    private static ConfigurationOutcome Load(ProcessEnvironment environment, ConfigurationFile? changed)
+    {
+        var recover = RecoverAsk.Parse(environment.Arguments, out var arguments, out var contradiction);
+        var commandLine = CommandLine.Parse(arguments);
+        if (commandLine.Ask == CommandLineAsk.HashKey)
+        {
+            return environment.HasOpenSsl
+                ? KeyHasher.Hash(environment.ReadInputLine())
+                : new ConfigurationOutcome.Refused([$"--hash-key: needs {OpenSsl.Missing}."]);
+        }
+
+        if (commandLine.Ask != CommandLineAsk.Run)
+            return new ConfigurationOutcome.Print(TextOf(commandLine.Ask));
+
+        var errors = new List<string>(commandLine.Errors);
+        if (contradiction is not null)
+            errors.Add(contradiction);
+        var file = changed ?? ConfigurationFile.Read(environment, commandLine.ConfPath);
+        var toml = SettingsOf(file, errors);
+        var values = new ConfigurationValues { QuotesValues = changed is null };
+        Setting[] settings =
+            [.. toml?.Settings ?? [], .. EnvironmentSettings.Read(environment.Environment), .. commandLine.Settings];
+        foreach (var setting in settings)
+            values.Take(setting);
+
+        errors.AddRange(values.Errors);
+        if (errors.Count == 0)
+            errors.AddRange(OptionsRules.Broken(values));
+        if (errors.Count == 0 && recover is null)
+            errors.AddRange([.. MachineRules.Broken(values, environment), .. BackupRules.Broken(values, environment)]);
+        if (errors.Count > 0)
+            return new ConfigurationOutcome.Refused(errors);
+
+        var self = FindSelf(values, environment, errors);
+        var zone = FindZone(values, environment, errors);
+        var tls = TlsRules.Read(values, environment.WorkingDirectory, errors);
+        var credentials = CredentialsRules.Read(toml, environment, errors);
+        if (errors.Count > 0)
+            return new ConfigurationOutcome.Refused(errors);
+
+        var options = Bind(values, environment, self, zone, tls, credentials);
+        return recover is null
+            ? new ConfigurationOutcome.Run(options, file, values, environment)
+            : new ConfigurationOutcome.Recover(options, recover);
+    }
+
+    private static string TextOf(CommandLineAsk ask) => ask switch
+    {
+        CommandLineAsk.Help => ConfigurationText.Help(),
+        CommandLineAsk.DefaultFile => ConfigurationText.DefaultFile(),
+        _ => $"xcron {DaemonVersion.Full}\n",
+    };
+
+    private static TomlSettings? SettingsOf(ConfigurationFile file, List<string> errors)
+    {
+        if (file.Error is not null)
+            errors.Add(file.Error);
+        if (file is not { Name: { } name, Error: null })
+            return null;
+        var read = TomlSettings.Read(name, file.Text);
+        errors.AddRange(read.Errors);
+        return read;
+    }
+
+    private static string FindSelf(ConfigurationValues values, ProcessEnvironment environment, List<string> errors)
+    {
+        // If xcron listens on only one address, peers can only reach this one.
+        var bind = values.Get(ConfigurationKeys.Bind);
+        var isEverywhere = bind.Equals(IPAddress.Any) || bind.Equals(IPAddress.IPv6Any);
+        var detected = SelfAddress.Detect(
+            values.Get(ConfigurationKeys.PeerHosts),
+            values.Get(ConfigurationKeys.Self),
+            isEverywhere ? environment.Addresses : [bind],
+            environment.HostName,
+            values.Get(ConfigurationKeys.PeerPort));
+        if (detected is SelfAddress.Found found)
+            return found.Address;
+
+        var where = values.WhereFirst(ConfigurationKeys.PeerHosts);
+        errors.Add($"{where}: {((SelfAddress.Unclear)detected).Message}");
+        return "";
+    }
+
+    private static Zone FindZone(ConfigurationValues values, ProcessEnvironment environment, List<string> errors)
+    {
+        var name = values.Get(ConfigurationKeys.DefaultTimezone);
+        var isLocal = name.Length == 0;
+        var variable = environment.Environment.GetValueOrDefault(ZoneVariable.Name, "");
+        if (isLocal && !OperatingSystem.IsWindows() && !ZoneVariable.IsUnderstood(variable))
+        {
+            errors.Add(
+                $"environment {ZoneVariable.Name}: is \"{variable}\", which is not in this machine's time zone "
+                + "database, and default_timezone is empty. Set one of them to a time zone, such as "
+                + "\"Asia/Shanghai\".");
+            return Zone.Utc;
+        }
+
+        // .NET knows the zone in TZ only if the machine has its file.
+        if ((ZoneCatalog.FindConfigured(isLocal ? variable.TrimStart(':') : name)
+            ?? ZoneCatalog.FindOfMachine(environment.LocalZone.Id)) is { } zone)
+        {
+            return zone;
+        }
+
+        errors.Add(
+            $"defaults: default_timezone is empty, and this machine's time zone (\"{environment.LocalZone.Id}\") is "
+            + "not in the time zone database. Set default_timezone, for example to \"Asia/Shanghai\".");
+        return Zone.Utc;
+    }
+
+    private static XCronOptions Bind(
+        ConfigurationValues values,
+        ProcessEnvironment environment,
+        string self,
+        Zone zone,
+        TlsSection tls,
+        IReadOnlyList<ServiceCredentials> credentials) => new()
+    {
+        Env = values.Get(ConfigurationKeys.Env),
+        HttpPort = values.Get(ConfigurationKeys.HttpPort),
+        MonitorPort = values.Get(ConfigurationKeys.MonitorPort),
+        PeerPort = values.Get(ConfigurationKeys.PeerPort),
+        Bind = values.Get(ConfigurationKeys.Bind),
+        MachineName = environment.HostName,
+        RaftDir = Path.GetFullPath(values.Get(ConfigurationKeys.RaftDir), environment.WorkingDirectory),
+        DefaultTimezone = zone,
+        MaxHttpConnections = environment.Descriptors.Clients(
+            values.Get(ConfigurationKeys.MaxConcurrent),
+            values.Get(ConfigurationKeys.SnapshotLogBytes),
+            values.Get(ConfigurationKeys.SegmentBytes)) ?? 0,
+        RequestTimeout = values.Get(ConfigurationKeys.RequestTimeout),
+        PathPrefix = values.Get(ConfigurationKeys.PathPrefix),
+        MaxRequestBytes = values.Get(ConfigurationKeys.MaxRequestBytes),
+        MaxTaskMemoryBytes = values.Get(ConfigurationKeys.MaxTaskMemoryBytes),
+        OwnerTimeout = values.Get(ConfigurationKeys.OwnerTimeout),
+        CompletedRetention = values.Get(ConfigurationKeys.CompletedRetention),
+        MisfireThreshold = values.Get(ConfigurationKeys.MisfireThreshold),
+        DrainTimeout = values.Get(ConfigurationKeys.DrainTimeout),
+        LogUrl = values.Get(ConfigurationKeys.LogUrl),
+        TaskMetrics = values.Get(ConfigurationKeys.TaskMetrics),
+        Peer = new PeerSection
+        {
+            PeerHosts = values.Get(ConfigurationKeys.PeerHosts),
+            Join = values.Get(ConfigurationKeys.Join),
+            Learner = values.Get(ConfigurationKeys.Learner),
+            Self = self,
+            SharedSecret = values.Get(ConfigurationKeys.SharedSecret),
+        },
+        Raft = new RaftSection
+        {
+            ElectionTimeout = values.Get(ConfigurationKeys.ElectionTimeout),
+            HeartbeatInterval = values.Get(ConfigurationKeys.HeartbeatInterval),
+            SegmentBytes = values.Get(ConfigurationKeys.SegmentBytes),
+            SnapshotLogBytes = values.Get(ConfigurationKeys.SnapshotLogBytes),
+        },
+        Callback = new CallbackSection
+        {
+            MaxConcurrent = values.Get(ConfigurationKeys.MaxConcurrent),
+            MaxPerHost = values.Get(ConfigurationKeys.MaxPerHost),
+            HandOver = values.Get(ConfigurationKeys.HandOver),
+            Allow = values.Get(ConfigurationKeys.Allow),
+            Deny = values.Get(ConfigurationKeys.Deny),
+            Proxy = values.Get(ConfigurationKeys.Proxy),
+            ProxyHosts = values.Get(ConfigurationKeys.ProxyHosts),
+            SigningSecrets = values.Get(ConfigurationKeys.SigningSecrets),
+            Credentials = credentials,
+        },
+        Alerts = new AlertOptions
+        {
+            To = values.Get(ConfigurationKeys.AlertsTo),
+            LateAfter = values.Get(ConfigurationKeys.LateAfter),
+            RemindAfter = values.Get(ConfigurationKeys.RemindAfter),
+            HeartbeatUrl = values.Get(ConfigurationKeys.HeartbeatUrl),
+            ConsoleUrl = values.Get(ConfigurationKeys.ConsoleUrl),
+            Language = values.Get(ConfigurationKeys.AlertLanguage),
+            Env = values.Get(ConfigurationKeys.Env),
+            Zone = zone,
+        },
+        Backup = new BackupOptions
+        {
+            To = values.Get(ConfigurationKeys.BackupTo) is var to && (to.Length == 0 || BackupOptions.IsBucket(to))
+                ? to
+                : Path.GetFullPath(to, environment.WorkingDirectory),
+            Every = values.Get(ConfigurationKeys.BackupEvery),
+            Keep = values.Get(ConfigurationKeys.BackupKeep),
+            S3Endpoint = values.Get(ConfigurationKeys.S3Endpoint),
+            Aws = new AwsVariables(environment.Environment),
+        },
+        Auth = new AuthSection
+        {
+            ApiKeys = values.Get(ConfigurationKeys.ApiKeys),
+            Open = values.Get(ConfigurationKeys.Open),
+            AllowedHosts = values.Get(ConfigurationKeys.AllowedHosts),
+        },
+        Tls = tls,
+        Log = new LogSection
+        {
+            Level = values.Get(ConfigurationKeys.Level),
+            Audit = values.Get(ConfigurationKeys.Audit),
+            Runs = values.Get(ConfigurationKeys.Runs),
+        },
+    };
+}
+
+/// <summary>The result of loading the configuration.</summary>
+internal abstract record ConfigurationOutcome
+{
+    private ConfigurationOutcome()
+    {
+    }
+
+    /// <param name="Options">Complete and checked.</param>
+    /// <param name="File">The file as it was read.</param>
+    /// <param name="Values">What the options were made from.</param>
+    /// <param name="Environment">Everything else that a reload needs.</param>
+    internal sealed record Run(
+        XCronOptions Options, ConfigurationFile File, ConfigurationValues Values, ProcessEnvironment Environment)
+        : ConfigurationOutcome;
+
+    /// <summary>Show or recover the data of a node that is not running. Nothing is started.</summary>
+    internal sealed record Recover(XCronOptions Options, RecoverAsk Ask) : ConfigurationOutcome;
+
+    /// <summary>Print a text, such as --help, to standard output. Nothing is started.</summary>
+    internal sealed record Print(string Text) : ConfigurationOutcome;
+
+    /// <summary>The configuration is wrong, so nothing is started.</summary>
+    /// <param name="Errors">At least one sentence. Each says where the mistake is, what it is, and what would be
+    /// right.</param>
+    internal sealed record Refused(IReadOnlyList<string> Errors) : ConfigurationOutcome
+    {
+        /// <summary>The exit code for a wrong configuration.</summary>
+        public const int ExitCode = 2;
+
+        /// <summary>The message for standard error.</summary>
+        public string Message =>
+            $"xcron cannot start, {Errors.Count} {(Errors.Count == 1 ? "error" : "errors")} in its configuration:\n"
+            + string.Concat(Errors.Select(error => $"  {error}\n"));
+    }
+}
+
+/// <summary>The result of reading a <see cref="RawValue"/>: a value, or a text that says what it must be.</summary>
+/// <param name="Value">The value. Use it only if <paramref name="Requirement"/> is null.</param>
+/// <param name="Requirement">Null if the value is valid. Otherwise, a text that follows "KEY is VALUE; " in the
+/// message.</param>
+internal readonly record struct Reading<T>(T Value, string? Requirement)
+{
+    public static implicit operator Reading<T>(T value) => new(value, null);
+
+    public static Reading<T> Refused(string requirement) => new(default!, requirement);
+}

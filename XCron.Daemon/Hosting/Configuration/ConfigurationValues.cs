@@ -1,0 +1,90 @@
+using System.Collections;
+
+namespace XCron.Daemon.Hosting.Configuration;
+
+/// <summary>
+/// The values of all keys, and where each was written. Keys that were not written have their defaults.
+/// </summary>
+internal sealed class ConfigurationValues
+{
+    private readonly Dictionary<ConfigurationKey, Written> _written = [];
+    private readonly List<string> _errors = [];
+
+    public IReadOnlyList<string> Errors => _errors;
+
+    /// <summary>If false, errors treat every value as a secret, which may have been put under the wrong key.</summary>
+    public bool QuotesValues { get; init; } = true;
+
+    /// <summary>
+    /// Applies a setting. Call this in the order of precedence, because later settings override earlier ones. A wrong
+    /// setting adds an error and changes nothing.
+    /// </summary>
+    public void Take(Setting setting)
+    {
+        if (ConfigurationKeys.Find(setting.Path) is not { } key)
+        {
+            var meant = setting.Path.StartsWith(CredentialsRules.Table, StringComparison.Ordinal)
+                ? $"; credentials stand only in the file, each under [[{CredentialsRules.Table}]]."
+                : NearMiss.Find(setting.Path) is { } near
+                ? $"; did you mean {setting.Spell(near)}?"
+                : "; xcron_server --help lists them all.";
+            _errors.Add($"{setting.Where}: {setting.Label} is not a setting{meant}");
+            return;
+        }
+
+        var reading = key.Read(setting.Value);
+        if (reading.Requirement is null)
+            _written[key] = new(reading.Value, $"{setting.Value}", setting.Where, Overrides: !IsDefault(key));
+        else if (key.IsSecret || !QuotesValues)
+            _errors.Add($"{setting.Where}: {key.Label} must be {key.Expectation}.");
+        else
+            _errors.Add($"{setting.Where}: {key.Label} is {setting.Value}; {reading.Requirement}.");
+    }
+
+    public T Get<T>(TypedKey<T> key)
+        where T : notnull =>
+        _written.TryGetValue(key, out var written) ? (T)written.Value : key.Default;
+
+    /// <summary>Returns where the key was written, or null if it has its default.</summary>
+    public string? WhereWritten(ConfigurationKey key) =>
+        _written.TryGetValue(key, out var written) ? written.Where : null;
+
+    /// <summary>Returns where the first of these keys was written that was written at all.</summary>
+    public string WhereFirst(params ReadOnlySpan<ConfigurationKey> keys)
+    {
+        foreach (var key in keys)
+        {
+            if (_written.TryGetValue(key, out var written))
+                return written.Where;
+        }
+
+        return "defaults";
+    }
+
+    /// <summary>Whether the key is written, as a list that is not empty.</summary>
+    public bool HasItems(ConfigurationKey key) => _written.GetValueOrDefault(key)?.Value is ICollection { Count: > 0 };
+
+    /// <summary>Whether the key has a value that does not count, because a stronger source has the key too.</summary>
+    public bool IsOverridden(ConfigurationKey key) => _written.GetValueOrDefault(key) is { Overrides: true };
+
+    /// <summary>Compares the values as they were written, because parsed secrets do not show all of theirs.</summary>
+    public bool Differs(ConfigurationKey key, ConfigurationValues other) => TextOf(key) != other.TextOf(key);
+
+    public ConfigurationValues WithReloadableOf(ConfigurationValues newer)
+    {
+        var merged = new ConfigurationValues();
+        foreach (var key in ConfigurationKeys.All)
+        {
+            if ((key.IsReloadable ? newer : this)._written.TryGetValue(key, out var written))
+                merged._written[key] = written;
+        }
+
+        return merged;
+    }
+
+    private bool IsDefault(ConfigurationKey key) => TextOf(key) == key.DefaultToml;
+
+    private string TextOf(ConfigurationKey key) => _written.GetValueOrDefault(key)?.Text ?? key.DefaultToml;
+
+    private sealed record Written(object Value, string Text, string Where, bool Overrides);
+}

@@ -1,0 +1,100 @@
+using System.Collections;
+using System.Net;
+using System.Net.NetworkInformation;
+using XCron.Daemon.Basics.Schedules;
+using XCron.Daemon.Node.Diagnostics;
+
+namespace XCron.Daemon.Hosting.Configuration;
+
+/// <summary>Everything that the configuration depends on, so that tests can replace it.</summary>
+internal sealed record ProcessEnvironment
+{
+    public IReadOnlyList<string> Arguments { get; init; } = [];
+
+    public IReadOnlyDictionary<string, string> Environment { get; init; } = new Dictionary<string, string>();
+
+    /// <summary>An absolute path. Relative paths of xcron.toml and raft_dir start here.</summary>
+    public required string WorkingDirectory { get; init; }
+
+    public string HostName { get; init; } = "";
+
+    /// <summary>The addresses of this machine.</summary>
+    public IReadOnlyList<IPAddress> Addresses { get; init; } = [];
+
+    /// <summary>Returns the first line of standard input; null if it is empty or a terminal.</summary>
+    public Func<string?> ReadInputLine { get; init; } = static () => null;
+
+    public TimeZoneInfo LocalZone { get; init; } = TimeZoneInfo.Utc;
+
+    /// <summary>Whether this machine has the library that .NET uses for cryptography.</summary>
+    public bool HasOpenSsl { get; init; } = true;
+
+    public FileDescriptors Descriptors { get; init; } = new(int.MaxValue, 0);
+
+    public static ProcessEnvironment OfThisProcess(IReadOnlyList<string> arguments) => new()
+    {
+        Arguments = arguments,
+        Environment = System.Environment.GetEnvironmentVariables()
+            .Cast<DictionaryEntry>()
+            .ToDictionary(entry => (string)entry.Key, entry => entry.Value as string ?? ""),
+        WorkingDirectory = System.Environment.CurrentDirectory,
+        HostName = System.Environment.MachineName,
+        Addresses = OwnAddresses(),
+        ReadInputLine = static () => Console.IsInputRedirected ? Console.In.ReadLine() : null,
+        LocalZone = TimeZoneInfo.Local,
+        HasOpenSsl = OpenSsl.IsThere,
+        Descriptors = FileDescriptors.OfThisProcess(),
+    };
+
+    private static List<IPAddress> OwnAddresses()
+    {
+        try
+        {
+            return
+            [
+                .. from card in NetworkInterface.GetAllNetworkInterfaces()
+                   where card.OperationalStatus != OperationalStatus.Down
+                   from own in card.GetIPProperties().UnicastAddresses
+                   select own.Address,
+            ];
+        }
+        catch (NetworkInformationException)
+        {
+            // A sandbox hides the network cards. Users can then set [peer] self.
+            return [];
+        }
+    }
+}
+
+/// <summary>
+/// The variable TZ, which gives a process a different time zone than its machine. The C library, and therefore cron,
+/// also accepts POSIX rules such as "CST-8". .NET does not, and silently uses UTC. Tasks from a crontab would then run
+/// hours too early or too late.
+/// </summary>
+internal static class ZoneVariable
+{
+    public const string Name = "TZ";
+
+    /// <summary>Whether xcron reads this value in the same way as the C library.</summary>
+    public static bool IsUnderstood(string value)
+    {
+        var zone = value.StartsWith(':') ? value[1..] : value;
+        return zone.Length == 0 || IsRuleOfUtc(zone)
+            || (Path.IsPathRooted(zone) ? File.Exists(zone) : ZoneCatalog.FindConfigured(zone) is not null);
+    }
+
+    /// <summary>Whether this is a POSIX rule without an offset, such as "UTC0".</summary>
+    private static bool IsRuleOfUtc(ReadOnlySpan<char> zone)
+    {
+        var name = zone.TrimEnd('0');
+        if (name.Length == zone.Length)
+            return false;
+        foreach (var letter in name.TrimEnd("+-"))
+        {
+            if (!char.IsAsciiLetter(letter))
+                return false;
+        }
+
+        return true;
+    }
+}

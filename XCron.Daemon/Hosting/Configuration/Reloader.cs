@@ -1,0 +1,75 @@
+using XCron.Daemon.Node.Diagnostics;
+
+namespace XCron.Daemon.Hosting.Configuration;
+
+/// <summary>
+/// Owns the configuration in force, and replaces its reloadable settings when the file changes: all of them or none.
+/// Compared with that configuration, the file is in one of these states:
+/// <list type="bullet">
+/// <item>the same: nothing happens;</item>
+/// <item>changing, if it differs from the last look: somebody may still be writing it, so it is left alone;</item>
+/// <item>changed and right: it is applied, and then it is the same;</item>
+/// <item>changed and wrong: the log says so once. Each look tries it again, because the cause can be outside the file,
+/// such as a certificate that is missing.</item>
+/// </list>
+/// One thread at a time may look.
+/// </summary>
+internal sealed class Reloader(ConfigurationOutcome.Run started)
+{
+    private readonly string? _optionPath = CommandLine.Parse(started.Environment.Arguments).ConfPath;
+    private ConfigurationFile _seen = started.File;
+
+    // Why the last reload was refused, or null. The metrics exporter reads it.
+    private volatile string? _refusal;
+
+    /// <summary>The settings of the start, except for the reloadable ones.</summary>
+    public ConfigurationOutcome.Run Current { get; private set; } = started;
+
+    public bool HasSucceeded => _refusal is null;
+
+    /// <param name="isAsked">Reloads at once and logs the result, even if nothing has changed.</param>
+    /// <param name="apply">Gives the new options to the parts of the node.</param>
+    /// <param name="logger">Is told the result.</param>
+    public void Look(bool isAsked, Action<XCronOptions> apply, ILogger logger)
+    {
+        var before = _seen;
+        _seen = before.IsPipe ? before : ConfigurationFile.Read(Current.Environment, _optionPath);
+        if (!isAsked && (_seen != before || (_seen == Current.File && HasSucceeded)))
+            return;
+
+        var outcome = ConfigurationLoader.LoadAgain(Current, _seen);
+        var errors = outcome is ConfigurationOutcome.Refused refused
+            ? refused.Errors
+            : [.. Emptied((ConfigurationOutcome.Run)outcome)];
+        var refusal = errors.Count == 0 ? null : string.Join(' ', errors);
+        if (refusal is null)
+            Apply((ConfigurationOutcome.Run)outcome, apply, logger);
+        else if (isAsked || refusal != _refusal)
+            logger.ReloadRefused(refusal);
+        _refusal = refusal;
+    }
+
+    /// <summary>A half-saved file can be valid, and must not open the API or silence the alerts.</summary>
+    private IEnumerable<string> Emptied(ConfigurationOutcome.Run newer) =>
+        from key in ConfigurationKeys.All
+        where key.IsReloadable && Current.Values.HasItems(key) && !newer.Values.HasItems(key)
+        select $"{newer.File}: {key.Label} would become empty, so the file may be missing or half saved; if you "
+            + "want that, restart the node.";
+
+    private void Apply(ConfigurationOutcome.Run newer, Action<XCronOptions> apply, ILogger logger)
+    {
+        var changed = ConfigurationKeys.All.Where(key => newer.Values.Differs(key, Current.Values))
+            .ToLookup(static key => key.IsReloadable, static key => key.Label);
+        List<string> reloaded = [.. changed[true]];
+        if (!newer.Options.Callback.Credentials.SequenceEqual(Current.Options.Callback.Credentials))
+            reloaded.Add($"[[{CredentialsRules.Table}]]");
+        Current = ConfigurationLoader.Merge(Current, newer);
+        apply(Current.Options);
+
+        logger.Reloaded(reloaded.Count > 0 ? string.Join(", ", reloaded) : "nothing");
+        if (changed.Contains(false))
+            logger.RestartNeeded(string.Join(", ", changed[false]));
+        foreach (var key in ConfigurationKeys.All.Where(key => key.IsReloadable && newer.Values.IsOverridden(key)))
+            logger.SettingOverridden(key.Label, newer.Values.WhereFirst(key));
+    }
+}

@@ -1,0 +1,251 @@
+using System.Globalization;
+using System.Text.RegularExpressions;
+using Tomlyn;
+using Tomlyn.Parsing;
+using Tomlyn.Syntax;
+using XCron.Daemon.Basics.Formats.Text;
+using XCron.Daemon.Cli;
+
+namespace XCron.Daemon.Hosting.Configuration;
+
+/// <summary>A key and a value as they were written.</summary>
+/// <param name="Path">The name, such as "http_port" or "peer.self". It may not be a valid key.</param>
+/// <param name="Value">The value as it was written.</param>
+/// <param name="Origin">The source of the setting.</param>
+/// <param name="Where">The place for messages, such as "xcron.toml:12", "environment XCRON_HTTP_PORT" or "option
+/// --http_port".</param>
+internal sealed record Setting(string Path, RawValue Value, SettingOrigin Origin, string Where)
+{
+    /// <summary>Returns how to write the key in the source of this setting.</summary>
+    public string Spell(ConfigurationKey key) => Origin switch
+    {
+        SettingOrigin.Environment => key.Variable,
+        SettingOrigin.CommandLine => key.Option,
+        _ when key.Section.Length == 0 && Path.Contains('.') => $"{key.Name}, above the first [section]",
+        _ => key.Label,
+    };
+
+    /// <summary>The name in messages, such as "http_prot" or "[peer] slef".</summary>
+    public string Label =>
+        Path.LastIndexOf('.') is var dot and > 0 ? $"[{Path[..dot]}] {Path[(dot + 1)..]}" : Path;
+}
+
+/// <summary>The sources of settings. Later ones override earlier ones.</summary>
+internal enum SettingOrigin
+{
+    File = 0,
+    Environment = 1,
+    CommandLine = 2,
+}
+
+/// <summary>
+/// A value as it was written, before it is read as the type of its key. Values in a file have a type: 8000 is not
+/// "8000". Values of the environment and the command line are text that can also be a number, or a list separated by
+/// commas.
+/// </summary>
+internal sealed class RawValue
+{
+    private readonly string? _text;
+    private readonly string? _number;
+    private readonly IReadOnlyList<RawValue>? _items;
+    private readonly string _shown;
+
+    private RawValue(string shown, string? text = null, string? number = null, IReadOnlyList<RawValue>? items = null)
+    {
+        _shown = shown;
+        _text = text;
+        _number = number;
+        _items = items;
+    }
+
+    /// <summary>The text, or null if this value cannot be text.</summary>
+    public string? Text => _text;
+
+    /// <summary>The number as text in invariant form; null if this value cannot be a number.</summary>
+    public string? Number => _number;
+
+    /// <summary>The items of the list; null if this value cannot be a list.</summary>
+    public IReadOnlyList<RawValue>? Items => _items;
+
+    public static RawValue Untyped(string text) =>
+        new(Quote(text), text.Trim(), text.Trim(), [.. Split(text).Select(item => OfText(item.Trim()))]);
+
+    public static RawValue OfText(string text) => new(Quote(text), text: text);
+
+    public static RawValue OfNumber(string number) => new(number, number: number);
+
+    public static RawValue OfList(IReadOnlyList<RawValue> items) => new($"[{string.Join(", ", items)}]", items: items);
+
+    /// <summary>A value of another type, such as true, as text.</summary>
+    public static RawValue OfOther(string shown) => new(shown);
+
+    /// <summary>Returns the value as messages show it.</summary>
+    public override string ToString() => _shown;
+
+    private static string[] Split(string text) => string.IsNullOrWhiteSpace(text) ? [] : text.Split(',');
+
+    private static string Quote(string text) => $"\"{text}\"";
+}
+
+/// <summary>The settings of a TOML file with their line numbers.</summary>
+internal sealed class TomlSettings
+{
+    private const int MaxErrors = 20;
+
+    private readonly string _fileName;
+    private readonly List<Setting> _settings = [];
+    private readonly List<string> _errors = [];
+
+    private TomlSettings(string fileName) => _fileName = fileName;
+
+    public IReadOnlyList<Setting> Settings => _settings;
+
+    /// <summary>Each [[callback.credentials]]. The paths of its settings are their bare names.</summary>
+    public List<(string Where, List<Setting> Settings)> Credentials { get; } = [];
+
+    public IReadOnlyList<string> Errors => _errors;
+
+    /// <param name="fileName">The name of the file in messages.</param>
+    /// <param name="text">The content of the file.</param>
+    public static TomlSettings Read(string fileName, string text)
+    {
+        var read = new TomlSettings(fileName);
+        DocumentSyntax document;
+        try
+        {
+            document = SyntaxParser.Parse(text, fileName, validate: true);
+        }
+        catch (TomlException)
+        {
+            // The parser reports all other mistakes in the document.
+            read._errors.Add($"{fileName}: lists or tables are nested too deeply; look for a missing ] or }}.");
+            return read;
+        }
+
+        if (document.HasErrors)
+        {
+            // One mistake often causes more errors in the same line, so report only the first per line.
+            foreach (var mistake in document.Diagnostics.DistinctBy(mistake => mistake.Span.Start.Line).Take(MaxErrors))
+                read._errors.Add($"{read.At(mistake.Span)}: {TomlMistakes.Sentence(mistake.Message)}");
+            return read;
+        }
+
+        foreach (var pair in document.KeyValues)
+            read.Add("", pair);
+        foreach (var table in document.Tables)
+            read.Add(table);
+        return read;
+    }
+
+    private void Add(TableSyntaxBase table)
+    {
+        var path = PathOf(table.Name!);
+        if (path == CredentialsRules.Table)
+        {
+            if (table is not TableArraySyntax)
+                _errors.Add($"{At(table.Name!.Span)}: [{path}] must be written [[{path}]].");
+            Credentials.Add((At(table.Name!.Span), [.. table.Items.Select(pair =>
+                new Setting(PathOf(pair.Key!), ValueOf(pair.Value!), SettingOrigin.File, At(pair.Span)))]));
+            return;
+        }
+
+        if (!ConfigurationKeys.Sections.Contains(path))
+        {
+            var meant = NearMiss.Find(path, ConfigurationKeys.Sections) is { } section ? $"did you mean [{section}]?"
+                : path.Contains("credential", StringComparison.Ordinal) ? $"did you mean [[{CredentialsRules.Table}]]?"
+                : $"there are [{string.Join("], [", ConfigurationKeys.Sections)}].";
+
+            // A list of one secret that has lost its key looks like a section with a name in quotes.
+            var shown = table.Name!.Key is StringValueSyntax ? "\"…\"" : path;
+            _errors.Add($"{At(table.Name.Span)}: [{shown}] is not a section; {meant}");
+            return;
+        }
+
+        if (table is TableArraySyntax)
+            _errors.Add($"{At(table.Name!.Span)}: [[{path}]] must be written [{path}].");
+        foreach (var pair in table.Items)
+            Add($"{path}.", pair);
+    }
+
+    private void Add(string prefix, KeyValueSyntax pair)
+    {
+        var path = prefix + PathOf(pair.Key!);
+        if (pair.Value is not InlineTableSyntax table)
+        {
+            _settings.Add(new Setting(path, ValueOf(pair.Value!), SettingOrigin.File, At(pair.Span)));
+            return;
+        }
+
+        foreach (var item in table.Items)
+            Add($"{path}.", item.KeyValue!);
+    }
+
+    private string At(SourceSpan span) =>
+        string.Create(CultureInfo.InvariantCulture, $"{_fileName}:{span.Start.Line + 1}");
+
+    private static RawValue ValueOf(ValueSyntax value) => value switch
+    {
+        StringValueSyntax text => RawValue.OfText(text.Value ?? ""),
+        IntegerValueSyntax whole => RawValue.OfNumber(whole.Value.ToString(CultureInfo.InvariantCulture)),
+        FloatValueSyntax number => RawValue.OfNumber(number.Value.ToString("R", CultureInfo.InvariantCulture)),
+        BooleanValueSyntax boolean => RawValue.OfOther(boolean.Value ? "true" : "false"),
+        ArraySyntax array => RawValue.OfList([.. array.Items.Select(item => ValueOf(item.Value!))]),
+        InlineTableSyntax => RawValue.OfOther("a table"),
+        _ => RawValue.OfOther(value.ToString().Trim()),
+    };
+
+    private static string PathOf(KeySyntax key) =>
+        string.Join('.', key.DotKeys.Select(dotted => dotted.Key).Prepend(key.Key).Select(NameOf));
+
+    private static string NameOf(BareKeyOrStringValueSyntax? name) => name switch
+    {
+        StringValueSyntax quoted => quoted.Value ?? "",
+        _ => name!.ToString().Trim(),
+    };
+}
+
+/// <summary>
+/// Reads settings from environment variables: XCRON_HTTP_PORT is http_port, and XCRON_PEER__SELF is [peer] self.
+/// </summary>
+internal static partial class EnvironmentSettings
+{
+    public const string Prefix = "XCRON_";
+
+    /// <summary>The variable with the name of the configuration file. It is not a setting.</summary>
+    public const string FileVariable = Prefix + "CONF";
+
+    /// <summary>
+    /// Returns the settings sorted by name, so that messages always have the same order. The variables of the command
+    /// line are not settings.
+    /// </summary>
+    public static IReadOnlyList<Setting> Read(IReadOnlyDictionary<string, string> environment) =>
+    [
+        .. from variable in environment
+           where variable.Key.StartsWith(Prefix, StringComparison.Ordinal) && variable.Key != FileVariable
+           where variable.Key is not
+               (ConnectionSettings.UrlVariable or ConnectionSettings.KeyVariable or ConnectionSettings.CaVariable
+               or ConnectionSettings.ProxyVariable)
+           let path = variable.Key[Prefix.Length..].ToLowerInvariant().Replace("__", ".")
+           where !IsServiceLink(variable.Key, variable.Value, path)
+           orderby variable.Key
+           select new Setting(
+               path, RawValue.Untyped(variable.Value), SettingOrigin.Environment, $"environment {variable.Key}"),
+    ];
+
+    /// <summary>
+    /// Whether Kubernetes set this variable. If a namespace has a service named xcron or xcron-…, Kubernetes sets such
+    /// variables in every container. They must not stop the start. A service named xcron-http even sets
+    /// XCRON_HTTP_PORT, to "tcp://…".
+    /// </summary>
+    private static bool IsServiceLink(string name, string value, string path)
+    {
+        // XCRON_X_PORT may also be a misspelled setting, but only a service's variable contains a URL.
+        var isAddress = value.Contains("://", StringComparison.Ordinal);
+        return ServiceLink().IsMatch(name)
+            ? ConfigurationKeys.Find(path) is null || isAddress
+            : name.EndsWith("_PORT", StringComparison.Ordinal) && isAddress;
+    }
+
+    [GeneratedRegex(@"_SERVICE_(HOST|PORT(_\w+)?)$|_PORT_\d+_(TCP|UDP|SCTP)(_(PROTO|PORT|ADDR))?$")]
+    private static partial Regex ServiceLink();
+}

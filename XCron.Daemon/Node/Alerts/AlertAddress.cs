@@ -1,0 +1,125 @@
+using System.Buffers.Binary;
+using System.Diagnostics.CodeAnalysis;
+using System.Security.Cryptography;
+using System.Text;
+using XCron.Daemon.Node.Callbacks;
+using XCron.Daemon.State;
+
+namespace XCron.Daemon.Node.Alerts;
+
+/// <summary>
+/// An address for alerts: an http or https URL, optionally with the name of a product in front and a prefix of task
+/// names at the end. The URL is secret, because everyone who knows it can send messages there. So only its host is ever
+/// shown.
+/// </summary>
+internal sealed class AlertAddress : IEquatable<AlertAddress>
+{
+    public const string Expectation =
+        "an http or https URL, or one behind \"slack+\", \"dingtalk+\", \"feishu+\" or \"wecom+\". It can end with "
+        + "\"#prefix=\" and the beginning of task names";
+
+    private const int MaxLength = 2048;
+    private const string SecretParameter = "secret=";
+    private const string TasksMark = "#prefix=";
+
+    private static readonly (string Prefix, AlertProduct Product)[] Products =
+    [
+        ("slack+", AlertProduct.Slack), ("dingtalk+", AlertProduct.DingTalk), ("feishu+", AlertProduct.Feishu),
+        ("wecom+", AlertProduct.WeCom), ("", AlertProduct.Webhook),
+    ];
+
+    private readonly string _prefix;
+    private readonly string[] _secrets;
+
+    private AlertAddress(AlertProduct product, string prefix, Uri url, string secret)
+    {
+        (Product, _prefix, Url, Secret) = (product, prefix, url, secret);
+        _secrets =
+        [
+            .. url.AbsolutePath.Split('/')
+                .Concat(url.Query.Split('&').Select(static parameter => parameter[(parameter.IndexOf('=') + 1)..]))
+                .SelectMany(static part => (string[])[part, Uri.UnescapeDataString(part)])
+                .Append(secret),
+        ];
+    }
+
+    public AlertProduct Product { get; }
+
+    /// <summary>Limits the address to the failures of the tasks with these names. Null for all alerts.</summary>
+    public NamePrefix? Tasks { get; private init; }
+
+    /// <summary>The URL to call, without the secret for signatures.</summary>
+    public Uri Url { get; }
+
+    /// <summary>The secret for signatures of DingTalk and Feishu, or empty.</summary>
+    public string Secret { get; }
+
+    /// <summary>
+    /// Identifies the address in the replicated state. It is the same on every node. It does not depend on the position
+    /// in the configuration or on the secret for signatures.
+    /// </summary>
+    public ulong Hash => BinaryPrimitives.ReadUInt64LittleEndian(
+        SHA256.HashData(Encoding.UTF8.GetBytes(_prefix + Url.AbsoluteUri + Ending)));
+
+    private string Ending => Tasks is null ? "" : TasksMark + Tasks;
+
+    public static bool TryParse(string text, [NotNullWhen(true)] out AlertAddress? address)
+    {
+        address = null;
+        NamePrefix? tasks = null;
+        if (text.IndexOf(TasksMark, StringComparison.Ordinal) is >= 0 and var mark)
+        {
+            if (!NamePrefix.TryParse(text[(mark + TasksMark.Length)..], out tasks))
+                return false;
+            text = text[..mark];
+        }
+
+        var (prefix, product) = Products.First(known => text.StartsWith(known.Prefix, StringComparison.Ordinal));
+        if (text.Length > MaxLength || !Uri.TryCreate(text[prefix.Length..], UriKind.Absolute, out var url)
+            || (url.Scheme != Uri.UriSchemeHttps && url.Scheme != Uri.UriSchemeHttp)
+            || url.UserInfo.Length > 0 || url.Fragment.Length > 0)
+        {
+            return false;
+        }
+
+        var secret = "";
+        if (product is AlertProduct.DingTalk or AlertProduct.Feishu)
+            (url, secret) = TakeSecret(url);
+        address = new AlertAddress(product, prefix, url, secret) { Tasks = tasks };
+        return true;
+    }
+
+    /// <summary>Removes secrets from a text.</summary>
+    public string Redact(string text) => FailureText.WithoutSecrets(text, _secrets);
+
+    public bool Equals(AlertAddress? other) =>
+        other is not null && Product == other.Product && Url == other.Url && Tasks == other.Tasks;
+
+    public override bool Equals(object? other) => Equals(other as AlertAddress);
+
+    public override int GetHashCode() => Url.GetHashCode();
+
+    /// <summary>Returns the address without secrets.</summary>
+    public override string ToString() => $"{_prefix}{Url.GetLeftPart(UriPartial.Authority)}/…{Ending}";
+
+    private static (Uri Url, string Secret) TakeSecret(Uri url)
+    {
+        var parameters = url.Query.TrimStart('?').Split('&', StringSplitOptions.RemoveEmptyEntries);
+        var secret = Array.Find(
+            parameters, static parameter => parameter.StartsWith(SecretParameter, StringComparison.Ordinal));
+        if (secret is null)
+            return (url, "");
+        var rest = string.Join('&', parameters.Where(parameter => parameter != secret));
+        return (new UriBuilder(url) { Query = rest }.Uri, Uri.UnescapeDataString(secret[SecretParameter.Length..]));
+    }
+}
+
+/// <summary>The products with their own message formats.</summary>
+internal enum AlertProduct
+{
+    Webhook,
+    Slack,
+    DingTalk,
+    Feishu,
+    WeCom,
+}

@@ -1,0 +1,200 @@
+using XCron.Daemon.Node.Callbacks;
+using XCron.Daemon.Node.Diagnostics;
+using XCron.Daemon.State;
+using XCron.Daemon.State.Tables;
+
+namespace XCron.Daemon.Node.Alerts;
+
+/// <summary>
+/// The alerts of this node: a notifier for each address, the watches, the heartbeat, and test messages.
+/// </summary>
+internal sealed class AlertStation
+{
+    /// <summary>
+    /// The highest number of test messages per minute. Together with the six messages of a notifier, this is below 20.
+    /// </summary>
+    private const int MostTestsInMinute = 10;
+
+    private readonly AlertOptions _options;
+    private readonly Func<Notice, CancellationToken, Task<CallbackAnswer>> _send;
+    private readonly TimeProvider _time;
+    private readonly ILogger _logger;
+    private readonly NodeWatch _watch;
+    private readonly AddressWatch _addresses;
+    private readonly CalendarWatch _calendars;
+    private readonly MemoryWatch _memory;
+    private readonly DebtWatch _debts;
+    private readonly Reminders _reminders;
+    private readonly Heartbeat _heartbeat;
+    private readonly Func<AlertAddress, Notifier> _notifierOf;
+    private readonly Func<bool> _isUpToDate;
+    private readonly Lock _testsLock = new();
+    private readonly Dictionary<AlertAddress, Queue<long>> _tests = [];
+
+    // Counted by notifiers and tests. Read by the metrics exporter.
+    private long _arrived;
+    private long _failed;
+
+    /// <param name="tasks">The state.</param>
+    /// <param name="replica">Writes incidents and sent messages to the log.</param>
+    /// <param name="self">This process.</param>
+    /// <param name="options">The addresses, and when runs are late.</param>
+    /// <param name="figures">Returns the state of the nodes.</param>
+    /// <param name="send">Sends messages with the same rules as callbacks.</param>
+    /// <param name="time">The clock.</param>
+    /// <param name="logger">Where traces go.</param>
+    public AlertStation(
+        ITaskReader tasks,
+        IReplica replica,
+        OwnerSession self,
+        AlertOptions options,
+        NodeFigures figures,
+        Func<Notice, CancellationToken, Task<CallbackAnswer>> send,
+        TimeProvider time,
+        ILogger logger)
+    {
+        (_options, _send, _time, _logger) = (options, send, time, logger);
+        _watch = new NodeWatch(tasks, replica, self, options, figures, time, logger);
+        _addresses = new AddressWatch(
+            tasks, replica, self, options, node => figures.Members().Any(member => member.Id == node), time);
+        _calendars = new CalendarWatch(tasks, replica, self, options, time);
+        _memory = new MemoryWatch(tasks, replica, self, figures.TaskMemoryLimit, time);
+        _debts = new DebtWatch(tasks, replica, self, time);
+        _reminders = new Reminders(tasks, replica, self, options, time);
+        _heartbeat = new Heartbeat(options, tasks, replica, self, send, time, logger);
+        _isUpToDate = figures.IsUpToDate;
+        _notifierOf = to => new Notifier(
+            to, tasks, replica, self, options, (message, id, stop) => NotifyAsync(to, message, id, stop), time, logger);
+    }
+
+    public IReadOnlyList<AlertAddress> Addresses => _options.To;
+
+    /// <summary>The messages of this process: how many arrived, and how many did not.</summary>
+    public IEnumerable<(string Status, long Count)> Sent =>
+        [("ok", Interlocked.Read(ref _arrived)), ("failed", Interlocked.Read(ref _failed))];
+
+    /// <summary>
+    /// Takes the reloadable settings. A removed address gets no further message, and the notifier of a new one starts
+    /// within a turn.
+    /// </summary>
+    public void Reload(AlertOptions newer)
+    {
+        _options.Reload(newer);
+        lock (_testsLock)
+        {
+            foreach (var removed in _tests.Keys.Except(newer.To).ToArray())
+                _tests.Remove(removed);
+        }
+    }
+
+    /// <summary>Runs until it is stopped. A bug in alerts is logged, and stops neither a loop nor the node.</summary>
+    public Task RunAsync(TimeSpan interval, CancellationToken stopping) => Task.WhenAll(
+        Guard("Watching the nodes").RepeatAsync(_watch.TurnAsync, interval, stopping),
+        Guard("Listing the alert addresses").RepeatAsync(IfUpToDate(_addresses.TurnAsync), interval, stopping),
+        Guard("Watching the calendars").RepeatAsync(IfUpToDate(_calendars.TurnAsync), interval, stopping),
+        Guard("Watching the memory").RepeatAsync(IfUpToDate(_memory.TurnAsync), interval, stopping),
+        Guard("Watching done_within").RepeatAsync(IfUpToDate(() => _debts.TurnAsync(stopping)), interval, stopping),
+        Guard("Reminding of incidents").RepeatAsync(IfUpToDate(_reminders.TurnAsync), interval, stopping),
+        Guard("Requesting heartbeat_url").RepeatAsync(() => _heartbeat.TurnAsync(stopping), interval, stopping),
+        RunNotifiersAsync(interval, stopping));
+
+    /// <summary>Sends a test message from this node, without retries.</summary>
+    /// <returns>The result, or null if there were too many test messages to this address.</returns>
+    public async Task<CallbackAnswer?> TestAsync(AlertAddress to, CancellationToken cancellationToken)
+    {
+        if (!MayTest(to))
+            return null;
+        var id = $"test-{_time.GetUtcNow().ToUnixTimeMilliseconds()}";
+        return await SendAsync(to, AlertMessage.Test(_options), id, cancellationToken);
+    }
+
+    /// <summary>Keeps a loop for each address, so that a slow address does not delay the others.</summary>
+    private async Task RunNotifiersAsync(TimeSpan interval, CancellationToken stopping)
+    {
+        Dictionary<AlertAddress, (CancellationTokenSource Ending, Task Loop)> running = [];
+        var guard = Guard("Following the alert addresses");
+        guard.Run(() => StartNew(Addresses));
+        await guard.RepeatAsync(() => FollowAsync(Addresses), interval, stopping);
+        await FollowAsync([]);
+
+        async Task FollowAsync(IReadOnlyList<AlertAddress> addresses)
+        {
+            foreach (var (to, (ending, loop)) in running.Where(each => !addresses.Contains(each.Key)).ToArray())
+            {
+                if (!ending.IsCancellationRequested)
+                    await ending.CancelAsync();
+                await loop;
+                ending.Dispose();
+                running.Remove(to);
+            }
+
+            StartNew(addresses);
+        }
+
+        void StartNew(IReadOnlyList<AlertAddress> addresses)
+        {
+            foreach (var to in addresses.Where(to => !running.ContainsKey(to)))
+            {
+                var (notifier, ending) = (_notifierOf(to), CancellationTokenSource.CreateLinkedTokenSource(stopping));
+                var stop = ending.Token;
+                var loop = Guard("Sending alerts").RepeatAsync(() => notifier.TurnAsync(stop), interval, stop);
+                running[to] = (ending, loop);
+            }
+        }
+    }
+
+    /// <summary>An address keeps its notifier if only its secret changes, so the secret is looked up here.</summary>
+    private Task<CallbackAnswer> NotifyAsync(
+        AlertAddress to, AlertMessage message, string id, CancellationToken cancellationToken) =>
+        Addresses.FirstOrDefault(to.Equals) is { } current
+            ? SendAsync(current, message, id, cancellationToken)
+            : Task.FromResult(new CallbackAnswer { IsOk = false, IsCutOff = true });
+
+    private async Task<CallbackAnswer> SendAsync(
+        AlertAddress to, AlertMessage message, string id, CancellationToken cancellationToken)
+    {
+        var sent = await _send(AlertFormat.Write(to, message, id, _time.GetUtcNow()), cancellationToken);
+        var answer = AlertFormat.Judge(to, sent);
+        Interlocked.Increment(ref answer.IsOk ? ref _arrived : ref _failed);
+        return answer;
+    }
+
+    private bool MayTest(AlertAddress to)
+    {
+        lock (_testsLock)
+        {
+            if (!_tests.TryGetValue(to, out var sent))
+                _tests[to] = sent = [];
+            while (sent.TryPeek(out var first) && _time.GetElapsedTime(first) > TimeSpan.FromMinutes(1))
+                sent.Dequeue();
+            if (sent.Count >= MostTestsInMinute)
+                return false;
+            sent.Enqueue(_time.GetTimestamp());
+            return true;
+        }
+    }
+
+    /// <summary>A stale node can still write to the log, and believes that it has a turn which it has lost.</summary>
+    private Func<Task> IfUpToDate(Func<Task> turn) => () => _isUpToDate() ? turn() : Task.CompletedTask;
+
+    private TurnGuard Guard(string job) => new(job, _time, _logger);
+}
+
+/// <summary>The log messages of alerts. Event ids 3100 to 3199.</summary>
+internal static partial class AlertTrace
+{
+    [LoggerMessage(3100, LogLevel.Warning,
+        "The alert to {Address} was not delivered ({Error}). This node waits {Seconds} s before it tries again.")]
+    public static partial void AlertFailed(this ILogger logger, string address, string error, double seconds);
+
+    [LoggerMessage(3102, LogLevel.Warning,
+        "The cluster no longer sends alerts: it is this node's turn to send them, and its [alerts] to is empty.")]
+    public static partial void AlertsOff(this ILogger logger);
+
+    [LoggerMessage(3103, LogLevel.Warning, "{Address} refused an alert ({Error}), and got it without its details.")]
+    public static partial void AlertShortened(this ILogger logger, string address, string error);
+
+    [LoggerMessage(3104, LogLevel.Warning,
+        "The request to [alerts] heartbeat_url failed ({Error}). xcron keeps trying.")]
+    public static partial void HeartbeatFailed(this ILogger logger, string error);
+}

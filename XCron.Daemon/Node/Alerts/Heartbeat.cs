@@ -1,0 +1,67 @@
+using XCron.Daemon.Node.Callbacks;
+using XCron.Daemon.State;
+using XCron.Daemon.State.Commands;
+using XCron.Daemon.State.Tables;
+using XCron.Proto.Tasks;
+using XCron.Raft;
+
+namespace XCron.Daemon.Node.Alerts;
+
+/// <summary>
+/// Requests heartbeat_url while the cluster can write, so that a service outside can tell people when it cannot. The
+/// nodes take turns as for an alert address.
+/// </summary>
+internal sealed class Heartbeat(
+    AlertOptions options,
+    ITaskReader tasks,
+    IReplica replica,
+    OwnerSession self,
+    Func<Notice, CancellationToken, Task<CallbackAnswer>> send,
+    TimeProvider time,
+    ILogger logger)
+{
+    public static readonly TimeSpan Interval = TimeSpan.FromMinutes(1);
+
+    /// <summary>One lost request should not look like an outage.</summary>
+    public static readonly TimeSpan AgainAfter = TimeSpan.FromSeconds(10);
+
+    private (long Since, TimeSpan Wait)? _last;
+    private string _url = "";
+    private bool _isFailing;
+
+    /// <summary>Call this about once a second, from one thread at a time.</summary>
+    public async Task TurnAsync(CancellationToken stopping)
+    {
+        // A new URL is requested at once.
+        if (options.HeartbeatUrl != _url)
+            (_url, _last, _isFailing) = (options.HeartbeatUrl, null, false);
+        if (_url.Length == 0 || Notifier.SenderOf(AlertTurns.Heartbeat, tasks) != self)
+        {
+            // If all nodes fail, the turn comes back at once.
+            _last = _isFailing ? _last : null;
+            return;
+        }
+
+        var start = time.GetTimestamp();
+        if ((_last is { } last && time.GetElapsedTime(last.Since) < last.Wait)
+            || await replica.ProposeAsync(TaskCommands.EncodeProbe()) is not ProposeOutcome.Applied)
+            return;
+
+        var answer = await send(new Notice(new Uri(_url), default, "heartbeat"), stopping);
+        _last = (start, answer.IsOk ? Interval : AgainAfter);
+        if (answer.IsCutOff)
+            return;
+
+        // A redirect can repeat the secret of the URL, so only its status is logged.
+        var error = answer.IsOk || answer.HttpStatus == 0 ? answer.Error : FailureText.OfStatus(answer.HttpStatus);
+        if (!answer.IsOk && !_isFailing)
+            logger.HeartbeatFailed(error);
+        _isFailing = !answer.IsOk;
+        if (tasks.Version.Has(Rule.AlertsTakeTurns)
+            && (_isFailing || AlertTurns.LastFailure(AlertTurns.Heartbeat, tasks.Alerts) is not null))
+        {
+            await replica.ProposeAsync(TaskCommands.EncodeAlert(
+                new RecordAlert { Address = AlertTurns.Heartbeat, NodeId = self.Node.Value, Error = error }));
+        }
+    }
+}

@@ -1,0 +1,206 @@
+using System.Globalization;
+using XCron.Daemon.Node.Diagnostics;
+using XCron.Daemon.State;
+using XCron.Daemon.State.Commands;
+using XCron.Daemon.State.Tables;
+using XCron.Proto.Tasks;
+using XCron.Raft;
+
+namespace XCron.Daemon.Node.Alerts;
+
+/// <summary>
+/// Updates the incidents of nodes. Each node reports its own. The owner of <see cref="Notifier.Shard"/> reports silent
+/// members. It always compares the current situation with the state, so nothing is lost if a node dies before it has
+/// reported a problem. A node whose state is stale reports on nobody else, and ends no incident.
+/// </summary>
+internal sealed class NodeWatch(
+    ITaskReader tasks,
+    IReplica replica,
+    OwnerSession self,
+    AlertOptions options,
+    NodeFigures figures,
+    TimeProvider time,
+    ILogger logger)
+{
+    /// <summary>The detail of an incident that ended because its node was removed.</summary>
+    public const string Removed = "is no longer a member";
+
+    /// <summary>Longer than a restart takes.</summary>
+    public static readonly TimeSpan GoneAfter = TimeSpan.FromSeconds(30);
+
+    /// <summary>Nodes that start together get this long to hear each other.</summary>
+    private static readonly TimeSpan LeastWatched = TimeSpan.FromSeconds(10);
+
+    /// <summary>Longer than it takes to change a setting on all nodes.</summary>
+    private static readonly TimeSpan DifferAfter = TimeSpan.FromMinutes(5);
+
+    private const double NearlyFull = 0.10;
+    private const int FailedBackups = 2;
+
+    // The limits for the end of an incident are different from those for its beginning. Otherwise, a value near the
+    // limit would cause a message every minute.
+    private const double SpaceAgain = 0.12;
+    private const int OnTimeShare = 2;
+
+    private readonly Dictionary<NodeId, long> _downSince = [];
+    private long? _oddSince;
+
+    /// <summary>Details are stored in English. A message in another language takes the number from them.</summary>
+    public static string LateDetail(TimeSpan late) =>
+        string.Create(CultureInfo.InvariantCulture, $"the oldest is {late.TotalSeconds:0} s late");
+
+    /// <inheritdoc cref="LateDetail"/>
+    public static string DiskDetail(double freeShare) =>
+        string.Create(CultureInfo.InvariantCulture, $"{freeShare * 100:0.#} % are free");
+
+    /// <summary>Call this about once a second, from one thread at a time.</summary>
+    public async Task TurnAsync()
+    {
+        var members = figures.Members();
+        if (members.FirstOrDefault(member => member.Id == self.Node) is not { } own)
+            return;
+        var open = tasks.OpenIncidents.Where(Incidents.IsOfNode)
+            .ToDictionary(static incident => (incident.Subject, incident.Kind), static incident => incident.Detail);
+        foreach (var reading in ReadOwn())
+            await SayAsync(open, own, reading);
+
+        // To a node that does not follow the log, all others seem silent.
+        if (!figures.IsUpToDate())
+        {
+            _downSince.Clear();
+            return;
+        }
+
+        // Every node measures the silence, so that it does not start again when another node gets the turn.
+        foreach (var member in members)
+        {
+            if (member.IsUp)
+                _downSince.Remove(member.Id);
+            else
+                _downSince.TryAdd(member.Id, time.GetTimestamp());
+        }
+
+        if (tasks.Ownership.Of(Notifier.Shard) != self)
+            return;
+
+        await SayWhoIsGoneAsync(open, members);
+
+        // If the last address was removed from the configuration, there is no notifier, and no message is waiting any
+        // more.
+        if (options.To.Count == 0 && !tasks.Version.Has(Rule.AlertsTakeTurns) && tasks.Alerts.Addresses.Count > 0
+            && await replica.ProposeAsync(TaskCommands.EncodeAlert(new RecordAlert())) is ProposeOutcome.Applied)
+        {
+            logger.AlertsOff();
+        }
+    }
+
+    /// <summary>One reading for each kind of a node's own incidents, unless the answer is unknown.</summary>
+    private IEnumerable<Reading> ReadOwn()
+    {
+        // A stale node waits for runs that others have long sent.
+        if (figures.IsUpToDate())
+        {
+            var (late, limit) = (TimeSpan.FromMilliseconds(figures.OldestOverdueMs()), options.LateAfter);
+            yield return new(IncidentKind.RunsLate, late > limit, late <= limit / OnTimeShare, LateDetail(late));
+        }
+
+        if (figures.FreeDiskShare() is { } free)
+            yield return new(IncidentKind.DiskNearlyFull, free < NearlyFull, free >= SpaceAgain, DiskDetail(free));
+        if (!tasks.Version.Has(Rule.MoreNodeIncidents))
+            yield break;
+
+        var backups = figures.Backups() ?? new() { Works = true };
+        if (backups.Works || backups.Failures >= FailedBackups)
+            yield return new(IncidentKind.BackupFailing, !backups.Works, backups.Works, backups.Error);
+
+        var missed = figures.MissedServices();
+        yield return new(IncidentKind.NodeCannotReach, missed is not null, missed is null, missed ?? "");
+        if (figures.OddSettings() is { } odd)
+        {
+            _oddSince = odd.Count == 0 ? null : _oddSince ?? time.GetTimestamp();
+            var hasLasted = _oddSince is { } since && time.GetElapsedTime(since) >= DifferAfter;
+            yield return new(IncidentKind.SettingsDiffer, hasLasted, odd.Count == 0, string.Join(", ", odd));
+        }
+    }
+
+    private async Task SayWhoIsGoneAsync(
+        Dictionary<(ulong Node, IncidentKind Kind), string> open, IReadOnlyList<MemberHealth> members)
+    {
+        foreach (var member in members.TakeWhile(_ => figures.IsUpToDate()))
+            await SayAsync(open, member, new(IncidentKind.MemberGone, IsGone(member), member.IsUp, ""));
+
+        // A removed node no longer reports its own state.
+        foreach (var (node, kind) in open.Keys.Order())
+        {
+            if (members.All(member => member.Id.Value != node))
+                await ProposeAsync(new() { Kind = kind, NodeId = node, Over = true, Detail = Removed });
+        }
+    }
+
+    /// <summary>The log shows the silence from before this process started.</summary>
+    private bool IsGone(MemberHealth member) =>
+        _downSince.TryGetValue(member.Id, out var since) && time.GetElapsedTime(since) is var watched
+        && (watched >= GoneAfter || (watched >= LeastWatched && time.GetUtcNow() - member.LastRenewal >= GoneAfter));
+
+    private async Task SayAsync(Dictionary<(ulong, IncidentKind), string> open, MemberHealth node, Reading reading)
+    {
+        var isNews = open.TryGetValue((node.Id.Value, reading.Kind), out var reported)
+            ? figures.IsUpToDate() && (reading.Ends || (reading.Kind.FollowsDetail() && reading.Detail != reported))
+            : reading.Begins;
+        if (!isNews)
+            return;
+        await ProposeAsync(new()
+        {
+            Kind = reading.Kind,
+            NodeId = node.Id.Value,
+            Host = node.Host,
+            Over = reading.Ends,
+            Detail = reading.Ends ? "" : reading.Detail,
+        });
+    }
+
+    /// <summary>If this fails, the next call reports it again.</summary>
+    private async Task ProposeAsync(ReportIncident report)
+    {
+        report.NowMs = time.GetUtcNow().ToUnixTimeMilliseconds();
+        await replica.ProposeAsync(TaskCommands.EncodeIncident(report));
+    }
+
+    /// <summary>If it neither begins nor ends, the incident stays as it is.</summary>
+    private sealed record Reading(IncidentKind Kind, bool Begins, bool Ends, string Detail);
+}
+
+/// <summary>The situation of this node and the others.</summary>
+internal sealed record NodeFigures
+{
+    /// <summary>How long the oldest unsent run of this node has been due.</summary>
+    public required Func<long> OldestOverdueMs { get; init; }
+
+    /// <summary>The free share of the disk with the data, 0 to 1. Null if it is unknown.</summary>
+    public required Func<double?> FreeDiskShare { get; init; }
+
+    /// <summary>The services that this node cannot reach although others can, with the errors. Null if none.</summary>
+    public Func<string?> MissedServices { get; init; } = static () => null;
+
+    /// <summary>The names of the settings in which this node differs from the others. Null if unknown.</summary>
+    public Func<IReadOnlyList<string>?> OddSettings { get; init; } = static () => null;
+
+    /// <summary>Null if this node writes no backups.</summary>
+    public Func<BackupFigures?> Backups { get; init; } = static () => null;
+
+    /// <summary>How many bytes the tasks may use: the lowest limit in the cluster.</summary>
+    public Func<long> TaskMemoryLimit { get; init; } = static () => long.MaxValue;
+
+    /// <summary>False while the state of this node can be stale, including which shards it owns.</summary>
+    public Func<bool> IsUpToDate { get; init; } = static () => true;
+
+    /// <summary>Empty before this node runs.</summary>
+    public required Func<IReadOnlyList<MemberHealth>> Members { get; init; }
+}
+
+/// <summary>A member as this node sees it.</summary>
+/// <param name="Id">The node.</param>
+/// <param name="Host">Its address.</param>
+/// <param name="IsUp">Whether it was heard recently.</param>
+/// <param name="LastRenewal">When it last renewed its session, if this process has read that in the log.</param>
+internal sealed record MemberHealth(NodeId Id, string Host, bool IsUp, DateTimeOffset? LastRenewal = null);

@@ -1,0 +1,264 @@
+using XCron.Daemon.Node.Callbacks;
+using XCron.Daemon.State;
+using XCron.Daemon.State.Commands;
+using XCron.Daemon.State.Tables;
+using XCron.Proto.Tasks;
+using XCron.Raft;
+
+namespace XCron.Daemon.Node.Alerts;
+
+/// <summary>
+/// Sends alerts to one address. Each node has a notifier for each of its addresses, but only one node has the turn.
+/// If it dies or cannot deliver, another node continues. The log contains which messages an address has received. So an
+/// address gets a message twice only if the response is lost, or if a node loses the turn before it has recorded it.
+/// </summary>
+internal sealed class Notifier(
+    AlertAddress to,
+    ITaskReader tasks,
+    IReplica replica,
+    OwnerSession self,
+    AlertOptions options,
+    Func<AlertMessage, string, CancellationToken, Task<CallbackAnswer>> send,
+    TimeProvider time,
+    ILogger logger)
+{
+    /// <summary>The owner of this shard watches the cluster. The choice of the shard does not matter.</summary>
+    public static readonly ShardId Shard = new(0);
+
+    /// <summary>
+    /// All events within this time become one message. So an address gets at most six messages a minute. DingTalk and
+    /// WeCom accept 20.
+    /// </summary>
+    public static readonly TimeSpan Together = TimeSpan.FromSeconds(10);
+
+    /// <summary>
+    /// The state may forget an incident that any address has received. So an address with a prefix skips the events of
+    /// other tasks only after their own addresses have had time to receive them.
+    /// </summary>
+    public static readonly TimeSpan SkipsAfter = TimeSpan.FromMinutes(2);
+
+    private static readonly TimeSpan LongestWait = TimeSpan.FromMinutes(5);
+
+    private long? _newsSince;
+    private long? _waitsSince;
+    private TimeSpan _wait;
+    private (long News, long Since)? _toSkip;
+
+    // The first message that the address has refused since it received the event Told.
+    private (long? Told, AlertMessage Message)? _refused;
+
+    // The result of the last message, until it is in the log. No other message is sent before that.
+    private RecordAlert? _unrecorded;
+
+    /// <summary>The session that has the turn for an address.</summary>
+    public static OwnerSession SenderOf(ulong address, ITaskReader tasks) => tasks.Version.Has(Rule.AlertsTakeTurns)
+        ? AlertTurns.SenderOf(address, tasks.Alerts, tasks.Ownership)
+        : tasks.Ownership.Of(Shard);
+
+    /// <summary>Sends a message if necessary. Call this about once a second, from one thread at a time.</summary>
+    public async Task TurnAsync(CancellationToken stopping)
+    {
+        // Record this even if another node now sends the messages, because that node relies on the log.
+        if (_unrecorded is not null)
+        {
+            await RecordAsync(_unrecorded);
+            return;
+        }
+
+        if (SenderOf(to.Hash, tasks) != self)
+        {
+            _newsSince = null;
+
+            // Another node has delivered, so earlier failures must not delay the next message.
+            if (_waitsSince is not null && AlertTurns.LastFailure(to.Hash, tasks.Alerts) is null)
+                (_waitsSince, _wait) = (null, TimeSpan.Zero);
+            return;
+        }
+
+        var state = ReadState();
+        if (state.Addresses.Count == 0)
+        {
+            // Until it knows an address, the state forgets an incident as soon as it ends.
+            await RecordAsync(RecordOf(0));
+            return;
+        }
+
+        var told = ToldOf(state);
+        if (AlertMessage.Compose(state, told, options) is not { } waiting)
+        {
+            _newsSince = null;
+
+            // A failure ends too if its message is no longer needed.
+            if (told is null || AlertTurns.LastFailure(to.Hash, state) is not null)
+                await RecordAsync(RecordOf(told ?? state.News));
+            else if (to.Tasks is not null && told < state.News)
+                await SkipAsync(state.News);
+            return;
+        }
+
+        _newsSince ??= time.GetTimestamp();
+        var pause = AlertTurns.LastFailure(to.Hash, state) is { } failure
+            ? TimeSpan.FromMilliseconds(failure.WaitMs)
+            : Together;
+        var isTime = time.GetElapsedTime(_newsSince.Value) >= pause || WaitedByLog(state, waiting, told ?? 0) > pause;
+        if (!isTime || IsWaiting() || IsFeishuBusy())
+            return;
+
+        // Another node may have taken over and sent the message. Only the log shows this.
+        if (!await replica.ReadBarrierAsync(stopping) || SenderOf(to.Hash, tasks) != self)
+            return;
+        state = ReadState();
+        var nowMs = time.GetUtcNow().ToUnixTimeMilliseconds();
+        if (AlertMessage.Compose(state, ToldOf(state), options, tasks, nowMs, to.Tasks) is { } message)
+            await TellAsync(message, ToldOf(state), stopping);
+    }
+
+    /// <summary>
+    /// Returns the state with the incidents for this address. With a prefix, these are those of its tasks, and
+    /// the fact that the table is full, because its tasks can then fail without being named.
+    /// </summary>
+    private AlertState ReadState()
+    {
+        var state = tasks.Alerts;
+        if (to.Tasks is not { } prefix)
+            return state;
+        var incidents = state.Incidents.Select(incident => incident.Kind switch
+        {
+            _ when incident.IsOfTask() && prefix.Covers(incident.Name) => incident,
+            IncidentKind.MoreFailing => new Incident
+            {
+                Kind = incident.Kind, Opened = incident.Opened, Closed = incident.Closed, BeganMs = incident.BeganMs,
+                Renewed = incident.Renewed, RenewedMs = incident.RenewedMs,
+            },
+            _ => null,
+        });
+        return new AlertState
+        {
+            News = state.News,
+            Incidents = { incidents.OfType<Incident>() },
+            Addresses = { state.Addresses },
+            Messages = { state.Messages },
+            Routes = { state.Routes },
+        };
+    }
+
+    /// <summary>Records events as received that are not for this address, so that the state can forget them.</summary>
+    private async Task SkipAsync(long news)
+    {
+        var (upTo, since) = _toSkip ??= (news, time.GetTimestamp());
+        if (time.GetElapsedTime(since) < SkipsAfter)
+            return;
+        _toSkip = null;
+        await RecordAsync(RecordOf(upTo));
+    }
+
+    /// <summary>
+    /// Each message includes all that the address has not received. So one that it refuses for its content or its size
+    /// would block all later ones. After the second refusal, the first message is offered in shorter forms, and later
+    /// events get a message of their own. If the address refuses these too, it is broken, and nothing is given up.
+    /// </summary>
+    private async Task<(AlertMessage Sent, CallbackAnswer Answer)> OfferAsync(
+        AlertMessage message, long? told, CancellationToken stopping)
+    {
+        var answer = await send(message, IdOf(message), stopping);
+        if (!IsRefusal(answer))
+            return (message, answer);
+        if (_refused is not { } first || first.Told != told)
+        {
+            _refused = (told, message);
+            return (message, answer);
+        }
+
+        foreach (var (index, form) in first.Message.ShorterForms().Index())
+        {
+            var next = await send(form, $"{IdOf(first.Message)}-short{index + 1}", stopping);
+            if (next.IsOk)
+                logger.AlertShortened(to.ToString(), answer.Error);
+            if (!IsRefusal(next))
+                return (form, next);
+        }
+
+        return (message, answer);
+    }
+
+    /// <summary>The time makes the id unique if clusters share an address, because each counts from 1.</summary>
+    private static string IdOf(AlertMessage message) => $"alert-{message.Incidents[0].BeganMs}-{message.UpTo}";
+
+    /// <summary>Whether the address has read the message and said no. Some products do that with HTTP 200.</summary>
+    private static bool IsRefusal(CallbackAnswer answer) =>
+        answer is { IsOk: false, HttpStatus: (>= 200 and < 300) or (>= 400 and < 500 and not (408 or 429)) };
+
+    private async Task TellAsync(AlertMessage news, long? told, CancellationToken stopping)
+    {
+        var (message, answer) = await OfferAsync(news, told, stopping);
+        if (answer.IsCutOff)
+            return;
+        var record = RecordOf(answer.IsOk ? message.UpTo : 0);
+        record.SentMs = time.GetUtcNow().ToUnixTimeMilliseconds();
+        (record.Title, record.Error) = (message.Summary, answer.Error);
+        if (answer.IsOk)
+        {
+            (_newsSince, _waitsSince, _refused, _wait) = (null, null, null, TimeSpan.Zero);
+        }
+        else
+        {
+            var asked = TimeSpan.FromMilliseconds(Math.Min(answer.RetryAfterMs, LongestWait.TotalMilliseconds));
+
+            // After a first failure without a response, the next node tries at once. Otherwise, rate limits count.
+            if (record.NodeId != 0 && (answer.HttpStatus != 0 || _wait != TimeSpan.Zero))
+                record.WaitMs = (long)Math.Max(asked.TotalMilliseconds, Together.TotalMilliseconds);
+            _newsSince = _waitsSince = time.GetTimestamp();
+            _wait = _wait == TimeSpan.Zero ? Together : _wait * 2;
+            _wait = TimeSpan.FromTicks(Math.Min(Math.Max(_wait.Ticks, asked.Ticks), LongestWait.Ticks));
+            logger.AlertFailed(to.ToString(), answer.Error, _wait.TotalSeconds);
+        }
+
+        _unrecorded = record;
+        await RecordAsync(record);
+    }
+
+    /// <summary>
+    /// The time since the oldest event or the last message, whichever is later. This includes the time in which other
+    /// nodes had the turn, so restarts do not postpone a message. The node's own timer is for clocks that are behind.
+    /// </summary>
+    private TimeSpan WaitedByLog(AlertState state, AlertMessage message, long told)
+    {
+        var eventMs = message.Incidents.Min(incident =>
+            incident.Opened > told ? incident.BeganMs : Math.Max(incident.EndedMs, incident.RenewedMs));
+        var sentMs = state.Messages.LastOrDefault(sent => sent.Address == to.Hash)?.SentMs ?? 0;
+        return TimeSpan.FromMilliseconds(time.GetUtcNow().ToUnixTimeMilliseconds() - Math.Max(eventMs, sentMs));
+    }
+
+    private bool IsWaiting() => _waitsSince is { } since && time.GetElapsedTime(since) < _wait;
+
+    /// <summary>
+    /// Feishu is overloaded right after each full and half hour, when many cron jobs run, and asks senders to avoid
+    /// these times. Each address waits 20 to 60 seconds.
+    /// </summary>
+    private bool IsFeishuBusy()
+    {
+        const int HalfHour = 1800;
+        const int Avoided = 20;
+        const int Spread = 40;
+        return to.Product == AlertProduct.Feishu
+            && time.GetUtcNow().ToUnixTimeSeconds() % HalfHour < Avoided + (int)(to.Hash % Spread);
+    }
+
+    private long? ToldOf(AlertState state) => state.Addresses.FirstOrDefault(known => known.Hash == to.Hash)?.Told;
+
+    private RecordAlert RecordOf(long told)
+    {
+        var record = new RecordAlert { Address = to.Hash, Told = told };
+        if (tasks.Version.Has(Rule.AlertsTakeTurns))
+            record.NodeId = self.Node.Value;
+        else
+            record.Configured.AddRange(options.To.Select(static address => address.Hash));
+        return record;
+    }
+
+    private async Task RecordAsync(RecordAlert record)
+    {
+        if (await replica.ProposeAsync(TaskCommands.EncodeAlert(record)) is ProposeOutcome.Applied)
+            _unrecorded = null;
+    }
+}

@@ -1,0 +1,43 @@
+using XCron.Daemon.State;
+using XCron.Daemon.State.Commands;
+using XCron.Daemon.State.Tables;
+using XCron.Proto.Tasks;
+
+namespace XCron.Daemon.Node.Alerts;
+
+/// <summary>
+/// Makes open incidents news again: after remind_after, and if further times have become outstanding. A node that
+/// sends alerts does this. The log has the time of the last reminder, so another node can take over.
+/// </summary>
+internal sealed class Reminders(
+    ITaskReader tasks, IReplica replica, OwnerSession self, AlertOptions options, TimeProvider time)
+{
+    /// <summary>Further outstanding times of one task send at most one message in this time.</summary>
+    public static readonly TimeSpan FurtherAfter = TimeSpan.FromHours(1);
+
+    /// <summary>Call this about once a second. A command that fails is repeated by the next call.</summary>
+    public async Task TurnAsync()
+    {
+        if (!tasks.Version.Has(Rule.Reminders) || options.To.All(to => Notifier.SenderOf(to.Hash, tasks) != self))
+            return;
+        var (state, nowMs) = (tasks.Alerts, time.GetUtcNow().ToUnixTimeMilliseconds());
+
+        // What no address has received yet is still news.
+        var told = state.Addresses.Select(static address => address.Told).DefaultIfEmpty().Max();
+        var due = state.Incidents.Where(incident => incident.LastNews() <= told && IsDue(incident, nowMs));
+        var command = new RemindIncidents { NowMs = nowMs, News = { due.Select(Incidents.LastNews) } };
+        if (command.News.Count > 0)
+            await replica.ProposeAsync(TaskCommands.EncodeRemind(command));
+    }
+
+    private bool IsDue(Incident incident, long nowMs)
+    {
+        var silence = TimeSpan.FromMilliseconds(nowMs - Math.Max(incident.BeganMs, incident.RenewedMs));
+        return incident.Closed == 0 && ((incident.HasNews && silence >= FurtherAfter)
+            || (options.RemindAfter != TimeSpan.Zero && silence >= options.RemindAfter && CanEnd(incident)));
+    }
+
+    private bool CanEnd(Incident incident) => incident.Kind != IncidentKind.TaskFailing
+        || (tasks.Find(new TaskId((long)incident.Subject)) is { } task && !IncidentTable.FailsQuietly(task)
+            && (!task.IsFinished || tasks.Debts.HasDebts(task.Id)));
+}

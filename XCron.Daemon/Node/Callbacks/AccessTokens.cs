@@ -1,0 +1,107 @@
+using System.Net;
+
+namespace XCron.Daemon.Node.Callbacks;
+
+/// <summary>The token of one OAuth client, which all its callbacks on this node share. Thread-safe.</summary>
+/// <remarks>
+/// Nothing is stored, so a crash only costs a request. At most one request is in progress. A caller
+/// <list type="bullet">
+/// <item>gets a <em>fresh</em> token;</item>
+/// <item>gets an <em>ageing</em> token, and starts the request for the next one, whose failure does no harm yet;</item>
+/// <item>gets a <em>recent failure</em>, so that the server is not flooded;</item>
+/// <item>or <em>waits</em> for the request, which begins a second after the last reply at the earliest.</item>
+/// </list>
+/// </remarks>
+internal sealed class AccessTokens(OAuthClient client)
+{
+    /// <summary>After this part of its life, a token is renewed.</summary>
+    private const double RenewedAfter = 0.75;
+
+    private static readonly TimeSpan Pause = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan MaxPause = TimeSpan.FromMinutes(1);
+
+    /// <summary>A token is not sent in the last tenth of its life. That margin is at most this long.</summary>
+    private static readonly TimeSpan MaxMargin = TimeSpan.FromSeconds(30);
+
+    private readonly Lock _gate = new();
+    private readonly TokenRequest _request = new(client);
+    private readonly TokenRefusals _refusals = new();
+    private TokenReply? _granted;
+    private long _askedAt;
+    private TokenReply? _last;
+    private long _repliedAt;
+    private Task<TokenReply>? _fetch;
+
+    /// <summary>Returns a token, or why there is none. Cancelling ends only the wait of this caller.</summary>
+    /// <param name="url">Where the token will be sent.</param>
+    /// <param name="send">Sends a request to the token server.</param>
+    /// <param name="time">The clock.</param>
+    /// <param name="cancellationToken">Ends the wait.</param>
+    public async Task<TokenReply> GetAsync(
+        string url, TokenRequest.Send send, TimeProvider time, CancellationToken cancellationToken)
+    {
+        Task<TokenReply> fetch;
+        lock (_gate)
+        {
+            var age = time.GetElapsedTime(_askedAt);
+            var usable = UsableFor(url, age);
+            var pause = _last is null ? TimeSpan.Zero : PauseAfter(_last) - time.GetElapsedTime(_repliedAt);
+            if (usable is null && _last is { Token: null } && pause > TimeSpan.Zero)
+                return _last with { RetryAfter = _last.RetryAfter > Pause ? pause : TimeSpan.Zero };
+            if (usable is null
+                || (pause <= TimeSpan.Zero && (age >= usable.Life * RenewedAfter || _refusals.WantsNewToken(url, age))))
+                _fetch ??= Task.Run(() => FetchAsync(send, pause, time), CancellationToken.None);
+            if (usable is not null)
+                return usable;
+            fetch = _fetch!;
+        }
+
+        var reply = await fetch.WaitAsync(cancellationToken);
+        lock (_gate)
+            return reply.Token is null ? UsableFor(url, time.GetElapsedTime(_askedAt)) ?? reply : reply;
+    }
+
+    /// <summary>Notes how a URL has responded to a token. That says nothing about a newer token.</summary>
+    public void Note(TokenReply sent, string url, HttpStatusCode status, TimeProvider time)
+    {
+        lock (_gate)
+        {
+            if (ReferenceEquals(_granted, sent))
+                _refusals.Note(url, status, time.GetElapsedTime(_askedAt));
+        }
+    }
+
+    private static TimeSpan PauseAfter(TokenReply reply) =>
+        reply.RetryAfter < Pause ? Pause : reply.RetryAfter < MaxPause ? reply.RetryAfter : MaxPause;
+
+    private TokenReply? UsableFor(string url, TimeSpan age)
+    {
+        if (_granted is not { Life: var life } || age >= life - (life / 10 < MaxMargin ? life / 10 : MaxMargin))
+            return null;
+
+        // While the server fails, a doubtful token is better than none. After a 401, the server's error says more.
+        var isLastResort = _last is { Token: null } && _refusals.LastStatusOf(url) != HttpStatusCode.Unauthorized;
+        return isLastResort || !_refusals.WantsNewToken(url, age) ? _granted : null;
+    }
+
+    private async Task<TokenReply> FetchAsync(TokenRequest.Send send, TimeSpan pause, TimeProvider time)
+    {
+        // This request has inherited the last check of an attempt, but is not its callback.
+        CallbackStream.CheckBeforeFirstByte(static () => true);
+        if (pause > TimeSpan.Zero)
+            await Task.Delay(pause, time);
+        var askedAt = time.GetTimestamp();
+        var reply = await _request.SendAsync(send, time);
+        lock (_gate)
+        {
+            (_last, _repliedAt, _fetch) = (reply, time.GetTimestamp(), null);
+            if (reply.Token is not null)
+            {
+                (_granted, _askedAt) = (reply, askedAt);
+                _refusals.NoteNewToken();
+            }
+        }
+
+        return reply;
+    }
+}

@@ -1,0 +1,278 @@
+using System.Net;
+using System.Net.Sockets;
+using System.Runtime.CompilerServices;
+using XCron.Daemon.Node.Diagnostics;
+using XCron.Daemon.Node.Tls;
+using XCron.Proto.Tasks;
+
+namespace XCron.Daemon.Node.Callbacks;
+
+/// <summary>
+/// Opens connections for callbacks. The rules are checked for the exact IP address of the connection, so a host name
+/// that resolves to a different address the second time cannot get around them.
+/// </summary>
+internal sealed class CallbackConnector(
+    CallbackRules rules, NameLookups names, CallbackTls tls, CallbackProxy? proxy, TimeProvider time,
+    Action<TaskDefinition>? connectsSlowly)
+{
+    /// <summary>How long to wait for the address of a host behind the proxy. Often, only the proxy knows it.</summary>
+    private static readonly TimeSpan LookBehindProxy = TimeSpan.FromSeconds(1);
+
+    private static readonly TimeSpan SlowAfter = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan ProbeListens = TimeSpan.FromMilliseconds(100);
+
+    // The address of each connection that goes through no proxy.
+    private readonly ConditionalWeakTable<Stream, IPAddress> _addresses = [];
+
+    // The number of open connections, including idle ones. Changed when a connection is opened or closed, and read
+    // before each request.
+    private int _open;
+
+    /// <summary>
+    /// Creates the HTTP handler for these connections. Idle connections are kept for their target, and there can be
+    /// thousands of targets. Above the limit, connections are closed after each request to save file descriptors.
+    /// </summary>
+    /// <param name="newHandler">Makes a pool of connections. Each <see cref="ServiceAccount"/> gets its own.</param>
+    /// <param name="mostKept">The limit for all pools together.</param>
+    public HttpMessageHandler Bound(Func<SocketsHttpHandler> newHandler, int mostKept) => new BoundHandler(
+        () =>
+        {
+            var handler = newHandler();
+            handler.ConnectCallback = (context, token) => ConnectAsync(context.InitialRequestMessage, token);
+            handler.PlaintextStreamFilter = (made, _) => ValueTask.FromResult<Stream>(new CallbackStream(
+                made.PlaintextStream, _addresses.TryGetValue(made.PlaintextStream, out var address) ? address : null));
+            (handler.UseProxy, handler.Proxy) = (proxy is not null, proxy);
+            return handler;
+        },
+        proxy,
+        () => Volatile.Read(ref _open) > mostKept,
+        this);
+
+    /// <summary>For https with the handshake done.</summary>
+    /// <exception cref="ShortageException">This machine has no free port or file descriptor.</exception>
+    private async ValueTask<Stream> ConnectAsync(HttpRequestMessage request, CancellationToken cancellationToken)
+    {
+        var target = request.RequestUri!;
+        var endPoint = new DnsEndPoint(target.IdnHost, target.Port);
+        var isEncrypted = target.Scheme == Uri.UriSchemeHttps;
+        if (isEncrypted && !OpenSsl.IsThere)
+            throw new ShortageException($"https needs {OpenSsl.Missing}");
+        var own = request.Options.TryGetValue(ServiceAccount.Option, out var account)
+            ? account.Tls.Value
+            : tls;
+        try
+        {
+            var attempt = request as AttemptRequest;
+            await using var slow = attempt is null || connectsSlowly is null
+                ? null
+                : time.CreateTimer(_ => connectsSlowly(attempt.Definition), null, SlowAfter, Timeout.InfiniteTimeSpan);
+            var isDirect = proxy is null || !proxy.Serves(target);
+            var connection = isDirect
+                ? await ConnectAsync(endPoint, rules.Allows, attempt, cancellationToken)
+                : await ConnectAsync(proxy!, target, cancellationToken);
+            var stream = isEncrypted ? await own.SecureAsync(connection, endPoint.Host, cancellationToken) : connection;
+            if (isDirect)
+                _addresses.Add(stream, ((CountedStream)connection).Address);
+            return stream;
+        }
+        catch (Exception failure) when (ShortageException.Behind(failure) is { } shortage)
+        {
+            throw shortage;
+        }
+    }
+
+    /// <summary>
+    /// Listens for a moment. TLS 1.3 refuses a client only after the handshake, and so does a sidecar proxy.
+    /// </summary>
+    private async Task<HttpResponseMessage> ProbeAsync(HttpRequestMessage request, CancellationToken cancellationToken)
+    {
+        await using var connection = await ConnectAsync(request, cancellationToken);
+        using var moment = new CancellationTokenSource(ProbeListens, time);
+        try
+        {
+            if (await connection.ReadAsync(new byte[1], moment.Token) == 0)
+                throw new CallbackRefusedException("the connection was closed at once");
+        }
+        catch (OperationCanceledException)
+        {
+            // The service waits for a request.
+        }
+
+        return new HttpResponseMessage();
+    }
+
+    /// <summary>
+    /// Whether the request is a retry to a host that may have several addresses. This includes one without a
+    /// preference: an attempt learns no address while it waits for a handshake that another attempt has begun.
+    /// </summary>
+    private bool HasChoice(HttpRequestMessage request) =>
+        request is AttemptRequest { IsRetry: true, RequestUri: { } url } retry
+        && url.HostNameType is not (UriHostNameType.IPv4 or UriHostNameType.IPv6) && proxy?.Serves(url) != true
+        && (names.LastOf(url.IdnHost) is { } known ? known.Count(rules.Allows) > 1 : retry.Preference is not null);
+
+    /// <summary>The rules apply to the target. The proxy can have any address, because the operator chose it.</summary>
+    private async ValueTask<Stream> ConnectAsync(CallbackProxy through, Uri target, CancellationToken cancellationToken)
+    {
+        // The proxy may choose any of the addresses.
+        var addresses = await FindBehindProxyAsync(target.IdnHost, cancellationToken);
+        if (Array.Find(addresses, address => !rules.Allows(address)) is { } denied)
+            throw new CallbackRefusedException($"address {denied} is not allowed");
+
+        Stream? connection = null;
+        try
+        {
+            connection = await ConnectAsync(through.EndPoint, static _ => true, attempt: null, cancellationToken);
+            if (target.Scheme == Uri.UriSchemeHttps)
+                await through.OpenTunnelAsync(connection, target, cancellationToken);
+            return connection;
+        }
+        catch (Exception failure)
+        {
+            if (connection is not null)
+                await connection.DisposeAsync();
+            if (failure.GetBaseException() is SocketException socket && ShortageException.Behind(failure) is null)
+                throw new CallbackRefusedException($"proxy: {FailureText.OfSocket(socket)}");
+            throw;
+        }
+    }
+
+    /// <summary>Empty if this machine cannot resolve the name.</summary>
+    private async ValueTask<IPAddress[]> FindBehindProxyAsync(string host, CancellationToken cancellationToken)
+    {
+        using var patience = new CancellationTokenSource(LookBehindProxy, time);
+        using var linked = CancellationTokenSource.CreateLinkedTokenSource(patience.Token, cancellationToken);
+        try
+        {
+            return await FindAsync(host, linked.Token);
+        }
+        catch (Exception unknown) when (unknown is SocketException or OperationCanceledException
+            && !cancellationToken.IsCancellationRequested)
+        {
+            return [];
+        }
+    }
+
+    private async ValueTask<IPAddress[]> FindAsync(string host, CancellationToken cancellationToken) =>
+        IPAddress.TryParse(host, out var literal) ? [literal] : await names.FindAsync(host, cancellationToken);
+
+    private async ValueTask<Stream> ConnectAsync(
+        DnsEndPoint endPoint, Predicate<IPAddress> allows, AttemptRequest? attempt, CancellationToken cancellationToken)
+    {
+        var addresses = await FindAsync(endPoint.Host, cancellationToken);
+        var allowed = Array.FindAll(addresses, allows);
+        if (allowed.Length == 0)
+            throw new CallbackRefusedException(addresses.Length == 0
+                ? $"host {endPoint.Host} has no address"
+                : $"address {addresses[0]} is not allowed");
+
+        // If all addresses stay silent, the attempt names the first one.
+        attempt?.Route?.NoteDialed((attempt.Preference?.Order(allowed) ?? allowed)[0]);
+        try
+        {
+            var connection = await AddressRace.RunAsync(
+                allowed, attempt?.Preference, (address, token) => ConnectAsync(address, endPoint.Port, token), time,
+                cancellationToken);
+            attempt?.Route?.NoteDialed(((CountedStream)connection).Address);
+            return connection;
+        }
+        catch (SocketException failure) when (failure.Data[nameof(IPAddress)] is IPAddress address)
+        {
+            attempt?.Route?.NoteDialed(address);
+            throw;
+        }
+    }
+
+    private async Task<Stream> ConnectAsync(IPAddress address, int port, CancellationToken cancellationToken)
+    {
+        var socket = new Socket(address.AddressFamily, SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
+        try
+        {
+            await socket.ConnectAsync(new IPEndPoint(address, port), cancellationToken);
+            Interlocked.Increment(ref _open);
+            return new CountedStream(socket, address, () => Interlocked.Decrement(ref _open));
+        }
+        catch (SocketException none)
+            when (none.SocketErrorCode == SocketError.AddressNotAvailable && IsWithinReach(address))
+        {
+            socket.Dispose();
+            throw new ShortageException("this node has no local port left to connect from", none);
+        }
+        catch (Exception failure)
+        {
+            socket.Dispose();
+            failure.Data[nameof(IPAddress)] = address;
+            throw;
+        }
+    }
+
+    /// <summary>
+    /// Whether this machine can reach the address at all. For example, many containers do not have ::1.
+    /// </summary>
+    private static bool IsWithinReach(IPAddress address)
+    {
+        const int AnyPort = 9;
+        try
+        {
+            using var probe = new Socket(address.AddressFamily, SocketType.Dgram, ProtocolType.Udp);
+            probe.Connect(address, AnyPort); // sends nothing
+            return true;
+        }
+        catch (SocketException)
+        {
+            return false;
+        }
+    }
+
+    private sealed class BoundHandler(
+        Func<HttpMessageHandler> newPool, CallbackProxy? proxy, Func<bool> areMany, CallbackConnector connector)
+        : DelegatingHandler(newPool())
+    {
+        // The pool of an account that a reload has replaced closes its idle connections, and is then collected.
+        private readonly ConditionalWeakTable<ServiceAccount, HttpMessageInvoker> _pools = [];
+
+        protected override Task<HttpResponseMessage> SendAsync(
+            HttpRequestMessage request, CancellationToken cancellationToken)
+        {
+            if (request is ConnectionProbe)
+                return connector.ProbeAsync(request, cancellationToken);
+            if (areMany())
+                request.Headers.ConnectionClose = true;
+            proxy?.Authorize(request);
+            if (connector.HasChoice(request))
+                return SendAloneAsync(request, cancellationToken);
+            return request.Options.TryGetValue(ServiceAccount.Option, out var account)
+                ? _pools.GetOrAdd(account, static (_, make) => new HttpMessageInvoker(make()), newPool)
+                    .SendAsync(request, cancellationToken)
+                : base.SendAsync(request, cancellationToken);
+        }
+
+        /// <summary>A shared pool would take any of its connections. This one closes when its response ends.</summary>
+        private async Task<HttpResponseMessage> SendAloneAsync(
+            HttpRequestMessage request, CancellationToken cancellationToken)
+        {
+            request.Headers.ConnectionClose = true;
+            using var pool = new HttpMessageInvoker(newPool());
+            return await pool.SendAsync(request, cancellationToken);
+        }
+    }
+
+    private sealed class CountedStream(Socket socket, IPAddress address, Action closed)
+        : NetworkStream(socket, ownsSocket: true)
+    {
+        private int _isClosed;
+
+        public IPAddress Address => address;
+
+        protected override void Dispose(bool disposing)
+        {
+            if (Interlocked.Exchange(ref _isClosed, 1) == 0)
+                closed();
+            base.Dispose(disposing);
+        }
+    }
+}
+
+/// <summary>
+/// The rules or the proxy refuse the connection. The HTTP client wraps this exception in its own.
+/// </summary>
+internal sealed class CallbackRefusedException(string message) : IOException(message);

@@ -1,0 +1,149 @@
+using System.Globalization;
+using System.Net;
+using XCron.Daemon.State.Encodings;
+using XCron.Daemon.State.Runs;
+using XCron.Daemon.State.Store;
+using XCron.Proto.Tasks;
+
+namespace XCron.Daemon.Node.Callbacks;
+
+/// <summary>Creates the HTTP request of an attempt.</summary>
+internal static class CallbackRequest
+{
+    private static readonly byte[] NoBody = "{}"u8.ToArray();
+
+    /// <param name="record">The task with the open run.</param>
+    /// <param name="definition">The definition of the task. The body is sent without copying it.</param>
+    /// <param name="nowMs">The time of sending.</param>
+    /// <param name="options">The default User-Agent, and the secrets for the signature.</param>
+    /// <param name="traceParent">The default traceparent header.</param>
+    /// <exception cref="UriFormatException">The URL in the definition is invalid.</exception>
+    public static HttpRequestMessage Build(
+        TaskRecord record, TaskDefinition definition, long nowMs, SenderOptions options, string traceParent)
+    {
+        var run = record.Run!;
+        var body = record.BodyOf(run) ?? definition.Body.Memory;
+        var contentType = StoredBody.IsText(body.Span) ? "text/plain; charset=utf-8" : "application/json";
+        body = body.IsEmpty ? NoBody : StoredBody.ContentOf(body);
+        var method = definition.Method.Length == 0 ? HttpMethod.Post : HttpMethod.Parse(definition.Method);
+        var url = WrittenUrl.Parse(definition.Url);
+        var request = new AttemptRequest(method, url)
+        {
+            Definition = definition,
+            IsRetry = record.Run!.LastAttempt is not null,
+            Preference = AddressPreference.Of(record.Run, definition.TimeoutMs),
+            Version = HttpVersion.Version11,
+            VersionPolicy = HttpVersionPolicy.RequestVersionExact,
+            Content = method == HttpMethod.Get ? null : new ReadOnlyMemoryContent(body),
+        };
+        var runId = RunId.Format(record.Id, run.Sequence);
+        var headers = request.Headers;
+
+        // A dot at the end of a host name only tells the DNS resolver to ignore search domains. Remove it for the Host
+        // header.
+        if (url.IdnHost.EndsWith('.'))
+            headers.Host = url.IsDefaultPort ? url.IdnHost.TrimEnd('.') : $"{url.IdnHost.TrimEnd('.')}:{url.Port}";
+        headers.TryAddWithoutValidation("X-Xcron-Task-Id", record.Id.ToString());
+        if (definition.Name.Length > 0)
+            headers.TryAddWithoutValidation("X-Xcron-Task-Name", definition.Name);
+        headers.TryAddWithoutValidation("X-Xcron-Run-Id", runId);
+        headers.TryAddWithoutValidation("X-Xcron-Scheduled-Time", UnixSeconds(run.ScheduledMs));
+        headers.TryAddWithoutValidation("X-Xcron-Attempt", run.Attempt.ToString(CultureInfo.InvariantCulture));
+        if (ReportToken.Of(record.Id, run) is { } token)
+        {
+            headers.TryAddWithoutValidation("X-Xcron-Report-Token", token);
+            if (run.Job!.HeartbeatMs != 0)
+                headers.TryAddWithoutValidation("X-Xcron-Heartbeat", UnixSeconds(run.Job.HeartbeatMs));
+        }
+
+        if (run.AfterRun.Length > 0)
+            headers.TryAddWithoutValidation("X-Xcron-After-Run-Id", run.AfterRun);
+        headers.TryAddWithoutValidation("webhook-id", runId);
+        var timestamp = (nowMs / 1000).ToString(CultureInfo.InvariantCulture);
+        headers.TryAddWithoutValidation("webhook-timestamp", timestamp);
+        if (options.SigningSecrets is { Count: > 0 } secrets)
+        {
+            var signature = Sign(secrets, runId, timestamp, method == HttpMethod.Get ? [] : body.Span);
+            headers.TryAddWithoutValidation("webhook-signature", signature);
+        }
+
+        foreach (var header in definition.Headers)
+            Add(request, header.Name, header.Value);
+        if (!headers.NonValidated.Contains("User-Agent"))
+            headers.TryAddWithoutValidation("User-Agent", options.UserAgent);
+        if (!headers.NonValidated.Contains("traceparent"))
+            headers.TryAddWithoutValidation("traceparent", traceParent);
+        if (method != HttpMethod.Get && !request.Content!.Headers.NonValidated.Contains("Content-Type"))
+            request.Content.Headers.TryAddWithoutValidation("Content-Type", contentType);
+        return request;
+    }
+
+    /// <param name="notice">The message to send.</param>
+    /// <param name="nowMs">The time of sending.</param>
+    /// <param name="options">The User-Agent and the secrets to sign with.</param>
+    public static HttpRequestMessage Build(Notice notice, long nowMs, SenderOptions options)
+    {
+        var method = notice.Body.IsEmpty ? HttpMethod.Get : HttpMethod.Post;
+        var request = new HttpRequestMessage(method, WrittenUrl.Parse(notice.Url.OriginalString))
+        {
+            Version = HttpVersion.Version11,
+            VersionPolicy = HttpVersionPolicy.RequestVersionExact,
+            Content = notice.Body.IsEmpty ? null : new ReadOnlyMemoryContent(notice.Body),
+        };
+        request.Content?.Headers.TryAddWithoutValidation("Content-Type", "application/json; charset=utf-8");
+        request.Headers.TryAddWithoutValidation("User-Agent", options.UserAgent);
+        if (!notice.IsSigned)
+            return request;
+        var timestamp = (nowMs / 1000).ToString(CultureInfo.InvariantCulture);
+        request.Headers.TryAddWithoutValidation("webhook-id", notice.Id);
+        request.Headers.TryAddWithoutValidation("webhook-timestamp", timestamp);
+        if (options.SigningSecrets is { Count: > 0 } secrets)
+        {
+            var signature = Sign(secrets, notice.Id, timestamp, notice.Body.Span);
+            request.Headers.TryAddWithoutValidation("webhook-signature", signature);
+        }
+
+        return request;
+    }
+
+    /// <summary>Unix seconds, with three decimals where there are milliseconds.</summary>
+    public static string UnixSeconds(long unixMs)
+    {
+        var (seconds, milliseconds) = Math.DivRem(unixMs, 1000);
+        return milliseconds == 0
+            ? seconds.ToString(CultureInfo.InvariantCulture)
+            : string.Create(CultureInfo.InvariantCulture, $"{seconds}.{milliseconds:000}");
+    }
+
+    private static void Add(HttpRequestMessage request, string name, string value)
+    {
+        if (request.Headers.TryAddWithoutValidation(name, value))
+            return;
+
+        // Headers of the content, which .NET stores there. A GET with such a header has a content of zero bytes.
+        request.Content ??= new ReadOnlyMemoryContent(ReadOnlyMemory<byte>.Empty);
+        request.Content.Headers.TryAddWithoutValidation(name, value);
+    }
+
+    /// <summary>Standard Webhooks: one signature for each secret, separated by spaces.</summary>
+    private static string Sign(
+        IReadOnlyList<SigningSecret> secrets, string id, string timestamp, ReadOnlySpan<byte> body)
+    {
+        var signatures = secrets[0].Sign(id, timestamp, body);
+        for (var other = 1; other < secrets.Count; other++)
+            signatures += $" {secrets[other].Sign(id, timestamp, body)}";
+        return signatures;
+    }
+}
+
+/// <summary>A message that does not belong to a task, such as an alert.</summary>
+/// <param name="Url">Where to.</param>
+/// <param name="Body">JSON, or empty for a GET request.</param>
+/// <param name="Id">The id of the message, which is the same for each attempt.</param>
+internal sealed record Notice(Uri Url, ReadOnlyMemory<byte> Body, string Id)
+{
+    public const int TimeoutMs = 10_000;
+
+    /// <summary>Whether to sign the message like a callback.</summary>
+    public bool IsSigned { get; init; }
+}

@@ -1,0 +1,142 @@
+using System.Globalization;
+using System.Net.Sockets;
+using System.Security.Authentication;
+using System.Security.Cryptography;
+using System.Text.Encodings.Web;
+using System.Text.Json;
+using XCron.Daemon.Basics.Formats.Text;
+using XCron.Proto.Tasks;
+
+namespace XCron.Daemon.Node.Callbacks;
+
+/// <summary>Describes briefly why an attempt failed. Shown to users.</summary>
+internal static class FailureText
+{
+    /// <summary>The highest length of a recorded error.</summary>
+    public const int MaxCharacters = 256;
+
+    public static string OfTimeout(long timeoutMs) =>
+        string.Create(CultureInfo.InvariantCulture, $"timed out after {timeoutMs / 1000.0:0.###} s");
+
+    public static string OfStatus(int status) => string.Create(CultureInfo.InvariantCulture, $"HTTP {status}");
+
+    /// <summary>
+    /// Names the Location. Errors reach logs and alerts, so whatever it repeats of the request's query and headers is
+    /// masked.
+    /// </summary>
+    public static string OfRedirect(int status, string location, HttpRequestMessage request)
+    {
+        var error = $"{OfStatus(status)}; redirects are not followed";
+        if (location.Length == 0)
+            return error;
+        var secrets = request.RequestUri!.Query.Split('&').Select(static pair => pair[(pair.IndexOf('=') + 1)..])
+            .Concat(request.Headers.NonValidated.SelectMany(static header => SecretsOf(header.Key, $"{header.Value}")));
+        return Cut($"{error} (Location: {PlainText.Of(WithoutSecrets(location, secrets))})");
+    }
+
+    public static string Of(Exception exception, TimeSpan connectTimeout)
+    {
+        for (var inner = exception; inner is not null; inner = inner.InnerException)
+        {
+            if (OfCause(inner, connectTimeout) is { } text)
+                return Cut(text);
+        }
+
+        return Cut(exception.GetBaseException().Message);
+    }
+
+    /// <summary>One of a few names, such as connection_error, as .NET's own HTTP client reports them.</summary>
+    public static string TypeOf(Exception exception) => exception switch
+    {
+        OperationCanceledException => "timeout",
+        HttpRequestException { HttpRequestError: not HttpRequestError.Unknown and var error } =>
+            JsonNamingPolicy.SnakeCaseLower.ConvertName(error.ToString()),
+        _ => exception.GetBaseException().GetType().FullName!,
+    };
+
+    /// <summary>Masks the task's headers in a response that quotes them: the role "read" must not see them.</summary>
+    public static string WithoutSecrets(string response, TaskDefinition definition) =>
+        response.Length == 0
+            ? response
+            : WithoutSecrets(response, definition.Headers.SelectMany(static one => SecretsOf(one.Name, one.Value)));
+
+    /// <summary>Masks these words, also if the response has escaped them.</summary>
+    public static string WithoutSecrets(string response, IEnumerable<string> words)
+    {
+        // Shorter words, such as "Bearer", are not secrets.
+        const int ShortestSecret = 8;
+        return words
+            .Where(static word => word.Length >= ShortestSecret)
+            .SelectMany(static word => (string[])
+                [word, word.Replace("/", "\\/"), JavaScriptEncoder.Default.Encode(word), Uri.EscapeDataString(word)])
+            .OrderByDescending(static secret => secret.Length)
+            .Aggregate(response, Mask);
+
+        // The response can be cut in the middle of a secret.
+        static string Mask(string text, string secret)
+        {
+            text = text.Replace(secret, "***", StringComparison.OrdinalIgnoreCase);
+            var cut = text.LastIndexOf(secret[..ShortestSecret], StringComparison.OrdinalIgnoreCase);
+            var isCut = cut >= 0 && secret.StartsWith(text[cut..], StringComparison.OrdinalIgnoreCase);
+            return isCut ? $"{text[..cut]}***" : text;
+        }
+    }
+
+    public static string OfSocket(SocketException exception) => exception.SocketErrorCode switch
+    {
+        SocketError.ConnectionRefused => "connection refused",
+        SocketError.ConnectionReset or SocketError.ConnectionAborted or SocketError.Shutdown => "connection reset",
+        SocketError.HostNotFound or SocketError.NoData => "host not found",
+        SocketError.TryAgain => "host name could not be resolved",
+        SocketError.TimedOut => "connecting timed out",
+        SocketError.NetworkUnreachable => "network unreachable",
+        SocketError.HostUnreachable => "host unreachable",
+        SocketError.AccessDenied => "this machine does not allow the connection",
+        _ => exception.Message,
+    };
+
+    private static string[] SecretsOf(string header, string value) =>
+        header.ToUpperInvariant() is "CONTENT-TYPE" or "ACCEPT" or "USER-AGENT" or "HOST" or "X-XCRON-TASK-NAME"
+            ? []
+            : value.Split([' ', ',', ';', '=', '"']);
+
+    private static string? OfCause(Exception cause, TimeSpan connectTimeout) => cause switch
+    {
+        CallbackRefusedException refused => refused.Message,
+        AuthenticationException { InnerException: null } refused => $"TLS: {refused.Message}",
+        CryptographicException failure => $"TLS: {OfOpenSsl(failure.Message)}",
+        OperationCanceledException => string.Create(
+            CultureInfo.InvariantCulture, $"connecting timed out after {connectTimeout.TotalSeconds:0.###} s"),
+        SocketException socket => OfSocket(socket),
+        HttpIOException { HttpRequestError: HttpRequestError.ResponseEnded } => "connection closed before the response",
+        HttpRequestException { HttpRequestError: HttpRequestError.InvalidResponse } => "the response is not HTTP",
+        HttpRequestException { HttpRequestError: HttpRequestError.ConfigurationLimitExceeded } =>
+            "the response headers are too long",
+        _ => null,
+    };
+
+    /// <summary>From "error:0A00045C:SSL routines::tlsv13 alert certificate required" and the like.</summary>
+    private static string OfOpenSsl(string message)
+    {
+        var reason = message[(message.LastIndexOf(':') + 1)..];
+        return reason switch
+        {
+            _ when reason.EndsWith("certificate required", StringComparison.Ordinal) =>
+                "the target requires a client certificate; see [callback] client_cert",
+            _ when reason.EndsWith("protocol version", StringComparison.Ordinal) || reason == "unsupported protocol" =>
+                "the target does not support any TLS version that this machine allows",
+            _ when reason.EndsWith("handshake failure", StringComparison.Ordinal) =>
+                "the target rejected the handshake: there is no common version or cipher, or it requires a client "
+                + "certificate",
+            _ => $"the handshake failed: {reason}",
+        };
+    }
+
+    private static string Cut(string text)
+    {
+        if (text.Length <= MaxCharacters)
+            return text;
+        var end = char.IsHighSurrogate(text[MaxCharacters - 1]) ? MaxCharacters - 1 : MaxCharacters;
+        return text[..end];
+    }
+}

@@ -1,0 +1,47 @@
+using System.Net.Sockets;
+using System.Security.Authentication;
+
+namespace XCron.Daemon.Node.Callbacks;
+
+/// <summary>
+/// This machine lacked something to connect, so nothing was sent to the target. This is not a failure of the task, and
+/// the attempt is repeated.
+/// </summary>
+internal sealed class ShortageException(string what, Exception? cause = null) : IOException(what, cause)
+{
+    private const string NoDescriptor = "this node has no file descriptor left (see ulimit -n)";
+
+    /// <summary>The resource that this machine lacks, if this caused the failure before the request was sent.</summary>
+    public static ShortageException? Behind(Exception failure) => failure switch
+    {
+        ShortageException shortage => shortage,
+        SocketException socket => socket.SocketErrorCode switch
+        {
+            SocketError.TooManyOpenSockets => new ShortageException(NoDescriptor, failure),
+            SocketError.NoBufferSpaceAvailable => new ShortageException("this node has no memory for sockets", failure),
+
+            // A DNS lookup opens files and sockets. If it cannot, it reports that the host does not exist.
+            SocketError.HostNotFound or SocketError.TryAgain or SocketError.NoData or SocketError.NoRecovery
+                or SocketError.SocketError => OfNow(failure),
+            _ => null,
+        },
+
+        // A TLS handshake reads the root certificates of the machine. If it cannot open them, it trusts no certificate.
+        AuthenticationException => OfNow(failure),
+        _ => failure.InnerException is { } inner ? Behind(inner) : null,
+    };
+
+    /// <summary>Whether there is a free file descriptor at the moment.</summary>
+    public static ShortageException? OfNow(Exception? failure = null)
+    {
+        try
+        {
+            new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp).Dispose();
+            return null;
+        }
+        catch (SocketException none) when (none.SocketErrorCode == SocketError.TooManyOpenSockets)
+        {
+            return new ShortageException(NoDescriptor, failure ?? none);
+        }
+    }
+}

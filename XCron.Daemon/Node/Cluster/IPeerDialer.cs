@@ -1,0 +1,33 @@
+using XCron.Proto.Cluster;
+using XCron.Raft;
+
+namespace XCron.Daemon.Node.Cluster;
+
+/// <summary>Calls other daemons. Thread-safe. Every failure of a call is a <see cref="PeerCallException"/>.</summary>
+internal interface IPeerDialer
+{
+    /// <inheritdoc cref="ClusterNode.IdentifyAsync"/>
+    Task<NodeDescription> IdentifyAsync(string address, CancellationToken cancellationToken);
+
+    Task<StatusReply> StatusAsync(string address, StatusRequest request, CancellationToken cancellationToken);
+
+    Task<ProbeReply> ProbeServiceAsync(string address, ProbeRequest request, CancellationToken cancellationToken);
+
+    Task<TestReply> TestCallbackAsync(string address, TestRequest request, CancellationToken cancellationToken);
+
+    /// <summary>Returns null unless this very member answers at its address.</summary>
+    sealed async Task<NodeDescription?> FindAsync(Member member, CancellationToken cancellationToken)
+    {
+        try
+        {
+            // A node that has lost its data answers at the address of a member, but is none.
+            return await IdentifyAsync(member.Address, cancellationToken) is var node && node.Id == member.Id
+                ? node
+                : null;
+        }
+        catch (PeerCallException)
+        {
+            return null;
+        }
+    }
+}

@@ -1,0 +1,331 @@
+using XCron.Daemon.Basics.Timing;
+using XCron.Daemon.State;
+using XCron.Daemon.State.Commands;
+using XCron.Daemon.State.Tables;
+using XCron.Proto.Tasks;
+using XCron.Raft;
+
+namespace XCron.Daemon.Node.Cluster;
+
+/// <summary>
+/// Renews this process's session in the log, and knows until when this process may send callbacks. Register it as an
+/// observer of the state before the node starts. Thread-safe.
+/// </summary>
+/// <remarks>
+/// Another process takes over a claim only after this one has certainly stopped sending. The others wait at least one
+/// <c>hold</c> after they applied the last renewal before they end this session. This process stops sending half a
+/// <c>hold</c> after it proposed that renewal. Before sending, first check <see cref="MaySend"/> and then read the
+/// state: if the session ended and was opened again in between, the state then shows all claims of others.
+/// </remarks>
+internal sealed class Lease(
+    IReplica replica, ITaskReader tasks, OwnerSession self, TimeSpan ownerTimeout, TimeProvider time)
+    : IStateObserver
+{
+    private const int RenewalsInTimeout = 4;
+    private const int RetriesInTimeout = 16;
+    private static readonly TimeSpan LongestHold = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan DrainLook = TimeSpan.FromMilliseconds(10);
+
+    /// <summary>Draining takes much less time. If it takes longer, there is no majority.</summary>
+    private static readonly TimeSpan DrainLimit = TimeSpan.FromSeconds(5);
+
+    private readonly ChangeSignal _woken = new();
+    private readonly Lock _gate = new();
+
+    // Guarded by _gate: how long each renewal took that was applied here within the last two owner timeouts.
+    private readonly Queue<(long Applied, TimeSpan Took)> _trips = new();
+    private TimeSpan _lastTrip;
+
+    // Guarded by _gate: until when this process may send according to the last renewal applied here, and according to
+    // each renewal in progress. There is usually one in progress; more if a disk flush takes longer than the request
+    // timeout.
+    private long _appliedUntil;
+    private readonly List<(long Proposed, long Until)> _underWay = [];
+    private long _lastProposed;
+
+    // The earliest of these times. Written under _gate, read by every attempt.
+    private long _until;
+    private long _heldSince;
+    private long _slowestMs;
+
+    // Only used by the loop: whether this node may be cut off from the log. Then it must not appear alive.
+    private bool _isInDoubt = true;
+
+    // Written by the loop, awaited by EndAsync.
+    private volatile Task _renewing = Task.CompletedTask;
+
+    private volatile bool _isHurried;
+    private volatile bool _isDraining;
+    private volatile bool _isEnding;
+
+    /// <summary>
+    /// Raised when this process may send again after its right to send had expired. Handlers must return at once.
+    /// </summary>
+    public event Action? Regained;
+
+    /// <summary>
+    /// Whether this node is the only member in the newest configuration. Then no other node can take over anything.
+    /// </summary>
+    public required Func<bool> IsAlone { get; init; }
+
+    /// <summary>Whether this process still has granted attempts, or results that are not recorded yet.</summary>
+    public required Func<bool> IsBusy { get; init; }
+
+    /// <summary>
+    /// Whether other nodes should run this node's tasks, because its machine lacks a resource or its clock is wrong.
+    /// </summary>
+    public required Func<bool> IsUnfit { get; init; }
+
+    /// <summary>Whether this node may soon be unable to follow the log. Other nodes should then take over.</summary>
+    public Func<bool> IsDiskFull { get; init; } = static () => false;
+
+    /// <summary>Whether this process has requests to targets in progress, and no attempts that wait.</summary>
+    public Func<bool> IsCalling { get; init; } = static () => false;
+
+    /// <summary>How long a proposal waits until it is applied here.</summary>
+    public TimeSpan RequestTimeout { get; init; }
+
+    /// <summary>How long a process that cannot follow the log keeps its session for its last callbacks.</summary>
+    public TimeSpan FinishLimit { get; init; }
+
+    /// <summary>How much memory tasks may use on this node.</summary>
+    public long TaskMemoryBytes { get; init; }
+
+    /// <summary>Whether this node is not to get a vote.</summary>
+    public bool StaysLearner { get; init; }
+
+    /// <summary>The nodes that may have this node's shards, because it cannot reach a service.</summary>
+    public Func<IEnumerable<NodeId>> YieldsTo { get; init; } = static () => [];
+
+    /// <summary>Whether callbacks may be sent now.</summary>
+    public bool MaySend => time.GetTimestamp() < Volatile.Read(ref _until) || IsAlone();
+
+    /// <summary>
+    /// Whether this process may decide that others are silent. After a pause or a network failure, it has not heard the
+    /// others itself, so it must first have been able to send for a while.
+    /// </summary>
+    public bool MayJudge =>
+        MaySend && (IsAlone() || time.GetElapsedTime(Volatile.Read(ref _heldSince)) >= ownerTimeout / 2);
+
+    /// <summary>How long the slowest renewal of the last two owner timeouts took; 0 if there was none.</summary>
+    public long SlowestMs => Volatile.Read(ref _slowestMs);
+
+    /// <summary>
+    /// Whether this process only waits for its last callbacks, because its disk is full. It may soon stop following the
+    /// log, but its renewals and results still reach the leader. It keeps its session, so no callback is repeated.
+    /// </summary>
+    private bool IsFinishing => IsDiskFull() && IsCalling() && !tasks.Ownership.Owners.Contains(self)
+        && time.GetElapsedTime(Volatile.Read(ref _until)) < FinishLimit;
+
+    /// <summary>Renews now, or as soon as the renewal in progress is applied.</summary>
+    public void Hurry()
+    {
+        _isHurried = true;
+        _woken.Set();
+    }
+
+    public async Task RunAsync(CancellationToken stopping)
+    {
+        while (true)
+        {
+            var wait = UntilNext();
+            if (wait != TimeSpan.Zero)
+                await _woken.WaitAsync(wait, time, stopping);
+            else
+                await (_renewing = RenewAsync(stopping));
+        }
+    }
+
+    /// <summary>
+    /// Gives this process's shards to others permanently. It keeps its claims until <see cref="EndAsync"/>.
+    /// </summary>
+    /// <returns>False if nobody takes them. Due runs then wait until a node starts.</returns>
+    public async Task<bool> DrainAsync(CancellationToken cancellationToken)
+    {
+        _isDraining = true;
+        Hurry();
+        var start = time.GetTimestamp();
+        while (tasks.Ownership is var owners && !cancellationToken.IsCancellationRequested)
+        {
+            if (!owners.Owners.Contains(self))
+                return owners.Owners.Any(static owner => !owner.IsNone);
+            if (time.GetElapsedTime(start) > (MaySend ? DrainLimit : ownerTimeout / 2))
+                break;
+            await Task.Delay(DrainLook, time, CancellationToken.None);
+        }
+
+        return false;
+    }
+
+    /// <summary>
+    /// Ends the session after this process has stopped sending, so that others take over its unfinished claims at once.
+    /// </summary>
+    public async Task EndAsync()
+    {
+        _isEnding = true;
+        if (!MaySend)
+            return; // without a majority, the session expires by itself
+
+        await _renewing.ConfigureAwait(
+            ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
+        if (tasks.Ownership.Find(self.Node) is { } live && live.Session == self)
+            await replica.ProposeAsync(TaskCommands.EncodeEnd(live));
+    }
+
+    public void SessionRenewed(LiveSession session)
+    {
+        if (session.Session != self)
+            return;
+
+        var now = time.GetTimestamp();
+        bool isRegained;
+        lock (_gate)
+        {
+            _lastTrip = time.GetElapsedTime(session.LastRenewal.Proposed, now);
+            _trips.Enqueue((now, _lastTrip));
+            while (time.GetElapsedTime(_trips.Peek().Applied, now) > ownerTimeout * 2)
+                _trips.Dequeue();
+            Volatile.Write(ref _slowestMs, (long)Math.Ceiling(_trips.Max(static trip => trip.Took.TotalMilliseconds)));
+            var hadRunOut = now >= _until;
+            _appliedUntil = HalfHoldAfter(session.LastRenewal);
+            _underWay.RemoveAll(renewal => renewal.Proposed <= session.LastRenewal.Proposed);
+            LimitRight();
+            isRegained = hadRunOut && now < _until;
+            if (isRegained)
+                Volatile.Write(ref _heldSince, now);
+        }
+
+        if (isRegained)
+            Regained?.Invoke();
+    }
+
+    /// <summary>
+    /// Called when members were added or removed: this node may now be the only one, or not be the only one any more.
+    /// </summary>
+    public void MembersChanged()
+    {
+        Hurry();
+        if (IsAlone())
+            Regained?.Invoke();
+    }
+
+    /// <summary>
+    /// The process that deletes the task or pauses the queue waits until this process reports that it has applied the
+    /// command.
+    /// </summary>
+    public void AttemptsRecalled(Func<OwnerSession, bool> isConcerned)
+    {
+        if (isConcerned(self))
+            Hurry();
+    }
+
+    /// <summary>Another node may be removing this node and waiting for its next renewal.</summary>
+    public void OwnersChanged() => Hurry();
+
+    public void StateReplaced()
+    {
+        if (tasks.Ownership.Find(self.Node) is { } live)
+            SessionRenewed(live);
+        Hurry();
+    }
+
+    private TimeSpan UntilNext()
+    {
+        var live = tasks.Ownership.Find(self.Node);
+        var isOpen = live?.Session == self;
+        if (_isEnding || (_isDraining && !isOpen))
+            return Timeout.InfiniteTimeSpan; // others have taken over
+        if (!isOpen || live!.LastRenewal.Draining != _isDraining)
+            return TimeSpan.Zero;
+        if (IsAlone())
+            return Timeout.InfiniteTimeSpan;
+
+        var next = (ownerTimeout / RenewalsInTimeout) - time.GetElapsedTime(_lastProposed);
+        return _isHurried || next < TimeSpan.Zero ? TimeSpan.Zero : next;
+    }
+
+    /// <summary>
+    /// After a renewal that was not applied, the next one waits until this node follows the log, unless the process
+    /// <see cref="IsFinishing"/>.
+    /// </summary>
+    private async Task RenewAsync(CancellationToken stopping)
+    {
+        if (!_isInDoubt || IsFinishing || await replica.ReadBarrierAsync(stopping))
+        {
+            var outcome = await replica.ProposeAsync(TaskCommands.EncodeRenew(Next()));
+            _isInDoubt = outcome is not ProposeOutcome.Applied;
+            if (outcome is ProposeOutcome.Rejected)
+            {
+                // No node will apply it, and it says nothing about the speed of the disks.
+                lock (_gate)
+                    _underWay.RemoveAll(renewal => renewal.Proposed == _lastProposed);
+            }
+        }
+
+        if (_isInDoubt)
+            await Task.Delay(ownerTimeout / RetriesInTimeout, time, stopping);
+    }
+
+    private RenewSession Next()
+    {
+        _isHurried = false;
+
+        // Read this before IsBusy: attempts that were granted up to this entry are then already counted.
+        var applied = tasks.Applied.Value;
+        var isFinishing = IsFinishing;
+        lock (_gate)
+        {
+            var hold = NextHold(isFinishing);
+
+            // This value identifies the renewal, so it must be unique.
+            _lastProposed = Math.Max(time.GetTimestamp(), _lastProposed + 1);
+            var renewal = new RenewSession
+            {
+                Session = SessionMessage.Of(self),
+                Proposed = _lastProposed,
+                HoldMs = (long)hold.TotalMilliseconds,
+                OwnerTimeoutMs = (long)ownerTimeout.TotalMilliseconds,
+                SlowestMs = _slowestMs,
+                Applied = applied,
+                Draining = _isDraining || (isFinishing && _isInDoubt), // it would not learn of new shards
+                Unfit = IsUnfit(),
+                DiskFull = IsDiskFull(),
+                Busy = IsBusy(),
+                Rules = ShardRules.Newest,
+                TaskMemoryBytes = TaskMemoryBytes,
+                StaysLearner = StaysLearner,
+                YieldsTo = { YieldsTo().Select(static node => node.Value) },
+                NowMs = time.GetUtcNow().ToUnixTimeMilliseconds(),
+            };
+
+            // Others may apply this renewal before this node does, so it limits the right to send from now on.
+            _underWay.Add((renewal.Proposed, HalfHoldAfter(renewal)));
+            LimitRight();
+            return renewal;
+        }
+    }
+
+    /// <summary>Four round trips of a renewal, and at least the owner timeout.</summary>
+    private TimeSpan NextHold(bool isFinishing)
+    {
+        // A process that is finishing does not see its renewals. So the next one follows after the request timeout, and
+        // its last results need another one. For all others, the renewals in progress show first that disks are slow.
+        var needed = isFinishing ? ownerTimeout + (2 * RequestTimeout)
+            : _underWay is [var oldest, ..] ? 4 * time.GetElapsedTime(oldest.Proposed) : TimeSpan.Zero;
+        return TimeSpan.FromTicks(Math.Clamp(
+            Math.Max(needed.Ticks, 4 * _lastTrip.Ticks),
+            ownerTimeout.Ticks,
+            Math.Max(LongestHold.Ticks, ownerTimeout.Ticks)));
+    }
+
+    private void LimitRight()
+    {
+        var until = _appliedUntil;
+        foreach (var renewal in _underWay)
+            until = Math.Min(until, renewal.Until);
+        Volatile.Write(ref _until, until);
+    }
+
+    private long HalfHoldAfter(RenewSession renewal) =>
+        renewal.Proposed + (renewal.HoldMs * time.TimestampFrequency / 2000);
+}

@@ -1,0 +1,82 @@
+using XCron.Daemon.State;
+using XCron.Daemon.State.Tables;
+using XCron.Raft;
+
+namespace XCron.Daemon.Node.Cluster;
+
+/// <summary>The settings that a new node must have if the members have them. Sent to other nodes as one byte.</summary>
+[Flags]
+internal enum Protection : byte
+{
+    None = 0,
+    ApiKeys = 1,
+    SigningSecrets = 2,
+}
+
+/// <summary>
+/// Decides which nodes may join and vote. It keeps out a node that is too old for the cluster's version, and one that
+/// lacks the API keys or signing secrets that the members have. That would give all data to any client, or send
+/// unsigned callbacks.
+/// </summary>
+internal sealed class MemberRules(IRaftAccess raft, ITaskReader tasks, IPeerDialer dialer) : ClusterRules
+{
+    private static readonly (string Name, Protection Flag)[] Settings =
+    [
+        ("[auth] api_keys", Protection.ApiKeys), ("[callback] signing_secrets", Protection.SigningSecrets),
+    ];
+
+    // Replaced by reloads of the configuration.
+    private volatile Protection _protection;
+
+    public Protection Protection
+    {
+        set => _protection = value;
+    }
+
+    public override uint Version => (uint)ClusterVersions.Newest;
+
+    public override ReadOnlyMemory<byte> Details => new[] { (byte)_protection };
+
+    public override bool IsEmpty => tasks.IsEmpty;
+
+    /// <summary>A node asks for its vote in its session.</summary>
+    public override bool MayVote(NodeId learner) =>
+        tasks.Ownership.Find(learner) is { LastRenewal.StaysLearner: false };
+
+    public override async Task<MemberOutcome> AdmitAsync(NodeDescription node, CancellationToken cancellationToken)
+    {
+        // A new leader may not have applied the raise yet.
+        if (node.Version < Version && !await raft.ReadBarrierAsync(cancellationToken))
+            return new MemberOutcome.NoLeader();
+        if (node.Version < (uint)tasks.Version)
+        {
+            return new MemberOutcome.Refused(
+                $"{node.Address} runs xcron {((ClusterVersion)node.Version).Name()}, but the cluster uses "
+                + $"{tasks.Version.Name()}; upgrade the node first");
+        }
+
+        var missing = await MissingAsync(node, cancellationToken);
+        var names = Settings.Where(each => missing.HasFlag(each.Flag)).Select(static each => each.Name);
+        return missing == Protection.None
+            ? new MemberOutcome.Done()
+            : new MemberOutcome.Refused(
+                $"{node.Address} has no {string.Join(" and no ", names)}, but the members have them; copy them from "
+                + "the configuration of a member");
+    }
+
+    /// <summary>Null for a node that is down, or older than 0.5.</summary>
+    private static Protection? ProtectionOf(NodeDescription? node) =>
+        node is { Details.Length: > 0 } ? (Protection)node.Details.Span[0] : null;
+
+    /// <summary>What all members have that tell it, and the new node lacks.</summary>
+    private async Task<Protection> MissingAsync(NodeDescription node, CancellationToken cancellationToken)
+    {
+        var missing = (_protection & ~ProtectionOf(node)) ?? Protection.None;
+        if (missing == Protection.None)
+            return missing;
+
+        var others = await Task.WhenAll(raft.Membership.Members.Where(member => member.Id != raft.Self)
+            .Select(member => dialer.FindAsync(member, cancellationToken)));
+        return others.Aggregate(missing, static (left, other) => left & (ProtectionOf(other) ?? left));
+    }
+}

@@ -1,0 +1,78 @@
+using XCron.Daemon.State;
+using XCron.Daemon.State.Tables;
+
+namespace XCron.Daemon.Node.Cluster;
+
+/// <summary>
+/// Delays the response to the delete of a task, or to the pause of a queue, until none of its attempts can start any
+/// more. Another process that claimed an attempt may not have applied the command yet. Its next renewal after that
+/// tells that it has. A process that is cut off cannot renew, but it loses its right to send after a while. There is no
+/// need to wait for this process, because it checks its own state right before it sends. Thread-safe.
+/// </summary>
+internal sealed class Recalls(ITaskReader tasks, OwnerSession self, TimeProvider time) : IStateObserver
+{
+    private readonly Lock _gate = new();
+    private readonly List<Recall> _waiting = [];
+
+    /// <summary>
+    /// Waits until every other process that may have such attempts has applied the deletes and pauses that this process
+    /// has applied, or has lost its right to send. That right lasts for half of a session's hold. This method waits for
+    /// 5/8, because clocks do not run equally fast.
+    /// </summary>
+    /// <param name="cancellationToken">Abandons the wait.</param>
+    public async Task WaitAsync(CancellationToken cancellationToken)
+    {
+        var recall = new Recall([.. tasks.Ownership.Live.Where(HasNotConfirmed)]);
+        if (recall.Sessions.Length == 0)
+            return;
+
+        lock (_gate)
+            _waiting.Add(recall);
+        Look();
+        await using var late = time.CreateTimer(
+            static state => ((Recall)state!).Known.TrySetResult(),
+            recall, recall.Sessions.Max(static session => session.Hold) * 5 / 8, Timeout.InfiniteTimeSpan);
+        await using var abandoned = cancellationToken.UnsafeRegister(
+            static (state, token) => ((Recall)state!).Known.TrySetCanceled(token), recall);
+        try
+        {
+            await recall.Known.Task;
+        }
+        finally
+        {
+            lock (_gate)
+                _waiting.Remove(recall);
+        }
+    }
+
+    public void SessionRenewed(LiveSession session) => Look();
+
+    public void OwnersChanged() => Look();
+
+    public void StateReplaced() => Look();
+
+    private bool HasNotConfirmed(LiveSession session) =>
+        session.Session != self && session.LastRenewal.Applied < session.Recalled;
+
+    private void Look()
+    {
+        var owners = tasks.Ownership;
+        lock (_gate)
+        {
+            foreach (var recall in _waiting)
+            {
+                if (Array.TrueForAll(recall.Sessions, session => KnowsOf(owners, session)))
+                    recall.Known.TrySetResult();
+            }
+        }
+    }
+
+    private static bool KnowsOf(Ownership owners, LiveSession recalled) =>
+        owners.Find(recalled.Session.Node) is not { } live || live.Session != recalled.Session
+        || live.LastRenewal.Applied >= recalled.Recalled;
+
+    private sealed record Recall(LiveSession[] Sessions)
+    {
+        public TaskCompletionSource Known { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    }
+}

@@ -1,0 +1,53 @@
+namespace XCron.Daemon.Node.Diagnostics;
+
+/// <summary>
+/// Keeps a loop alive whose turns do not depend on each other. A turn that throws is logged, at most once a minute.
+/// Loops that cannot go on after an exception stop the node instead.
+/// </summary>
+/// <param name="job">What the loop does, for the log.</param>
+/// <param name="time">The clock.</param>
+/// <param name="logger">Is told of failures.</param>
+internal sealed class TurnGuard(string job, TimeProvider time, ILogger logger)
+{
+    private readonly LogThrottle _throttle = new(time);
+
+    public void Run(Action turn)
+    {
+        try
+        {
+            turn();
+        }
+        catch (Exception defect)
+        {
+            Report(defect);
+        }
+    }
+
+    /// <summary>Takes a turn after each interval, and returns when it is stopped.</summary>
+    public async Task RepeatAsync(Func<Task> turn, TimeSpan interval, CancellationToken stopping)
+    {
+        using var timer = new PeriodicTimer(interval, time);
+        while (!stopping.IsCancellationRequested)
+        {
+            try
+            {
+                await timer.WaitForNextTickAsync(stopping);
+                await turn();
+            }
+            catch (OperationCanceledException) when (stopping.IsCancellationRequested)
+            {
+                // The usual end.
+            }
+            catch (Exception defect)
+            {
+                Report(defect);
+            }
+        }
+    }
+
+    private void Report(Exception defect)
+    {
+        if (_throttle.MaySay(job))
+            logger.TurnFailed(job, defect);
+    }
+}

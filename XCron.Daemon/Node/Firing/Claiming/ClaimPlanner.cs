@@ -1,0 +1,204 @@
+using XCron.Daemon.Basics.Schedules;
+using XCron.Daemon.State;
+using XCron.Daemon.State.Encodings;
+using XCron.Daemon.State.Rules;
+using XCron.Daemon.State.Runs;
+using XCron.Daemon.State.Store;
+using XCron.Proto.Tasks;
+
+namespace XCron.Daemon.Node.Firing.Claiming;
+
+/// <summary>
+/// Decides what the owner of a task has to claim for it now. A pure function of the record and the time.
+/// </summary>
+internal sealed class ClaimPlanner(OwnerSession self, FiringOptions options)
+{
+    private readonly DuePlanner _due = new(options.MisfireThreshold, options.ExpireAtMs);
+
+    /// <summary>For tasks in order, which depend on other tasks: see <c>Order.NextStart</c>.</summary>
+    public Func<TaskRecord, (long AtMs, OpenRun? Run)> NextStart { get; init; } = static _ => default;
+
+    /// <param name="record">The task.</param>
+    /// <param name="terms">The terms of its schedule.</param>
+    /// <param name="schedule">The schedule of the task. Required for a periodic task whose next time is due.</param>
+    /// <param name="nowMs">The wall clock.</param>
+    /// <param name="owners">Shows which other sessions are alive. Without it, none is.</param>
+    /// <param name="outageEndMs">See <see cref="ReportOutage"/>.</param>
+    /// <param name="version">The version of the cluster.</param>
+    /// <returns>The claim, or null if there is nothing to do now.</returns>
+    public ClaimRun? Plan(
+        TaskRecord record, in ScheduleTerms terms, ISchedule? schedule, long nowMs, Ownership? owners = null,
+        long outageEndMs = 0, ClusterVersion version = ClusterVersions.Newest)
+    {
+        var claim = record.Runs is { } runs
+            ? PlanBusy(record, runs, terms, schedule, nowMs, owners, outageEndMs, version)
+            : PlanIdle(record, terms, schedule, nowMs);
+        if (!version.Has(Rule.RowsOfMissedTimes))
+            claim?.MissedUntilMs = 0;
+        return claim;
+    }
+
+    private ClaimRun? PlanBusy(
+        TaskRecord record, OpenRuns runs, in ScheduleTerms terms, ISchedule? schedule, long nowMs, Ownership? owners,
+        long outageEndMs, ClusterVersion version)
+    {
+        if (runs.FindFirstToExpire(outageEndMs) is { } job && job.Job!.ExpiryMs(outageEndMs) <= nowMs)
+            return Ending(record, ClaimAction.Expire, job.Sequence, nowMs);
+        if (FindLost(runs, owners, nowMs) is { } lost)
+        {
+            if (!lost.IsHeld && ClaimRules.MaySendAgain(record, lost))
+                return Claim(record, ClaimAction.Reclaim, lost.Sequence);
+
+            // The run may have been sent, and must not be sent twice, or not in a pause.
+            return Ending(record, ClaimAction.GiveUp, lost.Sequence, nowMs);
+        }
+
+        if (record.IsInOrder)
+            return PlanInOrder(record, terms, schedule, nowMs);
+
+        // An idle follower finishes exactly at its end_at, so a waiting run gets no more time either.
+        var isPaused = record.Phase == TaskPhase.Paused;
+        if (version.Has(Rule.WaitingRunsExpire) && !isPaused && terms.EndAtMs != 0 && terms.EndAtMs < nowMs
+            && runs.FindWaitingOfChain() is { } late)
+        {
+            var skip = Ending(record, ClaimAction.SkipWaiting, late.Sequence, nowMs);
+            skip.Reason = SkipReason.End;
+            return skip;
+        }
+
+        // A manual run is not dropped for the next due time, so it starts before that.
+        var hasSlot = runs.CountUnderWay() < (terms.Overlap == Overlap.Allow ? OpenRuns.Most : 1);
+        if (hasSlot && runs.FindNotBegun(isPaused) is { } asked)
+            return Claim(record, ClaimAction.Retry, asked.Sequence);
+        if (IsDue(record, nowMs) && PlanDue(record, runs, terms, schedule, nowMs) is { } claim)
+            return claim;
+        if (!hasSlot)
+            return null;
+        foreach (var run in runs.AsSpan())
+        {
+            if (run.RetryAtMs != 0 && run.RetryAtMs <= nowMs && !run.IsHeldBy(isPaused))
+                return Claim(record, ClaimAction.Retry, run.Sequence);
+        }
+
+        return null;
+    }
+
+    /// <summary>
+    /// Finds an attempt that no living session has. Those that were given back come last, because they may have to wait
+    /// for the places that the others have in their queue.
+    /// </summary>
+    private OpenRun? FindLost(OpenRuns runs, Ownership? owners, long nowMs)
+    {
+        OpenRun? returned = null;
+        foreach (var run in runs.AsSpan())
+        {
+            if (run is { State: RunState.GivenBack, IsHeld: false })
+                returned ??= run;
+            else if (run.ClaimedBy != self && run.IsLost(owners ?? Ownership.Nobody, nowMs))
+                return run;
+        }
+
+        return returned;
+    }
+
+    private ClaimRun? PlanIdle(TaskRecord record, in ScheduleTerms terms, ISchedule? schedule, long nowMs)
+    {
+        if (record is { IsInOrder: true } and not { NextDueMs: 0, QueuedDueMs: 0 })
+            return PlanInOrder(record, terms, schedule, nowMs);
+        if (record.Phase == TaskPhase.Paused)
+            return null;
+        if (record.QueuedDueMs != 0)
+            return _due.ServeQueued(Claim(record), record, terms, schedule, nowMs);
+        if (record.NextDueMs != 0)
+        {
+            return IsDue(record, nowMs)
+                ? _due.Consume(Claim(record, ClaimAction.Start), record, terms, schedule, nowMs)
+                : null;
+        }
+
+        if (record.WakeAtMs(self) is var wakeMs && (wakeMs == 0 || wakeMs > nowMs))
+            return null;
+        return record is { IsFollower: true, IsFinished: false }
+            ? Ending(record, ClaimAction.Finish, 0, nowMs)
+            : Claim(record, ClaimAction.Sweep);
+    }
+
+    /// <summary>A dismissed time is skipped even in a pause, because other tasks may wait for it.</summary>
+    private ClaimRun? PlanInOrder(TaskRecord record, in ScheduleTerms terms, ISchedule? schedule, long nowMs)
+    {
+        if (record.Skips(record.NextDueMs) && record.NextRunMs <= nowMs)
+            return _due.Consume(Claim(record, ClaimAction.SkipDue), record, terms, schedule, nowMs);
+
+        var (atMs, run) = NextStart(record);
+        return atMs == 0 || atMs > nowMs ? null
+            : run is not null ? Claim(record, ClaimAction.Retry, run.Sequence)
+            : record.QueuedDueMs != 0 ? _due.ServeQueued(Claim(record), record, terms, schedule, nowMs)
+            : _due.Consume(Claim(record, ClaimAction.Start), record, terms, schedule, nowMs);
+    }
+
+    /// <summary>Handles the next due time while runs are open.</summary>
+    private ClaimRun? PlanDue(
+        TaskRecord record, OpenRuns runs, in ScheduleTerms terms, ISchedule? schedule, long nowMs)
+    {
+        // Times that were due before the current run started were missed, and are not skipped because of overlap. With
+        // fire_all, they wait for their turn. With fire_once, the latest one runs after the queued one.
+        var claimed = runs.CountUnderWay();
+        var isOlder = record.NextRunMs <= FirstClaimedMs(runs);
+        if (record.QueuedDueMs != 0)
+        {
+            return isOlder || terms.Overlap == Overlap.Allow
+                ? null
+                : _due.SkipOverlapped(Claim(record, ClaimAction.SkipDue), record, terms, schedule, nowMs);
+        }
+
+        if (claimed == 0)
+        {
+            // A run is no longer retried when the next one is due.
+            return _due.Consume(Claim(record, ClaimAction.Start), record, terms, schedule, nowMs);
+        }
+
+        switch (terms.Overlap)
+        {
+            case Overlap.Allow:
+                return claimed < OpenRuns.Most
+                    ? _due.Consume(Claim(record, ClaimAction.StartBeside), record, terms, schedule, nowMs)
+                    : null;
+            case Overlap.Skip or Overlap.Queue when isOlder && terms.Misfire == Misfire.FireAll:
+                return null;
+            case Overlap.Skip:
+                return _due.SkipOverlapped(Claim(record, ClaimAction.SkipDue), record, terms, schedule, nowMs);
+            case Overlap.Queue:
+                return _due.Consume(Claim(record, ClaimAction.Queue), record, terms, schedule, nowMs);
+            default:
+                throw new InvalidDataException($"overlap is {(int)terms.Overlap}, which this version does not know.");
+        }
+    }
+
+    /// <summary>A claim that can finish the task.</summary>
+    private ClaimRun Ending(TaskRecord record, ClaimAction action, long runSequence, long nowMs)
+    {
+        var claim = Claim(record, action, runSequence);
+        claim.ExpireAtMs = options.ExpireAtMs(nowMs);
+        return claim;
+    }
+
+    private static bool IsDue(TaskRecord record, long nowMs) =>
+        record.NextDueMs != 0 && record.NextRunMs <= nowMs && record.Phase == TaskPhase.Scheduled;
+
+    private static long FirstClaimedMs(OpenRuns runs)
+    {
+        var firstMs = long.MaxValue;
+        foreach (var run in runs.AsSpan())
+            firstMs = run.IsUnderWay ? Math.Min(firstMs, run.ClaimedMs) : firstMs;
+        return firstMs;
+    }
+
+    private static ClaimRun Claim(
+        TaskRecord record, ClaimAction action = ClaimAction.Unspecified, long runSequence = 0) => new()
+        {
+            TaskId = record.Id.Value,
+            Revision = record.Revision,
+            Action = action,
+            RunSequence = runSequence,
+        };
+}

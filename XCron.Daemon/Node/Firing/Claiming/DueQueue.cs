@@ -1,0 +1,86 @@
+using System.Runtime.InteropServices;
+using XCron.Daemon.Basics.Timing;
+using XCron.Proto.Tasks;
+
+namespace XCron.Daemon.Node.Firing.Claiming;
+
+/// <summary>
+/// Passes due tasks from the timing loop to the claims, in the order of their turns. Contains each task at most once,
+/// until it is released. Thread-safe.
+/// </summary>
+internal sealed class DueQueue
+{
+    private readonly Lock _gate = new();
+    private readonly Queue<DueTask> _tasks = new();
+    private List<QueueWait> _waits = [];
+    private List<TargetWait> _targetWaits = [];
+    private readonly ChangeSignal _signal = new();
+
+    public int Count
+    {
+        get
+        {
+            lock (_gate)
+                return _tasks.Count;
+        }
+    }
+
+    public void Add(List<DueTask> tasks)
+    {
+        lock (_gate)
+        {
+            foreach (var task in CollectionsMarshal.AsSpan(tasks))
+                _tasks.Enqueue(task);
+        }
+
+        _signal.Set();
+    }
+
+    /// <summary>Wakes the claiming loop.</summary>
+    public void Nudge() => _signal.Set();
+
+    /// <summary>Moves up to this many tasks to the list. Returns whether there are more.</summary>
+    public bool Take(List<DueTask> taken, int most)
+    {
+        lock (_gate)
+        {
+            while (taken.Count < most && _tasks.TryDequeue(out var task))
+                taken.Add(task);
+            return _tasks.Count > 0;
+        }
+    }
+
+    /// <summary>Sets the changed numbers of waiting runs in queues, for the next command.</summary>
+    public void Tell(List<QueueWait> waits)
+    {
+        lock (_gate)
+            _waits = waits;
+        _signal.Set();
+    }
+
+    /// <summary>Sets the waits for busy targets, for the next command.</summary>
+    public void Tell(List<TargetWait> waits)
+    {
+        lock (_gate)
+            _targetWaits = waits;
+        _signal.Set();
+    }
+
+    public void TakeWaits(ClaimRuns command)
+    {
+        lock (_gate)
+        {
+            command.Waits.Add(_waits);
+            _waits.Clear();
+            command.TargetWaits.Add(_targetWaits);
+            _targetWaits.Clear();
+        }
+    }
+
+    public ValueTask WaitAsync(CancellationToken cancellationToken) => _signal.WaitAsync(cancellationToken);
+}
+
+/// <summary>A task whose turn it is.</summary>
+/// <param name="Id">The task's.</param>
+/// <param name="HeldSinceMs">When it would have been claimed if its target had been free. 0 for now.</param>
+internal readonly record struct DueTask(long Id, long HeldSinceMs = 0);

@@ -1,0 +1,152 @@
+using Google.Protobuf;
+using XCron.Daemon.Basics.Schedules;
+using XCron.Daemon.Basics.Timing;
+using XCron.Daemon.State;
+using XCron.Daemon.State.Commands;
+using XCron.Daemon.State.Encodings;
+using XCron.Daemon.State.Rules;
+using XCron.Daemon.State.Store;
+using XCron.Daemon.State.Tables;
+using XCron.Proto.Tasks;
+using XCron.Raft;
+
+namespace XCron.Daemon.Node.Firing.Claiming;
+
+/// <summary>
+/// After a clock that was ahead is corrected, moves the next due times of this node's periodic tasks back to the right
+/// time. Otherwise they would be silent until the right time has caught up. The same update corrects the ledgers of
+/// their chains.
+/// </summary>
+/// <remarks>
+/// Each task is moved by an update that applies only to the revision that was read, and a second pass finds nothing to
+/// do. So after a crash, the next owner simply looks again. When a task reaches a due time that ran early, <see
+/// cref="DuePlanner.NextRunAfter"/> leaves it out. If the task has forgotten that run, it is sent with the same id.
+/// </remarks>
+internal sealed class DueRewind(
+    ITaskReader tasks, IReplica replica, Func<bool> maySend, OwnerSession self, TimeProvider time, ILogger logger)
+{
+    private const int UpdatesAtOnce = 64;
+
+    private static readonly TimeSpan Again = TimeSpan.FromSeconds(1);
+
+    private readonly ChangeSignal _signal = new();
+    private readonly ScheduleCache _schedules = new();
+
+    public ClaimGaps Gaps { get; } = new(time);
+
+    private long NowMs => time.GetUtcNow().ToUnixTimeMilliseconds();
+
+    /// <param name="beforeMs">What the clock showed before.</param>
+    public void ClockSetBack(long beforeMs)
+    {
+        Gaps.Note(beforeMs);
+        _signal.Set();
+    }
+
+    public void OwnersChanged() => _signal.Set();
+
+    public void StateReplaced() => Gaps.SkipTo(NowMs);
+
+    public async Task RunAsync(CancellationToken stopping)
+    {
+        while (true)
+        {
+            await _signal.WaitAsync(stopping);
+            while (!await RunOnceAsync(stopping))
+                await Task.Delay(Again, time, stopping);
+        }
+    }
+
+    /// <returns>Whether nothing is left to do.</returns>
+    public async Task<bool> RunOnceAsync(CancellationToken stopping)
+    {
+        if (!Gaps.Contain(NowMs))
+            return true;
+
+        // By the rules of 0.2, a due time that ran early would get a second id.
+        if (!maySend() || !tasks.Version.Has(Rule.IdsOfTimes))
+            return false;
+
+        var (moved, isDone) = (0, true);
+        foreach (var updates in FindUpdates().Chunk(UpdatesAtOnce))
+        {
+            stopping.ThrowIfCancellationRequested();
+            var applied = (await Task.WhenAll(updates.Select(TryApplyAsync))).Count(static isApplied => isApplied);
+            moved += applied;
+            isDone &= applied == updates.Length;
+        }
+
+        if (moved > 0)
+            logger.TasksRewound(moved);
+        return isDone;
+    }
+
+    private async Task<bool> TryApplyAsync(UpdateTask update) =>
+        await replica.ProposeAsync(TaskCommands.EncodeUpdate(update))
+            is ProposeOutcome.Applied { Result.Code: ResultCode.Ok };
+
+    private IEnumerable<UpdateTask> FindUpdates()
+    {
+        using var scan = new TaskScan(tasks);
+        while (scan.MoveNext())
+        {
+            var frame = new TaskFrame(scan.Frame);
+            if (frame.NextDueMs != 0 && EncodedDefinition.TypeOf(frame.Definition) == TaskType.Periodic
+                && tasks.Find(frame.Id) is { } record && tasks.Ownership.MayClaim(self, record)
+                && UpdateOf(record, NowMs) is { } update)
+                yield return update;
+        }
+    }
+
+    private UpdateTask? UpdateOf(TaskRecord record, long nowMs)
+    {
+        var update = ClockRules.HasUsedEachTime(record, nowMs) ? null : MoveBack(record, nowMs);
+        if (!record.IsWatched || !tasks.Version.Has(Rule.LedgersFollowClocks))
+            return update;
+        if (update is null && ClockRules.Rewind(record, tasks.Find, nowMs + ClaimGaps.LeastMs).Any())
+            update = Keep(record);
+        update?.CorrectedMs = nowMs;
+        return update;
+    }
+
+    private static UpdateTask Keep(TaskRecord record) => new()
+    {
+        TaskId = record.Id.Value,
+        Revision = record.Revision,
+        Definition = UnsafeByteOperations.UnsafeWrap(record.Definition),
+    };
+
+    private UpdateTask? MoveBack(TaskRecord record, long nowMs)
+    {
+        // The due times of @delay and @after do not follow from the clock alone.
+        var terms = EncodedDefinition.TermsOf(record.Definition);
+        var later = _schedules.Find(terms, record.NextDueMs);
+        if (record.NextDueMs <= nowMs || later is not (CrontabSchedule or IntervalSchedule))
+            return null;
+
+        // A run that a calendar moves can come again with another id, so a task with such runs must not forget them.
+        var calendar = CalendarPlanner.Of(record, tasks.Calendars);
+        if (EncodedDefinition.CalendarOf(record.Definition) is { } work && (work.MovesRuns || calendar is null))
+            return null;
+
+        // An interval has no due times before its start, so start it a whole number of intervals earlier.
+        var intervalMs = Math.Max(1, later.NextAfter(record.NextDueMs) - record.NextDueMs);
+        var startMs = record.NextDueMs - ((((record.NextDueMs - nowMs) / intervalMs) + 1) * intervalMs);
+        var due = DuePlanner.DueTimesOf(record, terms, calendar?.Schedule ?? _schedules.Find(terms, startMs));
+        var (dueMs, delayMs) = DuePlanner.NextRunAfter(record, due, nowMs);
+
+        // A change of the calendar can also bring an earlier time. That is for the replan, which keeps missed times.
+        var plannedMs = (calendar?.AsReplanned(record, nowMs) ?? record).NextDueMs;
+
+        // A clock that is a few seconds behind must not give a new interval a run at its start.
+        var laterMs = DuePlanner.NextRunAfter(record, due, nowMs + ClaimGaps.LeastMs).DueMs;
+        return laterMs == 0 || laterMs >= plannedMs ? null : new UpdateTask(Keep(record))
+        {
+            ReplacesDue = true,
+            DropsQueued = record.QueuedDueMs > nowMs,
+            NextDueMs = dueMs,
+            NextDelayMs = delayMs,
+            Plan = calendar?.Begin(nowMs, dueMs),
+        };
+    }
+}

@@ -1,0 +1,67 @@
+namespace XCron.Daemon.Node.Firing.Claiming;
+
+/// <summary>
+/// How many runs of one target may be claimed and not yet ended. At first these are twice its places, so a target that
+/// hangs gets no more. If the target runs short of attempts before the next claims are written, the window grows. It
+/// ends with its line. Only for the thread of the timing loop.
+/// </summary>
+/// <remarks>
+/// Large windows make large commands, which are cheaper. But if the processor is busy, they wait to be applied, and
+/// every other claim waits behind them. So while other lines have tasks, the window is only as large as the fastest of
+/// its writes needs, like that of TCP Vegas.
+/// </remarks>
+internal sealed class TargetWindow(int places)
+{
+    private const int MaxSize = 8192;
+    private const int Growth = 3;
+
+    /// <summary>While other lines have tasks, the window may grow by this for each ms of a write.</summary>
+    private const int RunsPerMs = 8;
+
+    /// <summary>After this time the fastest write is forgotten, because the disk may have become slow.</summary>
+    private const int FastestForMs = 5000;
+
+    private int _size = 2 * places;
+    private bool _isFull;
+    private long _fastestMs = MaxSize;
+    private long _fastestUntilMs;
+
+    // The tasks that have returned from their claims since the last Take.
+    private int _returned;
+
+    /// <summary>Since when the due tasks have waited for the target, by the wall clock. 0 if they have not.</summary>
+    public long HeldSinceMs { get; set; }
+
+    /// <summary>A full window opens again when this many are left, so that one command claims many runs.</summary>
+    public int LowMark => _size / 2;
+
+    /// <summary>A task has returned from its claim. The times are those of the wheel.</summary>
+    public void Returned(long turnMs, long nowMs)
+    {
+        _returned++;
+        if (nowMs - turnMs <= _fastestMs || nowMs > _fastestUntilMs)
+            (_fastestMs, _fastestUntilMs) = (nowMs - turnMs, nowMs + FastestForMs);
+    }
+
+    /// <summary>Returns how many tasks may have their turn now.</summary>
+    /// <param name="wanted">At most this many.</param>
+    /// <param name="open">The attempts that wait or are in progress.</param>
+    /// <param name="turns">The tasks that are being claimed.</param>
+    /// <param name="isAlone">Whether no other line has tasks.</param>
+    /// <param name="nowMs">The wall clock.</param>
+    public int Take(int wanted, int open, int turns, bool isAlone, long nowMs)
+    {
+        var (free, ranShort) = (_size - open - turns, open - _returned < places);
+        _returned = 0;
+        if (_isFull && HeldSinceMs == 0 && open > turns)
+            HeldSinceMs = nowMs;
+        if (_isFull && open + turns > LowMark)
+            return 0;
+        if (_isFull && ranShort)
+            _size += Growth * free;
+        _size = (int)Math.Min(_size, (2 * places) + Math.Min(MaxSize, isAlone ? MaxSize : RunsPerMs * _fastestMs));
+        free = Math.Max(0, _size - open - turns);
+        _isFull = wanted >= free;
+        return Math.Min(wanted, free);
+    }
+}

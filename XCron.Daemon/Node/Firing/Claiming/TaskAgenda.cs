@@ -1,0 +1,320 @@
+using System.Diagnostics.CodeAnalysis;
+using System.Runtime.CompilerServices;
+using System.Runtime.InteropServices;
+using XCron.Daemon.Basics.Timing;
+using XCron.Daemon.State;
+using XCron.Daemon.State.Encodings;
+using XCron.Daemon.State.Runs;
+using XCron.Daemon.State.Store;
+using XCron.Daemon.State.Tables;
+using XCron.Proto.Tasks;
+
+namespace XCron.Daemon.Node.Firing.Claiming;
+
+/// <summary>
+/// Owns the state of each task of this session until its claim. Only for the thread of the timing loop.
+/// </summary>
+/// <remarks>
+/// A task is in one of these states. None of them is stored: after a crash, the next owner reads the tasks again.
+/// <list type="table">
+/// <item><term>Idle</term> It has nothing to do, or another owner. It is nowhere here.</item>
+/// <item><term>Armed</term> It is on the wheel, until shortly before its time.</item>
+/// <item><term>In line</term> It is due or will soon be, and waits for its turn. With a long job, it also has a timer
+/// for the expiry of that job.</item>
+/// <item><term>Claiming</term> It has had its turn. Only <see cref="Release"/> ends this.</item>
+/// <item><term>Deferred</term> It is due, but its claim has changed nothing. It is on the wheel for another try.</item>
+/// </list>
+/// From every state but Claiming, a change or a timer leads to <see cref="Arm(TaskRecord, long)"/>, which looks only at
+/// the record.
+/// </remarks>
+internal sealed class TaskAgenda
+{
+    /// <summary>A task enters its line this long before its time. That is enough to sort a million.</summary>
+    public const long SortAheadMs = 2000;
+
+    /// <summary>The tasks of this period are sorted together, so that the loop does not wake twice for each.</summary>
+    private const long SortTogetherMs = 128;
+
+    private const int WheelStepsInOneTurn = 2048;
+    private const long AtOnce = 1;
+
+    private readonly ITaskReader _tasks;
+    private readonly OwnerSession _self;
+    private readonly TurnOrder _order;
+    private readonly ReportOutage _outage;
+    private readonly WheelClock _clock;
+    private readonly bool[] _owned = new bool[ShardId.Count];
+    private readonly Dictionary<long, Claiming> _claiming = [];
+
+    // Since when the deferred tasks are due whose claims were not written.
+    private readonly Dictionary<long, long> _refused = [];
+    private readonly List<long> _expired = [];
+    private TimingWheel _wheel;
+    private Lines _lines;
+    private long _nowMs;
+    private long _wheelMs;
+    private long _maxDue;
+
+    public TaskAgenda(ITaskReader tasks, OwnerSession self, TurnOrder order, ReportOutage outage, long nowMs)
+    {
+        (_tasks, _self, _order, _outage) = (tasks, self, order, outage);
+        (_clock, _wheelMs) = (new WheelClock(nowMs), nowMs);
+        Clear();
+    }
+
+    /// <summary>The tasks whose time has not come.</summary>
+    public int ArmedCount => _wheel.Count - _refused.Count + _lines.Count - _lines.DueCount;
+
+    /// <summary>The due tasks that are not claimed yet, without <see cref="QueuedCount"/>.</summary>
+    public int OverdueCount => _claiming.Count + _refused.Count + _lines.DueCount - _lines.QueuedCount;
+
+    /// <inheritdoc cref="Lines.QueuedCount"/>
+    public int QueuedCount => _lines.QueuedCount;
+
+    /// <summary>How long it is until a timer expires or a task becomes due.</summary>
+    public long WaitMs => Math.Min(_wheel.NextExpiryMs(), _lines.NextDueMs) - _wheelMs;
+
+    /// <summary>Begins a turn of the loop. Returns how far the wall clock was set back, or 0.</summary>
+    /// <param name="nowMs">The wall clock.</param>
+    /// <param name="maxDue">For how many runs in claims there is memory.</param>
+    public long Begin(long nowMs, long maxDue)
+    {
+        (_nowMs, _maxDue) = (nowMs, maxDue);
+        _wheelMs = _clock.Advance(nowMs, out var setBackMs);
+        _lines.Advance(_wheelMs);
+        return setBackMs;
+    }
+
+    public bool Owns(ShardId shard) => _owned[shard.Value];
+
+    public bool Owns(TaskId id, TaskQueue? queue) => Owns(TaskOwners.ShardOf(id, queue));
+
+    public void SetOwned(ShardId shard, bool isOwned) => _owned[shard.Value] = isOwned;
+
+    /// <summary>Forgets the tasks whose ids are in lost shards. Those of queues must then be read again.</summary>
+    public void ForgetLost()
+    {
+        _wheel.CancelAll(IsLost);
+        _lines.RemoveAll(IsLost);
+        foreach (var id in _refused.Keys.Where(IsLost))
+            _refused.Remove(id);
+
+        bool IsLost(long id) => !Owns(ShardId.Of(new TaskId(id)));
+    }
+
+    /// <summary>Forgets all tasks but those that are being claimed. One by one, that would take seconds.</summary>
+    [MemberNotNull(nameof(_wheel), nameof(_lines))]
+    public void Clear()
+    {
+        var entries = new WheelEntries();
+        (_wheel, _lines) = (new TimingWheel(_wheelMs, entries), new Lines(entries));
+        _lines.Advance(_wheelMs);
+        _order.ForgetLines();
+        _refused.Clear();
+    }
+
+    /// <param name="id">A task that has changed, or was read from the state.</param>
+    /// <param name="record">Null if it is deleted.</param>
+    public void Change(long id, TaskRecord? record)
+    {
+        if (Leave(id, record) && record is not null && Owns(record.Id, record.Queue))
+            Arm(record, _nowMs);
+    }
+
+    /// <summary>The same for a task that waits for its first run. Most tasks do, and they need no object.</summary>
+    public void ChangeNew(in TaskFrame task, TaskQueue? queue)
+    {
+        var wakeMs = task.Phase == TaskPhase.Paused ? 0 : task.NextRunMs;
+
+        // With if_past, a task is not overdue for the time before its create. In a queue it keeps its place.
+        if (wakeMs != 0 && queue is null)
+            wakeMs = Math.Max(wakeMs, Math.Min(task.CreateTimeMs, _nowMs));
+        if (Leave(task.Id.Value, latest: null) && Owns(task.Id, queue) && !TryPutOff(task.Id.Value, wakeMs))
+            Enter(task.Id.Value, task.Definition, queue, needsPlace: true, wakeMs);
+    }
+
+    /// <summary>A task returns from claiming, whatever the result was.</summary>
+    public void Release(in ClaimRelease release)
+    {
+        var id = release.Task;
+        if (!_claiming.Remove(id, out var claiming))
+            return;
+        claiming.Line.Key.Queue?.EndTurn(id);
+        claiming.Line.Window?.Returned(claiming.TurnMs, _wheelMs);
+        if (claiming.Lines == _lines)
+            _lines.EndTurn(claiming.Line);
+        if ((claiming.Latest ?? _tasks.Find(new TaskId(id))) is not { } record || !Owns(record.Id, record.Queue))
+            return;
+
+        var wakeMs = WakeAtMs(record, out var expiryMs);
+        if (wakeMs == 0 || wakeMs > _nowMs || record.Revision != release.Revision)
+        {
+            Arm(record, _nowMs);
+            return;
+        }
+
+        // The claim was not applied, is not applied on this node yet, or was not necessary. A change would arm the task
+        // at once. This is in case none comes.
+        var againMs = expiryMs > _nowMs ? Math.Min(release.NotBeforeMs, expiryMs) : release.NotBeforeMs;
+        _wheel.Set(id, _clock.OfWall(Math.Max(againMs, _nowMs + 1)));
+        if (!release.IsWaiting)
+            _refused[id] = claiming.SinceMs;
+    }
+
+    /// <summary>Looks at some of the tasks whose timers have expired.</summary>
+    public void TakeExpired()
+    {
+        _wheel.Advance(_wheelMs, _expired, WheelStepsInOneTurn);
+        foreach (var id in CollectionsMarshal.AsSpan(_expired))
+        {
+            var sinceMs = _refused.Remove(id, out var refusedMs) ? refusedMs : _nowMs;
+            _lines.Remove(id);
+            if (_tasks.Find(new TaskId(id)) is { } record && Owns(record.Id, record.Queue))
+                Arm(record, sinceMs);
+        }
+
+        _expired.Clear();
+    }
+
+    /// <summary>Adds the tasks whose turn it is to the list.</summary>
+    public void GiveTurns(int unclaimed, List<DueTask> handedOut) =>
+        _order.Give(_lines, unclaimed, _maxDue - _claiming.Count, line =>
+        {
+            var heldMs = line.Window?.HeldSinceMs ?? 0;
+            var (id, dueMs) = _lines.BeginTurn(line);
+            dueMs += _nowMs - _wheelMs;
+            line.Key.Queue?.BeginTurn(id);
+            _wheel.Cancel(id);
+
+            // While its queue held a task back, the task was not overdue.
+            _claiming.Add(id, new Claiming(_lines, line, _wheelMs, line.Key.Queue is null ? dueMs : _nowMs));
+            handedOut.Add(new DueTask(id, heldMs == 0 ? 0 : Math.Max(heldMs, dueMs)));
+        });
+
+    /// <inheritdoc cref="BusyTargets.FindNotes"/>
+    public List<TargetWait>? FindNotes(BusyTargets targets, bool isDraining) =>
+        targets.FindNotes(_lines, isDraining, _nowMs);
+
+    /// <summary>How long the oldest task has been due that is not claimed yet. This checks each line.</summary>
+    public long OldestOverdueMs()
+    {
+        var oldestMs = Math.Max(0, _wheelMs - _lines.OldestDueMs());
+        foreach (var sinceMs in _claiming.Values.Select(static one => one.SinceMs).Concat(_refused.Values))
+            oldestMs = Math.Max(oldestMs, _nowMs - sinceMs);
+        return oldestMs;
+    }
+
+    /// <summary>Makes a task idle. False if it is being claimed: its record is then kept for its release.</summary>
+    private bool Leave(long id, TaskRecord? latest)
+    {
+        ref var claiming = ref CollectionsMarshal.GetValueRefOrNullRef(_claiming, id);
+        if (!Unsafe.IsNullRef(ref claiming))
+        {
+            claiming.Latest = latest;
+            return false;
+        }
+
+        _refused.Remove(id);
+        _lines.Remove(id);
+        _wheel.Cancel(id);
+        return true;
+    }
+
+    /// <param name="task">An idle task of this session.</param>
+    /// <param name="sinceMs">Since when it is due, if it has something to do at once.</param>
+    private void Arm(TaskRecord task, long sinceMs)
+    {
+        var (id, wakeMs) = (task.Id.Value, WakeAtMs(task, out var expiryMs));
+        if (TryPutOff(id, wakeMs))
+            return;
+
+        // A task waits for nothing to be finished, removed or planned again, to skip a dismissed time, or if
+        // a long job expires.
+        var dueMs = wakeMs == AtOnce ? sinceMs : wakeMs;
+        if (task is { Runs: null } and ({ IsFinished: true } or { IsFollower: true }) || IsOutdated(task)
+            || expiryMs <= Math.Max(wakeMs, _nowMs)
+            || (task.IsInOrder && task.Skips(task.NextDueMs) && task.NextRunMs <= Math.Max(wakeMs, _nowMs)))
+        {
+            Enter(id, task.Definition, queue: null, needsPlace: false, dueMs);
+            return;
+        }
+
+        if (task.Queue is not null && wakeMs <= _nowMs)
+            dueMs = Math.Min(_nowMs, FirstDueMs(task, wakeMs));
+        if (Enter(id, task.Definition, task.Queue, NeedsPlace(task), dueMs) && expiryMs != long.MaxValue)
+            _wheel.Set(id, _clock.OfWall(expiryMs));
+    }
+
+    /// <summary>Leaves a task idle or arms it, unless its time is near.</summary>
+    private bool TryPutOff(long id, long wakeMs)
+    {
+        var sortMs = (wakeMs - SortAheadMs) & -SortTogetherMs;
+        if (sortMs > _nowMs)
+            _wheel.Set(id, _clock.OfWall(sortMs));
+        return wakeMs == 0 || sortMs > _nowMs;
+    }
+
+    /// <summary>Puts a task in its line. If there is no memory for a new line, the task stays armed.</summary>
+    private bool Enter(long id, ReadOnlySpan<byte> definition, TaskQueue? queue, bool needsPlace, long dueMs)
+    {
+        const int LinesWithoutMemory = 1024;
+        var target = queue is { Limits.AreNone: false } ? default : _order.TargetOf(definition);
+        var key = new LineKey(queue is null ? null : _order.Of(queue), target, needsPlace);
+        if (_lines.TryAdd(id, key, _clock.OfWall(dueMs), Math.Max(LinesWithoutMemory, _maxDue / 2)))
+            return true;
+        _wheel.Set(id, _clock.OfWall(dueMs > _nowMs ? dueMs : _nowMs + TimingLoop.MaxSleepMs));
+        return false;
+    }
+
+    /// <summary>In a queue, a run that was held up keeps the place of its own time.</summary>
+    private static long FirstDueMs(TaskRecord task, long wakeMs)
+    {
+        var dueMs = task.QueuedDueMs != 0 ? task.QueuedDueMs : wakeMs;
+        foreach (var run in task.Runs is null ? [] : task.Runs.AsSpan())
+            dueMs = run.State == RunState.GivenBack ? run.NotBeforeMs : dueMs;
+        return dueMs;
+    }
+
+    /// <summary>
+    /// A task must not wait for the place of its own attempt, to take it over from a lost owner or to skip a due time
+    /// that overlaps it.
+    /// </summary>
+    private bool NeedsPlace(TaskRecord task)
+    {
+        var needsPlace = true;
+        foreach (var run in task.Runs is null ? [] : task.Runs.AsSpan())
+        {
+            needsPlace &= run.State switch
+            {
+                RunState.Claimed =>
+                    run.ClaimedBy == _self && EncodedDefinition.OverlapOf(task.Definition) == Overlap.Allow,
+                RunState.Accepted or RunState.Stopping =>
+                    run.CanExpire && EncodedDefinition.OverlapOf(task.Definition) == Overlap.Allow,
+                RunState.NotBegun or RunState.GivenBack or RunState.AwaitingRetry => true,
+            };
+        }
+
+        return needsPlace;
+    }
+
+    private long WakeAtMs(TaskRecord task, out long expiryMs)
+    {
+        var wakeMs = IsOutdated(task) ? AtOnce
+            : task.IsWatched ? _tasks.Order.WakeAtMs(task, _self)
+            : task.WakeAtMs(_self);
+        expiryMs = _outage.ExpiryOf(task);
+        return expiryMs == long.MaxValue || (wakeMs != 0 && wakeMs < expiryMs) ? wakeMs : expiryMs;
+    }
+
+    private bool IsOutdated(TaskRecord task) => task.Plan is not null && _tasks.Calendars.IsOutdated(task);
+
+    /// <param name="Lines">Those to which the line belongs. They may have been dropped since.</param>
+    /// <param name="Line">In which it has had its turn.</param>
+    /// <param name="TurnMs">When that was, by the clock of the wheel.</param>
+    /// <param name="SinceMs">Since when it is overdue.</param>
+    private record struct Claiming(Lines Lines, Line Line, long TurnMs, long SinceMs)
+    {
+        /// <summary>Its newest record, if it has changed. This saves the release a read.</summary>
+        public TaskRecord? Latest { get; set; }
+    }
+}

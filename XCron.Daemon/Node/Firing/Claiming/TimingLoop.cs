@@ -1,0 +1,289 @@
+using System.Runtime.InteropServices;
+using XCron.Daemon.Node.Firing.Sending;
+using XCron.Daemon.State;
+using XCron.Daemon.State.Runs;
+using XCron.Daemon.State.Store;
+using XCron.Daemon.State.Tables;
+
+namespace XCron.Daemon.Node.Firing.Claiming;
+
+/// <summary>
+/// Keeps the <see cref="TaskAgenda"/> up to date with the state and the clock, and passes the tasks whose turn it is on
+/// to be claimed. One thread calls <see cref="RunOnce"/> in a loop and sleeps in between for the returned time.
+/// </summary>
+/// <remarks>
+/// Invariant: each task of an owned shard is on the agenda, in the inbox, or in a shard that is not read yet.
+/// </remarks>
+internal sealed class TimingLoop(
+    ITaskReader tasks,
+    OwnerSession self,
+    FiringOptions options,
+    TimingInbox inbox,
+    DueQueue due,
+    AttemptInbox attempts,
+    TimeProvider time,
+    ILogger logger)
+{
+    /// <summary>The longest sleep, so that a change of the system clock is noticed.</summary>
+    public const int MaxSleepMs = 1000;
+
+    /// <summary>How many records are read in one turn before the wheel is checked again.</summary>
+    private const int LoadedInOneTurn = 4096;
+
+    /// <summary>Tasks that are due within this time are read first. Ten million others take 3 s.</summary>
+    private const long SoonMs = 30_000;
+
+    private const long SetBackWorthTellingMs = 100;
+
+    /// <summary>If a turn begins this much too late, the process was paused or the clock has jumped.</summary>
+    private const long OversleptMs = 500;
+
+    private readonly TurnOrder _order = new(tasks, self, attempts, options, time);
+    private readonly BusyTargets _busy = new(tasks, options);
+    private readonly OutageDoubt _doubt = new(options.ClockPatience, tasks, time, logger);
+    private readonly UnreadShards _unreadSoon = new();
+    private readonly UnreadShards _unread = new();
+    private readonly List<DueTask> _handedOut = [];
+    private byte[] _frames = new byte[64 * 1024];
+    private TimingChanges _spare = new();
+    private long _nowMs;
+    private long _nextTurnMs = long.MaxValue;
+    private int _replacedTaken;
+
+    // Written by the loop, and read for metrics.
+    private int _armedCount;
+    private int _overdueCount;
+    private int _waitingCount;
+    private long _oldestOverdueMs;
+    private int _replacedDone;
+    private long _lastTurn = time.GetTimestamp();
+    private long _lastWalk = time.GetTimestamp();
+    private long _lastTold = time.GetTimestamp();
+
+    /// <summary>
+    /// The longest sleep in ms. Only a simulation may use more than <see cref="MaxSleepMs"/>, because it knows when the
+    /// clock changes.
+    /// </summary>
+    public int LongestSleepMs { get; init; } = MaxSleepMs;
+
+    public ReportOutage Outage { get; } = new(time);
+
+    /// <inheritdoc cref="DueRewind.ClockSetBack"/>
+    public Action<long> ClockSetBack { get; init; } = static _ => { };
+
+    public UnknownZones Zones { get; } = new(tasks);
+
+    public int ArmedCount => Volatile.Read(ref _armedCount);
+
+    public int OverdueCount => Volatile.Read(ref _overdueCount);
+
+    /// <summary>Due tasks that are waiting for their queue. They do not count as overdue.</summary>
+    public int WaitingCount => Volatile.Read(ref _waitingCount);
+
+    public long OldestOverdueMs => Volatile.Read(ref _oldestOverdueMs);
+
+    /// <summary>How many replaced states have been read completely.</summary>
+    public int ReplacedDone => Volatile.Read(ref _replacedDone);
+
+    /// <summary>The end of the last turn, as a timestamp of the TimeProvider.</summary>
+    public long LastTurn => Volatile.Read(ref _lastTurn);
+
+    private TaskAgenda Agenda => field ??= new TaskAgenda(tasks, self, _order, Outage, _nowMs);
+
+    /// <summary>Processes changes and hands out due tasks. Returns how many milliseconds to sleep.</summary>
+    public int RunOnce()
+    {
+        _nowMs = time.GetUtcNow().ToUnixTimeMilliseconds();
+        if (_nowMs - OversleptMs > _nextTurnMs)
+            Outage.EndsNow();
+        _nextTurnMs = _nowMs;
+        var setBackMs = Agenda.Begin(_nowMs, options.MaxDue(tasks.TaskBytes) - attempts.OpenCount);
+        if (setBackMs >= SetBackWorthTellingMs)
+            logger.ClockSetBack(setBackMs);
+        if (setBackMs >= ClaimGaps.LeastMs)
+            ClockSetBack(_nowMs + setBackMs);
+
+        TakeIn();
+        LoadSome();
+        Agenda.TakeExpired();
+        var turnsMs = _doubt.Lasts ? MaxSleepMs : GiveTurns();
+        TellWaits();
+        ShowFigures();
+        if (_unread.Next is not null || Agenda.WaitMs <= 0)
+            return 0;
+
+        // At least 1 ms, because the clock has a resolution of one millisecond.
+        var sleepMs = (int)Math.Clamp(Math.Min(Agenda.WaitMs, turnsMs), 1, LongestSleepMs);
+        _nextTurnMs = _nowMs + sleepMs;
+        return inbox.TrySleepUntil(_nextTurnMs, _order.WaitsForPlaces) ? sleepMs : 0;
+    }
+
+    /// <summary>Returns the milliseconds until there are more.</summary>
+    private int GiveTurns()
+    {
+        Agenda.GiveTurns(due.Count, _handedOut);
+        if (_handedOut.Count > 0)
+            due.Add(_handedOut);
+        _handedOut.Clear();
+        return _order.WaitMs;
+    }
+
+    private void TakeIn()
+    {
+        var changes = inbox.Swap(_spare);
+        foreach (var (id, record) in changes.Tasks)
+            Change(id, record ?? tasks.Find(new TaskId(id)));
+        _replacedTaken += changes.Replaced;
+        if (changes.Reload)
+        {
+            Agenda.Clear();
+            MarkAllUnread(onlyQueues: false);
+        }
+
+        if (changes.Reload || changes.OwnersChanged)
+            TakeOwners();
+        foreach (var release in CollectionsMarshal.AsSpan(changes.Releases))
+            Agenda.Release(release);
+        changes.Clear();
+        _spare = changes;
+    }
+
+    private void Change(long id, TaskRecord? record)
+    {
+        Agenda.Change(id, record);
+        if (record is not null && Agenda.Owns(record.Id, record.Queue))
+            Zones.Look(record.Id, record.Definition, record.IsFinished);
+    }
+
+    private void TakeOwners()
+    {
+        var owners = tasks.Ownership.Owners;
+        var (gained, lost, owned) = (0, 0, 0);
+        for (var index = 0; index < owners.Length; index++)
+        {
+            var (shard, isOwned) = (new ShardId(index), owners[index] == self);
+            owned += isOwned ? 1 : 0;
+            if (isOwned == Agenda.Owns(shard))
+                continue;
+            inbox.Follow(shard, isOwned);
+            Agenda.SetOwned(shard, isOwned);
+            if (isOwned)
+            {
+                gained++;
+                _order.Gained(shard);
+                MarkUnread(index, onlyQueues: false);
+            }
+            else
+            {
+                lost++;
+            }
+        }
+
+        if (lost > 0)
+            Agenda.ForgetLost();
+
+        // The id does not show which session owns a task of a queue, so these tasks are read again.
+        if (gained + lost > 0 && tasks.Queues.Count > 0)
+            MarkAllUnread(onlyQueues: true);
+
+        if (gained + lost > 0)
+            logger.OwnersChanged(gained, lost, owned);
+    }
+
+    private void MarkAllUnread(bool onlyQueues)
+    {
+        for (var shard = 0; shard < ShardId.Count; shard++)
+            MarkUnread(shard, onlyQueues);
+    }
+
+    private void MarkUnread(int shard, bool onlyQueues)
+    {
+        _unreadSoon.Add(new ShardId(shard), onlyQueues);
+        _unread.Add(new ShardId(shard), onlyQueues);
+    }
+
+    private void LoadSome()
+    {
+        var loaded = 0;
+        while (loaded < LoadedInOneTurn && _unreadSoon.Next is { } soon)
+            LoadPiece(soon, _nowMs + SoonMs, ref loaded);
+        while (loaded < LoadedInOneTurn && _unread.Next is { } any)
+            LoadPiece(any, long.MaxValue, ref loaded);
+        if (_unread.Next is null)
+            Volatile.Write(ref _replacedDone, _replacedTaken);
+    }
+
+    /// <summary>Reads the next tasks of a shard.</summary>
+    private void LoadPiece(UnreadShards.Cursor cursor, long dueByMs, ref int loaded)
+    {
+        var copied = tasks.CopyFrames(cursor.Shard, cursor.After, _frames, dueByMs);
+        cursor.IsAtEnd = copied == 0;
+        if (copied < 0)
+            _frames = new byte[~copied];
+
+        // Process the whole piece in this turn. Later changes are newer and are processed in the next turn.
+        for (var rest = _frames.AsSpan(0, Math.Max(0, copied)); !rest.IsEmpty; loaded++)
+        {
+            var frame = rest[..TaskFrame.LengthOf(rest)];
+            rest = rest[frame.Length..];
+            var task = new TaskFrame(frame);
+            cursor.After = task.Id;
+            var queue = tasks.Queues.Of(task.Definition);
+            _doubt.Look(task, queue, _nowMs);
+            if (!cursor.OnlyQueues || queue is not null)
+                Load(task, queue);
+        }
+    }
+
+    private void Load(in TaskFrame task, TaskQueue? queue)
+    {
+        if (task.IsNew)
+        {
+            Agenda.ChangeNew(task, queue);
+            if (Agenda.Owns(task.Id, queue))
+                Zones.Look(task.Id, task.Definition, isFinished: task.NextDueMs == 0);
+            return;
+        }
+
+        var record = task.ToRecord(queue);
+        Change(record.Id.Value, record);
+
+        // Observers are not called for a claim that was granted in a snapshot. The shard may have a new owner, which
+        // leaves the run to this session while it is alive.
+        if (record.Runs is not null)
+            OfferOwn(record, record.Runs);
+    }
+
+    private void OfferOwn(TaskRecord record, OpenRuns runs)
+    {
+        foreach (var run in runs.AsSpan())
+        {
+            if (run.ClaimedBy == self)
+                attempts.Offer(record, run);
+        }
+    }
+
+    private void TellWaits()
+    {
+        if (time.GetElapsedTime(_lastTold).TotalMilliseconds < MaxSleepMs)
+            return;
+        _lastTold = time.GetTimestamp();
+        if (tasks.Queues.Count > 0 && _order.Changes() is { Count: > 0 } changes)
+            due.Tell(changes);
+        var isDraining = attempts.OpenCount > 0 && tasks.Ownership.IsLeaving(self);
+        if (Agenda.FindNotes(_busy, isDraining) is { } notes)
+            due.Tell(notes);
+    }
+
+    private void ShowFigures()
+    {
+        Volatile.Write(ref _armedCount, Agenda.ArmedCount);
+        Volatile.Write(ref _overdueCount, Agenda.OverdueCount);
+        Volatile.Write(ref _waitingCount, Agenda.QueuedCount);
+        Volatile.Write(ref _lastTurn, time.GetTimestamp());
+        if (Agenda.OverdueCount > 0 && time.GetElapsedTime(_lastWalk).TotalMilliseconds < MaxSleepMs)
+            return;
+        _lastWalk = time.GetTimestamp();
+        Volatile.Write(ref _oldestOverdueMs, Agenda.OverdueCount == 0 ? 0 : Agenda.OldestOverdueMs());
+    }
+}

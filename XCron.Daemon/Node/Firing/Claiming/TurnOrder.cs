@@ -1,0 +1,159 @@
+using XCron.Daemon.Node.Firing.Sending;
+using XCron.Daemon.State;
+using XCron.Daemon.State.Store;
+using XCron.Daemon.State.Tables;
+using XCron.Proto.Tasks;
+
+namespace XCron.Daemon.Node.Firing.Claiming;
+
+/// <summary>
+/// Lets the lines take turns. Each hands out what its queue allows, and only a little more than its target can take.
+/// Only for the thread of the timing loop.
+/// </summary>
+/// <remarks>
+/// No line starves, because a line goes to the back after its turn. Long lines fill only half of the next command,
+/// and leave the rest to short ones.
+/// </remarks>
+internal sealed class TurnOrder(
+    ITaskReader tasks, OwnerSession self, AttemptInbox attempts, FiringOptions options, TimeProvider time)
+{
+    /// <summary>Nothing wakes the loop when memory is freed or the callback of a deleted task ends.</summary>
+    private const int LookAgainMs = 20;
+
+    /// <summary>A line may always have this many tasks in claims, whatever the long lines have taken.</summary>
+    private const int Few = 16;
+
+    private readonly Dictionary<string, QueueTurns> _queues = new(StringComparer.Ordinal);
+    private readonly List<Line> _gotFew = [];
+    private readonly List<Line> _gotMany = [];
+
+    // When this session became the owner of each shard. The rate of its queues is measured from then on.
+    private readonly long[] _since = new long[ShardId.Count];
+
+    /// <summary>When <see cref="Give"/> has more to hand out, unless something wakes the loop before.</summary>
+    public int WaitMs { get; private set; }
+
+    /// <summary>Whether a change of a task can end a wait, because a finished attempt frees its place.</summary>
+    public bool WaitsForPlaces { get; private set; }
+
+    public void Gained(ShardId shard) => _since[shard.Value] = time.GetTimestamp();
+
+    public TargetId TargetOf(ReadOnlySpan<byte> definition) => TargetId.Of(definition, attempts.Accounts);
+
+    public QueueTurns Of(TaskQueue queue)
+    {
+        if (!_queues.TryGetValue(queue.Name, out var turns))
+            _queues.Add(queue.Name, turns = new QueueTurns(queue.Name, attempts.PaceOf(queue.Name), time));
+        return turns;
+    }
+
+    /// <param name="lines">All lines.</param>
+    /// <param name="unclaimed">How many tasks already wait for the next command.</param>
+    /// <param name="room">For how many more due runs there is memory.</param>
+    /// <param name="handOut">Takes the first task of a line.</param>
+    public void Give(Lines lines, int unclaimed, long room, Action<Line> handOut)
+    {
+        (WaitMs, WaitsForPlaces) = (int.MaxValue, false);
+        var (ring, left) = (lines.Ring, lines.Ring.Count);
+        for (; left > 0 && Math.Min(room, options.MaxClaimsPerCommand - unclaimed) is > 0 and var most; left--)
+        {
+            var line = ring.Dequeue();
+            var share = Math.Max(Few - line.Turns, (options.MaxClaimsPerCommand / 2) - unclaimed);
+            var isAlone = line.Count == lines.Count;
+            var count = line.Due == 0 ? 0 : CountOf(line, (int)Math.Clamp(share, 0, most), room, isAlone);
+            for (var taken = 0; taken < count; taken++)
+                handOut(line);
+            (unclaimed, room) = (unclaimed + count, room - count);
+            if (line.Due == 0)
+                line.IsInRing = false;
+            else if (count == 0)
+                ring.Enqueue(line);
+            else
+                (count > Few ? _gotMany : _gotFew).Add(line);
+        }
+
+        _gotFew.ForEach(ring.Enqueue);
+        _gotMany.ForEach(ring.Enqueue);
+        _gotFew.Clear();
+        _gotMany.Clear();
+        if (left > 0)
+            Wait(LookAgainMs);
+    }
+
+    /// <summary>
+    /// Returns the queues of this session whose number of waiting tasks has changed. Also forgets deleted queues.
+    /// </summary>
+    public List<QueueWait> Changes()
+    {
+        var changes = new List<QueueWait>();
+        foreach (var queue in tasks.Queues.All)
+        {
+            var waiting = _queues.GetValueOrDefault(queue.Name)?.Due ?? 0;
+            if (waiting != queue.Waiting && tasks.Ownership.Of(queue.Shard) == self)
+                changes.Add(new QueueWait { Queue = queue.Name, Waiting = waiting });
+        }
+
+        foreach (var (name, turns) in _queues)
+        {
+            if (turns.Lines == 0 && tasks.Queues.Find(name) is null)
+                _queues.Remove(name);
+        }
+
+        attempts.ForgetQueues(name => tasks.Queues.Find(name) is null && !_queues.ContainsKey(name));
+        return changes;
+    }
+
+    /// <summary>The lines have been dropped. Their tasks that are being claimed still return.</summary>
+    public void ForgetLines()
+    {
+        foreach (var turns in _queues.Values)
+            (turns.Due, turns.Lines) = (0, 0);
+    }
+
+    private int CountOf(Line line, int share, long room, bool isAlone)
+    {
+        var count = Math.Min(line.Due, share);
+        if (count < line.Due)
+            Wait(LookAgainMs);
+        if (line.Key.Queue is { } turns)
+            count = Math.Min(count, AllowedByQueue(line, turns, room));
+        return line.Key.NeedsPlace && line.Key.Target != default ? AllowedByTarget(line, count, isAlone) : count;
+    }
+
+    private int AllowedByQueue(Line line, QueueTurns turns, long room)
+    {
+        if (tasks.Queues.Find(turns.Name) is not { Limits.IsPaused: false } queue)
+            return 0;
+        var count = turns.Ready(queue, _since[queue.Shard.Value], out var waitMs);
+        if (count < line.Due)
+            Wait(waitMs);
+        if (!line.Key.NeedsPlace)
+            return count;
+
+        var places = turns.Places(queue, out var isHeldByGone);
+        WaitsForPlaces |= places < line.Due;
+
+        // No window limits a line with many targets. It takes no more memory than it leaves for the others.
+        var fitting = (int)Math.Clamp(Math.Max(Few, room) - turns.UnderWay, 0, int.MaxValue);
+        if (fitting < line.Due || (places < line.Due && isHeldByGone))
+            Wait(LookAgainMs);
+        return Math.Min(count, Math.Min(places, fitting));
+    }
+
+    private int AllowedByTarget(Line line, int count, bool isAlone)
+    {
+        var lowMark = line.Window?.LowMark ?? options.MaxPerHost;
+        var open = attempts.OpenOf(line.Key.Target, wakeAt: lowMark - line.Turns);
+        if (line.Window is null && open + line.Turns + line.Due <= options.MaxPerHost)
+            return count;
+        var window = line.Window ??= new TargetWindow(options.MaxPerHost);
+        count = window.Take(count, open, line.Turns, isAlone, time.GetUtcNow().ToUnixTimeMilliseconds());
+
+        // The window has shrunk, so the target must wake the loop at another number.
+        if (window.LowMark < lowMark)
+            Wait(0);
+        return count;
+    }
+
+    private void Wait(int waitMs) => WaitMs = Math.Min(WaitMs, waitMs);
+}

@@ -1,0 +1,60 @@
+using XCron.Daemon.Basics.Timing;
+
+namespace XCron.Daemon.Node.Firing;
+
+/// <summary>
+/// The commands of one kind that are in progress. With a healthy disk, each command waits for the previous one, so that
+/// more fits into it. If that takes long, because the disks are slow or there is no leader, the next one is proposed
+/// anyway.
+/// </summary>
+internal sealed class CommandWindow(TimeProvider time, Random random)
+{
+    private const int Most = 32;
+
+    /// <summary>How long the next command waits. With a healthy disk, a command needs much less time.</summary>
+    private static readonly TimeSpan Patience = TimeSpan.FromMilliseconds(100);
+
+    private static readonly TimeSpan LeastBackoff = TimeSpan.FromMilliseconds(50);
+    private static readonly TimeSpan MostBackoff = TimeSpan.FromMilliseconds(500);
+
+    private readonly List<Task> _underWay = [];
+
+    /// <summary>A command has thrown after its loop went on. The loop may be idle, and would not notice.</summary>
+    public event Action<Exception>? FailedLate;
+
+    /// <summary>How long to wait after a command that was not applied.</summary>
+    public Backoff Backoff { get; } = new(LeastBackoff, MostBackoff, random);
+
+    /// <summary>Adds a command that was just proposed. Returns when the next one can be proposed.</summary>
+    public async Task AddAsync(Task command)
+    {
+        _underWay.Add(command);
+
+        // Wait for this command, not for any. Otherwise each one that ends is replaced, and the window never shrinks.
+        await Task.WhenAny(
+            _underWay.Count < Most ? [command, Task.Delay(Patience, time, CancellationToken.None)] : _underWay);
+        if (!command.IsCompleted)
+            _underWay[^1] = WatchAsync(command);
+        foreach (var ended in _underWay.FindAll(static task => task.IsCompleted))
+        {
+            _underWay.Remove(ended);
+            await ended;
+        }
+    }
+
+    /// <summary>Waits for all commands, which end within the request timeout.</summary>
+    public Task EndAsync() => Task.WhenAll(_underWay);
+
+    private async Task WatchAsync(Task command)
+    {
+        try
+        {
+            await command;
+        }
+        catch (Exception failure)
+        {
+            FailedLate?.Invoke(failure);
+            throw;
+        }
+    }
+}

@@ -1,0 +1,61 @@
+using XCron.Daemon.Node.Callbacks;
+
+namespace XCron.Daemon.Node.Firing;
+
+/// <summary>The limits of claiming, calling and recording.</summary>
+internal sealed class FiringOptions
+{
+    /// <summary>How late a run can start before it counts as missed. Must be much longer than an election.</summary>
+    public TimeSpan MisfireThreshold { get; init; } = TimeSpan.FromSeconds(60);
+
+    /// <summary>For how long after its start a process doubts a long outage: <c>OutageDoubt</c>.</summary>
+    public TimeSpan ClockPatience { get; init; }
+
+    /// <summary>How long a finished task can be queried.</summary>
+    public TimeSpan CompletedRetention { get; init; } = TimeSpan.FromHours(24);
+
+    /// <summary>When to remove a task that finishes at this time.</summary>
+    public long ExpireAtMs(long endMs) => endMs + (long)CompletedRetention.TotalMilliseconds;
+
+    /// <summary>The highest number of concurrent attempts. In measurements, more connections were not faster.</summary>
+    public int MaxConcurrent { get; init; } = 256;
+
+    /// <summary>The highest number of concurrent attempts to the same host and port.</summary>
+    public int MaxPerHost { get; init; } = 64;
+
+    /// <summary>The memory for concurrent attempts. One that needs more than its share takes more places.</summary>
+    public long MaxConcurrentBytes { get; init; } = long.MaxValue;
+
+    /// <summary>
+    /// How many due runs can be between their turn and their recorded result, given the bytes that the tasks use.
+    /// Each needs memory there. Further ones wait in their lines.
+    /// </summary>
+    public Func<long, long> MaxDue { get; init; } = static _ => long.MaxValue;
+
+    /// <summary>Whether memory or disk space is so low that runs must make tasks grow as little as possible.</summary>
+    public Func<bool> IsSpaceScarce { get; init; } = static () => false;
+
+    /// <summary>
+    /// Makes the secret of a token. A new Guid has 122 bits from the secure generator of the operating system, and
+    /// needs no OpenSSL.
+    /// </summary>
+    public Func<Guid> NewSecret { get; init; } = Guid.NewGuid;
+
+    /// <summary>Whether to log each finished run.</summary>
+    public bool LogsRuns { get; init; }
+
+    /// <summary>The highest number of claims in one command. Creates wait while it is applied.</summary>
+    public int MaxClaimsPerCommand { get; init; } = 1024;
+
+    /// <summary>Results in one command.</summary>
+    public int MaxResultsPerCommand { get; init; } = 1024;
+
+    /// <summary>The size of one command of results.</summary>
+    public int MaxCommandBytes { get; init; } = 1 << 20;
+
+    /// <summary>How many results can wait to be recorded before further attempts have to wait.</summary>
+    public int MaxResultsWaiting { get; init; } = 8192;
+
+    /// <summary>How the requests are sent.</summary>
+    public SenderOptions Sender { get; init; } = new();
+}

@@ -1,0 +1,264 @@
+using System.Diagnostics;
+using System.Runtime.ExceptionServices;
+using System.Runtime.InteropServices;
+using XCron.Daemon.State.Tables;
+
+namespace XCron.Daemon.Node.Firing.Sending;
+
+/// <summary>
+/// Starts granted attempts when their target has a place for them. A runner makes one attempt after another for as long
+/// as there are any, so that a burst does not need a new task for each.
+/// </summary>
+internal sealed class AttemptDispatcher(
+    ITaskReader tasks,
+    SendCheck check,
+    AttemptInbox inbox,
+    AttemptMaker maker,
+    FiringOptions options,
+    TimeProvider time,
+    ILogger logger,
+    Func<Func<Task>, Task> start) : IDisposable
+{
+    /// <summary>
+    /// If this machine lacks something, only this many attempts are tried at each check, because most of them will
+    /// fail.
+    /// </summary>
+    private const int TriedAtOneLook = 4096;
+
+    private readonly PostponedAttempts _postponed = new(time, logger);
+    private readonly CancellationTokenSource _cut = new();
+    private readonly Lock _gate = new();
+
+    // Guarded by _gate. Invariant: there is one runner for each attempt in flight, and the other slots are idle.
+    private readonly TargetPlaces _places = new(options.MaxConcurrent, options.MaxPerHost);
+    private readonly Task[] _runners = [.. Enumerable.Repeat(Task.CompletedTask, options.MaxConcurrent)];
+    private readonly Stack<int> _idleSlots = new(Enumerable.Range(0, options.MaxConcurrent));
+    private bool _isStopping;
+
+    // Only for the loop: the attempts that end without another try, and an empty list for the inbox.
+    private readonly List<(AttemptTicket Ticket, SendOutcome Outcome)> _ending = [];
+    private List<GrantedAttempt> _spare = [];
+
+    // Written by a runner, thrown by the loop.
+    private volatile ExceptionDispatchInfo? _failure;
+
+    // Written by the observer's thread and the timing loop, read by the dispatcher's loop.
+    private volatile bool _isLookDue;
+
+    public int Waiting
+    {
+        get
+        {
+            var postponed = _postponed.Count;
+            lock (_gate)
+                return _places.Waiting + postponed;
+        }
+    }
+
+    public int InFlight
+    {
+        get
+        {
+            lock (_gate)
+                return _places.InFlight;
+        }
+    }
+
+    /// <inheritdoc cref="PostponedAttempts.WasShort"/>
+    public bool WasShort => _postponed.WasShort;
+
+    /// <summary>How long the oldest attempt has been due that is waiting for a place or was postponed.</summary>
+    public long OldestWaitingMs()
+    {
+        const int MaxPostponed = 1000;
+        var first = _postponed.First(MaxPostponed);
+        lock (_gate)
+            _places.AddFirst(first);
+
+        var (nowMs, oldestMs) = (time.GetUtcNow().ToUnixTimeMilliseconds(), 0L);
+        foreach (ref readonly var ticket in CollectionsMarshal.AsSpan(first))
+        {
+            if (tasks.Find(ticket.Task) is not { } record || record.Runs?.Find(ticket.RunSequence) is not { } run
+                || run.Attempt != ticket.Attempt)
+                continue;
+
+            // If its queue held it back, the time counts from its turn.
+            var isFromDue = run is { Attempt: 1, IsFromSchedule: true } && record.Queue is null;
+            var dueMs = Math.Max(run.NotBeforeMs, isFromDue ? record.CreateTimeMs : run.ClaimedMs);
+            oldestMs = Math.Max(oldestMs, nowMs - dueMs);
+        }
+
+        return oldestMs;
+    }
+
+    public async Task RunAsync(CancellationToken stopping)
+    {
+        while (true)
+        {
+            await inbox.WaitAsync(stopping);
+            _failure?.Throw();
+            RunOnce();
+            foreach (var (ticket, outcome) in _ending)
+                await maker.EndAsync(ticket, outcome, stopping);
+            _ending.Clear();
+        }
+    }
+
+    /// <summary>Takes new granted attempts, and starts those that have a place.</summary>
+    public void RunOnce()
+    {
+        var granted = inbox.Swap(_spare);
+        foreach (ref readonly var attempt in CollectionsMarshal.AsSpan(granted))
+            Place(attempt.Ticket, attempt.Definition);
+        granted.Clear();
+        _spare = granted;
+        if (_isLookDue)
+            LookAgain();
+        lock (_gate)
+            TryStartRunner();
+    }
+
+    /// <summary>
+    /// Shards have a new owner, or this session may send again. Postponed attempts may now be sent or dropped.
+    /// </summary>
+    public void LookSoon()
+    {
+        _isLookDue = true;
+        inbox.Nudge();
+    }
+
+    /// <summary>Call this at least once a second.</summary>
+    public void Heartbeat()
+    {
+        if (_postponed.IsLookDue())
+            LookSoon();
+    }
+
+    /// <summary>
+    /// Stops starting attempts, and waits for those in progress. At the deadline, aborts the rest, and the next owner
+    /// of their shards sends them again. Returns how many were aborted.
+    /// </summary>
+    public async Task<int> StopAsync(CancellationToken deadline)
+    {
+        Task running;
+        lock (_gate)
+        {
+            _isStopping = true;
+            running = Task.WhenAll(_runners);
+        }
+
+        try
+        {
+            await running.WaitAsync(deadline);
+            return 0;
+        }
+        catch (OperationCanceledException) when (deadline.IsCancellationRequested)
+        {
+            var cutOff = InFlight;
+            await _cut.CancelAsync();
+            await running;
+            return cutOff;
+        }
+    }
+
+    public void Dispose() => _cut.Dispose();
+
+    private void Place(in AttemptTicket ticket, byte[] definition)
+    {
+        // An attempt holds its definition, and the connection needs buffers to send it.
+        var extraPlaces = 2L * definition.Length * options.MaxConcurrent / options.MaxConcurrentBytes;
+        var target = TargetId.Of(definition, inbox.Accounts);
+        lock (_gate)
+            _places.Add(target, ticket with { ExtraPlaces = ushort.CreateSaturating(extraPlaces) });
+    }
+
+    private void LookAgain()
+    {
+        _isLookDue = false;
+        var tickets = _postponed.TakeAll();
+        if (check.IsLeaving)
+        {
+            lock (_gate)
+                _places.TakeWaiting(tickets);
+            SendOutcome givenBack = new SendOutcome.GivenBack();
+            _ending.AddRange(tickets.Select(ticket => (ticket, givenBack)));
+            return;
+        }
+
+        var tries = TriedAtOneLook;
+        foreach (var ticket in tickets)
+        {
+            switch (check.Look(ticket, out var record))
+            {
+                case SendVerdict.Clear when ticket.WasShort && !check.IsOwned(record!):
+                    _ending.Add((ticket, new SendOutcome.GivenBack()));
+                    break;
+                case SendVerdict.Clear when !ticket.WasShort || tries-- > 0:
+                    Place(ticket, record!.Definition);
+                    break;
+                case SendVerdict.Gone:
+                    _ending.Add((ticket, new SendOutcome.Gone()));
+                    break;
+                default:
+                    _postponed.PutBack(ticket);
+                    break;
+            }
+        }
+    }
+
+    /// <summary>
+    /// Starts one runner, which starts the next. If all were started at once, the first request of a burst would wait
+    /// in the thread pool until all others have begun to connect. Call this under the lock.
+    /// </summary>
+    private void TryStartRunner()
+    {
+        if (!_isStopping && _places.TryTake(out var ticket, out var target))
+            StartRunner(_idleSlots.Pop(), ticket, target);
+    }
+
+    private void StartRunner(int slot, AttemptTicket ticket, CallbackTarget target) =>
+        _runners[slot] = start(() => RunnerAsync(slot, ticket, target));
+
+    private async Task RunnerAsync(int slot, AttemptTicket ticket, CallbackTarget target)
+    {
+        lock (_gate)
+            TryStartRunner();
+        do
+        {
+            try
+            {
+                if (await maker.MakeAsync(ticket, _cut.Token) is SendOutcome.Postponed postponed)
+                    _postponed.Add(ticket, postponed.IsShortage);
+            }
+            catch (OperationCanceledException) when (_cut.IsCancellationRequested)
+            {
+                // The result is not recorded, so the next owner makes the attempt again.
+            }
+            catch (Exception exception)
+            {
+                _failure = ExceptionDispatchInfo.Capture(exception);
+                inbox.Nudge();
+            }
+        }
+        while (TryTakeNext(slot, ref ticket, ref target));
+    }
+
+    /// <summary>Frees the place of an attempt, and gives its runner the next one. False if the runner ends.</summary>
+    private bool TryTakeNext(int slot, ref AttemptTicket ticket, ref CallbackTarget target)
+    {
+        lock (_gate)
+        {
+            _places.Done(target, ticket);
+            if (_isStopping || !_places.TryTake(out ticket, out target))
+            {
+                _idleSlots.Push(slot);
+                Debug.Assert(_idleSlots.Count + _places.InFlight == _runners.Length);
+                return false;
+            }
+
+            // One free place can allow several attempts, because the share of each target grows with the free places.
+            TryStartRunner();
+            return true;
+        }
+    }
+}

@@ -1,0 +1,107 @@
+using System.Diagnostics;
+using System.Runtime.CompilerServices;
+using XCron.Daemon.Node.Callbacks;
+using XCron.Daemon.State.Runs;
+using XCron.Daemon.State.Store;
+using XCron.Proto.Tasks;
+
+namespace XCron.Daemon.Node.Firing.Sending;
+
+/// <summary>
+/// Makes one attempt: acquires a permit, sends the request, and settles the outcome in one place. Thread-safe.
+/// </summary>
+internal sealed class AttemptMaker(
+    SendCheck check,
+    AttemptInbox inbox,
+    CallbackSender sender,
+    AttemptResults results,
+    ResultBatcher batcher,
+    TimeProvider time,
+    IFiringMetrics metrics)
+{
+    /// <summary>Set before the first attempt.</summary>
+    public IAttemptWatch? Watch { get; set; }
+
+    /// <returns>The outcome. If the attempt is postponed, the caller keeps the ticket and tries again later.</returns>
+    /// <exception cref="OperationCanceledException">This node stopped before there was room for the result.</exception>
+    [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
+    public async ValueTask<SendOutcome> MakeAsync(AttemptTicket ticket, CancellationToken stopping)
+    {
+        var permit = new SendPermit(ticket, check, time);
+        var outcome = await permit.AcquireAsync(stopping) ?? await CallAsync(permit, stopping);
+        await SettleAsync(permit, outcome, stopping);
+
+        // The job is accepted, but its connection counts towards the limits of its target until the response ends.
+        if (outcome is SendOutcome.Made { Answer.Rest: { } rest })
+            await rest;
+        return outcome;
+    }
+
+    /// <summary>Ends an attempt without trying it, because it is gone or is given back.</summary>
+    public ValueTask EndAsync(AttemptTicket ticket, SendOutcome outcome, CancellationToken stopping) =>
+        SettleAsync(new SendPermit(ticket, check, time), outcome, stopping);
+
+    [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
+    private async ValueTask<SendOutcome> CallAsync(SendPermit permit, CancellationToken stopping)
+    {
+        var (record, definition) = (permit.Record, permit.Definition);
+        var (startMs, started) = (time.GetUtcNow().ToUnixTimeMilliseconds(), time.GetTimestamp());
+        using var span = RunTrace.StartAttempt(record, definition);
+        var traceParent = RunTrace.Parent(span, record.Id, record.Run!.Sequence);
+        var route = new AttemptRoute(permit.MayWrite);
+        var answer = await sender.SendAsync(record, definition, traceParent, route, stopping);
+        RunTrace.End(span, answer);
+        return answer switch
+        {
+            { IsCutOff: true } => new SendOutcome.CutOff(),
+            { IsWithheld: true } => permit.Withheld,
+            { IsShortage: true } => new SendOutcome.Postponed(IsShortage: true),
+            _ => new SendOutcome.Made(answer, startMs, time.GetElapsedTime(started), permit.HasWritten, route.Address),
+        };
+    }
+
+    private ValueTask SettleAsync(SendPermit permit, SendOutcome outcome, CancellationToken stopping)
+    {
+        permit.Close(outcome);
+        var ticket = permit.Ticket;
+        if (outcome is not SendOutcome.Postponed)
+            inbox.Ended(ticket.Target);
+        switch (outcome)
+        {
+            case SendOutcome.Made made:
+                Measure(permit.Record, made);
+                Watch?.AttemptEnded(ticket.Target, permit.Definition, made.Answer);
+                var result = results.Of(permit.Record, permit.Definition, made);
+                return Watch is not null && result is { Work: (int)Work.NotStarted, RetryAtMs: 0 }
+                    ? FailOrGiveBackAsync(permit, result, stopping)
+                    : batcher.AddAsync(result, stopping);
+            case SendOutcome.PastDeadline:
+                return batcher.AddAsync(results.OfSkipped(permit.Record), stopping);
+            case SendOutcome.GivenBack:
+                return batcher.AddAsync(AttemptResults.OfGivenBack(ticket), stopping);
+            case SendOutcome.Gone:
+                inbox.Forget(ticket.Task.Value, ticket.RunSequence, ticket.Attempt);
+                return ValueTask.CompletedTask;
+            case SendOutcome.Postponed or SendOutcome.CutOff:
+                return ValueTask.CompletedTask;
+            default:
+                throw new UnreachableException($"outcome {outcome}");
+        }
+    }
+
+    private async ValueTask FailOrGiveBackAsync(SendPermit permit, FinishAttempt failure, CancellationToken stopping)
+    {
+        var handsOver = await Watch!.HandsOverAsync(permit.Definition, stopping);
+        await batcher.AddAsync(handsOver ? AttemptResults.OfGivenBack(permit.Ticket) : failure, stopping);
+    }
+
+    private void Measure(TaskRecord record, SendOutcome.Made made)
+    {
+        // If its queue held the run back, the lateness counts from its turn. With if_past, it counts from the create.
+        var run = record.Run!;
+        var dueMs = record.Queue is null && run.AfterRun.Length == 0 ? run.ScheduledMs + run.DelayMs : run.ClaimedMs;
+        if (run.Attempt == 1)
+            metrics.Lateness((made.StartMs - Math.Max(dueMs, record.CreateTimeMs)) / 1000.0);
+        metrics.AttemptFinished(made.Answer.IsOk, made.Took.TotalSeconds);
+    }
+}

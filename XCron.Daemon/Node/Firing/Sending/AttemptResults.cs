@@ -1,0 +1,110 @@
+using System.Net;
+using XCron.Daemon.Node.Callbacks;
+using XCron.Daemon.State;
+using XCron.Daemon.State.Encodings;
+using XCron.Daemon.State.Rules;
+using XCron.Daemon.State.Runs;
+using XCron.Daemon.State.Store;
+using XCron.Daemon.State.Tables;
+using XCron.Proto.Tasks;
+
+namespace XCron.Daemon.Node.Firing.Sending;
+
+/// <summary>
+/// Writes the result of an attempt as the log records it, with all that the state may not compute itself: the time, the
+/// next retry, the next due time. A record has the run of the attempt as its <see cref="TaskRecord.Run"/>. Thread-safe.
+/// </summary>
+internal sealed class AttemptResults(ITaskReader tasks, RetryPolicy retries, FiringOptions options, TimeProvider time)
+{
+    private const int ShortErrorCharacters = 40;
+
+    public static FinishAttempt OfGivenBack(in AttemptTicket ticket) => new()
+    {
+        TaskId = ticket.Task.Value,
+        RunSequence = ticket.RunSequence,
+        Attempt = ticket.Attempt,
+        Outcome = AttemptOutcome.Returned,
+    };
+
+    public FinishAttempt Of(TaskRecord record, TaskDefinition definition, SendOutcome.Made made)
+    {
+        var answer = made.Answer;
+        var job = record.Run!.Job;
+        var outcome = !answer.IsOk ? AttemptOutcome.Failed
+            : job is { IsRevoked: false } && answer.HttpStatus == (int)HttpStatusCode.Accepted ? AttemptOutcome.Accepted
+            : AttemptOutcome.Succeeded;
+        var result = EndedNow(record, outcome);
+        result.StartMs = made.StartMs;
+        result.HttpStatus = answer.HttpStatus;
+        result.HungUp = answer.HasHungUp && tasks.Version.Has(Rule.StoredWork);
+        if (outcome != AttemptOutcome.Succeeded && tasks.Version.Has(Rule.AddressesOfAttempts))
+            result.Address = made.Address?.ToString() ?? "";
+        if (answer.IsOk)
+        {
+            if (answer.Text.Length > 0 && tasks.Version.Has(Rule.RunDetails) && !options.IsSpaceScarce())
+                result.Answer = WithoutSecrets(answer.Text, definition, job);
+            return result;
+        }
+
+        result.Work = tasks.Version.Has(Rule.StoredWork) ? (int)WorkOf(made) : 0;
+        var isScarce = options.IsSpaceScarce();
+        result.Error = isScarce ? RunEnding.Cut(answer.Error, ShortErrorCharacters) : answer.Error;
+        result.Answer = isScarce ? "" : WithoutSecrets(answer.Text, definition, job);
+        if (job is not null)
+        {
+            result.Error = ReportToken.Mask(result.Error, job.Secrets.Span);
+            result.InDoubt = answer.HttpStatus == 0 && made.WasWritten;
+        }
+
+        result.RetryAtMs = retries.RetryAtMs(definition, Latest(record), answer, result.EndMs, tasks.Version);
+        result.Pause = answer.IsGone && definition.Type == TaskType.Periodic;
+        return result;
+    }
+
+    public FinishAttempt OfSkipped(TaskRecord record)
+    {
+        var run = record.Run!;
+        var latest = tasks.Find(record.Id) ?? record;
+        var terms = EncodedDefinition.TermsOf(latest.Definition);
+        var schedule = terms.Type == TaskType.Periodic ? new ScheduleCache().Find(terms, run.ScheduledMs) : null;
+        var result = EndedNow(record, AttemptOutcome.Skipped);
+        (result.NextDueMs, result.NextDelayMs) = DuePlanner.Replacement(latest, run, terms, schedule);
+        return result;
+    }
+
+    private static string WithoutSecrets(string text, TaskDefinition definition, LongJob? job)
+    {
+        text = FailureText.WithoutSecrets(text, definition);
+        return job is null ? text : ReportToken.Mask(text, job.Secrets.Span);
+    }
+
+    /// <summary>A gateway responds with 502 or 504 if it does not know what the service has done.</summary>
+    private static Work WorkOf(SendOutcome.Made failed) => failed.Answer switch
+    {
+        { IsInDoubt: true } => Work.InDoubt,
+        { HttpStatus: 0 } => failed.WasWritten ? Work.Unknown : Work.NotStarted,
+        { HttpStatus: 502 or 504 } or { IsUnreported: true } => Work.Unknown,
+        _ => Work.Failed,
+    };
+
+    private FinishAttempt EndedNow(TaskRecord record, AttemptOutcome outcome)
+    {
+        var nowMs = time.GetUtcNow().ToUnixTimeMilliseconds();
+        return new FinishAttempt
+        {
+            TaskId = record.Id.Value,
+            RunSequence = record.Run!.Sequence,
+            Attempt = record.Run.Attempt,
+            Outcome = outcome,
+            EndMs = nowMs,
+
+            // This is needed even with a retry, because the log can refuse the retry.
+            ExpireAtMs = options.ExpireAtMs(nowMs),
+        };
+    }
+
+    /// <summary>The current record may show that the next due time has come during the attempt.</summary>
+    private TaskRecord Latest(TaskRecord sent) =>
+        tasks.Find(sent.Id)?.WithCurrentRun(sent.Run!.Sequence) is { Run: { } run } latest
+        && run.Attempt == sent.Run.Attempt ? latest : sent;
+}

@@ -1,0 +1,28 @@
+using System.Runtime.InteropServices;
+using XCron.Daemon.State;
+
+namespace XCron.Daemon.Node.Firing.Sending;
+
+/// <summary>A granted attempt that has to be sent.</summary>
+/// <param name="Task">The task.</param>
+/// <param name="RunSequence">The run's number.</param>
+/// <param name="Attempt">The number of the attempt in the run.</param>
+/// <param name="Revision">The revision of the record after the claim was granted.</param>
+[StructLayout(LayoutKind.Auto)]
+internal readonly record struct AttemptTicket(TaskId Task, long RunSequence, int Attempt, long Revision)
+{
+    /// <summary>Whether this machine lacked something when the attempt was last tried.</summary>
+    public bool WasShort { get; init; }
+
+    /// <summary>The target for which it counts as open: that of its task when it was granted.</summary>
+    public TargetId Target { get; init; }
+
+    /// <summary>How many more places it takes because its body is large.</summary>
+    public ushort ExtraPlaces { get; init; }
+
+    /// <summary>
+    /// The pace of the queue in which it was claimed; null for the default queue. A ticket has one holder at a time.
+    /// It counts for the pace until its last <see cref="SendPermit"/> is closed.
+    /// </summary>
+    public QueuePace? Pace { get; init; }
+}

@@ -1,0 +1,67 @@
+using XCron.Daemon.Basics.Schedules;
+using XCron.Daemon.Node.Callbacks;
+using XCron.Daemon.State;
+using XCron.Daemon.State.Accounts;
+using XCron.Daemon.State.Encodings;
+using XCron.Daemon.State.Rules;
+using XCron.Daemon.State.Runs;
+using XCron.Daemon.State.Store;
+using XCron.Proto.Tasks;
+
+namespace XCron.Daemon.Node.Firing.Sending;
+
+/// <summary>
+/// Decides whether and when a failed run is retried. A run is no longer retried when the next due time of its task
+/// comes. Two rules of the log also ensure this, because the next due time can come after this decision:
+/// <see cref="FinishRules"/> refuses a retry if the next due time came before the result was recorded, and
+/// <see cref="DueRules"/> ends the runs that are waiting for their retry when the next run starts. Thread-safe.
+/// </summary>
+internal sealed class RetryPolicy(Random random)
+{
+    private readonly Lock _gate = new();
+
+    /// <param name="definition">The task's.</param>
+    /// <param name="record">The current record of the task, with the open run.</param>
+    /// <param name="answer">The result of the failed attempt.</param>
+    /// <param name="endMs">When it ended.</param>
+    /// <param name="version">The version of the cluster.</param>
+    /// <returns>The time of the next attempt, or 0 if there is none.</returns>
+    public long RetryAtMs(
+        TaskDefinition definition, TaskRecord record, CallbackAnswer answer, long endMs,
+        ClusterVersion version = ClusterVersions.Newest)
+    {
+        var run = record.Run!;
+
+        // Each such attempt may have done the work, so a run in order must not repeat it for ever.
+        var isLast = answer.IsUnreported && run.Failures + 1 >= definition.MaxAttempts;
+        return answer.IsFinal || isLast || RunEnding.HasNextCome(record, run, version)
+            || (!version.Has(Rule.OvertakenRuns) && ShowsLaterDueTime(record, run, endMs))
+            ? 0
+            : RetryTime.Of(definition, record, run, endMs, Chance(), answer.RetryAfterMs);
+    }
+
+    /// <summary>Stands in for <see cref="OpenRun.IsOvertaken"/>, which a cluster of 0.3 does not store.</summary>
+    private static bool ShowsLaterDueTime(TaskRecord record, OpenRun run, long nowMs)
+    {
+        if (record.Plan is { } plan)
+            return run.IsFromSchedule && plan.UsedMs > run.ScheduledMs;
+
+        // A later run may already have ended. Only scheduled runs count, because a manual run can have any time.
+        var terms = EncodedDefinition.TermsOf(record.Definition);
+        if (!run.IsFromSchedule || terms.Type != TaskType.Periodic || record.LastRun is null
+            || new ScheduleCache().Find(terms, run.ScheduledMs) is not { } schedule)
+            return false;
+        var due = new DueTimes(schedule, record.Id.Value, terms.StartAtMs, terms.EndAtMs, terms.JitterMs);
+        var nextMs = due.NextRunAfter(run.ScheduledMs).DueMs;
+
+        // A run of the future was sent by a clock that was ahead.
+        return nextMs != 0
+            && new TaskAccount(record).Rows.Exists(one => one.ScheduledMs >= nextMs && one.ScheduledMs <= nowMs);
+    }
+
+    private double Chance()
+    {
+        lock (_gate)
+            return random.NextDouble();
+    }
+}

@@ -1,0 +1,152 @@
+using System.Diagnostics;
+using System.Diagnostics.CodeAnalysis;
+using XCron.Daemon.Node.Callbacks;
+using XCron.Daemon.State.Encodings;
+using XCron.Daemon.State.Store;
+using XCron.Proto.Tasks;
+
+namespace XCron.Daemon.Node.Firing.Sending;
+
+/// <summary>
+/// Decides whether one attempt is sent now. <see cref="AcquireAsync"/> checks the right to send, the task, its deadline
+/// and its queue. <see cref="MayWrite"/> checks again right before the first byte. <see cref="Close"/> settles with the
+/// queue, once. An attempt that is postponed gets a new permit for its next try.
+/// </summary>
+internal sealed class SendPermit(AttemptTicket ticket, SendCheck check, TimeProvider time)
+{
+    // The pace from which this permit has taken a token, or null.
+    private QueuePace? _tokenFrom;
+
+    // Null until the first byte is about to be written.
+    private bool? _isWithinRate;
+    private bool _isClosed;
+
+    public AttemptTicket Ticket => ticket;
+
+    /// <summary>
+    /// The task as it was checked, with the run of the attempt as its <see cref="TaskRecord.Run"/>. Set as soon as the
+    /// attempt is known to belong to this session, like <see cref="Definition"/>.
+    /// </summary>
+    public TaskRecord Record { get; private set; } = null!;
+
+    public TaskDefinition Definition { get; private set; } = null!;
+
+    /// <summary>Whether the connection got as far as the first byte of the request.</summary>
+    public bool HasWritten => _isWithinRate == true;
+
+    /// <summary>The outcome of an attempt for which <see cref="MayWrite"/> returned false.</summary>
+    public SendOutcome Withheld => _isWithinRate == false ? new SendOutcome.GivenBack() : new SendOutcome.Postponed();
+
+    /// <returns>Null if the request may be sent. Otherwise the outcome of the attempt.</returns>
+    public async ValueTask<SendOutcome?> AcquireAsync(CancellationToken stopping) =>
+        CheckClaim() ?? CheckQueue() ?? ReadDefinition() ?? CheckDeadline()
+        ?? await AnnounceAsync() ?? await TakeTokenAsync(stopping);
+
+    /// <summary>
+    /// Looking up a name and connecting can take seconds, so the connection asks again. If the target responds early,
+    /// it asks once more before the body. The request counts only once towards the rate.
+    /// </summary>
+    public bool MayWrite() => IsStillClear(out var latest) && (_isWithinRate ??= IsWithinRate(latest));
+
+    /// <summary>
+    /// Returns an unused token. Unless the attempt is postponed, it stops counting towards the limits of its queue at
+    /// once. If it counted until a slow disk has recorded it, the queue would give back all its other attempts too.
+    /// </summary>
+    public void Close(SendOutcome outcome)
+    {
+        if (_isClosed)
+            throw new InvalidOperationException("A permit is closed only once.");
+        _isClosed = true;
+
+        // The token of a request that was refused for the rate is spent too. Otherwise the next one is refused as well.
+        var isSpent = outcome is SendOutcome.Made or SendOutcome.CutOff || _isWithinRate == false;
+        if (!isSpent)
+            _tokenFrom?.ReturnToken();
+        if (outcome is not SendOutcome.Postponed)
+            ticket.Pace?.Ended(hasToken: isSpent && _tokenFrom is not null);
+    }
+
+    private SendOutcome? CheckClaim()
+    {
+        var verdict = check.Look(ticket, out var record);
+        Record = record!;
+        return verdict switch
+        {
+            SendVerdict.Clear => null,
+            SendVerdict.Gone => new SendOutcome.Gone(),
+            SendVerdict.Early or SendVerdict.Unsure => new SendOutcome.Postponed(),
+            _ => throw new UnreachableException($"verdict {verdict}"),
+        };
+    }
+
+    /// <summary>The attempt may have been claimed before its queue was paused or got a lower limit.</summary>
+    private SendOutcome.GivenBack? CheckQueue()
+    {
+        if (Record.Queue is not { Limits: var limits } queue)
+            return null;
+        var isHeldBack = limits.IsPaused
+            || (limits.MaxConcurrent > 0 && queue.Running > limits.MaxConcurrent)
+            || (limits.MaxPerSecond > 0 && ticket.Pace?.IsOverbooked(limits.MaxPerSecond) == true);
+        return isHeldBack ? new SendOutcome.GivenBack() : null;
+    }
+
+    /// <summary>A damaged definition fails its run, and not the node.</summary>
+    private SendOutcome.Made? ReadDefinition()
+    {
+        try
+        {
+            Definition = EncodedDefinition.Decode(Record.Definition);
+            return null;
+        }
+        catch (InvalidDataException exception)
+        {
+            Definition = new TaskDefinition();
+            var error = $"the task's definition cannot be read: {exception.Message}";
+            var failure = new CallbackAnswer { IsOk = false, IsFinal = true, Error = error };
+            return new SendOutcome.Made(failure, time.GetUtcNow().ToUnixTimeMilliseconds(), TimeSpan.Zero);
+        }
+    }
+
+    /// <summary>The deadline does not apply to later attempts, because their run may already have been sent.</summary>
+    private SendOutcome.PastDeadline? CheckDeadline()
+    {
+        var run = Record.Run!;
+        var isPast = Definition.DeadlineMs != 0 && !run.IsReopened && (run.Attempt == 1 || run.IsUnsent)
+            && time.GetUtcNow().ToUnixTimeMilliseconds() - run.ScheduledMs - run.DelayMs > Definition.DeadlineMs;
+        return isPast ? new SendOutcome.PastDeadline() : null;
+    }
+
+    private async ValueTask<SendOutcome?> AnnounceAsync() =>
+        !Record.Run!.IsUnsent || await check.AnnounceAsync(ticket) ? null : new SendOutcome.Postponed();
+
+    /// <summary>Comes last, so that attempts which waited for a slow disk do not go out all at once.</summary>
+    private async ValueTask<SendOutcome?> TakeTokenAsync(CancellationToken stopping)
+    {
+        // The task may have left its queue since the claim.
+        if (Record.Queue is null || ticket.Pace is not { } pace)
+            return null;
+        if (pace.TakeToken() is not { } wait)
+            return new SendOutcome.GivenBack();
+
+        _tokenFrom = pace;
+        if (wait == TimeSpan.Zero)
+            return null;
+        await Task.Delay(wait, time, stopping).ConfigureAwait(
+            ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
+        if (stopping.IsCancellationRequested)
+            return new SendOutcome.CutOff();
+
+        // If the queue has a new owner, that one uses the rate now.
+        if (!check.IsOwned(ticket))
+            return new SendOutcome.GivenBack();
+        return IsStillClear(out _) ? null : new SendOutcome.Postponed();
+    }
+
+    private bool IsStillClear([NotNullWhen(true)] out TaskRecord? latest) =>
+        check.Look(ticket, out latest) == SendVerdict.Clear && latest!.Queue is not { Limits.IsPaused: true };
+
+    /// <summary>If a queue with a rate has a new owner, only that one may send.</summary>
+    private bool IsWithinRate(TaskRecord latest) =>
+        _tokenFrom is null || latest.Queue is not { Limits.MaxPerSecond: > 0 }
+        || (check.IsOwned(latest) && _tokenFrom.TryWrite());
+}

@@ -1,0 +1,50 @@
+using System.Runtime.CompilerServices;
+using XCron.Daemon.Node.Callbacks;
+using XCron.Daemon.State.Encodings;
+
+namespace XCron.Daemon.Node.Firing;
+
+/// <summary>The host and port of a callback, as a 64-bit hash, so that a target needs no string.</summary>
+internal readonly record struct TargetId(ulong Hash)
+{
+    /// <summary>The half that no account changes. It is the same in every process, and is stored.</summary>
+    public uint Host => (uint)(Hash >> 32);
+
+    /// <summary>
+    /// The callbacks of an account are a target of their own, so that they hold up no others while they wait for a
+    /// token. A damaged definition has a target too: its attempt is recorded as failed.
+    /// </summary>
+    public static TargetId Of(ReadOnlySpan<byte> definition, ServiceAccounts accounts)
+    {
+        try
+        {
+            var target = OfUrl(EncodedDefinition.Utf8UrlOf(definition));
+            return accounts.All.IsEmpty
+                || accounts.Find(EncodedDefinition.UrlOf(definition), EncodedDefinition.NameOf(definition))
+                    is not { } account
+                ? target
+                : new TargetId(target.Hash ^ (uint)RuntimeHelpers.GetHashCode(account));
+        }
+        catch (Exception damage) when (damage is InvalidDataException or UriFormatException)
+        {
+            return OfUrl([]);
+        }
+    }
+
+    /// <summary>Takes the host and port as they are written, in any case. Of any other text, it takes all.</summary>
+    public static TargetId OfUrl(ReadOnlySpan<byte> url)
+    {
+        if (url.IndexOf("://"u8) is >= 0 and var schemeEnd)
+        {
+            url = url[(schemeEnd + 3)..];
+            url = url.IndexOfAny("/?#\\"u8) is >= 0 and var end ? url[..end] : url;
+            url = url[(url.LastIndexOf((byte)'@') + 1)..];
+        }
+
+        // FNV-1a.
+        var hash = 0xCBF29CE484222325;
+        foreach (var unit in url)
+            hash = (hash ^ (uint)(char.IsAsciiLetterUpper((char)unit) ? unit | 0x20 : unit)) * 0x100000001B3;
+        return new TargetId(hash);
+    }
+}

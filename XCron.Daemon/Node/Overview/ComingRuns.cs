@@ -1,0 +1,275 @@
+using XCron.Daemon.Basics.Schedules;
+using XCron.Daemon.State;
+using XCron.Daemon.State.Encodings;
+using XCron.Daemon.State.Store;
+using XCron.Daemon.State.Tables;
+using XCron.Proto.Tasks;
+
+namespace XCron.Daemon.Node.Overview;
+
+/// <summary>Finds and counts future runs. Thread-safe.</summary>
+internal sealed class ComingRuns(ITaskReader tasks, TimeProvider time) : IDisposable
+{
+    /// <summary>Runs after this time are not counted.</summary>
+    private static readonly TimeSpan Ahead = TimeSpan.FromDays(8);
+
+    /// <summary>Few tasks are due within this time, so their count is cheap and can be fresh.</summary>
+    private static readonly TimeSpan Soon = TimeSpan.FromMinutes(20);
+
+    // Twice as far, because a count is used for a while.
+    private readonly DueCount _soon = new(tasks, time, Soon * 2);
+    private readonly DueCount _all = new(tasks, time, Ahead);
+
+    /// <inheritdoc cref="DueCount.AddToAsync"/>
+    public Task<bool> AddToAsync(
+        long fromMs, long stepMs, int[] due, int[] overdue, CancellationToken cancellationToken)
+    {
+        var isSoon = fromMs + (stepMs * due.Length) <= (time.GetUtcNow() + Soon).ToUnixTimeMilliseconds();
+        return (isSoon ? _soon : _all).AddToAsync(fromMs, stepMs, due, overdue, cancellationToken);
+    }
+
+    /// <summary>Returns the next runs, earliest first.</summary>
+    public List<TaskRun> Find(DueQuery query)
+    {
+        var nowMs = query.MissesNothing ? 0 : time.GetUtcNow().ToUnixTimeMilliseconds();
+        var found = new FirstFew<TaskRun, RunPlace>(query.Most);
+        var times = new Dictionary<ScheduleKey, List<long>>();
+        var terms = new byte[ScheduleKey.UsualBytes];
+        using var scan = query.Only is { } only ? new TaskScan(tasks, [only]) : new TaskScan(tasks);
+        scan.DueByMs = query.UntilMs;
+        while (scan.MoveNext())
+        {
+            var task = new TaskFrame(scan.Frame);
+            if (task.NextDueMs == 0 || task.NextDueMs >= query.UntilMs ||
+                (task.Phase == TaskPhase.Paused && !query.MissesNothing) ||
+                !Offer(found, query, task, task.NextDueMs) ||
+                ScheduleKey.Of(task, terms, tasks.Calendars) is not { } key)
+            {
+                continue;
+            }
+
+            if (!times.TryGetValue(key, out var later))
+            {
+                key = key.ToKept();
+                times.Add(key, later = query.TimesAfterFirst(new SharedSchedule(key, task.NextDueMs, nowMs)));
+            }
+
+            foreach (var afterFirstMs in later)
+            {
+                if (!Offer(found, query, task, task.NextDueMs + afterFirstMs))
+                    break;
+            }
+        }
+
+        return found.Take();
+    }
+
+    public void Dispose()
+    {
+        _soon.Dispose();
+        _all.Dispose();
+    }
+
+    /// <summary>Returns whether a later run of the same task may also be among the first.</summary>
+    private static bool Offer(FirstFew<TaskRun, RunPlace> found, DueQuery query, in TaskFrame task, long dueMs)
+    {
+        var place = RunPlace.OfDue(dueMs, task.Id);
+        if (dueMs < query.SinceMs || query.After is { } after && place.CompareTo(after) <= 0)
+            return true;
+        if (dueMs >= query.UntilMs || !found.Wants(place))
+            return false;
+        var run = TaskRun.Due(task, dueMs);
+        if (!run.Url.StartsWith(query.UrlPrefix, StringComparison.Ordinal) || (query.Queue ?? run.Queue) != run.Queue
+            || !run.Name.StartsWith(query.NamePrefix, StringComparison.Ordinal)
+            || (query.OnlyWaiting && run.Queue == TaskQueue.Default && !EncodedDefinition.IsInOrder(task.Definition)))
+            return false;
+        found.Add(run, place);
+        return true;
+    }
+}
+
+/// <summary>Selects future runs.</summary>
+internal sealed record DueQuery
+{
+    /// <summary>Only runs of this task; null for all tasks.</summary>
+    public TaskId? Only { get; init; }
+
+    /// <summary>The start of the period.</summary>
+    public required long SinceMs { get; init; }
+
+    /// <summary>The end of the period, exclusive.</summary>
+    public required long UntilMs { get; init; }
+
+    /// <summary>The last run of the previous page.</summary>
+    public RunPlace? After { get; init; }
+
+    public required string UrlPrefix { get; init; }
+
+    public string NamePrefix { get; init; } = "";
+
+    /// <summary>Only runs of this queue; null for all queues.</summary>
+    public string? Queue { get; init; }
+
+    /// <summary>Only runs that wait for their queue, or for their turn in order.</summary>
+    public bool OnlyWaiting { get; init; }
+
+    /// <summary>For one task in order: it also sends each time of an outage or a pause.</summary>
+    public bool MissesNothing { get; init; }
+
+    public required int Most { get; init; }
+
+    /// <summary>
+    /// Returns the times of a schedule that may be in the result, in milliseconds after the first time.
+    /// </summary>
+    public List<long> TimesAfterFirst(SharedSchedule schedule)
+    {
+        // Tasks that share an interval differ by up to one step, so include times that are just too early for the first
+        // task.
+        var sinceMs = Math.Max(SinceMs, -(After?.EndMs ?? 0)) - DueTable.StepMs;
+        var later = new List<long>();
+        schedule.SkipTo(sinceMs);
+        while (later.Count <= Most && schedule.MoveOn() && schedule.LastMs < UntilMs)
+            later.Add(schedule.LastMs - schedule.FirstMs);
+        return later;
+    }
+}
+
+/// <summary>The times of all tasks that have the same schedule and the same next time.</summary>
+/// <param name="key">What the tasks have in common.</param>
+/// <param name="firstMs">Their next time.</param>
+/// <param name="nowMs">The current time. All times missed before it count as one run.</param>
+internal sealed class SharedSchedule(ScheduleKey key, long firstMs, long nowMs)
+{
+    /// <summary>
+    /// At most this many times are computed, which is 8 days of a schedule that runs every minute. For faster
+    /// schedules, the later times are estimated from the average interval.
+    /// </summary>
+    private const int MostComputed = 12_000;
+
+    private readonly ISchedule? _schedule = key.Parse(firstMs);
+    private long _runsLeft = key.RunsLeft;
+    private int _computed;
+    private long _spanMs;
+
+    /// <summary>How many tasks have these times.</summary>
+    public int Tasks { get; set; } = 1;
+
+    public long FirstMs { get; } = firstMs;
+
+    /// <summary>The current time of the schedule; 0 if there is none left.</summary>
+    public long LastMs { get; private set; } = firstMs;
+
+    /// <summary>Skips all times up to the given one.</summary>
+    public void SkipTo(long moment)
+    {
+        if (moment <= LastMs || _schedule is null)
+            return;
+        if (key.RunsLeft != long.MaxValue)
+            _runsLeft -= _schedule.Count(Math.Max(LastMs, nowMs), moment);
+        LastMs = moment;
+    }
+
+    /// <summary>Moves to the next time. Returns false if there is none.</summary>
+    public bool MoveOn()
+    {
+        var nextMs = --_runsLeft <= 0 || _schedule is null ? 0
+            : _computed < MostComputed ? _schedule.NextAfter(Math.Max(LastMs, nowMs))
+            : LastMs + (_spanMs / _computed);
+        if (_computed < MostComputed)
+        {
+            _computed++;
+            _spanMs += nextMs - LastMs;
+        }
+
+        LastMs = key.EndAtMs != 0 && nextMs > key.EndAtMs ? 0 : nextMs;
+        return LastMs != 0;
+    }
+}
+
+/// <summary>Everything that determines the due times of a periodic task from its next time on.</summary>
+/// <param name="Terms">The encoded type, expression and time zone from the beginning of the definition. They stay
+/// encoded, because decoding them for each task would be slow.</param>
+/// <param name="Next">The next time. For intervals, whose times differ between tasks, it is rounded to 10
+/// seconds.</param>
+/// <param name="EndAtMs">0 for none.</param>
+/// <param name="RunsLeft">How many runs max_runs still allows.</param>
+internal readonly record struct ScheduleKey(ReadOnlyMemory<byte> Terms, long Next, long EndAtMs, long RunsLeft)
+{
+    /// <summary>Enough for most terms.</summary>
+    public const int UsualBytes = 256;
+
+    /// <summary>Null for a task without a calendar.</summary>
+    public (CalendarTerms Terms, WorkCalendar Days)? Calendar { get; init; }
+
+    /// <summary>Returns the key of a task, or null if it runs only once.</summary>
+    /// <param name="task">The task.</param>
+    /// <param name="terms">A buffer for the terms. The key is valid until the buffer is used again.</param>
+    /// <param name="calendars">The calendars.</param>
+    public static ScheduleKey? Of(in TaskFrame task, byte[] terms, CalendarTable calendars)
+    {
+        var definition = task.Definition;
+        var (termsBytes, endAtMs, runsLeft) = (0, 0L, long.MaxValue);
+        CalendarTerms? work = null;
+        var reader = new WireReader(definition);
+        while (!reader.AtEnd)
+        {
+            switch (reader.ReadTag())
+            {
+                case DefinitionTag.Type:
+                    if (reader.ReadVarint() == (ulong)TaskType.OneShot)
+                        return null;
+                    break;
+                case DefinitionTag.Timezone:
+                    var timezone = reader.ReadBytes();
+                    definition.Overlaps(timezone, out var offset);
+                    termsBytes = offset + timezone.Length;
+                    break;
+                case DefinitionTag.EndAtMs:
+                    endAtMs = (long)reader.ReadVarint();
+                    break;
+                case DefinitionTag.MaxRuns:
+                    runsLeft = (long)reader.ReadVarint() - (task.IsNew ? 0 : task.ToRecord(queue: null).CountedRuns);
+                    break;
+                case DefinitionTag.Calendar:
+                    reader.ReadBytes();
+                    work = EncodedDefinition.CalendarOf(definition);
+                    break;
+                case var tag:
+                    reader.Skip(tag);
+                    break;
+            }
+        }
+
+        var asked = definition[..termsBytes];
+        return new ScheduleKey(
+            asked.TryCopyTo(terms) ? terms.AsMemory(0, termsBytes) : asked.ToArray(),
+            asked.ContainsAny("@("u8) ? task.NextDueMs / DueTable.StepMs : task.NextDueMs,
+            endAtMs,
+            runsLeft)
+        {
+            Calendar = work is { } rule && calendars.Find(rule.Name) is { } calendar ? (rule, calendar.Days) : null,
+        };
+    }
+
+    public ScheduleKey ToKept() => this with { Terms = Terms.ToArray() };
+
+    public ISchedule? Parse(long startMs)
+    {
+        var terms = TaskDefinition.Parser.ParseFrom(Terms.Span);
+        if (ScheduleParser.Parse(terms.Format, terms.Timezone, startMs) is not ScheduleParse.Parsed parsed)
+            return null;
+        return Calendar is var (work, days) ? work.RuleBy(days).Apply(parsed) : parsed.Schedule;
+    }
+
+    public bool Equals(ScheduleKey other) =>
+        Next == other.Next && EndAtMs == other.EndAtMs && RunsLeft == other.RunsLeft && Calendar == other.Calendar
+        && Terms.Span.SequenceEqual(other.Terms.Span);
+
+    public override int GetHashCode()
+    {
+        var hash = new HashCode();
+        hash.AddBytes(Terms.Span);
+        hash.Add(Next);
+        return hash.ToHashCode();
+    }
+}

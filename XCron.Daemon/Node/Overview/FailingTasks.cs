@@ -1,0 +1,56 @@
+using System.Runtime.InteropServices;
+using XCron.Daemon.State;
+
+namespace XCron.Daemon.Node.Overview;
+
+/// <summary>
+/// The tasks whose last run failed, each with that failure and the first one after its last success. Not thread-safe.
+/// </summary>
+internal sealed class FailingTasks
+{
+    private readonly Dictionary<TaskId, (long SinceMs, long LastMs)> _failures = [];
+
+    // The task that has been failing longest, and since when. The default value means that it must be determined again.
+    private (TaskId Task, long SinceMs) _first;
+
+    public int Count => _failures.Count;
+
+    /// <summary>Since when at least one task has been failing without a break; 0 if none is failing.</summary>
+    public long SinceMs
+    {
+        get
+        {
+            if (_first == default && _failures.Count > 0)
+            {
+                var first = _failures.MinBy(static task => task.Value.SinceMs);
+                _first = (first.Key, first.Value.SinceMs);
+            }
+
+            return _first.SinceMs;
+        }
+    }
+
+    /// <summary>Each task with the time of its last failure, in any order.</summary>
+    public (TaskId Task, long LastMs)[] ToArray() => [.. _failures.Select(static one => (one.Key, one.Value.LastMs))];
+
+    /// <summary>The task failed at these times. They are the same for a run that has just ended.</summary>
+    public void Add(TaskId task, long sinceMs, long lastMs)
+    {
+        ref var known = ref CollectionsMarshal.GetValueRefOrAddDefault(_failures, task, out var isKnown);
+        known = (isKnown ? Math.Min(known.SinceMs, sinceMs) : sinceMs, lastMs);
+        if (sinceMs < _first.SinceMs)
+            _first = default;
+    }
+
+    public void Remove(TaskId task)
+    {
+        if (_failures.Remove(task) && task == _first.Task)
+            _first = default;
+    }
+
+    public void Clear()
+    {
+        _failures.Clear();
+        _first = default;
+    }
+}

@@ -1,0 +1,41 @@
+namespace XCron.Daemon.Node.Overview;
+
+/// <summary>Finds the first few of many items in one pass, without sorting all of them.</summary>
+internal sealed class FirstFew<TItem, TPlace>(int most)
+    where TPlace : struct, IComparable<TPlace>
+{
+    private static readonly Comparer<TPlace> LastFirst =
+        Comparer<TPlace>.Create(static (left, right) => right.CompareTo(left));
+
+    // The head is the last of the kept items. An item that comes before it replaces it.
+    private readonly PriorityQueue<TItem, TPlace> _kept = new(LastFirst);
+
+    public bool IsFull => _kept.Count == most;
+
+    /// <summary>The place of the last item, if no more fit. Only items before it are wanted.</summary>
+    public TPlace? Last { get; private set; }
+
+    /// <summary>Returns whether an item at this place would be among the first found so far.</summary>
+    public bool Wants(in TPlace place) => Last is not { } last || place.CompareTo(last) < 0;
+
+    public void Add(TItem item, in TPlace place)
+    {
+        if (!IsFull)
+            _kept.Enqueue(item, place);
+        else if (Wants(place))
+            _kept.DequeueEnqueue(item, place);
+        if (IsFull && _kept.TryPeek(out _, out var last))
+            Last = last;
+    }
+
+    /// <summary>Removes and returns the kept items in order.</summary>
+    public List<TItem> Take()
+    {
+        var items = new List<TItem>(_kept.Count);
+        while (_kept.TryDequeue(out var item, out _))
+            items.Add(item);
+        items.Reverse();
+        Last = null;
+        return items;
+    }
+}

@@ -1,0 +1,26 @@
+using XCron.Daemon.State;
+using XCron.Daemon.State.Runs;
+
+namespace XCron.Daemon.Node.Overview;
+
+/// <summary>Reads <see cref="RecentRuns"/>, which describes each member.</summary>
+internal interface IRecentRuns
+{
+    Task Seeded { get; }
+
+    bool HasAllOpen { get; }
+
+    (int Tasks, long SinceMs) ReadFailing();
+
+    (TaskId Task, long LastMs)[]? ReadFailingTasks();
+
+    long ForgottenUntilMs(bool onlyFailed);
+
+    List<TaskRun> Read();
+
+    List<TaskRun> ReadOpen();
+
+    ILookup<long, FinishedRun> ReadAttempts(TaskId task);
+
+    void AddOutcomes(long fromMs, long stepMs, Span<Outcomes> steps);
+}

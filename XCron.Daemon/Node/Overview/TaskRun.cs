@@ -1,0 +1,166 @@
+using System.Diagnostics.CodeAnalysis;
+using System.Text;
+using XCron.Daemon.Basics.Formats.Text;
+using XCron.Daemon.State;
+using XCron.Daemon.State.Accounts;
+using XCron.Daemon.State.Encodings;
+using XCron.Daemon.State.Rules;
+using XCron.Daemon.State.Runs;
+using XCron.Daemon.State.Store;
+using XCron.Daemon.State.Tables;
+using XCron.Proto.Tasks;
+
+namespace XCron.Daemon.Node.Overview;
+
+/// <summary>A run with the necessary data of its task, which may have been deleted since.</summary>
+internal sealed record TaskRun
+{
+    /// <summary>However little memory a node has, its lists of runs keep this much of a URL.</summary>
+    public const int ShortestCut = 128;
+
+    // The runs of a burst mostly have the same URL. If each had its own string, the garbage collector of every node
+    // would have to move all of them.
+    private static readonly LastText Urls = new();
+
+    private TaskRun(TaskRecord task, bool isUrlChanged)
+        : this(task.Id, task.Definition, task.Queue) => Url = isUrlChanged ? "" : Url;
+
+    private TaskRun(TaskId task, ReadOnlySpan<byte> definition, TaskQueue? queue = null)
+    {
+        Task = task;
+        (Type, Name, Url, Queue) = (TaskType.Unspecified, "", "", TaskQueue.Default);
+        var reader = new WireReader(definition);
+        while (!reader.AtEnd)
+        {
+            switch (reader.ReadTag())
+            {
+                case DefinitionTag.Type:
+                    Type = (TaskType)(int)reader.ReadVarint();
+                    break;
+                case DefinitionTag.Name:
+                    Name = Encoding.UTF8.GetString(reader.ReadBytes());
+                    break;
+                case DefinitionTag.Title:
+                    Title = RunEnding.Cut(Encoding.UTF8.GetString(reader.ReadBytes()), FailureLog.MostTitleCharacters);
+                    break;
+                case DefinitionTag.Url:
+                    Url = Urls.Of(reader.ReadBytes());
+                    break;
+                case DefinitionTag.Queue:
+                    var name = reader.ReadBytes();
+                    Queue = queue?.Name ?? Encoding.UTF8.GetString(name);
+                    break;
+                case var tag:
+                    reader.Skip(tag);
+                    break;
+            }
+        }
+    }
+
+    public TaskId Task { get; }
+
+    public TaskType Type { get; }
+
+    /// <summary>The name of the task; empty if it has none.</summary>
+    public string Name { get; }
+
+    public string? Title { get; }
+
+    /// <summary>What the run has called. Empty if that is not known, because the task has got another URL.</summary>
+    public string Url { get; private init; }
+
+    public string Queue { get; }
+
+    /// <summary>The run while it is in progress; otherwise null.</summary>
+    public OpenRun? Open { get; private init; }
+
+    /// <summary>The finished run, or the skipped due times; otherwise null.</summary>
+    public FinishedRun? Ended { get; private init; }
+
+    /// <summary>The due time of a run that has not started; otherwise 0.</summary>
+    public long DueMs { get; private init; }
+
+    public long ScheduledMs => Open?.ScheduledMs ?? Ended?.ScheduledMs ?? DueMs;
+
+    /// <summary>The last due time that the row stands for.</summary>
+    public long LastScheduledMs => Ended?.LastScheduledMs ?? ScheduledMs;
+
+    public RunPlace Place => this switch
+    {
+        { Open: { } open } => new RunPlace(long.MaxValue, open.ClaimedMs, Task, open.Sequence),
+        { Ended: { } ended } => new RunPlace(ended.EndMs, ended.ScheduledMs, Task, ended.Sequence),
+        _ => RunPlace.OfDue(DueMs, Task),
+    };
+
+    public static TaskRun Of(TaskRecord record, OpenRun run) => new(record, run.IsUrlChanged) { Open = run };
+
+    public static TaskRun Of(TaskRecord record, FinishedRun run) => new(record, run.IsUrlChanged) { Ended = run };
+
+    public static TaskRun Of(FailedRun failed) =>
+        new(new TaskId(failed.TaskId), failed.Definition.Span) { Ended = FinishedRunCodec.RunOf(failed.Run) };
+
+    public static TaskRun Due(in TaskFrame task, long dueMs) => new(task.Id, task.Definition) { DueMs = dueMs };
+
+    public static TaskRun Due(TaskRecord task, long dueMs) => new(task, isUrlChanged: false) { DueMs = dueMs };
+
+    /// <summary>The row that shows a time: its latest run, the skipped times that it is in, or only the time.</summary>
+    public static TaskRun Of(TaskRecord task, TimeAccount time) =>
+        time.Latest?.Open is { } open ? Of(task, open)
+        : time.Result is { } ended ? Of(task, ended)
+        : Due(task, time.ScheduledMs);
+
+    [return: NotNullIfNotNull(nameof(run))]
+    public static FinishedRun? Shorten(FinishedRun? run, int mostCharacters) =>
+        run is null || (run.Answer.Length + run.Message.Length <= mostCharacters && run.Log is "") ? run : run with
+        {
+            Log = "",
+            Answer = RunEnding.Cut(run.Answer, mostCharacters),
+            Message = RunEnding.Cut(run.Message, mostCharacters),
+        };
+
+    /// <summary>Returns the run without its body and its log, and with at most so much of each long text.</summary>
+    public TaskRun Shorten(int mostCharacters)
+    {
+        // Every node does this twice for every run, and there is rarely anything to cut.
+        if (Url.Length <= mostCharacters && Ended is null or { Answer: "", Message: "", Log: "" }
+            && Open is null or { Body: null, LastAttempt: null, Job: null or { Message: "", Log: "" } })
+            return this;
+        return this with
+        {
+            Url = RunEnding.Cut(Url, mostCharacters),
+            Open = Open is null ? null : Open with
+            {
+                Body = null,
+                LastAttempt = Shorten(Open.LastAttempt is { } last ? last with { Message = "" } : null, mostCharacters),
+                Job = Open.Job is { } job
+                    ? job with { Message = RunEnding.Cut(job.Message, mostCharacters), Log = "" }
+                    : null,
+            },
+            Ended = Shorten(Ended, mostCharacters),
+        };
+    }
+}
+
+/// <summary>
+/// The sort key of a run, the same on every node. Runs in progress come first, then finished runs, latest first.
+/// </summary>
+/// <param name="EndMs">The end time; long.MaxValue while the run is in progress.</param>
+/// <param name="TimeMs">The claim time while the run is in progress; after that, the scheduled time.</param>
+/// <param name="Task">The task.</param>
+/// <param name="Sequence">The run's number within the task; 0 for due times that were skipped.</param>
+internal readonly record struct RunPlace(long EndMs, long TimeMs, TaskId Task, long Sequence)
+    : IComparable<RunPlace>
+{
+    /// <summary>Returns the sort key for a future run. The earliest comes first.</summary>
+    public static RunPlace OfDue(long dueMs, TaskId task) => new(-dueMs, 0, task, 0);
+
+    public int CompareTo(RunPlace other)
+    {
+        var order = other.EndMs.CompareTo(EndMs);
+        if (order == 0)
+            order = other.TimeMs.CompareTo(TimeMs);
+        if (order == 0)
+            order = other.Task.CompareTo(Task);
+        return order == 0 ? other.Sequence.CompareTo(Sequence) : order;
+    }
+}

@@ -1,0 +1,72 @@
+using XCron.Daemon.Node.Callbacks;
+using XCron.Daemon.Node.Firing;
+using XCron.Daemon.State.Encodings;
+using XCron.Daemon.State.Store;
+using XCron.Daemon.State.Tables;
+
+namespace XCron.Daemon.Node.Reach;
+
+/// <summary>Reads from all tasks which services they call.</summary>
+internal sealed class CalledServices(ITaskReader tasks, Suspects suspects, FiringOptions options, TimeProvider time)
+{
+    public const int MaxListed = 128;
+
+    private const int MaxCounted = 4096;
+
+    /// <summary>A finished task counts for so long, because similar ones, or its retry, may follow.</summary>
+    private const long LingerMs = 60_000;
+
+    /// <summary>
+    /// Returns those of the known services that are still called, and <see cref="MaxListed"/> others: first those that
+    /// have responded to this node, then those with most tasks.
+    /// </summary>
+    public Service[] List(IReadOnlySet<Service> known)
+    {
+        var expireAtMs = options.ExpireAtMs(time.GetUtcNow().ToUnixTimeMilliseconds() - LingerMs);
+        Dictionary<Service, (bool HasResponded, int Tasks)> counts = [];
+        Dictionary<TargetId, Service?> parsed = [];
+        using var scan = new TaskScan(tasks);
+        while (scan.MoveNext())
+        {
+            var task = new TaskFrame(scan.Frame);
+            if (task.ExpireAtMs != 0 && task.ExpireAtMs < expireAtMs)
+                continue;
+
+            var target = TargetId.Of(task.Definition, options.Sender.Accounts);
+            if (ServiceOf(task.Definition, target, parsed) is not { } service)
+                continue;
+
+            var hasResponded = suspects.HasResponded(target);
+            if (counts.TryGetValue(service, out var count) || counts.Count < MaxCounted || hasResponded
+                || known.Contains(service))
+                counts[service] = (hasResponded, count.Tasks + 1);
+        }
+
+        return
+        [
+            .. counts.Keys.Where(known.Contains),
+            .. counts.Keys.Except(known).OrderByDescending(service => counts[service]).Take(MaxListed),
+        ];
+    }
+
+    /// <summary>Parses each URL's beginning only once. A target alone does not tell the scheme and the token.</summary>
+    private Service? ServiceOf(ReadOnlySpan<byte> definition, TargetId target, Dictionary<TargetId, Service?> parsed)
+    {
+        try
+        {
+            var url = EncodedDefinition.Utf8UrlOf(definition);
+            var key = new TargetId(target.Hash + (ulong)url.IndexOf((byte)':'));
+            if (parsed.TryGetValue(key, out var service))
+                return service;
+
+            service = Service.Of(EncodedDefinition.Decode(definition.ToArray()), options.Sender.Accounts);
+            if (parsed.Count < MaxCounted && target == TargetId.OfUrl(url))
+                parsed[key] = service;
+            return service;
+        }
+        catch (InvalidDataException)
+        {
+            return null; // its runs fail on every node
+        }
+    }
+}

@@ -1,0 +1,119 @@
+using System.Collections.Immutable;
+using XCron.Daemon.Node.Callbacks;
+using XCron.Daemon.Node.Cluster;
+using XCron.Proto.Cluster;
+using XCron.Raft;
+
+namespace XCron.Daemon.Node.Reach;
+
+/// <summary>Finds out which nodes reach a service, and answers that question for the others. Thread-safe.</summary>
+/// <param name="self">This node.</param>
+/// <param name="others">The other members that are alive.</param>
+/// <param name="dialer">Asks them.</param>
+/// <param name="sharedSecret">That of the cluster.</param>
+/// <param name="probe">See <see cref="CallbackSender.ProbeAsync"/>.</param>
+/// <param name="second">The unit of all waits. A simulation stretches it.</param>
+/// <param name="time">The clock.</param>
+internal sealed class Probes(
+    NodeId self,
+    Func<IEnumerable<Member>> others,
+    IPeerDialer dialer,
+    string sharedSecret,
+    Func<Service, TimeSpan, CancellationToken, Task<string?>> probe,
+    TimeSpan second,
+    TimeProvider time)
+{
+    private const int MaxAtOnce = 512;
+    private const int Confirmations = 6;
+
+    private int _underWay;
+
+    /// <summary>Raised when an attempt of another node has failed, and this node reaches its service.</summary>
+    public event Action<Service>? ReachedForOther;
+
+    private TimeSpan Limit => second * 1.5;
+
+    /// <summary>All nodes probe once, at the same moment.</summary>
+    /// <param name="service">What they probe.</param>
+    /// <param name="hasFailed">An attempt of this node has just failed, so its own probe gets little time.</param>
+    /// <param name="stopping">Ends the wait.</param>
+    public async Task<Sample> TakeAsync(Service service, bool hasFailed, CancellationToken stopping)
+    {
+        var request = new ProbeRequest
+        {
+            SharedSecret = sharedSecret,
+            Origin = service.Origin,
+            NamePrefix = service.NamePrefix,
+            UsesToken = service.UsesToken,
+            HasFailed = hasFailed,
+        };
+        Member[] members = [.. others()];
+        var errors = await Task.WhenAll(members.Select(member => AskAsync(member, request, stopping))
+            .Append(ProbeAsync(service, hasFailed ? Limit / 5 : Limit, stopping)));
+        var nodes = members.Select(static member => member.Id).Append(self).Zip(errors);
+        return new Sample(
+            [.. from node in nodes where node.Second is "" select node.First],
+            [.. from node in nodes where node.Second is { Length: > 0 } select node.First],
+            errors[^1] ?? "");
+    }
+
+    /// <summary>
+    /// Takes more samples, and keeps what all of them say. So a service that comes and goes for all nodes, or refuses
+    /// connections at random, is held against no node.
+    /// </summary>
+    public async Task<Sample> ConfirmAsync(Service service, Sample first, CancellationToken stopping)
+    {
+        var samples = await Task.WhenAll(Enumerable.Range(0, Confirmations).Select(async index =>
+        {
+            await Task.Delay(second * 0.15 * index, time, stopping);
+            return await TakeAsync(service, hasFailed: false, stopping);
+        }));
+        return samples.Aggregate(first, static (all, next) =>
+            new Sample(all.Reaching.Intersect(next.Reaching), all.Missing.Intersect(next.Missing), next.OwnError));
+    }
+
+    public async Task<ProbeReply> AnswerAsync(ProbeRequest request, CancellationToken cancellationToken)
+    {
+        var service = new Service(request.Origin, request.NamePrefix, request.UsesToken);
+        var error = await ProbeAsync(service, Limit, cancellationToken);
+        if (request.HasFailed && error is "")
+            ReachedForOther?.Invoke(service);
+        return error is null ? new ProbeReply() : new ProbeReply { Error = error };
+    }
+
+    private async Task<string?> ProbeAsync(Service service, TimeSpan limit, CancellationToken stopping)
+    {
+        try
+        {
+            return Interlocked.Increment(ref _underWay) > MaxAtOnce ? null : await probe(service, limit, stopping);
+        }
+        finally
+        {
+            Interlocked.Decrement(ref _underWay);
+        }
+    }
+
+    private async Task<string?> AskAsync(Member member, ProbeRequest request, CancellationToken stopping)
+    {
+        using var late = new CancellationTokenSource(Limit + second, time);
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(late.Token, stopping);
+        try
+        {
+            var reply = await dialer.ProbeServiceAsync(member.Address, request, either.Token);
+            return reply.HasError ? reply.Error : null;
+        }
+        catch (Exception failure) when (failure is PeerCallException or OperationCanceledException)
+        {
+            return null;
+        }
+    }
+}
+
+/// <summary>Which nodes reach a service. A node that gave no clear answer is in neither set.</summary>
+internal sealed record Sample(ImmutableHashSet<NodeId> Reaching, ImmutableHashSet<NodeId> Missing, string OwnError)
+{
+    public static Sample None { get; } = new([], [], "");
+
+    /// <summary>The nodes that are at fault: none, if the service is down for all.</summary>
+    public ImmutableHashSet<NodeId> AtFault => Reaching.IsEmpty ? [] : Missing;
+}

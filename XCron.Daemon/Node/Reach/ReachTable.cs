@@ -1,0 +1,116 @@
+using XCron.Daemon.Node.Callbacks;
+using XCron.Raft;
+
+namespace XCron.Daemon.Node.Reach;
+
+/// <summary>
+/// The services that some nodes reach and others do not, and what follows from them for this node. A sample changes
+/// only what it is sure of, so a row outlasts an outage of its service. Not thread-safe.
+/// </summary>
+internal sealed class ReachTable(NodeId self, TimeSpan second, TimeProvider time)
+{
+    /// <summary>More services that the same nodes miss would change no decision.</summary>
+    private const int MaxAlike = 8;
+    private const int MaxNamed = 3;
+
+    // For how many seconds this node must reach a service again. Each relapse within the longest proof doubles it.
+    private const int FirstProof = 10;
+    private const int MaxProof = 640;
+
+    private readonly Dictionary<Service, Row> _all = [];
+    private (Service Service, int Proof, long At)? _lastHealed;
+
+    public IReadOnlyCollection<Service> Services => _all.Keys;
+
+    /// <summary>Whether this node misses a service that most nodes reach.</summary>
+    public bool CallForHandover => _all.Values.Any(IsReason);
+
+    /// <summary>The nodes that reach such a service, and miss none that this node reaches.</summary>
+    public IEnumerable<NodeId> BetterNodes => _all.Values.Where(IsReason).SelectMany(static one => one.Known.Reaching)
+        .Except(_all.Values.Where(one => !IsOwn(one)).SelectMany(static one => one.Known.Missing));
+
+    /// <summary>The services that this node misses, each with its error. Null if there is none.</summary>
+    public string? Describe()
+    {
+        string[] own =
+        [
+            .. _all.Where(pair => IsOwn(pair.Value))
+                .Select(static pair => $"{pair.Key.Origin} ({pair.Value.Known.OwnError})")
+                .Distinct().Order(StringComparer.Ordinal),
+        ];
+        return own.Length == 0 ? null : string.Join(", ", own.Take(MaxNamed)) + (own.Length > MaxNamed ? ", …" : "");
+    }
+
+    /// <summary>Whether a single sample says something new. It must then be confirmed before it is noted.</summary>
+    public bool IsNews(Service service, Sample sample)
+    {
+        if (!_all.TryGetValue(service, out var row))
+            return !sample.AtFault.IsEmpty && HasRoomFor(sample);
+        return !sample.AtFault.IsSubsetOf(row.Known.Missing)
+            || !sample.Reaching.Remove(self).IsSubsetOf(row.Known.Reaching);
+    }
+
+    /// <param name="service">What was probed.</param>
+    /// <param name="sample">The result.</param>
+    /// <param name="nodes">How many nodes are alive.</param>
+    public void Note(Service service, Sample sample, int nodes)
+    {
+        if (!_all.TryGetValue(service, out var row))
+        {
+            if (!IsNews(service, sample))
+                return;
+            _all[service] = row = new Row { Proof = ProofFor(service) };
+        }
+
+        var (known, wasOwn) = (row.Known, IsOwn(row));
+        row.ReachedSince = sample.Reaching.Contains(self) ? row.ReachedSince ?? time.GetTimestamp() : null;
+        var isProven = row.ReachedSince is { } since && time.GetElapsedTime(since) >= second * row.Proof;
+        var reaching = wasOwn && !isProven ? sample.Reaching.Remove(self) : sample.Reaching;
+        row.Known = new Sample(
+            known.Reaching.Except(sample.AtFault).Union(reaching),
+            known.Missing.Except(reaching).Union(sample.AtFault),
+            wasOwn ? known.OwnError : sample.OwnError);
+        row.IsOfMost = IsOwn(row) && (row.IsOfMost || reaching.Count * 2 > nodes);
+        if (wasOwn && isProven)
+            _lastHealed = (service, row.Proof, time.GetTimestamp());
+        Forget([]);
+    }
+
+    /// <summary>Also forgets what others miss, unless this node is looking for somebody to take its work.</summary>
+    public void Forget(IEnumerable<Service> services)
+    {
+        foreach (var service in services)
+            _all.Remove(service);
+
+        var isLooking = CallForHandover;
+        foreach (var (service, row) in _all)
+        {
+            if (row.Known.Missing.IsEmpty || !(isLooking || IsOwn(row)))
+                _all.Remove(service);
+        }
+    }
+
+    private static bool IsReason(Row row) => row.IsOfMost;
+
+    private bool IsOwn(Row row) => row.Known.Missing.Contains(self);
+
+    private bool HasRoomFor(Sample sample) =>
+        _all.Values.Count(other => other.Known.Missing.SetEquals(sample.Missing)) < MaxAlike;
+
+    private int ProofFor(Service service) =>
+        _lastHealed is { } last && last.Service == service && time.GetElapsedTime(last.At) < second * MaxProof
+            ? Math.Min(last.Proof * 2, MaxProof)
+            : FirstProof;
+
+    private sealed class Row
+    {
+        public required int Proof { get; init; }
+
+        public Sample Known { get; set; } = Sample.None;
+
+        /// <summary>This node misses it, and most nodes have reached it since. It stays so if they die.</summary>
+        public bool IsOfMost { get; set; }
+
+        public long? ReachedSince { get; set; }
+    }
+}

@@ -1,8 +1,0 @@
-using XCron.Daemon.Schedules;
-
-namespace XCron.Daemon.Operations;
-
-/// <summary>The reader of a response.</summary>
-/// <param name="Language">The language for descriptions of schedules.</param>
-/// <param name="SeesSecrets">Whether to show the headers of callbacks, which can contain secrets.</param>
-internal readonly record struct Audience(Language Language, bool SeesSecrets);

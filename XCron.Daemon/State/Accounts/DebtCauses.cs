@@ -1,0 +1,138 @@
+using XCron.Daemon.Basics.Schedules;
+using XCron.Daemon.State.Encodings;
+using XCron.Daemon.State.Runs;
+using XCron.Daemon.State.Store;
+using XCron.Proto.Tasks;
+using System.Globalization;
+using System.Text.Json;
+
+namespace XCron.Daemon.State.Accounts;
+
+/// <summary>Says why a due time has not succeeded. The cause changes with the task, so it is not stored.</summary>
+internal static class DebtCauses
+{
+    /// <summary>How many of the oldest times a description names, beside the newest.</summary>
+    private const int MaxNamed = 4;
+
+    public static DebtCause Of(TaskRecord task, Debt debt) => task.Runs?.FindAt(debt.ScheduledMs) is { } run
+        ? run.IsHeldBy(task.Phase == TaskPhase.Paused) ? DebtCause.Paused : run.State switch
+        {
+            RunState.NotBegun or RunState.GivenBack => OfWaiting(task, isPaused: false, run),
+            RunState.Claimed => run.Failures > 0 ? DebtCause.Retrying : DebtCause.Running,
+            RunState.AwaitingRetry => DebtCause.Retrying,
+            RunState.Accepted => DebtCause.Running,
+            RunState.Stopping => DebtCause.Cancelled,
+        }
+        : debt.Status switch
+        {
+            RunStatus.Failed => DebtCause.Failed,
+            RunStatus.Skipped => DebtCause.Skipped,
+            RunStatus.Cancelled => DebtCause.Cancelled,
+            _ => OfWaiting(task, task.Phase == TaskPhase.Paused, null),
+        };
+
+    /// <summary>Since when an open run keeps later ones from starting; the maximum if it does not.</summary>
+    public static long HeldBackSinceMs(TaskRecord task)
+    {
+        OpenRun[] runs = task.Runs is null ? [] : [.. task.Runs.AsSpan()];
+        if (OfWaiting(task, isPaused: false, null) != DebtCause.EarlierRun)
+            return long.MaxValue;
+
+        // With overlap = skip nothing waits, but the history has what was skipped since the run began.
+        var beganMs = runs.Where(static run => run.IsUnderWay).Min(static run => run.ScheduledMs + run.DelayMs);
+        long[] times =
+        [
+            task.QueuedDueMs, task.NextRunMs,
+            .. runs.Where(static run => run.State == RunState.NotBegun).Select(static run => run.RetryAtMs),
+            .. new TaskAccount(task).Rows
+                .TakeWhile(run => run.Status == RunStatus.Skipped && run.ScheduledMs > beganMs)
+                .Select(static run => run.ScheduledMs),
+        ];
+        return times.Where(static timeMs => timeMs != 0).DefaultIfEmpty(long.MaxValue).Min();
+    }
+
+    /// <summary>The word in the API and in webhooks.</summary>
+    public static string Name(this DebtCause cause) => JsonNamingPolicy.SnakeCaseLower.ConvertName(cause.ToString());
+
+    /// <summary>The outstanding times of a task with their causes, in words. Empty if it has none.</summary>
+    public static string Describe(
+        TaskRecord task, Func<TaskRecord, Debt, DebtCause> causeOf, Zone zone, Language language)
+    {
+        if (task.Ledger is not { } ledger)
+            return "";
+        var isChinese = language == Language.Chinese;
+        Debt[] debts = [.. ledger.Outstanding];
+        Debt[] named = debts.Length > MaxNamed + 1 ? [.. debts[..MaxNamed], debts[^1]] : debts;
+        var text = string.Join(isChinese ? "；" : "; ", named.GroupBy(debt => causeOf(task, debt)).Select(same =>
+        {
+            var times = string.Join(isChinese ? "、" : ", ", same.Select(debt => Format(debt.ScheduledMs, zone)));
+            return isChinese ? $"{times}（{InChinese(same.Key)}）" : $"{times} ({InEnglish(same.Key)})";
+        }));
+        var more = ledger.CountOutstanding().Count - named.Length;
+        return more <= 0 ? text : text + (isChinese ? $"；另有 {more} 个" : $"; and {more} more");
+    }
+
+    /// <summary>The zone in which people think of a task's scheduled times: that of the first in its chain.</summary>
+    public static Zone? ZoneOf(TaskRecord task, Func<TaskId, TaskRecord?> find)
+    {
+        while (task.IsFollower && find(task.Predecessor) is { } earlier)
+            task = earlier;
+        return EncodedDefinition.TermsOf(task.Definition).Timezone is not "" and var name
+            && ZoneCatalog.TryFind(name, out var zone) ? zone : null;
+    }
+
+    public static string Format(long unixMs, Zone zone) =>
+        zone.ToLocal(unixMs).ToString("yyyy-MM-dd HH:mm:ss zzz", CultureInfo.InvariantCulture);
+
+    private static DebtCause OfWaiting(TaskRecord task, bool isPaused, OpenRun? own)
+    {
+        var others = (task.Runs?.CountUnderWay() ?? 0) - (own is { IsUnderWay: true } ? 1 : 0);
+        return isPaused ? DebtCause.Paused
+            : others >= (EncodedDefinition.OverlapOf(task.Definition) == Overlap.Allow ? OpenRuns.Most : 1)
+                ? DebtCause.EarlierRun
+            : task.Queue is { Limits.AreNone: false } ? DebtCause.Queue
+            : DebtCause.Late;
+    }
+
+    public static string InEnglish(DebtCause cause) => cause switch
+    {
+        DebtCause.Paused => "the task is paused",
+        DebtCause.Queue => "waiting for its queue",
+        DebtCause.EarlierRun => "waiting for an earlier run",
+        DebtCause.Needs => "waiting for a task that it needs",
+        DebtCause.Running => "still running",
+        DebtCause.Retrying => "still retrying",
+        DebtCause.Failed => "failed",
+        DebtCause.Skipped => "skipped",
+        DebtCause.Cancelled => "cancelled",
+        DebtCause.Late => "no node has started it yet",
+    };
+
+    public static string InChinese(DebtCause cause) => cause switch
+    {
+        DebtCause.Paused => "任务已暂停",
+        DebtCause.Queue => "正在队列中等待",
+        DebtCause.EarlierRun => "正在等待之前的执行",
+        DebtCause.Needs => "正在等待所依赖的任务",
+        DebtCause.Running => "仍在执行",
+        DebtCause.Retrying => "仍在重试",
+        DebtCause.Failed => "执行失败",
+        DebtCause.Skipped => "已跳过",
+        DebtCause.Cancelled => "已取消",
+        DebtCause.Late => "还没有节点开始执行",
+    };
+}
+
+internal enum DebtCause
+{
+    Paused,
+    Queue,
+    EarlierRun,
+    Needs,
+    Running,
+    Retrying,
+    Failed,
+    Skipped,
+    Cancelled,
+    Late,
+}

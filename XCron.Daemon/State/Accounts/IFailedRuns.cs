@@ -1,0 +1,15 @@
+using XCron.Daemon.State.Runs;
+
+namespace XCron.Daemon.State.Accounts;
+
+/// <summary>The failed runs that the state lists beside the histories of their tasks.</summary>
+internal interface IFailedRuns
+{
+    FinishedRun? Find(TaskId task, long sequence);
+
+    /// <summary>The runs of a task from one scheduled time up to and including another, oldest first.</summary>
+    List<(long ScheduledMs, long Sequence)> Between(TaskId task, long firstMs, long lastMs);
+
+    /// <summary>Whether it is certain that no run for the same time has succeeded or failed since this one.</summary>
+    bool IsUnrepeated(long task, long scheduledMs, long sequence);
+}

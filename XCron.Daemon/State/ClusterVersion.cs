@@ -1,0 +1,59 @@
+using System.Diagnostics;
+using XCron.Daemon.State.Compatibility;
+
+namespace XCron.Daemon.State;
+
+/// <summary>
+/// The release whose commands and rules the cluster uses. A log entry raises it when every member knows the next one,
+/// and it never falls. So each entry is applied by the same rules on every node and in every replay. The numbers are
+/// stored, and sent to other nodes.
+/// </summary>
+internal enum ClusterVersion
+{
+    /// <summary>xcron 0.2. Every log begins with it.</summary>
+    V02 = 0,
+
+    /// <summary>xcron 0.3.</summary>
+    V03 = 1,
+
+    /// <summary>xcron 0.4.</summary>
+    V04 = 2,
+
+    /// <summary>xcron 0.5.</summary>
+    V05 = 3,
+}
+
+internal static class ClusterVersions
+{
+    /// <summary>The version that this build knows.</summary>
+    public const ClusterVersion Newest = ClusterVersion.V05;
+
+    public static bool Has(this ClusterVersion version, Rule rule) => version >= rule.Since;
+
+    /// <summary>The number of the release, such as "0.3".</summary>
+    public static string Name(this ClusterVersion version) => version switch
+    {
+        ClusterVersion.V02 => "0.2",
+        ClusterVersion.V03 => "0.3",
+        ClusterVersion.V04 => "0.4",
+        ClusterVersion.V05 => "0.5",
+        _ => throw new UnreachableException($"No version: {version}."),
+    };
+
+    /// <summary>Whether every release that can run with this version understands an encoded TaskCommand.</summary>
+    public static bool Knows(this ClusterVersion version, ReadOnlySpan<byte> command) => version switch
+    {
+        ClusterVersion.V02 => CommandsOf02.Include(command),
+        ClusterVersion.V03 => CommandsOf03.Include(command),
+        ClusterVersion.V04 => CommandsOf04.Include(command),
+        ClusterVersion.V05 => true,
+        _ => throw new UnreachableException($"No version: {version}."),
+    };
+
+    /// <exception cref="InvalidDataException">The version is newer than this build.</exception>
+    public static ClusterVersion Read(uint stored) => stored <= (uint)Newest
+        ? (ClusterVersion)stored
+        : throw new InvalidDataException(
+            $"The cluster uses a newer version than xcron {Newest.Name()}. Start the version that the other nodes "
+            + "have.");
+}

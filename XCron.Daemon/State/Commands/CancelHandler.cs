@@ -1,0 +1,45 @@
+using XCron.Daemon.State.Accounts;
+using XCron.Daemon.State.Rules;
+using XCron.Daemon.State.Runs;
+using XCron.Daemon.State.Tables;
+using XCron.Proto.Tasks;
+using XCron.Raft;
+
+namespace XCron.Daemon.State.Commands;
+
+/// <summary>
+/// Cancels a run. If a worker has it or may have it, the run keeps its slot until that worker has stopped, or until it
+/// is cancelled again. Any other run ends at once, and the result of a request in progress is ignored.
+/// </summary>
+internal static class CancelHandler
+{
+    public static ApplyResult Apply(StateTables tables, CancelRun command, LogIndex index)
+    {
+        if (tables.Tasks.Find(new TaskId(command.TaskId)) is not { } record)
+            return new ApplyResult(ResultCode.UnknownTask);
+
+        var answer = new ChangeResult(record.Id, command.RunSequence);
+        if (record.Runs?.Find(command.RunSequence) is not { } run)
+        {
+            return new TaskAccount(record).Rows.Find(ended => ended.Sequence == command.RunSequence)?.Status switch
+            {
+                null => new ApplyResult(ResultCode.UnknownRun),
+                RunStatus.Cancelled => new ApplyResult(ResultCode.Ok, (answer with { Existing = true }).Encode()),
+                _ => new ApplyResult(ResultCode.RunIsOver),
+            };
+        }
+
+        var mayBeAtWork = run.State != RunState.Stopping && run.MayBeAtWork;
+        var cancelled = run.EndedAs(RunStatus.Cancelled, command.NowMs) with { Work = WorkRules.OfAbandoned(run) };
+        tables.Change(
+            record,
+            mayBeAtWork
+                ? record.WithRun(run.Stop(command.NowMs, record.Queue?.Name ?? ""))
+                : RunEnding.End(record, cancelled, command.ExpireAtMs));
+        tables.Changes.Note(
+            ChangeAction.Cancel, record, new() { RunSequence = run.Sequence, ScheduledMs = run.ScheduledMs });
+        if (run.State == RunState.Claimed)
+            tables.Owners.Recalled(session => session == run.ClaimedBy, index);
+        return new ApplyResult(ResultCode.Ok, (answer with { Running = mayBeAtWork }).Encode());
+    }
+}

@@ -1,0 +1,22 @@
+using XCron.Daemon.State.Rules;
+using XCron.Daemon.State.Tables;
+using XCron.Proto.Tasks;
+using XCron.Raft;
+
+namespace XCron.Daemon.State.Commands;
+
+/// <summary>Applies the report of a worker.</summary>
+internal static class ReportHandler
+{
+    public static ApplyResult Apply(StateTables tables, ReportRun report)
+    {
+        if (report.Status is < ReportStatus.Running or > ReportStatus.Failed)
+            throw new InvalidDataException($"This version does not know the status {(int)report.Status} of a report.");
+
+        var record = tables.Tasks.Find(new TaskId(report.TaskId));
+        var (code, after) = ReportRules.Judge(record, report, tables.Version);
+        if (after is not null)
+            tables.Change(record!, after);
+        return new ApplyResult(code);
+    }
+}

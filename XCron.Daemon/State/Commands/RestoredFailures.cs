@@ -1,0 +1,140 @@
+using XCron.Daemon.State.Accounts;
+using XCron.Daemon.State.Encodings;
+using XCron.Daemon.State.Rules;
+using XCron.Daemon.State.Runs;
+using XCron.Daemon.State.Store;
+using XCron.Daemon.State.Tables;
+using XCron.Proto.Tasks;
+
+namespace XCron.Daemon.State.Commands;
+
+/// <summary>
+/// The failures in a backup are old news. What this cluster has learned about them since wins, because work that is
+/// failed again would be done twice.
+/// </summary>
+internal static class RestoredFailures
+{
+    /// <summary>Adds a failed run to the log of failures, and returns a <see cref="ResultCode"/>.</summary>
+    public static int Restore(StateTables tables, RestoreFailure restored) =>
+        tables.Version.Has(Rule.RepairsOutlastRestores) && IsLeftOut(tables, restored)
+            ? ResultCode.Unchanged
+            : tables.Failures.Restore(restored, tables.Version);
+
+    /// <summary>Makes the log of failures agree with a task that has the runs of the one it has replaced.</summary>
+    public static void Relist(StateTables tables, TaskRecord task, TaskId replaced)
+    {
+        var (log, account) = (tables.Failures, new TaskAccount(task));
+        foreach (var run in account.Runs.Select(static run => run.Ended).OfType<FinishedRun>().Reverse())
+        {
+            var isListed = log.Find(task.Id, run.Sequence) is not null;
+            if (log.Find(replaced, run.Sequence) is not null)
+            {
+                tables.Reopen(replaced, run.Sequence);
+                if (!isListed && account.At(run.ScheduledMs).IsUnsettled)
+                    log.RunEnded(task, run, tables.Version);
+            }
+
+            if (run.Status == RunStatus.Ok && isListed)
+                tables.Reopen(task.Id, run.Sequence);
+            else if (run.IsDismissed)
+                log.Dismiss(task.Id, run.ScheduledMs, run.ScheduledMs);
+        }
+    }
+
+    /// <summary>Returns a task of a backup with the repairs and dismissals that it had before it was removed.</summary>
+    public static TaskRecord Settle(StateTables tables, TaskRecord task)
+    {
+        if (!task.HasAnyFailure || !tables.Version.Has(Rule.RepairsOutlastRestores))
+            return task;
+
+        var log = tables.Failures;
+        foreach (var time in new TaskAccount(task).Unsettled.Where(static time => time.HasFailed))
+        {
+            var (timeMs, failed) = (time.ScheduledMs, time.Latest?.Ended);
+            var sequence = time.Latest?.Sequence ?? log.Between(task.Id, timeMs, timeMs).LastOrDefault().Sequence;
+
+            // An open run goes on under its own id.
+            if (time.Standing == Standing.Open)
+                continue;
+            if (IsRepaired(log, task.Id, timeMs, failed?.EndMs ?? 0))
+                task = Succeed(task, timeMs, failed, log.RepairedMs(task.Id, timeMs), tables.Version);
+            else if (log.Find(task.Id, sequence) is { IsDismissed: true })
+                task = Dismiss(task, timeMs, tables.Version);
+        }
+
+        return task;
+    }
+
+    /// <summary>
+    /// The followers are from the backup too, so nobody knows what became of their runs for the times that
+    /// <see cref="Settle"/> has settled. They owe these times, and a person decides.
+    /// </summary>
+    public static void PassOn(StateTables tables, TaskRecord backedUp, TaskRecord settled)
+    {
+        var account = new TaskAccount(settled);
+        foreach (var timeMs in new TaskAccount(backedUp).Unsettled.Select(static time => time.ScheduledMs))
+        {
+            var (time, nowMs) = (account.At(timeMs), Math.Max(timeMs, tables.Changes.TimeMs));
+            if (time.HasOwnBody || !time.IsSettled)
+                continue;
+            if (tables.Failures.RepairedMs(settled.Id, timeMs) != 0)
+                tables.Chains.SuccessWentUnheard(settled.Id, timeMs, nowMs);
+            else
+                tables.Chains.TimeDismissed(settled.Id, timeMs, nowMs);
+        }
+    }
+
+    /// <summary>
+    /// Whether the run has succeeded since, or its task will not be written. Failed runs come before their tasks, so a
+    /// task that is here now is not from this restore.
+    /// </summary>
+    private static bool IsLeftOut(StateTables tables, RestoreFailure restored)
+    {
+        if (!FailureLog.IsValid(restored.Failed))
+            return false;
+        var (id, run) = (new TaskId(restored.Failed.TaskId), restored.Failed.Run);
+        return tables.Find(id) is not null || IsRepaired(tables.Failures, id, run.ScheduledMs, run.EndMs)
+            || (!restored.MayReplace && EncodedDefinition.NameOf(restored.Failed.Definition.Span) is not "" and var name
+                && tables.FindByName(name) is not null);
+    }
+
+    /// <summary>A run can also fail after a success, if somebody has asked for the work again.</summary>
+    private static bool IsRepaired(FailureLog log, TaskId task, long scheduledMs, long failedMs) =>
+        log.RepairedMs(task, scheduledMs) >= Math.Max(1, failedMs);
+
+    private static TaskRecord Succeed(
+        TaskRecord task, long timeMs, FinishedRun? failed, long endMs, ClusterVersion version)
+    {
+        var success = new FinishedRun
+        {
+            Sequence = failed?.Sequence ?? 0,
+            ScheduledMs = timeMs,
+            Attempt = failed?.Attempt ?? 0,
+            AfterRun = failed?.AfterRun ?? "",
+            Status = RunStatus.Ok,
+            EndMs = endMs,
+            Marks = task.OwnBodies?.Find(timeMs) is not null || failed?.HasOwnBody == true ? RunMarks.OwnBody : default,
+        };
+        var isOpenFailure = task.ScheduledFailure?.ScheduledMs == timeMs;
+        task = task with
+        {
+            History = task.History?.Map(run => failed is not null && run.Sequence == failed.Sequence ? success : run),
+            FailCount = Math.Max(0, task.FailCount - (failed is { IsFailure: true } ? 1 : 0)),
+            JustEnded = [success],
+            OwnBodies = task.OwnBodies?.NoteEnd(success),
+        };
+        task = DebtRules.Carry(isOpenFailure ? FailureRules.ReplaceDismissed(task) : task, version);
+        return task with
+        {
+            JustEnded = [],
+            Phase = task is { Phase: TaskPhase.Failed, HasFailed: false } ? TaskPhase.Completed : task.Phase,
+        };
+    }
+
+    private static TaskRecord Dismiss(TaskRecord task, long timeMs, ClusterVersion version)
+    {
+        if (task.Ledger is { } ledger)
+            task = task with { Ledger = DebtRules.Dismiss(ledger, timeMs, Math.Max(timeMs, ledger.ChangedMs)) };
+        return DebtRules.Carry(MarkRules.Dismiss(task, timeMs, timeMs), version);
+    }
+}

@@ -1,0 +1,175 @@
+using XCron.Daemon.State.Accounts;
+using XCron.Daemon.State.Encodings;
+using XCron.Daemon.State.Rules;
+using XCron.Daemon.State.Runs;
+using XCron.Daemon.State.Store;
+using XCron.Daemon.State.Tables;
+using XCron.Proto.Tasks;
+using XCron.Raft;
+
+namespace XCron.Daemon.State.Commands;
+
+/// <summary>
+/// Changes the definition of a task and, if the schedule has changed, its due time. A new name replaces the old one,
+/// which is then free. Runs that have begun continue with their bodies. If the time of a one-time task has come, it
+/// cannot change, because the task would run twice.
+/// </summary>
+internal static class UpdateTaskHandler
+{
+    /// <param name="tables">The state.</param>
+    /// <param name="command">The update.</param>
+    /// <param name="isChecked">Whether it is a step of a batch whose links were checked as a whole.</param>
+    public static ApplyResult Apply(StateTables tables, UpdateTask command, bool isChecked = false)
+    {
+        if (tables.Tasks.Find(new TaskId(command.TaskId)) is not { } record)
+            return new ApplyResult(ResultCode.UnknownTask);
+        if (record.Revision != command.Revision)
+            return new ApplyResult(ResultCode.Changed);
+
+        if (Refuse(record, command) is not ResultCode.Ok and var code)
+            return code == ResultCode.TimeIsOver ? new(code, record.ToChangeResult().Encode()) : new ApplyResult(code);
+
+        var definition = command.Definition.ToByteArray();
+        var name = EncodedDefinition.Utf8NameOf(definition);
+        if (name.Length > 0 && tables.Names.Find(name) is { } holder && holder != record.Id)
+            return new ApplyResult(ResultCode.NameTaken, new ChangeResult(holder, 0).Encode());
+        if (!tables.Queues.TryFind(definition, out var queue))
+            return new ApplyResult(ResultCode.NoSuchQueue);
+        var proposed = command.ReplacesDue ? command.Plan ?? CalendarPlanner.Outdate(record.Plan) : record.Plan;
+        if (!tables.Calendars.TryPlan(definition, proposed, out var plan))
+            return new ApplyResult(ResultCode.NoSuchCalendar);
+        if (!record.Followers.IsEmpty && !name.SequenceEqual(EncodedDefinition.Utf8NameOf(record.Definition)))
+            return new ApplyResult(ResultCode.HasFollowers);
+        var linking = tables.Chains.FindPredecessor(definition, record.Id, out var predecessor, mayBeCycle: !isChecked);
+        if (linking != ResultCode.Ok)
+            return new ApplyResult(linking);
+        if (!isChecked && OrderCheck.Refuses(tables, record, definition))
+            return new ApplyResult(ResultCode.BreaksOrder);
+
+        var after = Update(record, command, definition, queue, tables.Version) with { Plan = plan };
+        after = after with { Links = ChainLinks.OfSorted(predecessor, record.Followers) };
+
+        // A follower has no option of its own. Its chain decides whether it stays watched.
+        if (!after.IsFollower || (!record.IsFollower && !tables.Version.Has(Rule.FollowersKeepDebts)))
+            after = DebtRules.Watch(after, EncodedDefinition.WatchOf(definition), command.NowMs);
+        tables.Redefine(record, OrderRules.Switch(record, WaitForEnds(after)), name);
+        if (command.CorrectedMs != 0)
+        {
+            foreach (var (ahead, right) in ClockRules.Rewind(tables.Find(record.Id)!, tables.Find, command.CorrectedMs))
+                tables.Change(ahead, right);
+        }
+
+        return new ApplyResult(ResultCode.Ok, record.ToChangeResult().Encode());
+    }
+
+    /// <summary>
+    /// Checks what does not depend on other tasks, queues or calendars. Returns a <see cref="ResultCode"/>.
+    /// </summary>
+    public static int Refuse(TaskRecord record, UpdateTask command)
+    {
+        var definition = command.Definition.Span;
+        if (!EncodedDefinition.TryRead(definition, out var type, out _, out _)
+            || type != EncodedDefinition.TypeOf(record.Definition)
+            || !DueChange.IsValid(command.NextDueMs, command.NextDelayMs, 0)
+            || (command is { ReplacesDue: true, NextDueMs: 0 } && EncodedDefinition.AfterOf(definition) is null
+                && !EncodedDefinition.IsManual(definition)))
+            return ResultCode.Invalid;
+        if (!record.IsInOrder && EncodedDefinition.IsInOrder(definition) && HasSettledTimeToCome(record, command))
+            return ResultCode.SettledTimeToCome;
+        if (record.Runs is { HasOwnBody: true } && !(record with { Definition = definition.ToArray() }).TakesOwnBodies)
+            return ResultCode.BodyStillNeeded;
+        return command.ReplacesDue && type == TaskType.OneShot && record.NextDueMs == 0
+            ? ResultCode.TimeIsOver
+            : ResultCode.Ok;
+    }
+
+    /// <summary>
+    /// The task after the update, for a proposer that wants to know when it runs. It is not for the store.
+    /// </summary>
+    public static TaskRecord Preview(TaskRecord record, UpdateTask command)
+    {
+        var after = Update(record, command, command.Definition.ToByteArray(), record.Queue, ClusterVersions.Newest);
+        return WaitForEnds(after with
+        {
+            Plan = command.ReplacesDue ? command.Plan : record.Plan,
+
+            // Only whether it follows matters here, and the predecessor may not have an id yet.
+            Links = EncodedDefinition.AfterOf(after.Definition) is null ? null : new ChainLinks(record.Id, []),
+        });
+    }
+
+    /// <summary>A follower has no next due time, so any dismissal of its future counts.</summary>
+    private static bool HasSettledTimeToCome(TaskRecord task, UpdateTask command) =>
+        OrderRules.SendsSettledTime(command.ReplacesDue ? ReplaceDue(task, command) : task)
+        || (task is { IsFollower: true, Ledger: { } ledger }
+            && ledger.DismissedUntilMs > Math.Max(command.NowMs, ledger.SkipUntilMs));
+
+    private static TaskRecord Update(
+        TaskRecord record, UpdateTask command, byte[] definition, TaskQueue? queue, ClusterVersion version)
+    {
+        var after = record with
+        {
+            Revision = record.Revision + 1,
+            Definition = definition,
+            Queue = queue,
+            Runs = KeepBodies(record, definition, version),
+            HasForgotten = record.HasForgotten || (version.Has(Rule.NotedForgetting)
+                && EncodedDefinition.KeptRunsOf(definition) > EncodedDefinition.KeptRunsOf(record.Definition)
+                && new TaskAccount(record).ForgottenUntilMs != 0),
+        };
+        if (version.Has(Rule.FormerUrls)
+            && EncodedDefinition.UrlOf(definition) != EncodedDefinition.UrlOf(record.Definition))
+            after = MarkUrlChanged(after);
+        return command.ReplacesDue ? ReplaceDue(after, command) : after;
+    }
+
+    private static TaskRecord ReplaceDue(TaskRecord task, UpdateTask command)
+    {
+        task = DebtRules.Name(task, command.Owed);
+        var queuedMs = command.DropsQueued ? command.QueuedDueMs : task.QueuedDueMs;
+        if (command.NowMs != 0 && task.QueuedDueMs != 0 && task.QueuedDueMs != queuedMs)
+        {
+            var dropped = new SkippedTimes { FirstMs = task.QueuedDueMs, LastMs = task.QueuedDueMs, Count = 1 };
+            task = RunEnding.Miss(task, dropped, SkipReason.NewSchedule, command.NowMs, 0);
+        }
+
+        if (command.Skipped is { } skipped)
+            task = RunEnding.Miss(task, skipped, SkipReason.NewSchedule, command.NowMs, 0);
+        return task with
+        {
+            NextDueMs = command.NextDueMs,
+            NextDelayMs = (int)command.NextDelayMs,
+            QueuedDueMs = queuedMs,
+            Phase = task.IsFinished ? TaskPhase.Scheduled : task.Phase,
+            ExpireAtMs = 0,
+            Ledger = task.Ledger is null ? null : task.Ledger with { NextOwedMs = 0 },
+        };
+    }
+
+    private static TaskRecord MarkUrlChanged(TaskRecord task) => task with
+    {
+        Runs = task.Runs?.Map(static run => run with { IsUrlChanged = run.Attempt > 0 }),
+        History = task.History?.Map(static run => run with { IsUrlChanged = true }),
+        KeptFailure = task.KeptFailure is null ? null : task.KeptFailure with { IsUrlChanged = true },
+        OwnBodies = task.OwnBodies?.MapFailures(static run => run with { IsUrlChanged = true }),
+    };
+
+    /// <summary>A follower has no due time, and neither has a task with @delay while a run is open.</summary>
+    private static TaskRecord WaitForEnds(TaskRecord task) =>
+        task.IsFollower || (task.Runs is { HaveAllOwnBodies: false } && EncodedDefinition.DelayOf(task.Definition) != 0)
+            ? task with { NextDueMs = 0, NextDelayMs = 0, QueuedDueMs = 0 }
+            : task;
+
+    private static OpenRuns? KeepBodies(TaskRecord record, byte[] definition, ClusterVersion version)
+    {
+        var body = EncodedDefinition.BodyOf(record.Definition);
+        if (record.Runs is not { } runs || body.SequenceEqual(EncodedDefinition.BodyOf(definition)))
+            return record.Runs;
+
+        var (kept, mayTake) = (body.ToArray(), version.Has(Rule.WaitingRunsTakeUpdates));
+        var after = runs.AsSpan().ToArray();
+        foreach (ref var run in after.AsSpan())
+            run = run with { Body = run.HasOwnBody || (mayTake && run.IsUntouched) ? null : run.Body ?? kept };
+        return OpenRuns.Of(after);
+    }
+}

@@ -1,0 +1,34 @@
+using XCron.Daemon.Basics.Schedules;
+
+namespace XCron.Daemon.State.Encodings;
+
+/// <summary>The parts of a task's definition that say how it follows a calendar.</summary>
+/// <param name="Name">The name of the calendar.</param>
+/// <param name="DayOff">What happens to a due time on a day off.</param>
+/// <param name="WorkingDays">One bit for each position, see <see cref="BitOf"/>. 0 for all working days.</param>
+internal readonly record struct CalendarTerms(string Name, DayOff DayOff, long WorkingDays)
+{
+    private const int MaxPosition = WorkRule.MaxPosition;
+
+    /// <summary>Stands in where the days do not matter, or are not known yet.</summary>
+    public static WorkCalendar EveryDay { get; } = new(0b111_1111, [], [], null);
+
+    /// <summary>Whether a change of the calendar can give a run another time.</summary>
+    public bool MovesRuns => DayOff != DayOff.Skip || WorkingDays != 0;
+
+    /// <summary>The bits are in the order 1 to 31, -31 to -1. Returns 0 for any other number.</summary>
+    public static long BitOf(int position) => position switch
+    {
+        > 0 and <= MaxPosition => 1L << (position - 1),
+        < 0 and >= -MaxPosition => 1L << ((2 * MaxPosition) + position),
+        _ => 0,
+    };
+
+    public static int[] PositionsOf(long workingDays) => workingDays == 0 ? [] :
+    [
+        .. Enumerable.Range(1, MaxPosition).Concat(Enumerable.Range(-MaxPosition, MaxPosition))
+            .Where(position => (workingDays & BitOf(position)) != 0),
+    ];
+
+    public WorkRule RuleBy(WorkCalendar days) => new(days, DayOff, PositionsOf(WorkingDays));
+}

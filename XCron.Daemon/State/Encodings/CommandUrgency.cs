@@ -1,0 +1,42 @@
+using XCron.Proto.Tasks;
+using XCron.Raft;
+
+namespace XCron.Daemon.State.Encodings;
+
+/// <summary>
+/// Decides which commands are still accepted when disk space is low. The most important ones are renewals of sessions,
+/// claims, and the results of callbacks and alerts, which would otherwise be sent twice. Commands that stop callbacks
+/// have their own share of the space. The urgency depends only on the command, not on the caller.
+/// </summary>
+internal static class CommandUrgency
+{
+    /// <param name="command">An encoded TaskCommand.</param>
+    public static ProposalUrgency Of(ReadOnlySpan<byte> command)
+    {
+        // The kind of a command is the first and only field of a TaskCommand.
+        var kind = command.IsEmpty ? 0 : new WireReader(command).ReadTag() >> 3;
+        return kind switch
+        {
+            TaskCommand.RenewFieldNumber or TaskCommand.EndFieldNumber => ProposalUrgency.Vital,
+            TaskCommand.ClaimFieldNumber or TaskCommand.FinishFieldNumber or TaskCommand.DrainFieldNumber
+                or TaskCommand.AlertFieldNumber or TaskCommand.ReportFieldNumber or TaskCommand.RaiseFieldNumber =>
+                ProposalUrgency.Urgent,
+            TaskCommand.DeleteFieldNumber or TaskCommand.PauseFieldNumber or TaskCommand.SetQueueFieldNumber
+                or TaskCommand.IncidentFieldNumber or TaskCommand.CancelFieldNumber or TaskCommand.NodeFieldNumber
+                or TaskCommand.WatchFieldNumber or TaskCommand.RemindFieldNumber => ProposalUrgency.Elevated,
+            TaskCommand.BatchFieldNumber => OfBatch(command),
+            _ => ProposalUrgency.Ordinary,
+        };
+    }
+
+    /// <summary>A batch that is not atomic begins with its first step, and all its steps are of that kind.</summary>
+    private static ProposalUrgency OfBatch(ReadOnlySpan<byte> command)
+    {
+        var outer = new WireReader(command);
+        outer.ReadTag();
+        var batch = new WireReader(outer.ReadBytes());
+        return batch.TryReadTag((Batch.StepsFieldNumber << 3) | WireTag.Bytes)
+            ? Of(batch.ReadBytes())
+            : ProposalUrgency.Ordinary;
+    }
+}

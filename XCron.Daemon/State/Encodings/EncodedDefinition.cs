@@ -1,0 +1,323 @@
+using System.Text;
+using System.Text.Unicode;
+using Google.Protobuf;
+using XCron.Daemon.Basics.Schedules;
+using XCron.Proto.Tasks;
+
+namespace XCron.Daemon.State.Encodings;
+
+/// <summary>
+/// Reads an encoded TaskDefinition: all of it, or single fields without copying the others, especially the body. Throws
+/// <see cref="InvalidDataException"/> if the bytes are invalid. The definitions in the state have passed <see
+/// cref="TryRead"/>.
+/// </summary>
+internal static class EncodedDefinition
+{
+    /// <summary>How many runs a task remembers unless it has keep_runs.</summary>
+    public const int DefaultKeptRuns = 20;
+
+    /// <summary>The body is not copied, so the array must not change afterwards.</summary>
+    public static TaskDefinition Decode(byte[] definition)
+    {
+        try
+        {
+            var body = BodyOf(definition);
+            if (!definition.AsSpan().Overlaps(body, out var start))
+                return TaskDefinition.Parser.ParseFrom(definition);
+
+            var end = start + body.Length;
+            var before = definition.AsSpan(..(end - WireWriter.SizeOfBytes(body.Length)));
+            var decoded = TaskDefinition.Parser.ParseFrom(before);
+            decoded.Body = UnsafeByteOperations.UnsafeWrap(definition.AsMemory(start..end));
+            decoded.MergeFrom(definition.AsSpan(end));
+            return decoded;
+        }
+        catch (InvalidProtocolBufferException exception)
+        {
+            throw new InvalidDataException($"No TaskDefinition: {exception.Message}", exception);
+        }
+    }
+
+    /// <summary>Returns false if the bytes are not a definition.</summary>
+    /// <param name="definition">The encoded definition.</param>
+    /// <param name="type">The type. A newer version may have written one that this version does not know.</param>
+    /// <param name="name">The name in UTF-8; empty if there is none.</param>
+    /// <param name="isPaused">Whether to create the task paused.</param>
+    public static bool TryRead(
+        ReadOnlySpan<byte> definition, out TaskType type, out ReadOnlySpan<byte> name, out bool isPaused)
+    {
+        (type, isPaused) = (TaskType.Unspecified, false);
+        name = default;
+        try
+        {
+            ReadHead(definition, ref type, ref name, ref isPaused);
+            return Utf8.IsValid(name);
+        }
+        catch (InvalidDataException)
+        {
+            return false;
+        }
+    }
+
+    public static TaskType TypeOf(ReadOnlySpan<byte> definition) => (TaskType)Number(definition, DefinitionTag.Type);
+
+    /// <summary>Returns the name; empty if the task has none.</summary>
+    public static string NameOf(ReadOnlySpan<byte> definition) => Encoding.UTF8.GetString(Utf8NameOf(definition));
+
+    /// <inheritdoc cref="NameOf"/>
+    public static ReadOnlySpan<byte> Utf8NameOf(ReadOnlySpan<byte> definition) => Bytes(definition, DefinitionTag.Name);
+
+    public static string FormatOf(ReadOnlySpan<byte> definition) =>
+        Encoding.UTF8.GetString(Bytes(definition, DefinitionTag.Format));
+
+    /// <summary>Returns the title; empty if the task has none.</summary>
+    public static string TitleOf(ReadOnlySpan<byte> definition) =>
+        Encoding.UTF8.GetString(Bytes(definition, DefinitionTag.Title));
+
+    /// <summary>In UTF-8; empty if the task belongs to no set, as every one-time task.</summary>
+    public static ReadOnlySpan<byte> SetOf(ReadOnlySpan<byte> definition) =>
+        TypeOf(definition) == TaskType.OneShot ? [] : Bytes(definition, DefinitionTag.Set);
+
+    public static Overlap OverlapOf(ReadOnlySpan<byte> definition) =>
+        (Overlap)Number(definition, DefinitionTag.Overlap);
+
+    /// <summary>In UTF-8; empty for the default queue.</summary>
+    public static ReadOnlySpan<byte> QueueOf(ReadOnlySpan<byte> definition) => Bytes(definition, DefinitionTag.Queue);
+
+    /// <summary>Returns the body; empty if there is none.</summary>
+    public static ReadOnlySpan<byte> BodyOf(ReadOnlySpan<byte> definition) => Bytes(definition, DefinitionTag.Body);
+
+    /// <summary>Whether max_attempts is 1. An attempt that may have been sent is then never repeated.</summary>
+    public static bool IsSentAtMostOnce(ReadOnlySpan<byte> definition) => MaxAttemptsOf(definition) == 1;
+
+    public static int MaxAttemptsOf(ReadOnlySpan<byte> definition) => Number(definition, DefinitionTag.MaxAttempts);
+
+    /// <summary>Whether to send no alerts when the task fails.</summary>
+    public static bool IsWithoutAlert(ReadOnlySpan<byte> definition) => Number(definition, DefinitionTag.NoAlert) != 0;
+
+    public static bool IsAsync(ReadOnlySpan<byte> definition) => Number(definition, DefinitionTag.AsyncTimeoutMs) != 0;
+
+    /// <summary>The limits of a long job; 0 for a task without async.</summary>
+    public static (long TimeoutMs, long HeartbeatMs) AsyncOf(ReadOnlySpan<byte> definition) =>
+        (Number(definition, DefinitionTag.AsyncTimeoutMs), Number(definition, DefinitionTag.AsyncHeartbeatMs));
+
+    /// <summary>How many runs the task remembers.</summary>
+    public static int KeptRunsOf(ReadOnlySpan<byte> definition) =>
+        Number(definition, DefinitionTag.KeepRuns) is > 0 and var kept ? kept : DefaultKeptRuns;
+
+    /// <summary>In one pass, because every create and every change of a periodic task asks.</summary>
+    public static (int KeptRuns, bool IsAsync, bool HasSet, WatchTerms Watch) SizeTermsOf(ReadOnlySpan<byte> definition)
+    {
+        var terms = (KeptRuns: DefaultKeptRuns, IsAsync: false, HasSet: false, Watch: default(WatchTerms));
+        for (var reader = new WireReader(definition); !reader.AtEnd;)
+        {
+            var tag = reader.ReadTag();
+            if (tag == DefinitionTag.KeepRuns)
+                terms.KeptRuns = (int)reader.ReadVarint() is > 0 and var kept ? kept : DefaultKeptRuns;
+            else if (tag == DefinitionTag.AsyncTimeoutMs)
+                terms.IsAsync = reader.ReadVarint() != 0;
+            else if (tag == DefinitionTag.Set)
+                terms.HasSet = !reader.ReadBytes().IsEmpty;
+            else if (tag == DefinitionTag.DoneWithinMs)
+                terms.Watch.WithinMs = (long)reader.ReadVarint();
+            else if (tag == DefinitionTag.OnlyLatest)
+                terms.Watch.OnlyLatest = reader.ReadVarint() != 0;
+            else
+                reader.Skip(tag);
+        }
+
+        return terms;
+    }
+
+    public static bool IsInOrder(ReadOnlySpan<byte> definition) =>
+        TypeOf(definition) == TaskType.Periodic && Number(definition, DefinitionTag.InOrder) != 0;
+
+    /// <summary>The names of the tasks that its runs wait for.</summary>
+    public static string[] NeedsOf(ReadOnlySpan<byte> definition) =>
+        TypeOf(definition) == TaskType.Periodic && Bytes(definition, DefinitionTag.Needs) is [_, ..] names
+            ? Encoding.UTF8.GetString(names).Split(' ')
+            : [];
+
+    public static WatchTerms WatchOf(ReadOnlySpan<byte> definition) =>
+        TypeOf(definition) == TaskType.OneShot ? default : SizeTermsOf(definition).Watch;
+
+    /// <summary>Null unless the format is @after.</summary>
+    public static AfterSchedule? AfterOf(ReadOnlySpan<byte> definition) =>
+        FormatWith("@after"u8, definition) is { } format ? ScheduleParser.ReadAfter(format) : null;
+
+    /// <summary>The delay in milliseconds; 0 unless the format is @delay.</summary>
+    public static long DelayOf(ReadOnlySpan<byte> definition) =>
+        FormatWith("@delay"u8, definition) is { } format ? ScheduleParser.ReadDelayMs(format) : 0;
+
+    /// <summary>Whether the format is @manual. Such a task has no due times, and never finishes.</summary>
+    public static bool IsManual(ReadOnlySpan<byte> definition) =>
+        FormatWith("@manual"u8, definition) is { } format && ScheduleParser.IsManual(format);
+
+    /// <summary>Null for a task without a calendar.</summary>
+    public static CalendarTerms? CalendarOf(ReadOnlySpan<byte> definition) =>
+        Bytes(definition, DefinitionTag.Calendar) is [_, ..] name
+            ? new CalendarTerms(
+                Encoding.UTF8.GetString(name),
+                (DayOff)Number(definition, DefinitionTag.DayOff),
+                Find(definition, DefinitionTag.WorkingDays) is { AtEnd: false } days ? (long)days.ReadVarint() : 0)
+            : null;
+
+    public static ScheduleTerms TermsOf(ReadOnlySpan<byte> definition)
+    {
+        var terms = new ScheduleTerms(TaskType.Unspecified, "", "", Misfire.FireOnce);
+        var reader = new WireReader(definition);
+        while (!reader.AtEnd)
+        {
+            switch (reader.ReadTag())
+            {
+                case DefinitionTag.Type:
+                    terms.Type = (TaskType)(int)reader.ReadVarint();
+                    break;
+                case DefinitionTag.Format:
+                    terms.Format = Encoding.UTF8.GetString(reader.ReadBytes());
+                    break;
+                case DefinitionTag.Timezone:
+                    terms.Timezone = Encoding.UTF8.GetString(reader.ReadBytes());
+                    break;
+                case DefinitionTag.Misfire:
+                    terms.Misfire = (Misfire)(int)reader.ReadVarint();
+                    break;
+                case DefinitionTag.DeadlineMs:
+                    terms.DeadlineMs = (long)reader.ReadVarint();
+                    break;
+                case DefinitionTag.Overlap:
+                    terms.Overlap = (Overlap)(int)reader.ReadVarint();
+                    break;
+                case DefinitionTag.JitterMs:
+                    terms.JitterMs = (long)reader.ReadVarint();
+                    break;
+                case DefinitionTag.StartAtMs:
+                    terms.StartAtMs = (long)reader.ReadVarint();
+                    break;
+                case DefinitionTag.EndAtMs:
+                    terms.EndAtMs = (long)reader.ReadVarint();
+                    break;
+                case DefinitionTag.MaxRuns:
+                    terms.MaxRuns = (long)reader.ReadVarint();
+                    break;
+                case DefinitionTag.AsyncTimeoutMs:
+                    terms.IsAsync = reader.ReadVarint() != 0;
+                    break;
+                case var tag:
+                    reader.Skip(tag);
+                    break;
+            }
+        }
+
+        return terms;
+    }
+
+    /// <summary>Returns the time zone in UTF-8; empty for one-time tasks.</summary>
+    public static ReadOnlySpan<byte> TimezoneOf(ReadOnlySpan<byte> definition) =>
+        TypeOf(definition) == TaskType.OneShot ? [] : Bytes(definition, DefinitionTag.Timezone);
+
+    /// <summary>Returns the callback URL; empty if there is none.</summary>
+    public static string UrlOf(ReadOnlySpan<byte> definition) => Encoding.UTF8.GetString(Utf8UrlOf(definition));
+
+    public static ReadOnlySpan<byte> Utf8UrlOf(ReadOnlySpan<byte> definition) => Bytes(definition, DefinitionTag.Url);
+
+    /// <summary>Returns the format if it has this word after its first @. Creates no text for other formats.</summary>
+    private static string? FormatWith(ReadOnlySpan<byte> word, ReadOnlySpan<byte> definition)
+    {
+        var format = Bytes(definition, DefinitionTag.Format);
+        var rest = format[Math.Max(0, format.IndexOf((byte)'@'))..];
+        return rest.Length >= word.Length && Ascii.EqualsIgnoreCase(rest[..word.Length], word)
+            ? Encoding.UTF8.GetString(format)
+            : null;
+    }
+
+    private static void ReadHead(
+        ReadOnlySpan<byte> definition, ref TaskType type, ref ReadOnlySpan<byte> name, ref bool isPaused)
+    {
+        for (var reader = new WireReader(definition); !reader.AtEnd;)
+        {
+            var tag = reader.ReadTag();
+            if (tag == DefinitionTag.Type)
+                type = (TaskType)(int)reader.ReadVarint();
+            else if (tag == DefinitionTag.Name)
+                name = reader.ReadBytes();
+            else if (tag == DefinitionTag.Paused)
+                isPaused = reader.ReadVarint() != 0;
+            else
+                reader.Skip(tag);
+        }
+    }
+
+    private static ReadOnlySpan<byte> Bytes(ReadOnlySpan<byte> definition, uint tag) =>
+        Find(definition, tag) is { AtEnd: false } value ? value.ReadBytes() : [];
+
+    private static int Number(ReadOnlySpan<byte> definition, uint tag) =>
+        Find(definition, tag) is { AtEnd: false } value ? (int)value.ReadVarint() : 0;
+
+    /// <summary>Returns a reader at the value of a field, or at the end if the definition does not have it.</summary>
+    private static WireReader Find(ReadOnlySpan<byte> definition, uint wanted)
+    {
+        var reader = new WireReader(definition);
+        while (!reader.AtEnd && reader.ReadTag() is var tag && tag != wanted)
+            reader.Skip(tag);
+        return reader;
+    }
+}
+
+/// <summary>The parts of a task's definition that decide when it runs.</summary>
+internal record struct ScheduleTerms(TaskType Type, string Format, string Timezone, Misfire Misfire)
+{
+    public Overlap Overlap { get; set; }
+
+    /// <summary>A run is skipped if it cannot start within this time. 0 means no limit.</summary>
+    public long DeadlineMs { get; set; }
+
+    public long JitterMs { get; set; }
+
+    public long StartAtMs { get; set; }
+
+    public long EndAtMs { get; set; }
+
+    /// <summary>0 for no limit.</summary>
+    public long MaxRuns { get; set; }
+
+    /// <summary>Whether its runs are long jobs.</summary>
+    public bool IsAsync { get; set; }
+}
+
+/// <summary>The options done_within, which is 0 for a task that is not watched, and only_latest.</summary>
+internal record struct WatchTerms(long WithinMs, bool OnlyLatest);
+
+/// <summary>The tags of an encoded TaskDefinition's fields that are read in place.</summary>
+internal static class DefinitionTag
+{
+    public const uint Type = (TaskDefinition.TypeFieldNumber << 3) | WireTag.Varint;
+    public const uint Format = (TaskDefinition.FormatFieldNumber << 3) | WireTag.Bytes;
+    public const uint Timezone = (TaskDefinition.TimezoneFieldNumber << 3) | WireTag.Bytes;
+    public const uint Name = (TaskDefinition.NameFieldNumber << 3) | WireTag.Bytes;
+    public const uint Title = (TaskDefinition.TitleFieldNumber << 3) | WireTag.Bytes;
+    public const uint Set = (TaskDefinition.SetFieldNumber << 3) | WireTag.Bytes;
+    public const uint Url = (TaskDefinition.UrlFieldNumber << 3) | WireTag.Bytes;
+    public const uint Body = (TaskDefinition.BodyFieldNumber << 3) | WireTag.Bytes;
+    public const uint MaxAttempts = (TaskDefinition.MaxAttemptsFieldNumber << 3) | WireTag.Varint;
+    public const uint Misfire = (TaskDefinition.MisfireFieldNumber << 3) | WireTag.Varint;
+    public const uint DeadlineMs = (TaskDefinition.DeadlineMsFieldNumber << 3) | WireTag.Varint;
+    public const uint Overlap = (TaskDefinition.OverlapFieldNumber << 3) | WireTag.Varint;
+    public const uint JitterMs = (TaskDefinition.JitterMsFieldNumber << 3) | WireTag.Varint;
+    public const uint StartAtMs = (TaskDefinition.StartAtMsFieldNumber << 3) | WireTag.Varint;
+    public const uint EndAtMs = (TaskDefinition.EndAtMsFieldNumber << 3) | WireTag.Varint;
+    public const uint MaxRuns = (TaskDefinition.MaxRunsFieldNumber << 3) | WireTag.Varint;
+    public const uint Paused = (TaskDefinition.PausedFieldNumber << 3) | WireTag.Varint;
+    public const uint NoAlert = (TaskDefinition.NoAlertFieldNumber << 3) | WireTag.Varint;
+    public const uint AsyncTimeoutMs = (TaskDefinition.AsyncTimeoutMsFieldNumber << 3) | WireTag.Varint;
+    public const uint AsyncHeartbeatMs = (TaskDefinition.AsyncHeartbeatMsFieldNumber << 3) | WireTag.Varint;
+    public const uint KeepRuns = (TaskDefinition.KeepRunsFieldNumber << 3) | WireTag.Varint;
+    public const uint Calendar = (TaskDefinition.CalendarFieldNumber << 3) | WireTag.Bytes;
+    public const uint DayOff = (TaskDefinition.DayOffFieldNumber << 3) | WireTag.Varint;
+    public const uint WorkingDays = (TaskDefinition.WorkingDaysFieldNumber << 3) | WireTag.Varint;
+    public const uint DoneWithinMs = (TaskDefinition.DoneWithinMsFieldNumber << 3) | WireTag.Varint;
+    public const uint OnlyLatest = (TaskDefinition.OnlyLatestFieldNumber << 3) | WireTag.Varint;
+    public const uint InOrder = (TaskDefinition.InOrderFieldNumber << 3) | WireTag.Varint;
+    public const uint Needs = (TaskDefinition.NeedsFieldNumber << 3) | WireTag.Bytes;
+    public const uint Queue = (TaskDefinition.QueueFieldNumber << 3) | WireTag.Bytes;
+}

@@ -1,0 +1,131 @@
+using XCron.Daemon.State.Encodings;
+using XCron.Daemon.State.Runs;
+using XCron.Daemon.State.Store;
+using XCron.Daemon.State.Tables;
+
+namespace XCron.Daemon.State.Machine;
+
+/// <summary>
+/// Checks the invariants of the state after each command, in tests and simulations. It looks only at the tasks that
+/// the command has changed. Only for the applier.
+/// </summary>
+internal sealed class StateInvariants : IStateObserver
+{
+    /// <summary>A larger collection is checked less often, so that a command costs about so many steps.</summary>
+    private const int MaxSteps = 64;
+
+    private readonly Dictionary<TaskId, TaskRecord?> _changed = [];
+    private long _commands;
+    private object? _checkedJournal;
+
+    /// <summary>Applies to the states that are created afterwards. A server never sets it.</summary>
+    public static bool AreChecked { get; set; }
+
+    public void TaskChanged(TaskId id, TaskRecord? record)
+    {
+        if (_changed.Count < MaxSteps || _changed.ContainsKey(id))
+            _changed[id] = record;
+    }
+
+    /// <exception cref="InvalidOperationException">An invariant is broken.</exception>
+    public void Check(StateTables tables)
+    {
+        _commands++;
+        foreach (var (id, task) in _changed)
+        {
+            Require(tables.Tasks.IsSoundAt(id), "the index and the cache of a shard agree with its pages", id);
+            if (task is null)
+                continue;
+            var name = EncodedDefinition.Utf8NameOf(task.Definition);
+            Require(name.IsEmpty || tables.Names.Find(name) == id, "a task is found by its name", id);
+            CheckRuns(task);
+            CheckLinks(task, tables);
+            foreach (var needers in EncodedDefinition.NeedsOf(task.Definition).Select(tables.Needs.Of))
+                Require(needers.Contains(id), "a task is listed under each name that it needs", id);
+            if (task.Ledger is { Debts: var debts } && IsTurnOf(debts.Length))
+                Require(Rise(debts.Select(static debt => debt.ScheduledMs)), "debts are sorted, each time once", id);
+        }
+
+        _changed.Clear();
+        if (!tables.Needs.IsEmpty && IsTurnOf(tables.Tasks.Count))
+            CheckNeeds(tables);
+        if (IsTurnOf(tables.Incidents.Count))
+            Require(tables.Incidents.IsSound(), "incidents are found by their keys, and end when all were told");
+        if (tables.Journal.Entries is var journal && !ReferenceEquals(journal, _checkedJournal)
+            && IsTurnOf(journal.Count))
+        {
+            Require(Rise(journal.Select(static entry => entry.Order)), "the journal is sorted, each order once");
+            _checkedJournal = journal;
+        }
+    }
+
+    private static void CheckNeeds(StateTables tables)
+    {
+        foreach (var name in tables.Needs.Names())
+        {
+            var needs = tables.Needs.Of(name).Select(id => EncodedDefinition.NeedsOf(tables.Find(id)?.Definition));
+            Require(
+                needs.DefaultIfEmpty([]).All(names => names.Contains(name)),
+                "a name is listed only with the tasks that need it");
+        }
+    }
+
+    private static bool Rise(IEnumerable<long> numbers)
+    {
+        var last = long.MinValue;
+        foreach (var number in numbers)
+        {
+            if (number <= last)
+                return false;
+            last = number;
+        }
+
+        return true;
+    }
+
+    private static void Require(bool holds, string what, TaskId task = default)
+    {
+        if (!holds)
+            throw new InvalidOperationException($"Broken invariant{(task == default ? "" : $" of {task}")}: {what}.");
+    }
+
+    private bool IsTurnOf(int count) => _commands % (1 + (count / MaxSteps)) == 0;
+
+    private void CheckRuns(TaskRecord task)
+    {
+        Require(task.Runs is not { Count: 0 }, "a list of open runs is not empty", task.Id);
+        var runs = task.Runs is null ? [] : task.Runs.AsSpan();
+        for (var i = 0; i < runs.Length; i++)
+        {
+            Require(!runs[i].IsHeld || task.Phase == TaskPhase.Paused, "only a paused task holds a run", task.Id);
+            Require(runs[i].Sequence <= task.RunSequence, "a task knows the highest number of its runs", task.Id);
+            foreach (var other in runs[..i])
+                Require(other.Sequence != runs[i].Sequence, "open runs have different numbers", task.Id);
+        }
+
+        if (task.History is { Earlier.Length: > 0 and var bytes } history
+            && (bytes < RunHistory.MaxKept || IsTurnOf(bytes)))
+            Require(history.IsSound, "a history with earlier runs has a last one, and a limit", task.Id);
+    }
+
+    private void CheckLinks(TaskRecord task, StateTables tables)
+    {
+        if (task.IsFollower)
+        {
+            var isLinked = Find(task.Predecessor, tables) is { } predecessor && AreLinked(predecessor, task);
+            Require(isLinked != tables.Unlinked.Contains(task), "a follower is either linked or unlinked", task.Id);
+        }
+
+        if (task.Followers.IsEmpty || !IsTurnOf(task.Followers.Length))
+            return;
+        Require(Rise(task.Followers.Select(static id => id.Value)), "followers are sorted, each once", task.Id);
+        foreach (var id in task.Followers)
+            Require(Find(id, tables) is { } follower && AreLinked(task, follower), "its followers name it", task.Id);
+
+        static bool AreLinked(TaskRecord first, TaskRecord next) =>
+            next.Predecessor == first.Id && first.HasFollower(next.Id)
+            && EncodedDefinition.AfterOf(next.Definition)?.Name == EncodedDefinition.NameOf(first.Definition);
+    }
+
+    private TaskRecord? Find(TaskId id, StateTables tables) => _changed.GetValueOrDefault(id) ?? tables.Find(id);
+}

@@ -1,0 +1,138 @@
+namespace XCron.Daemon.State;
+
+/// <summary>
+/// Every rule that a release has added or changed. Until the cluster has the rule's version, nodes propose and apply
+/// commands in the former way, because older members do so too. Old log entries replay in that way for ever.
+/// </summary>
+/// <param name="Since">The first cluster version with this rule.</param>
+internal readonly record struct Rule(ClusterVersion Since)
+{
+    /// <summary>One log entry can hold several changes: apply, changeTasks and if_exists.</summary>
+    public static Rule Batches => new(ClusterVersion.V03);
+
+    /// <summary>Times and expressions can have forms that 0.2 cannot read.</summary>
+    public static Rule MoreFormats => new(ClusterVersion.V03);
+
+    /// <summary>An import carries the whole state of a task.</summary>
+    public static Rule Backups => new(ClusterVersion.V03);
+
+    /// <summary>A run of a periodic task always has its scheduled time as its number.</summary>
+    public static Rule IdsOfTimes => new(ClusterVersion.V03);
+
+    /// <summary>An attempt that was given back does not count as reclaimed.</summary>
+    public static Rule ReturnsAreNoReclaims => new(ClusterVersion.V03);
+
+    /// <summary>Watched tasks have a ledger, and their followers inherit it.</summary>
+    public static Rule Debts => new(ClusterVersion.V04);
+
+    /// <summary>Commands have an author, and a pause remembers it.</summary>
+    public static Rule Journal => new(ClusterVersion.V04);
+
+    /// <summary>An open incident can become news again.</summary>
+    public static Rule Reminders => new(ClusterVersion.V04);
+
+    /// <summary>An incident keeps the beginning of the service's response.</summary>
+    public static Rule AnswersInIncidents => new(ClusterVersion.V04);
+
+    /// <summary>Attempts and runs say what the service may have done.</summary>
+    public static Rule StoredWork => new(ClusterVersion.V04);
+
+    /// <summary>A run that has ended can be opened again with its id.</summary>
+    public static Rule RetriesById => new(ClusterVersion.V04);
+
+    /// <summary>Only a success for the same or a later time ends a failure.</summary>
+    public static Rule OpenFailures => new(ClusterVersion.V04);
+
+    /// <summary>Followers and alerts also hear of runs that the history has no room for.</summary>
+    public static Rule EveryEndIsPassedOn => new(ClusterVersion.V04);
+
+    /// <summary>Claims, resumes and updates say which due times they skip.</summary>
+    public static Rule RowsOfMissedTimes => new(ClusterVersion.V04);
+
+    /// <summary>A run stores that a later due time has come.</summary>
+    public static Rule OvertakenRuns => new(ClusterVersion.V04);
+
+    /// <summary>A follower's end_at also ends its waiting runs.</summary>
+    public static Rule WaitingRunsExpire => new(ClusterVersion.V04);
+
+    /// <summary>A run that has not begun sends the body of the latest update.</summary>
+    public static Rule WaitingRunsTakeUpdates => new(ClusterVersion.V04);
+
+    /// <summary>A long job counts as at work if a worker may have it.</summary>
+    public static Rule JobsInDoubt => new(ClusterVersion.V04);
+
+    /// <summary>A follower without its predecessor joins the task that gets this name.</summary>
+    public static Rule AdoptedFollowers => new(ClusterVersion.V04);
+
+    /// <summary>A task is restored only after all its followers.</summary>
+    public static Rule WholeChainsAreRestored => new(ClusterVersion.V04);
+
+    /// <summary>An atomic batch checks its pauses and resumes too.</summary>
+    public static Rule CheckedPauses => new(ClusterVersion.V04);
+
+    /// <summary>Histories and the log of failures store that they have dropped runs.</summary>
+    public static Rule NotedForgetting => new(ClusterVersion.V04);
+
+    /// <summary>A run stores that its task has got another URL.</summary>
+    public static Rule FormerUrls => new(ClusterVersion.V04);
+
+    /// <summary>Runs store that their time is dismissed, or is no debt. Any failed run can be dismissed.</summary>
+    public static Rule StoredDismissals => new(ClusterVersion.V05);
+
+    /// <summary>A failure stays open during its retry, and if that retry is cancelled.</summary>
+    public static Rule FailuresOutlastRetries => new(ClusterVersion.V05);
+
+    /// <summary>A run that only the log of failures has can be opened again.</summary>
+    public static Rule ListedRunsCanBeRetried => new(ClusterVersion.V05);
+
+    /// <summary>The incident of a failing task also ends with a dismissal, and with its alerts.</summary>
+    public static Rule IncidentsFollowTasks => new(ClusterVersion.V05);
+
+    /// <summary>A task that is watched before and after a command keeps its debts.</summary>
+    public static Rule FollowersKeepDebts => new(ClusterVersion.V05);
+
+    /// <summary>What happened while a clock was ahead frees no due time that is still to come.</summary>
+    public static Rule LedgersFollowClocks => new(ClusterVersion.V05);
+
+    /// <summary>Owners store since when runs have waited for a busy target.</summary>
+    public static Rule StoredTargetWaits => new(ClusterVersion.V05);
+
+    /// <summary>A task stores the latest time of a run that its history has dropped.</summary>
+    public static Rule ExactForgetting => new(ClusterVersion.V05);
+
+    /// <summary>Tasks can have in_order and needs, and a follower keeps a dismissal ahead of its time.</summary>
+    public static Rule TimesInOrder => new(ClusterVersion.V05);
+
+    /// <summary>Renewals name the services that a node cannot reach, and ownership follows them.</summary>
+    public static Rule Handovers => new(ClusterVersion.V05);
+
+    /// <summary>The journal drops the entries of whoever has most, and its summaries have names.</summary>
+    public static Rule SharedJournal => new(ClusterVersion.V05);
+
+    /// <summary>Nodes have further kinds of incidents.</summary>
+    public static Rule MoreNodeIncidents => new(ClusterVersion.V05);
+
+    /// <summary>A person can drain a node.</summary>
+    public static Rule DrainedNodes => new(ClusterVersion.V05);
+
+    /// <summary>A failed attempt stores the address that it went to.</summary>
+    public static Rule AddressesOfAttempts => new(ClusterVersion.V05);
+
+    /// <summary>An alert that one node cannot deliver is sent by another.</summary>
+    public static Rule AlertsTakeTurns => new(ClusterVersion.V05);
+
+    /// <summary>A restore can replace a task of the same name, and merges the journal.</summary>
+    public static Rule ReplacingRestores => new(ClusterVersion.V05);
+
+    /// <summary>A restore does not bring back a failure that has been repaired since.</summary>
+    public static Rule RepairsOutlastRestores => new(ClusterVersion.V05);
+
+    /// <summary>Tasks can have @manual, several cron expressions, must_report, if_past, and a text as expect.</summary>
+    public static Rule ManualTasks => new(ClusterVersion.V05);
+
+    /// <summary>A run by hand can have a body of its own.</summary>
+    public static Rule OwnBodies => new(ClusterVersion.V05);
+
+    /// <summary>Runs store their worker and its log, and the latest success its answer.</summary>
+    public static Rule RunDetails => new(ClusterVersion.V05);
+}

@@ -1,0 +1,124 @@
+using XCron.Daemon.State.Encodings;
+using XCron.Daemon.State.Runs;
+using XCron.Daemon.State.Store;
+using XCron.Proto.Tasks;
+
+namespace XCron.Daemon.State.Rules;
+
+/// <summary>What in_order changes within one task. <c>Order</c> says what a time waits for. Pure functions.</summary>
+internal static class OrderRules
+{
+    /// <summary>After any change: a pause holds the runs that go on for ever, and their failures count.</summary>
+    public static TaskRecord Carry(TaskRecord before, TaskRecord after)
+    {
+        if (after is not { Runs: not null, IsInOrder: true })
+            return after;
+
+        // A run that a person has asked for during the pause gets one attempt.
+        var wasHolding = before is { Phase: TaskPhase.Paused, IsInOrder: true };
+        var failure = FindFailure(before, after);
+        return after with
+        {
+            KeptFailure = failure is null ? after.KeptFailure : failure with { Message = "" },
+            Runs = after.Runs.Map(run => !after.Insists(run) ? run : run with
+            {
+                IsHeld = run.IsHeld
+                    || (after.Phase == TaskPhase.Paused && (!wasHolding || run.State == RunState.Claimed)),
+                Marks = run.Marks | (run.Sequence == failure?.Sequence ? RunMarks.HadFailed : RunMarks.None),
+            }),
+        };
+    }
+
+    /// <summary>The result that a run would just have ended with if it were not in order; otherwise null.</summary>
+    public static FinishedRun? FindFailure(TaskRecord before, TaskRecord after) =>
+        after.Run is { Failures: > 0, LastAttempt: { } attempt } run && after.Insists(run)
+        && run.Failures >= EncodedDefinition.MaxAttemptsOf(after.Definition)
+        && attempt != before.Runs?.Find(run.Sequence)?.LastAttempt
+            ? WorkRules.End(run, attempt)
+            : null;
+
+    /// <summary>Whether retryRun can bring the next attempt of an open run forward.</summary>
+    public static bool CanHasten(TaskRecord task, OpenRun run) => task.Insists(run)
+        && (run.IsHeldBy(task.Phase == TaskPhase.Paused) || run is { RetryAtMs: not 0, State: not RunState.NotBegun });
+
+    public static TaskRecord Hasten(TaskRecord task, OpenRun run, long nowMs) => task.WithRun(run with
+    {
+        IsHeld = false,
+        RetryAtMs = Math.Min(run.RetryAtMs, nowMs),
+
+        // A pause also holds the runs of a follower that nobody has asked for.
+        IsByHand = run.IsByHand || run.State == RunState.NotBegun,
+        IsReopened = run.IsReopened || run is { State: RunState.NotBegun, IsByHand: false },
+    });
+
+    /// <summary>Ends the dismissed runs and the dismissed queued time, so that nothing more is sent for them.</summary>
+    public static TaskRecord EndDismissed(TaskRecord task, DismissRun command)
+    {
+        foreach (var run in task.Runs is null ? [] : task.Runs.AsSpan())
+        {
+            if (run.ScheduledMs < command.ScheduledMs
+                || run.ScheduledMs > Math.Max(command.ScheduledMs, command.UntilMs))
+                continue;
+
+            var result = run.LastAttempt
+                ?? run.EndedAs(RunStatus.Cancelled, command.NowMs) with { Work = WorkRules.OfAbandoned(run) };
+            task = RunEnding.Finish(task, result with { Attempt = run.Attempt, EndMs = command.NowMs });
+        }
+
+        if (task.Skips(task.QueuedDueMs))
+        {
+            var queued = new SkippedTimes { FirstMs = task.QueuedDueMs, LastMs = task.QueuedDueMs, Count = 1 };
+            task = RunEnding.Miss(task, queued, SkipReason.Dismissed, command.NowMs, 0) with { QueuedDueMs = 0 };
+        }
+
+        return RunEnding.Settle(task, RunEnding.PhaseAfterSkip(task), command.ExpireAtMs);
+    }
+
+    /// <summary>Adapts the ledger to an update that switches the option on or off.</summary>
+    public static TaskRecord Switch(TaskRecord before, TaskRecord after)
+    {
+        if (after.Ledger is not { } ledger || before.IsInOrder == after.IsInOrder)
+            return after;
+        if (after.IsInOrder)
+            return before.IsWatched ? ListOldest(after, ledger) : OweAll(after, ledger);
+
+        var last = ledger.Debts.LastOrDefault(static debt => debt.State == DebtState.Dismissed);
+        var untilMs = Math.Max(ledger.DismissedUntilMs, last.ScheduledMs);
+        return after with { Ledger = ledger with { NextOwedMs = 0, LaterCount = 0, SkipUntilMs = untilMs } };
+    }
+
+    /// <summary>Whether a time that the ledger takes for settled would still be sent, which in_order forbids.</summary>
+    public static bool SendsSettledTime(TaskRecord task) => task.Ledger is { } ledger
+        && (((long[])[task.QueuedDueMs, task.NextDueMs])
+                .Any(timeMs => timeMs != 0 && timeMs <= ledger.SettledUntilMs && !task.Skips(timeMs))
+            || ledger.Debts.Any(debt => debt.State == DebtState.Dismissed && !task.Skips(debt.ScheduledMs))
+            || task.Runs?.AsSpan().ToArray().Any(static run => run.Marks.HasFlag(RunMarks.Dismissed)) == true);
+
+    /// <summary>A watch that begins in order also covers the times that are open or wait already.</summary>
+    private static TaskRecord OweAll(TaskRecord task, Ledger ledger)
+    {
+        var times = (task.Runs?.AsSpan().ToArray() ?? []).Where(static run => !run.IsByHand)
+            .Select(static run => run.ScheduledMs).Append(task.QueuedDueMs).Where(static timeMs => timeMs != 0);
+        var owed = new OwedTimes { Times = { times.Select(static timeMs => new EvenTimes { FirstMs = timeMs }) } };
+        return DebtRules.Name(task with { Ledger = ledger with { FreeUntilMs = 0 } }, owed);
+    }
+
+    /// <summary>If waiting times were only counted, they are named again from the oldest on.</summary>
+    private static TaskRecord ListOldest(TaskRecord task, Ledger ledger)
+    {
+        if (task.NextDueMs == 0 || ledger.OlderUntilMs < task.NextDueMs)
+            return task;
+
+        var hasEnded = ledger.Debts[0].ScheduledMs < task.NextDueMs;
+        return task with
+        {
+            Ledger = ledger with
+            {
+                Debts = ledger.Debts[..1],
+                OlderCount = hasEnded ? ledger.OlderCount : 0,
+                OlderUntilMs = hasEnded ? task.NextDueMs - 1 : 0,
+                NextOwedMs = 0,
+            },
+        };
+    }
+}

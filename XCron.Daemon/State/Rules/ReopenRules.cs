@@ -1,0 +1,58 @@
+using Google.Protobuf;
+using XCron.Daemon.State.Runs;
+using XCron.Daemon.State.Store;
+
+namespace XCron.Daemon.State.Rules;
+
+/// <summary>
+/// Moves a failed or cancelled run from the history back to the open runs. It keeps its id, so the service recognises
+/// it, and it will have one row in the history again. Pure functions.
+/// </summary>
+internal static class ReopenRules
+{
+    public static TaskRecord Reopen(TaskRecord record, FinishedRun ended, long nowMs, ClusterVersion version)
+    {
+        var staysFailed = ended.IsFailure && version.Has(Rule.FailuresOutlastRetries);
+        var delayMs = Math.Max(0, nowMs - ended.ScheduledMs);
+        var run = OpenRun.New(ended.Sequence, ended.ScheduledMs, delayMs, nowMs, version) with
+        {
+            Attempt = ended.Attempt,
+            IsByHand = true,
+            IsReopened = true,
+            IsUrlChanged = ended.IsUrlChanged,
+            AfterRun = ended.AfterRun,
+            LastAttempt = ended.Attempt == 0 ? null : LastAttemptOf(ended),
+            Work = ended.Work,
+            Marks = ended.Marks | (staysFailed ? RunMarks.HadFailed : RunMarks.None),
+            DecidingAttempt = ended.DecidingAttempt,
+
+            // The earlier tokens still count for ok, and the next claim adds a new one.
+            Job = ended.Secrets.IsEmpty ? null : new() { Secrets = ended.Secrets, IsRevoked = true, TimeoutMs = 0 },
+        };
+        return record with
+        {
+            Revision = record.Revision + 1,
+            Phase = record.IsFinished ? TaskPhase.Scheduled : record.Phase,
+            ExpireAtMs = 0,
+            Runs = OpenRuns.With(record.Runs, run),
+            History = record.History?.Without(ended),
+            KeptFailure = staysFailed && record.ScheduledFailure is { } open && open.Sequence == ended.Sequence ? open
+                : record.KeptFailure?.Sequence == ended.Sequence ? null
+                : record.KeptFailure,
+
+            // The log of failures can have a run that is newer than the backup from which its task was restored.
+            RunSequence = Math.Max(record.RunSequence, ended.Sequence),
+            RunCount = Math.Max(0, record.RunCount - 1),
+            FailCount = Math.Max(0, record.FailCount - (ended.IsFailure ? 1 : 0)),
+        };
+    }
+
+    /// <summary>If an earlier attempt has decided the work of the run, that of the last one is not stored.</summary>
+    private static FinishedRun LastAttemptOf(FinishedRun ended) =>
+        (ended.DecidingAttempt is null ? ended : WorkRules.WithoutWork(ended)) with
+        {
+            Secrets = ByteString.Empty,
+            IsUrlChanged = false,
+            Marks = RunMarks.None,
+        };
+}

@@ -1,0 +1,107 @@
+using XCron.Daemon.State.Accounts;
+using XCron.Daemon.State.Runs;
+using XCron.Daemon.State.Store;
+using XCron.Proto.Tasks;
+
+namespace XCron.Daemon.State.Rules;
+
+/// <summary>
+/// Decides what a report changes. Pure functions, so the API also uses them to answer a report that changes nothing
+/// without writing it to the log.
+/// </summary>
+internal static class ReportRules
+{
+    public const int MaxMessageBytes = 1024;
+    public const int MaxWorkerBytes = 128;
+    public const int MaxLogBytes = 8 * 1024;
+
+    /// <returns>A <see cref="ResultCode"/>, and the task after the report, or null if it changes nothing.</returns>
+    public static (int Code, TaskRecord? After) Judge(TaskRecord? record, ReportRun report, ClusterVersion version)
+    {
+        foreach (var run in record?.Runs is null ? [] : record.Runs.AsSpan())
+        {
+            if (run.Job is { } job && ReportToken.IsAmong(report.Secret.Span, job.Secrets.Span))
+                return OfOpen(record!, run, job, report, version);
+        }
+
+        var ended = record?.History is null ? null : new TaskAccount(record).Rows.Append(record.KeptFailure)
+            .Concat(record.OwnBodies?.Failures ?? [])
+            .FirstOrDefault(run => run is not null && ReportToken.IsAmong(report.Secret.Span, run.Secrets.Span));
+        return ended is null ? (ResultCode.UnknownRun, null) : OfEnded(record!, ended, report);
+    }
+
+    private static (int, TaskRecord?) OfOpen(
+        TaskRecord record, OpenRun run, LongJob job, ReportRun report, ClusterVersion version)
+    {
+        var message = report.HasMessage ? ReportToken.Mask(report.Message, job.Secrets.Span) : null;
+        var isNewest = ReportToken.IsAmong(report.Secret.Span, job.NewestSecret);
+
+        // The success of an earlier worker must not get the name or the log of the current one.
+        run = run with
+        {
+            Job = job with
+            {
+                Worker = report.HasWorker ? ReportToken.Mask(report.Worker, job.Secrets.Span)
+                    : isNewest ? job.Worker : "",
+                Log = report.HasLog ? ReportToken.Mask(report.Log, job.Secrets.Span) : isNewest ? job.Log : "",
+            },
+        };
+        if (report.Status == ReportStatus.Ok)
+        {
+            var success = run.EndedAs(RunStatus.Ok, report.NowMs) with { Message = message ?? "" };
+            return (ResultCode.Ok, RunEnding.End(record, success, report.ExpireAtMs));
+        }
+
+        if (job.IsRevoked || !isNewest)
+            return (ResultCode.Stop, null);
+
+        // The report may have overtaken the 202, or the 202 was lost.
+        if (!run.IsWithWorker)
+            run = run.Accept(report.NowMs, record.Queue?.Name ?? "");
+        run = run.Hear(report.NowMs, report.HasProgress ? report.Progress : null, message);
+        if (report.Status == ReportStatus.Running)
+            return (run.State == RunState.Stopping ? ResultCode.Stop : ResultCode.Ok, record.WithRun(run));
+
+        var error = string.IsNullOrEmpty(message) ? "the job failed" : $"the job failed: {message}";
+        var mayRetry = !report.NoRetry && JobRules.MayRetry(record, run, version);
+        var after = JobRules.Fail(record, run, error, Work.Failed, mayRetry, report.NowMs, report.ExpireAtMs);
+        return (ResultCode.Ok, after);
+    }
+
+    private static (int, TaskRecord?) OfEnded(TaskRecord record, FinishedRun ended, ReportRun report) =>
+        (report.Status, ended.Status) switch
+        {
+            (ReportStatus.Ok, RunStatus.Ok) => (ResultCode.Ok, null),
+            (ReportStatus.Ok, _) => (ResultCode.Ok, Succeed(record, ended, report)),
+            (ReportStatus.Failed, RunStatus.Ok) => (ResultCode.AlreadyOk, null),
+            _ => (ResultCode.Stop, null),
+        };
+
+    /// <summary>The work is done after all. The run ends a second time, as the newest one.</summary>
+    private static TaskRecord Succeed(TaskRecord record, FinishedRun ended, ReportRun report)
+    {
+        var isNewest = ReportToken.IsAmong(report.Secret.Span, ended.Secrets.Span[^ReportToken.SecretBytes..]);
+        var success = WorkRules.WithoutWork(ended) with
+        {
+            Status = RunStatus.Ok,
+            Error = "",
+            Address = "",
+            Answer = "",
+            Message = ReportToken.Mask(report.Message, ended.Secrets.Span),
+            EndMs = report.NowMs,
+            Marks = ended.Marks & RunMarks.OwnBody,
+            Worker = report.HasWorker ? ReportToken.Mask(report.Worker, ended.Secrets.Span)
+                : isNewest ? ended.Worker : "",
+            Log = ReportToken.Mask(report.Log, ended.Secrets.Span),
+        };
+        var without = record with
+        {
+            Revision = record.Revision + 1,
+            Phase = record.IsFinished ? TaskPhase.Completed : record.Phase,
+            History = record.History!.Without(ended),
+            FailCount = record.FailCount - (ended.IsFailure ? 1 : 0),
+            JustCorrected = ended,
+        };
+        return without.WithEnded(success);
+    }
+}

@@ -1,0 +1,34 @@
+using XCron.Daemon.State.Encodings;
+using XCron.Daemon.State.Store;
+using XCron.Proto.Tasks;
+
+namespace XCron.Daemon.State.Rules;
+
+/// <summary>
+/// Chooses the number in the id of a new run. Receivers recognise a run by its id, and a task forgets runs, also
+/// through the restore of a backup. So a periodic task does not count its runs: the number is the scheduled time. Pure
+/// functions.
+/// </summary>
+internal static class RunSequences
+{
+    /// <summary>
+    /// Repetitions have numbers above this. No due time is so large, and JavaScript reads them exactly.
+    /// </summary>
+    public const long FirstRepetition = 1_000_000_000_000_000;
+
+    public static long Next(TaskRecord record, long scheduledMs, long nowMs, ClusterVersion version)
+    {
+        var next = record.RunSequence + 1;
+        if (EncodedDefinition.TypeOf(record.Definition) != TaskType.Periodic)
+            return next;
+
+        // In 0.2, the numbers of a task always rise.
+        return version.Has(Rule.IdsOfTimes) || scheduledMs >= next ? scheduledMs : Math.Max(next, nowMs);
+    }
+
+    /// <summary>For another run of a time that has had one. Its number is higher than all earlier ones.</summary>
+    public static long OfRepetition(TaskRecord record, long scheduledMs, long nowMs, ClusterVersion version) =>
+        !version.Has(Rule.IdsOfTimes) || EncodedDefinition.TypeOf(record.Definition) != TaskType.Periodic
+            ? Next(record, scheduledMs, nowMs, version)
+            : Math.Max(FirstRepetition + nowMs, record.RunSequence + 1);
+}

@@ -1,0 +1,22 @@
+using System.Globalization;
+
+namespace XCron.Daemon.State.Runs;
+
+/// <summary>The public id of a run. It is unique and the same for all attempts.</summary>
+internal static class RunId
+{
+    /// <summary>Whether a text has the format of a run id.</summary>
+    public static bool IsOne(string text) => Parse(text) is not null;
+
+    /// <summary>Returns null if the text does not have the format of a run id.</summary>
+    public static (TaskId Task, long Sequence)? Parse(string text) =>
+        text.Split('-') is [var left, var right] && IsNumber(left, out var task) && IsNumber(right, out var sequence)
+            ? (new TaskId(task), sequence)
+            : null;
+
+    public static string Format(TaskId task, long runSequence) =>
+        string.Create(CultureInfo.InvariantCulture, $"{task.Value}-{runSequence}");
+
+    private static bool IsNumber(string text, out long number) =>
+        long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out number) && number > 0;
+}

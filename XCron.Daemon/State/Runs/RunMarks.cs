@@ -1,0 +1,32 @@
+namespace XCron.Daemon.State.Runs;
+
+/// <summary>
+/// Facts that stay with a run until it succeeds: while it is open, in the history, and in the log of failures. The
+/// numbers are stored.
+/// </summary>
+[Flags]
+internal enum RunMarks
+{
+    None = 0,
+
+    /// <summary>A person has said that its time needs no success. For skipped times: at least one of them.</summary>
+    Dismissed = 1,
+
+    /// <summary>A run of a watched task that pays no debt. The ledger does not say whether it is settled.</summary>
+    Extra = 2,
+
+    /// <summary>The run has used up its attempts, and gets more. It is still open, or was cancelled.</summary>
+    HadFailed = 4,
+
+    /// <summary>The run is no work of the schedule. See <see cref="OwnBodies"/>. A success keeps this mark.</summary>
+    OwnBody = 8,
+}
+
+internal static class StoredMarks
+{
+    /// <exception cref="InvalidDataException">The number is of a newer version.</exception>
+    public static RunMarks Read(long stored) =>
+        stored is >= 0 and <= (int)(RunMarks.Dismissed | RunMarks.Extra | RunMarks.HadFailed | RunMarks.OwnBody)
+            ? (RunMarks)stored
+            : throw new InvalidDataException($"This version does not know the marks {stored} of a run.");
+}

@@ -1,0 +1,52 @@
+using System.Runtime.CompilerServices;
+using XCron.Daemon.State.Runs;
+
+namespace XCron.Daemon.State.Store;
+
+/// <summary>
+/// The decoded records of some tasks of a shard whose attempts are in progress. An attempt reads its task three times
+/// within milliseconds, and in a burst each of these reads would miss the processor's cache. Not thread-safe.
+/// </summary>
+/// <remarks>Invariant: a record that is here is the one in the pages. All shards together hold at most 8 MiB.</remarks>
+internal sealed class ClaimedRecords
+{
+    private const int MaxRecords = 32;
+    private const int MaxRecordBytes = 512;
+
+    // Both arrays have the same order. The ids are separate, so that a search reads no record. The arrays are inline,
+    // because following a reference would cost a cache miss.
+    private int _count;
+    private Slots<long> _ids;
+    private Slots<TaskRecord?> _records;
+
+    public TaskRecord? Find(TaskId id) => SlotOf(id) is >= 0 and var slot ? _records[slot] : null;
+
+    /// <summary>Call this for each change of a task.</summary>
+    public void Put(TaskRecord record)
+    {
+        Remove(record.Id);
+        if (record is { Runs.Count: 1, Run.State: RunState.Claimed, Ledger: null }
+            && _count < MaxRecords && record.EstimateBytes() <= MaxRecordBytes)
+        {
+            (_ids[_count], _records[_count]) = (record.Id.Value, record);
+            _count++;
+        }
+    }
+
+    public void Remove(TaskId id)
+    {
+        if (SlotOf(id) is not (>= 0 and var slot))
+            return;
+        _count--;
+        (_ids[slot], _records[slot]) = (_ids[_count], _records[_count]);
+        _records[_count] = null;
+    }
+
+    private int SlotOf(TaskId id) => _ids[.._count].IndexOf(id.Value);
+
+    [InlineArray(MaxRecords)]
+    private struct Slots<T>
+    {
+        private T _first;
+    }
+}

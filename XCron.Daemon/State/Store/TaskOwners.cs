@@ -1,0 +1,26 @@
+using System.Diagnostics.CodeAnalysis;
+using XCron.Daemon.State.Encodings;
+
+namespace XCron.Daemon.State.Store;
+
+/// <summary>Whom a task belongs to: which session sends it, and which team sees it.</summary>
+internal static class TaskOwners
+{
+    /// <summary>
+    /// The session that sends the callbacks of a task. Each queue has only one sender, so its limits are exact.
+    /// </summary>
+    public static OwnerSession Of(this Ownership owners, TaskRecord task) => owners.Of(ShardOf(task.Id, task.Queue));
+
+    /// <summary>
+    /// The shard whose owner sends the callbacks of a task. It depends on the queue, or on the id for tasks in the
+    /// default queue.
+    /// </summary>
+    public static ShardId ShardOf(TaskId id, TaskQueue? queue) => queue?.Shard ?? ShardId.Of(id);
+
+    /// <summary>Whether this session owns the task.</summary>
+    public static bool MayClaim(this Ownership owners, OwnerSession session, TaskRecord task) =>
+        !session.IsNone && owners.Of(task) == session;
+
+    public static bool Covers(this NamePrefix prefix, [NotNullWhen(true)] TaskRecord? task) =>
+        task is not null && prefix.Covers(EncodedDefinition.Utf8NameOf(task.Definition));
+}

@@ -1,0 +1,107 @@
+using System.Text;
+using Google.Protobuf;
+using XCron.Proto.Tasks;
+
+namespace XCron.Daemon.State.Store;
+
+/// <summary>
+/// A named queue. Limits how many callbacks of its tasks run at the same time and start per second, in the whole
+/// cluster. Only the applier changes it. Any thread can read it.
+/// </summary>
+internal sealed class TaskQueue(string name, int number)
+{
+    /// <summary>The name of the queue of all tasks without a queue. It has no limits and is not in the table.</summary>
+    public const string Default = "default";
+
+    // Volatile: the whole object is replaced, so that readers see consistent limits.
+    private volatile QueueLimits _limits = new();
+
+    // Interlocked: several threads count the tasks of a snapshot.
+    private long _tasks;
+    private long _open;
+    private long _running;
+    private long _failed;
+    private long _waiting;
+
+    public string Name => name;
+
+    /// <summary>Stands for the queue in stored tasks. Other nodes may use another number.</summary>
+    public int Number => number;
+
+    /// <summary>The field of an encoded TaskDefinition that names this queue.</summary>
+    public byte[] EncodedField { get; } = new TaskDefinition { Queue = name }.ToByteArray();
+
+    /// <summary>The shard whose owner sends all callbacks of this queue.</summary>
+    public ShardId Shard { get; } = ShardId.OfQueue(Encoding.UTF8.GetBytes(name));
+
+    public QueueLimits Limits
+    {
+        get => _limits;
+        set => _limits = value;
+    }
+
+    /// <summary>The number of its tasks, including finished ones.</summary>
+    public long Tasks => Volatile.Read(ref _tasks);
+
+    /// <summary>The number of its tasks that <c>StateCounters.Running</c> counts.</summary>
+    public long Open => Volatile.Read(ref _open);
+
+    /// <summary>The number of slots in use: claimed attempts, and long jobs that workers have.</summary>
+    public long Running => Volatile.Read(ref _running);
+
+    /// <summary>Tasks whose last run failed.</summary>
+    public long Failed => Volatile.Read(ref _failed);
+
+    /// <summary>
+    /// The number of due runs that are waiting for their turn. The owner reports it at most once a second.
+    /// </summary>
+    public long Waiting
+    {
+        get => Volatile.Read(ref _waiting);
+        set => Volatile.Write(ref _waiting, value);
+    }
+
+    /// <summary>Whether another attempt can be claimed. The rate is not in the log: QueuePace keeps it.</summary>
+    public bool HasPlace => Limits is var limits && !limits.IsPaused
+        && (limits.MaxConcurrent == 0 || Running < limits.MaxConcurrent);
+
+    /// <summary>Adds a task that was never run.</summary>
+    public void CountNew() => Interlocked.Increment(ref _tasks);
+
+    /// <summary>Counts the slots that workers of long jobs have taken, or given up if negative.</summary>
+    public void CountWorkers(int slots) => Interlocked.Add(ref _running, slots);
+
+    /// <summary>Writes each number once, so that readers never see half of a change. Null: not in this queue.</summary>
+    public void Count(TaskRecord? before, TaskRecord? after)
+    {
+        Add(ref _tasks, static task => 1);
+        Add(ref _open, static task => task.Runs is null || task.HasOnlyHeldRuns ? 0 : 1);
+        Add(ref _running, task => task.Runs?.CountSlots(name) ?? 0);
+        Add(ref _failed, static task => task.HasFailed ? 1 : 0);
+
+        void Add(ref long sum, Func<TaskRecord, int> count) =>
+            Interlocked.Add(ref sum, (after is null ? 0 : count(after)) - (before is null ? 0 : count(before)));
+    }
+}
+
+/// <summary>The limits of a queue.</summary>
+internal sealed record QueueLimits
+{
+    public const int MostConcurrent = 1_000_000;
+    public const double LeastPerSecond = 0.01;
+    public const double MostPerSecond = 1_000_000;
+
+    /// <summary>The limit of concurrent callbacks, or 0.</summary>
+    public int MaxConcurrent { get; init; }
+
+    /// <summary>The limit of callbacks that start per second, or 0.</summary>
+    public double MaxPerSecond { get; init; }
+
+    /// <summary>Whether no callbacks start and due runs wait.</summary>
+    public bool IsPaused { get; init; }
+
+    public bool AreNone => this is { MaxConcurrent: 0, MaxPerSecond: 0, IsPaused: false };
+
+    public bool AreValid => MaxConcurrent is >= 0 and <= MostConcurrent
+        && MaxPerSecond is 0 or (>= LeastPerSecond and <= MostPerSecond);
+}

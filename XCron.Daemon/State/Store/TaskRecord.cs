@@ -1,0 +1,350 @@
+using System.Collections.Immutable;
+using System.Runtime.CompilerServices;
+using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.State.Encodings;
+using XCron.Daemon.State.Runs;
+using XCron.Proto.Tasks;
+
+namespace XCron.Daemon.State.Store;
+
+/// <summary>
+/// A task with its definition and its state. Decoded from the bytes in the store when it is needed. Immutable: each
+/// change creates a new record with the next revision.
+/// </summary>
+internal sealed record TaskRecord
+{
+    // Every record pays for each field, and few have any of these.
+    private readonly RareFields? _rare;
+
+    public required TaskId Id { get; init; }
+
+    public required long CreateTimeMs { get; init; }
+
+    /// <summary>The encoded TaskDefinition; the array never changes, an update brings another.</summary>
+    public required byte[] Definition { get; init; }
+
+    /// <summary>
+    /// The queue that the definition names, or null for the default queue. Installing a snapshot replaces all queues,
+    /// so read the task again to see the current limits.
+    /// </summary>
+    public TaskQueue? Queue { get; init; }
+
+    /// <summary>Rises with every change, so that a claim that is based on an older record is not granted.</summary>
+    public required long Revision { get; init; }
+
+    public required TaskPhase Phase { get; init; }
+
+    /// <summary>The next unclaimed due time, or 0. It does not change while the task is paused.</summary>
+    public long NextDueMs { get; init; }
+
+    /// <summary>The jitter of the next due time.</summary>
+    public int NextDelayMs { get; init; }
+
+    /// <summary>A due time that is waiting for the open run to end, or 0.</summary>
+    public long QueuedDueMs { get; init; }
+
+    /// <summary>When to remove the finished task. 0 if it is not finished.</summary>
+    public long ExpireAtMs { get; init; }
+
+    /// <summary>The highest sequence of its runs, or 0. See <c>RunSequences</c>.</summary>
+    public long RunSequence { get; init; }
+
+    /// <summary>The number of opened runs that count towards max_runs.</summary>
+    public long CountedRuns => RunCount + (Runs?.Count ?? 0) - (History?.ByHand ?? 0);
+
+    /// <summary>The number of finished runs. Retries do not count.</summary>
+    public long RunCount { get; init; }
+
+    public long FailCount { get; init; }
+
+    /// <summary>The number of due times that were skipped because of misfire, overlap, deadline or end_at.</summary>
+    public long MissedCount { get; init; }
+
+    /// <summary>The open runs, or null.</summary>
+    public OpenRuns? Runs { get; init; }
+
+    /// <summary>The history of finished runs, or null.</summary>
+    public RunHistory? History { get; init; }
+
+    /// <summary>Null unless the task is in a chain.</summary>
+    public ChainLinks? Links { get; init; }
+
+    /// <summary>Null unless the task has a calendar. Do not modify it.</summary>
+    public CalendarPlan? Plan { get; init; }
+
+    /// <summary>
+    /// The <see cref="ScheduledFailure"/> if the history does not show it, because that run is forgotten or open again,
+    /// an earlier time has a newer result, or its row has lost its log. Otherwise null.
+    /// </summary>
+    public FinishedRun? KeptFailure { get; init; }
+
+    /// <summary>Whether the history had dropped runs before an update gave it more room.</summary>
+    public bool HasForgotten { get; init; }
+
+    /// <summary>The latest scheduled time or end of a run that the history has dropped since 0.5, or 0.</summary>
+    public long ForgottenMs { get; init; }
+
+    /// <summary>Null unless a restore has replaced another task by this one.</summary>
+    public TakenTimes? Taken
+    {
+        get => _rare?.Taken;
+        init => _rare = RareFields.Of(Pause, value, OwnBodies);
+    }
+
+    /// <summary>Null unless runTask has given a run a body of its own.</summary>
+    public OwnBodies? OwnBodies
+    {
+        get => _rare?.OwnBodies;
+        init => _rare = RareFields.Of(Pause, Taken, value);
+    }
+
+    /// <summary>Null unless the task is watched.</summary>
+    public Ledger? Ledger { get; init; }
+
+    /// <summary>Null unless the task is paused, and it is known by whom. Do not modify it.</summary>
+    public PauseMessage? Pause
+    {
+        get => _rare?.Pause;
+        init => _rare = RareFields.Of(value, Taken, OwnBodies);
+    }
+
+    /// <summary>
+    /// The runs that a rule has just ended, oldest first. The history may have no room for all of them. This is empty
+    /// in a stored record: <c>StateTables.Change</c> takes them out and passes them on.
+    /// </summary>
+    public ImmutableArray<FinishedRun> JustEnded { get; init; } = [];
+
+    /// <summary>Like <see cref="JustEnded"/>: the former end of a run that has succeeded after all, or null.</summary>
+    public FinishedRun? JustCorrected { get; init; }
+
+    /// <summary>Like <see cref="JustEnded"/>: the <see cref="ForgottenMs"/> of the runs that made room.</summary>
+    public long JustForgottenMs { get; init; }
+
+    public bool IsWatched => Ledger is not null;
+
+    public bool IsInOrder => Ledger is not null && EncodedDefinition.IsInOrder(Definition);
+
+    /// <summary>Whether the run is for a debt of a task in order, and so is retried until it succeeds.</summary>
+    public bool Insists(OpenRun run) => IsInOrder && !run.HasOwnBody && Ledger!.Owes(run.ScheduledMs);
+
+    /// <summary>Whether a due time gets no run, because it was dismissed while the task was in order.</summary>
+    public bool Skips(long timeMs) =>
+        timeMs != 0 && Ledger?.Dismisses(timeMs) == true && (timeMs <= Ledger.SkipUntilMs || IsInOrder);
+
+    /// <summary>The task after which this one runs; 0 for none.</summary>
+    public TaskId Predecessor => Links?.Predecessor ?? default;
+
+    public bool IsFollower => Predecessor != default;
+
+    public ImmutableArray<TaskId> Followers => Links?.Followers ?? [];
+
+    /// <summary>The last claimed open run, which is usually the only one.</summary>
+    public OpenRun? Run
+    {
+        get => Runs?.First;
+        init => Runs = value is null ? null : OpenRuns.Of([value]);
+    }
+
+    /// <summary>The last finished run or skipped due time.</summary>
+    public FinishedRun? LastRun
+    {
+        get => History?.Last;
+        init => History = value is null ? null : RunHistory.Of(value);
+    }
+
+    /// <summary>When the next run starts, including jitter, or 0.</summary>
+    public long NextRunMs => NextDueMs == 0 ? 0 : NextDueMs + NextDelayMs;
+
+    /// <summary>Whether the task is new: it has no runs and no skipped due times, and is not finished.</summary>
+    public bool IsNew => this is
+    {
+        Runs: null, History: null, QueuedDueMs: 0, ExpireAtMs: 0, RunSequence: 0, RunCount: 0, FailCount: 0,
+        MissedCount: 0, Links: null, Plan: null, KeptFailure: null, HasForgotten: false, Ledger: null, Pause: null,
+        ForgottenMs: 0, Taken: null, OwnBodies: null,
+    };
+
+    /// <summary>Whether the task is finished and will be removed.</summary>
+    public bool IsFinished => Phase is TaskPhase.Completed or TaskPhase.Failed or TaskPhase.Expired;
+
+    /// <summary>Records with equal content are equal, and so are their bytes.</summary>
+    public bool Equals(TaskRecord? other) =>
+        ReferenceEquals(this, other)
+        || (other is not null && TaskFrame.ToBytes(this).AsSpan().SequenceEqual(TaskFrame.ToBytes(other)));
+
+    public override int GetHashCode() => HashCode.Combine(Id, Revision);
+
+    /// <summary>The body that an open run sends in place of the task's, or null.</summary>
+    public ReadOnlyMemory<byte>? BodyOf(OpenRun run) =>
+        run.HasOwnBody ? OwnBodies!.Find(run.ScheduledMs)!.Body.Memory
+        : run.Body is { } kept ? kept
+        : default(ReadOnlyMemory<byte>?);
+
+    /// <summary>Its own watch or that of its chain. The default if it is not watched.</summary>
+    public WatchTerms Watch => Ledger?.Terms ?? default;
+
+    public bool HasFollower(TaskId task) => Followers.BinarySearch(task) >= 0;
+
+    /// <summary>Returns the record with the given run as <see cref="Run"/>, or null if the run is not open.</summary>
+    public TaskRecord? WithCurrentRun(long runSequence)
+    {
+        if (Runs?.Find(runSequence) is not { } run)
+            return null;
+        return ReferenceEquals(Runs.First, run) ? this : this with { Runs = OpenRuns.With(Runs, run) };
+    }
+
+    /// <summary>Returns the next revision with this run, which is new or replaces its previous version.</summary>
+    public TaskRecord WithRun(OpenRun run) => this with { Revision = Revision + 1, Runs = OpenRuns.With(Runs, run) };
+
+    /// <summary>Returns the record with one more entry in its history. A full history drops its oldest.</summary>
+    public TaskRecord WithEnded(FinishedRun run)
+    {
+        var keptRuns = LastRun is null ? EncodedDefinition.DefaultKeptRuns : EncodedDefinition.KeptRunsOf(Definition);
+        return this with
+        {
+            History = RunHistory.Add(History, run, keptRuns, Ledger is null ? 0 : Ledger.MaxMessageBytes),
+            JustEnded = JustEnded.Add(run),
+            JustForgottenMs = Math.Max(JustForgottenMs, History?.PushedOutUntilMs(keptRuns) ?? 0),
+        };
+    }
+
+    /// <summary>Whether more runs can come: from a due time, from the ends of other runs, or with @manual.</summary>
+    public bool HasFuture => NextDueMs != 0 || QueuedDueMs != 0 || (!IsFinished
+        && (IsFollower || EncodedDefinition.DelayOf(Definition) != 0 || EncodedDefinition.IsManual(Definition)));
+
+    /// <summary>Whether the task is paused, and not just by a restore, whose pause anybody can take over.</summary>
+    public bool IsPausedOnPurpose => Phase == TaskPhase.Paused && Pause?.By != TaskWords.PausedByRestore;
+
+    /// <summary>Whether a pause would hold back a run.</summary>
+    public bool CanPause => HasFuture || Phase == TaskPhase.Paused || Runs?.FindNotBegun() is { IsByHand: false }
+        || (Runs is not null && IsInOrder);
+
+    /// <summary>Whether it has open runs, and its pause holds all of them back.</summary>
+    public bool HasOnlyHeldRuns => Phase == TaskPhase.Paused && Runs is { AreHeldByPause: true };
+
+    /// <summary>
+    /// Whether it stays after it has finished. Followers need their predecessor, the next apply would start a task of a
+    /// set again, debts must be settled first, and a follower in order can still get times from before its end_at.
+    /// </summary>
+    public bool IsNeverSwept =>
+        !Followers.IsEmpty || !EncodedDefinition.SetOf(Definition).IsEmpty || Ledger is { HasDebts: true }
+        || (IsFollower && IsInOrder);
+
+    /// <summary>The failed run that makes the task a failing one, or null. See <c>FailureRules</c>.</summary>
+    public FinishedRun? OpenFailure => ScheduledFailure ?? OwnBodies?.LatestFailure;
+
+    /// <summary>The open failure among the runs that send the task's body, or null.</summary>
+    public FinishedRun? ScheduledFailure => HasAnyFailure ? KeptFailure ?? History?.FailureAtEnd() : null;
+
+    /// <summary>Whether runTask can give a run a body. All runs of a one-time task do the same work.</summary>
+    public bool TakesOwnBodies =>
+        EncodedDefinition.Decode(Definition) is { Type: TaskType.Periodic, Method: not "GET" };
+
+    /// <summary>False spares most tasks a look at their history.</summary>
+    public bool HasAnyFailure =>
+        FailCount != 0 || Runs is { HasFailure: true } || OwnBodies?.LatestFailure is not null;
+
+    /// <summary>Whether the schedule has yet to use this time. A paused task does that after its resume.</summary>
+    public bool IsStillDue(long timeMs) =>
+        QueuedDueMs == timeMs || (NextDueMs != 0 && NextDueMs <= timeMs && !IsTaken(timeMs));
+
+    public bool IsTaken(long timeMs) => Taken?.Find(timeMs) is not null;
+
+    public bool HasFailed => OpenFailure is not null;
+
+    /// <summary>A run that keeps the task from being deleted, because a worker has it or may have it.</summary>
+    public OpenRun? FindJobAtWork(ClusterVersion version) =>
+        !version.Has(Rule.JobsInDoubt) ? Runs?.FindFirstToExpire(outageEndMs: 0) : Runs?.FindAtWork();
+
+    /// <summary>The answer to a change, with the state of the task before the change.</summary>
+    public ChangeResult ToChangeResult()
+    {
+        // The last run does not have the highest sequence if it makes up for a past time, or follows a repetition.
+        var last = Runs is not null ? (Runs.Find(RunSequence) ?? Runs.First).Sequence : LastRun?.Sequence ?? 0;
+        return new(Id, last != 0 ? last : RunSequence) { Running = Runs is not null };
+    }
+
+    /// <summary>
+    /// When the owner of the task has to do something for it: claim a due time, a retry or a run of a lost session, or
+    /// remove the task. 0 means never and 1 means now.
+    /// </summary>
+    /// <param name="owner">The current owner. A run of another session has to be claimed again.</param>
+    public long WakeAtMs(OwnerSession owner)
+    {
+        const long AtOnce = 1;
+        var isPaused = Phase == TaskPhase.Paused;
+        if (Runs is null)
+            return isPaused ? 0 : QueuedDueMs != 0 ? AtOnce : NextDueMs != 0 ? NextRunMs : EndOrSweepMs();
+        if (Runs.HasForeign(owner))
+            return AtOnce;
+
+        // During a run, one due time can wait for its end. Later ones are skipped.
+        var nextRunMs = isPaused ? 0 : NextRunMs;
+        var retryAtMs = Runs.FirstRetryMs(isPaused);
+        return (nextRunMs, retryAtMs) switch
+        {
+            (0, _) => retryAtMs,
+            (_, 0) => nextRunMs,
+            _ => Math.Min(nextRunMs, retryAtMs),
+        };
+    }
+
+    /// <summary>When a follower is finished: 1 if it has had its max_runs, otherwise its end_at, or 0.</summary>
+    public long FollowerEndMs(in ScheduleTerms terms) =>
+        terms.MaxRuns != 0 && CountedRuns >= terms.MaxRuns ? 1 : terms.EndAtMs;
+
+    /// <summary>About how much memory this object holds. Whoever keeps many records must limit the sum.</summary>
+    public int EstimateBytes()
+    {
+        const int ObjectBytes = 128;
+        var bytes = ObjectBytes + Definition.Length + (History?.Earlier.Length ?? 0) + BytesOf(LastRun)
+            + BytesOf(KeptFailure) + (sizeof(long) * Followers.Length) + (Plan is null ? 0 : ObjectBytes)
+            + (Ledger is null ? 0 : ObjectBytes + (Ledger.Debts.Length * Unsafe.SizeOf<Debt>()))
+            + (Taken is null ? 0 : ObjectBytes + (Taken.Ranges.Count * ObjectBytes / 2))
+            + (Pause is null ? 0 : ObjectBytes + (sizeof(char) * Pause.CalculateSize()));
+        foreach (var run in Runs is null ? [] : Runs.AsSpan())
+        {
+            bytes += ObjectBytes + (run.Body?.Length ?? 0) + BytesOf(run.LastAttempt) + BytesOf(run.DecidingAttempt)
+                + (run.Job is { } job ? ObjectBytes + job.Secrets.Length + (sizeof(char) * job.Message.Length) : 0)
+                + (sizeof(char) * (run.Job is { } named ? named.Address.Length + named.Worker.Length : 0))
+                + (sizeof(char) * (run.Job?.Log.Length ?? 0));
+        }
+
+        foreach (var own in OwnBodies is null ? [] : OwnBodies.All.AsSpan())
+            bytes += ObjectBytes + own.Body.Length + BytesOf(own.Failure);
+
+        return bytes;
+
+        static int BytesOf(FinishedRun? run) =>
+            run is null
+                ? 0
+                : ObjectBytes + (sizeof(char) * (run.Error.Length + run.Answer.Length + run.Message.Length))
+                    + (sizeof(char) * (run.Address.Length + run.Worker.Length + run.Log.Length))
+                    + BytesOf(run.DecidingAttempt);
+    }
+
+    private long EndOrSweepMs() =>
+        IsFollower && !IsFinished ? FollowerEndMs(EncodedDefinition.TermsOf(Definition))
+        : IsNeverSwept ? 0
+        : ExpireAtMs;
+
+    private sealed record RareFields(PauseMessage? Pause, TakenTimes? Taken, OwnBodies? OwnBodies)
+    {
+        public static RareFields? Of(PauseMessage? pause, TakenTimes? taken, OwnBodies? ownBodies) =>
+            pause is null && taken is null && ownBodies is null ? null : new(pause, taken, ownBodies);
+    }
+}
+
+internal enum TaskPhase
+{
+    Scheduled = 0,
+    Paused = 1,
+
+    /// <summary>There is no due time left, and the last run succeeded, or there was none.</summary>
+    Completed = 2,
+
+    /// <summary>There is no due time left, and the last run failed.</summary>
+    Failed = 3,
+
+    /// <summary>There is no due time left and never was a run, because the deadline or end_at passed before.</summary>
+    Expired = 4,
+}

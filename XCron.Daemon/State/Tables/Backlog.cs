@@ -1,0 +1,63 @@
+using XCron.Daemon.State.Accounts;
+using XCron.Daemon.State.Encodings;
+using XCron.Daemon.State.Rules;
+using XCron.Daemon.State.Runs;
+using XCron.Daemon.State.Store;
+
+namespace XCron.Daemon.State.Tables;
+
+/// <summary>Why a task in order is behind, for people. It needs time zones, so the applier does not use it.</summary>
+/// <param name="Root">The one time that holds back all others. It can be another task's.</param>
+/// <param name="Time">Its account; null if its task is missing.</param>
+/// <param name="Waiting">How many due times of the task's chain wait behind it.</param>
+internal sealed record Backlog(Hold Root, TimeAccount? Time, long Waiting)
+{
+    public DebtCause? Cause =>
+        Root.Task is { } task ? DebtCauses.Of(task, Time!.Debt ?? new(Time.ScheduledMs, 0)) : null;
+
+    /// <summary>False while xcron is still trying.</summary>
+    public bool NeedsPerson => Cause switch
+    {
+        null or DebtCause.Paused or DebtCause.Failed or DebtCause.Skipped or DebtCause.Cancelled => true,
+        DebtCause.Running => false,
+        _ => Root.Task!.Queue is { Limits.IsPaused: true },
+    };
+
+    /// <summary>Null if the task is not in order, or if nothing waits and nothing has gone wrong.</summary>
+    public static Backlog? Of(TaskRecord task, ITaskReader state, long nowMs)
+    {
+        var order = state.Order;
+        if (!task.IsInOrder || order.EarlierThan(task, nowMs + 1) is not { } first)
+            return null;
+
+        // Only an import can have made a cycle.
+        var (root, seen) = (first, new HashSet<(TaskId, long)>());
+        while (root.Task is { } holder && seen.Add((holder.Id, root.ScheduledMs))
+            && order.HoldOf(holder, root.ScheduledMs) is { } earlier)
+            root = earlier;
+
+        // The first unsettled time of the chain waits too, unless it is the root.
+        var head = order.Up(task).Last();
+        var waiting = CountDue(head, state, nowMs) + (ReferenceEquals(root, first) ? 0 : 1)
+            - (first.Task!.Id == head.Id && head.IsStillDue(first.ScheduledMs) ? 1 : 0);
+        var time = root.Task is null ? null : new TaskAccount(root.Task, state.Failures).At(root.ScheduledMs);
+        var backlog = new Backlog(root, time, Math.Max(0, waiting));
+        return waiting > 0 || backlog.NeedsPerson || time!.Result is not null ? backlog : null;
+    }
+
+    /// <summary>How many times have come that the schedule has yet to send.</summary>
+    public static long CountDue(TaskRecord task, ITaskLookup state, long nowMs)
+    {
+        var (account, count) = (new TaskAccount(task), task.QueuedDueMs != 0 ? 1L : 0);
+        var afterMs = Math.Max(task.NextDueMs - 1, account.DismissedUntilMs);
+        if (task.NextDueMs != 0 && afterMs < nowMs)
+        {
+            count += (new ScheduleCache().FindDueTimes(task, state.Calendars)?.Count(afterMs, nowMs) ?? 1)
+                - account.Debts.Count(debt => debt.State == DebtState.Dismissed
+                    && afterMs < debt.ScheduledMs && debt.ScheduledMs <= nowMs);
+        }
+
+        var maxRuns = EncodedDefinition.TermsOf(task.Definition).MaxRuns;
+        return Math.Max(0, maxRuns == 0 ? count : Math.Min(count, maxRuns - task.CountedRuns));
+    }
+}

@@ -1,0 +1,305 @@
+using System.Collections.Immutable;
+using XCron.Daemon.Basics.Schedules;
+using XCron.Daemon.State.Accounts;
+using XCron.Daemon.State.Encodings;
+using XCron.Daemon.State.Rules;
+using XCron.Daemon.State.Runs;
+using XCron.Daemon.State.Store;
+using XCron.Proto.Tasks;
+
+namespace XCron.Daemon.State.Tables;
+
+/// <summary>
+/// Keeps the links between tasks and their followers, and passes the end of each run on to the followers. This happens
+/// in the log entry that ends the run, so no crash can lose or double a follower's run. Only for the applier.
+/// </summary>
+internal sealed class Chains(StateTables tables)
+{
+    // The end of a follower's run can be passed on too. A queue instead of recursion, because chains can be long.
+    private readonly Queue<(TaskId Task, FinishedRun Run, bool HadFailed, long DeadlineMs)> _ended = new();
+    private readonly Queue<(TaskId Task, FinishedRun Skip)> _dismissed = new();
+    private bool _isPassingOn;
+
+    // During a batch: the tasks from which watches are inherited when it ends.
+    private List<TaskId>? _toRewatch;
+
+    /// <summary>Finds the predecessor that a definition names. Returns a <see cref="ResultCode"/>.</summary>
+    /// <param name="definition">A new definition.</param>
+    /// <param name="task">The task that gets it; 0 if it has no id yet.</param>
+    /// <param name="predecessor">0 if the definition names none.</param>
+    /// <param name="mayBeCycle">False spares the walk along the chain, which can be thousands of tasks long.</param>
+    public int FindPredecessor(
+        ReadOnlySpan<byte> definition, TaskId task, out TaskId predecessor, bool mayBeCycle = true)
+    {
+        predecessor = default;
+        if (EncodedDefinition.AfterOf(definition) is not { } after)
+            return ResultCode.Ok;
+        if (tables.Tasks.FindByName(after.Name) is not { } found)
+        {
+            // A follower that waits for its predecessor can be edited, and goes on waiting.
+            if (!tables.Version.Has(Rule.AdoptedFollowers) || !tables.Unlinked.Contains(after.Name, task))
+                return ResultCode.NoPredecessor;
+            predecessor = tables.Tasks.Find(task)!.Predecessor;
+            return EncodedDefinition.NameOf(definition) == after.Name ? ResultCode.Cycle : ResultCode.Ok;
+        }
+
+        predecessor = found.Id;
+        if (WouldFollowItsFollower(definition, found))
+            return ResultCode.Cycle;
+        if (found.HasFollower(task))
+            return ResultCode.Ok;
+        if (task != default && mayBeCycle && UpFrom(found).Contains(task))
+            return ResultCode.Cycle;
+        return found.Followers.Length < ChainLinks.MaxFollowers ? ResultCode.Ok : ResultCode.TooManyFollowers;
+    }
+
+    /// <summary>
+    /// Brings the links of other tasks up to date. A task that gets a name gets the followers of that name.
+    /// </summary>
+    /// <param name="before">The task as it was, or null if it is new.</param>
+    /// <param name="after">The task as it is stored now, or null if it is gone.</param>
+    public void Relink(TaskRecord? before, TaskRecord? after)
+    {
+        if (before?.Links is not null || after?.Links is not null)
+        {
+            RelinkPredecessors(before, after);
+            foreach (var id in after is null ? before!.Followers : [])
+                tables.Unlinked.Add(tables.Tasks.Find(id)!);
+            foreach (var id in before is null ? after!.Followers : [])
+                tables.Unlinked.Remove(tables.Tasks.Find(id)!);
+        }
+
+        if (after is not null && tables.Unlinked.Count > 0 && tables.Version.Has(Rule.AdoptedFollowers))
+            Adopt(EncodedDefinition.NameOf(after.Definition));
+        if (after?.Links is not null)
+            Rewatch(after.Id);
+    }
+
+    /// <summary>Runs the steps of a batch. A chain that is unwatched only between two steps keeps its debts.</summary>
+    public T AsOneChange<T>(Func<T> steps)
+    {
+        var changed = _toRewatch = tables.Version.Has(Rule.FollowersKeepDebts) ? [] : null;
+        var result = steps();
+        _toRewatch = null;
+        foreach (var id in changed?.Distinct().Where(id => tables.Tasks.Find(id) is not null) ?? [])
+        {
+            Rewatch(id);
+            tables.Changes.ChargeEndedDebts(id);
+        }
+
+        return result;
+    }
+
+    /// <summary>Mends the chains that 0.3 has left broken.</summary>
+    public void AdoptAll()
+    {
+        foreach (var name in tables.Unlinked.Names())
+            Adopt(name);
+    }
+
+    /// <summary>Links followers to the task that has the name which they follow.</summary>
+    public void HandOver(IReadOnlyList<TaskId> followers, TaskId heir)
+    {
+        var predecessor = tables.Tasks.Find(heir)!;
+        SetFollowers(predecessor, [.. predecessor.Followers.Union(followers).Order()]);
+        foreach (var id in followers)
+        {
+            var task = tables.Tasks.Find(id)!;
+            tables.Unlinked.Remove(task);
+            tables.Change(task, task with { Revision = task.Revision + 1, Links = new(heir, task.Followers) });
+        }
+
+        Rewatch(heir);
+    }
+
+    /// <summary>Notes the end of a run for <see cref="PassOn"/>.</summary>
+    /// <param name="task">A task with followers.</param>
+    /// <param name="run">The run, or skipped due times.</param>
+    /// <param name="hadFailed">Whether the same run had failed before its worker reported success.</param>
+    /// <param name="deadlineMs">That of the debt which the run has paid, or 0.</param>
+    public void RunEnded(TaskId task, FinishedRun run, bool hadFailed, long deadlineMs) =>
+        _ended.Enqueue((task, run, hadFailed, deadlineMs));
+
+    /// <summary>
+    /// A due time was settled without a success. A night that was booked by hand is not yet reconciled, so the
+    /// followers for which others wait now owe it.
+    /// </summary>
+    public void TimeDismissed(TaskId task, long timeMs, long nowMs)
+    {
+        _dismissed.Enqueue((task, RunEnding.Skipped(timeMs, SkipReason.Dismissed, 1, nowMs, 0)));
+        PassOn();
+    }
+
+    /// <summary>The watched followers owe this time unless they know of it. Nothing is sent for it.</summary>
+    public void SuccessWentUnheard(TaskId task, long timeMs, long nowMs)
+    {
+        var skip = RunEnding.Skipped(timeMs, default, 1, nowMs, 0);
+        foreach (var follower in tables.Tasks.Find(task)!.Followers.Select(id => tables.Tasks.Find(id)!))
+        {
+            if (follower.IsWatched && FollowerRules.Takes(follower, timeMs)
+                && new TaskAccount(follower).At(timeMs).IsUnheard)
+                Owe(follower, skip);
+        }
+    }
+
+    /// <summary>After in_order is switched off, a dismissed time that waited can be missed along with others.</summary>
+    public void TimesMissed(TaskRecord before, FinishedRun skip)
+    {
+        foreach (var timeMs in new TaskAccount(before).Debts.Select(static debt => debt.ScheduledMs))
+        {
+            if (skip.Touches(timeMs, timeMs) && before.IsStillDue(timeMs) && before.Skips(timeMs))
+                _dismissed.Enqueue((before.Id, RunEnding.Skipped(timeMs, SkipReason.Dismissed, 1, skip.EndMs, 0)));
+        }
+    }
+
+    public void PassOn()
+    {
+        if (_ended.Count + _dismissed.Count == 0 || _isPassingOn)
+            return;
+
+        _isPassingOn = true;
+        while (_ended.TryDequeue(out var ended))
+        {
+            foreach (var id in tables.Tasks.Find(ended.Task)!.Followers)
+            {
+                var follower = tables.Tasks.Find(id)!;
+                var after = EncodedDefinition.AfterOf(follower.Definition)!;
+
+                // A follower of every end has already had its run for this one.
+                if (ended.HadFailed && after.When == AfterWhen.Ends)
+                    continue;
+                var changed = FollowerRules.Follow(follower, after, ended.Run, tables.Version);
+                if (ended.DeadlineMs != 0 && follower.Ledger is not null)
+                    changed = FollowerRules.Owe(follower, changed, ended.Run, ended.DeadlineMs);
+                if (changed is not null)
+                    tables.Change(follower, changed);
+                if (ended.DeadlineMs != 0 && changed?.Skips(ended.Run.ScheduledMs) == true)
+                    TimeDismissed(id, ended.Run.ScheduledMs, ended.Run.EndMs);
+            }
+        }
+
+        while (_dismissed.TryDequeue(out var dismissed))
+        {
+            foreach (var id in tables.Tasks.Find(dismissed.Task)!.Followers)
+                OweDismissed(tables.Tasks.Find(id)!, dismissed.Skip);
+        }
+
+        _isPassingOn = false;
+    }
+
+    private void OweDismissed(TaskRecord follower, FinishedRun skip)
+    {
+        if (!tables.Order.OwesDismissed(follower) || !FollowerRules.Takes(follower, skip.ScheduledMs))
+            return;
+
+        if (new TaskAccount(follower).At(skip.ScheduledMs).Standing == Standing.Dismissed)
+        {
+            _dismissed.Enqueue((follower.Id, skip));
+            return;
+        }
+
+        Owe(follower, skip);
+    }
+
+    private void Owe(TaskRecord follower, FinishedRun skip)
+    {
+        var ledger = DebtRules.PassOn(follower, skip, skip.ScheduledMs + follower.Ledger!.Terms.WithinMs);
+        tables.Change(follower, follower with { Revision = follower.Revision + 1, Ledger = ledger });
+    }
+
+    /// <summary>
+    /// A follower of successes is watched like its predecessor. One whose predecessor is missing stays as it is,
+    /// because a restore adds followers first.
+    /// </summary>
+    private void Rewatch(TaskId start)
+    {
+        if (!tables.Version.Has(Rule.Debts))
+            return;
+        _toRewatch?.Add(start);
+        var first = tables.Tasks.Find(start)!;
+        if (tables.Tasks.Find(first.Predecessor) is { } predecessor && predecessor.HasFollower(start))
+            first = Inherit(first, predecessor) ?? first;
+        var changed = new Queue<TaskRecord>([first]);
+        while (changed.TryDequeue(out var task))
+        {
+            foreach (var id in task.Followers)
+            {
+                if (Inherit(tables.Tasks.Find(id)!, task) is { } follower)
+                    changed.Enqueue(follower);
+            }
+        }
+    }
+
+    /// <summary>Returns null if nothing changes.</summary>
+    private TaskRecord? Inherit(TaskRecord follower, TaskRecord predecessor)
+    {
+        var terms = predecessor.Ledger is { } ledger
+            && EncodedDefinition.AfterOf(follower.Definition)!.When == AfterWhen.Succeeds ? ledger.Terms : default;
+        var watched = DebtRules.Watch(follower, terms, sinceMs: 0);
+        return ReferenceEquals(watched, follower) || (!watched.IsWatched && _toRewatch is not null)
+            ? null
+            : tables.Change(follower, watched with { Revision = follower.Revision + 1 });
+    }
+
+    private void RelinkPredecessors(TaskRecord? before, TaskRecord? after)
+    {
+        var (task, former, next) = ((after ?? before)!.Id, before?.Predecessor, after?.Predecessor);
+        if (before is not null)
+            tables.Unlinked.Remove(before);
+        if (former != next && tables.Tasks.Find(former ?? default) is { } left)
+        {
+            var index = left.Followers.BinarySearch(task);
+            SetFollowers(left, index < 0 ? left.Followers : left.Followers.RemoveAt(index));
+        }
+
+        if (after is not { IsFollower: true })
+            return;
+        var joined = tables.Tasks.Find(after.Predecessor);
+        if (joined?.Followers.BinarySearch(task) is >= 0)
+            return;
+        if (joined is not null && former != next)
+            SetFollowers(joined, joined.Followers.Insert(~joined.Followers.BinarySearch(task), task));
+        else
+            tables.Unlinked.Add(after);
+    }
+
+    /// <summary>Only 0.3 can have left followers that would make a cycle, or too many. These stay unlinked.</summary>
+    private void Adopt(string name)
+    {
+        if (tables.Unlinked.Of(name) is not [_, ..] waiting || tables.Tasks.FindByName(name) is not { } task)
+            return;
+        TaskId[] followers = [.. waiting.Except(UpFrom(task)).Take(ChainLinks.MaxFollowers - task.Followers.Length)];
+        if (followers.Length > 0)
+            HandOver(followers, task.Id);
+    }
+
+    /// <summary>Whether a task that takes a free name would run after one that waits for this name.</summary>
+    private bool WouldFollowItsFollower(ReadOnlySpan<byte> definition, TaskRecord predecessor)
+    {
+        if (tables.Unlinked.Count == 0 || !tables.Version.Has(Rule.AdoptedFollowers))
+            return false;
+        var name = EncodedDefinition.NameOf(definition);
+        return tables.Unlinked.CountOf(name) > 0 && tables.Tasks.FindByName(name) is null
+            && UpFrom(predecessor).Any(earlier => tables.Unlinked.Contains(name, earlier));
+    }
+
+    /// <summary>
+    /// The task and all before it in its chain. An unlinked follower still has the id of its former predecessor, which
+    /// another task can have by now. 0.3 follows that id too, so the way can be a circle.
+    /// </summary>
+    private IEnumerable<TaskId> UpFrom(TaskRecord task)
+    {
+        var seen = new HashSet<TaskId>();
+        for (var id = task.Id; id != default && seen.Add(id);)
+        {
+            yield return id;
+            id = tables.Tasks.Find(id) is { } found
+                && (!tables.Version.Has(Rule.AdoptedFollowers) || !tables.Unlinked.Contains(found))
+                    ? found.Predecessor
+                    : default;
+        }
+    }
+
+    private void SetFollowers(TaskRecord task, ImmutableArray<TaskId> sorted) => tables.Change(
+        task, task with { Revision = task.Revision + 1, Links = ChainLinks.OfSorted(task.Predecessor, sorted) });
+}

@@ -1,0 +1,206 @@
+using Google.Protobuf;
+using XCron.Daemon.State.Encodings;
+using XCron.Daemon.State.Rules;
+using XCron.Daemon.State.Runs;
+using XCron.Daemon.State.Store;
+using XCron.Proto.Tasks;
+
+namespace XCron.Daemon.State.Tables;
+
+/// <summary>
+/// Writes the journal. While a command with an author is applied, its handlers say here what they have changed. So a
+/// change and its entry are one log entry, and no crash can leave one without the other. For the applier.
+/// </summary>
+/// <remarks>
+/// A call can have many commands. What its earlier ones have done is read from the journal, so nothing is kept here
+/// between two commands, and a node that starts from a snapshot writes the same entries.
+/// </remarks>
+internal sealed class ChangeRecorder(Journal journal)
+{
+    /// <summary>A call that changes more tasks, or that would have more entries for them, gets one summary.</summary>
+    private const int MaxTasks = 20;
+
+    private const int MaxEntries = 3 * MaxTasks;
+
+    /// <summary>If other calls write more entries between two commands of a call, it counts as a new call.</summary>
+    private const int MaxSearched = 256;
+
+    private readonly List<Change> _changes = [];
+    private readonly ChangeSummary _summary = new();
+    private Author? _author;
+    private int _taskChanges;
+    private long _endedDebts;
+
+    /// <summary>What a task that is paused now keeps. Null without an author.</summary>
+    public PauseMessage? Pause => _author is not { } author ? null : new PauseMessage
+    {
+        By = author.By,
+        TimeMs = author.TimeMs,
+        User = author.IsMemoryShort ? "" : author.User,
+        Note = author.IsMemoryShort ? "" : author.Note,
+    };
+
+    /// <summary>When the call began; 0 without an author.</summary>
+    public long TimeMs => _author?.TimeMs ?? 0;
+
+    public void Begin(Author? author) => (_author, _endedDebts, _taskChanges) = (author, 0, 0);
+
+    /// <summary>These are counted for the next change of a task that is noted.</summary>
+    public void NoteEndedDebts(long count) => _endedDebts += count;
+
+    /// <summary>Counts the debts that have ended since the last note for the change of this task.</summary>
+    public void ChargeEndedDebts(TaskId task)
+    {
+        (_changes.FindLast(change => change.Entry.TaskId == task.Value)
+            ?? _changes.FindLast(static change => IsCounted(change.Entry)))?.Entry.Debts += _endedDebts;
+        _endedDebts = 0;
+    }
+
+    /// <param name="action">What was done.</param>
+    /// <param name="task">After the change; before it for a delete.</param>
+    /// <param name="details">The fields that only this action has.</param>
+    public void Note(ChangeAction action, TaskRecord task, ChangeEntry? details = null) =>
+        Note(action, task, details, formerDefinition: null);
+
+    /// <param name="task">Before the change.</param>
+    /// <param name="run">A manual run.</param>
+    /// <param name="body">Its own, or empty.</param>
+    public void NoteRun(TaskRecord task, OpenRun run, ByteString body)
+    {
+        var entry = new ChangeEntry { RunSequence = run.Sequence, ScheduledMs = run.ScheduledMs };
+        if (!body.IsEmpty)
+            DefinitionChanges.Describe(entry, null, new TaskDefinition { Body = body }.ToByteArray());
+        Note(ChangeAction.Run, task, entry);
+    }
+
+    public void NoteUpdate(TaskRecord before, TaskRecord after) =>
+        Note(ChangeAction.Update, after, null, before.Definition);
+
+    /// <summary>For a node, a queue or a calendar. It is null before its create and after its delete.</summary>
+    public void Note(ChangeKind kind, string name, ChangeAction action, IMessage? before, IMessage? after)
+    {
+        if (_author is null)
+            return;
+        var entry = new ChangeEntry
+        {
+            Kind = kind,
+            Name = name,
+            Action = action,
+            Before = before?.ToByteString() ?? ByteString.Empty,
+            After = after?.ToByteString() ?? ByteString.Empty,
+        };
+        _changes.Add(new Change(entry, null, null));
+    }
+
+    /// <summary>Removes the entries that earlier commands of the call have written.</summary>
+    public void Withdraw()
+    {
+        foreach (var (stored, _) in _author is null ? [] : FindEarlier(_author))
+            journal.Remove(stored);
+    }
+
+    /// <summary>Writes what was noted since <see cref="Begin"/>.</summary>
+    public void End()
+    {
+        if (_changes.Count > 0 || !_summary.IsEmpty)
+            Write(_author!);
+        _changes.Clear();
+        _author = null;
+    }
+
+    private static bool IsCounted(ChangeEntry entry) =>
+        entry.Kind == ChangeKind.Task || entry.Action == ChangeAction.Restore;
+
+    private void Note(ChangeAction action, TaskRecord task, ChangeEntry? details, byte[]? formerDefinition)
+    {
+        if (_author is null)
+            return;
+        var isOneTime = EncodedDefinition.TypeOf(task.Definition) == TaskType.OneShot;
+        if (isOneTime && !_author.IsBulk)
+            return;
+
+        var (name, debts) = (EncodedDefinition.NameOf(task.Definition), _endedDebts);
+        _endedDebts = 0;
+        if (isOneTime || _taskChanges++ > MaxEntries)
+        {
+            _summary.Add(action, name, debts, task.Id.Value, isOneTime);
+            if (!isOneTime)
+            {
+                _summary.AddName(name);
+                _summary.AddName(EncodedDefinition.NameOf(formerDefinition));
+            }
+
+            return;
+        }
+
+        var entry = details ?? new ChangeEntry();
+        (entry.Action, entry.TaskId, entry.Name, entry.Debts) = (action, task.Id.Value, name, debts);
+        _changes.Add(action switch
+        {
+            ChangeAction.Create or ChangeAction.Update => new(entry, formerDefinition, task.Definition),
+            ChangeAction.Delete => new(entry, task.Definition, null),
+            _ => new(entry, null, null),
+        });
+    }
+
+    private void Write(Author author)
+    {
+        var earlier = FindEarlier(author).Select(static one => one.Entry);
+        ChangeEntry[] all = [.. earlier.Concat(_changes.Select(static one => one.Entry)).Where(IsCounted)];
+        var tasks = _summary.Count + all.Sum(static entry => entry.Count)
+            + all.Where(static entry => !entry.IsSummary).DistinctBy(static entry => entry.TaskId).Count();
+        var isMany = tasks > MaxTasks || all.Length > MaxEntries || Array.Exists(
+            all, static entry => entry.Action == ChangeAction.Restore || entry.Tasks.Count > 0);
+
+        foreach (var (entry, before, after) in _changes)
+        {
+            if (isMany && IsCounted(entry))
+            {
+                _summary.Add(entry);
+                _summary.AddName(EncodedDefinition.NameOf(before));
+                continue;
+            }
+
+            DefinitionChanges.Describe(entry, before, after);
+            Add(entry, author);
+        }
+
+        if (_summary.IsEmpty)
+            return;
+
+        // They are looked up again, because the journal may just have forgotten one to make room.
+        foreach (var (stored, entry) in FindEarlier(author))
+        {
+            if (!entry.IsSummary && !(isMany && IsCounted(entry)))
+                continue;
+            _summary.Add(entry);
+            journal.Remove(stored);
+        }
+
+        Add(_summary.Take(hasNames: journal.IsShared), author);
+    }
+
+    /// <summary>The entries that earlier commands of the call have written, newest first.</summary>
+    private List<(JournalEntry Stored, ChangeEntry Entry)> FindEarlier(Author author)
+    {
+        var (entries, found) = (journal.Entries, new List<(JournalEntry, ChangeEntry)>());
+        for (var index = entries.Count - 1; index >= Math.Max(0, entries.Count - MaxSearched); index--)
+        {
+            if (entries[index] is var stored && stored.Call == author.Call && stored.Decode() is var entry
+                && entry.TimeMs == author.TimeMs)
+                found.Add((stored, entry));
+        }
+
+        return found;
+    }
+
+    private void Add(ChangeEntry entry, Author author)
+    {
+        (entry.TimeMs, entry.Call) = (author.TimeMs, author.Call);
+        (entry.By, entry.User, entry.Note) = (author.By, author.User, author.Note);
+        journal.Add(entry);
+    }
+
+    /// <summary>The definitions of a task are compared only if the change gets an entry of its own.</summary>
+    private sealed record Change(ChangeEntry Entry, byte[]? Before, byte[]? After);
+}

@@ -1,0 +1,74 @@
+using XCron.Proto.Tasks;
+
+namespace XCron.Daemon.State.Tables;
+
+/// <summary>Adds up many changes of tasks to one entry of the journal. For the applier.</summary>
+internal sealed class ChangeSummary
+{
+    /// <summary>How many of its periodic tasks the entry remembers.</summary>
+    public const int MaxRemembered = 1000;
+
+    /// <summary>A task that is renamed has two.</summary>
+    public const int MaxNames = 2 * MaxRemembered;
+
+    private readonly HashSet<long> _seen = [];
+    private readonly SortedSet<string> _names = new(StringComparer.Ordinal);
+    private ChangeEntry? _entry;
+
+    public bool IsEmpty => _entry is null;
+
+    /// <summary>The number of tasks so far.</summary>
+    public long Count => _entry?.Count ?? 0;
+
+    public void Add(ChangeAction action, string name, long debts, long task, bool isOneTime) =>
+        AddTask(Include(action, name, debts), task, isOneTime);
+
+    /// <summary>By this name the entry is found, also when its task is deleted.</summary>
+    public void AddName(string name)
+    {
+        if (name.Length > 0 && _names.Count < MaxNames)
+            _names.Add(name);
+    }
+
+    /// <param name="other">The entry of a periodic task, or a summary.</param>
+    public void Add(ChangeEntry other)
+    {
+        var entry = Include(other.Action, other.Name, other.Debts);
+        entry.Count += other.Count - other.Tasks.Count;
+        AddName(other.IsSummary ? "" : other.Name);
+        AddName(other.FormerName);
+        foreach (var name in other.Names)
+            AddName(name);
+        foreach (var task in other.Tasks.Append(other.TaskId).Where(static task => task != 0))
+            AddTask(entry, task, isOneTime: false);
+    }
+
+    /// <summary>Returns the entry, and begins anew.</summary>
+    public ChangeEntry Take(bool hasNames)
+    {
+        var entry = _entry!;
+        _entry = null;
+        entry.Names.Add(hasNames ? _names : []);
+        _names.Clear();
+        _seen.Clear();
+        return entry;
+    }
+
+    private ChangeEntry Include(ChangeAction action, string name, long debts)
+    {
+        var entry = _entry ??= new ChangeEntry { IsSummary = true, Action = action, Name = name };
+        entry.Action = action == entry.Action ? action : ChangeAction.Apply;
+        entry.Name = entry.Name[..entry.Name.AsSpan().CommonPrefixLength(name)];
+        entry.Debts += debts;
+        return entry;
+    }
+
+    private void AddTask(ChangeEntry entry, long task, bool isOneTime)
+    {
+        if (!_seen.Add(task))
+            return;
+        entry.Count++;
+        if (!isOneTime && entry.Tasks.Count < MaxRemembered)
+            entry.Tasks.Add(task);
+    }
+}

@@ -1,0 +1,236 @@
+using Google.Protobuf;
+using XCron.Daemon.State.Accounts;
+using XCron.Daemon.State.Encodings;
+using XCron.Daemon.State.Rules;
+using XCron.Daemon.State.Runs;
+using XCron.Daemon.State.Store;
+using XCron.Proto.Tasks;
+
+namespace XCron.Daemon.State.Tables;
+
+/// <summary>
+/// The latest failed runs of all tasks. They are in the state so that a node can still list and repeat them after a
+/// restart, even if their tasks have forgotten them. Only the applier changes the log. Any thread can read it.
+/// </summary>
+internal sealed class FailureLog : IFailedRuns
+{
+    public const int Kept = 10_000;
+
+    public const int MostUrlCharacters = 256;
+
+    /// <summary>In UTF-16. Only a title with many accents or joined emoji is longer.</summary>
+    public const int MostTitleCharacters = 400;
+
+    private readonly Lock _lock = new();
+    private readonly RunQueue<FailedRun> _runs = new(static failed => (new TaskId(failed.TaskId), failed.Run.Sequence));
+    private readonly SortedSet<(long Task, long ScheduledMs, long Sequence)> _byTime = [];
+
+    // The numbers of the kept runs after which no run for the same time has ended.
+    private readonly Dictionary<(long Task, long ScheduledMs), long> _unrepeated = [];
+
+    private readonly RepairedTimes _repaired = new();
+
+    // The latest end of a run for which there was no room. Always 0 before the cluster version 0.4.
+    private long _forgottenUntilMs;
+
+    /// <summary>The latest end that a forgotten run can have, or 0 if none is forgotten.</summary>
+    public long ForgottenUntilMs
+    {
+        get
+        {
+            lock (_lock)
+                return _forgottenUntilMs == 0 && _runs.Count == Kept ? _runs.Oldest.Run.EndMs : _forgottenUntilMs;
+        }
+    }
+
+    public static bool IsValid(FailedRun? failed) => failed?.Run is { } run
+        && (run.Status == (int)RunStatus.Failed || ((RunMarks)run.Marks).HasFlag(RunMarks.HadFailed));
+
+    public FailedRun[] Read()
+    {
+        lock (_lock)
+            return [.. _runs];
+    }
+
+    public FinishedRun? Find(TaskId task, long sequence)
+    {
+        lock (_lock)
+            return FinishedRunCodec.RunOf(_runs.Find(task, sequence).LastOrDefault()?.Value.Run);
+    }
+
+    public List<(long ScheduledMs, long Sequence)> Between(TaskId task, long firstMs, long lastMs)
+    {
+        lock (_lock)
+        {
+            var runs = _byTime.GetViewBetween((task.Value, firstMs, 0), (task.Value, lastMs, long.MaxValue));
+            return [.. runs.Select(static run => (run.ScheduledMs, run.Sequence))];
+        }
+    }
+
+    public bool IsUnrepeated(long task, long scheduledMs, long sequence)
+    {
+        lock (_lock)
+            return _unrepeated.GetValueOrDefault((task, scheduledMs)) == sequence;
+    }
+
+    /// <summary>When a time that had failed last succeeded, if that is remembered, or 0.</summary>
+    public long RepairedMs(TaskId task, long scheduledMs)
+    {
+        lock (_lock)
+            return _repaired.EndOf(task, scheduledMs);
+    }
+
+    public void WriteTo(SnapshotHeader header)
+    {
+        foreach (var failed in _runs)
+        {
+            if (IsUnrepeated(failed))
+                header.Unrepeated.Add(header.Failures.Count);
+            header.Failures.Add(failed);
+        }
+
+        header.RepairedTimes.Add(_repaired.All);
+        header.FailuresForgottenUntilMs = _forgottenUntilMs;
+    }
+
+    /// <exception cref="InvalidDataException">The runs are invalid.</exception>
+    public void Load(SnapshotHeader header)
+    {
+        var runs = header.Failures;
+        if (runs.Count > Kept || !runs.All(IsValid)
+            || header.Unrepeated.Any(index => index < 0 || index >= runs.Count))
+            throw new InvalidDataException("The failed runs of the snapshot are invalid.");
+
+        foreach (var failed in runs)
+            List(failed);
+        foreach (var index in header.Unrepeated)
+            _unrepeated[KeyOf(runs[index])] = runs[index].Run.Sequence;
+        _forgottenUntilMs = header.FailuresForgottenUntilMs;
+        _repaired.Load(header.RepairedTimes);
+    }
+
+    /// <summary>For the switch from 0.3, which did not store what it forgot.</summary>
+    /// <param name="failedRuns">How many runs have failed since the cluster was formed.</param>
+    public void AssumeForgotten(long failedRuns)
+    {
+        if (failedRuns > Kept && _runs.Count > 0)
+            NoteForgotten(_runs.Oldest.Run.EndMs, Rule.NotedForgetting.Since);
+    }
+
+    /// <summary>
+    /// Adds a run of a backup, and returns a <see cref="ResultCode"/>. The log takes none that it may have had
+    /// before: it may have forgotten the repetition too, and runFailed would then repeat the run again.
+    /// </summary>
+    public int Restore(RestoreFailure restored, ClusterVersion version)
+    {
+        if (!IsValid(restored.Failed))
+            return ResultCode.Invalid;
+        var failed = restored.Failed;
+        var isNew = !Has(failed);
+        var isTaken = isNew && _runs.Count < Kept && (_forgottenUntilMs == 0 || failed.Run.EndMs > _forgottenUntilMs);
+        NoteForgotten(Math.Max(restored.ForgottenUntilMs, isNew && !isTaken ? failed.Run.EndMs : 0), version);
+        if (!isTaken)
+            return ResultCode.Unchanged;
+        lock (_lock)
+        {
+            List(failed);
+            if (restored.Unrepeated)
+                _unrepeated.TryAdd(KeyOf(failed), failed.Run.Sequence);
+        }
+
+        return ResultCode.Ok;
+    }
+
+    public void RunEnded(TaskRecord task, FinishedRun run, ClusterVersion version)
+    {
+        // Most runs repeat nothing. The applier is the only writer, so it can check this without the lock.
+        if (run.IsFailure)
+        {
+            if (_runs.Count == Kept)
+                NoteForgotten(_runs.Oldest.Run.EndMs, version);
+            Add(task, run);
+        }
+        else if (run.Status == RunStatus.Ok
+            && (task.HasAnyFailure || _unrepeated.ContainsKey((task.Id.Value, run.ScheduledMs))))
+        {
+            lock (_lock)
+            {
+                var isRepeat = _unrepeated.Remove((task.Id.Value, run.ScheduledMs));
+                if (version.Has(Rule.RepairsOutlastRestores))
+                    _repaired.Note(task, run, isRepeat);
+            }
+        }
+    }
+
+    /// <summary>A failed run has turned out to be a success, or is open again.</summary>
+    public void Forget(TaskId task, long sequence)
+    {
+        lock (_lock)
+            Array.ForEach(_runs.Remove(task, sequence), Unlist);
+    }
+
+    /// <summary>Marks the runs of a task from one scheduled time up to and including another.</summary>
+    public void Dismiss(TaskId task, long firstMs, long lastMs)
+    {
+        lock (_lock)
+        {
+            // Readers and snapshots may have the old messages.
+            foreach (var entry in Between(task, firstMs, lastMs).SelectMany(run => _runs.Find(task, run.Sequence)))
+                (entry.Value = entry.Value.Clone()).Run.Marks |= (int)RunMarks.Dismissed;
+        }
+    }
+
+    private static (long, long) KeyOf(FailedRun failed) => (failed.TaskId, failed.Run.ScheduledMs);
+
+    private void NoteForgotten(long endMs, ClusterVersion version)
+    {
+        lock (_lock)
+            _forgottenUntilMs = version.Has(Rule.NotedForgetting) ? Math.Max(_forgottenUntilMs, endMs) : 0;
+    }
+
+    /// <summary>The run may have been dismissed since.</summary>
+    private bool Has(FailedRun failed) => _runs.Find(new TaskId(failed.TaskId), failed.Run.Sequence)
+        .Any(known => failed.Run.Equals(new FinishedRunMessage(known.Value.Run) { Marks = failed.Run.Marks }));
+
+    private void List(FailedRun failed)
+    {
+        _runs.Enqueue(failed);
+        _byTime.Add((failed.TaskId, failed.Run.ScheduledMs, failed.Run.Sequence));
+    }
+
+    private void Unlist(FailedRun failed)
+    {
+        if (IsUnrepeated(failed))
+            _unrepeated.Remove(KeyOf(failed));
+        if (_runs.Find(new TaskId(failed.TaskId), failed.Run.Sequence).All(twin => KeyOf(twin.Value) != KeyOf(failed)))
+            _byTime.Remove((failed.TaskId, failed.Run.ScheduledMs, failed.Run.Sequence));
+    }
+
+    private bool IsUnrepeated(FailedRun failed) => _unrepeated.GetValueOrDefault(KeyOf(failed)) == failed.Run.Sequence;
+
+    private void Add(TaskRecord task, FinishedRun run)
+    {
+        var shown = new TaskDefinition
+        {
+            Type = EncodedDefinition.TypeOf(task.Definition),
+            Name = EncodedDefinition.NameOf(task.Definition),
+            Title = RunEnding.Cut(EncodedDefinition.TitleOf(task.Definition), MostTitleCharacters),
+            Url = run.IsUrlChanged ? "" : RunEnding.Cut(EncodedDefinition.UrlOf(task.Definition), MostUrlCharacters),
+            Queue = task.Queue?.Name ?? "",
+        };
+        var failed = new FailedRun
+        {
+            TaskId = task.Id.Value,
+            Definition = shown.ToByteString(),
+            Run = FinishedRunCodec.MessageOf(
+                run with { Answer = "", Message = "", Log = "", Secrets = ByteString.Empty }),
+        };
+        lock (_lock)
+        {
+            if (_runs.Count == Kept)
+                Unlist(_runs.Dequeue());
+            List(failed);
+            _unrepeated[KeyOf(failed)] = run.Sequence;
+        }
+    }
+}

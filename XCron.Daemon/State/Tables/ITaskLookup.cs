@@ -1,0 +1,27 @@
+using XCron.Daemon.State.Store;
+
+namespace XCron.Daemon.State.Tables;
+
+/// <summary>Finds what users have stored. Rules that use only this give a proposer the answer of the applier.</summary>
+internal interface ITaskLookup
+{
+    /// <summary>The version in force. While this node replays its log, the cluster may have a newer one.</summary>
+    ClusterVersion Version { get; }
+
+    QueueTable Queues { get; }
+
+    CalendarTable Calendars { get; }
+
+    SetTable Sets { get; }
+
+    NeedsTable Needs { get; }
+
+    UnlinkedFollowers Unlinked { get; }
+
+    /// <summary>The latest time of a one-time task with a name that was swept, or 0.</summary>
+    long SweptDueMs { get; }
+
+    TaskRecord? Find(TaskId id);
+
+    TaskRecord? FindByName(string name);
+}

@@ -1,0 +1,59 @@
+using XCron.Daemon.State.Store;
+using XCron.Proto.Tasks;
+using XCron.Raft;
+
+namespace XCron.Daemon.State.Tables;
+
+/// <summary>Reads the state from any thread while the applier changes it. Each call sees a consistent state.</summary>
+internal interface ITaskReader : ITaskLookup
+{
+    /// <summary>
+    /// The last applied command. All reads include its effects. After a restore, this is outdated until the next
+    /// command is applied.
+    /// </summary>
+    LogIndex Applied { get; }
+
+    /// <summary>Whether there is nothing that users stored.</summary>
+    bool IsEmpty { get; }
+
+    /// <summary>The live sessions and the owners of all shards.</summary>
+    Ownership Ownership { get; }
+
+    /// <summary>
+    /// Copies the frames of the next tasks in a shard after an id, in the order of ids, as many as fit. Returns the
+    /// number of bytes, or 0 if there are no more tasks. If the next frame does not fit, returns the complement of its
+    /// size. To read all tasks, continue after the last id of each call, see <see cref="TaskScan"/>.
+    /// Skips tasks that have no run until the end of the second of <paramref name="dueByMs"/>.
+    /// </summary>
+    int CopyFrames(ShardId shard, TaskId after, Span<byte> frames, long dueByMs = long.MaxValue);
+
+    /// <summary>All tasks as they are now. Needs memory only for tasks that change until it is disposed.</summary>
+    FrozenTasks Freeze();
+
+    /// <summary>The whole state at one moment. Waits while a batch of commands is applied.</summary>
+    StateView View();
+
+    StateCounters Counters { get; }
+
+    /// <summary>The incidents, and which of them each address has received. Do not modify the result.</summary>
+    AlertState Alerts { get; }
+
+    /// <summary>A key with a prefix gets those of its tasks.</summary>
+    IEnumerable<Incident> OpenIncidents => Alerts.Incidents.Where(static incident => incident.Closed == 0);
+
+    /// <summary>The watched tasks.</summary>
+    DebtTable Debts { get; }
+
+    /// <summary>The latest failed runs of all tasks.</summary>
+    FailureLog Failures { get; }
+
+    Journal Journal { get; }
+
+    /// <summary>It sees all tasks, also for a key with a prefix.</summary>
+    Order Order { get; }
+
+    TargetWaits TargetWaits { get; }
+
+    /// <summary>The memory of all tasks, including the space that they will need when they run.</summary>
+    long TaskBytes { get; }
+}

@@ -1,0 +1,150 @@
+using XCron.Daemon.State.Accounts;
+using XCron.Daemon.State.Encodings;
+using XCron.Daemon.State.Runs;
+using XCron.Daemon.State.Store;
+
+namespace XCron.Daemon.State.Tables;
+
+/// <summary>
+/// Answers "what holds this time back?" for in_order and needs. Pure functions of the state, without a clock.
+/// </summary>
+/// <remarks>
+/// Nothing about a wait is stored: the backlog is the next due time, left where it is. The owner asks before it arms a
+/// task, and the log asks again before it grants the claim. So a stale answer starts nothing, and a crash loses
+/// nothing. The entry that changes an answer tells the owners of <see cref="WaitersOf"/> to ask again.
+/// </remarks>
+internal sealed class Order(ITaskLookup state)
+{
+    /// <summary>What keeps a time from its next attempt, or null. Needs count only until its run begins.</summary>
+    public Hold? HoldOf(TaskRecord task, long timeMs)
+    {
+        var run = task.Runs?.FindAt(timeMs);
+        if (!task.IsInOrder || run is { IsUnderWay: true })
+            return null;
+
+        // An extra run that has been accepted goes first.
+        return (run is null || task.Insists(run) ? EarlierThan(task, timeMs) : null)
+            ?? (run is null or { State: RunState.NotBegun } ? NeedOf(task, timeMs) : null);
+    }
+
+    /// <summary>The oldest unsettled time before this one, of the task or another step in order; or null.</summary>
+    public Hold? EarlierThan(TaskRecord task, long timeMs) => Oldest(StepsAround(task), timeMs - 1, isNeed: false);
+
+    /// <summary>When a task in order can make its next attempt, and for which open run; 0 if it must wait.</summary>
+    public (long AtMs, OpenRun? Run) NextStart(TaskRecord task)
+    {
+        var (runs, isPaused) = (task.Runs?.AsSpan().ToArray() ?? [], task.Phase == TaskPhase.Paused);
+        if (Array.Exists(runs, static run => run.IsUnderWay))
+            return default;
+        if (runs.Where(run => !run.IsHeldBy(isPaused) && HoldOf(task, run.ScheduledMs) is null)
+            .MinBy(static run => run.RetryAtMs) is { } next)
+            return (next.RetryAtMs, next);
+
+        // All open runs are held back, also extra ones, so a due time that is free goes first.
+        var (dueMs, atMs) = task.QueuedDueMs != 0 ? (task.QueuedDueMs, 1) : (task.NextDueMs, task.NextRunMs);
+        return dueMs == 0 || isPaused || HoldOf(task, dueMs) is not null ? default : (atMs, null);
+    }
+
+    /// <summary>Like <see cref="TaskRecord.WakeAtMs"/>, but a task that waits for another one sleeps.</summary>
+    public long WakeAtMs(TaskRecord task, OwnerSession owner)
+    {
+        if (task.IsFinished && IsNeeded(task))
+            return 0;
+        if (task is not { IsInOrder: true } or { Runs: null, NextDueMs: 0, QueuedDueMs: 0 }
+            || task.Runs?.HasForeign(owner) == true)
+            return task.WakeAtMs(owner);
+
+        // A long job that nobody has confirmed is sent again while it is under way.
+        var startMs = task.Runs?.FindAtWork() is { IsHeld: false } job ? job.RetryAtMs : NextStart(task).AtMs;
+        return task.Skips(task.NextDueMs) && (startMs == 0 || task.NextRunMs < startMs) ? task.NextRunMs : startMs;
+    }
+
+    /// <summary>Why a due time has not succeeded.</summary>
+    public DebtCause CauseOf(TaskRecord task, Debt debt)
+    {
+        var cause = DebtCauses.Of(task, debt);
+        return cause is DebtCause.Late or DebtCause.Queue or DebtCause.Retrying
+            && HoldOf(task, debt.ScheduledMs) is { } hold
+            ? hold.IsNeed ? DebtCause.Needs : DebtCause.EarlierRun
+            : cause;
+    }
+
+    /// <summary>Begins to judge a change against all tasks.</summary>
+    public OrderCheck NewCheck() => new(state);
+
+    /// <summary>Whether a task names it in needs.</summary>
+    public bool IsNeeded(TaskRecord task) => task.IsWatched && state.Needs.Contains(NameOf(task));
+
+    /// <summary>Whether a follower owes the times that its predecessor dismisses, because others wait for it.</summary>
+    public bool OwesDismissed(TaskRecord follower) =>
+        follower.IsWatched && (follower.IsInOrder || Down(follower, static step => step.IsWatched).Any(IsNeeded));
+
+    /// <summary>The tasks for whose times this one can be the <see cref="Hold"/>. For the applier.</summary>
+    public TaskId[] WaitersOf(TaskRecord task) =>
+    [
+        .. StepsAround(task).Select(static step => step.Id).Where(id => id != task.Id),
+        .. state.Needs.IsEmpty
+            ? []
+            : Down(task, static step => step.IsWatched).Select(NameOf).SelectMany(state.Needs.Of),
+    ];
+
+    /// <summary>The task, and the steps before it up to the first of its chain.</summary>
+    public IEnumerable<TaskRecord> Up(TaskRecord task)
+    {
+        yield return task;
+        while (task.IsFollower && state.Find(task.Predecessor) is { } earlier && earlier.HasFollower(task.Id))
+            yield return task = earlier;
+    }
+
+    private static string NameOf(TaskRecord task) => EncodedDefinition.NameOf(task.Definition);
+
+    private static Hold? Oldest(IEnumerable<TaskRecord> tasks, long untilMs, bool isNeed)
+    {
+        Hold? oldest = null;
+        foreach (var task in tasks)
+        {
+            if (new TaskAccount(task).FirstUnsettledMs is var firstMs && firstMs <= untilMs)
+                (oldest, untilMs) = (new Hold(NameOf(task), task, firstMs, isNeed), firstMs - 1);
+        }
+
+        return oldest;
+    }
+
+    private Hold? NeedOf(TaskRecord task, long timeMs) => EncodedDefinition.NeedsOf(task.Definition)
+        .Select(name => NeedOf(name, timeMs)).OfType<Hold>().MinBy(static hold => hold.ScheduledMs);
+
+    private Hold? NeedOf(string name, long timeMs)
+    {
+        if (state.FindByName(name) is not { IsWatched: true } needed)
+            return new Hold(name, null, timeMs, IsNeed: true);
+
+        List<TaskRecord> steps = [.. Up(needed).Reverse()];
+        if (EncodedDefinition.AfterOf(steps[0].Definition) is { } missing)
+            return new Hold(missing.Name, null, timeMs, IsNeed: true);
+
+        // A change of the calendar can bring an earlier due time.
+        return Oldest(steps, timeMs, isNeed: true)
+            ?? (state.Calendars.IsOutdated(steps[0]) ? new(NameOf(steps[0]), steps[0], timeMs, IsNeed: true) : null);
+    }
+
+    /// <summary>The task with the steps in order before and after it, earlier steps first.</summary>
+    private IEnumerable<TaskRecord> StepsAround(TaskRecord task) =>
+        Up(task).Skip(1).TakeWhile(static step => step.IsInOrder).Reverse()
+            .Concat(Down(task, static step => step.IsInOrder));
+
+    /// <summary>The task, and the steps after it as far as they are wanted.</summary>
+    private List<TaskRecord> Down(TaskRecord task, Func<TaskRecord, bool> isWanted)
+    {
+        List<TaskRecord> steps = [task];
+        for (var index = 0; index < steps.Count; index++)
+            steps.AddRange(steps[index].Followers.Select(state.Find).OfType<TaskRecord>().Where(isWanted));
+        return steps;
+    }
+}
+
+/// <summary>A time that must be settled before another one starts.</summary>
+/// <param name="Name">The name of its task, or empty.</param>
+/// <param name="Task">Null if no watched task has this name, which only an import can cause.</param>
+/// <param name="ScheduledMs">The time.</param>
+/// <param name="IsNeed">Whether the wait is due to needs.</param>
+internal sealed record Hold(string Name, TaskRecord? Task, long ScheduledMs, bool IsNeed);

@@ -1,0 +1,126 @@
+using XCron.Daemon.State.Encodings;
+using XCron.Daemon.State.Store;
+using XCron.Proto.Tasks;
+
+namespace XCron.Daemon.State.Tables;
+
+/// <summary>
+/// Judges in_order and needs in the state that some changes would leave, whatever their order. The applier uses it to
+/// decide, so concurrent calls cannot combine into a fault. The proposer uses it to explain. Only new faults count, so
+/// what an import has left can be mended step by step. Not thread-safe.
+/// </summary>
+internal sealed class OrderCheck(ITaskLookup state)
+{
+    // By name. Null means that no task has the name.
+    private readonly Dictionary<string, OrderTerms?> _before = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, OrderTerms?> _after = new(StringComparer.Ordinal);
+
+    public IEnumerable<OrderFault> Errors => NewFaults().Where(static fault => !fault.IsWarning);
+
+    /// <summary>For the applier, and one change. It allocates nothing for a task that cannot matter.</summary>
+    public static bool Refuses(ITaskLookup state, TaskRecord? before, ReadOnlySpan<byte> after) =>
+        (before is { IsWatched: true } or { IsFollower: true } || state.Unlinked.Count > 0
+            || EncodedDefinition.IsInOrder(after)
+            || (!state.Needs.IsEmpty && EncodedDefinition.TypeOf(after) == TaskType.Periodic))
+        && new OrderCheck(state).Change(before, after).Errors.Any();
+
+    /// <param name="before">The stored task, or null for a new one.</param>
+    /// <param name="after">Its new definition, or empty if it is deleted.</param>
+    public OrderCheck Change(TaskRecord? before, ReadOnlySpan<byte> after) =>
+        Change(TermsOf(before), after.IsEmpty ? null : OrderTerms.Of(before?.Id ?? default, after));
+
+    /// <summary>Adds a new task. It may have been stored by now.</summary>
+    public OrderCheck Add(TaskId id, ReadOnlySpan<byte> definition) => Change(null, OrderTerms.Of(id, definition));
+
+    /// <summary>Adds the steps of an atomic batch that <c>BatchCheck</c> has accepted.</summary>
+    public OrderCheck Change(IEnumerable<TaskCommand> steps)
+    {
+        foreach (var step in steps)
+        {
+            if (step.Create?.Tasks[0].Definition is { } created)
+                Change(state.FindByName(EncodedDefinition.NameOf(created.Span)), created.Span);
+            else if (step.Update is { } update)
+                Change(state.Find(new TaskId(update.TaskId)), update.Definition.Span);
+            else if (step.Delete is { } delete)
+                Change(state.Find(new TaskId(delete.TaskId)), []);
+        }
+
+        return this;
+    }
+
+    public IEnumerable<OrderFault> NewFaults()
+    {
+        var (before, after) = (GraphOf(_before), GraphOf(_after));
+        var causes = new Dictionary<string, string>(StringComparer.Ordinal);
+        foreach (var task in FindAffected(causes))
+        {
+            var known = before.FaultsOf(_before.GetValueOrDefault(task.Name, task));
+            foreach (var fault in after.FaultsOf(task).Where(fault => !known.Any(old => Covers(old, fault))))
+            {
+                // A cycle is also found at tasks that are far from the change.
+                var cause = _after.ContainsKey(task.Name) ? task.Name
+                    : causes.GetValueOrDefault(fault.Other) ?? causes.GetValueOrDefault(task.Name);
+                if (cause is not null)
+                    yield return fault with { Cause = cause };
+            }
+        }
+    }
+
+    /// <summary>The stored tasks whose needs can never be met, in no order.</summary>
+    public TaskId[] FindBlocked()
+    {
+        var graph = GraphOf(_before);
+        return [.. state.Needs.Names().SelectMany(state.Needs.Of).Distinct()
+            .Where(id => graph.FaultsOf(TermsOf(state.Find(id))).Any(static fault => fault.Blocks))];
+    }
+
+    private static OrderTerms? TermsOf(TaskRecord? task) =>
+        task is null ? null : OrderTerms.Of(task.Id, task.Definition);
+
+    /// <summary>A task that is of no use to those that need it can make way for a better one.</summary>
+    private static bool Covers(OrderFault old, OrderFault fault) => old == fault
+        || (old.Other == fault.Other && old.Kind == OrderFaultKind.NotWatched && fault.Kind == OrderFaultKind.Missing);
+
+    private OrderCheck Change(OrderTerms? before, OrderTerms? after)
+    {
+        if (before == after)
+            return this;
+        if (before is not null)
+            (_before[before.Name], _after[before.Name]) = (before, null);
+        if (after is not null)
+        {
+            _before.TryAdd(after.Name, null);
+            _after[after.Name] = after;
+        }
+
+        return this;
+    }
+
+    private OrderGraph GraphOf(Dictionary<string, OrderTerms?> changed) =>
+        new(name => changed.TryGetValue(name, out var task) ? task : TermsOf(state.FindByName(name)));
+
+    /// <summary>The changed tasks, the steps after them, and the tasks that need any of these.</summary>
+    /// <param name="causes">Gets, for the changed tasks and their steps, the nearest changed task.</param>
+    private List<OrderTerms> FindAffected(Dictionary<string, string> causes)
+    {
+        List<string> names = [.. _after.Keys.Order(StringComparer.Ordinal)];
+        List<OrderTerms> affected = [.. names.Select(name => _after[name]).OfType<OrderTerms>()];
+        names.ForEach(name => causes[name] = name);
+        for (var index = 0; index < names.Count; index++)
+        {
+            var name = names[index];
+            var followers = Stored(state.Unlinked.Of(name).Concat(state.FindByName(name)?.Followers ?? []));
+            foreach (var follower in followers.Where(follower => causes.TryAdd(follower.Name, causes[name])))
+            {
+                names.Add(follower.Name);
+                affected.Add(follower);
+            }
+        }
+
+        var needing = Stored(names.SelectMany(state.Needs.Of).Distinct().Order());
+        return [.. affected, .. needing.Where(task => !causes.ContainsKey(task.Name))];
+    }
+
+    private IEnumerable<OrderTerms> Stored(IEnumerable<TaskId> ids) =>
+        ids.Select(state.Find).Select(TermsOf).OfType<OrderTerms>();
+}

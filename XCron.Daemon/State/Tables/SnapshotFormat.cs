@@ -1,0 +1,49 @@
+using System.Buffers;
+using Google.Protobuf;
+using XCron.Daemon.State.Encodings;
+using XCron.Daemon.State.Store;
+using XCron.Proto.Tasks;
+
+namespace XCron.Daemon.State.Tables;
+
+/// <summary>
+/// A snapshot contains a SnapshotHeader and then all records, sorted by shard and id. Each message follows its length.
+/// The order of hash tables does not matter, so equal states have equal bytes.
+/// </summary>
+internal static class SnapshotFormat
+{
+    public const uint Version = 1;
+
+    public static void Write(IMessage message, IBufferWriter<byte> destination)
+    {
+        const int MaxLengthBytes = 5;
+        var length = new WireWriter(destination.GetSpan(MaxLengthBytes));
+        length.WriteVarint((ulong)message.CalculateSize());
+        destination.Advance(length.Written);
+        message.WriteTo(destination);
+    }
+
+    public static SnapshotHeader HeaderOf(
+        OwnerTable owners, ReadOnlySpan<long> counters, QueueTable queues, int taskCount)
+    {
+        var header = new SnapshotHeader { Format = Version, TaskCount = taskCount };
+        owners.Current.WriteTo(header);
+
+        // A MapField is written in the order in which its elements were inserted.
+        for (var i = 0; i < counters.Length; i++)
+        {
+            if (i < CounterNames.CountOf02 || counters[i] != 0)
+                header.Counters.Add(CounterNames.All[i], counters[i]);
+        }
+
+        header.Queues.Add(queues.All.Select(QueueFormat.MessageOf));
+        return header;
+    }
+
+    /// <summary>This and the next go through <see cref="RecordCodec"/>, which alone knows the fields.</summary>
+    public static TaskRecordMessage MessageOf(TaskRecord record) =>
+        TaskRecordMessage.Parser.ParseFrom(TaskFrame.MessageOf(TaskFrame.ToBytes(record)));
+
+    public static TaskRecord RecordOf(TaskRecordMessage message, TaskQueue? queue) =>
+        RecordCodec.Read(message.ToByteArray(), queue);
+}

@@ -1,0 +1,43 @@
+namespace XCron.Daemon.State.Tables;
+
+/// <summary>Updated with each change.</summary>
+internal sealed record StateCounters
+{
+    public long Scheduled { get; init; }
+
+    /// <summary>Tasks with an open run, also one that waits for its retry, but not one that a pause holds.</summary>
+    public long Running { get; init; }
+
+    public long Paused { get; init; }
+
+    public long Completed { get; init; }
+
+    public long Failed { get; init; }
+
+    public long Expired { get; init; }
+
+    /// <summary>The number of all tasks.</summary>
+    public long Tasks => Scheduled + Running + Paused + Completed + Failed + Expired;
+
+    /// <summary>The running tasks, and the paused ones whose runs wait.</summary>
+    public long WithOpenRuns { get; init; }
+
+    /// <summary>Since the cluster was formed. The same applies to the following counters.</summary>
+    public long Created { get; init; }
+
+    /// <summary>Deleted by a command. Does not include finished tasks that were removed.</summary>
+    public long Deleted { get; init; }
+
+    public long RunsOk { get; init; }
+
+    public long RunsFailed { get; init; }
+
+    /// <summary>Due times that were skipped because of misfire, overlap, deadline or end_at.</summary>
+    public long RunsSkipped { get; init; }
+
+    public long RunsCancelled { get; init; }
+
+    public long Retries { get; init; }
+
+    public long Reclaims { get; init; }
+}

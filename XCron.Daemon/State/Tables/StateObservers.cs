@@ -1,0 +1,231 @@
+using XCron.Daemon.State.Runs;
+using XCron.Daemon.State.Store;
+
+namespace XCron.Daemon.State.Tables;
+
+/// <summary>
+/// Receives the changes of the state in the order of the log, on the applier's thread. Must return immediately and do
+/// its work elsewhere. It is not called while the log is read at start. So first add the observer, and then read the
+/// state.
+/// </summary>
+internal interface IStateObserver
+{
+    /// <summary>
+    /// A record has changed, or was removed if <paramref name="record"/> is null. Also called with an unchanged
+    /// revision if a claim was not granted although the record has not changed, for example because a clock was set
+    /// back. The owner can then arm the task again.
+    /// </summary>
+    void TaskChanged(TaskId id, TaskRecord? record)
+    {
+    }
+
+    /// <summary>A task with this name is being removed or renamed. Called before TaskChanged.</summary>
+    void NameReleased(TaskId id, ReadOnlySpan<byte> name)
+    {
+    }
+
+    /// <summary>A task is now in another queue. Its former owner has to forget it. Called after TaskChanged.</summary>
+    void TaskMoved(TaskId id)
+    {
+    }
+
+    /// <summary>
+    /// An attempt was granted to this session, which has to make it now. It belongs to the record's <see
+    /// cref="TaskRecord.Run"/>. Called after TaskChanged for the same record.
+    /// </summary>
+    void AttemptGranted(OwnerSession session, TaskRecord record)
+    {
+    }
+
+    /// <summary>
+    /// A task was deleted, or a queue paused, while attempts were in progress. Sessions with one of them have to know
+    /// this.
+    /// </summary>
+    void AttemptsRecalled(Func<OwnerSession, bool> isConcerned)
+    {
+    }
+
+    /// <summary>A session was renewed. Called after <see cref="OwnersChanged"/> for the same command.</summary>
+    void SessionRenewed(LiveSession session)
+    {
+    }
+
+    /// <summary>
+    /// A run has ended, or due times were skipped. Called before TaskChanged for the same change, in the order of the
+    /// runs.
+    /// </summary>
+    /// <param name="before">The task before the change, in which the run is still open.</param>
+    /// <param name="run">The entry in the history.</param>
+    void RunEnded(TaskRecord before, FinishedRun run)
+    {
+    }
+
+    /// <summary>A run that had ended is open again, or has succeeded after all. Called before TaskChanged.</summary>
+    void EndWithdrawn(TaskId task, long sequence)
+    {
+    }
+
+    /// <summary>An attempt has failed, and its run waits for a retry.</summary>
+    void AttemptFailed(TaskId task, FinishedRun attempt)
+    {
+    }
+
+    /// <summary>A session began, ended or drains, or shards have new owners.</summary>
+    void OwnersChanged()
+    {
+    }
+
+    /// <summary>A queue was created, changed or deleted.</summary>
+    void QueueChanged()
+    {
+    }
+
+    /// <summary>What these tasks wait for may have changed, although their records have not.</summary>
+    void WaitsChanged(TaskId[] tasks)
+    {
+    }
+
+    /// <summary>A calendar was created or changed. Its tasks have to be planned again.</summary>
+    void CalendarChanged(string name)
+    {
+    }
+
+    /// <summary>Tasks from a backup or an export are about to be added.</summary>
+    void Restoring()
+    {
+    }
+
+    /// <summary>An import has added finished runs, for which <see cref="RunEnded"/> was not called.</summary>
+    void HistoryRestored()
+    {
+    }
+
+    /// <summary>The whole state is about to be replaced. No reader has seen the new one yet.</summary>
+    void StateReplacing()
+    {
+    }
+
+    /// <summary>The whole state was replaced by a snapshot.</summary>
+    void StateReplaced()
+    {
+    }
+}
+
+/// <summary>The list of observers. Can be extended from any thread. The applier's thread calls them.</summary>
+internal sealed class StateObservers
+{
+    private readonly Lock _adding = new();
+
+    // Volatile: the applier reads the array for each event, so an observer that was added before a change is called for
+    // it.
+    private volatile IStateObserver[] _observers = [];
+
+    public void Add(IStateObserver observer)
+    {
+        ArgumentNullException.ThrowIfNull(observer);
+        lock (_adding)
+            _observers = [.. _observers, observer];
+    }
+
+    public void TaskChanged(TaskId id, TaskRecord? record)
+    {
+        foreach (var observer in _observers)
+            observer.TaskChanged(id, record);
+    }
+
+    public void NameReleased(TaskId id, ReadOnlySpan<byte> name)
+    {
+        foreach (var observer in _observers)
+            observer.NameReleased(id, name);
+    }
+
+    public void TaskMoved(TaskId id)
+    {
+        foreach (var observer in _observers)
+            observer.TaskMoved(id);
+    }
+
+    public void EndWithdrawn(TaskId task, long sequence)
+    {
+        foreach (var observer in _observers)
+            observer.EndWithdrawn(task, sequence);
+    }
+
+    public void AttemptFailed(TaskId task, FinishedRun attempt)
+    {
+        foreach (var observer in _observers)
+            observer.AttemptFailed(task, attempt);
+    }
+
+    public void RunEnded(TaskRecord before, FinishedRun run)
+    {
+        foreach (var observer in _observers)
+            observer.RunEnded(before, run);
+    }
+
+    public void AttemptGranted(OwnerSession session, TaskRecord record)
+    {
+        foreach (var observer in _observers)
+            observer.AttemptGranted(session, record);
+    }
+
+    public void AttemptsRecalled(Func<OwnerSession, bool> isConcerned)
+    {
+        foreach (var observer in _observers)
+            observer.AttemptsRecalled(isConcerned);
+    }
+
+    public void SessionRenewed(LiveSession session)
+    {
+        foreach (var observer in _observers)
+            observer.SessionRenewed(session);
+    }
+
+    public void OwnersChanged()
+    {
+        foreach (var observer in _observers)
+            observer.OwnersChanged();
+    }
+
+    public void QueueChanged()
+    {
+        foreach (var observer in _observers)
+            observer.QueueChanged();
+    }
+
+    public void WaitsChanged(TaskId[] tasks)
+    {
+        foreach (var observer in tasks.Length == 0 ? [] : _observers)
+            observer.WaitsChanged(tasks);
+    }
+
+    public void CalendarChanged(string name)
+    {
+        foreach (var observer in _observers)
+            observer.CalendarChanged(name);
+    }
+
+    public void Restoring()
+    {
+        foreach (var observer in _observers)
+            observer.Restoring();
+    }
+
+    public void HistoryRestored()
+    {
+        foreach (var observer in _observers)
+            observer.HistoryRestored();
+    }
+
+    public void StateReplacing()
+    {
+        foreach (var observer in _observers)
+            observer.StateReplacing();
+    }
+
+    public void StateReplaced()
+    {
+        foreach (var observer in _observers)
+            observer.StateReplaced();
+    }
+}

@@ -1,0 +1,339 @@
+using XCron.Daemon.State.Accounts;
+using XCron.Daemon.State.Encodings;
+using XCron.Daemon.State.Rules;
+using XCron.Daemon.State.Runs;
+using XCron.Daemon.State.Store;
+using XCron.Proto.Tasks;
+using XCron.Raft;
+
+namespace XCron.Daemon.State.Tables;
+
+/// <summary>
+/// All tables of the state. Every change of a record goes through this class, which updates tasks, names and counters
+/// together and calls the observers. Only the applier changes it. The tables are safe for readers on other threads.
+/// </summary>
+internal sealed class StateTables(StateObservers observers, TaskIdSequence ids) : ITaskLookup
+{
+    private long _bytesToCome;
+
+    // Written by the applier, read by any thread.
+    private volatile ClusterVersion _version;
+
+    /// <summary>The version by whose rules the next command is applied.</summary>
+    public ClusterVersion Version
+    {
+        get => _version;
+        init => _version = value;
+    }
+
+    public TaskStore Tasks { get; } = new();
+
+    public NameIndex Names => Tasks.Names;
+
+    public TaskIdSequence Ids => ids;
+
+    public OwnerTable Owners { get; } = new(observers);
+
+    public CounterTally Counters { get; } = new();
+
+    public IncidentTable Incidents { get; } = new();
+
+    public FailureLog Failures { get; } = new();
+
+    public DebtTable Debts { get; } = new();
+
+    public Journal Journal => field ?? LazyInitializer.EnsureInitialized(ref field, () => new Journal(() => Version));
+
+    public TargetWaits TargetWaits { get; } = new();
+
+    public ChangeRecorder Changes => field ??= new ChangeRecorder(Journal);
+
+    public Chains Chains => field ??= new Chains(this);
+
+    public QueueTable Queues => Tasks.Queues;
+
+    public CalendarTable Calendars { get; } = new();
+
+    public SetTable Sets { get; } = new();
+
+    public NeedsTable Needs { get; } = new();
+
+    public Order Order => field ??= new Order(this);
+
+    public UnlinkedFollowers Unlinked { get; } = new();
+
+    public StateObservers Observers => observers;
+
+    public long SweptDueMs
+    {
+        get => Volatile.Read(ref field);
+        set => Volatile.Write(ref field, value);
+    }
+
+    /// <summary>
+    /// The memory of all tasks, the calendars and the journal, including the space that tasks will need when they run.
+    /// For the applier.
+    /// </summary>
+    public long TaskBytes => Tasks.Bytes + Calendars.Bytes + Journal.Bytes + _bytesToCome;
+
+    public ApplyResult Apply(RaiseVersion command)
+    {
+        var (former, version) = (_version, ClusterVersions.Read(command.Version));
+        if (version > former)
+            _version = version;
+        if (Begins(Rule.NotedForgetting))
+            Failures.AssumeForgotten(Counters.Read().RunsFailed);
+        if (Begins(Rule.AdoptedFollowers))
+            Chains.AdoptAll();
+        if (Begins(Rule.Journal) && Tasks.Count + Queues.Count + Calendars.Count > 0)
+            Journal.NoteForgotten();
+        return new ApplyResult(ResultCode.Ok);
+
+        bool Begins(Rule rule) => !former.Has(rule) && version.Has(rule);
+    }
+
+    /// <summary>An id that no task has or ever had, except those that were imported and are gone.</summary>
+    public TaskId NewId(long createTimeMs)
+    {
+        TaskId id;
+        do
+            id = ids.Next(createTimeMs);
+        while (Tasks.Find(id) is not null); // an imported task keeps the id that it had elsewhere
+        return id;
+    }
+
+    /// <param name="record">Of a task with a new id.</param>
+    /// <param name="name">Free, or empty for none.</param>
+    public void Create(TaskRecord record, ReadOnlySpan<byte> name)
+    {
+        if (!record.IsFollower)
+            record = DebtRules.Watch(record, EncodedDefinition.WatchOf(record.Definition), sinceMs: 0);
+
+        // Add the record before the name, so that a reader who finds the name also finds the record.
+        Tasks.Put(record);
+        if (name.Length > 0)
+            Names.Add(name, record.Id);
+        Queues.CountChanged(null, record);
+        Calendars.TaskRedefined(null, record);
+        Sets.Add(record.Id, record.Definition);
+        ExpectBytes(TaskGrowth.Of(record));
+        Counters.CountCreated(record);
+        TellDebts(null, record);
+        observers.TaskChanged(record.Id, record);
+        Chains.Relink(null, record);
+        TellRedefined(null, record);
+    }
+
+    /// <returns>The record as it is stored.</returns>
+    public TaskRecord Change(TaskRecord before, TaskRecord after)
+    {
+        if (Version.Has(Rule.OpenFailures))
+            after = FailureRules.Carry(before, after);
+        if (after is { Pause: not null, Phase: not TaskPhase.Paused })
+            after = after with { Pause = null };
+        if (Version.Has(Rule.StoredDismissals))
+            after = MarkRules.Carry(before, KeepSettled(before, after));
+        after = OrderRules.Carry(before, after);
+        var (owed, corrected) = (after.Ledger, after.JustCorrected);
+        after = DebtRules.Carry(after, Version);
+        var ended = after.JustEnded.AsSpan();
+        if (!ended.IsEmpty)
+        {
+            var untilMs = Math.Max(after.ForgottenMs, Version.Has(Rule.ExactForgetting) ? after.JustForgottenMs : 0);
+            after = after with { JustEnded = [], JustCorrected = null, JustForgottenMs = 0, ForgottenMs = untilMs };
+        }
+
+        Tasks.Put(after);
+        Counters.CountChanged(before, after, ended, Version);
+        if (Queues.CountChanged(before, after))
+            observers.QueueChanged();
+        ExpectBytes(TaskGrowth.Of(after) - TaskGrowth.Of(before));
+        if (!ended.IsEmpty)
+            TellEnded(before, after, ended, owed, corrected);
+        if (OrderRules.FindFailure(before, after) is { } failure)
+            Incidents.KeepsFailing(after, failure, before.ScheduledFailure is not null, Version);
+        else if (before.HasAnyFailure && (ended.IsEmpty || ended[0].IsDismissed || after.OwnBodies is not null)
+            && Version.Has(Rule.IncidentsFollowTasks))
+            Incidents.FailureChanged(before, after, Changes.TimeMs, Version);
+        TellDebts(before, after);
+        TellFailedAttempts(before, after);
+        observers.TaskChanged(after.Id, after);
+        Chains.PassOn();
+        if (after.IsWatched && (!Needs.IsEmpty || after.IsInOrder) && HoldingOf(before) != HoldingOf(after))
+            observers.WaitsChanged(Order.WaitersOf(after));
+        return after;
+    }
+
+    /// <summary>Like <see cref="Change"/>, for a new definition.</summary>
+    /// <param name="before">The record as it is.</param>
+    /// <param name="after">The record with the new definition.</param>
+    /// <param name="name">The new name, which is free or belongs to this task. Empty for no name.</param>
+    public void Redefine(TaskRecord before, TaskRecord after, ReadOnlySpan<byte> name)
+    {
+        // If a reader finds a name while the record has the other one, the reader can see this in the record.
+        var oldName = EncodedDefinition.Utf8NameOf(before.Definition);
+        if (!oldName.SequenceEqual(name))
+        {
+            ReleaseName(before.Id, oldName);
+            if (name.Length > 0)
+                Names.Add(name, after.Id);
+        }
+
+        Calendars.TaskRedefined(before, after);
+        Sets.Remove(before.Id, before.Definition);
+        Sets.Add(after.Id, after.Definition);
+        Change(before, after);
+        if (before.Queue != after.Queue)
+            observers.TaskMoved(after.Id);
+        Chains.Relink(before, after);
+        TellRedefined(before, after);
+        Changes.NoteUpdate(before, after);
+    }
+
+    /// <summary>A run is about to be opened again, so the lists of ended runs drop it.</summary>
+    public void Reopen(TaskId task, long sequence)
+    {
+        Failures.Forget(task, sequence);
+        observers.EndWithdrawn(task, sequence);
+    }
+
+    /// <summary>Marks the runs of these times in the log of failures, and in the record that it returns.</summary>
+    public TaskRecord Dismiss(TaskRecord task, long firstMs, long lastMs)
+    {
+        Failures.Dismiss(task.Id, firstMs, lastMs);
+        return MarkRules.Dismiss(task, firstMs, lastMs);
+    }
+
+    public TaskRecord? Find(TaskId id) => Tasks.Find(id);
+
+    public TaskRecord? FindByName(string name) => Tasks.FindByName(name);
+
+    /// <summary>Finds a record by its id or, if that is 0, by its name.</summary>
+    public TaskRecord? Find(long id, string name) => id != 0 ? Tasks.Find(new TaskId(id)) : Tasks.FindByName(name);
+
+    public void Delete(TaskRecord record)
+    {
+        Changes.NoteEndedDebts(record.Ledger?.CountDebts() ?? 0);
+        Changes.Note(ChangeAction.Delete, record);
+        Counters.CountDeleted(record);
+        Remove(record);
+    }
+
+    /// <summary>Forgets a finished task.</summary>
+    public void Sweep(TaskRecord record)
+    {
+        Counters.CountSwept(record);
+        Remove(record);
+    }
+
+    /// <summary>Reserves the memory that tasks will need when they run.</summary>
+    public void ExpectBytes(long bytes) => _bytesToCome += bytes;
+
+    /// <summary>
+    /// One change can end several runs, because a new due time ends all runs that are waiting for retries.
+    /// </summary>
+    private void TellEnded(
+        TaskRecord before, TaskRecord after, ReadOnlySpan<FinishedRun> ended, Ledger? owed, FinishedRun? corrected)
+    {
+        // 0.3 passes on only the runs that the history has room for.
+        if (!Version.Has(Rule.EveryEndIsPassedOn))
+            ended = ended[Math.Max(0, ended.Length - EncodedDefinition.KeptRunsOf(after.Definition))..];
+        var hadFailed = corrected is { IsFailure: true };
+        if (hadFailed)
+            Failures.Forget(after.Id, corrected!.Sequence);
+        if (corrected is not null)
+            observers.EndWithdrawn(after.Id, corrected.Sequence);
+        foreach (var run in ended)
+        {
+            Incidents.RunEnded(after, run, !run.HasOwnBody && before.ScheduledFailure is not null, Version);
+            Failures.RunEnded(before, run, Version);
+            observers.RunEnded(before, run);
+
+            if (!after.Followers.IsEmpty && ConcernsFollowers(after, run))
+                Chains.RunEnded(after.Id, run, hadFailed, DebtRules.DeadlineOf(owed, run, after.NextDueMs));
+            if (run.Status == RunStatus.Skipped && after is { Ledger.SkipUntilMs: not 0, IsInOrder: false })
+                Chains.TimesMissed(before, run);
+        }
+    }
+
+    /// <summary>Only the ledger shows what 0.4 has dismissed. When a watch ends, the runs take that over.</summary>
+    private TaskRecord KeepSettled(TaskRecord before, TaskRecord after)
+    {
+        if (before.Ledger is not { Terms.OnlyLatest: false } || after.IsWatched)
+            return after;
+
+        var account = new TaskAccount(before, Failures);
+        return account.Times.Where(timeMs => account.At(timeMs) is { Standing: Standing.NotOwed, Latest: not null })
+            .ToList().Aggregate(after, (task, timeMs) => Dismiss(task, timeMs, timeMs));
+    }
+
+    /// <summary>
+    /// In order, a dismissal ends a run that would have gone on, which is no failure for followers. A run with its own
+    /// body does only a part of the work, unless the task has no other runs than manual ones.
+    /// </summary>
+    private static bool ConcernsFollowers(TaskRecord task, FinishedRun run) =>
+        !(run is { IsDismissed: true, Sequence: not 0 } && task.IsInOrder)
+        && (!run.HasOwnBody || EncodedDefinition.IsManual(task.Definition));
+
+    /// <summary>All that <see cref="Order"/> reads of another task, beside its definition.</summary>
+    private static (bool, long, long?, TaskId, int) HoldingOf(TaskRecord task) => (
+        task.IsWatched, new TaskAccount(task).FirstUnsettledMs, task.Plan?.CalendarHash, task.Predecessor,
+        task.Followers.Length);
+
+    /// <summary>Null means that the task is new, or gone. A finished task that it needed may now be removed.</summary>
+    private void TellRedefined(TaskRecord? before, TaskRecord? after)
+    {
+        var task = (after ?? before)!;
+        if (before is null or { Ledger: null, Links: null } && after is null or { Ledger: null, Links: null })
+            return;
+
+        Needs.TaskRedefined(task.Id, before?.Definition, after?.Definition);
+        var needed = EncodedDefinition.NeedsOf(before?.Definition).Select(FindByName).OfType<TaskRecord>();
+        observers.WaitsChanged([.. needed.Select(static one => one.Id)]);
+        if (!Needs.IsEmpty || before is { IsInOrder: true })
+            observers.WaitsChanged(Order.WaitersOf(Find(task.Id) ?? task));
+    }
+
+    private void TellDebts(TaskRecord? before, TaskRecord after)
+    {
+        if (before?.Ledger is null && after.Ledger is null)
+            return;
+        if (after.Ledger is null)
+            Changes.NoteEndedDebts(before!.Ledger!.CountDebts());
+        Debts.TaskChanged(before, after);
+        Incidents.DebtsChanged(before, after);
+    }
+
+    /// <summary>An attempt fails by its result, by a report, or by the silence of its worker.</summary>
+    private void TellFailedAttempts(TaskRecord before, TaskRecord after)
+    {
+        foreach (var run in after.Runs is null ? [] : after.Runs.AsSpan())
+        {
+            if (run.LastAttempt is { } attempt && attempt != before.Runs?.Find(run.Sequence)?.LastAttempt)
+                observers.AttemptFailed(after.Id, attempt);
+        }
+    }
+
+    private void ReleaseName(TaskId id, ReadOnlySpan<byte> name)
+    {
+        if (name.IsEmpty)
+            return;
+        Names.Remove(name, id);
+        observers.NameReleased(id, name);
+    }
+
+    private void Remove(TaskRecord record)
+    {
+        ReleaseName(record.Id, EncodedDefinition.Utf8NameOf(record.Definition));
+        Tasks.Remove(record.Id);
+        Queues.CountChanged(record, null);
+        Calendars.TaskRedefined(record, null);
+        Sets.Remove(record.Id, record.Definition);
+        Debts.TaskChanged(record, null);
+        Incidents.TaskGone(record.Id);
+        ExpectBytes(-TaskGrowth.Of(record));
+        observers.TaskChanged(record.Id, null);
+        Chains.Relink(record, null);
+        TellRedefined(record, null);
+    }
+}
