@@ -1,3 +1,4 @@
+using System.IO.Compression;
 using System.Text;
 using System.Text.RegularExpressions;
 using Microsoft.AspNetCore.Builder;
@@ -10,7 +11,7 @@ namespace XCron.Daemon.Tests.WebConsole;
 /// <summary>How the console's files are served, and that they stay small.</summary>
 internal sealed partial class ConsoleFilesTests
 {
-    private const int MostBytes = 150_000;
+    private const int MostBytes = 100_000;
     private const int MostBytesOnDemand = 25_000;
     private const int MostLinesOfModule = 400;
     private const int MostColumns = 120;
@@ -124,14 +125,20 @@ internal sealed partial class ConsoleFilesTests
     [Test]
     public async Task The_files_are_small()
     {
-        var links = BodyOf(await GetAsync("/")).Length - _files.Files["index.html"].Length;
+        var sizes = new Dictionary<string, long>();
+        foreach (var name in _files.Files.Keys)
+        {
+            var answer = await GetAsync(name == "index.html" ? "/" : $"/console/0/{name}", codings: "gzip");
+            sizes[name] = answer.Response.Body.Length;
+        }
+
         var modules = _files.Files.Keys.Where(static name => name.EndsWith(".js", StringComparison.Ordinal))
             .Select(static name => (Name: name, Lines: SourceOf(name)))
             .ToArray();
 
         using (Assert.EnterMultipleScope())
         {
-            Assert.That(links + SizeOf(_files.Files.Keys.Except(OnDemand.SelectMany(static part => part))),
+            Assert.That(SizeOf(_files.Files.Keys.Except(OnDemand.SelectMany(static part => part))),
                 Is.LessThan(MostBytes));
             Assert.That(OnDemand.Select(SizeOf), Is.All.LessThan(MostBytesOnDemand));
             foreach (var (name, lines) in modules)
@@ -140,26 +147,27 @@ internal sealed partial class ConsoleFilesTests
                 Assert.That(lines.Where(static line => line.Length > MostColumns), Is.Empty, name);
             }
         }
+
+        long SizeOf(IEnumerable<string> names) => names.Sum(name => sizes[name]);
     }
 
-    [Test]
-    public void Scripts_keep_their_line_numbers_and_have_no_template_of_several_lines()
+    [TestCase("gzip, deflate, br", true)]
+    [TestCase("GZIP;q=0.5", true)]
+    [TestCase("gzip;q=0", false)]
+    [TestCase("br", false)]
+    [TestCase("", false)]
+    public async Task A_file_is_sent_as_it_was_written_and_compressed_if_the_client_can_read_that(
+        string codings, bool isCompressed)
     {
-        foreach (var (name, content) in _files.Files.Where(static file => Path.GetExtension(file.Key) == ".js"))
-        {
-            var sent = Encoding.UTF8.GetString(content).Split('\n')[..^1];
+        var answer = (await GetAsync("/console/0/app.js", codings: codings)).Response;
 
-            Assert.That(sent, Has.Length.EqualTo(SourceOf(name).Length), name);
-            Assert.That(sent.Where(static line => line.AsSpan().Count('`') % 2 == 1), Is.Empty, name);
-        }
+        answer.Body.Position = 0;
+        using var reader =
+            new StreamReader(isCompressed ? new GZipStream(answer.Body, CompressionMode.Decompress) : answer.Body);
+        Assert.That(answer.Headers.ContentEncoding.ToString(), Is.EqualTo(isCompressed ? "gzip" : ""));
+        Assert.That(answer.Headers.Vary.ToString(), Is.EqualTo("Accept-Encoding"));
+        Assert.That((await reader.ReadToEndAsync()).Split('\n')[..^1], Is.EqualTo(SourceOf("app.js")));
     }
-
-    [TestCase("a.js", "/**\n * It's so.\n */\n  const a = { b: c - -1 }; // d", "\n\n\nconst a={b:c - -1};")]
-    [TestCase("a.js", @"f('a\', // b', /** @type {C} */ (c), `d, ${`e, f`}`)", @"f('a\', // b',(c),`d, ${`e, f`}`)")]
-    [TestCase("a.js", "f(a, /', b/, ', ')", "f(a,/', b/, ', ')")]
-    [TestCase("a.css", "a :is(b, c) { top: calc(1% + 2%); --d: \", \" }", "a :is(b,c){top:calc(1% + 2%);--d:\", \" }")]
-    public void Only_comments_and_needless_spaces_are_left_out(string name, string source, string sent) =>
-        Assert.That(Minifier.Minify(name, source), Is.EqualTo(sent));
 
     private static string[] SourceOf(string name) =>
         File.ReadAllLines(Path.Combine(DocumentsTests.Root, "XCron.Daemon", "WebConsole", name));
@@ -170,9 +178,8 @@ internal sealed partial class ConsoleFilesTests
     [GeneratedRegex("<script type=\"module\" src=\"([^\"]+)\">")]
     private static partial Regex ScriptAddress();
 
-    private int SizeOf(IEnumerable<string> names) => names.Sum(name => _files.Files[name].Length);
-
-    private async Task<HttpContext> GetAsync(string path, string? knownEntityTag = null, string accept = "text/html")
+    private async Task<HttpContext> GetAsync(
+        string path, string? knownEntityTag = null, string accept = "text/html", string codings = "")
     {
         using var services = new ServiceCollection().BuildServiceProvider();
         var app = new ApplicationBuilder(services);
@@ -181,6 +188,7 @@ internal sealed partial class ConsoleFilesTests
         context.Request.Method = "GET";
         context.Request.Path = path;
         context.Request.Headers.Accept = accept;
+        context.Request.Headers.AcceptEncoding = codings;
         context.Request.Headers.IfNoneMatch = knownEntityTag;
         context.Response.Body = new MemoryStream();
         await app.Build()(context);

@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using System.IO.Compression;
 using System.Reflection;
 using System.Text;
 using System.Text.RegularExpressions;
@@ -15,6 +16,7 @@ internal sealed partial class ConsoleFiles
 {
     private const string Folder = "/console/";
     private const string Index = "index.html";
+    private const string Gzip = "gzip";
 
     /// <summary>Allows only scripts and styles from this server, and no text is parsed as HTML.</summary>
     private const string SecurityPolicy =
@@ -24,6 +26,7 @@ internal sealed partial class ConsoleFiles
 
     private readonly Dictionary<string, byte[]> _files = new(StringComparer.Ordinal);
     private readonly ConcurrentDictionary<string, byte[]> _indexes = new(StringComparer.Ordinal);
+    private readonly ConcurrentDictionary<string, byte[]> _compressed = new(StringComparer.Ordinal);
     private readonly string _version;
 
     public ConsoleFiles()
@@ -57,8 +60,22 @@ internal sealed partial class ConsoleFiles
 
     private static byte[] Read(Assembly assembly, string name)
     {
-        using var reader = new StreamReader(assembly.GetManifestResourceStream(name)!);
-        return Encoding.UTF8.GetBytes(Minifier.Minify(name, reader.ReadToEnd()));
+        using var resource = assembly.GetManifestResourceStream(name)!;
+        var content = new byte[resource.Length];
+        resource.ReadExactly(content);
+        return content;
+    }
+
+    /// <summary>Browsers accept Brotli only over https, and gzip everywhere.</summary>
+    private static bool AcceptsGzip(HttpRequest request) => request.GetTypedHeaders().AcceptEncoding
+        .Any(static coding => coding.Value.Equals(Gzip, StringComparison.OrdinalIgnoreCase) && coding.Quality is not 0);
+
+    private static byte[] Compress(byte[] content)
+    {
+        using var compressed = new MemoryStream();
+        using (var gzip = new GZipStream(compressed, CompressionLevel.SmallestSize))
+            gzip.Write(content);
+        return compressed.ToArray();
     }
 
     private static string TypeOf(string name) => Path.GetExtension(name) switch
@@ -130,12 +147,14 @@ internal sealed partial class ConsoleFiles
     {
         var headers = context.Response.Headers;
         var prefix = context.Request.PathBase.Value;
-        var entityTag = $"\"{_version}{prefix}\"";
+        var coding = AcceptsGzip(context.Request) ? Gzip : null;
+        var entityTag = $"\"{_version}{coding}{prefix}\"";
 
         // During an upgrade, a browser may ask for files of another node's version. Those responses must not be cached.
         var isKept = context.Request.Path.StartsWithSegments($"{Folder}{_version}");
         headers.CacheControl = isKept ? "public, max-age=31536000, immutable" : "no-cache";
         headers.ETag = entityTag;
+        headers.Vary = "Accept-Encoding";
         headers.ContentSecurityPolicy = SecurityPolicy;
         headers.XContentTypeOptions = "nosniff";
         headers.XFrameOptions = "DENY";
@@ -148,6 +167,12 @@ internal sealed partial class ConsoleFiles
 
         if (name == Index)
             content = WithFullPaths(content, prefix);
+        if (coding is not null)
+        {
+            content = name == Index ? Compress(content) : _compressed.GetOrAdd(name, file => Compress(_files[file]));
+            headers.ContentEncoding = coding;
+        }
+
         context.Response.ContentType = TypeOf(name);
         context.Response.ContentLength = content.Length;
         await context.Response.Body.WriteAsync(content, context.RequestAborted);
