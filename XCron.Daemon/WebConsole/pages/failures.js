@@ -4,7 +4,7 @@ import { get, may, Question } from '../core/api.js';
 import { h } from '../core/elements.js';
 import { now, number, text, time } from '../core/language.js';
 import { holdStill, release } from '../core/router.js';
-import { repair } from '../parts/actions.js';
+import { repair } from '../parts/on-demand.js';
 import { holdupsOf } from '../parts/findings.js';
 import { failureOf, linkTo, needsRepair } from '../parts/runs.js';
 

@@ -5,9 +5,8 @@ import { h } from '../core/elements.js';
 import { ahead, dateAndClock, duration, now, number, text, time, zone } from '../core/language.js';
 import { sayFailure } from '../core/notices.js';
 import { navigate, redraw, release } from '../core/router.js';
-import {
-  cancel, isPausedByRestore, pause, pauseWithNote, remove, repair, resume, retry, runAgain, runNow, zoneOf,
-} from '../parts/actions.js';
+import { cancel, isPausedByRestore, pause, remove, resume, zoneOf } from '../parts/actions.js';
+import { pauseWithNote, repair, retry, runAgain, runNow } from '../parts/on-demand.js';
 import { curlLine, drawCode } from '../parts/curl.js';
 import { drawJobs, drawRuns, Runs } from '../parts/run-list.js';
 import {

@@ -5,7 +5,8 @@ import { h } from '../core/elements.js';
 import { ahead, number, text, time } from '../core/language.js';
 import { say, sayFailure } from '../core/notices.js';
 import { holdStill, redraw, release } from '../core/router.js';
-import { pause, pauseWithNote, remove, resume, runNow } from '../parts/actions.js';
+import { pause, remove, resume } from '../parts/actions.js';
+import { pauseWithNote, runNow } from '../parts/on-demand.js';
 import { drawFirstTask } from '../parts/curl.js';
 import { drawHistory, drawProgress, drawSchedule, drawState, linkTo, nameOf } from '../parts/runs.js';
 

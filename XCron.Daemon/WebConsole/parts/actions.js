@@ -102,12 +102,6 @@ export const pause = (tasks, noteOf) => change(
   'pauseTask', tasks.filter(task => task.state !== 'paused' || isPausedByRestore(task)), text.done.paused,
   { undo: tasks.some(isPausedByRestore) ? undefined : resume, noteOf });
 
-/** @param {Known[]} tasks */
-export async function pauseWithNote(tasks) {
-  const part = await import('./pause-note.js').catch(sayFailure);
-  return part ? part.askAndPause(tasks) : false;
-}
-
 /** Its undo gives each task its note again. @param {Known[]} tasks */
 export const resume = tasks => change('resumeTask', tasks, text.done.resumed, {
   undo: done => pause(done, task => task.pause_note), effectOf: effectOfResume,
@@ -170,19 +164,7 @@ function followersFirst(tasks) {
   return order.reverse();
 }
 
-/** @param {Known[]} tasks */
-export const runNow = tasks => import('./run-now.js').then(part => part.askAndRun(tasks), sayFailure);
-
 /** @typedef {Pick<Run, 'scheduled_time'> & Partial<Run>} Wanted A run, or a scheduled time that has none. */
-
-/** Loads the module when somebody needs it. @param {(part: typeof import('./repairs.js')) => Promise<void>} action */
-export const repair = action => import('./repairs.js').then(action).catch(sayFailure);
-
-/** @param {Known} task @param {Wanted} run */
-export const retry = (task, run) => repair(part => part.retry(task, run));
-
-/** @param {Known} task @param {Wanted} run */
-export const runAgain = (task, run) => repair(part => part.runAgain(task, run));
 
 /** A second cancel frees the slot of a worker that has not stopped. @param {Known} task @param {Run} run */
 export async function cancel(task, { run_id, status, scheduled_time, accept_time, own_body }) {

@@ -4,7 +4,7 @@ import { get, may, Question } from '../core/api.js';
 import { h } from '../core/elements.js';
 import { dateAndClock, number, text } from '../core/language.js';
 import { words } from '../texts/chain.js';
-import { retry } from './actions.js';
+import { retry } from './on-demand.js';
 import { runAt } from './run-list.js';
 import { drawLength, drawProgress, drawStatus, needsRepair, nameOf, statusOf } from './runs.js';
 import { stepsAround } from './steps.js';

@@ -6,7 +6,8 @@ import { dateAndClock, number, text, time } from '../core/language.js';
 import { sayFailure } from '../core/notices.js';
 import { holdStill } from '../core/router.js';
 import { words } from '../texts/outstanding.js';
-import { resume, retry } from './actions.js';
+import { resume } from './actions.js';
+import { retry } from './on-demand.js';
 import { countOf, dismiss } from './dismissal.js';
 import { drawMissed, linkTo, needsRepair } from './runs.js';
 

@@ -1,0 +1,24 @@
+// The actions whose code is loaded when somebody first uses them.
+
+import { sayFailure } from '../core/notices.js';
+
+/** @typedef {import('./actions.js').Known} Known */
+/** @typedef {import('./actions.js').Wanted} Wanted */
+
+/** @param {Known[]} tasks */
+export async function pauseWithNote(tasks) {
+  const part = await import('./pause-note.js').catch(sayFailure);
+  return part ? part.askAndPause(tasks) : false;
+}
+
+/** @param {Known[]} tasks */
+export const runNow = tasks => import('./run-now.js').then(part => part.askAndRun(tasks), sayFailure);
+
+/** @param {(part: typeof import('./repairs.js')) => Promise<void>} action */
+export const repair = action => import('./repairs.js').then(action).catch(sayFailure);
+
+/** @param {Known} task @param {Wanted} run */
+export const retry = (task, run) => repair(part => part.retry(task, run));
+
+/** @param {Known} task @param {Wanted} run */
+export const runAgain = (task, run) => repair(part => part.runAgain(task, run));
