@@ -116,7 +116,7 @@ internal sealed class InMemoryTasks : ITaskReader
             return new ApplyResult(1030, default);
         _tasks.Names.Remove(EncodedDefinition.Utf8NameOf(record.Definition), record.Id);
         _tasks.Remove(record.Id);
-        var answer = new ChangeResult(record.Id, 0) { Running = record.Runs?.CountUnderWay() > 0 };
+        var answer = new ChangeResult(record.Id, 0) { Running = record.Runs.CountUnderWay() > 0 };
         return new ApplyResult(0, answer.Encode());
     }
 }

@@ -35,7 +35,7 @@ internal sealed class RunFailedEndpointTests
 
         var first = await _host.PostAsync(Call, """{"queue":"pay"}""");
         var again = await _host.PostAsync(Call, """{"url_prefix":"http://a.test/"}""");
-        var open = _state.FindByName("a")!.Runs!.AsSpan().ToArray();
+        var open = _state.FindByName("a")!.Runs.ToArray();
 
         using (Assert.EnterMultipleScope())
         {
@@ -45,7 +45,7 @@ internal sealed class RunFailedEndpointTests
             Assert.That(Counts(again), Is.EqualTo((0, 3, 0)));
             Assert.That(open.Select(static run => run.ScheduledMs).Order(), Is.EqualTo(times));
             Assert.That(open.Select(static run => run.Attempt), Is.All.Zero, "each waits for its turn");
-            Assert.That(_state.FindByName("b")!.Runs, Is.Null, "of another queue");
+            Assert.That(_state.FindByName("b")!.Runs, Is.Empty, "of another queue");
         }
     }
 
@@ -58,7 +58,7 @@ internal sealed class RunFailedEndpointTests
 
         var answer = await _host.PostAsync(Call, $$"""{"run_ids":["{{id}}-{{times[0]}}","{{id}}-{{times[2]}}"]}""");
 
-        var open = _state.FindByName("a")!.Runs!.AsSpan().ToArray();
+        var open = _state.FindByName("a")!.Runs.ToArray();
         Assert.That(Counts(answer), Is.EqualTo((2, 0, 0)));
         Assert.That(open.Select(static run => run.ScheduledMs), Is.EquivalentTo([times[0], times[2]]));
     }
@@ -77,7 +77,7 @@ internal sealed class RunFailedEndpointTests
         var empty = await _host.PostAsync(Call, """{"set":""}""");
 
         Assert.That((Counts(elsewhere), Counts(answer), empty.Code), Is.EqualTo(((0, 0, 0), (2, 0, 0), 1000)));
-        Assert.That(_state.FindByName("member")!.Runs!.Count, Is.EqualTo(2));
+        Assert.That(_state.FindByName("member")!.Runs.Count, Is.EqualTo(2));
     }
 
     [Test]
@@ -184,7 +184,7 @@ internal sealed class RunFailedEndpointTests
         for (var later = 0; later <= EncodedDefinition.DefaultKeptRuns; later++)
         {
             await ApplyAsync(command);
-            Assert.That(_state.FindByName("a")!.Runs, Is.Null, $"after {later} other runs");
+            Assert.That(_state.FindByName("a")!.Runs, Is.Empty, $"after {later} other runs");
             await FailAsync("a", "http://a.test/x", "default", times: 1);
         }
 

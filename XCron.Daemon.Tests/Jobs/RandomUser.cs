@@ -128,7 +128,7 @@ internal sealed class RandomUser(JobWorld world, int seed)
             fields += Any("", ",\"skip\":true");
 
         // This call would wait for room, and the clock stands still.
-        if (call == "runFailed" && world.Tasks.FindByName(name)!.Runs?.Count >= OpenRuns.Most)
+        if (call == "runFailed" && world.Tasks.FindByName(name)!.Runs.Count >= OpenRuns.Most)
             return;
 
         await world.PostAsync(call, $"{{{fields}}}");

@@ -186,7 +186,7 @@ internal sealed class WaitingRunTests : IDisposable
         await _world.PassAsync(16);
 
         var follower = _world.Tasks.FindByName("check")!;
-        Assert.That(follower.Runs!.Count, Is.EqualTo(16));
+        Assert.That(follower.Runs.Count, Is.EqualTo(16));
         Assert.That(BytesOf(follower), Is.LessThanOrEqualTo(before));
 
         static long BytesOf(TaskRecord task) => TaskFrame.ToBytes(task).Length + TaskGrowth.Of(task);

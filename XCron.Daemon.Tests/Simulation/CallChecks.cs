@@ -67,7 +67,7 @@ internal sealed class CallChecks(
         foreach (var happened in task.Log.Where(static happened => happened.Kind == LogKind.Claim))
         {
             if (happened.After?.LastRun is not { Status: RunStatus.Failed } over || over.Sequence == 0
-                || happened.Before?.Runs?.Find(over.Sequence) is not { IsUnderWay: true, Job: null } run)
+                || happened.Before?.Runs.Find(over.Sequence) is not { IsUnderWay: true, Job: null } run)
                 continue;
             GivenUp++;
             var announced = task.Log.Find(said => said.Kind == LogKind.Announce
@@ -75,8 +75,8 @@ internal sealed class CallChecks(
 
             // A claim can announce its attempt too.
             announced ??= task.Log.Find(claim => claim.Kind == LogKind.Claim
-                && claim.Before?.Runs?.Find(run.Sequence) is null
-                && claim.After?.Runs?.Find(run.Sequence) is { IsUnsent: false } opened && opened.Attempt == run.Attempt
+                && claim.Before?.Runs.Find(run.Sequence) is null
+                && claim.After?.Runs.Find(run.Sequence) is { IsUnsent: false } opened && opened.Attempt == run.Attempt
                 && EncodedDefinition.IsSentAtMostOnce(claim.After.Definition));
             if (announced is null)
                 wrong($"run {run.Sequence} of {task.Id} was given up, and was never about to be sent");
@@ -123,7 +123,7 @@ internal sealed class CallChecks(
             return;
 
         var gone = task.Log[^1];
-        var run = gone.Before?.Runs?.Find(call.Run);
+        var run = gone.Before?.Runs.Find(call.Run);
         if (run is null || !run.IsUnderWay || run.Attempt != call.Attempt)
             wrong($"sent after the task was gone: {call}");
         var maySendMs = (long)(timeouts.Owner.TotalMilliseconds / 2);
@@ -152,7 +152,7 @@ internal sealed class CallChecks(
             Doubled++;
             if (quiet.IsFree(earlier.StartMs, call.StartMs) || !history.MayLoseOwners)
                 wrong($"sent again after a 2xx although nobody was lost: {call}, before that {earlier}");
-            if (earlier.Sender == call.Sender && grant.Before?.Runs?.Find(call.Run)?.ClaimedBy == call.Sender)
+            if (earlier.Sender == call.Sender && grant.Before?.Runs.Find(call.Run)?.ClaimedBy == call.Sender)
                 wrong($"sent again by whoever had its 2xx: {call}");
             return;
         }
@@ -176,7 +176,7 @@ internal sealed class CallChecks(
                 || task.Rewound.Contains(happened.Recorded.Run))
                 continue;
             var run = happened.Recorded.Run;
-            if (happened.After?.Runs?.Find(run) is { IsWithWorker: true })
+            if (happened.After?.Runs.Find(run) is { IsWithWorker: true })
                 continue;
             var count = failures[run] = failures.GetValueOrDefault(run) + 1;
             var definition = TaskChronicle.DefinitionOf(happened.Before!);

@@ -164,7 +164,7 @@ internal sealed record DebtView(TaskId Id, TaskDefinition Definition)
         Pause = record.Phase == TaskPhase.Paused ? record.Pause ?? new() : null,
         NextDueMs = record.NextDueMs,
         QueuedMs = record.QueuedDueMs,
-        Open = record.Runs is null ? [] : [.. record.Runs.AsSpan()],
+        Open = [.. record.Runs],
         Rows = [.. record.History?.ToList() ?? []],
         Debts = record.Ledger?.Debts ?? [],
         Older = (record.Ledger?.OlderCount ?? 0, record.Ledger?.OlderUntilMs ?? 0),

@@ -138,7 +138,7 @@ internal sealed class DownTargetTests : IDisposable
         Assert.That(isLate, Is.Zero, "runs sent later than the longest wait after the target was back");
         CheckBrief(records[Patient..(Patient + Brief)]);
         CheckDated(records[(Patient + Brief)..]);
-        Assert.That(records.All(static record => record.Runs is null), "no run is left open");
+        Assert.That(records.All(static record => record.Runs.IsEmpty), "no run is left open");
         var counters = ((SchedulerState)_firing.Log.Tasks).Counters;
         Assert.That(counters.RunsFailed, Is.EqualTo(records.Count(static record => record.Phase == TaskPhase.Failed)));
     }

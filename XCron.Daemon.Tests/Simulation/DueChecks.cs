@@ -119,7 +119,7 @@ internal sealed class DueChecks(
 
     /// <summary>overlap = queue: the owner moved on from it while another waited for the open run to end.</summary>
     private static bool IsPassedOverAsOneWaits(TaskChronicle task, long dueMs) => task.Log.Exists(happened =>
-        happened is { Kind: LogKind.Claim, Before: { QueuedDueMs: not 0, Runs: not null } before, After: { } after }
+        happened is { Kind: LogKind.Claim, Before: { QueuedDueMs: not 0, Runs.IsEmpty: false } before, After: { } after }
         && after.QueuedDueMs == before.QueuedDueMs && before.NextDueMs <= dueMs && before.NextDueMs != 0
         && (after.NextDueMs > dueMs || after.NextDueMs == 0));
 
@@ -173,7 +173,7 @@ internal sealed class DueChecks(
         if (task.Log[^1].After?.Runs is not { } open || task.Log[^1].AtMs >= history.EndMs - timeouts.RecoveryMs)
             return;
 
-        foreach (var run in open.AsSpan())
+        foreach (var run in open)
         {
             // A clock that was ahead may have claimed it; whoever has it now waits until it is due by its own.
             if (run.IsUnderWay && !run.IsWithWorker && run.NotBeforeMs < history.EndMs - timeouts.RecoveryMs)
@@ -220,7 +220,7 @@ internal sealed class DueChecks(
         {
             // By the log's order: what stands before it in the same millisecond knows nothing of it yet.
             var place = task.Log.FindIndex(happened => ReferenceEquals(happened, grant.By));
-            var end = task.Log.FindIndex(place, happened => happened.After?.Runs?.Find(run)?.Attempt != attempt);
+            var end = task.Log.FindIndex(place, happened => happened.After?.Runs.Find(run)?.Attempt != attempt);
             var over = end < 0 ? null : task.Log[end];
             free.Take(grant.By.AtMs, over?.AtMs ?? long.MaxValue);
         }

@@ -110,8 +110,8 @@ internal sealed record LogEvent(long AtMs, LogKind Kind, TaskId Task, TaskRecord
             yield break;
         for (var i = 0; i < runs.Count; i++)
         {
-            var run = runs.AsSpan()[i];
-            if (run.IsUnderWay && Before?.Runs?.Find(run.Sequence)?.Attempt != run.Attempt)
+            var run = runs[i];
+            if (run.IsUnderWay && Before?.Runs.Find(run.Sequence)?.Attempt != run.Attempt)
                 yield return run;
         }
     }
@@ -121,7 +121,7 @@ internal sealed record LogEvent(long AtMs, LogKind Kind, TaskId Task, TaskRecord
         + (After is { } now ? $" rev {now.Revision} {now.Phase} due {now.NextDueMs} queued {now.QueuedDueMs}" : " gone")
         + string.Concat(Granted().Select(static run => $" grants {run.Sequence}.{run.Attempt} for {run.ScheduledMs}"
             + $"+{run.DelayMs}{(run.IsByHand ? " by hand" : "")}"))
-        + string.Concat((After?.Runs?.AsSpan().ToArray() ?? []).Where(static run => run.Job is not null)
+        + string.Concat((After?.Runs ?? default).Where(static run => run.Job is not null)
             .Select(static run => $" [{run.Sequence} {run.State}, heard {run.Job!.SilentSinceMs}]"))
         + (Kind == LogKind.Finish
             ? $" records {Recorded.Run}.{Recorded.Attempt} {(Recorded.Succeeded ? "ok" : "not ok")}" : "");

@@ -47,7 +47,7 @@ internal sealed class JobChecks(History history, FreeTimes quiet, SimulatedTimeo
         }
     }
 
-    private static OpenRun[] RunsOf(TaskRecord? task) => task?.Runs is { } runs ? runs.AsSpan().ToArray() : [];
+    private static OpenRun[] RunsOf(TaskRecord? task) => [.. task?.Runs ?? default];
 
     /// <summary>Not a run that is only presumed to be with a worker until its next attempt.</summary>
     private static bool IsAccepted(OpenRun? run) => run is { IsWithWorker: true, RetryAtMs: 0 };
@@ -59,11 +59,11 @@ internal sealed class JobChecks(History history, FreeTimes quiet, SimulatedTimeo
     {
         foreach (var run in happened.Granted())
         {
-            var before = happened.Before?.Runs?.Find(run.Sequence);
+            var before = happened.Before?.Runs.Find(run.Sequence);
             if (IsAccepted(before))
                 wrong($"claimed again after its acceptance: {happened}");
             if (task.FirstDefinition.Overlap != Overlap.Allow && before?.IsUnderWay != true
-                && happened.After!.Runs!.CountUnderWay() > 1)
+                && happened.After!.Runs.CountUnderWay() > 1)
                 wrong($"started beside another run, against overlap: {happened}");
         }
     }
@@ -96,12 +96,12 @@ internal sealed class JobChecks(History history, FreeTimes quiet, SimulatedTimeo
         var happened = changes[index];
         foreach (var run in RunsOf(happened.After))
         {
-            if (!IsAccepted(run) || IsAccepted(happened.Before?.Runs?.Find(run.Sequence)))
+            if (!IsAccepted(run) || IsAccepted(happened.Before?.Runs.Find(run.Sequence)))
                 continue;
 
             Count($"accepted by {happened.Kind}");
             var failed = changes.FindIndex(
-                index, later => later.After?.Runs?.Find(run.Sequence) is { Job.IsRevoked: true });
+                index, later => later.After?.Runs.Find(run.Sequence) is { Job.IsRevoked: true });
             var untilMs = failed < 0 ? long.MaxValue : changes[failed].AtMs;
             foreach (var call in task.Calls.Where(call => call.Run == run.Sequence && call.StartMs < untilMs))
             {
@@ -118,7 +118,7 @@ internal sealed class JobChecks(History history, FreeTimes quiet, SimulatedTimeo
     {
         foreach (var run in happened.Kind == LogKind.Claim ? RunsOf(happened.Before) : [])
         {
-            var after = happened.After?.Runs?.Find(run.Sequence);
+            var after = happened.After?.Runs.Find(run.Sequence);
             if (!IsAccepted(run) || IsAccepted(after))
                 continue;
 
@@ -141,7 +141,7 @@ internal sealed class JobChecks(History history, FreeTimes quiet, SimulatedTimeo
 
         var free = record.Queue is null ? quiet : _withFreeSlot[record.Queue.Name];
         var isPaused = record.Phase == TaskPhase.Paused;
-        if (record is { Runs: null, NextDueMs: not 0 } && !isPaused && IsStuck(free, record.NextRunMs, 0))
+        if (record is { Runs.IsEmpty: true, NextDueMs: not 0 } && !isPaused && IsStuck(free, record.NextRunMs, 0))
             wrong($"a due job was not started: {happened}");
         foreach (var run in RunsOf(record))
         {
@@ -155,7 +155,7 @@ internal sealed class JobChecks(History history, FreeTimes quiet, SimulatedTimeo
                     job.HeartbeatMs == 0 ? LongJob.GraceMs : job.HeartbeatMs),
                 { State: RunState.Accepted } => IsStuck(quiet, run.RetryAtMs, 0),
                 { State: RunState.Claimed } => IsStuck(quiet, run.NotBeforeMs, 0),
-                _ => !run.IsHeldBy(isPaused) && (run.IsUnderWay || record.Runs!.CountUnderWay() == 0)
+                _ => !run.IsHeldBy(isPaused) && (run.IsUnderWay || record.Runs.CountUnderWay() == 0)
                     && IsStuck(free, Math.Max(run.RetryAtMs, run.NotBeforeMs), 0),
             };
             if (isStuck)

@@ -95,7 +95,7 @@ internal sealed class LogWitness(History history)
             if (command.KindCase == TaskCommand.KindOneofCase.Finish)
             {
                 var attempt = command.Finish.Attempts[i];
-                var run = before?.Runs?.Find(attempt.RunSequence);
+                var run = before?.Runs.Find(attempt.RunSequence);
                 if (run?.Attempt != attempt.Attempt || run.ClaimedBy != SessionOf(command))
                     continue; // stale, and another result of the same command changed the task
                 var succeeded = attempt.Outcome == AttemptOutcome.Succeeded;

@@ -78,8 +78,8 @@ internal sealed class RunsAtOnceTests
     private static int Open(LogEvent entry)
     {
         var open = 0;
-        for (var run = 0; run < (entry.After?.Runs?.Count ?? 0); run++)
-            open += entry.After!.Runs!.AsSpan()[run].IsUnderWay ? 1 : 0;
+        for (var run = 0; run < (entry.After?.Runs.Count ?? 0); run++)
+            open += entry.After!.Runs[run].IsUnderWay ? 1 : 0;
         return open;
     }
 }

@@ -66,7 +66,7 @@ internal sealed class TaskChronicle(TaskId id, int story)
     }
 
     public bool WasCancelled(long run) =>
-        Log.Exists(happened => happened.Kind == LogKind.Cancel && happened.Before?.Runs?.Find(run) is not null);
+        Log.Exists(happened => happened.Kind == LogKind.Cancel && happened.Before?.Runs.Find(run) is not null);
 
     public static TaskDefinition DefinitionOf(TaskRecord record) => EncodedDefinition.Decode(record.Definition);
 }

@@ -268,9 +268,9 @@ internal sealed class CommandSource(int seed, ITaskReader reader)
             : ClaimAction.Queue,
     };
 
-    private long AnyOpenRun(TaskRecord record) => record.Runs is null || _random.Next(3) == 0
+    private long AnyOpenRun(TaskRecord record) => record.Runs.IsEmpty || _random.Next(3) == 0
         ? 0
-        : record.Runs.AsSpan()[_random.Next(record.Runs.Count)].Sequence;
+        : record.Runs[_random.Next(record.Runs.Count)].Sequence;
 
     private byte[] Finish()
     {
@@ -278,9 +278,9 @@ internal sealed class CommandSource(int seed, ITaskReader reader)
         var session = AnySession();
         for (var i = _random.Next(1, 30); i > 0 && _ids.Count > 0; i--)
         {
-            if (reader.Find(new TaskId(AnyId())) is not { Runs: { } runs } record)
+            if (reader.Find(new TaskId(AnyId())) is not { Runs: { IsEmpty: false } runs } record)
                 continue;
-            var run = runs.AsSpan()[_random.Next(runs.Count)];
+            var run = runs[_random.Next(runs.Count)];
             if (attempts.Count == 0 && _random.Next(20) != 0)
                 session = run.ClaimedBy;
             if (session != run.ClaimedBy && _random.Next(10) != 0)

@@ -69,12 +69,12 @@ internal sealed class ImportHandlerTests
             ],
         });
 
-        var runs = _fixture.Find(7).Runs!;
+        var runs = _fixture.Find(7).Runs;
         using (Assert.EnterMultipleScope())
         {
             Assert.That(codes, Is.EqualTo([ResultCode.Ok]));
             Assert.That(
-                runs.AsSpan().ToArray(),
+                runs.ToArray(),
                 Is.EqualTo((OpenRun[])
                 [
                     new()

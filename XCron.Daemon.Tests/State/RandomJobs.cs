@@ -15,7 +15,7 @@ internal static class RandomJobs
     {
         var tasks = StateFixture.AllOf(state);
         var jobs = tasks.SelectMany(
-                static task => task.Runs?.AsSpan().ToArray() ?? [], static (task, run) => (task.Id, Run: run))
+                static task => task.Runs, static (task, run) => (task.Id, Run: run))
             .Where(static one => one.Run.Job is not null).ToArray();
         if (jobs.Length > 0 && random.Next(5) == 0)
             return OfWorker(random.GetItems(jobs, 1)[0], random);
@@ -44,7 +44,7 @@ internal static class RandomJobs
 
         foreach (var attempt in command.Finish?.Attempts ?? [])
         {
-            var run = state.Find(new TaskId(attempt.TaskId))?.Runs?.Find(attempt.RunSequence);
+            var run = state.Find(new TaskId(attempt.TaskId))?.Runs.Find(attempt.RunSequence);
             if (run?.Job is not null && attempt.Outcome == AttemptOutcome.Succeeded)
                 attempt.Outcome = AttemptOutcome.Accepted;
             attempt.InDoubt = run?.Job is not null && attempt is { Outcome: AttemptOutcome.Failed, HttpStatus: < 400 };

@@ -140,7 +140,7 @@ internal sealed class RunTaskHandlerTests
         _fixture.Start(7, nextDueMs: 2000);
 
         Assert.That(_fixture.Run(7, nowMs: 1500).Code, Is.EqualTo(ResultCode.RunGoingOn));
-        Assert.That(_fixture.Find(7).Runs!.Count, Is.EqualTo(1));
+        Assert.That(_fixture.Find(7).Runs.Count, Is.EqualTo(1));
     }
 
     [Test]
@@ -155,7 +155,7 @@ internal sealed class RunTaskHandlerTests
         var record = _fixture.Find(7);
         using (Assert.EnterMultipleScope())
         {
-            Assert.That((record.Runs!.Count, record.Run!.Sequence, record.Run.Attempt), Is.EqualTo((2, 2, 1)));
+            Assert.That((record.Runs.Count, record.Run!.Sequence, record.Run.Attempt), Is.EqualTo((2, 2, 1)));
             Assert.That((record.RunCount, record.FailCount), Is.EqualTo((0, 0)));
             Assert.That(_fixture.Claim(Alpha, 7, ClaimAction.Retry, nowMs: 99_000, runSequence: 1), Is.Zero);
         }

@@ -66,7 +66,7 @@ internal sealed class StateChecker(string context) : IStateObserver
         CheckRuns(record);
         Require(record.RunCount == _runsOver.GetValueOrDefault(id), "each finished run is counted once");
         Require(
-            _runsOpened[id] == record.RunCount + _neverSent.GetValueOrDefault(id) + (record.Runs?.Count ?? 0),
+            _runsOpened[id] == record.RunCount + _neverSent.GetValueOrDefault(id) + record.Runs.Count,
             "every run but the open ones is over");
         var isFinished = record.Phase is TaskPhase.Completed or TaskPhase.Failed or TaskPhase.Expired;
         Require(record.Phase != TaskPhase.Expired || record.RunCount == 0, "what has run does not expire");
@@ -148,7 +148,7 @@ internal sealed class StateChecker(string context) : IStateObserver
 
         foreach (var run in OpenOf(after))
         {
-            if (before.Runs?.Find(run.Sequence) is not null)
+            if (before.Runs.Find(run.Sequence) is not null)
                 continue;
             var isItsTime = run.Sequence == run.ScheduledMs && run.Sequence <= after.RunSequence;
             Require(
@@ -159,7 +159,7 @@ internal sealed class StateChecker(string context) : IStateObserver
 
         foreach (var run in OpenOf(before))
         {
-            if (after.Runs?.Find(run.Sequence) is not null)
+            if (after.Runs.Find(run.Sequence) is not null)
                 continue;
             var over = after.History!.ToList().Find(over => over.Sequence == run.Sequence)!;
             var isSent = over.Status != RunStatus.Skipped;
@@ -172,10 +172,10 @@ internal sealed class StateChecker(string context) : IStateObserver
     /// <summary>What is imported has had runs elsewhere, and may have some that are not over.</summary>
     private void Begin(TaskRecord record)
     {
-        Imports += record.Runs is null ? 0 : 1;
+        Imports += record.Runs.IsEmpty ? 0 : 1;
         _runsOver[record.Id] = record.RunCount;
         _runsOpened[record.Id] = record.RunCount + OpenOf(record).Length;
-        _claimedAtUpdate[record.Id] = record.Runs?.Count ?? 0;
+        _claimedAtUpdate[record.Id] = record.Runs.Count;
     }
 
     private void CheckRuns(TaskRecord record)
@@ -191,14 +191,14 @@ internal sealed class StateChecker(string context) : IStateObserver
         var mayOverlap = EncodedDefinition.OverlapOf(record.Definition) == Overlap.Allow;
         MostOpen = Math.Max(MostOpen, open.Count);
         Require(open.Count <= OpenRuns.Most, "the open runs are bounded");
-        var claimed = record.Runs?.CountUnderWay() ?? 0;
+        var claimed = record.Runs.CountUnderWay();
         var left = _claimedAtUpdate.GetValueOrDefault(record.Id);
         Require(mayOverlap || claimed <= Math.Max(1, left), "never two at once where runs may not overlap");
         _claimedAtUpdate[record.Id] = mayOverlap ? open.Count : Math.Min(left, open.Count);
         Require((record.History?.ToList().Count ?? 0) <= EncodedDefinition.DefaultKeptRuns, "the history is bounded");
     }
 
-    private static OpenRun[] OpenOf(TaskRecord record) => record.Runs is null ? [] : record.Runs.AsSpan().ToArray();
+    private static OpenRun[] OpenOf(TaskRecord record) => record.Runs.ToArray();
 
     private void Require(bool condition, string what)
     {

@@ -164,7 +164,7 @@ internal sealed class StateFixture
         long nextDueMs = 0)
     {
         var record = Find(id);
-        var run = runSequence == 0 ? record.Run! : record.Runs!.Find(runSequence)!;
+        var run = runSequence == 0 ? record.Run! : record.Runs.Find(runSequence)!;
         return Apply(TaskCommands.EncodeFinish(session, [new FinishAttempt
         {
             TaskId = id,

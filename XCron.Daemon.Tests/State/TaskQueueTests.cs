@@ -140,7 +140,7 @@ internal sealed class TaskQueueTests
             Assert.That(_fixture.Heard.Grants.Select(static grant => grant.Record.Run!.IsByHand), Is.All.False);
             Assert.That((waits.Run!.Attempt, waits.Run.State), Is.EqualTo((0, RunState.NotBegun)));
             Assert.That(waits.WakeAtMs(Alpha), Is.EqualTo(900));
-            Assert.That(beside.Runs!.FindNotBegun(), Is.Not.Null);
+            Assert.That(beside.Runs.FindNotBegun(), Is.Not.Null);
             Assert.That(beside.RunCount, Is.Zero, "none has ended");
         }
     }

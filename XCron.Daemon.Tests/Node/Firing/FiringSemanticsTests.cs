@@ -220,7 +220,7 @@ internal sealed class FiringSemanticsTests : IDisposable
         await _node.FollowAndClaimAsync();
         _clock.Advance(5 * Second);
         await _node.FollowAndClaimAsync();
-        Assert.That(_log.Tasks.Find(id)!.Runs!.Count, Is.EqualTo(2));
+        Assert.That(_log.Tasks.Find(id)!.Runs.Count, Is.EqualTo(2));
 
         await StepAsync();
 
@@ -261,7 +261,7 @@ internal sealed class FiringSemanticsTests : IDisposable
         await StepAsync();
 
         var record = _log.Tasks.Find(id)!;
-        Assert.That(record.Runs?.Find(1), Is.Null, "its next attempt would be before the due time after the next");
+        Assert.That(record.Runs.Find(1), Is.Null, "its next attempt would be before the due time after the next");
         Assert.That(record.FailCount, Is.EqualTo(1));
     }
 

@@ -182,7 +182,7 @@ internal sealed class ClaimHandlerTests
 
         var record = _fixture.Find(7);
         Assert.That((record.Phase, record.ExpireAtMs), Is.EqualTo((TaskPhase.Failed, 9000)));
-        Assert.That(record.Runs, Is.Null);
+        Assert.That(record.Runs, Is.Empty);
         Assert.That(record.LastRun!.Error, Does.StartWith("may have been sent"));
         Assert.That(_fixture.Find(8).Run!.IsUnsent, Is.True);
     }

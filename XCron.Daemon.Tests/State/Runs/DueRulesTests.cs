@@ -50,7 +50,7 @@ internal sealed class DueRulesTests
         using (Assert.EnterMultipleScope())
         {
             Assert.That(_fixture.Claim(Alpha, 7, ClaimAction.StartBeside, 1016, 1016, 1017), Is.Zero, "the limit");
-            Assert.That(record.Runs!.Count, Is.EqualTo(OpenRuns.Most));
+            Assert.That(record.Runs.Count, Is.EqualTo(OpenRuns.Most));
             Assert.That(record.Run!.ScheduledMs, Is.EqualTo(999 + OpenRuns.Most), "the one claimed last");
             Assert.That(_fixture.Heard.Grants, Has.Count.EqualTo(OpenRuns.Most));
             Assert.That(_fixture.State.Counters.Running, Is.EqualTo(1), "a task, however many runs");
@@ -116,7 +116,7 @@ internal sealed class DueRulesTests
 
         _fixture.Finish(Alpha, 7, AttemptOutcome.Failed, retryAtMs: 2500, runSequence: first);
 
-        Assert.That(_fixture.Find(7).Runs?.Find(first), Is.Null);
+        Assert.That(_fixture.Find(7).Runs.Find(first), Is.Null);
         Assert.That(_fixture.Find(7).FailCount, Is.EqualTo(1));
     }
 
@@ -238,7 +238,7 @@ internal sealed class DueRulesTests
 
         var (before, after) = (_fixture.Find(7), restored.Find(new TaskId(7))!);
         Assert.That(after with { Definition = before.Definition }, Is.EqualTo(before));
-        Assert.That(after.Runs!.Count, Is.EqualTo(3));
+        Assert.That(after.Runs.Count, Is.EqualTo(3));
     }
 
     [Test]

@@ -36,7 +36,7 @@ internal static class TaskSize
     /// <summary>Returns an error if open runs would keep more bodies than a restore can write, or null.</summary>
     public static ApiError? CheckUpdate(TaskRecord task, ReadOnlySpan<byte> definition)
     {
-        if (task.Runs is null)
+        if (task.Runs.IsEmpty)
             return null;
 
         var beforeBytes = BytesWithRuns(task);
@@ -75,7 +75,7 @@ internal static class TaskSize
     private static int BytesWithRuns(TaskRecord task)
     {
         var bytes = task.Definition.Length + (task.OwnBodies?.BodyBytes ?? 0);
-        foreach (var run in task.Runs is null ? [] : task.Runs.AsSpan())
+        foreach (var run in task.Runs)
             bytes += run.Body?.Length ?? 0;
         return bytes;
     }

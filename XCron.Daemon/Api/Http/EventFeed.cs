@@ -252,9 +252,9 @@ internal sealed class EventFeed(
         var tasks = changes.Tasks.Where(task => task.Value is null || IsWanted(task.Value)).ToList();
         foreach (var task in tasks.Take(MostTold))
         {
-            if (task.Value is { Runs: { } open } record)
+            if (task.Value is { } record)
             {
-                foreach (var run in open.AsSpan())
+                foreach (var run in record.Runs)
                     Write(message, "run", _runPresenter.Of(TaskRun.Of(record, run)));
             }
 

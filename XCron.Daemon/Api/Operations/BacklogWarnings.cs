@@ -13,7 +13,7 @@ internal static class BacklogWarnings
     {
         if (!task.IsInOrder)
             yield break;
-        var open = (task.Runs?.AsSpan().ToArray() ?? []).Where(static run => !run.IsUnderWay)
+        var open = task.Runs.Where(static run => !run.IsUnderWay)
             .Select(static run => run.ScheduledMs);
         List<long> times = [.. open.Union(WaitingTimes.Of(task, calendars, state.NowMs)).Order()];
         if (times.Count == 0)
@@ -31,7 +31,7 @@ internal static class BacklogWarnings
         [
             .. account.Debts.Where(static debt => debt.State != DebtState.Dismissed)
                 .Select(static debt => debt.ScheduledMs)
-                .Where(timeMs => !task.IsStillDue(timeMs) && task.Runs?.FindAt(timeMs) is null),
+                .Where(timeMs => !task.IsStillDue(timeMs) && task.Runs.FindAt(timeMs) is null),
         ];
         if (ended.Count > 0)
         {

@@ -14,7 +14,7 @@ internal static class TaskStates
     {
         { HasOnlyHeldRuns: true } => Of(TaskPhase.Paused, isRunning: false),
         { Runs.AreWaiting: true } => Waiting,
-        _ => Of(task.Definition, task.Phase, task.Runs is not null, NextRunMs(task), time),
+        _ => Of(task.Definition, task.Phase, !task.Runs.IsEmpty, NextRunMs(task), time),
     };
 
     /// <inheritdoc cref="Of(TaskRecord, TimeProvider)"/>

@@ -58,7 +58,7 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver, IRecentRun
         var ended = TaskRun.Of(before, run).Shorten(MostCharacters);
 
         // Runs that waited for their queue are not late.
-        var isLate = before.Runs?.Find(run.Sequence) is { IsFromSchedule: true, Attempt: 1 } open
+        var isLate = before.Runs.Find(run.Sequence) is { IsFromSchedule: true, Attempt: 1 } open
             && run.StartMs - (before.Queue is null ? open.NotBeforeMs : open.ClaimedMs) > OnTimeMs;
         lock (_lock)
         {
@@ -97,7 +97,7 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver, IRecentRun
             NoteOpen(id, record);
             if (record is not { HasFailed: true })
                 _failing.Remove(id);
-            else if (record.Runs is { HasFailure: true })
+            else if (record.Runs.HasFailure)
                 _failing.Add(id, record.OpenFailure!.EndMs, record.OpenFailure.EndMs);
         }
     }
@@ -206,8 +206,8 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver, IRecentRun
         return
         [
             .. from task in ids.Select(tasks.Find)
-               where task?.Runs is not null
-               from run in task.Runs!.AsSpan().ToArray()
+               where task is not null
+               from run in task.Runs
                select TaskRun.Of(task, run).Shorten(MostCharacters),
         ];
     }
@@ -245,7 +245,7 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver, IRecentRun
 
     private void NoteOpen(TaskId id, TaskRecord? record)
     {
-        if (record?.Runs is null)
+        if (record is null || record.Runs.IsEmpty)
             _open.Remove(id);
         else if (_open.Count < MostOpen)
             _open.Add(id);
@@ -261,7 +261,7 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver, IRecentRun
         var (seenRuns, seenSkips, forgottenUntilMs, failedForgottenUntilMs) = (0L, 0L, 0L, 0L);
         foreach (var record in view.Tasks(onlyOld: true))
         {
-            if (record.Runs is not null || record.HasFailed)
+            if (!record.Runs.IsEmpty || record.HasFailed)
                 NoteNow(record);
             var account = new TaskAccount(record);
             var history = account.Rows;

@@ -14,7 +14,7 @@ internal static class DebtCauses
     /// <summary>How many of the oldest times a description names, beside the newest.</summary>
     private const int MaxNamed = 4;
 
-    public static DebtCause Of(TaskRecord task, Debt debt) => task.Runs?.FindAt(debt.ScheduledMs) is { } run
+    public static DebtCause Of(TaskRecord task, Debt debt) => task.Runs.FindAt(debt.ScheduledMs) is { } run
         ? run.IsHeldBy(task.Phase == TaskPhase.Paused) ? DebtCause.Paused : run.State switch
         {
             RunState.NotBegun or RunState.GivenBack => OfWaiting(task, isPaused: false, run),
@@ -34,7 +34,7 @@ internal static class DebtCauses
     /// <summary>Since when an open run keeps later ones from starting; the maximum if it does not.</summary>
     public static long HeldBackSinceMs(TaskRecord task)
     {
-        OpenRun[] runs = task.Runs is null ? [] : [.. task.Runs.AsSpan()];
+        OpenRun[] runs = [.. task.Runs];
         if (OfWaiting(task, isPaused: false, null) != DebtCause.EarlierRun)
             return long.MaxValue;
 
@@ -86,7 +86,7 @@ internal static class DebtCauses
 
     private static DebtCause OfWaiting(TaskRecord task, bool isPaused, OpenRun? own)
     {
-        var others = (task.Runs?.CountUnderWay() ?? 0) - (own is { IsUnderWay: true } ? 1 : 0);
+        var others = task.Runs.CountUnderWay() - (own is { IsUnderWay: true } ? 1 : 0);
         return isPaused ? DebtCause.Paused
             : others >= (EncodedDefinition.OverlapOf(task.Definition) == Overlap.Allow ? OpenRuns.Most : 1)
                 ? DebtCause.EarlierRun

@@ -83,7 +83,7 @@ internal sealed class TaskAccount(TaskRecord task, IFailedRuns? listed = null)
             Note(ledger.Debts.FirstOrDefault(static debt => debt.State != DebtState.Dismissed).ScheduledMs);
 
             // A run that began before the watch has no debt.
-            foreach (var run in task.Runs is null ? [] : task.Runs.AsSpan())
+            foreach (var run in task.Runs)
                 Note(run is { IsByHand: false, Marks: RunMarks.None } ? run.ScheduledMs : 0);
             return firstMs;
 
@@ -241,7 +241,7 @@ internal sealed class TaskAccount(TaskRecord task, IFailedRuns? listed = null)
     private List<RunAccount> JoinRuns()
     {
         var runs = new List<RunAccount>();
-        foreach (var run in task.Runs is null ? [] : task.Runs.AsSpan())
+        foreach (var run in task.Runs)
             runs.Add(new(run, null));
         runs.AddRange(from row in Rows where row.Status != RunStatus.Skipped select new RunAccount(null, row));
         foreach (var failure in task.HasAnyFailure || task.KeptFailure is not null ? KeptFailures : [])

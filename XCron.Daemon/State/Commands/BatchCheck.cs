@@ -66,7 +66,7 @@ internal sealed class BatchCheck(ITaskLookup state)
         var name = Encoding.UTF8.GetString(utf8Name);
         return state.FindByName(name) switch
         {
-            { Runs: not null } => ResultCode.RunGoingOn,
+            { Runs.IsEmpty: false } => ResultCode.RunGoingOn,
             null when SweptTimes.MayHaveRun(state, definition, task.FirstDueMs, task.CreateTimeMs) =>
                 ResultCode.MayHaveRun,
             _ => Define(name, definition),

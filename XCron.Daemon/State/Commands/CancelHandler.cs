@@ -19,7 +19,7 @@ internal static class CancelHandler
             return new ApplyResult(ResultCode.UnknownTask);
 
         var answer = new ChangeResult(record.Id, command.RunSequence);
-        if (record.Runs?.Find(command.RunSequence) is not { } run)
+        if (record.Runs.Find(command.RunSequence) is not { } run)
         {
             return new TaskAccount(record).Rows.Find(ended => ended.Sequence == command.RunSequence)?.Status switch
             {

@@ -62,7 +62,7 @@ internal static class ClaimHandler
         if (after is null)
             return false;
 
-        var earlier = after.Run is null ? null : record.Runs?.Find(after.Run.Sequence);
+        var earlier = after.Run is null ? null : record.Runs.Find(after.Run.Sequence);
         var hasAttempt = ClaimRules.OpensAttempt(claim.Action) && after.Run is { } run
             && run.Attempt != earlier?.Attempt;
         if (hasAttempt && record.IsInOrder && tables.Order.HoldOf(record, after.Run!.ScheduledMs) is not null)

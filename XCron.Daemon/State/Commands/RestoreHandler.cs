@@ -98,8 +98,7 @@ internal static class RestoreHandler
     private static int Refuse(StateTables tables, ExpectedTask expected) =>
         tables.Find(new TaskId(expected.TaskId)) is not { } task || task.Revision != expected.Revision
             ? ResultCode.Changed
-        : expected.Replace && task.Runs is { } runs
-            && runs.AsSpan().ToArray().Any(static run => run is { IsUnderWay: true, IsUntouched: false })
+        : expected.Replace && task.Runs.Any(static run => run is { IsUnderWay: true, IsUntouched: false })
             ? ResultCode.RunGoingOn
         : ResultCode.Ok;
 

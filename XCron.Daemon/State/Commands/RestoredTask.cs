@@ -69,16 +69,16 @@ internal static class RestoredTask
     {
         var record = SnapshotFormat.RecordOf(task, queue);
         record.History?.Require();
-        var runs = record.Runs is null ? [] : Array.ConvertAll(record.Runs.AsSpan().ToArray(), WithoutSession);
 
         // An export has no queues, so the one that a long job's task has left may not exist here.
-        runs = Array.ConvertAll(runs, run => run.Job is { Queue: not "" } job && queues.Find(job.Queue) is null
-            ? run with { Job = job with { Queue = "" } }
-            : run);
+        var runs = record.Runs.Map(WithoutSession).Map(run =>
+            run.Job is { Queue: not "" } job && queues.Find(job.Queue) is null
+                ? run with { Job = job with { Queue = "" } }
+                : run);
 
         // Somebody may have changed the state in the line.
         var pause = record.Phase == TaskPhase.Paused ? record.Pause : null;
-        return record with { Revision = 1, Runs = OpenRuns.Of(runs), Pause = pause };
+        return record with { Revision = 1, Runs = runs, Pause = pause };
     }
 
     /// <summary>A run that waits for no time and for no worker had an attempt under way.</summary>

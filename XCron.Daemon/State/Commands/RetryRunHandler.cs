@@ -37,7 +37,7 @@ internal static class RetryRunHandler
 
         if (latest.Ended is { } ended)
         {
-            if (record.Runs?.Count >= OpenRuns.Most)
+            if (record.Runs.Count >= OpenRuns.Most)
                 return new ApplyResult(ResultCode.TooManyRuns);
             tables.Reopen(record.Id, ended.Sequence);
             tables.Change(record, ReopenRules.Reopen(record, ended, command.NowMs, tables.Version));

@@ -89,11 +89,11 @@ internal static class RunTaskHandler
         if (owner.IsNone && !waits)
             return new ApplyResult(ResultCode.NoOwner);
         var mayOverlap = EncodedDefinition.OverlapOf(record.Definition) == Overlap.Allow;
-        var isGoingOn = record.Runs?.CountUnderWay() > 0
-            || record.Runs?.FindNotBegun(record.Phase == TaskPhase.Paused) is not null;
+        var isGoingOn = record.Runs.CountUnderWay() > 0
+            || record.Runs.FindNotBegun(record.Phase == TaskPhase.Paused) is not null;
         if (isGoingOn && !mayOverlap && !command.Waits)
             return new ApplyResult(ResultCode.RunGoingOn);
-        if (record.Runs?.Count >= OpenRuns.Most)
+        if (record.Runs.Count >= OpenRuns.Most)
             return new ApplyResult(ResultCode.TooManyRuns);
 
 

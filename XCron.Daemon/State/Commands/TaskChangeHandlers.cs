@@ -25,9 +25,9 @@ internal static class DeleteTaskHandler
             return new ApplyResult(ResultCode.JobAtWork);
 
         tables.Delete(record);
-        var isRunning = record.Runs?.CountUnderWay() > 0;
+        var isRunning = record.Runs.CountUnderWay() > 0;
         if (isRunning)
-            tables.Owners.Recalled(record.Runs!.HasClaimOf, index);
+            tables.Owners.Recalled(record.Runs.HasClaimOf, index);
         var answer = record.ToChangeResult() with { Running = isRunning };
         return new ApplyResult(ResultCode.Ok, answer.Encode());
     }
@@ -81,7 +81,7 @@ internal static class PauseHandler
         {
             Revision = record.Revision + 1,
             Phase = TaskPhase.Scheduled,
-            Runs = record.Runs?.Map(static run => run with { IsHeld = false }),
+            Runs = record.Runs.Map(static run => run with { IsHeld = false }),
         };
         if (!command.ReplacesDue)
             return after;

@@ -76,7 +76,7 @@ internal static class UpdateTaskHandler
             return ResultCode.Invalid;
         if (!record.IsInOrder && EncodedDefinition.IsInOrder(definition) && HasSettledTimeToCome(record, command))
             return ResultCode.SettledTimeToCome;
-        if (record.Runs is { HasOwnBody: true } && !(record with { Definition = definition.ToArray() }).TakesOwnBodies)
+        if (record.Runs.HasOwnBody && !(record with { Definition = definition.ToArray() }).TakesOwnBodies)
             return ResultCode.BodyStillNeeded;
         return command.ReplacesDue && type == TaskType.OneShot && record.NextDueMs == 0
             ? ResultCode.TimeIsOver
@@ -148,7 +148,7 @@ internal static class UpdateTaskHandler
 
     private static TaskRecord MarkUrlChanged(TaskRecord task) => task with
     {
-        Runs = task.Runs?.Map(static run => run with { IsUrlChanged = run.Attempt > 0 }),
+        Runs = task.Runs.Map(static run => run with { IsUrlChanged = run.Attempt > 0 }),
         History = task.History?.Map(static run => run with { IsUrlChanged = true }),
         KeptFailure = task.KeptFailure is null ? null : task.KeptFailure with { IsUrlChanged = true },
         OwnBodies = task.OwnBodies?.MapFailures(static run => run with { IsUrlChanged = true }),
@@ -156,20 +156,18 @@ internal static class UpdateTaskHandler
 
     /// <summary>A follower has no due time, and neither has a task with @delay while a run is open.</summary>
     private static TaskRecord WaitForEnds(TaskRecord task) =>
-        task.IsFollower || (task.Runs is { HaveAllOwnBodies: false } && EncodedDefinition.DelayOf(task.Definition) != 0)
+        task.IsFollower || (task.Runs.Any(static run => !run.HasOwnBody) && EncodedDefinition.DelayOf(task.Definition) != 0)
             ? task with { NextDueMs = 0, NextDelayMs = 0, QueuedDueMs = 0 }
             : task;
 
-    private static OpenRuns? KeepBodies(TaskRecord record, byte[] definition, ClusterVersion version)
+    private static OpenRuns KeepBodies(TaskRecord record, byte[] definition, ClusterVersion version)
     {
         var body = EncodedDefinition.BodyOf(record.Definition);
-        if (record.Runs is not { } runs || body.SequenceEqual(EncodedDefinition.BodyOf(definition)))
+        if (record.Runs.IsEmpty || body.SequenceEqual(EncodedDefinition.BodyOf(definition)))
             return record.Runs;
 
         var (kept, mayTake) = (body.ToArray(), version.Has(Rule.WaitingRunsTakeUpdates));
-        var after = runs.AsSpan().ToArray();
-        foreach (ref var run in after.AsSpan())
-            run = run with { Body = run.HasOwnBody || (mayTake && run.IsUntouched) ? null : run.Body ?? kept };
-        return OpenRuns.Of(after);
+        return record.Runs.Map(run =>
+            run with { Body = run.HasOwnBody || (mayTake && run.IsUntouched) ? null : run.Body ?? kept });
     }
 }

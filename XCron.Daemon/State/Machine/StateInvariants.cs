@@ -93,16 +93,14 @@ internal sealed class StateInvariants : IStateObserver
 
     private void CheckRuns(TaskRecord task)
     {
-        Require(task.Runs is not { Count: 0 }, "a list of open runs is not empty", task.Id);
-        var runs = task.Runs is null ? [] : task.Runs.AsSpan();
-        for (var i = 0; i < runs.Length; i++)
+        foreach (var run in task.Runs)
         {
-            Require(!runs[i].IsHeld || task.Phase == TaskPhase.Paused, "only a paused task holds a run", task.Id);
-            Require(runs[i].Sequence <= task.RunSequence, "a task knows the highest number of its runs", task.Id);
-            foreach (var other in runs[..i])
-                Require(other.Sequence != runs[i].Sequence, "open runs have different numbers", task.Id);
+            Require(!run.IsHeld || task.Phase == TaskPhase.Paused, "only a paused task holds a run", task.Id);
+            Require(run.Sequence <= task.RunSequence, "a task knows the highest number of its runs", task.Id);
         }
 
+        var sequences = task.Runs.DistinctBy(static run => run.Sequence);
+        Require(sequences.Count() == task.Runs.Count, "open runs have different numbers", task.Id);
         if (task.History is { Earlier.Length: > 0 and var bytes } history
             && (bytes < RunHistory.MaxKept || IsTurnOf(bytes)))
             Require(history.IsSound, "a history with earlier runs has a last one, and a limit", task.Id);

@@ -181,7 +181,7 @@ internal sealed class CalendarPlanner
         var usedMs = claim.Plan.UsedMs;
         var account = new TaskAccount(task);
         List<long> known = [task.QueuedDueMs, .. account.Rows.Select(static run => run.ScheduledMs)];
-        foreach (var run in task.Runs is null ? [] : task.Runs.AsSpan())
+        foreach (var run in task.Runs)
             known.Add(run.ScheduledMs);
 
         if (nextMs != 0 && nextMs <= usedMs

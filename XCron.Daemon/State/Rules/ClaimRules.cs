@@ -40,7 +40,7 @@ internal static class ClaimRules
         claim.Action == ClaimAction.Reclaim && RunOf(record, claim)?.State != RunState.GivenBack;
 
     public static bool MaySweep(TaskRecord record, long nowMs) =>
-        record.IsFinished && record.Runs is null && record.ExpireAtMs != 0 && record.ExpireAtMs <= nowMs
+        record.IsFinished && record.Runs.IsEmpty && record.ExpireAtMs != 0 && record.ExpireAtMs <= nowMs
         && !record.IsNeverSwept;
 
     /// <summary>Whether the next attempt of a run is due, and would be made if no pause held it back.</summary>
@@ -78,7 +78,7 @@ internal static class ClaimRules
     private static TaskRecord? Retry(TaskRecord record, ClaimRun claim, OwnerSession session, long nowMs) =>
         RunOf(record, claim) is { IsUnderWay: false } run && run.RetryAtMs <= nowMs
         && !run.IsHeldBy(record.Phase == TaskPhase.Paused)
-        && (record.Runs!.CountUnderWay() == 0 || EncodedDefinition.OverlapOf(record.Definition) == Overlap.Allow)
+        && (record.Runs.CountUnderWay() == 0 || EncodedDefinition.OverlapOf(record.Definition) == Overlap.Allow)
             ? NextAttempt(record, run, session, nowMs)
             : null;
 
@@ -120,7 +120,7 @@ internal static class ClaimRules
         RunOf(record, claim) is { } run && run.IsLost(owners, nowMs) ? run : null;
 
     private static OpenRun? RunOf(TaskRecord record, ClaimRun claim) =>
-        claim.RunSequence == 0 ? record.Run : record.Runs?.Find(claim.RunSequence);
+        claim.RunSequence == 0 ? record.Run : record.Runs.Find(claim.RunSequence);
 
     private static TaskRecord NextAttempt(TaskRecord record, OpenRun run, OwnerSession session, long nowMs) =>
         record.WithRun(run.Claim(session, nowMs, EncodedDefinition.IsSentAtMostOnce(record.Definition)));

@@ -31,9 +31,8 @@ internal static class ClockRules
                 chain.Enqueue(find(id));
 
             var debts = ledger.Debts.RemoveAll(debt => debt.ScheduledMs > passedMs && IsNamedAgain(task, debt));
-            var runs = task.IsInOrder ? task.Runs?.Map(run => Rewind(task, run, nowMs)) : task.Runs;
-            if (ledger.FreeUntilMs <= passedMs && debts.Length == ledger.Debts.Length
-                && (runs is null || runs.AsSpan().SequenceEqual(task.Runs!.AsSpan())))
+            var runs = task.IsInOrder ? task.Runs.Map(run => Rewind(task, run, nowMs)) : task.Runs;
+            if (ledger.FreeUntilMs <= passedMs && debts.Length == ledger.Debts.Length && runs.Equals(task.Runs))
                 continue;
 
             // Only a dismissal that was meant for the future stays there.
@@ -75,5 +74,5 @@ internal static class ClockRules
     private static bool IsNamedAgain(TaskRecord task, Debt debt) =>
         debt is { State: not DebtState.Dismissed, Status: null or RunStatus.Skipped } && !task.IsFollower
         && !task.Ledger!.IsOlder(debt) && debt.ScheduledMs != task.QueuedDueMs
-        && task.Runs?.FindAt(debt.ScheduledMs) is null;
+        && task.Runs.FindAt(debt.ScheduledMs) is null;
 }

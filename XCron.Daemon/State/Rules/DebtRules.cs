@@ -198,7 +198,7 @@ internal static class DebtRules
     }
 
     public static bool IsUnused(TaskRecord task, Debt debt) => debt.Status is null
-        && debt.ScheduledMs != task.QueuedDueMs && task.Runs?.FindAt(debt.ScheduledMs) is null;
+        && debt.ScheduledMs != task.QueuedDueMs && task.Runs.FindAt(debt.ScheduledMs) is null;
 
     private static Ledger NoteEnd(Ledger ledger, FinishedRun run) =>
         ledger with { Debts = [.. ledger.Debts.Select(debt => NoteEnd(debt, run))] };

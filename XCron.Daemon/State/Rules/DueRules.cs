@@ -16,7 +16,7 @@ internal static class DueRules
     {
         // The waiting due time is older, so START_QUEUED comes first. If an attempt is in progress, the new due time
         // has to wait (QUEUE).
-        if (!ConsumesDue(record, claim, nowMs) || record.QueuedDueMs != 0 || record.Runs?.CountUnderWay() > 0)
+        if (!ConsumesDue(record, claim, nowMs) || record.QueuedDueMs != 0 || record.Runs.CountUnderWay() > 0)
             return null;
         return Consume(record, claim, session, nowMs, version);
     }
@@ -27,7 +27,7 @@ internal static class DueRules
     {
         if (!ConsumesDue(record, claim, nowMs) || record.QueuedDueMs != 0)
             return null;
-        if (record.Runs?.CountUnderWay() is not (>= 1 and < OpenRuns.Most))
+        if (record.Runs.CountUnderWay() is not (>= 1 and < OpenRuns.Most))
             return null;
         return EncodedDefinition.OverlapOf(record.Definition) == Overlap.Allow
             ? Consume(record, claim, session, nowMs, version)
@@ -50,7 +50,7 @@ internal static class DueRules
         // A due time does not wait for a run that is waiting for its retry. START ends that run instead.
         if (!ConsumesDue(record, claim, nowMs) || record.QueuedDueMs != 0)
             return null;
-        if (record.Runs is null || record.Runs.CountUnderWay() == 0)
+        if (record.Runs.CountUnderWay() == 0)
             return null;
 
         // The next run is due, so waiting runs are not retried.
@@ -129,32 +129,32 @@ internal static class DueRules
         return record with
         {
             RunSequence = Math.Max(record.RunSequence, run.Sequence),
-            Runs = OpenRuns.With(record.Runs, run),
+            Runs = record.Runs.With(run),
         };
     }
 
     /// <summary>In order, the repair of a later time can be open, and waits for this one.</summary>
     private static bool MayServeQueued(TaskRecord record) =>
         record is { QueuedDueMs: not 0, Phase: TaskPhase.Scheduled }
-        && (record.Runs is null || (record.IsInOrder && record.Runs.CountUnderWay() == 0));
+        && (record.Runs.IsEmpty || (record.IsInOrder && record.Runs.CountUnderWay() == 0));
 
     /// <summary>The retries of a run end when the next one is due.</summary>
     private static TaskRecord? Consume(
         TaskRecord record, ClaimRun claim, OwnerSession session, long nowMs, ClusterVersion version)
     {
         var alone = RunEnding.EndWaitingRetries(record, nowMs, session.Node.Value);
-        if (alone.Runs?.Count >= OpenRuns.Most)
+        if (alone.Runs.Count >= OpenRuns.Most)
             return null;
 
         // A manual run can have exactly this time. It is then the run of the due time, and its id is not used twice.
         var sequence = RunSequences.Next(alone, claim.ScheduledMs, nowMs, version);
-        if (alone.Runs?.Find(sequence) is not null)
+        if (alone.Runs.Find(sequence) is not null)
             return PassSuperseded(alone);
 
         var run = OpenRun.New(sequence, claim.ScheduledMs, DelayOf(record, claim), nowMs, version);
         var opened = Open(alone, run, session, nowMs);
         if (claim.Sending)
-            opened = opened with { Runs = OpenRuns.With(opened.Runs, opened.Run!.Announce()) };
+            opened = opened with { Runs = opened.Runs.With(opened.Run!.Announce()) };
         return PassSuperseded(opened);
 
         TaskRecord PassSuperseded(TaskRecord task) =>

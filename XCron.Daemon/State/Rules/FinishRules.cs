@@ -21,7 +21,7 @@ internal static class FinishRules
     public static TaskRecord? Record(
         TaskRecord record, FinishAttempt attempt, OwnerSession session, ClusterVersion version)
     {
-        if (record.Runs?.Find(attempt.RunSequence) is not { } run || run.Attempt != attempt.Attempt)
+        if (record.Runs.Find(attempt.RunSequence) is not { } run || run.Attempt != attempt.Attempt)
             return null;
 
         // If a report has overtaken the 202, the address is all that is new.
@@ -98,7 +98,7 @@ internal static class FinishRules
         // For a run with its own body, 410 is about what that body names.
         var isPaused = report.Status == RunStatus.Failed && attempt.Pause && record.Phase == TaskPhase.Scheduled
             && record.HasFuture && EncodedDefinition.TypeOf(record.Definition) == TaskType.Periodic
-            && !record.Runs!.Find(report.Sequence)!.HasOwnBody;
+            && !record.Runs.Find(report.Sequence)!.HasOwnBody;
         if (isPaused)
         {
             record = record with

@@ -51,7 +51,7 @@ internal static class FollowerRules
 
     /// <summary>Finishes a follower whose end has come. Returns null if it has not.</summary>
     public static TaskRecord? Finish(TaskRecord follower, long nowMs, long expireAtMs) =>
-        follower is { IsFollower: true, Runs: null, Phase: TaskPhase.Scheduled }
+        follower is { IsFollower: true, Runs.IsEmpty: true, Phase: TaskPhase.Scheduled }
         && follower.FollowerEndMs(EncodedDefinition.TermsOf(follower.Definition)) is not 0 and var endMs
         && endMs <= nowMs
             ? follower with
@@ -83,8 +83,8 @@ internal static class FollowerRules
             : scheduledMs;
         var run = OpenRun.New(sequence, scheduledMs, nowMs - scheduledMs, nowMs, version);
         run = WorkRules.Begin(account, run) with { AfterRun = RunId.Format(follower.Predecessor, ended.Sequence) };
-        var hasRoom = follower.Runs is not { } runs
-            || (runs.CountNotBegun() < OpenRuns.MaxWaiting && runs.Count < OpenRuns.MostOfFollower);
+        var hasRoom = follower.Runs.CountNotBegun() < OpenRuns.MaxWaiting
+            && follower.Runs.Count < OpenRuns.MostOfFollower;
         var opened = DueRules.Open(follower, run, OwnerSession.None, nowMs) with { Revision = follower.Revision + 1 };
         if (hasRoom)
             return opened;

@@ -41,7 +41,7 @@ internal static class JobRules
             NodeId = run.ClaimedBy.Node.Value,
             IsInDoubt = isInDoubt,
         };
-        return record with { Runs = OpenRuns.With(record.Runs, run with { Job = job }) };
+        return record with { Runs = record.Runs.With(run with { Job = job }) };
     }
 
     /// <summary>A worker has the run, or may have it.</summary>

@@ -14,7 +14,7 @@ internal static class MarkRules
     {
         var after = task with
         {
-            Runs = task.Runs?.Map(run => firstMs <= run.ScheduledMs && run.ScheduledMs <= lastMs
+            Runs = task.Runs.Map(run => firstMs <= run.ScheduledMs && run.ScheduledMs <= lastMs
                 ? run with { Marks = run.Marks | RunMarks.Dismissed }
                 : run),
             History = task.History?.Map(run => IsMeant(run) ? Dismiss(run) : run),
@@ -35,8 +35,8 @@ internal static class MarkRules
 
         after = after with
         {
-            Runs = after.Runs?.Map(run =>
-                before.Runs?.Find(run.Sequence) is null ? run with { Marks = run.Marks | MarksOf(run, ledger) } : run),
+            Runs = after.Runs.Map(run =>
+                before.Runs.Find(run.Sequence) is null ? run with { Marks = run.Marks | MarksOf(run, ledger) } : run),
         };
         return after.JustEnded.Any(SkipsDismissed)
             ? after with { History = after.History!.Map(row => SkipsDismissed(row) ? Dismiss(row) : row) }

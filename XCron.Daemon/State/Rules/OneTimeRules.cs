@@ -65,7 +65,7 @@ internal static class OneTimeRules
             Phase = TaskPhase.Completed,
             ExpireAtMs = attempt.ExpireAtMs,
             RunCount = task.RunCount + 1,
-            Runs = null,
+            Runs = default,
             LastRun = run,
             JustEnded = [run],
         };

@@ -11,7 +11,7 @@ internal static class OrderRules
     /// <summary>After any change: a pause holds the runs that go on for ever, and their failures count.</summary>
     public static TaskRecord Carry(TaskRecord before, TaskRecord after)
     {
-        if (after is not { Runs: not null, IsInOrder: true })
+        if (after is not { Runs.IsEmpty: false, IsInOrder: true })
             return after;
 
         // A run that a person has asked for during the pause gets one attempt.
@@ -33,7 +33,7 @@ internal static class OrderRules
     public static FinishedRun? FindFailure(TaskRecord before, TaskRecord after) =>
         after.Run is { Failures: > 0, LastAttempt: { } attempt } run && after.Insists(run)
         && run.Failures >= EncodedDefinition.MaxAttemptsOf(after.Definition)
-        && attempt != before.Runs?.Find(run.Sequence)?.LastAttempt
+        && attempt != before.Runs.Find(run.Sequence)?.LastAttempt
             ? WorkRules.End(run, attempt)
             : null;
 
@@ -54,7 +54,7 @@ internal static class OrderRules
     /// <summary>Ends the dismissed runs and the dismissed queued time, so that nothing more is sent for them.</summary>
     public static TaskRecord EndDismissed(TaskRecord task, DismissRun command)
     {
-        foreach (var run in task.Runs is null ? [] : task.Runs.AsSpan())
+        foreach (var run in task.Runs)
         {
             if (run.ScheduledMs < command.ScheduledMs
                 || run.ScheduledMs > Math.Max(command.ScheduledMs, command.UntilMs))
@@ -92,12 +92,12 @@ internal static class OrderRules
         && (((long[])[task.QueuedDueMs, task.NextDueMs])
                 .Any(timeMs => timeMs != 0 && timeMs <= ledger.SettledUntilMs && !task.Skips(timeMs))
             || ledger.Debts.Any(debt => debt.State == DebtState.Dismissed && !task.Skips(debt.ScheduledMs))
-            || task.Runs?.AsSpan().ToArray().Any(static run => run.Marks.HasFlag(RunMarks.Dismissed)) == true);
+            || task.Runs.Any(static run => run.Marks.HasFlag(RunMarks.Dismissed)));
 
     /// <summary>A watch that begins in order also covers the times that are open or wait already.</summary>
     private static TaskRecord OweAll(TaskRecord task, Ledger ledger)
     {
-        var times = (task.Runs?.AsSpan().ToArray() ?? []).Where(static run => !run.IsByHand)
+        var times = task.Runs.Where(static run => !run.IsByHand)
             .Select(static run => run.ScheduledMs).Append(task.QueuedDueMs).Where(static timeMs => timeMs != 0);
         var owed = new OwedTimes { Times = { times.Select(static timeMs => new EvenTimes { FirstMs = timeMs }) } };
         return DebtRules.Name(task with { Ledger = ledger with { FreeUntilMs = 0 } }, owed);

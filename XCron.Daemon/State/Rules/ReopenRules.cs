@@ -34,7 +34,7 @@ internal static class ReopenRules
             Revision = record.Revision + 1,
             Phase = record.IsFinished ? TaskPhase.Scheduled : record.Phase,
             ExpireAtMs = 0,
-            Runs = OpenRuns.With(record.Runs, run),
+            Runs = record.Runs.With(run),
             History = record.History?.Without(ended),
             KeptFailure = staysFailed && record.ScheduledFailure is { } open && open.Sequence == ended.Sequence ? open
                 : record.KeptFailure?.Sequence == ended.Sequence ? null

@@ -18,7 +18,7 @@ internal static class ReportRules
     /// <returns>A <see cref="ResultCode"/>, and the task after the report, or null if it changes nothing.</returns>
     public static (int Code, TaskRecord? After) Judge(TaskRecord? record, ReportRun report, ClusterVersion version)
     {
-        foreach (var run in record?.Runs is null ? [] : record.Runs.AsSpan())
+        foreach (var run in record?.Runs ?? default)
         {
             if (run.Job is { } job && ReportToken.IsAmong(report.Secret.Span, job.Secrets.Span))
                 return OfOpen(record!, run, job, report, version);

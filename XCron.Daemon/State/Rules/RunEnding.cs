@@ -17,7 +17,7 @@ internal static class RunEnding
     /// <summary>A run has ended.</summary>
     public static TaskRecord Finish(TaskRecord record, FinishedRun run)
     {
-        var open = record.Runs?.Find(run.Sequence);
+        var open = record.Runs.Find(run.Sequence);
         if (open is not null)
             run = WorkRules.End(open, run);
         if (open is { Job: not null } or { AfterRun: not "" })
@@ -30,7 +30,7 @@ internal static class RunEnding
             run = run with { Marks = RunMarks.OwnBody };
         return record.WithEnded(run) with
         {
-            Runs = OpenRuns.Without(record.Runs, run.Sequence),
+            Runs = record.Runs.Without(run.Sequence),
             RunCount = record.RunCount + 1,
             FailCount = record.FailCount + (run.IsFailure ? 1 : 0),
         };
@@ -57,7 +57,7 @@ internal static class RunEnding
         return after with
         {
             Revision = record.Revision + 1,
-            Runs = OpenRuns.Without(record.Runs, run.Sequence),
+            Runs = record.Runs.Without(run.Sequence),
             History = run.IsByHand ? RunHistory.AddByHand(after.History, -1) : after.History,
             MissedCount = record.MissedCount + 1,
         };
@@ -67,13 +67,13 @@ internal static class RunEnding
     public static TaskRecord Overtake(TaskRecord record, long dueMs, ClusterVersion version)
     {
         // Usually the run of this due time is the only one.
-        if (record.Runs is null || !version.Has(Rule.OvertakenRuns)
-            || (record.Runs.Count == 1 && record.Runs.First.ScheduledMs >= dueMs))
+        if (record.Runs.IsEmpty || !version.Has(Rule.OvertakenRuns)
+            || (record.Runs.Count == 1 && record.Runs[0].ScheduledMs >= dueMs))
             return record;
-        var runs = record.Runs.AsSpan().ToArray();
-        foreach (ref var run in runs.AsSpan())
-            run = run.IsFromSchedule && run.ScheduledMs < dueMs ? run with { IsOvertaken = true } : run;
-        return record with { Runs = OpenRuns.Of(runs) };
+        return record with { Runs = Overtaken(record.Runs, dueMs) };
+
+        static OpenRuns Overtaken(OpenRuns runs, long dueMs) =>
+            runs.Map(run => run.IsFromSchedule && run.ScheduledMs < dueMs ? run with { IsOvertaken = true } : run);
     }
 
     /// <summary>
@@ -81,9 +81,7 @@ internal static class RunEnding
     /// </summary>
     public static TaskRecord EndWaitingRetries(TaskRecord record, long nowMs, ulong node)
     {
-        if (record.Runs is not { } runs)
-            return record;
-        foreach (var run in runs.AsSpan())
+        foreach (var run in record.Runs)
         {
             if (run.State != RunState.AwaitingRetry)
                 continue;
@@ -113,7 +111,7 @@ internal static class RunEnding
             return true;
         if (!run.IsFromSchedule)
             return false;
-        foreach (var other in record.Runs is null ? [] : record.Runs.AsSpan())
+        foreach (var other in record.Runs)
         {
             if (!other.IsByHand && other.Sequence > run.Sequence)
                 return true;
@@ -147,7 +145,7 @@ internal static class RunEnding
         // A delay does not wait for runs with their own body.
         if (record is { NextDueMs: 0, QueuedDueMs: 0, Phase: TaskPhase.Scheduled, Runs.HaveAllOwnBodies: true })
             return AfterDelay(record) ?? record;
-        if (record is not { Runs: null, NextDueMs: 0, QueuedDueMs: 0, IsFollower: false }
+        if (record is not { Runs.IsEmpty: true, NextDueMs: 0, QueuedDueMs: 0, IsFollower: false }
             || EncodedDefinition.IsManual(record.Definition))
             return record;
 

@@ -41,7 +41,7 @@ internal static class TaskGrowth
         var bytes = Timer + (record.LastRun is null ? FirstRun : 0L) + (record.Plan is null ? 0 : TableEntry);
 
         // If the worker fails or goes silent, its last texts are stored with the failed attempt too.
-        foreach (var run in record.Runs is null ? [] : record.Runs.AsSpan())
+        foreach (var run in record.Runs)
             bytes += run.IsWithWorker ? BytesOfTexts(run.Job!) : 0;
 
         // A run with a long error must not use up what is reserved for the runs after it.
@@ -50,7 +50,7 @@ internal static class TaskGrowth
         var later = OfPeriodic(
             record.Definition, record.IsFollower, earlierRuns, earlierBytes, record.Ledger?.Terms,
             record.Ledger?.Debts.Length ?? 0);
-        bytes += Math.Max(0, later - (record.IsFollower ? WaitingRun * (record.Runs?.Count ?? 0) : 0));
+        bytes += Math.Max(0, later - (record.IsFollower ? WaitingRun * record.Runs.Count : 0));
 
         // A pause works when memory is full. It lives on what is reserved for the runs that it holds back.
         return record.Pause is { } pause ? Math.Max(Timer, bytes - pause.CalculateSize() - PauseTag) : bytes;
@@ -78,12 +78,12 @@ internal static class TaskGrowth
     /// <param name="definition">Empty if the task is deleted.</param>
     public static long OfKeptBodies(TaskRecord? before, ReadOnlySpan<byte> definition)
     {
-        if (before?.Runs is null || definition.IsEmpty)
+        if (before is null || before.Runs.IsEmpty || definition.IsEmpty)
             return 0;
 
         var bytes = 0L;
         var body = EncodedDefinition.BodyOf(before.Definition);
-        foreach (var run in body.SequenceEqual(EncodedDefinition.BodyOf(definition)) ? [] : before.Runs.AsSpan())
+        foreach (var run in body.SequenceEqual(EncodedDefinition.BodyOf(definition)) ? default : before.Runs)
             bytes += run is { Body: null, IsUntouched: false, HasOwnBody: false } ? body.Length : 0;
         return bytes;
     }

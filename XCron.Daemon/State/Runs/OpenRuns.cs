@@ -1,10 +1,12 @@
+using System.Collections;
+
 namespace XCron.Daemon.State.Runs;
 
 /// <summary>
-/// The open runs of a task, at least one. The last claimed run comes first. There can be several if runs may overlap,
-/// or if there is a manual run while others are waiting for their retries. Immutable.
+/// The open runs of a task; the default has none. The last claimed run comes first. There can be several if runs may
+/// overlap, or if there is a manual run while others are waiting for their retries. Immutable.
 /// </summary>
-internal sealed class OpenRuns : IEquatable<OpenRuns>
+internal readonly struct OpenRuns : IReadOnlyList<OpenRun>, IEquatable<OpenRuns>
 {
     /// <summary>The highest number of open runs of a task. Further due times wait until one of them ends.</summary>
     public const int Most = 16;
@@ -15,37 +17,53 @@ internal sealed class OpenRuns : IEquatable<OpenRuns>
     /// <summary>A follower has room for its waiting runs in addition.</summary>
     public const int MostOfFollower = Most + MaxWaiting;
 
-    // Invariant: never empty, and all sequences are different.
-    private readonly OpenRun[] _runs;
+    // Invariant: all sequences are different.
+    private readonly OpenRun[]? _runs;
 
     private OpenRuns(OpenRun[] runs) => _runs = runs;
 
-    public OpenRun First => _runs[0];
+    public OpenRun? First => IsEmpty ? null : All[0];
 
-    public int Count => _runs.Length;
+    /// <summary>All but <see cref="First"/>.</summary>
+    public ReadOnlySpan<OpenRun> Others => IsEmpty ? [] : All.AsSpan(1);
 
-    /// <summary>Whether all of them are waiting for their turn.</summary>
-    public bool AreWaiting => Array.TrueForAll(_runs, static run => run.IsWaiting);
+    public int Count => All.Length;
 
-    public bool AreHeldByPause => Array.TrueForAll(_runs, static run => run.IsHeldBy(isPaused: true));
+    public bool IsEmpty => Count == 0;
 
-    public bool HaveAllOwnBodies => Array.TrueForAll(_runs, static run => run.HasOwnBody);
+    // These three are false if there is no run.
+    public bool AreWaiting => AreAll(static run => run.IsWaiting);
 
-    public bool HasOwnBody => Array.Exists(_runs, static run => run.HasOwnBody);
+    public bool AreHeldByPause => AreAll(static run => run.IsHeldBy(isPaused: true));
 
-    public bool HasFailure => Array.Exists(_runs, static run => run.Marks.HasFlag(RunMarks.HadFailed));
+    public bool HaveAllOwnBodies => AreAll(static run => run.HasOwnBody);
 
-    public ReadOnlySpan<OpenRun> AsSpan() => _runs;
+    public bool HasOwnBody => Array.Exists(All, static run => run.HasOwnBody);
 
-    public OpenRuns Map(Converter<OpenRun, OpenRun> change) => new(Array.ConvertAll(_runs, change));
+    public bool HasFailure => Array.Exists(All, static run => run.Marks.HasFlag(RunMarks.HadFailed));
 
-    public OpenRun? FindAt(long scheduledMs) => Array.Find(_runs, run => run.ScheduledMs == scheduledMs);
+    private OpenRun[] All => _runs ?? [];
 
-    public static OpenRuns? Of(ReadOnlySpan<OpenRun> runs) => runs.IsEmpty ? null : new OpenRuns(runs.ToArray());
+    public OpenRun this[int index] => All[index];
+
+    public static OpenRuns Of(ReadOnlySpan<OpenRun> runs) => new(runs.ToArray());
+
+    public OpenRuns Map(Converter<OpenRun, OpenRun> change) => IsEmpty ? this : new(Array.ConvertAll(All, change));
+
+    public OpenRun? FindAt(long scheduledMs)
+    {
+        foreach (var run in All)
+        {
+            if (run.ScheduledMs == scheduledMs)
+                return run;
+        }
+
+        return null;
+    }
 
     public OpenRun? Find(long sequence)
     {
-        foreach (var run in _runs)
+        foreach (var run in All)
         {
             if (run.Sequence == sequence)
                 return run;
@@ -55,24 +73,32 @@ internal sealed class OpenRuns : IEquatable<OpenRuns>
     }
 
     /// <summary>The oldest run that has not begun and may begin, or null. A pause holds all but manual runs.</summary>
-    public OpenRun? FindNotBegun(bool isPaused = false) =>
-        Array.FindLast(_runs, run => run.State == RunState.NotBegun && !run.IsHeldBy(isPaused));
+    public OpenRun? FindNotBegun(bool isPaused = false)
+    {
+        for (var index = Count - 1; index >= 0; index--)
+        {
+            if (All[index].State == RunState.NotBegun && !All[index].IsHeldBy(isPaused))
+                return All[index];
+        }
+
+        return null;
+    }
 
     /// <summary>The oldest run that has not begun and that a predecessor has opened, or null.</summary>
     public OpenRun? FindWaitingOfChain() =>
-        Array.FindLast(_runs, static run => run is { State: RunState.NotBegun, IsByHand: false });
+        Array.FindLast(All, static run => run is { State: RunState.NotBegun, IsByHand: false });
 
     /// <summary>A run that <see cref="OpenRun.MayBeAtWork"/>, or null.</summary>
-    public OpenRun? FindAtWork() => Array.Find(_runs, static run => run.MayBeAtWork);
+    public OpenRun? FindAtWork() => Array.Find(All, static run => run.MayBeAtWork);
 
-    public int CountNotBegun() => _runs.Count(static run => run.State == RunState.NotBegun);
+    public int CountNotBegun() => All.Count(static run => run.State == RunState.NotBegun);
 
     /// <summary>The run whose worker must report first, or null if no worker has one.</summary>
     /// <param name="outageEndMs">See <see cref="LongJob.ExpiryMs"/>.</param>
     public OpenRun? FindFirstToExpire(long outageEndMs)
     {
         OpenRun? first = null;
-        foreach (var run in _runs)
+        foreach (var run in All)
         {
             if (run.CanExpire && !(first?.Job!.ExpiryMs(outageEndMs) <= run.Job!.ExpiryMs(outageEndMs)))
                 first = run;
@@ -85,7 +111,7 @@ internal sealed class OpenRuns : IEquatable<OpenRuns>
     public int CountUnderWay()
     {
         var count = 0;
-        foreach (var run in _runs)
+        foreach (var run in All)
             count += run.IsUnderWay ? 1 : 0;
         return count;
     }
@@ -94,7 +120,7 @@ internal sealed class OpenRuns : IEquatable<OpenRuns>
     public int CountSlots(string queue)
     {
         var count = 0;
-        foreach (var run in _runs)
+        foreach (var run in All)
             count += run.HoldsSlot(queue) ? 1 : 0;
         return count;
     }
@@ -102,7 +128,7 @@ internal sealed class OpenRuns : IEquatable<OpenRuns>
     /// <summary>Whether the owner of the task may have to take over an attempt that it does not have.</summary>
     public bool HasForeign(OwnerSession owner)
     {
-        foreach (var run in _runs)
+        foreach (var run in All)
         {
             var isForeign = run.State switch
             {
@@ -120,7 +146,7 @@ internal sealed class OpenRuns : IEquatable<OpenRuns>
     /// <summary>Whether this session has an attempt of any run.</summary>
     public bool HasClaimOf(OwnerSession session)
     {
-        foreach (var run in _runs)
+        foreach (var run in All)
         {
             if (run.ClaimedBy == session)
                 return true;
@@ -133,7 +159,7 @@ internal sealed class OpenRuns : IEquatable<OpenRuns>
     public long FirstRetryMs(bool isPaused = false)
     {
         var firstMs = 0L;
-        foreach (var run in _runs)
+        foreach (var run in All)
         {
             if (run.RetryAtMs != 0 && !run.IsHeldBy(isPaused) && (firstMs == 0 || run.RetryAtMs < firstMs))
                 firstMs = run.RetryAtMs;
@@ -143,22 +169,24 @@ internal sealed class OpenRuns : IEquatable<OpenRuns>
     }
 
     /// <summary>Returns the runs with this one in first place. It replaces its previous version.</summary>
-    public static OpenRuns With(OpenRuns? before, OpenRun run)
-    {
-        var others = Without(before, run.Sequence);
-        return new OpenRuns(others is null ? [run] : [run, .. others._runs]);
-    }
+    public OpenRuns With(OpenRun run) => new([run, .. Without(run.Sequence).All]);
 
-    public static OpenRuns? Without(OpenRuns? before, long sequence)
-    {
-        if (before?.Find(sequence) is null)
-            return before;
-        return before.Count == 1 ? null : new OpenRuns(Array.FindAll(before._runs, run => run.Sequence != sequence));
-    }
+    public OpenRuns Without(long sequence) =>
+        Find(sequence) is not { } run ? this : Count == 1 ? default : new(AllBut(run));
 
-    public bool Equals(OpenRuns? other) => other is not null && _runs.AsSpan().SequenceEqual(other._runs);
+    public ReadOnlySpan<OpenRun>.Enumerator GetEnumerator() => new ReadOnlySpan<OpenRun>(All).GetEnumerator();
 
-    public override bool Equals(object? obj) => Equals(obj as OpenRuns);
+    IEnumerator<OpenRun> IEnumerable<OpenRun>.GetEnumerator() => All.AsEnumerable().GetEnumerator();
 
-    public override int GetHashCode() => _runs[0].GetHashCode();
+    IEnumerator IEnumerable.GetEnumerator() => All.GetEnumerator();
+
+    public bool Equals(OpenRuns other) => All.AsSpan().SequenceEqual(other.All);
+
+    public override bool Equals(object? obj) => obj is OpenRuns other && Equals(other);
+
+    public override int GetHashCode() => First?.GetHashCode() ?? 0;
+
+    private bool AreAll(Predicate<OpenRun> isSo) => !IsEmpty && Array.TrueForAll(All, isSo);
+
+    private OpenRun[] AllBut(OpenRun left) => Array.FindAll(All, run => run.Sequence != left.Sequence);
 }

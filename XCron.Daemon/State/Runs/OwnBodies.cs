@@ -24,13 +24,13 @@ internal sealed record OwnBodies(ImmutableArray<OwnBody> All)
     public int BodyBytes => All.Sum(static own => own.Body.Length);
 
     /// <summary>If there is no room, this forgets the oldest body without an open run, a failed one last.</summary>
-    public static OwnBodies Add(OwnBodies? before, OwnBody added, OpenRuns? open)
+    public static OwnBodies Add(OwnBodies? before, OwnBody added, OpenRuns open)
     {
         var kept = before?.All.RemoveAll(own => own.ScheduledMs == added.ScheduledMs) ?? [];
         if (kept.Length >= MaxKept)
         {
             kept = kept.Remove(
-                kept.MinBy(own => (open?.FindAt(own.ScheduledMs) is not null, own.Failure is not null))!);
+                kept.MinBy(own => (open.FindAt(own.ScheduledMs) is not null, own.Failure is not null))!);
         }
 
         return new(kept.Add(added));

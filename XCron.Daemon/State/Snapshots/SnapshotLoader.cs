@@ -173,11 +173,10 @@ internal static class SnapshotLoader
     private static void RequireRuns(TaskRecord record)
     {
         record.History?.Require();
-        if (record.Runs is not { } runs)
-            return;
+        var runs = record.Runs;
         if (runs.Count > OpenRuns.MostOfFollower)
             throw new InvalidDataException($"Task {record.Id} has {runs.Count} open runs.");
-        foreach (var run in runs.AsSpan())
+        foreach (var run in runs)
         {
             var isOnce = ReferenceEquals(runs.Find(run.Sequence), run);
             if (run.Sequence <= 0 || run.Sequence > record.RunSequence || !isOnce)

@@ -288,7 +288,7 @@ internal sealed class LargeTask
 
         // Texts take up to twice as much as in the frame.
         MemoryBytes = Math.Max(frameBytes, _record.EstimateBytes() + (_ledger?.Length ?? 0))
-            + (ObjectBytes * (1 + (record.Runs?.Count ?? 0)));
+            + (ObjectBytes * (1 + record.Runs.Count));
     }
 
     public TaskRecord Record => _ledger is null ? _record : _record with { Ledger = LedgerFormat.Read(_ledger) };

@@ -79,7 +79,7 @@ internal sealed class QueueTable
     private int CountElsewhere(TaskRecord? task, int sign)
     {
         var count = 0;
-        foreach (var run in task?.Runs is null ? [] : task.Runs.AsSpan())
+        foreach (var run in task?.Runs ?? default)
         {
             if (run is not { IsWithWorker: true, Job.Queue: var name } || name == (task!.Queue?.Name ?? ""))
                 continue;

@@ -37,7 +37,7 @@ internal static class RecordCodec
         if (record.LastRun is { } last)
             FinishedRunCodec.Write(ref fields, TaskRecordMessage.LastRunFieldNumber, last);
         fields.Number(TaskRecordMessage.NextDelayMsFieldNumber, record.NextDelayMs);
-        foreach (var run in record.Runs is null ? [] : record.Runs.AsSpan()[1..])
+        foreach (var run in record.Runs.Others)
             Write(ref fields, TaskRecordMessage.MoreRunsFieldNumber, run);
         if (record.History is { } history)
         {
@@ -267,10 +267,10 @@ internal static class RecordCodec
         return all is null ? null : new OwnBodies([.. all]);
     }
 
-    private static OpenRuns? ReadRuns(ref FieldReader fields, TaskId id, OpenRun? first)
+    private static OpenRuns ReadRuns(ref FieldReader fields, TaskId id, OpenRun? first)
     {
         if (!fields.Has(TaskRecordMessage.MoreRunsFieldNumber))
-            return first is null ? null : OpenRuns.Of([first]);
+            return first is null ? default : OpenRuns.Of([first]);
 
         List<OpenRun> runs = [first ?? throw new InvalidDataException($"Task {id} has more runs than none.")];
         while (ReadOpen(ref fields, TaskRecordMessage.MoreRunsFieldNumber) is { } run)

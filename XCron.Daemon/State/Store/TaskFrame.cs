@@ -135,7 +135,7 @@ internal readonly ref struct TaskFrame
 
     /// <inheritdoc cref="EarliestRunMs"/>
     public static long EarliestRunOf(TaskRecord record) =>
-        EarliestRunOf(record.Runs is not null || record.QueuedDueMs != 0, record.Phase, record.NextDueMs);
+        EarliestRunOf(!record.Runs.IsEmpty || record.QueuedDueMs != 0, record.Phase, record.NextDueMs);
 
     /// <summary>The length of the first frame, including its prefix.</summary>
     public static int LengthOf(ReadOnlySpan<byte> frames)

@@ -75,8 +75,8 @@ internal sealed class TaskQueue(string name, int number)
     public void Count(TaskRecord? before, TaskRecord? after)
     {
         Add(ref _tasks, static task => 1);
-        Add(ref _open, static task => task.Runs is null || task.HasOnlyHeldRuns ? 0 : 1);
-        Add(ref _running, task => task.Runs?.CountSlots(name) ?? 0);
+        Add(ref _open, static task => task.Runs.IsEmpty || task.HasOnlyHeldRuns ? 0 : 1);
+        Add(ref _running, task => task.Runs.CountSlots(name));
         Add(ref _failed, static task => task.HasFailed ? 1 : 0);
 
         void Add(ref long sum, Func<TaskRecord, int> count) =>

@@ -50,7 +50,7 @@ internal sealed record TaskRecord
     public long RunSequence { get; init; }
 
     /// <summary>The number of opened runs that count towards max_runs.</summary>
-    public long CountedRuns => RunCount + (Runs?.Count ?? 0) - (History?.ByHand ?? 0);
+    public long CountedRuns => RunCount + Runs.Count - (History?.ByHand ?? 0);
 
     /// <summary>The number of finished runs. Retries do not count.</summary>
     public long RunCount { get; init; }
@@ -60,8 +60,7 @@ internal sealed record TaskRecord
     /// <summary>The number of due times that were skipped because of misfire, overlap, deadline or end_at.</summary>
     public long MissedCount { get; init; }
 
-    /// <summary>The open runs, or null.</summary>
-    public OpenRuns? Runs { get; init; }
+    public OpenRuns Runs { get; init; }
 
     /// <summary>The history of finished runs, or null.</summary>
     public RunHistory? History { get; init; }
@@ -141,8 +140,8 @@ internal sealed record TaskRecord
     /// <summary>The last claimed open run, which is usually the only one.</summary>
     public OpenRun? Run
     {
-        get => Runs?.First;
-        init => Runs = value is null ? null : OpenRuns.Of([value]);
+        get => Runs.First;
+        init => Runs = value is null ? default : OpenRuns.Of([value]);
     }
 
     /// <summary>The last finished run or skipped due time.</summary>
@@ -158,7 +157,7 @@ internal sealed record TaskRecord
     /// <summary>Whether the task is new: it has no runs and no skipped due times, and is not finished.</summary>
     public bool IsNew => this is
     {
-        Runs: null, History: null, QueuedDueMs: 0, ExpireAtMs: 0, RunSequence: 0, RunCount: 0, FailCount: 0,
+        Runs.IsEmpty: true, History: null, QueuedDueMs: 0, ExpireAtMs: 0, RunSequence: 0, RunCount: 0, FailCount: 0,
         MissedCount: 0, Links: null, Plan: null, KeptFailure: null, HasForgotten: false, Ledger: null, Pause: null,
         ForgottenMs: 0, Taken: null, OwnBodies: null,
     };
@@ -187,13 +186,13 @@ internal sealed record TaskRecord
     /// <summary>Returns the record with the given run as <see cref="Run"/>, or null if the run is not open.</summary>
     public TaskRecord? WithCurrentRun(long runSequence)
     {
-        if (Runs?.Find(runSequence) is not { } run)
+        if (Runs.Find(runSequence) is not { } run)
             return null;
-        return ReferenceEquals(Runs.First, run) ? this : this with { Runs = OpenRuns.With(Runs, run) };
+        return ReferenceEquals(Runs.First, run) ? this : this with { Runs = Runs.With(run) };
     }
 
     /// <summary>Returns the next revision with this run, which is new or replaces its previous version.</summary>
-    public TaskRecord WithRun(OpenRun run) => this with { Revision = Revision + 1, Runs = OpenRuns.With(Runs, run) };
+    public TaskRecord WithRun(OpenRun run) => this with { Revision = Revision + 1, Runs = Runs.With(run) };
 
     /// <summary>Returns the record with one more entry in its history. A full history drops its oldest.</summary>
     public TaskRecord WithEnded(FinishedRun run)
@@ -215,11 +214,11 @@ internal sealed record TaskRecord
     public bool IsPausedOnPurpose => Phase == TaskPhase.Paused && Pause?.By != TaskWords.PausedByRestore;
 
     /// <summary>Whether a pause would hold back a run.</summary>
-    public bool CanPause => HasFuture || Phase == TaskPhase.Paused || Runs?.FindNotBegun() is { IsByHand: false }
-        || (Runs is not null && IsInOrder);
+    public bool CanPause => HasFuture || Phase == TaskPhase.Paused || Runs.FindNotBegun() is { IsByHand: false }
+        || (!Runs.IsEmpty && IsInOrder);
 
     /// <summary>Whether it has open runs, and its pause holds all of them back.</summary>
-    public bool HasOnlyHeldRuns => Phase == TaskPhase.Paused && Runs is { AreHeldByPause: true };
+    public bool HasOnlyHeldRuns => Phase == TaskPhase.Paused && Runs.AreHeldByPause;
 
     /// <summary>
     /// Whether it stays after it has finished. Followers need their predecessor, the next apply would start a task of a
@@ -241,7 +240,7 @@ internal sealed record TaskRecord
 
     /// <summary>False spares most tasks a look at their history.</summary>
     public bool HasAnyFailure =>
-        FailCount != 0 || Runs is { HasFailure: true } || OwnBodies?.LatestFailure is not null;
+        FailCount != 0 || Runs.HasFailure || OwnBodies?.LatestFailure is not null;
 
     /// <summary>Whether the schedule has yet to use this time. A paused task does that after its resume.</summary>
     public bool IsStillDue(long timeMs) =>
@@ -253,14 +252,14 @@ internal sealed record TaskRecord
 
     /// <summary>A run that keeps the task from being deleted, because a worker has it or may have it.</summary>
     public OpenRun? FindJobAtWork(ClusterVersion version) =>
-        !version.Has(Rule.JobsInDoubt) ? Runs?.FindFirstToExpire(outageEndMs: 0) : Runs?.FindAtWork();
+        !version.Has(Rule.JobsInDoubt) ? Runs.FindFirstToExpire(outageEndMs: 0) : Runs.FindAtWork();
 
     /// <summary>The answer to a change, with the state of the task before the change.</summary>
     public ChangeResult ToChangeResult()
     {
         // The last run does not have the highest sequence if it makes up for a past time, or follows a repetition.
-        var last = Runs is not null ? (Runs.Find(RunSequence) ?? Runs.First).Sequence : LastRun?.Sequence ?? 0;
-        return new(Id, last != 0 ? last : RunSequence) { Running = Runs is not null };
+        var last = (Runs.Find(RunSequence) ?? Run)?.Sequence ?? LastRun?.Sequence ?? 0;
+        return new(Id, last != 0 ? last : RunSequence) { Running = !Runs.IsEmpty };
     }
 
     /// <summary>
@@ -272,7 +271,7 @@ internal sealed record TaskRecord
     {
         const long AtOnce = 1;
         var isPaused = Phase == TaskPhase.Paused;
-        if (Runs is null)
+        if (Runs.IsEmpty)
             return isPaused ? 0 : QueuedDueMs != 0 ? AtOnce : NextDueMs != 0 ? NextRunMs : EndOrSweepMs();
         if (Runs.HasForeign(owner))
             return AtOnce;
@@ -301,7 +300,7 @@ internal sealed record TaskRecord
             + (Ledger is null ? 0 : ObjectBytes + (Ledger.Debts.Length * Unsafe.SizeOf<Debt>()))
             + (Taken is null ? 0 : ObjectBytes + (Taken.Ranges.Count * ObjectBytes / 2))
             + (Pause is null ? 0 : ObjectBytes + (sizeof(char) * Pause.CalculateSize()));
-        foreach (var run in Runs is null ? [] : Runs.AsSpan())
+        foreach (var run in Runs)
         {
             bytes += ObjectBytes + (run.Body?.Length ?? 0) + BytesOf(run.LastAttempt) + BytesOf(run.DecidingAttempt)
                 + (run.Job is { } job ? ObjectBytes + job.Secrets.Length + (sizeof(char) * job.Message.Length) : 0)

@@ -44,7 +44,7 @@ internal sealed class CounterTally
         TaskRecord before, TaskRecord after, ReadOnlySpan<FinishedRun> ended, ClusterVersion version)
     {
         // Whatever is claimed comes first.
-        var earlier = after.Run is null ? null : before.Runs?.Find(after.Run.Sequence);
+        var earlier = after.Run is null ? null : before.Runs.Find(after.Run.Sequence);
         Counter? next = earlier is null || earlier.Attempt == after.Run!.Attempt ? null : earlier.State switch
         {
             RunState.AwaitingRetry or RunState.Accepted => Counter.Retries,
@@ -120,7 +120,7 @@ internal sealed class CounterTally
     }
 
     /// <summary>Each task counts in exactly one of the first six.</summary>
-    public static Counter GaugeOf(TaskRecord record) => GaugeOf(record.Phase, record.Runs is not null);
+    public static Counter GaugeOf(TaskRecord record) => GaugeOf(record.Phase, !record.Runs.IsEmpty);
 
     public static Counter GaugeOf(TaskPhase phase, bool isRunning) =>
         isRunning ? Counter.Running : phase switch

@@ -18,7 +18,7 @@ internal sealed class Order(ITaskLookup state)
     /// <summary>What keeps a time from its next attempt, or null. Needs count only until its run begins.</summary>
     public Hold? HoldOf(TaskRecord task, long timeMs)
     {
-        var run = task.Runs?.FindAt(timeMs);
+        var run = task.Runs.FindAt(timeMs);
         if (!task.IsInOrder || run is { IsUnderWay: true })
             return null;
 
@@ -33,8 +33,8 @@ internal sealed class Order(ITaskLookup state)
     /// <summary>When a task in order can make its next attempt, and for which open run; 0 if it must wait.</summary>
     public (long AtMs, OpenRun? Run) NextStart(TaskRecord task)
     {
-        var (runs, isPaused) = (task.Runs?.AsSpan().ToArray() ?? [], task.Phase == TaskPhase.Paused);
-        if (Array.Exists(runs, static run => run.IsUnderWay))
+        var (runs, isPaused) = (task.Runs, task.Phase == TaskPhase.Paused);
+        if (runs.CountUnderWay() > 0)
             return default;
         if (runs.Where(run => !run.IsHeldBy(isPaused) && HoldOf(task, run.ScheduledMs) is null)
             .MinBy(static run => run.RetryAtMs) is { } next)
@@ -50,12 +50,12 @@ internal sealed class Order(ITaskLookup state)
     {
         if (task.IsFinished && IsNeeded(task))
             return 0;
-        if (task is not { IsInOrder: true } or { Runs: null, NextDueMs: 0, QueuedDueMs: 0 }
-            || task.Runs?.HasForeign(owner) == true)
+        if (task is not { IsInOrder: true } or { Runs.IsEmpty: true, NextDueMs: 0, QueuedDueMs: 0 }
+            || task.Runs.HasForeign(owner))
             return task.WakeAtMs(owner);
 
         // A long job that nobody has confirmed is sent again while it is under way.
-        var startMs = task.Runs?.FindAtWork() is { IsHeld: false } job ? job.RetryAtMs : NextStart(task).AtMs;
+        var startMs = task.Runs.FindAtWork() is { IsHeld: false } job ? job.RetryAtMs : NextStart(task).AtMs;
         return task.Skips(task.NextDueMs) && (startMs == 0 || task.NextRunMs < startMs) ? task.NextRunMs : startMs;
     }
 

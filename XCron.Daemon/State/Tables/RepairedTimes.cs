@@ -31,7 +31,7 @@ internal sealed class RepairedTimes
     {
         if (EncodedDefinition.TypeOf(task.Definition) == TaskType.OneShot)
             Add((task.Id.Value, AllTimes), success.EndMs);
-        else if (isRepeat || task.Runs?.Find(success.Sequence) is not { IsReopened: false })
+        else if (isRepeat || task.Runs.Find(success.Sequence) is not { IsReopened: false })
             Add((task.Id.Value, success.ScheduledMs), success.EndMs);
     }
 

@@ -307,9 +307,9 @@ internal sealed class StateTables(StateObservers observers, TaskIdSequence ids) 
     /// <summary>An attempt fails by its result, by a report, or by the silence of its worker.</summary>
     private void TellFailedAttempts(TaskRecord before, TaskRecord after)
     {
-        foreach (var run in after.Runs is null ? [] : after.Runs.AsSpan())
+        foreach (var run in after.Runs)
         {
-            if (run.LastAttempt is { } attempt && attempt != before.Runs?.Find(run.Sequence)?.LastAttempt)
+            if (run.LastAttempt is { } attempt && attempt != before.Runs.Find(run.Sequence)?.LastAttempt)
                 observers.AttemptFailed(after.Id, attempt);
         }
     }

@@ -206,7 +206,7 @@ internal sealed class ExportImportTests
         {
             Assert.That(CodesOf(import), Is.Empty, import.Text);
             Assert.That(again.Data.GetProperty("unchanged").GetInt32(), Is.EqualTo(Creates.Length));
-            Assert.That(Find(1005).Runs!.Count, Is.EqualTo(3));
+            Assert.That(Find(1005).Runs.Count, Is.EqualTo(3));
             foreach (var id in (long[])[1004, 1005])
                 AssertSameButForWhoHasIt(Of(otherState, id), Find(id));
             Assert.That(await ExportAsync(other), Is.EqualTo(export), "nothing of it is lost on the way");
@@ -231,7 +231,7 @@ internal sealed class ExportImportTests
         Claim(log, session, 1005, firstMs + 600_000);
         Claim(log, session, 1005, firstMs + 1_200_000, ClaimAction.StartBeside);
         Claim(log, session, 1005, firstMs + 1_800_000, ClaimAction.StartBeside);
-        var before = Find(1005).Runs!.AsSpan().ToArray().Select(run => run.Sequence).ToArray();
+        var before = Find(1005).Runs.Select(run => run.Sequence).ToArray();
 
         var (restored, other) = NewHost();
         await other.PostAsync("/xcron/import", export);
@@ -337,7 +337,7 @@ internal sealed class ExportImportTests
             """.ReplaceLineEndings(""));
 
         Assert.That((Find(7).NextDueMs, Find(7).RunSequence), Is.EqualTo((1_800_000_000_000, 4L)));
-        Assert.That(Find(7).Runs, Is.Null);
+        Assert.That(Find(7).Runs, Is.Empty);
     }
 
     [Test]
@@ -557,7 +557,7 @@ internal sealed class ExportImportTests
     {
         OpenRun[] expected =
         [
-            .. before.Runs!.AsSpan().ToArray().Select(run => run with
+            .. before.Runs.Select(run => run with
             {
                 State = run.IsUnderWay ? RunState.GivenBack : run.State,
                 ClaimedBy = OwnerSession.None,
@@ -565,7 +565,7 @@ internal sealed class ExportImportTests
                 LastAttempt = null,
             }),
         ];
-        Assert.That(after.Runs!.AsSpan().ToArray(), Is.EqualTo(expected), $"{before.Id}");
+        Assert.That(after.Runs.ToArray(), Is.EqualTo(expected), $"{before.Id}");
         Assert.That(after.Runs.CountUnderWay(), Is.EqualTo(before.Runs.CountUnderWay()), $"{before.Id}");
         Assert.That(after.Run!.State, Is.EqualTo(RunState.GivenBack), "no node of this cluster");
         Assert.That(

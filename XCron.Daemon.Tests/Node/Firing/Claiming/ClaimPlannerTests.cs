@@ -194,7 +194,7 @@ internal sealed class ClaimPlannerTests
     {
         var waiting = Open(OwnerSession.None) with { RetryAtMs = Due - 1 };
         var record = Waiting(0) with { Run = waiting };
-        var both = record with { Runs = OpenRuns.With(record.Runs, Open(Self) with { Sequence = 2, IsByHand = true }) };
+        var both = record with { Runs = record.Runs.With(Open(Self) with { Sequence = 2, IsByHand = true }) };
 
         Assert.That(PlanOneShot(both, Due), Is.Null);
         Assert.That(PlanOneShot(record, Due), Is.EqualTo(OfRun(ClaimAction.Retry)));

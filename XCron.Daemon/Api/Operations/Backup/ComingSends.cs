@@ -53,14 +53,14 @@ internal sealed class ComingSends(StateAccess state, ApiSettings settings, IImpo
     private long FindSent(TaskRecord task, long nowMs)
     {
         var isPaused = task.Phase == TaskPhase.Paused;
-        foreach (var run in task.Runs is null ? [] : task.Runs.AsSpan())
+        foreach (var run in task.Runs)
         {
             if (ClaimRules.IsSentNow(task, run, nowMs) && !run.IsHeldBy(isPaused) && !Waits(task, run.ScheduledMs))
                 return run.ScheduledMs;
         }
 
         var terms = EncodedDefinition.TermsOf(task.Definition);
-        if (isPaused || (task.Runs?.CountUnderWay() > 0 && terms.Overlap != Overlap.Allow))
+        if (isPaused || (task.Runs.CountUnderWay() > 0 && terms.Overlap != Overlap.Allow))
             return 0;
         if (Waits(task, task.QueuedDueMs != 0 ? task.QueuedDueMs : task.NextDueMs))
             return 0;

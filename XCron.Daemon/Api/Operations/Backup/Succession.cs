@@ -31,7 +31,7 @@ internal sealed class Succession
     public Succession(TaskRecord replaced, IFailedRuns listed, Func<TaskRecord, DueTimes?> dueTimesOf, long nowMs)
     {
         // A retry would have another id, so the run ends with its last attempt.
-        foreach (var run in replaced.Runs is null ? [] : replaced.Runs.AsSpan())
+        foreach (var run in replaced.Runs)
         {
             if (!run.IsUntouched || run is { IsReopened: true, Attempt: > 0 })
                 replaced = RunEnding.Finish(replaced, run.LastAttempt ?? run.EndedAs(RunStatus.Cancelled, nowMs));
@@ -208,11 +208,11 @@ internal sealed class Succession
         foreach (var time in times.Where(HasRun).OrderBy(static time => time.Result?.EndMs))
         {
             // An open run of the backup would send the time again. A worker that still has it can report.
-            var open = task.Runs?.FindAt(time.ScheduledMs);
+            var open = task.Runs.FindAt(time.ScheduledMs);
             if (open is not null && (open.IsWithWorker || time.Latest!.IsOpen))
                 continue;
             if (open is not null)
-                task = task with { Runs = OpenRuns.Without(task.Runs, open.Sequence) };
+                task = task with { Runs = task.Runs.Without(open.Sequence) };
 
             var run = _replaced.RunsAt(time.ScheduledMs).Find(
                 run => time.Standing == Standing.Succeeded && run.Ended?.Status == RunStatus.Ok) ?? time.Latest!;
@@ -231,7 +231,7 @@ internal sealed class Succession
         task = FailureRules.Carry(before, task);
         var forgottenMs = Math.Max(task.JustForgottenMs, Math.Min(_replaced.ForgottenUntilMs, _nowMs));
         task = task with { ForgottenMs = Math.Max(task.ForgottenMs, forgottenMs) };
-        return task is { IsFinished: true, Runs: not null }
+        return task is { IsFinished: true, Runs.IsEmpty: false }
             ? task with { Phase = TaskPhase.Scheduled, ExpireAtMs = 0 }
             : task;
     }

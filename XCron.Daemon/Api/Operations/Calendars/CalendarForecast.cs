@@ -125,7 +125,7 @@ internal sealed class CalendarForecast(StateAccess state, ApiSettings settings)
     {
         var task = times.Task;
         if (task.Phase == TaskPhase.Paused || task.NextDueMs == 0 || task.NextRunMs > _nowMs
-            || (terms.Overlap == Overlap.Skip && task.Runs?.CountUnderWay() > 0))
+            || (terms.Overlap == Overlap.Skip && task.Runs.CountUnderWay() > 0))
             return 0;
 
         // The debts of waiting times are still those of the former calendar.

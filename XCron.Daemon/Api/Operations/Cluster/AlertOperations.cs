@@ -79,7 +79,7 @@ internal sealed class ListAlertsOperation(
             from id in recentRuns.ReadOpen().Where(run => run.Type == TaskType.Periodic && run.ScheduledMs < lateMs)
                 .Select(static run => run.Task).Distinct()
             let task = state.Tasks.Find(id)
-            where task is { IsWatched: false, Phase: TaskPhase.Scheduled, Runs: not null }
+            where task is { IsWatched: false, Phase: TaskPhase.Scheduled, Runs.IsEmpty: false }
             let sinceMs = DebtCauses.HeldBackSinceMs(task)
             where sinceMs < lateMs
             orderby sinceMs, id

@@ -72,7 +72,7 @@ internal sealed class DismissRunOperation(StateAccess state, ApiSettings setting
                 + "times, use until");
         }
 
-        if (task is { IsWatched: false, Runs: null, LastRun: null, OwnBodies: null })
+        if (task is { IsWatched: false, Runs.IsEmpty: true, LastRun: null, OwnBodies: null })
             return state.ErrorOf(ResultCode.NotWatched, request.Key)!;
         if (!task.IsWatched && await state.RefuseUntilUpgradedAsync(
             Rule.StoredDismissals, "dismissing a run without done_within", aborted) is { } tooOld)

@@ -113,7 +113,7 @@ internal sealed class RetryRunOperation(StateAccess state, MemoryBudget budget)
         };
 
         // The memory that is counted for a task includes only its first open run.
-        if (command is not null && repair is not Repair.Wait && task.Runs is not null
+        if (command is not null && repair is not Repair.Wait && !task.Runs.IsEmpty
             && budget.RefuseGrowth(0) is { } noMemory)
             return noMemory;
         if (command is not null && !request.IsDryRun)

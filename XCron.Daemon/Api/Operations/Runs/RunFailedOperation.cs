@@ -108,7 +108,7 @@ internal sealed class RunFailedOperation(StateAccess state, IRecentRuns recentRu
             if (run.Task != account?.Task.Id)
             {
                 account = AccountOf(run.Task);
-                room = OpenRuns.Most - (account?.Task.Runs?.Count ?? 0);
+                room = OpenRuns.Most - (account?.Task.Runs.Count ?? 0);
             }
 
             // A run that waits is judged again only when it has room.

@@ -72,7 +72,7 @@ internal sealed class RunTaskOperation(StateAccess state, MemoryBudget budget)
 
         // The memory that is counted for a task includes only its first open run, and no body.
         var task = key.FindIn(state.Tasks);
-        if (task?.Runs is { } open && open.FindAt(request.ScheduledMs) is null
+        if (task is { Runs.IsEmpty: false } && task.Runs.FindAt(request.ScheduledMs) is null
             && budget.RefuseGrowth(0) is { } noMemory)
             return noMemory;
         if (!body.IsEmpty && task is not null && TaskSize.CheckRun(task, body.Length) is { } tooLarge)

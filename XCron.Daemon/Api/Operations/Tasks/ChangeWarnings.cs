@@ -51,7 +51,7 @@ internal sealed class ChangeWarnings(
         if (start is not null && StartOf(new(task.Definition, task.NextDueMs), isAfter: false) is { } old)
             warnings.AddRange(_schedules.Of(task, old, state.Tasks.Calendars, start, calendars));
         if (task.IsFollower && EncodedDefinition.AfterOf(change.Definition.Span) is null
-            && task.Runs?.FindWaitingOfChain() is not null)
+            && task.Runs.FindWaitingOfChain() is not null)
             warnings.Add(OfWaitingRuns(task, change.IsPaused));
         return [.. warnings, .. OfBacklog(change, task)];
     }
@@ -120,7 +120,7 @@ internal sealed class ChangeWarnings(
     private string OfWaitingRuns(TaskRecord task, bool isPaused)
     {
         var zone = DebtCauses.ZoneOf(task, state.Tasks.Find) ?? Zone.Utc;
-        var runs = task.Runs!.AsSpan().ToArray()
+        var runs = task.Runs
             .Where(static run => run is { State: RunState.NotBegun, IsByHand: false })
             .OrderBy(static run => run.ScheduledMs)
             .Select(run => $"{RunId.Format(task.Id, run.Sequence)} for {DebtCauses.Format(run.ScheduledMs, zone)}");

@@ -71,7 +71,7 @@ internal readonly record struct CreateOutcome(TaskId Task, bool IsExisting, ApiE
         return this with
         {
             State = task is null ? null : TaskStates.Of(task, state.Time),
-            Warnings = task is { IsFinished: true, Runs: null } ? [HasFinished, .. warnings] : warnings,
+            Warnings = task is { IsFinished: true, Runs.IsEmpty: true } ? [HasFinished, .. warnings] : warnings,
         };
     }
 

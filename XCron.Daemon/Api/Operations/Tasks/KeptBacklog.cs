@@ -53,7 +53,7 @@ internal sealed class KeptBacklog(ITaskReader state, TaskRecord record, List<lon
         var isCut = times.Count >= WaitingTimes.MaxListed;
         var unbegun = isCut
             ? Backlog.CountDue(state.Order.Up(record).Last(), state, nowMs) + (record.IsFollower ? 1 : 0)
-            : times.Count(timeMs => record.Runs?.FindAt(timeMs) is null);
+            : times.Count(timeMs => record.Runs.FindAt(timeMs) is null);
         if (NewLimit(TaskFields.MaxRuns, in task, in before) < record.CountedRuns + unbegun)
             return ErrorOf(TaskFields.MaxRuns);
         if (NewLimit(TaskFields.EndAt, in task, in before) < (isCut ? nowMs : times[^1]))

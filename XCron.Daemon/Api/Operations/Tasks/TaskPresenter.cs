@@ -39,11 +39,11 @@ internal sealed class TaskPresenter(StateAccess state, IClusterView clusterView,
             LastRun = record.LastRun is { } last ? _runs.Of(record.Id, name, last, only) : null,
             OpenFailure = record.OpenFailure is { } failure ? _runs.Of(record.Id, name, failure, only) : null,
             NextRepair = _repairs.NextRepairOf(account),
-            WaitsFor = _repairs.WaitOf(record, record.Runs?.FindNotBegun()?.ScheduledMs ?? record.NextDueMs),
+            WaitsFor = _repairs.WaitOf(record, record.Runs.FindNotBegun()?.ScheduledMs ?? record.NextDueMs),
             Watched = record.IsWatched,
             Outstanding = account.OutstandingCount,
             DismissedUntil = account.DismissedUntilMs > state.NowMs ? new Moment(account.DismissedUntilMs) : null,
-            CurrentRun = record.Runs?.FindFirstToExpire(outageEndMs: 0) is { } job
+            CurrentRun = record.Runs.FindFirstToExpire(outageEndMs: 0) is { } job
                 ? _runs.Of(record.Id, name, job, only)
                 : null,
             Predecessor = record.IsFollower && !isUnlinked && state.Shows(record.Predecessor)
@@ -60,7 +60,7 @@ internal sealed class TaskPresenter(StateAccess state, IClusterView clusterView,
     /// <summary>The node that will run the task. Null if it has no future run or no owner.</summary>
     private string? OwnerOf(TaskRecord record)
     {
-        var isOver = record is { Runs: null, IsFinished: true };
+        var isOver = record is { Runs.IsEmpty: true, IsFinished: true };
         return isOver ? null : _runs.NameOf(state.Tasks.Ownership.Of(record).Node);
     }
 }

@@ -119,7 +119,7 @@ internal sealed class TaskReplacement(
         var staysTask = task.Type == before.Type && (task.IsOneShot ? record.NextDueMs != 0 : !record.IsFinished);
         if (task.Type != before.Type && KeptBacklog.Of(record, state.Tasks, nowMs) is { } backlog)
             return backlog.ErrorOf(TaskFields.Type);
-        if (record.Runs is not null && (task.IsOneShot || !staysTask))
+        if (!record.Runs.IsEmpty && (task.IsOneShot || !staysTask))
         {
             return new ApiError(
                 ApiCode.Conflict,

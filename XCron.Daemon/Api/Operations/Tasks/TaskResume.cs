@@ -35,7 +35,7 @@ internal sealed record TaskResume(ResumeTask Command, long Missed = 0, long Runs
         }
 
         // A run that a restore has held back goes first, unless the next due time ends its retries.
-        OpenRun[] runs = record.Runs is null ? [] : [.. record.Runs.AsSpan()];
+        OpenRun[] runs = [.. record.Runs];
         return resume.RunsNowMs == 0 && !IsQueuePaused(record, state) && Array.FindLast(
             runs, run => run.IsHeld && ClaimRules.IsSentNow(record, run, state.NowMs)) is { } held
             ? resume with { RunsNowMs = held.ScheduledMs }
@@ -56,7 +56,7 @@ internal sealed record TaskResume(ResumeTask Command, long Missed = 0, long Runs
             && (record.HasFuture || (terms.MaxRuns != 0 && record.CountedRuns >= terms.MaxRuns)))
         {
             (resume.ReplacesDue, resume.ExpireAtMs) = (true, settings.ExpireAtMs(nowMs));
-            var waitingMs = record.Runs?.FindWaitingOfChain()?.ScheduledMs ?? 0;
+            var waitingMs = record.Runs.FindWaitingOfChain()?.ScheduledMs ?? 0;
             return new(resume, RunsNowMs: MayStart(record, state) ? waitingMs : 0);
         }
 
@@ -124,6 +124,6 @@ internal sealed record TaskResume(ResumeTask Command, long Missed = 0, long Runs
         state.Tasks.Queues.Of(record.Definition) is { Limits.IsPaused: true };
 
     private static bool MayStart(TaskRecord record, StateAccess state) =>
-        !IsQueuePaused(record, state) && (record.Runs?.CountUnderWay() is null or 0
+        !IsQueuePaused(record, state) && (record.Runs.CountUnderWay() == 0
             || EncodedDefinition.OverlapOf(record.Definition) == Overlap.Allow);
 }

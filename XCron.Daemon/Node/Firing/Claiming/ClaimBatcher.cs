@@ -141,13 +141,13 @@ internal sealed class ClaimBatcher(
             var terms = EncodedDefinition.TermsOf(record.Definition);
 
             // Each overlapping run needs memory. If it is scarce, a third one waits until another has ended.
-            var mustWait = record.Runs?.CountUnderWay() > 1 && !record.Runs.HasForeign(self) && options.IsSpaceScarce()
+            var mustWait = record.Runs.CountUnderWay() > 1 && !record.Runs.HasForeign(self) && options.IsSpaceScarce()
                 && Outage.ExpiryOf(record) > nowMs;
             if (mustWait
                 || FindClaim(record, terms, owners, nowMs, heldSinceMs) is not { } claim
                 || IsPlaceInUse(record, claim))
             {
-                var waitMs = record.Runs?.HasForeign(self) == true || record.IsInOrder ? AgainMs : IdleMs;
+                var waitMs = record.Runs.HasForeign(self) || record.IsInOrder ? AgainMs : IdleMs;
                 _releases.Add(new ClaimRelease(id, record.Revision, nowMs + waitMs, IsWaiting: true));
             }
             else
@@ -199,7 +199,7 @@ internal sealed class ClaimBatcher(
     private bool IsPlaceInUse(TaskRecord record, ClaimRun claim) =>
         claim.Action is ClaimAction.Reclaim or ClaimAction.GiveUp
         && record.Queue is { Limits.MaxConcurrent: > 0 }
-        && record.Runs!.Find(claim.RunSequence) is { State: RunState.Claimed, IsUnsent: false } run
+        && record.Runs.Find(claim.RunSequence) is { State: RunState.Claimed, IsUnsent: false } run
         && MayStillCall(
             run.ClaimedBy, TimeSpan.FromMilliseconds(EncodedDefinition.Decode(record.Definition).TimeoutMs));
 

@@ -30,9 +30,9 @@ internal sealed class ClaimPlanner(OwnerSession self, FiringOptions options)
         TaskRecord record, in ScheduleTerms terms, ISchedule? schedule, long nowMs, Ownership? owners = null,
         long outageEndMs = 0, ClusterVersion version = ClusterVersions.Newest)
     {
-        var claim = record.Runs is { } runs
-            ? PlanBusy(record, runs, terms, schedule, nowMs, owners, outageEndMs, version)
-            : PlanIdle(record, terms, schedule, nowMs);
+        var claim = record.Runs.IsEmpty
+            ? PlanIdle(record, terms, schedule, nowMs)
+            : PlanBusy(record, record.Runs, terms, schedule, nowMs, owners, outageEndMs, version);
         if (!version.Has(Rule.RowsOfMissedTimes))
             claim?.MissedUntilMs = 0;
         return claim;
@@ -74,7 +74,7 @@ internal sealed class ClaimPlanner(OwnerSession self, FiringOptions options)
             return claim;
         if (!hasSlot)
             return null;
-        foreach (var run in runs.AsSpan())
+        foreach (var run in runs)
         {
             if (run.RetryAtMs != 0 && run.RetryAtMs <= nowMs && !run.IsHeldBy(isPaused))
                 return Claim(record, ClaimAction.Retry, run.Sequence);
@@ -90,7 +90,7 @@ internal sealed class ClaimPlanner(OwnerSession self, FiringOptions options)
     private OpenRun? FindLost(OpenRuns runs, Ownership? owners, long nowMs)
     {
         OpenRun? returned = null;
-        foreach (var run in runs.AsSpan())
+        foreach (var run in runs)
         {
             if (run is { State: RunState.GivenBack, IsHeld: false })
                 returned ??= run;
@@ -188,7 +188,7 @@ internal sealed class ClaimPlanner(OwnerSession self, FiringOptions options)
     private static long FirstClaimedMs(OpenRuns runs)
     {
         var firstMs = long.MaxValue;
-        foreach (var run in runs.AsSpan())
+        foreach (var run in runs)
             firstMs = run.IsUnderWay ? Math.Min(firstMs, run.ClaimedMs) : firstMs;
         return firstMs;
     }

@@ -231,7 +231,7 @@ internal sealed class TaskAgenda
         // A task waits for nothing to be finished, removed or planned again, to skip a dismissed time, or if
         // a long job expires.
         var dueMs = wakeMs == AtOnce ? sinceMs : wakeMs;
-        if (task is { Runs: null } and ({ IsFinished: true } or { IsFollower: true }) || IsOutdated(task)
+        if (task is { Runs.IsEmpty: true } and ({ IsFinished: true } or { IsFollower: true }) || IsOutdated(task)
             || expiryMs <= Math.Max(wakeMs, _nowMs)
             || (task.IsInOrder && task.Skips(task.NextDueMs) && task.NextRunMs <= Math.Max(wakeMs, _nowMs)))
         {
@@ -270,7 +270,7 @@ internal sealed class TaskAgenda
     private static long FirstDueMs(TaskRecord task, long wakeMs)
     {
         var dueMs = task.QueuedDueMs != 0 ? task.QueuedDueMs : wakeMs;
-        foreach (var run in task.Runs is null ? [] : task.Runs.AsSpan())
+        foreach (var run in task.Runs)
             dueMs = run.State == RunState.GivenBack ? run.NotBeforeMs : dueMs;
         return dueMs;
     }
@@ -282,7 +282,7 @@ internal sealed class TaskAgenda
     private bool NeedsPlace(TaskRecord task)
     {
         var needsPlace = true;
-        foreach (var run in task.Runs is null ? [] : task.Runs.AsSpan())
+        foreach (var run in task.Runs)
         {
             needsPlace &= run.State switch
             {

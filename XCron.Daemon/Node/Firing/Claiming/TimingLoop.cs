@@ -250,13 +250,7 @@ internal sealed class TimingLoop(
 
         // Observers are not called for a claim that was granted in a snapshot. The shard may have a new owner, which
         // leaves the run to this session while it is alive.
-        if (record.Runs is not null)
-            OfferOwn(record, record.Runs);
-    }
-
-    private void OfferOwn(TaskRecord record, OpenRuns runs)
-    {
-        foreach (var run in runs.AsSpan())
+        foreach (var run in record.Runs)
         {
             if (run.ClaimedBy == self)
                 attempts.Offer(record, run);

@@ -78,7 +78,7 @@ internal sealed class AttemptDispatcher(
         var (nowMs, oldestMs) = (time.GetUtcNow().ToUnixTimeMilliseconds(), 0L);
         foreach (ref readonly var ticket in CollectionsMarshal.AsSpan(first))
         {
-            if (tasks.Find(ticket.Task) is not { } record || record.Runs?.Find(ticket.RunSequence) is not { } run
+            if (tasks.Find(ticket.Task) is not { } record || record.Runs.Find(ticket.RunSequence) is not { } run
                 || run.Attempt != ticket.Attempt)
                 continue;
 

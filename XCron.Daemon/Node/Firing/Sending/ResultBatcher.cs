@@ -213,6 +213,6 @@ internal sealed class ResultBatcher(
 
     /// <summary>Whether the state shows that the attempt has ended, or belongs to another session.</summary>
     private bool IsOver(FinishAttempt result) =>
-        tasks.Find(new TaskId(result.TaskId))?.Runs?.Find(result.RunSequence) is not { } run
+        tasks.Find(new TaskId(result.TaskId))?.Runs.Find(result.RunSequence) is not { } run
         || run.Attempt != result.Attempt || run.ClaimedBy != self;
 }

@@ -289,7 +289,7 @@ internal sealed class FiringStation : IStateObserver, IDisposable, IAsyncDisposa
     public void RunEnded(TaskRecord before, FinishedRun run)
     {
         var owners = _tasks.Ownership;
-        var open = before.Runs?.Find(run.Sequence);
+        var open = before.Runs.Find(run.Sequence);
         if ((open is not null && owners.IsAlive(open.ClaimedBy) ? open.ClaimedBy : owners.Of(before)) != _self)
             return;
         if (_logsRuns)
