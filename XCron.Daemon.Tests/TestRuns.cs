@@ -29,6 +29,7 @@ internal static class TestRuns
     /// <summary>Task 7, without a definition.</summary>
     public static TaskRecord TaskWith(OpenRun run) => new()
     {
-        Id = new TaskId(7), CreateTimeMs = 1, Definition = [], Revision = 1, Phase = TaskPhase.Scheduled, Run = run,
+        Id = new TaskId(7), CreateTimeMs = 1, DefinitionBytes = [], Revision = 1, Phase = TaskPhase.Scheduled,
+        Run = run,
     };
 }

@@ -143,6 +143,6 @@ internal sealed class AlertEndpointsTests
         Assert.That(shown.Envelope.GetProperty("data").GetProperty("alert").GetBoolean(), Is.False);
 
         await _host.PostAsync("/xcron/createTask", Task + "true}");
-        Assert.That(EncodedDefinition.IsWithoutAlert(_host.LastCreated().Definition.Span), Is.False);
+        Assert.That(_host.LastCreated().Definition.View.IsWithoutAlert, Is.False);
     }
 }

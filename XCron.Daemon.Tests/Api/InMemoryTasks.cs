@@ -69,7 +69,7 @@ internal sealed class InMemoryTasks : ITaskReader
     public void Put(TaskRecord record)
     {
         _tasks.Put(record);
-        var name = EncodedDefinition.Utf8NameOf(record.Definition);
+        var name = record.Definition.Utf8Name;
         if (name.Length > 0 && _tasks.Names.Find(name) is null)
             _tasks.Names.Add(name, record.Id);
     }
@@ -93,7 +93,7 @@ internal sealed class InMemoryTasks : ITaskReader
         var name = TaskDefinition.Parser.ParseFrom(task.Definition).Name;
         if (name.Length > 0 && FindByName(name) is { } existing)
         {
-            var isSame = task.Definition.Span.SequenceEqual(existing.Definition);
+            var isSame = task.Definition.Span.SequenceEqual(existing.DefinitionBytes);
             return new CreateTaskResult { Code = isSame ? 0 : 1040, TaskId = existing.Id.Value, Existing = isSame };
         }
 
@@ -101,7 +101,7 @@ internal sealed class InMemoryTasks : ITaskReader
         {
             Id = new TaskId(++_lastId),
             CreateTimeMs = task.CreateTimeMs,
-            Definition = task.Definition.ToByteArray(),
+            DefinitionBytes = task.Definition.ToByteArray(),
             Revision = 1,
             Phase = TaskPhase.Scheduled,
             NextDueMs = task.FirstDueMs,
@@ -114,7 +114,7 @@ internal sealed class InMemoryTasks : ITaskReader
         var record = delete.TaskId != 0 ? Find(new TaskId(delete.TaskId)) : FindByName(delete.Name);
         if (record is null)
             return new ApplyResult(1030, default);
-        _tasks.Names.Remove(EncodedDefinition.Utf8NameOf(record.Definition), record.Id);
+        _tasks.Names.Remove(record.Definition.Utf8Name, record.Id);
         _tasks.Remove(record.Id);
         var answer = new ChangeResult(record.Id, 0) { Running = record.Runs.CountUnderWay() > 0 };
         return new ApplyResult(0, answer.Encode());

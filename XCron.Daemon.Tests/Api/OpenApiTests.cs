@@ -264,7 +264,7 @@ internal sealed class OpenApiTests
         {
             Id = new TaskId(1),
             CreateTimeMs = 1,
-            Definition = [],
+            DefinitionBytes = [],
             Revision = 1,
             Phase = TaskPhase.Scheduled,
             Run = TestRuns.Claimed(1, 1, 1) with

@@ -31,7 +31,7 @@ internal sealed class ReplaceTests
             last.GetRawText(),
             Is.EqualTo($$"""{"task_id":"{{first.GetProperty("task_id")}}","replaced":true}"""));
         Assert.That(_world.Calls.Select(static call => call.AtMs), Is.EqualTo(new[] { 11_000 }));
-        Assert.That(EncodedDefinition.TitleOf(_world.Tasks.FindByName("a")!.Definition), Is.Empty);
+        Assert.That(_world.Tasks.FindByName("a")!.Definition.Title, Is.Empty);
     }
 
     [Test]
@@ -115,6 +115,6 @@ internal sealed class ReplaceTests
             answer.GetProperty("results").EnumerateArray().Select(static result =>
                 $"{result.GetProperty("code")}{(result.TryGetProperty("replaced", out _) ? " replaced" : "")}"),
             Is.EqualTo(new[] { "0 replaced", "0 replaced", "1040", "1000", "1010", "0", "1000" }));
-        Assert.That(EncodedDefinition.TermsOf(_world.Tasks.FindByName("a")!.Definition).Format, Is.EqualTo("@daily"));
+        Assert.That(_world.Tasks.FindByName("a")!.Definition.Terms.Format, Is.EqualTo("@daily"));
     }
 }

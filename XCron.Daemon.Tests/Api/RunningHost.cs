@@ -46,7 +46,7 @@ internal sealed class RunningHost
     {
         var record = State.Find(new TaskId(task))!;
         var nowMs = record.NextDueMs + lateMs;
-        var isPeriodic = EncodedDefinition.TypeOf(record.Definition) == TaskType.Periodic;
+        var isPeriodic = record.Definition.Type == TaskType.Periodic;
         var granted = _log.Apply(TaskCommands.EncodeClaims(Node, nowMs, [new ClaimRun
         {
             TaskId = task,

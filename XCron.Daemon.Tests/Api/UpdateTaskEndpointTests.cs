@@ -39,7 +39,7 @@ internal sealed class UpdateTaskEndpointTests
 
     private TaskRecord Record => _state.Find(new TaskId(1001))!;
 
-    private TaskDefinition Definition => TaskDefinition.Parser.ParseFrom(Record.Definition);
+    private TaskDefinition Definition => TaskDefinition.Parser.ParseFrom(Record.DefinitionBytes);
 
     [TestCase(3000, 3600, 0)]
     [TestCase(3000, 3700, 0)]

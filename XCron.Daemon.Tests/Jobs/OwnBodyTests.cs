@@ -150,7 +150,7 @@ internal sealed class OwnBodyTests : IDisposable
         await _world.CreateAsync("job", "@daily");
         await _world.CreateAsync("check", "@after job");
         var task = _world.Tasks.FindByName("job")!;
-        var manual = new TaskDefinition(TaskDefinition.Parser.ParseFrom(task.Definition)) { Format = "@manual" };
+        var manual = new TaskDefinition(TaskDefinition.Parser.ParseFrom(task.DefinitionBytes)) { Format = "@manual" };
         await _world.Proposer.ProposeAsync(TaskCommands.EncodeUpdate(
             new() { TaskId = task.Id.Value, Revision = task.Revision, Definition = manual.ToByteString() }));
 

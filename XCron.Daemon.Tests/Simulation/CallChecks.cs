@@ -77,7 +77,7 @@ internal sealed class CallChecks(
             announced ??= task.Log.Find(claim => claim.Kind == LogKind.Claim
                 && claim.Before?.Runs.Find(run.Sequence) is null
                 && claim.After?.Runs.Find(run.Sequence) is { IsUnsent: false } opened && opened.Attempt == run.Attempt
-                && EncodedDefinition.IsSentAtMostOnce(claim.After.Definition));
+                && claim.After.Definition.IsSentAtMostOnce);
             if (announced is null)
                 wrong($"run {run.Sequence} of {task.Id} was given up, and was never about to be sent");
             else if (quiet.IsFree(announced.AtMs, happened.AtMs) || !history.MayLoseOwners)

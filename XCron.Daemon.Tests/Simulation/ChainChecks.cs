@@ -70,7 +70,7 @@ internal sealed class ChainChecks(History history, Action<string> wrong)
 
     private void PassOn(LogEvent happened)
     {
-        var name = EncodedDefinition.NameOf(happened.After!.Definition);
+        var name = happened.After!.Definition.Name;
         FinishedRun[]? ended = null;
         foreach (var follower in _current.Values.Where(follower => follower.Format[1] == name))
         {

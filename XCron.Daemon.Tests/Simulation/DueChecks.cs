@@ -39,7 +39,7 @@ internal sealed class DueChecks(
         foreach (var (by, run) in runs)
         {
             if (by.Version >= ClusterVersion.V03 && run.Sequence != run.ScheduledMs
-                && EncodedDefinition.TypeOf(by.After!.Definition) == TaskType.Periodic)
+                && by.After!.Definition.Type == TaskType.Periodic)
                 wrong($"the run of {task.Id} (story {task.Story}) for {run.ScheduledMs} has the id {run.Sequence}");
             if (!served.Add(run.ScheduledMs) && !(_hadClockFaults && eras.Count > 1))
                 wrong($"two runs of {task.Id} (story {task.Story}) for {run.ScheduledMs}");
@@ -119,7 +119,7 @@ internal sealed class DueChecks(
 
     /// <summary>overlap = queue: the owner moved on from it while another waited for the open run to end.</summary>
     private static bool IsPassedOverAsOneWaits(TaskChronicle task, long dueMs) => task.Log.Exists(happened =>
-        happened is { Kind: LogKind.Claim, Before: { QueuedDueMs: not 0, Runs.IsEmpty: false } before, After: { } after }
+        happened is { Kind: LogKind.Claim, Before: { QueuedDueMs: not 0, Run: not null } before, After: { } after }
         && after.QueuedDueMs == before.QueuedDueMs && before.NextDueMs <= dueMs && before.NextDueMs != 0
         && (after.NextDueMs > dueMs || after.NextDueMs == 0));
 

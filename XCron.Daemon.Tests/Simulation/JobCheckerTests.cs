@@ -177,7 +177,7 @@ internal sealed class JobCheckerTests
         CreateTimeMs = 1,
         Revision = 1,
         Phase = TaskPhase.Scheduled,
-        Definition = new TaskDefinition
+        DefinitionBytes = new TaskDefinition
         {
             Type = TaskType.Periodic,
             Name = id == 1 ? "job" : "",

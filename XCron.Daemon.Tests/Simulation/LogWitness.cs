@@ -153,7 +153,7 @@ internal sealed class LogWitness(History history)
     private static LogKind KindOf(TaskRecord? before, TaskRecord? after) =>
         before is null ? LogKind.Create
         : after is null ? LogKind.Delete
-        : !before.Definition.AsSpan().SequenceEqual(after.Definition) ? LogKind.Update
+        : !before.DefinitionBytes.AsSpan().SequenceEqual(after.DefinitionBytes) ? LogKind.Update
         : (before.Phase == TaskPhase.Paused) == (after.Phase == TaskPhase.Paused) ? LogKind.Follow
         : after.Phase == TaskPhase.Paused ? LogKind.Pause
         : LogKind.Resume;

@@ -100,7 +100,7 @@ internal sealed class SetCheckerTests
         Asked("changeTasks", code: null, $$"""{"action":"{{action}}","name_prefix":"{{prefix}}"}""");
         var task = new TaskRecord
         {
-            Id = First.Id, CreateTimeMs = 1, Revision = 1, Phase = 0, Definition = First.Definition.ToByteArray(),
+            Id = First.Id, CreateTimeMs = 1, Revision = 1, Phase = 0, DefinitionBytes = First.Definition.ToByteArray(),
         };
         _history.Log.Add(new LogEvent(150, LogKind.Delete, task.Id, task, null) { Cause = Cause.BulkChange });
 

@@ -86,7 +86,7 @@ internal sealed class SetChecks(History history, Action<string> wrong)
     {
         if (happened.Kind == LogKind.Follow)
             return;
-        var name = EncodedDefinition.NameOf(happened.Before!.Definition);
+        var name = happened.Before!.Definition.Name;
         if (!Array.Exists(changes, change => change.Kind == happened.Kind && change.Matches(name)
             && change.Operation.InvokedMs <= happened.AtMs
             && (change.Operation.Code is null or ApiCode.NoLeader || happened.AtMs <= change.Operation.EndedMs)))

@@ -68,5 +68,5 @@ internal sealed class TaskChronicle(TaskId id, int story)
     public bool WasCancelled(long run) =>
         Log.Exists(happened => happened.Kind == LogKind.Cancel && happened.Before?.Runs.Find(run) is not null);
 
-    public static TaskDefinition DefinitionOf(TaskRecord record) => EncodedDefinition.Decode(record.Definition);
+    public static TaskDefinition DefinitionOf(TaskRecord record) => EncodedDefinition.Decode(record.DefinitionBytes);
 }

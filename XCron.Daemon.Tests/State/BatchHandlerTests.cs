@@ -60,7 +60,7 @@ internal sealed class BatchHandlerTests
         var tasks = StateFixture.AllOf(state);
         foreach (var task in tasks)
         {
-            var after = EncodedDefinition.AfterOf(task.Definition);
+            var after = task.Definition.After;
             Assert.That(task.Predecessor, Is.EqualTo(after is null ? default : state.FindByName(after.Name)!.Id));
             Assert.That(
                 task.Followers, Is.EquivalentTo(tasks.Where(one => one.Predecessor == task.Id).Select(one => one.Id)));
@@ -68,7 +68,7 @@ internal sealed class BatchHandlerTests
 
         Assert.That(
             state.Sets.TasksOf("pay"),
-            Is.EquivalentTo(tasks.Where(task => !EncodedDefinition.SetOf(task.Definition).IsEmpty).Select(t => t.Id)));
+            Is.EquivalentTo(tasks.Where(task => !task.Definition.Set.IsEmpty).Select(t => t.Id)));
     }
 
     private static TaskCommand AnyStep(Random random, SchedulerState state)

@@ -203,7 +203,7 @@ internal sealed class CommandSource(int seed, ITaskReader reader)
     {
         var record = _ids.Count == 0 ? null : reader.Find(new TaskId(AnyId()));
         var replacesDue = _random.Next(2) == 0;
-        var type = record is null ? TaskType.Periodic : EncodedDefinition.TypeOf(record.Definition);
+        var type = record is null ? TaskType.Periodic : record.Definition.Type;
         return TaskCommands.EncodeUpdate(new UpdateTask
         {
             TaskId = record?.Id.Value ?? 1,
@@ -263,7 +263,7 @@ internal sealed class CommandSource(int seed, ITaskReader reader)
         { Run.IsUnderWay: false } => _random.Next(2) == 0 ? ClaimAction.Retry : ClaimAction.Start,
         _ when record.Run.ClaimedBy != session =>
             ClaimRules.MaySendAgain(record, record.Run) ? ClaimAction.Reclaim : ClaimAction.GiveUp,
-        _ => EncodedDefinition.OverlapOf(record.Definition) == Overlap.Allow
+        _ => record.Definition.Overlap == Overlap.Allow
             ? ClaimAction.StartBeside
             : ClaimAction.Queue,
     };

@@ -22,7 +22,7 @@ internal sealed class CreateCommandTests
             Assert.That(entry.CreateTimeMs, Is.EqualTo(expected.CreateTimeMs));
             Assert.That(entry.FirstDueMs, Is.EqualTo(expected.FirstDueMs));
             Assert.That(entry.MostDelayMs, Is.EqualTo(expected.MostDelayMs));
-            Assert.That(entry.Definition.SequenceEqual(expected.Definition.Span), Is.True);
+            Assert.That(entry.Definition.Bytes.SequenceEqual(expected.Definition.Span), Is.True);
         }
 
         Assert.That(place, Is.EqualTo(taskCount));
@@ -115,7 +115,7 @@ internal sealed class CreateCommandTests
     {
         var count = 0;
         foreach (var entry in new CreateCommand(encoded))
-            count += entry.Definition.Length;
+            count += entry.Definition.Bytes.Length;
         return count;
     }
 

@@ -26,7 +26,7 @@ internal sealed class CreateTasksHandlerTests
             Assert.That(result.Code, Is.Zero);
             Assert.That(Answer(result), Is.EqualTo(new StepResult(0, new TaskId(1), false)));
             Assert.That(_fixture.State.FindByName("nightly"), Is.EqualTo(record));
-            Assert.That(record.Definition, Is.EqualTo(definition));
+            Assert.That(record.DefinitionBytes, Is.EqualTo(definition));
             Assert.That(record.CreateTimeMs, Is.EqualTo(500));
             Assert.That(record.Revision, Is.EqualTo(1));
             Assert.That(record.Phase, Is.EqualTo(TaskPhase.Scheduled));

@@ -18,7 +18,7 @@ internal sealed class EncodedDefinitionTests
     {
         var encoded = Definition().ToByteArray();
 
-        var isRead = EncodedDefinition.TryRead(encoded, out var type, out var utf8, out _);
+        var isRead = new EncodedDefinition(encoded).TryRead(out var type, out var utf8, out _);
         var name = Encoding.UTF8.GetString(utf8);
 
         using (Assert.EnterMultipleScope())
@@ -26,8 +26,8 @@ internal sealed class EncodedDefinitionTests
             Assert.That(isRead, Is.True);
             Assert.That(type, Is.EqualTo(TaskType.Periodic));
             Assert.That(name, Is.EqualTo("settle/1"));
-            Assert.That(EncodedDefinition.TypeOf(encoded), Is.EqualTo(type));
-            Assert.That(EncodedDefinition.NameOf(encoded), Is.EqualTo(name));
+            Assert.That(new EncodedDefinition(encoded).Type, Is.EqualTo(type));
+            Assert.That(new EncodedDefinition(encoded).Name, Is.EqualTo(name));
         }
     }
 
@@ -36,8 +36,8 @@ internal sealed class EncodedDefinitionTests
     {
         using (Assert.EnterMultipleScope())
         {
-            Assert.That(EncodedDefinition.TryRead([0x22, 0x01, 0xff], out _, out _, out _), Is.False);
-            Assert.That(EncodedDefinition.TryRead([0x22, 0x05, 0x61], out _, out _, out _), Is.False);
+            Assert.That(new EncodedDefinition([0x22, 0x01, 0xff]).TryRead(out _, out _, out _), Is.False);
+            Assert.That(new EncodedDefinition([0x22, 0x05, 0x61]).TryRead(out _, out _, out _), Is.False);
         }
     }
 

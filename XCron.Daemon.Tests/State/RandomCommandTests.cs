@@ -133,7 +133,7 @@ internal sealed class RandomCommandTests
 
             var name = $"name-{random.Next(60)}";
             var named = state.FindByName(name);
-            if (named is not null && EncodedDefinition.NameOf(named.Definition) != name)
+            if (named is not null && named.Definition.Name != name)
                 throw new AssertionException($"{name} found {named.Id}");
             if (state.Ownership.Owners.Length != ShardId.Count || state.Counters.Running < 0)
                 throw new AssertionException("owners or counters");

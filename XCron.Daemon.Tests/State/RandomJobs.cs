@@ -28,7 +28,7 @@ internal static class RandomJobs
             return new() { Retry = new() { TaskId = id.Value, RunSequence = run.Sequence, NowMs = run.EndMs + 1 } };
         }
 
-        var names = tasks.Select(static task => EncodedDefinition.NameOf(task.Definition))
+        var names = tasks.Select(static task => task.Definition.Name)
             .Where(static name => name.Length > 0).ToArray();
         foreach (var task in command.Create?.Tasks ?? [])
         {
@@ -38,7 +38,7 @@ internal static class RandomJobs
 
         foreach (var claim in command.Claim?.Claims ?? [])
         {
-            if (state.Find(new TaskId(claim.TaskId)) is { } task && EncodedDefinition.IsAsync(task.Definition))
+            if (state.Find(new TaskId(claim.TaskId)) is { } task && task.Definition.IsAsync)
                 claim.Secret = ByteString.CopyFrom(random.GetItems<byte>([1, 2, 3, 255], ReportToken.SecretBytes));
         }
 

@@ -12,7 +12,7 @@ internal static class RandomOrder
         var skipping = StateFixture.AllOf(state).Find(static task => task.IsInOrder && task.Skips(task.NextDueMs));
         if (skipping is not null && random.Next(4) == 0)
         {
-            var off = new TaskDefinition(TaskDefinition.Parser.ParseFrom(skipping.Definition))
+            var off = new TaskDefinition(TaskDefinition.Parser.ParseFrom(skipping.DefinitionBytes))
             {
                 InOrder = false,
                 Needs = "",

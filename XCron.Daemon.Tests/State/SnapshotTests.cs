@@ -25,8 +25,8 @@ internal sealed class SnapshotTests
             foreach (var id in new long[] { 1, 2, 3, 4 })
             {
                 var (before, after) = (_fixture.Find(id), restored.Find(new TaskId(id))!);
-                Assert.That(after with { Definition = before.Definition }, Is.EqualTo(before));
-                Assert.That(after.Definition, Is.EqualTo(before.Definition));
+                Assert.That(after with { DefinitionBytes = before.DefinitionBytes }, Is.EqualTo(before));
+                Assert.That(after.DefinitionBytes, Is.EqualTo(before.DefinitionBytes));
             }
 
             Assert.That(restored.FindByName("nightly")!.Id.Value, Is.EqualTo(1));
@@ -148,7 +148,7 @@ internal sealed class SnapshotTests
 
         var restored = await Restored(await SnapshotOf(_fixture.State));
 
-        Assert.That(restored.Find(new TaskId(1))!.Definition, Is.EqualTo(definition));
+        Assert.That(restored.Find(new TaskId(1))!.DefinitionBytes, Is.EqualTo(definition));
         Assert.That(restored.Find(new TaskId(2)), Is.Not.Null);
     }
 

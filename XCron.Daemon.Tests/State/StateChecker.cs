@@ -119,7 +119,7 @@ internal sealed class StateChecker(string context) : IStateObserver
 
         foreach (var record in all)
         {
-            var name = EncodedDefinition.NameOf(record.Definition);
+            var name = record.Definition.Name;
             Require(name.Length == 0 || state.FindByName(name) == record, "found by name");
             Require(state.Find(record.Id)!.Queue == record.Queue, "the queue is the one that the definition names");
         }
@@ -127,13 +127,13 @@ internal sealed class StateChecker(string context) : IStateObserver
 
     private void CheckChange(TaskRecord before, TaskRecord after)
     {
-        var type = EncodedDefinition.TypeOf(after.Definition);
-        Require(EncodedDefinition.TypeOf(before.Definition) == type, "the type never changes");
+        var type = after.Definition.Type;
+        Require(before.Definition.Type == type, "the type never changes");
         Require(after.FailCount >= before.FailCount && after.MissedCount >= before.MissedCount, "counts only rise");
         Require(
             before.Phase != TaskPhase.Paused || after.RunSequence == before.RunSequence
                 || after.Run is { IsByHand: true }, "a paused task starts nothing by itself");
-        var isUpdated = !before.Definition.AsSpan().SequenceEqual(after.Definition);
+        var isUpdated = !before.DefinitionBytes.AsSpan().SequenceEqual(after.DefinitionBytes);
         Updates += isUpdated ? 1 : 0;
         Pauses += before.Phase != TaskPhase.Paused && after.Phase == TaskPhase.Paused ? 1 : 0;
         Resumes += before.Phase == TaskPhase.Paused && after.Phase != TaskPhase.Paused ? 1 : 0;
@@ -188,7 +188,7 @@ internal sealed class StateChecker(string context) : IStateObserver
                 run.IsUnderWay || run.Attempt == 0 || record.QueuedDueMs == 0, "no queue behind a retry");
         }
 
-        var mayOverlap = EncodedDefinition.OverlapOf(record.Definition) == Overlap.Allow;
+        var mayOverlap = record.Definition.Overlap == Overlap.Allow;
         MostOpen = Math.Max(MostOpen, open.Count);
         Require(open.Count <= OpenRuns.Most, "the open runs are bounded");
         var claimed = record.Runs.CountUnderWay();

@@ -67,7 +67,7 @@ internal sealed class StateFixture
             Definition = ByteString.CopyFrom(definition),
             NextDueMs = firstDueMs,
             NextDelayMs = delayMs,
-            Paused = EncodedDefinition.TryRead(definition, out _, out _, out var isPaused) && isPaused,
+            Paused = new EncodedDefinition(definition).TryRead(out _, out _, out var isPaused) && isPaused,
         }]);
 
     public static async Task<byte[]> SnapshotOf(SchedulerState state)

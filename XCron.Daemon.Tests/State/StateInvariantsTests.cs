@@ -14,7 +14,7 @@ internal sealed class StateInvariantsTests
     {
         Id = new(1),
         CreateTimeMs = 1,
-        Definition = StateFixture.Definition(),
+        DefinitionBytes = StateFixture.Definition(),
         Revision = 1,
         RunSequence = 1,
         Phase = TaskPhase.Scheduled,
@@ -29,7 +29,7 @@ internal sealed class StateInvariantsTests
         ["debts are sorted"] = Sound with { Ledger = new() { Terms = default, Debts = [new(2, 3), new(1, 3)] } },
         ["linked or unlinked"] = Sound with { Links = new(new TaskId(2), []) },
         ["its followers name it"] = Sound with { Links = new(default, [new TaskId(2)]) },
-        ["found by its name"] = Sound with { Definition = StateFixture.Definition(name: "lost") },
+        ["found by its name"] = Sound with { DefinitionBytes = StateFixture.Definition(name: "lost") },
     };
 
     private static IEnumerable<string> Findings => Broken.Keys;

@@ -131,11 +131,11 @@ internal sealed class TaskStoreTests
             var definition = new TaskDefinition { Url = new string('u', random.Next(300)), NoAlert = id % 2 == 0 };
             var record = Make(random, new TaskId(id), 1) with
             {
-                CreateTimeMs = id >> 20, Definition = definition.ToByteArray(), RunCount = random.Next(2),
+                CreateTimeMs = id >> 20, DefinitionBytes = definition.ToByteArray(), RunCount = random.Next(2),
             };
             without.Add(record);
             definition.Queue = last.Name;
-            within.Add(record with { Definition = definition.ToByteArray(), Queue = last });
+            within.Add(record with { DefinitionBytes = definition.ToByteArray(), Queue = last });
         }
 
         Assert.That(within.Bytes, Is.LessThanOrEqualTo(without.Bytes));
@@ -147,11 +147,11 @@ internal sealed class TaskStoreTests
         const int BodyBytes = 200_000;
         var definition = new TaskDefinition { Url = "u", Body = ByteString.CopyFrom(new byte[BodyBytes]), Queue = "q" };
         var (store, id) = (new TaskStore(), new TaskId(1));
-        store.Put(Make(new Random(1), id, 1) with { Definition = definition.ToByteArray() });
+        store.Put(Make(new Random(1), id, 1) with { DefinitionBytes = definition.ToByteArray() });
 
         var before = GC.GetAllocatedBytesForCurrentThread();
         store.Put(store.Find(id)! with { RunCount = 1 });
-        var sent = EncodedDefinition.Decode(store.Find(id)!.Definition);
+        var sent = EncodedDefinition.Decode(store.Find(id)!.DefinitionBytes);
 
         Assert.That(GC.GetAllocatedBytesForCurrentThread() - before, Is.LessThan(BodyBytes));
         Assert.That(sent, Is.EqualTo(definition));
@@ -160,7 +160,7 @@ internal sealed class TaskStoreTests
     [Test]
     public void A_shard_holds_more_large_tasks_than_it_can_have_pages()
     {
-        var large = Make(new Random(1), new TaskId(1), 1) with { Definition = new byte[5000] };
+        var large = Make(new Random(1), new TaskId(1), 1) with { DefinitionBytes = new byte[5000] };
         var pages = new FramePages(new QueueTable());
         var ids = Enumerable.Range(1, 40_000).Select(id => new TaskId(id)).ToList();
         var places = ids.ConvertAll(id => pages.Add(large with { Id = id }));
@@ -194,7 +194,10 @@ internal sealed class TaskStoreTests
             }
 
             Assert.That(store.FindByName(name), Is.Null);
-            var record = Make(random, new TaskId(step), step) with { Definition = StateFixture.Definition(name: name) };
+            var record = Make(random, new TaskId(step), step) with
+            {
+                DefinitionBytes = StateFixture.Definition(name: name),
+            };
             store.Put(record);
             store.Names.Add(utf8, record.Id);
             model.Add(name, record.Id);
@@ -205,7 +208,7 @@ internal sealed class TaskStoreTests
     {
         Id = id,
         CreateTimeMs = random.Next(1000),
-        Definition = new byte[random.Next(300) == 0 ? random.Next(40_000) : random.Next(300)],
+        DefinitionBytes = new byte[random.Next(300) == 0 ? random.Next(40_000) : random.Next(300)],
         Revision = revision,
         Phase = TaskPhase.Scheduled,
         NextDueMs = random.Next(4) * 900,
@@ -213,10 +216,11 @@ internal sealed class TaskStoreTests
 
     private static TaskRecord InQueue(Random random, TaskRecord record, TaskQueue queue)
     {
-        var front = random.Next(record.Definition.Length + 1);
-        random.NextBytes(record.Definition);
-        byte[] definition = [.. record.Definition[..front], .. queue.EncodedField, .. record.Definition[front..]];
-        return record with { Definition = definition, Queue = queue };
+        var front = random.Next(record.DefinitionBytes.Length + 1);
+        random.NextBytes(record.DefinitionBytes);
+        byte[] definition =
+            [.. record.DefinitionBytes[..front], .. queue.EncodedField, .. record.DefinitionBytes[front..]];
+        return record with { DefinitionBytes = definition, Queue = queue };
     }
 
     private static List<TaskRecord> Expected(SortedDictionary<TaskId, TaskRecord> model) =>

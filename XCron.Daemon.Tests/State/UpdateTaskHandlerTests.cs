@@ -22,7 +22,7 @@ internal sealed class UpdateTaskHandlerTests
         using (Assert.EnterMultipleScope())
         {
             Assert.That(result.Code, Is.Zero);
-            Assert.That(record.Definition, Is.EqualTo(Definition(name: "nightly", url: "http://y/")));
+            Assert.That(record.DefinitionBytes, Is.EqualTo(Definition(name: "nightly", url: "http://y/")));
             Assert.That((record.NextDueMs, record.Revision, record.Phase), Is.EqualTo((1000, 2, TaskPhase.Scheduled)));
             Assert.That(_fixture.State.FindByName("nightly"), Is.EqualTo(record));
             Assert.That(_fixture.Heard.Changes[^1].Record, Is.EqualTo(record));

@@ -35,7 +35,7 @@ internal sealed class LoopSender : ILayeredSender
         {
             Id = new TaskId(nowMs),
             CreateTimeMs = nowMs,
-            Definition = _definition.ToByteArray(),
+            DefinitionBytes = _definition.ToByteArray(),
             Revision = 2,
             Phase = TaskPhase.Scheduled,
             Run = new OpenRun { State = RunState.Claimed, Sequence = 1, ScheduledMs = nowMs, Attempt = 1 },
@@ -77,7 +77,9 @@ internal sealed class LoopSender : ILayeredSender
         var buffer = new byte[1024];
         while (Interlocked.Decrement(ref _left) >= 0)
         {
-            var definition = _layer >= Layer.Definition ? EncodedDefinition.Decode(_record.Definition) : _definition;
+            var definition = _layer >= Layer.Definition
+                ? EncodedDefinition.Decode(_record.DefinitionBytes)
+                : _definition;
             var traceParent = _layer >= Layer.Trace ? RunTrace.Parent(null, _record.Id, 1) : _traceParent;
             if (_layer == Layer.Answer)
             {

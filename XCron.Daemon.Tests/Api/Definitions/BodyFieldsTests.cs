@@ -97,7 +97,7 @@ internal sealed class BodyFieldsTests
             Run = new OpenRun { State = RunState.Claimed, Sequence = 1, ScheduledMs = 1, Attempt = 1 },
         };
         using var request = CallbackRequest.Build(
-            record, EncodedDefinition.Decode(record.Definition), 0, new SenderOptions(), "00-1-2-01");
+            record, EncodedDefinition.Decode(record.DefinitionBytes), 0, new SenderOptions(), "00-1-2-01");
         return (await request.Content!.ReadAsStringAsync(), $"{request.Content.Headers.NonValidated["Content-Type"]}");
     }
 }

@@ -143,7 +143,7 @@ internal sealed class TaskFieldsTests
         Assert.That(TaskWords.Options, Is.EqualTo(TaskJson.ShownOptions.Names));
 
     private static TaskDefinition DefinitionIn(ApiHost host) =>
-        TaskDefinition.Parser.ParseFrom(host.Parts.State.Tasks.Find(new TaskId(1001))!.Definition);
+        TaskDefinition.Parser.ParseFrom(host.Parts.State.Tasks.Find(new TaskId(1001))!.DefinitionBytes);
 
     /// <summary>A host with everything that the samples refer to.</summary>
     private static async Task<ApiHost> NewHostAsync()

@@ -508,7 +508,7 @@ internal sealed class CallbackSenderTests
     {
         Id = new TaskId(289057701458138645),
         CreateTimeMs = 1,
-        Definition = [],
+        DefinitionBytes = [],
         Revision = 1,
         Phase = TaskPhase.Scheduled,
         Run = TestRuns.Claimed(3, 1_581_823_751_042, 2),

@@ -175,7 +175,7 @@ internal sealed class FiringCircle
                     _byHand.Add(RunId.Format(id, ChangeResult.Decode(result.Data.Span).RunSequence));
                 break;
             default:
-                var definition = EncodedDefinition.Decode(record.Definition);
+                var definition = EncodedDefinition.Decode(record.DefinitionBytes);
                 definition.Url = $"http://target{_random.Next(3)}.test/hook";
                 _log.Apply(TaskCommands.EncodeUpdate(new UpdateTask
                 {

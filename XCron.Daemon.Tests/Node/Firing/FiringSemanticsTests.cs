@@ -226,7 +226,7 @@ internal sealed class FiringSemanticsTests : IDisposable
 
         Assert.That(
             _sent, Is.EquivalentTo((string[])["7-1700000000000 for 1700000000", "7-1700000005000 for 1700000005"]));
-        Assert.That((_log.Tasks.Find(id)!.RunCount, _log.Tasks.Find(id)!.Runs), Is.EqualTo((2, (OpenRuns?)null)));
+        Assert.That((_log.Tasks.Find(id)!.RunCount, _log.Tasks.Find(id)!.Runs), Is.EqualTo((2, default(OpenRuns))));
     }
 
     [Test]

@@ -71,7 +71,7 @@ internal sealed class ImportedRunsTests : IDisposable
                 "1001-1800000030249/2 for 1800000030.249", "1001-1800003630250/1 for 1800003630.250",
             ]));
         var record = _log.Tasks.Find(new TaskId(1001))!;
-        Assert.That((record.RunSequence, record.Runs), Is.EqualTo((1_800_003_630_250, (OpenRuns?)null)));
+        Assert.That((record.RunSequence, record.Runs), Is.EqualTo((1_800_003_630_250, default(OpenRuns))));
         Assert.That(record.LastRun!.Sequence, Is.EqualTo(record.RunSequence));
         var ended = record.History!.ToList().Find(run => run.Sequence == 1_800_000_030_250)!;
         Assert.That(ended.Status, Is.EqualTo(RunStatus.Failed), "its retries ended as the next one was due");

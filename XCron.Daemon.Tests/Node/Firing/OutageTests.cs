@@ -100,7 +100,7 @@ internal sealed class OutageTests : IDisposable
         Assert.That(_sent.Select(call => call.Run), Is.EqualTo(expected));
         Assert.That(_sent[1].ScheduledMs, Is.EqualTo(Start + Minute), "it waited for the run, which ended just now");
         Assert.That(Record.NextDueMs, Is.GreaterThan(_clock.NowMs));
-        Assert.That((Record.Runs, Record.QueuedDueMs), Is.EqualTo(((OpenRuns?)null, 0L)));
+        Assert.That((Record.Runs, Record.QueuedDueMs), Is.EqualTo((default(OpenRuns), 0L)));
     }
 
     [TestCase(Misfire.FireOnce, true)]
@@ -206,7 +206,7 @@ internal sealed class OutageTests : IDisposable
 
         await StepAsync();
 
-        Assert.That((Record.Runs, Record.FailCount), Is.EqualTo(((OpenRuns?)null, 1L)));
+        Assert.That((Record.Runs, Record.FailCount), Is.EqualTo((default(OpenRuns), 1L)));
         Assert.That(Record.LastRun!.HttpStatus, Is.EqualTo(429));
     }
 

@@ -237,7 +237,7 @@ internal sealed class DueRulesTests
         var restored = await Restored(await SnapshotOf(_fixture.State));
 
         var (before, after) = (_fixture.Find(7), restored.Find(new TaskId(7))!);
-        Assert.That(after with { Definition = before.Definition }, Is.EqualTo(before));
+        Assert.That(after with { DefinitionBytes = before.DefinitionBytes }, Is.EqualTo(before));
         Assert.That(after.Runs.Count, Is.EqualTo(3));
     }
 

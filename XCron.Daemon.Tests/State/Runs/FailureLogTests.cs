@@ -15,7 +15,7 @@ internal sealed class FailureLogTests
     private static readonly TaskRecord Task = new()
     {
         Id = new TaskId(1), CreateTimeMs = 1, Revision = 1, Phase = TaskPhase.Scheduled,
-        Definition = StateFixture.Definition(),
+        DefinitionBytes = StateFixture.Definition(),
     };
 
     [Test]

@@ -29,7 +29,7 @@ internal sealed class OneTimeRulesTests
         {
             Id = new TaskId(7),
             CreateTimeMs = 1,
-            Definition = definition.ToByteArray(),
+            DefinitionBytes = definition.ToByteArray(),
             Revision = 1,
             Phase = TaskPhase.Scheduled,
             NextDueMs = DueMs,

@@ -39,10 +39,10 @@ internal sealed class BodyField(string name, int number) : TaskField(
     }
 
     /// <summary>Warns of JSON under a content type that promises something else. Null for all other tasks.</summary>
-    public static string? Warning(ReadOnlySpan<byte> definition)
+    public static string? Warning(EncodedDefinition definition)
     {
         const uint HeadersTag = (TaskDefinition.HeadersFieldNumber << 3) | WireTag.Bytes;
-        for (var reader = new WireReader(definition); !reader.AtEnd;)
+        for (var reader = new WireReader(definition.Bytes); !reader.AtEnd;)
         {
             var tag = reader.ReadTag();
             if (tag != HeadersTag)
@@ -57,7 +57,7 @@ internal sealed class BodyField(string name, int number) : TaskField(
             if (Ascii.EqualsIgnoreCase(header.ReadBytes(), "Content-Type"u8) && !header.AtEnd)
             {
                 header.ReadTag();
-                var isText = StoredBody.IsText(EncodedDefinition.BodyOf(definition));
+                var isText = StoredBody.IsText(definition.Body);
                 return isText ? null : WarningOfType(header.ReadBytes());
             }
         }

@@ -11,9 +11,9 @@ internal static class SameDefinition
     /// <param name="repeated">The definition of a request.</param>
     /// <param name="first">The definition of the task.</param>
     /// <param name="laterMs">How much later the request came. A start or end such as "+30m" is that much later.</param>
-    public static bool Is(ReadOnlySpan<byte> repeated, ReadOnlySpan<byte> first, long laterMs = 0)
+    public static bool Is(EncodedDefinition repeated, EncodedDefinition first, long laterMs = 0)
     {
-        if (repeated.SequenceEqual(first))
+        if (repeated.Bytes.SequenceEqual(first.Bytes))
             return true;
         var (left, right) = (InLowerCase(repeated), InLowerCase(first));
         if (left.StartAtMs - right.StartAtMs == laterMs)
@@ -25,9 +25,9 @@ internal static class SameDefinition
         return left.Equals(right);
     }
 
-    private static TaskDefinition InLowerCase(ReadOnlySpan<byte> encoded)
+    private static TaskDefinition InLowerCase(EncodedDefinition encoded)
     {
-        var definition = EncodedDefinition.Decode([.. encoded]);
+        var definition = EncodedDefinition.Decode([.. encoded.Bytes]);
         foreach (var header in definition.Headers)
             header.Name = header.Name.ToLowerInvariant();
         return definition;

@@ -54,14 +54,14 @@ internal static class TaskCalendar
         UpdateTask update, in TaskDraft task, TaskRecord record, bool isSameGrid, CalendarTable calendars, long nowMs)
     {
         // With an earlier start_at, the old plan would make up for the times before the old one.
-        var before = TaskDraft.Decode(record.Definition);
+        var before = TaskDraft.Decode(record.DefinitionBytes);
         var isKept = isSameGrid && update.NextDueMs == record.NextDueMs && task.IsSame(TaskFields.StartAt, in before);
         var plan = update.Plan = CalendarPlanner.Outdate(isKept ? record.Plan ?? new CalendarPlan() : task.Plan)!;
         if (!isKept)
             plan.StartMs = Math.Min(plan.StartMs, update.NextDueMs - 1);
         var after = record with
         {
-            Definition = update.Definition.ToByteArray(),
+            DefinitionBytes = update.Definition.ToByteArray(),
             NextDueMs = update.NextDueMs,
             NextDelayMs = (int)update.NextDelayMs,
             QueuedDueMs = update.DropsQueued ? update.QueuedDueMs : record.QueuedDueMs,

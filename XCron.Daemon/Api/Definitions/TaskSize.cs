@@ -1,4 +1,5 @@
 using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Rules;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
@@ -34,13 +35,13 @@ internal static class TaskSize
         + BeyondDefinitionBytes;
 
     /// <summary>Returns an error if open runs would keep more bodies than a restore can write, or null.</summary>
-    public static ApiError? CheckUpdate(TaskRecord task, ReadOnlySpan<byte> definition)
+    public static ApiError? CheckUpdate(TaskRecord task, EncodedDefinition definition)
     {
         if (task.Runs.IsEmpty)
             return null;
 
         var beforeBytes = BytesWithRuns(task);
-        var afterBytes = beforeBytes - task.Definition.Length + definition.Length
+        var afterBytes = beforeBytes - task.DefinitionBytes.Length + definition.Bytes.Length
             + TaskGrowth.OfKeptBodies(task, definition);
         return afterBytes <= Math.Max(beforeBytes, MaxBytesWithRuns)
             ? null
@@ -74,7 +75,7 @@ internal static class TaskSize
 
     private static int BytesWithRuns(TaskRecord task)
     {
-        var bytes = task.Definition.Length + (task.OwnBodies?.BodyBytes ?? 0);
+        var bytes = task.DefinitionBytes.Length + (task.OwnBodies?.BodyBytes ?? 0);
         foreach (var run in task.Runs)
             bytes += run.Body?.Length ?? 0;
         return bytes;

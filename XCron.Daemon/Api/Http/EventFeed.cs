@@ -10,7 +10,6 @@ using XCron.Daemon.Basics.Contract;
 using XCron.Daemon.Basics.Formats.Json;
 using XCron.Daemon.Node.Overview;
 using XCron.Daemon.State;
-using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
 using XCron.Daemon.State.Tables;
@@ -302,7 +301,7 @@ internal sealed class EventFeed(
     private TaskEvent EventOf(TaskId id, TaskRecord? record) => new()
     {
         TaskId = id.ToString(),
-        Name = record is null ? null : ResponseValue.OrNull(EncodedDefinition.NameOf(record.Definition)),
+        Name = record is null ? null : ResponseValue.OrNull(record.Definition.Name),
         State = record is null ? null : TaskStates.Of(record, state.Time),
         NextRunTime = record is null ? null : Moment.OrNull(TaskStates.NextRunMs(record)),
     };

@@ -29,7 +29,7 @@ internal sealed class AuditNotes
 
     /// <summary>Call this before the change, which may delete or rename the task.</summary>
     public void AddTask(TaskKey key, ITaskReader tasks) =>
-        Add(key.Name ?? NameOf(key.Id, tasks.Find(key.Id)?.Definition), null);
+        Add(key.Name ?? NameOf(key.Id, tasks.Find(key.Id)?.DefinitionBytes), null);
 
     /// <param name="id">The task.</param>
     /// <param name="name">Its name, or empty.</param>
@@ -40,7 +40,7 @@ internal sealed class AuditNotes
     {
         foreach (var entry in new CreateCommand(command))
         {
-            if (EncodedDefinition.NameOf(entry.Definition) is not "" and var name)
+            if (entry.Definition.Name is not "" and var name)
                 Add(name, null);
         }
     }
@@ -48,7 +48,7 @@ internal sealed class AuditNotes
     /// <summary>Adds a task with the fields in which its new definition differs.</summary>
     public void AddUpdate(TaskRecord task, ReadOnlyMemory<byte> definition)
     {
-        var (before, after) = (TaskDraft.Decode(task.Definition), TaskDraft.Decode(definition));
+        var (before, after) = (TaskDraft.Decode(task.DefinitionBytes), TaskDraft.Decode(definition));
         var fields = TaskFields.All.Where(field => !after.IsSame(field, in before))
             .Select(field => field == TaskFields.Name ? $"name to {NameOf(task.Id, definition.Span)}" : field.Path);
 
@@ -70,8 +70,8 @@ internal sealed class AuditNotes
         }
     }
 
-    private static string NameOf(TaskId id, ReadOnlySpan<byte> definition) =>
-        EncodedDefinition.NameOf(definition) is not "" and var name ? name : id.ToString();
+    private static string NameOf(TaskId id, EncodedDefinition definition) =>
+        definition.Name is not "" and var name ? name : id.ToString();
 
     private void Add(string task, string? fields)
     {

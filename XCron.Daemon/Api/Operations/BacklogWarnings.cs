@@ -1,5 +1,4 @@
 using XCron.Daemon.State.Accounts;
-using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
 using XCron.Proto.Tasks;
@@ -48,7 +47,7 @@ internal static class BacklogWarnings
     {
         if (WaitingTimes.Of(task, calendars, state.NowMs) is not [_, ..] waiting)
             yield break;
-        var terms = EncodedDefinition.TermsOf(task.Definition);
+        var terms = task.Definition.Terms;
         var effect = terms.Misfire switch
         {
             _ when terms.EndAtMs != 0 && terms.EndAtMs < state.NowMs => "missed times are skipped after end_at",

@@ -6,5 +6,5 @@ namespace XCron.Daemon.Api.Operations;
 internal sealed record ChainStart(ReadOnlyMemory<byte> Definition, long NextDueMs)
 {
     /// <summary>The watch that the task gets from it.</summary>
-    public WatchTerms Watch { get; init; } = EncodedDefinition.WatchOf(Definition.Span);
+    public WatchTerms Watch { get; init; } = Definition.View.Watch;
 }

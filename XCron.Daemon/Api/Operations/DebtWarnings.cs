@@ -1,5 +1,4 @@
 using XCron.Daemon.State.Accounts;
-using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Store;
 
 namespace XCron.Daemon.Api.Operations;
@@ -17,5 +16,5 @@ internal static class DebtWarnings
         : $"{count} due times of {whose} have not succeeded. After this change, done_within no longer reports them.";
 
     public static string NameOf(TaskRecord task) =>
-        EncodedDefinition.NameOf(task.Definition) is not "" and var name ? name : $"task {task.Id}";
+        task.Definition.Name is not "" and var name ? name : $"task {task.Id}";
 }

@@ -19,23 +19,23 @@ internal sealed class GrowthEstimate(ITaskLookup tasks)
     private readonly Dictionary<TaskId, WatchTerms> _inherited = [];
 
     /// <summary>For a call with one change.</summary>
-    public static long OfOnly(ITaskLookup tasks, TaskRecord? before, ReadOnlySpan<byte> definition) =>
-        before is null && EncodedDefinition.TypeOf(definition) == TaskType.OneShot
+    public static long OfOnly(ITaskLookup tasks, TaskRecord? before, EncodedDefinition definition) =>
+        before is null && definition.Type == TaskType.OneShot
             ? TaskGrowth.WithTask(definition)
             : new GrowthEstimate(tasks).Add(before, definition);
 
     /// <summary>Returns the growth by one more change. It can be negative. Add predecessors first.</summary>
     /// <param name="before">The task, or null if it is new.</param>
     /// <param name="definition">Empty if the task is deleted.</param>
-    public long Add(TaskRecord? before, ReadOnlySpan<byte> definition)
+    public long Add(TaskRecord? before, EncodedDefinition definition)
     {
         var (had, gets) = (WatchOf(before), WatchFor(definition));
-        var bytes = TaskGrowth.WithTask(definition, gets) - TaskGrowth.WithTask(before?.Definition, had)
+        var bytes = TaskGrowth.WithTask(definition, gets) - TaskGrowth.WithTask(before?.DefinitionBytes, had)
             + TaskGrowth.OfKeptBodies(before, definition);
         if (gets.WithinMs == 0 && had.WithinMs == 0)
             return bytes;
 
-        var name = EncodedDefinition.NameOf(definition);
+        var name = definition.Name;
         _defined[name] = gets;
         return bytes + PassOn(gets, [.. before?.Followers ?? [], .. tasks.Unlinked.Of(name)]);
     }
@@ -46,7 +46,7 @@ internal sealed class GrowthEstimate(ITaskLookup tasks)
         for (var next = new Stack<TaskId>(followers); next.TryPop(out var id);)
         {
             if (tasks.Find(id) is not { } task || WatchOf(task) == watch
-                || EncodedDefinition.AfterOf(task.Definition) is not { When: AfterWhen.Succeeds })
+                || task.Definition.After is not { When: AfterWhen.Succeeds })
                 continue;
             bytes += TaskGrowth.WithTask(task.Definition, watch) - TaskGrowth.WithTask(task.Definition, WatchOf(task));
             _inherited[id] = watch;
@@ -60,13 +60,13 @@ internal sealed class GrowthEstimate(ITaskLookup tasks)
     private WatchTerms WatchOf(TaskRecord? task) =>
         task is null ? default : _inherited.GetValueOrDefault(task.Id, task.Watch);
 
-    private WatchTerms WatchFor(ReadOnlySpan<byte> definition)
+    private WatchTerms WatchFor(EncodedDefinition definition)
     {
-        if (EncodedDefinition.TypeOf(definition) != TaskType.Periodic)
+        if (definition.Type != TaskType.Periodic)
             return default;
-        return EncodedDefinition.AfterOf(definition) switch
+        return definition.After switch
         {
-            null => EncodedDefinition.WatchOf(definition),
+            null => definition.Watch,
             { When: AfterWhen.Succeeds, Name: var name } =>
                 _defined.TryGetValue(name, out var watch) ? watch : WatchOf(tasks.FindByName(name)),
             _ => default,

@@ -1,4 +1,5 @@
 using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Store;
 using XCron.Daemon.State.Tables;
 
@@ -11,7 +12,7 @@ internal static class OrderFaults
     public const int MaxShown = 100;
 
     /// <summary>The error of one change in the present state, or null. The definition is empty for a delete.</summary>
-    public static ApiError? Refuse(StateAccess state, TaskRecord? before, ReadOnlySpan<byte> after) =>
+    public static ApiError? Refuse(StateAccess state, TaskRecord? before, EncodedDefinition after) =>
         state.Tasks.Order.NewCheck().Change(before, after).Errors.FirstOrDefault() is { } fault
             ? ErrorOf(fault, state.Guard)
             : null;

@@ -46,22 +46,22 @@ internal sealed class PrefixGuard(NamePrefix prefix)
     /// </summary>
     /// <param name="definition">The encoded definition.</param>
     /// <param name="before">The one that it replaces, or empty.</param>
-    public ApiError? RefuseTask(ReadOnlySpan<byte> definition, ReadOnlySpan<byte> before = default)
+    public ApiError? RefuseTask(EncodedDefinition definition, EncodedDefinition before = default)
     {
-        if (RefuseName("name", EncodedDefinition.NameOf(definition)) is { } error)
+        if (RefuseName("name", definition.Name) is { } error)
             return error;
-        if (IsNewAndOutside(EncodedDefinition.SetOf(definition), EncodedDefinition.SetOf(before)))
-            return RefuseName("set", Encoding.UTF8.GetString(EncodedDefinition.SetOf(definition)));
-        if (IsNewAndOutside(EncodedDefinition.QueueOf(definition), EncodedDefinition.QueueOf(before)))
+        if (IsNewAndOutside(definition.Set, before.Set))
+            return RefuseName("set", Encoding.UTF8.GetString(definition.Set));
+        if (IsNewAndOutside(definition.Queue, before.Queue))
             return StateErrors.OfDefinition(ResultCode.NoSuchQueue, definition);
-        foreach (var need in EncodedDefinition.NeedsOf(definition))
+        foreach (var need in definition.Needs)
         {
-            if (!Prefix.Covers(need) && !EncodedDefinition.NeedsOf(before).Contains(need))
+            if (!Prefix.Covers(need) && !before.Needs.Contains(need))
                 return OrderFaults.ErrorOf(new(OrderFaultKind.Missing, "", need), guard: null);
         }
 
-        return EncodedDefinition.AfterOf(definition) is { } after && !Prefix.Covers(after.Name)
-            && after.Name != EncodedDefinition.AfterOf(before)?.Name
+        return definition.After is { } after && !Prefix.Covers(after.Name)
+            && after.Name != before.After?.Name
             ? StateErrors.OfDefinition(ResultCode.NoPredecessor, definition)
             : null;
     }

@@ -53,8 +53,8 @@ internal sealed class ScheduleWarnings(long nowMs)
 
     private static Key? KeyOf(ChainStart start, CalendarTable calendars)
     {
-        var terms = EncodedDefinition.TermsOf(start.Definition.Span);
-        var work = EncodedDefinition.CalendarOf(start.Definition.Span);
+        var terms = start.Definition.View.Terms;
+        var work = start.Definition.View.Calendar;
         return terms.Type == TaskType.Periodic
             ? new Key(terms.Format, terms.Timezone, work, work is null ? null : calendars.Find(work.Value.Name))
             : null;

@@ -116,12 +116,12 @@ internal static class StateErrors
     /// <summary>The rows that need no state. Null for other codes.</summary>
     /// <param name="code">The result.</param>
     /// <param name="definition">The encoded definition that was refused, or empty for a queue or a calendar.</param>
-    public static ApiError? OfDefinition(long code, ReadOnlySpan<byte> definition) => code switch
+    public static ApiError? OfDefinition(long code, EncodedDefinition definition) => code switch
     {
         ResultCode.NoSuchQueue => ApiError.BadRequest(
-            $"queue is {Shown.Text(Encoding.UTF8.GetString(EncodedDefinition.QueueOf(definition)))}, which does not "
+            $"queue is {Shown.Text(Encoding.UTF8.GetString(definition.Queue))}, which does not "
             + "exist; create it with setQueue, or leave the field out"),
-        ResultCode.NoSuchCalendar => MissingCalendar(EncodedDefinition.CalendarOf(definition)!.Value.Name),
+        ResultCode.NoSuchCalendar => MissingCalendar(definition.Calendar!.Value.Name),
         ResultCode.MayHaveRun => new ApiError(
             ApiCode.PastTimestamp,
             "format is past, and finished tasks of that time were removed before completed_retention was over, for "
@@ -167,8 +167,8 @@ internal static class StateErrors
             + "it again, call runTask");
     }
 
-    private static string PredecessorOf(ReadOnlySpan<byte> definition) =>
-        Shown.Text(EncodedDefinition.AfterOf(definition)!.Name);
+    private static string PredecessorOf(EncodedDefinition definition) =>
+        Shown.Text(definition.After!.Name);
 
     private static string FollowersOf(StateAccess state, Subject about)
     {
@@ -177,7 +177,7 @@ internal static class StateErrors
         if (followers.Length == 0)
             return UnseenTasks;
         var names = followers.Take(MaxNamed).Select(static task =>
-            EncodedDefinition.NameOf(task.Definition) is not "" and var name ? name : $"task {task.Id}");
+            task.Definition.Name is not "" and var name ? name : $"task {task.Id}");
         var more = followers.Length - MaxNamed;
         return string.Join(", ", names) + (more > 0 ? $" and {more} more" : "");
     }

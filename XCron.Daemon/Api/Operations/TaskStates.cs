@@ -33,11 +33,11 @@ internal static class TaskStates
     };
 
     private static string Of(
-        ReadOnlySpan<byte> definition, TaskPhase phase, bool isRunning, long nextRunMs, TimeProvider time)
+        EncodedDefinition definition, TaskPhase phase, bool isRunning, long nextRunMs, TimeProvider time)
     {
         var isWaiting = !isRunning && phase == TaskPhase.Scheduled && nextRunMs != 0
             && nextRunMs <= time.GetUtcNow().ToUnixTimeMilliseconds()
-            && (!EncodedDefinition.QueueOf(definition).IsEmpty || EncodedDefinition.IsInOrder(definition));
+            && (!definition.Queue.IsEmpty || definition.IsInOrder);
         return isWaiting ? Waiting : Of(phase, isRunning);
     }
 

@@ -17,9 +17,9 @@ internal static class TaskWarnings
     ];
 
     /// <summary>A warning about an encoded definition, in whole sentences and without secrets, or null.</summary>
-    private delegate string? Check(ReadOnlySpan<byte> definition);
+    private delegate string? Check(EncodedDefinition definition);
 
-    public static string[] Of(ReadOnlySpan<byte> definition)
+    public static string[] Of(EncodedDefinition definition)
     {
         string[] warnings = [];
         foreach (var check in Checks)
@@ -31,16 +31,16 @@ internal static class TaskWarnings
         return warnings;
     }
 
-    private static string? AmbiguousFormat(ReadOnlySpan<byte> definition) =>
-        EncodedDefinition.TypeOf(definition) == TaskType.Periodic
-            ? ScheduleParser.FindAmbiguity(EncodedDefinition.FormatOf(definition))?.Warning
+    private static string? AmbiguousFormat(EncodedDefinition definition) =>
+        definition.Type == TaskType.Periodic
+            ? ScheduleParser.FindAmbiguity(definition.Format)?.Warning
             : null;
 
-    private static string? SilentJob(ReadOnlySpan<byte> definition)
+    private static string? SilentJob(EncodedDefinition definition)
     {
-        if (!EncodedDefinition.IsAsync(definition))
+        if (!definition.IsAsync)
             return null;
-        var (timeoutMs, heartbeatMs) = EncodedDefinition.AsyncOf(definition);
+        var (timeoutMs, heartbeatMs) = definition.AsyncLimits;
         var cause = heartbeatMs == 0 ? "async has no heartbeat"
             : heartbeatMs > timeoutMs ? "async.heartbeat is longer than async.timeout"
             : null;

@@ -1,6 +1,5 @@
 using System.Text;
 using XCron.Daemon.State;
-using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Store;
 using XCron.Daemon.State.Tables;
 
@@ -32,7 +31,7 @@ internal static class VisibleQueues
         while (queues.Length > 0 && scan.MoveNext())
         {
             var task = new TaskFrame(scan.Frame);
-            if (!named.TryGetValue(Encoding.UTF8.GetString(EncodedDefinition.QueueOf(task.Definition)), out var queue))
+            if (!named.TryGetValue(Encoding.UTF8.GetString(task.Definition.Queue), out var queue))
                 continue;
             queue.Count(null, task.ToRecord(queue));
             queue.Waiting += TaskStates.Of(task, state.Time) == TaskStates.Waiting ? 1 : 0;

@@ -1,6 +1,5 @@
 using XCron.Daemon.Basics.Schedules;
 using XCron.Daemon.State.Accounts;
-using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Rules;
 using XCron.Daemon.State.Store;
 using XCron.Daemon.State.Tables;
@@ -22,7 +21,7 @@ internal static class WaitingTimes
             return times;
 
         var due = new ScheduleCache().FindDueTimes(task, calendars);
-        var maxRuns = EncodedDefinition.TermsOf(task.Definition).MaxRuns;
+        var maxRuns = task.Definition.Terms.MaxRuns;
         var limit = maxRuns == 0 ? MaxListed : Math.Min(MaxListed, maxRuns - task.CountedRuns);
         var (timeMs, dismissedMs) = (task.NextDueMs, new TaskAccount(task).DismissedUntilMs);
         while (timeMs != 0 && timeMs <= nowMs && times.Count < limit)

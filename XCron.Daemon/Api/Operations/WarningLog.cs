@@ -1,4 +1,5 @@
 using XCron.Daemon.State;
+using XCron.Daemon.State.Encodings;
 
 namespace XCron.Daemon.Api.Operations;
 
@@ -9,7 +10,7 @@ internal sealed class WarningLog(Action<TaskId, string> log)
     /// <param name="task">The task.</param>
     /// <param name="definition">Its encoded definition.</param>
     /// <param name="before">Its definition before the call, or empty if it is a new task.</param>
-    public string[] Report(TaskId task, ReadOnlySpan<byte> definition, ReadOnlySpan<byte> before = default)
+    public string[] Report(TaskId task, EncodedDefinition definition, EncodedDefinition before = default)
     {
         var warnings = TaskWarnings.Of(definition);
         var isAllNew = warnings.Length == 0 || before.IsEmpty;

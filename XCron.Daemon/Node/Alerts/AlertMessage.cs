@@ -96,7 +96,7 @@ internal sealed class AlertMessage
     });
 
     /// <summary>The title of the incident's task. Empty if it has none, or if the task is gone.</summary>
-    public string TaskTitleOf(Incident incident) => EncodedDefinition.TitleOf(TaskOf(incident)?.Definition);
+    public string TaskTitleOf(Incident incident) => new EncodedDefinition(TaskOf(incident)?.DefinitionBytes).Title;
 
     /// <summary>Null unless the incident is about a task.</summary>
     public TaskAlert? DetailsOf(Incident incident) =>

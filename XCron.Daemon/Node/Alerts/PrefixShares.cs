@@ -1,5 +1,4 @@
 using XCron.Daemon.State;
-using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Rules;
 using XCron.Daemon.State.Store;
 using XCron.Daemon.State.Tables;
@@ -30,7 +29,7 @@ internal static class PrefixShares
                 if (index >= some.Count)
                     continue;
                 var task = some[index].ToRecord();
-                var prefix = PrefixOf(EncodedDefinition.NameOf(task.Definition));
+                var prefix = PrefixOf(task.Definition.Name);
                 bytes[prefix] =
                     bytes.GetValueOrDefault(prefix) + RecordCodec.WriteFrame(task, []) + TaskGrowth.Of(task);
             }

@@ -2,7 +2,6 @@ using System.Globalization;
 using XCron.Daemon.Basics.Schedules;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Accounts;
-using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
 using XCron.Daemon.State.Tables;
@@ -93,7 +92,7 @@ internal sealed class TaskAlert
     private Zone Zone { get; }
 
     private string Target =>
-        _incident.Name == EncodedDefinition.NameOf(_task!.Definition) ? TargetOf(_task) : $"{_task.Id}";
+        _incident.Name == _task!.Definition.Name ? TargetOf(_task) : $"{_task.Id}";
 
     /// <summary>The outstanding times with their causes, or else the error.</summary>
     public string DetailIn(Language language) =>
@@ -104,7 +103,7 @@ internal sealed class TaskAlert
         (IsOutstanding ? TextOfOutstanding(isNew) : TextOfFailure(isNew)) + TextOfBacklog();
 
     /// <summary>The id if the command line or a chat could misread the name.</summary>
-    private static string TargetOf(TaskRecord task) => EncodedDefinition.NameOf(task.Definition) is [var first, ..] name
+    private static string TargetOf(TaskRecord task) => task.Definition.Name is [var first, ..] name
         && char.IsAsciiLetter(first) && ChatText.Of(name) == name
             ? name
             : task.Id.ToString();

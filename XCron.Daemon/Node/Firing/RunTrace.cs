@@ -5,7 +5,6 @@ using System.Runtime.CompilerServices;
 using XCron.Daemon.Node.Callbacks;
 using XCron.Daemon.Node.Diagnostics;
 using XCron.Daemon.State;
-using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
 using XCron.Proto.Tasks;
@@ -117,7 +116,7 @@ internal static class RunTrace
         // Log inside the span, so that the exported log record is linked to the trace.
         if (hasFailed)
         {
-            var name = EncodedDefinition.NameOf(before.Definition);
+            var name = before.Definition.Name;
             logger.RunFailed(before.Id, name, RunId.Format(before.Id, run.Sequence), end.Attempt, end.Error, At(end));
         }
     }
@@ -127,7 +126,7 @@ internal static class RunTrace
     {
         if (!logger.IsEnabled(LogLevel.Information))
             return;
-        var (name, id) = (EncodedDefinition.NameOf(task.Definition), RunId.Format(task.Id, run.Sequence));
+        var (name, id) = (task.Definition.Name, RunId.Format(task.Id, run.Sequence));
         var time = DateTimeOffset.FromUnixTimeMilliseconds(run.ScheduledMs)
             .ToString("yyyy-MM-ddTHH:mm:ss.fffZ", CultureInfo.InvariantCulture);
         var (status, at) = (run.Status.ToString().ToLowerInvariant(), At(run));
@@ -172,7 +171,7 @@ internal static class RunTrace
     private static void Describe(Activity span, TaskRecord record, long runSequence)
     {
         span.SetTag("xcron.task.id", record.Id.ToString());
-        if (EncodedDefinition.NameOf(record.Definition) is { Length: > 0 } name)
+        if (record.Definition.Name is { Length: > 0 } name)
             span.SetTag("xcron.task.name", name);
         span.SetTag("xcron.run.id", RunId.Format(record.Id, runSequence));
     }

@@ -14,13 +14,13 @@ internal readonly record struct TargetId(ulong Hash)
     /// The callbacks of an account are a target of their own, so that they hold up no others while they wait for a
     /// token. A damaged definition has a target too: its attempt is recorded as failed.
     /// </summary>
-    public static TargetId Of(ReadOnlySpan<byte> definition, ServiceAccounts accounts)
+    public static TargetId Of(EncodedDefinition definition, ServiceAccounts accounts)
     {
         try
         {
-            var target = OfUrl(EncodedDefinition.Utf8UrlOf(definition));
+            var target = OfUrl(definition.Utf8Url);
             return accounts.All.IsEmpty
-                || accounts.Find(EncodedDefinition.UrlOf(definition), EncodedDefinition.NameOf(definition))
+                || accounts.Find(definition.Url, definition.Name)
                     is not { } account
                 ? target
                 : new TargetId(target.Hash ^ (uint)RuntimeHelpers.GetHashCode(account));

@@ -23,11 +23,11 @@ internal sealed class UnknownZones(ITaskReader tasks)
     private byte[] _known = [];
 
     /// <summary>The timing loop calls this for each task that this node has to run.</summary>
-    public void Look(TaskId task, ReadOnlySpan<byte> definition, bool isFinished)
+    public void Look(TaskId task, EncodedDefinition definition, bool isFinished)
     {
         try
         {
-            var zone = EncodedDefinition.TimezoneOf(definition);
+            var zone = definition.Timezone;
             if (zone.IsEmpty || zone.SequenceEqual(_known))
                 return;
             var name = Encoding.UTF8.GetString(zone);
@@ -48,7 +48,7 @@ internal sealed class UnknownZones(ITaskReader tasks)
         foreach (var (id, zone) in _found)
         {
             if (tasks.Find(id) is { IsFinished: false } record
-                && Encoding.UTF8.GetString(EncodedDefinition.TimezoneOf(record.Definition)) == zone
+                && Encoding.UTF8.GetString(record.Definition.Timezone) == zone
                 && !ZoneCatalog.TryFind(zone, out _))
             {
                 return $"task {id} cannot run here, because its time zone {zone} is not in this machine's time zone "

@@ -81,7 +81,7 @@ internal sealed class ComingRuns(ITaskReader tasks, TimeProvider time) : IDispos
         var run = TaskRun.Due(task, dueMs);
         if (!run.Url.StartsWith(query.UrlPrefix, StringComparison.Ordinal) || (query.Queue ?? run.Queue) != run.Queue
             || !run.Name.StartsWith(query.NamePrefix, StringComparison.Ordinal)
-            || (query.OnlyWaiting && run.Queue == TaskQueue.Default && !EncodedDefinition.IsInOrder(task.Definition)))
+            || (query.OnlyWaiting && run.Queue == TaskQueue.Default && !task.Definition.IsInOrder))
             return false;
         found.Add(run, place);
         return true;
@@ -207,7 +207,7 @@ internal readonly record struct ScheduleKey(ReadOnlyMemory<byte> Terms, long Nex
     /// <param name="calendars">The calendars.</param>
     public static ScheduleKey? Of(in TaskFrame task, byte[] terms, CalendarTable calendars)
     {
-        var definition = task.Definition;
+        var definition = task.Definition.Bytes;
         var (termsBytes, endAtMs, runsLeft) = (0, 0L, long.MaxValue);
         CalendarTerms? work = null;
         var reader = new WireReader(definition);
@@ -232,7 +232,7 @@ internal readonly record struct ScheduleKey(ReadOnlyMemory<byte> Terms, long Nex
                     break;
                 case DefinitionTag.Calendar:
                     reader.ReadBytes();
-                    work = EncodedDefinition.CalendarOf(definition);
+                    work = task.Definition.Calendar;
                     break;
                 case var tag:
                     reader.Skip(tag);

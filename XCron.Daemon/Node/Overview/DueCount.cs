@@ -1,4 +1,3 @@
-using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Store;
 using XCron.Daemon.State.Tables;
 
@@ -162,7 +161,7 @@ internal sealed class DueTable(long madeMs, TimeSpan ahead, CalendarTable calend
         }
     }
 
-    private static bool IsInQueue(in TaskFrame task) => !EncodedDefinition.QueueOf(task.Definition).IsEmpty;
+    private static bool IsInQueue(in TaskFrame task) => !task.Definition.Queue.IsEmpty;
 
     private long PlaceOf(long dueMs) => (dueMs / StepMs) - _firstStep;
 

@@ -1,6 +1,5 @@
 using XCron.Daemon.State;
 using XCron.Daemon.State.Accounts;
-using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
 using XCron.Daemon.State.Tables;
@@ -309,7 +308,7 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver, IRecentRun
     /// <summary>Estimates from the history. The first comparison spares most runs the decoding of the task.</summary>
     private static bool WasLate(TaskRecord task, FinishedRun run, List<FinishedRun> history) =>
         run.Attempt == 1 && run.StartMs - run.ScheduledMs > OnTimeMs
-        && run.StartMs - run.ScheduledMs > OnTimeMs + EncodedDefinition.TermsOf(task.Definition).JitterMs
+        && run.StartMs - run.ScheduledMs > OnTimeMs + task.Definition.Terms.JitterMs
         && task.Queue is null && run.AfterRun.Length == 0
         && !Repeats(run, history);
 

@@ -25,11 +25,11 @@ internal sealed record TaskRun
     private TaskRun(TaskRecord task, bool isUrlChanged)
         : this(task.Id, task.Definition, task.Queue) => Url = isUrlChanged ? "" : Url;
 
-    private TaskRun(TaskId task, ReadOnlySpan<byte> definition, TaskQueue? queue = null)
+    private TaskRun(TaskId task, EncodedDefinition definition, TaskQueue? queue = null)
     {
         Task = task;
         (Type, Name, Url, Queue) = (TaskType.Unspecified, "", "", TaskQueue.Default);
-        var reader = new WireReader(definition);
+        var reader = new WireReader(definition.Bytes);
         while (!reader.AtEnd)
         {
             switch (reader.ReadTag())

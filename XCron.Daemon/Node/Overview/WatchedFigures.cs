@@ -1,5 +1,4 @@
 using XCron.Daemon.State.Accounts;
-using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
 using XCron.Daemon.State.Tables;
@@ -30,6 +29,6 @@ internal sealed class WatchedFigures(ITaskReader tasks)
     /// <summary>The oldest tasks come first, so a new one never pushes another out.</summary>
     private IEnumerable<(string Name, TaskRecord Task)> Named() =>
         tasks.Debts.FindWatched().Select(tasks.Find).OfType<TaskRecord>()
-            .Select(static task => (Name: EncodedDefinition.NameOf(task.Definition), Task: task))
+            .Select(static task => (Name: task.Definition.Name, Task: task))
             .Where(static one => one.Name.Length > 0).Take(MaxTasks);
 }

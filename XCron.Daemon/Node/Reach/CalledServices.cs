@@ -50,16 +50,16 @@ internal sealed class CalledServices(ITaskReader tasks, Suspects suspects, Firin
     }
 
     /// <summary>Parses each URL's beginning only once. A target alone does not tell the scheme and the token.</summary>
-    private Service? ServiceOf(ReadOnlySpan<byte> definition, TargetId target, Dictionary<TargetId, Service?> parsed)
+    private Service? ServiceOf(EncodedDefinition definition, TargetId target, Dictionary<TargetId, Service?> parsed)
     {
         try
         {
-            var url = EncodedDefinition.Utf8UrlOf(definition);
+            var url = definition.Utf8Url;
             var key = new TargetId(target.Hash + (ulong)url.IndexOf((byte)':'));
             if (parsed.TryGetValue(key, out var service))
                 return service;
 
-            service = Service.Of(EncodedDefinition.Decode(definition.ToArray()), options.Sender.Accounts);
+            service = Service.Of(EncodedDefinition.Decode(definition.Bytes.ToArray()), options.Sender.Accounts);
             if (parsed.Count < MaxCounted && target == TargetId.OfUrl(url))
                 parsed[key] = service;
             return service;

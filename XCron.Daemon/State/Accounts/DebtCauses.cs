@@ -1,5 +1,4 @@
 using XCron.Daemon.Basics.Schedules;
-using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
 using XCron.Proto.Tasks;
@@ -77,7 +76,7 @@ internal static class DebtCauses
     {
         while (task.IsFollower && find(task.Predecessor) is { } earlier)
             task = earlier;
-        return EncodedDefinition.TermsOf(task.Definition).Timezone is not "" and var name
+        return task.Definition.Terms.Timezone is not "" and var name
             && ZoneCatalog.TryFind(name, out var zone) ? zone : null;
     }
 
@@ -88,7 +87,7 @@ internal static class DebtCauses
     {
         var others = task.Runs.CountUnderWay() - (own is { IsUnderWay: true } ? 1 : 0);
         return isPaused ? DebtCause.Paused
-            : others >= (EncodedDefinition.OverlapOf(task.Definition) == Overlap.Allow ? OpenRuns.Most : 1)
+            : others >= (task.Definition.Overlap == Overlap.Allow ? OpenRuns.Most : 1)
                 ? DebtCause.EarlierRun
             : task.Queue is { Limits.AreNone: false } ? DebtCause.Queue
             : DebtCause.Late;

@@ -1,5 +1,4 @@
 using XCron.Daemon.State.Compatibility;
-using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
 
@@ -34,7 +33,7 @@ internal abstract record Repair
         var work = time.Latest?.Ended is not { } run ? time.Work
             : run.Work == Work.None && ErrorsOf03.IsInDoubt(run.Error) ? Work.InDoubt
             : run.Work;
-        return EncodedDefinition.IsSentAtMostOnce(task.Definition)
+        return task.Definition.IsSentAtMostOnce
             ? work >= Work.Unknown
             : work == Work.InDoubt && !keepsId;
     }

@@ -1,4 +1,3 @@
-using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
 using XCron.Proto.Tasks;
@@ -115,7 +114,7 @@ internal sealed class TaskAccount(TaskRecord task, IFailedRuns? listed = null)
         get
         {
             var hasForgotten = task.HasForgotten || task.RunCount > Rows.Count - Skips.Count
-                || (task.MissedCount > Skips.Count && Rows.Count >= EncodedDefinition.KeptRunsOf(task.Definition));
+                || (task.MissedCount > Skips.Count && Rows.Count >= task.Definition.KeptRuns);
             return Math.Max(task.ForgottenMs, !hasForgotten ? 0 : Rows.Count == 0 ? long.MaxValue : Rows[^1].EndMs);
         }
     }
@@ -124,7 +123,7 @@ internal sealed class TaskAccount(TaskRecord task, IFailedRuns? listed = null)
     public List<FinishedRun> Skips => field ??= Rows.FindAll(static row => row.Status == RunStatus.Skipped);
 
     /// <summary>All runs of a one-time task do the same work, whatever their scheduled time.</summary>
-    public bool IsOneTime => EncodedDefinition.TypeOf(task.Definition) == TaskType.OneShot;
+    public bool IsOneTime => task.Definition.Type == TaskType.OneShot;
 
     private IEnumerable<FinishedRun> KeptFailures =>
         (task.OwnBodies?.Failures ?? []).Prepend(task.KeptFailure).OfType<FinishedRun>();

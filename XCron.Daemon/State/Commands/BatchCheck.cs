@@ -59,8 +59,8 @@ internal sealed class BatchCheck(ITaskLookup state)
 
     private int Create(CreateTask task)
     {
-        var definition = task.Definition.Span;
-        if (!EncodedDefinition.TryRead(definition, out var type, out var utf8Name, out _)
+        EncodedDefinition definition = task.Definition;
+        if (!definition.TryRead(out var type, out var utf8Name, out _)
             || type is not (TaskType.Periodic or TaskType.OneShot) || task.MostDelayMs is < 0 or > int.MaxValue)
             return ResultCode.Invalid;
         var name = Encoding.UTF8.GetString(utf8Name);
@@ -80,8 +80,8 @@ internal sealed class BatchCheck(ITaskLookup state)
         if (UpdateTaskHandler.Refuse(task, update) is not ResultCode.Ok and var code)
             return code;
         _updates[update.TaskId] = update;
-        var name = EncodedDefinition.NameOf(task.Definition);
-        return name == EncodedDefinition.NameOf(update.Definition.Span)
+        var name = task.Definition.Name;
+        return name == update.Definition.View.Name
             ? Define(name, update.Definition.Span)
             : ResultCode.Invalid;
     }
@@ -97,7 +97,7 @@ internal sealed class BatchCheck(ITaskLookup state)
 
     /// <summary>Null also if an earlier step has deleted or replaced the task.</summary>
     private TaskRecord? FindStaying(long id) => state.Find(new TaskId(id)) is { } task
-        && (_updates.ContainsKey(id) || !_tasks.ContainsKey(EncodedDefinition.NameOf(task.Definition)))
+        && (_updates.ContainsKey(id) || !_tasks.ContainsKey(task.Definition.Name))
             ? task
             : null;
 
@@ -105,7 +105,7 @@ internal sealed class BatchCheck(ITaskLookup state)
     {
         if (state.Find(new TaskId(delete.TaskId)) is not { } task)
             return ResultCode.UnknownTask;
-        var name = EncodedDefinition.NameOf(task.Definition);
+        var name = task.Definition.Name;
         if (name.Length == 0 || _tasks.ContainsKey(name))
             return ResultCode.Invalid;
         Link(name, null);
@@ -114,11 +114,11 @@ internal sealed class BatchCheck(ITaskLookup state)
             : ResultCode.Ok;
     }
 
-    private int Define(string name, ReadOnlySpan<byte> definition)
+    private int Define(string name, EncodedDefinition definition)
     {
         if (name.Length == 0 || _tasks.ContainsKey(name))
             return ResultCode.Invalid;
-        var predecessor = EncodedDefinition.AfterOf(definition)?.Name ?? "";
+        var predecessor = definition.After?.Name ?? "";
         var isCycle = IsCycle(name, predecessor);
         Link(name, isCycle ? "" : predecessor);
         if (isCycle)
@@ -128,9 +128,9 @@ internal sealed class BatchCheck(ITaskLookup state)
         if (predecessor.Length > 0 && CountFollowers(predecessor) > ChainLinks.MaxFollowers)
             return ResultCode.TooManyFollowers;
         if (!state.Queues.TryFind(definition, out _)
-            && !_newQueues.Contains(Encoding.UTF8.GetString(EncodedDefinition.QueueOf(definition))))
+            && !_newQueues.Contains(Encoding.UTF8.GetString(definition.Queue)))
             return ResultCode.NoSuchQueue;
-        return EncodedDefinition.CalendarOf(definition) is { Name: var calendar }
+        return definition.Calendar is { Name: var calendar }
             && state.Calendars.Find(calendar) is null && !_newCalendars.Contains(calendar)
                 ? ResultCode.NoSuchCalendar
                 : ResultCode.Ok;
@@ -159,7 +159,7 @@ internal sealed class BatchCheck(ITaskLookup state)
     }
 
     private string? PredecessorOf(string name) => _tasks.TryGetValue(name, out var predecessor) ? predecessor
-        : state.FindByName(name) is { } task ? EncodedDefinition.AfterOf(task.Definition)?.Name ?? ""
+        : state.FindByName(name) is { } task ? task.Definition.After?.Name ?? ""
         : null;
 
     private int CountFollowers(string name) => _followers.TryGetValue(name, out var count) ? count

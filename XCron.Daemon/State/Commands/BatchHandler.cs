@@ -74,7 +74,7 @@ internal static class BatchHandler
     /// <summary>No due time may be used twice, and max_runs must hold. A one-time task may have had its run.</summary>
     private static UpdateTask? Rebase(UpdateTask update, TaskRecord task)
     {
-        if (!EncodedDefinition.TryRead(update.Definition.Span, out var type, out _, out _) || type != TaskType.Periodic)
+        if (!update.Definition.View.TryRead(out var type, out _, out _) || type != TaskType.Periodic)
             return null;
         if (!update.ReplacesDue)
             return update;
@@ -85,7 +85,7 @@ internal static class BatchHandler
                 || (task.NextDueMs != 0 && task.NextDueMs <= update.QueuedDueMs));
         if (!isStillDue)
             return null;
-        var terms = EncodedDefinition.TermsOf(update.Definition.Span);
+        var terms = update.Definition.View.Terms;
         var runs = task.CountedRuns + ((update.DropsQueued ? update.QueuedDueMs : task.QueuedDueMs) != 0 ? 1 : 0);
         if (terms.MaxRuns != 0 && runs >= terms.MaxRuns)
             return null;
@@ -127,7 +127,7 @@ internal static class BatchHandler
     /// <summary>The new task takes the place of one with its name, and inherits its followers.</summary>
     private static StepResult Create(StateTables tables, CreateTask task)
     {
-        var former = tables.FindByName(EncodedDefinition.NameOf(task.Definition.Span));
+        var former = tables.FindByName(task.Definition.View.Name);
         if (former is not null)
             tables.Delete(former);
         var entry = new CreateEntry

@@ -48,7 +48,7 @@ internal readonly ref struct CreateCommand
     {
         foreach (var entry in this)
         {
-            if (EncodedDefinition.TryRead(entry.Definition, out var type, out _, out var isPaused)
+            if (entry.Definition.TryRead(out var type, out _, out var isPaused)
                 && (isPaused || type == TaskType.Periodic))
                 return true;
         }
@@ -133,7 +133,7 @@ internal ref struct CreateEntry
     /// <summary>The most by which jitter delays the first run.</summary>
     public long MostDelayMs;
 
-    public ReadOnlySpan<byte> Definition;
+    public EncodedDefinition Definition;
     public CalendarPlan? Plan;
 }
 
@@ -161,7 +161,7 @@ internal static class CreateTasksHandler
 
     public static StepResult Create(StateTables tables, CreateEntry entry, bool isChecked = false)
     {
-        if (!EncodedDefinition.TryRead(entry.Definition, out var type, out var name, out var isPaused)
+        if (!entry.Definition.TryRead(out var type, out var name, out var isPaused)
             || type == TaskType.Unspecified || entry.MostDelayMs is < 0 or > int.MaxValue)
             return new(ResultCode.Invalid, default, false);
 
@@ -171,7 +171,7 @@ internal static class CreateTasksHandler
 
         if (name.Length > 0 && tables.Names.Find(name) is { } holder)
         {
-            var isSame = tables.Tasks.Find(holder)!.Definition.AsSpan().SequenceEqual(entry.Definition);
+            var isSame = tables.Tasks.Find(holder)!.Definition.Bytes.SequenceEqual(entry.Definition.Bytes);
             return new(isSame ? ResultCode.Ok : ResultCode.NameTaken, holder, isSame);
         }
 
@@ -187,13 +187,13 @@ internal static class CreateTasksHandler
         if (!isChecked && OrderCheck.Refuses(tables, null, entry.Definition))
             return new(ResultCode.BreaksOrder, default, false);
 
-        var hasFuture = entry.FirstDueMs != 0 || predecessor != default || EncodedDefinition.IsManual(entry.Definition);
+        var hasFuture = entry.FirstDueMs != 0 || predecessor != default || entry.Definition.IsManual;
         var id = tables.NewId(entry.CreateTimeMs);
         var record = new TaskRecord
         {
             Id = id,
             CreateTimeMs = entry.CreateTimeMs,
-            Definition = entry.Definition.ToArray(),
+            DefinitionBytes = entry.Definition.Bytes.ToArray(),
             Queue = queue,
             Revision = 1,
             Phase = !hasFuture ? TaskPhase.Completed : isPaused ? TaskPhase.Paused : TaskPhase.Scheduled,

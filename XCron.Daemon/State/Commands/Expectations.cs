@@ -14,7 +14,7 @@ internal static class Expectations
 {
     public static Expectation OfTask(string name, TaskRecord? task) => new()
     {
-        Task = name, Hash = task is null ? 0 : StoredCalendar.HashOf(task.Definition) ^ task.Id.Value,
+        Task = name, Hash = task is null ? 0 : StoredCalendar.HashOf(task.DefinitionBytes) ^ task.Id.Value,
     };
 
     public static Expectation OfQueue(string name, QueueLimits? limits) => new()

@@ -53,12 +53,12 @@ internal static class RestoreHandler
 
     /// <summary>The <see cref="ResultCode"/> of a task whose id exists.</summary>
     public static int Compare(TaskRecordMessage task, TaskRecord known) =>
-        task.Definition.Span.SequenceEqual(known.Definition) ? ResultCode.Unchanged : ResultCode.IdTaken;
+        task.Definition.Span.SequenceEqual(known.DefinitionBytes) ? ResultCode.Unchanged : ResultCode.IdTaken;
 
     public static int Restore(StateTables tables, TaskRecordMessage task)
     {
         var id = new TaskId(task.TaskId);
-        var isReadable = EncodedDefinition.TryRead(task.Definition.Span, out var type, out var name, out _);
+        var isReadable = task.Definition.View.TryRead(out var type, out var name, out _);
         if (task.TaskId <= 0 || !isReadable || type == TaskType.Unspecified || RestoredTask.Refusal(task) is not null)
             return ResultCode.Invalid;
 
@@ -117,7 +117,7 @@ internal static class RestoreHandler
         var codes = Restore(tables, command.Items);
         foreach (var task in replaced)
         {
-            if (tables.FindByName(EncodedDefinition.NameOf(task.Definition)) is { } successor)
+            if (tables.FindByName(task.Definition.Name) is { } successor)
                 RestoredFailures.Relist(tables, successor, task.Id);
         }
 
@@ -129,10 +129,10 @@ internal static class RestoreHandler
     {
         if (!tables.Version.Has(Rule.WholeChainsAreRestored))
             return ResultCode.Ok;
-        if (waitsForPredecessor && EncodedDefinition.AfterOf(task.Definition.Span) is { } after
+        if (waitsForPredecessor && task.Definition.View.After is { } after
             && tables.Unlinked.CountOf(after.Name) >= ChainLinks.MaxFollowers)
             return ResultCode.TooManyFollowers;
-        var name = task.Followers.Count == 0 ? "" : EncodedDefinition.NameOf(task.Definition.Span);
+        var name = task.Followers.Count == 0 ? "" : task.Definition.View.Name;
         return task.Followers.All(follower => tables.Unlinked.Contains(name, new TaskId(follower)))
             ? ResultCode.Ok
             : ResultCode.FollowerMissing;

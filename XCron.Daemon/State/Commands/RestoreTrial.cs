@@ -70,10 +70,10 @@ internal sealed class RestoreTrial(ITaskLookup real)
         if (item.Failure?.Failed is { } failed)
         {
             CopyChain(real.Find(new TaskId(failed.TaskId)));
-            CopyChain(real.FindByName(EncodedDefinition.NameOf(failed.Definition.Span)));
+            CopyChain(real.FindByName(failed.Definition.View.Name));
         }
 
-        if (item.Task is not { } task || !EncodedDefinition.TryRead(task.Definition.Span, out _, out _, out _))
+        if (item.Task is not { } task || !task.Definition.View.TryRead(out _, out _, out _))
             return;
 
         CopyQueueAndCalendar(task.Definition.Span);
@@ -84,9 +84,9 @@ internal sealed class RestoreTrial(ITaskLookup real)
     }
 
     /// <summary>The tasks that have its name or that of its predecessor, or wait for one of them.</summary>
-    private IEnumerable<TaskRecord?> TasksAtNamesOf(ReadOnlySpan<byte> definition)
+    private IEnumerable<TaskRecord?> TasksAtNamesOf(EncodedDefinition definition)
     {
-        string[] names = [EncodedDefinition.NameOf(definition), EncodedDefinition.AfterOf(definition)?.Name ?? ""];
+        string[] names = [definition.Name, definition.After?.Name ?? ""];
         return names.Where(static name => name.Length > 0).SelectMany(name =>
             real.Unlinked.Of(name).Where(id => !_copied.Contains(id)).Select(real.Find).Append(real.FindByName(name)));
     }
@@ -125,16 +125,16 @@ internal sealed class RestoreTrial(ITaskLookup real)
     private bool CanCopy(TaskRecord task, HashSet<string> names)
     {
         CopyQueueAndCalendar(task.Definition);
-        var name = EncodedDefinition.NameOf(task.Definition);
+        var name = task.Definition.Name;
         return Tables.Find(task.Id) is null && (name is "" || (Tables.FindByName(name) is null && names.Add(name)))
             && Tables.Queues.TryFind(task.Definition, out _) && Tables.Calendars.TryPlan(task.Definition, null, out _);
     }
 
-    private void CopyQueueAndCalendar(ReadOnlySpan<byte> definition)
+    private void CopyQueueAndCalendar(EncodedDefinition definition)
     {
         if (real.Queues.Of(definition) is { } queue && Tables.Queues.Find(queue.Name) is null)
             Tables.Queues.Add(queue.Name, queue.Limits);
-        if (EncodedDefinition.CalendarOf(definition) is { } terms && Tables.Calendars.Find(terms.Name) is null
+        if (definition.Calendar is { } terms && Tables.Calendars.Find(terms.Name) is null
             && real.Calendars.Find(terms.Name) is { } calendar)
             Tables.Calendars.Put(calendar);
     }
@@ -144,7 +144,7 @@ internal sealed class RestoreTrial(ITaskLookup real)
     {
         task = task with { Queue = Tables.Queues.Of(task.Definition) };
         Tables.Tasks.Put(task);
-        if (EncodedDefinition.Utf8NameOf(task.Definition) is { IsEmpty: false } name)
+        if (task.Definition.Utf8Name is { IsEmpty: false } name)
             Tables.Names.Add(name, task.Id);
         Tables.Queues.CountChanged(null, task);
         Tables.Calendars.TaskRedefined(null, task);

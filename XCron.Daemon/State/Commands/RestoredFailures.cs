@@ -94,7 +94,7 @@ internal static class RestoredFailures
             return false;
         var (id, run) = (new TaskId(restored.Failed.TaskId), restored.Failed.Run);
         return tables.Find(id) is not null || IsRepaired(tables.Failures, id, run.ScheduledMs, run.EndMs)
-            || (!restored.MayReplace && EncodedDefinition.NameOf(restored.Failed.Definition.Span) is not "" and var name
+            || (!restored.MayReplace && restored.Failed.Definition.View.Name is not "" and var name
                 && tables.FindByName(name) is not null);
     }
 

@@ -1,6 +1,5 @@
 using Google.Protobuf;
 using XCron.Daemon.State.Accounts;
-using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Rules;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
@@ -45,7 +44,7 @@ internal static class RunTaskHandler
 
             // If another call has repeated the run since the proposer looked, the history must still show that.
             var ended = record.RunCount + record.MissedCount - command.UnrepeatedAt;
-            if (ended < 0 || ended > EncodedDefinition.KeptRunsOf(record.Definition) / 2)
+            if (ended < 0 || ended > record.Definition.KeptRuns / 2)
                 return new ApplyResult(ResultCode.Changed);
         }
 
@@ -83,12 +82,12 @@ internal static class RunTaskHandler
             return new ApplyResult(ResultCode.EarlierTimeOpen);
 
         // A long job gets its token from a claim.
-        var waits = command.Waits || record.Queue is not null || EncodedDefinition.IsAsync(record.Definition)
+        var waits = command.Waits || record.Queue is not null || record.Definition.IsAsync
             || tables.Order.HoldOf(record, scheduledMs) is not null;
         var owner = waits ? OwnerSession.None : tables.Owners.Current.Of(record);
         if (owner.IsNone && !waits)
             return new ApplyResult(ResultCode.NoOwner);
-        var mayOverlap = EncodedDefinition.OverlapOf(record.Definition) == Overlap.Allow;
+        var mayOverlap = record.Definition.Overlap == Overlap.Allow;
         var isGoingOn = record.Runs.CountUnderWay() > 0
             || record.Runs.FindNotBegun(record.Phase == TaskPhase.Paused) is not null;
         if (isGoingOn && !mayOverlap && !command.Waits)
@@ -151,7 +150,7 @@ internal static class RunTaskHandler
     private static long FreeTime(TaskAccount account, RunTask command, ClusterVersion version)
     {
         var (record, freeMs) = (account.Task, command.NowMs);
-        while (version.Has(Rule.IdsOfTimes) && EncodedDefinition.TypeOf(record.Definition) == TaskType.Periodic
+        while (version.Has(Rule.IdsOfTimes) && record.Definition.Type == TaskType.Periodic
             && (freeMs == record.NextDueMs || freeMs == record.QueuedDueMs
                 || account.Runs.Exists(run => run.Sequence == freeMs) || IsOtherWork(account.At(freeMs))))
             freeMs--;

@@ -21,10 +21,10 @@ internal static class SweptTimes
             : state.SweptDueMs;
 
     /// <summary>For a create whose name is free.</summary>
-    public static bool MayHaveRun(ITaskLookup state, ReadOnlySpan<byte> definition, long dueMs, long createMs) =>
+    public static bool MayHaveRun(ITaskLookup state, EncodedDefinition definition, long dueMs, long createMs) =>
         dueMs > 0 && dueMs <= state.SweptDueMs && dueMs <= createMs - LateMs && IsNamedOneShot(definition);
 
-    private static bool IsNamedOneShot(ReadOnlySpan<byte> definition) =>
-        EncodedDefinition.TryRead(definition, out var type, out var name, out _) && type == TaskType.OneShot
+    private static bool IsNamedOneShot(EncodedDefinition definition) =>
+        definition.TryRead(out var type, out var name, out _) && type == TaskType.OneShot
         && !name.IsEmpty;
 }

@@ -19,7 +19,7 @@ internal static class DeleteTaskHandler
 
         if (!record.Followers.IsEmpty)
             return new ApplyResult(ResultCode.HasFollowers);
-        if (!isChecked && OrderCheck.Refuses(tables, record, []))
+        if (!isChecked && OrderCheck.Refuses(tables, record, default))
             return new ApplyResult(ResultCode.BreaksOrder);
         if (record.FindJobAtWork(tables.Version) is not null)
             return new ApplyResult(ResultCode.JobAtWork);

@@ -29,8 +29,8 @@ internal static class UpdateTaskHandler
         if (Refuse(record, command) is not ResultCode.Ok and var code)
             return code == ResultCode.TimeIsOver ? new(code, record.ToChangeResult().Encode()) : new ApplyResult(code);
 
-        var definition = command.Definition.ToByteArray();
-        var name = EncodedDefinition.Utf8NameOf(definition);
+        EncodedDefinition definition = command.Definition;
+        var name = definition.Utf8Name;
         if (name.Length > 0 && tables.Names.Find(name) is { } holder && holder != record.Id)
             return new ApplyResult(ResultCode.NameTaken, new ChangeResult(holder, 0).Encode());
         if (!tables.Queues.TryFind(definition, out var queue))
@@ -38,7 +38,7 @@ internal static class UpdateTaskHandler
         var proposed = command.ReplacesDue ? command.Plan ?? CalendarPlanner.Outdate(record.Plan) : record.Plan;
         if (!tables.Calendars.TryPlan(definition, proposed, out var plan))
             return new ApplyResult(ResultCode.NoSuchCalendar);
-        if (!record.Followers.IsEmpty && !name.SequenceEqual(EncodedDefinition.Utf8NameOf(record.Definition)))
+        if (!record.Followers.IsEmpty && !name.SequenceEqual(record.Definition.Utf8Name))
             return new ApplyResult(ResultCode.HasFollowers);
         var linking = tables.Chains.FindPredecessor(definition, record.Id, out var predecessor, mayBeCycle: !isChecked);
         if (linking != ResultCode.Ok)
@@ -46,12 +46,12 @@ internal static class UpdateTaskHandler
         if (!isChecked && OrderCheck.Refuses(tables, record, definition))
             return new ApplyResult(ResultCode.BreaksOrder);
 
-        var after = Update(record, command, definition, queue, tables.Version) with { Plan = plan };
+        var after = Update(record, command, queue, tables.Version) with { Plan = plan };
         after = after with { Links = ChainLinks.OfSorted(predecessor, record.Followers) };
 
         // A follower has no option of its own. Its chain decides whether it stays watched.
         if (!after.IsFollower || (!record.IsFollower && !tables.Version.Has(Rule.FollowersKeepDebts)))
-            after = DebtRules.Watch(after, EncodedDefinition.WatchOf(definition), command.NowMs);
+            after = DebtRules.Watch(after, definition.Watch, command.NowMs);
         tables.Redefine(record, OrderRules.Switch(record, WaitForEnds(after)), name);
         if (command.CorrectedMs != 0)
         {
@@ -67,16 +67,17 @@ internal static class UpdateTaskHandler
     /// </summary>
     public static int Refuse(TaskRecord record, UpdateTask command)
     {
-        var definition = command.Definition.Span;
-        if (!EncodedDefinition.TryRead(definition, out var type, out _, out _)
-            || type != EncodedDefinition.TypeOf(record.Definition)
+        EncodedDefinition definition = command.Definition;
+        if (!definition.TryRead(out var type, out _, out _)
+            || type != record.Definition.Type
             || !DueChange.IsValid(command.NextDueMs, command.NextDelayMs, 0)
-            || (command is { ReplacesDue: true, NextDueMs: 0 } && EncodedDefinition.AfterOf(definition) is null
-                && !EncodedDefinition.IsManual(definition)))
+            || (command is { ReplacesDue: true, NextDueMs: 0 } && definition.After is null
+                && !definition.IsManual))
             return ResultCode.Invalid;
-        if (!record.IsInOrder && EncodedDefinition.IsInOrder(definition) && HasSettledTimeToCome(record, command))
+        if (!record.IsInOrder && definition.IsInOrder && HasSettledTimeToCome(record, command))
             return ResultCode.SettledTimeToCome;
-        if (record.Runs.HasOwnBody && !(record with { Definition = definition.ToArray() }).TakesOwnBodies)
+        if (record.Runs.HasOwnBody
+            && !(record with { DefinitionBytes = command.Definition.ToByteArray() }).TakesOwnBodies)
             return ResultCode.BodyStillNeeded;
         return command.ReplacesDue && type == TaskType.OneShot && record.NextDueMs == 0
             ? ResultCode.TimeIsOver
@@ -88,13 +89,13 @@ internal static class UpdateTaskHandler
     /// </summary>
     public static TaskRecord Preview(TaskRecord record, UpdateTask command)
     {
-        var after = Update(record, command, command.Definition.ToByteArray(), record.Queue, ClusterVersions.Newest);
+        var after = Update(record, command, record.Queue, ClusterVersions.Newest);
         return WaitForEnds(after with
         {
             Plan = command.ReplacesDue ? command.Plan : record.Plan,
 
             // Only whether it follows matters here, and the predecessor may not have an id yet.
-            Links = EncodedDefinition.AfterOf(after.Definition) is null ? null : new ChainLinks(record.Id, []),
+            Links = after.Definition.After is null ? null : new ChainLinks(record.Id, []),
         });
     }
 
@@ -105,20 +106,21 @@ internal static class UpdateTaskHandler
             && ledger.DismissedUntilMs > Math.Max(command.NowMs, ledger.SkipUntilMs));
 
     private static TaskRecord Update(
-        TaskRecord record, UpdateTask command, byte[] definition, TaskQueue? queue, ClusterVersion version)
+        TaskRecord record, UpdateTask command, TaskQueue? queue, ClusterVersion version)
     {
+        EncodedDefinition definition = command.Definition;
         var after = record with
         {
             Revision = record.Revision + 1,
-            Definition = definition,
+            DefinitionBytes = command.Definition.ToByteArray(),
             Queue = queue,
             Runs = KeepBodies(record, definition, version),
             HasForgotten = record.HasForgotten || (version.Has(Rule.NotedForgetting)
-                && EncodedDefinition.KeptRunsOf(definition) > EncodedDefinition.KeptRunsOf(record.Definition)
+                && definition.KeptRuns > record.Definition.KeptRuns
                 && new TaskAccount(record).ForgottenUntilMs != 0),
         };
         if (version.Has(Rule.FormerUrls)
-            && EncodedDefinition.UrlOf(definition) != EncodedDefinition.UrlOf(record.Definition))
+            && definition.Url != record.Definition.Url)
             after = MarkUrlChanged(after);
         return command.ReplacesDue ? ReplaceDue(after, command) : after;
     }
@@ -156,14 +158,14 @@ internal static class UpdateTaskHandler
 
     /// <summary>A follower has no due time, and neither has a task with @delay while a run is open.</summary>
     private static TaskRecord WaitForEnds(TaskRecord task) =>
-        task.IsFollower || (task.Runs.Any(static run => !run.HasOwnBody) && EncodedDefinition.DelayOf(task.Definition) != 0)
+        task.IsFollower || (task.Runs.Any(static run => !run.HasOwnBody) && task.Definition.DelayMs != 0)
             ? task with { NextDueMs = 0, NextDelayMs = 0, QueuedDueMs = 0 }
             : task;
 
-    private static OpenRuns KeepBodies(TaskRecord record, byte[] definition, ClusterVersion version)
+    private static OpenRuns KeepBodies(TaskRecord record, EncodedDefinition definition, ClusterVersion version)
     {
-        var body = EncodedDefinition.BodyOf(record.Definition);
-        if (record.Runs.IsEmpty || body.SequenceEqual(EncodedDefinition.BodyOf(definition)))
+        var body = record.Definition.Body;
+        if (record.Runs.IsEmpty || body.SequenceEqual(definition.Body))
             return record.Runs;
 
         var (kept, mayTake) = (body.ToArray(), version.Has(Rule.WaitingRunsTakeUpdates));

@@ -7,21 +7,189 @@ using XCron.Proto.Tasks;
 namespace XCron.Daemon.State.Encodings;
 
 /// <summary>
-/// Reads an encoded TaskDefinition: all of it, or single fields without copying the others, especially the body. Throws
+/// A view of an encoded TaskDefinition. Each property finds its field in the bytes, and copies no other. It throws
 /// <see cref="InvalidDataException"/> if the bytes are invalid. The definitions in the state have passed <see
 /// cref="TryRead"/>.
 /// </summary>
-internal static class EncodedDefinition
+internal readonly ref struct EncodedDefinition(ReadOnlySpan<byte> bytes)
 {
     /// <summary>How many runs a task remembers unless it has keep_runs.</summary>
     public const int DefaultKeptRuns = 20;
+
+    public ReadOnlySpan<byte> Bytes { get; } = bytes;
+
+    /// <summary>Whether there is no definition, as before a create and after a delete.</summary>
+    public bool IsEmpty => Bytes.IsEmpty;
+
+    public TaskType Type => (TaskType)NumberAt(DefinitionTag.Type);
+
+    /// <summary>Empty if the task has none.</summary>
+    public string Name => Encoding.UTF8.GetString(Utf8Name);
+
+    /// <inheritdoc cref="Name"/>
+    public ReadOnlySpan<byte> Utf8Name => BytesAt(DefinitionTag.Name);
+
+    public string Format => Encoding.UTF8.GetString(BytesAt(DefinitionTag.Format));
+
+    /// <summary>Empty if the task has none.</summary>
+    public string Title => Encoding.UTF8.GetString(BytesAt(DefinitionTag.Title));
+
+    /// <summary>In UTF-8; empty if the task belongs to no set, as every one-time task.</summary>
+    public ReadOnlySpan<byte> Set => Type == TaskType.OneShot ? [] : BytesAt(DefinitionTag.Set);
+
+    public Overlap Overlap => (Overlap)NumberAt(DefinitionTag.Overlap);
+
+    /// <summary>In UTF-8; empty for the default queue.</summary>
+    public ReadOnlySpan<byte> Queue => BytesAt(DefinitionTag.Queue);
+
+    /// <summary>Empty if there is none.</summary>
+    public ReadOnlySpan<byte> Body => BytesAt(DefinitionTag.Body);
+
+    /// <summary>Whether max_attempts is 1. An attempt that may have been sent is then never repeated.</summary>
+    public bool IsSentAtMostOnce => MaxAttempts == 1;
+
+    public int MaxAttempts => NumberAt(DefinitionTag.MaxAttempts);
+
+    /// <summary>Whether to send no alerts when the task fails.</summary>
+    public bool IsWithoutAlert => NumberAt(DefinitionTag.NoAlert) != 0;
+
+    public bool IsAsync => NumberAt(DefinitionTag.AsyncTimeoutMs) != 0;
+
+    /// <summary>The limits of a long job; 0 for a task without async.</summary>
+    public (long TimeoutMs, long HeartbeatMs) AsyncLimits =>
+        (NumberAt(DefinitionTag.AsyncTimeoutMs), NumberAt(DefinitionTag.AsyncHeartbeatMs));
+
+    /// <summary>How many runs the task remembers.</summary>
+    public int KeptRuns => NumberAt(DefinitionTag.KeepRuns) is > 0 and var kept ? kept : DefaultKeptRuns;
+
+    /// <summary>In one pass, because every create and every change of a periodic task asks.</summary>
+    public (int KeptRuns, bool IsAsync, bool HasSet, WatchTerms Watch) SizeTerms
+    {
+        get
+        {
+            var terms = (KeptRuns: DefaultKeptRuns, IsAsync: false, HasSet: false, Watch: default(WatchTerms));
+            for (var reader = new WireReader(Bytes); !reader.AtEnd;)
+            {
+                var tag = reader.ReadTag();
+                if (tag == DefinitionTag.KeepRuns)
+                    terms.KeptRuns = (int)reader.ReadVarint() is > 0 and var kept ? kept : DefaultKeptRuns;
+                else if (tag == DefinitionTag.AsyncTimeoutMs)
+                    terms.IsAsync = reader.ReadVarint() != 0;
+                else if (tag == DefinitionTag.Set)
+                    terms.HasSet = !reader.ReadBytes().IsEmpty;
+                else if (tag == DefinitionTag.DoneWithinMs)
+                    terms.Watch.WithinMs = (long)reader.ReadVarint();
+                else if (tag == DefinitionTag.OnlyLatest)
+                    terms.Watch.OnlyLatest = reader.ReadVarint() != 0;
+                else
+                    reader.Skip(tag);
+            }
+
+            return terms;
+        }
+    }
+
+    public bool IsInOrder => Type == TaskType.Periodic && NumberAt(DefinitionTag.InOrder) != 0;
+
+    /// <summary>The names of the tasks that its runs wait for.</summary>
+    public string[] Needs =>
+        Type == TaskType.Periodic && BytesAt(DefinitionTag.Needs) is [_, ..] names
+            ? Encoding.UTF8.GetString(names).Split(' ')
+            : [];
+
+    public WatchTerms Watch => Type == TaskType.OneShot ? default : SizeTerms.Watch;
+
+    /// <summary>Null unless the format is @after.</summary>
+    public AfterSchedule? After => FormatWith("@after"u8) is { } format ? ScheduleParser.ReadAfter(format) : null;
+
+    /// <summary>The delay in milliseconds; 0 unless the format is @delay.</summary>
+    public long DelayMs => FormatWith("@delay"u8) is { } format ? ScheduleParser.ReadDelayMs(format) : 0;
+
+    /// <summary>Whether the format is @manual. Such a task has no due times, and never finishes.</summary>
+    public bool IsManual => FormatWith("@manual"u8) is { } format && ScheduleParser.IsManual(format);
+
+    /// <summary>Null for a task without a calendar.</summary>
+    public CalendarTerms? Calendar =>
+        BytesAt(DefinitionTag.Calendar) is [_, ..] name
+            ? new CalendarTerms(
+                Encoding.UTF8.GetString(name),
+                (DayOff)NumberAt(DefinitionTag.DayOff),
+                Find(DefinitionTag.WorkingDays) is { AtEnd: false } days ? (long)days.ReadVarint() : 0)
+            : null;
+
+    public ScheduleTerms Terms
+    {
+        get
+        {
+            var terms = new ScheduleTerms(TaskType.Unspecified, "", "", Misfire.FireOnce);
+            var reader = new WireReader(Bytes);
+            while (!reader.AtEnd)
+            {
+                switch (reader.ReadTag())
+                {
+                    case DefinitionTag.Type:
+                        terms.Type = (TaskType)(int)reader.ReadVarint();
+                        break;
+                    case DefinitionTag.Format:
+                        terms.Format = Encoding.UTF8.GetString(reader.ReadBytes());
+                        break;
+                    case DefinitionTag.Timezone:
+                        terms.Timezone = Encoding.UTF8.GetString(reader.ReadBytes());
+                        break;
+                    case DefinitionTag.Misfire:
+                        terms.Misfire = (Misfire)(int)reader.ReadVarint();
+                        break;
+                    case DefinitionTag.DeadlineMs:
+                        terms.DeadlineMs = (long)reader.ReadVarint();
+                        break;
+                    case DefinitionTag.Overlap:
+                        terms.Overlap = (Overlap)(int)reader.ReadVarint();
+                        break;
+                    case DefinitionTag.JitterMs:
+                        terms.JitterMs = (long)reader.ReadVarint();
+                        break;
+                    case DefinitionTag.StartAtMs:
+                        terms.StartAtMs = (long)reader.ReadVarint();
+                        break;
+                    case DefinitionTag.EndAtMs:
+                        terms.EndAtMs = (long)reader.ReadVarint();
+                        break;
+                    case DefinitionTag.MaxRuns:
+                        terms.MaxRuns = (long)reader.ReadVarint();
+                        break;
+                    case DefinitionTag.AsyncTimeoutMs:
+                        terms.IsAsync = reader.ReadVarint() != 0;
+                        break;
+                    case var tag:
+                        reader.Skip(tag);
+                        break;
+                }
+            }
+
+            return terms;
+        }
+    }
+
+    /// <summary>In UTF-8; empty for one-time tasks.</summary>
+    public ReadOnlySpan<byte> Timezone => Type == TaskType.OneShot ? [] : BytesAt(DefinitionTag.Timezone);
+
+    /// <summary>The callback URL; empty if there is none.</summary>
+    public string Url => Encoding.UTF8.GetString(Utf8Url);
+
+    public ReadOnlySpan<byte> Utf8Url => BytesAt(DefinitionTag.Url);
+
+    public static implicit operator EncodedDefinition(ReadOnlySpan<byte> bytes) => new(bytes);
+
+    public static implicit operator EncodedDefinition(byte[]? bytes) => new(bytes);
+
+    public static implicit operator EncodedDefinition(ByteString bytes) => new(bytes.Span);
 
     /// <summary>The body is not copied, so the array must not change afterwards.</summary>
     public static TaskDefinition Decode(byte[] definition)
     {
         try
         {
-            var body = BodyOf(definition);
+            var body = new EncodedDefinition(definition).Body;
             if (!definition.AsSpan().Overlaps(body, out var start))
                 return TaskDefinition.Parser.ParseFrom(definition);
 
@@ -39,18 +207,16 @@ internal static class EncodedDefinition
     }
 
     /// <summary>Returns false if the bytes are not a definition.</summary>
-    /// <param name="definition">The encoded definition.</param>
     /// <param name="type">The type. A newer version may have written one that this version does not know.</param>
     /// <param name="name">The name in UTF-8; empty if there is none.</param>
     /// <param name="isPaused">Whether to create the task paused.</param>
-    public static bool TryRead(
-        ReadOnlySpan<byte> definition, out TaskType type, out ReadOnlySpan<byte> name, out bool isPaused)
+    public bool TryRead(out TaskType type, out ReadOnlySpan<byte> name, out bool isPaused)
     {
         (type, isPaused) = (TaskType.Unspecified, false);
         name = default;
         try
         {
-            ReadHead(definition, ref type, ref name, ref isPaused);
+            ReadHead(ref type, ref name, ref isPaused);
             return Utf8.IsValid(name);
         }
         catch (InvalidDataException)
@@ -59,182 +225,21 @@ internal static class EncodedDefinition
         }
     }
 
-    public static TaskType TypeOf(ReadOnlySpan<byte> definition) => (TaskType)Number(definition, DefinitionTag.Type);
-
-    /// <summary>Returns the name; empty if the task has none.</summary>
-    public static string NameOf(ReadOnlySpan<byte> definition) => Encoding.UTF8.GetString(Utf8NameOf(definition));
-
-    /// <inheritdoc cref="NameOf"/>
-    public static ReadOnlySpan<byte> Utf8NameOf(ReadOnlySpan<byte> definition) => Bytes(definition, DefinitionTag.Name);
-
-    public static string FormatOf(ReadOnlySpan<byte> definition) =>
-        Encoding.UTF8.GetString(Bytes(definition, DefinitionTag.Format));
-
-    /// <summary>Returns the title; empty if the task has none.</summary>
-    public static string TitleOf(ReadOnlySpan<byte> definition) =>
-        Encoding.UTF8.GetString(Bytes(definition, DefinitionTag.Title));
-
-    /// <summary>In UTF-8; empty if the task belongs to no set, as every one-time task.</summary>
-    public static ReadOnlySpan<byte> SetOf(ReadOnlySpan<byte> definition) =>
-        TypeOf(definition) == TaskType.OneShot ? [] : Bytes(definition, DefinitionTag.Set);
-
-    public static Overlap OverlapOf(ReadOnlySpan<byte> definition) =>
-        (Overlap)Number(definition, DefinitionTag.Overlap);
-
-    /// <summary>In UTF-8; empty for the default queue.</summary>
-    public static ReadOnlySpan<byte> QueueOf(ReadOnlySpan<byte> definition) => Bytes(definition, DefinitionTag.Queue);
-
-    /// <summary>Returns the body; empty if there is none.</summary>
-    public static ReadOnlySpan<byte> BodyOf(ReadOnlySpan<byte> definition) => Bytes(definition, DefinitionTag.Body);
-
-    /// <summary>Whether max_attempts is 1. An attempt that may have been sent is then never repeated.</summary>
-    public static bool IsSentAtMostOnce(ReadOnlySpan<byte> definition) => MaxAttemptsOf(definition) == 1;
-
-    public static int MaxAttemptsOf(ReadOnlySpan<byte> definition) => Number(definition, DefinitionTag.MaxAttempts);
-
-    /// <summary>Whether to send no alerts when the task fails.</summary>
-    public static bool IsWithoutAlert(ReadOnlySpan<byte> definition) => Number(definition, DefinitionTag.NoAlert) != 0;
-
-    public static bool IsAsync(ReadOnlySpan<byte> definition) => Number(definition, DefinitionTag.AsyncTimeoutMs) != 0;
-
-    /// <summary>The limits of a long job; 0 for a task without async.</summary>
-    public static (long TimeoutMs, long HeartbeatMs) AsyncOf(ReadOnlySpan<byte> definition) =>
-        (Number(definition, DefinitionTag.AsyncTimeoutMs), Number(definition, DefinitionTag.AsyncHeartbeatMs));
-
-    /// <summary>How many runs the task remembers.</summary>
-    public static int KeptRunsOf(ReadOnlySpan<byte> definition) =>
-        Number(definition, DefinitionTag.KeepRuns) is > 0 and var kept ? kept : DefaultKeptRuns;
-
-    /// <summary>In one pass, because every create and every change of a periodic task asks.</summary>
-    public static (int KeptRuns, bool IsAsync, bool HasSet, WatchTerms Watch) SizeTermsOf(ReadOnlySpan<byte> definition)
-    {
-        var terms = (KeptRuns: DefaultKeptRuns, IsAsync: false, HasSet: false, Watch: default(WatchTerms));
-        for (var reader = new WireReader(definition); !reader.AtEnd;)
-        {
-            var tag = reader.ReadTag();
-            if (tag == DefinitionTag.KeepRuns)
-                terms.KeptRuns = (int)reader.ReadVarint() is > 0 and var kept ? kept : DefaultKeptRuns;
-            else if (tag == DefinitionTag.AsyncTimeoutMs)
-                terms.IsAsync = reader.ReadVarint() != 0;
-            else if (tag == DefinitionTag.Set)
-                terms.HasSet = !reader.ReadBytes().IsEmpty;
-            else if (tag == DefinitionTag.DoneWithinMs)
-                terms.Watch.WithinMs = (long)reader.ReadVarint();
-            else if (tag == DefinitionTag.OnlyLatest)
-                terms.Watch.OnlyLatest = reader.ReadVarint() != 0;
-            else
-                reader.Skip(tag);
-        }
-
-        return terms;
-    }
-
-    public static bool IsInOrder(ReadOnlySpan<byte> definition) =>
-        TypeOf(definition) == TaskType.Periodic && Number(definition, DefinitionTag.InOrder) != 0;
-
-    /// <summary>The names of the tasks that its runs wait for.</summary>
-    public static string[] NeedsOf(ReadOnlySpan<byte> definition) =>
-        TypeOf(definition) == TaskType.Periodic && Bytes(definition, DefinitionTag.Needs) is [_, ..] names
-            ? Encoding.UTF8.GetString(names).Split(' ')
-            : [];
-
-    public static WatchTerms WatchOf(ReadOnlySpan<byte> definition) =>
-        TypeOf(definition) == TaskType.OneShot ? default : SizeTermsOf(definition).Watch;
-
-    /// <summary>Null unless the format is @after.</summary>
-    public static AfterSchedule? AfterOf(ReadOnlySpan<byte> definition) =>
-        FormatWith("@after"u8, definition) is { } format ? ScheduleParser.ReadAfter(format) : null;
-
-    /// <summary>The delay in milliseconds; 0 unless the format is @delay.</summary>
-    public static long DelayOf(ReadOnlySpan<byte> definition) =>
-        FormatWith("@delay"u8, definition) is { } format ? ScheduleParser.ReadDelayMs(format) : 0;
-
-    /// <summary>Whether the format is @manual. Such a task has no due times, and never finishes.</summary>
-    public static bool IsManual(ReadOnlySpan<byte> definition) =>
-        FormatWith("@manual"u8, definition) is { } format && ScheduleParser.IsManual(format);
-
-    /// <summary>Null for a task without a calendar.</summary>
-    public static CalendarTerms? CalendarOf(ReadOnlySpan<byte> definition) =>
-        Bytes(definition, DefinitionTag.Calendar) is [_, ..] name
-            ? new CalendarTerms(
-                Encoding.UTF8.GetString(name),
-                (DayOff)Number(definition, DefinitionTag.DayOff),
-                Find(definition, DefinitionTag.WorkingDays) is { AtEnd: false } days ? (long)days.ReadVarint() : 0)
-            : null;
-
-    public static ScheduleTerms TermsOf(ReadOnlySpan<byte> definition)
-    {
-        var terms = new ScheduleTerms(TaskType.Unspecified, "", "", Misfire.FireOnce);
-        var reader = new WireReader(definition);
-        while (!reader.AtEnd)
-        {
-            switch (reader.ReadTag())
-            {
-                case DefinitionTag.Type:
-                    terms.Type = (TaskType)(int)reader.ReadVarint();
-                    break;
-                case DefinitionTag.Format:
-                    terms.Format = Encoding.UTF8.GetString(reader.ReadBytes());
-                    break;
-                case DefinitionTag.Timezone:
-                    terms.Timezone = Encoding.UTF8.GetString(reader.ReadBytes());
-                    break;
-                case DefinitionTag.Misfire:
-                    terms.Misfire = (Misfire)(int)reader.ReadVarint();
-                    break;
-                case DefinitionTag.DeadlineMs:
-                    terms.DeadlineMs = (long)reader.ReadVarint();
-                    break;
-                case DefinitionTag.Overlap:
-                    terms.Overlap = (Overlap)(int)reader.ReadVarint();
-                    break;
-                case DefinitionTag.JitterMs:
-                    terms.JitterMs = (long)reader.ReadVarint();
-                    break;
-                case DefinitionTag.StartAtMs:
-                    terms.StartAtMs = (long)reader.ReadVarint();
-                    break;
-                case DefinitionTag.EndAtMs:
-                    terms.EndAtMs = (long)reader.ReadVarint();
-                    break;
-                case DefinitionTag.MaxRuns:
-                    terms.MaxRuns = (long)reader.ReadVarint();
-                    break;
-                case DefinitionTag.AsyncTimeoutMs:
-                    terms.IsAsync = reader.ReadVarint() != 0;
-                    break;
-                case var tag:
-                    reader.Skip(tag);
-                    break;
-            }
-        }
-
-        return terms;
-    }
-
-    /// <summary>Returns the time zone in UTF-8; empty for one-time tasks.</summary>
-    public static ReadOnlySpan<byte> TimezoneOf(ReadOnlySpan<byte> definition) =>
-        TypeOf(definition) == TaskType.OneShot ? [] : Bytes(definition, DefinitionTag.Timezone);
-
-    /// <summary>Returns the callback URL; empty if there is none.</summary>
-    public static string UrlOf(ReadOnlySpan<byte> definition) => Encoding.UTF8.GetString(Utf8UrlOf(definition));
-
-    public static ReadOnlySpan<byte> Utf8UrlOf(ReadOnlySpan<byte> definition) => Bytes(definition, DefinitionTag.Url);
+    public override string ToString() => Name;
 
     /// <summary>Returns the format if it has this word after its first @. Creates no text for other formats.</summary>
-    private static string? FormatWith(ReadOnlySpan<byte> word, ReadOnlySpan<byte> definition)
+    private string? FormatWith(ReadOnlySpan<byte> word)
     {
-        var format = Bytes(definition, DefinitionTag.Format);
+        var format = BytesAt(DefinitionTag.Format);
         var rest = format[Math.Max(0, format.IndexOf((byte)'@'))..];
         return rest.Length >= word.Length && Ascii.EqualsIgnoreCase(rest[..word.Length], word)
             ? Encoding.UTF8.GetString(format)
             : null;
     }
 
-    private static void ReadHead(
-        ReadOnlySpan<byte> definition, ref TaskType type, ref ReadOnlySpan<byte> name, ref bool isPaused)
+    private void ReadHead(ref TaskType type, ref ReadOnlySpan<byte> name, ref bool isPaused)
     {
-        for (var reader = new WireReader(definition); !reader.AtEnd;)
+        for (var reader = new WireReader(Bytes); !reader.AtEnd;)
         {
             var tag = reader.ReadTag();
             if (tag == DefinitionTag.Type)
@@ -248,19 +253,33 @@ internal static class EncodedDefinition
         }
     }
 
-    private static ReadOnlySpan<byte> Bytes(ReadOnlySpan<byte> definition, uint tag) =>
-        Find(definition, tag) is { AtEnd: false } value ? value.ReadBytes() : [];
+    private ReadOnlySpan<byte> BytesAt(uint tag) =>
+        Find(tag) is { AtEnd: false } value ? value.ReadBytes() : [];
 
-    private static int Number(ReadOnlySpan<byte> definition, uint tag) =>
-        Find(definition, tag) is { AtEnd: false } value ? (int)value.ReadVarint() : 0;
+    private int NumberAt(uint tag) =>
+        Find(tag) is { AtEnd: false } value ? (int)value.ReadVarint() : 0;
 
     /// <summary>Returns a reader at the value of a field, or at the end if the definition does not have it.</summary>
-    private static WireReader Find(ReadOnlySpan<byte> definition, uint wanted)
+    private WireReader Find(uint wanted)
     {
-        var reader = new WireReader(definition);
+        var reader = new WireReader(Bytes);
         while (!reader.AtEnd && reader.ReadTag() is var tag && tag != wanted)
             reader.Skip(tag);
         return reader;
+    }
+}
+
+/// <summary>For the definitions in commands and other messages.</summary>
+internal static class DefinitionViews
+{
+    extension(ByteString definition)
+    {
+        public EncodedDefinition View => definition;
+    }
+
+    extension(ReadOnlyMemory<byte> definition)
+    {
+        public EncodedDefinition View => definition.Span;
     }
 }
 

@@ -36,11 +36,11 @@ internal sealed class StateInvariants : IStateObserver
             Require(tables.Tasks.IsSoundAt(id), "the index and the cache of a shard agree with its pages", id);
             if (task is null)
                 continue;
-            var name = EncodedDefinition.Utf8NameOf(task.Definition);
+            var name = task.Definition.Utf8Name;
             Require(name.IsEmpty || tables.Names.Find(name) == id, "a task is found by its name", id);
             CheckRuns(task);
             CheckLinks(task, tables);
-            foreach (var needers in EncodedDefinition.NeedsOf(task.Definition).Select(tables.Needs.Of))
+            foreach (var needers in task.Definition.Needs.Select(tables.Needs.Of))
                 Require(needers.Contains(id), "a task is listed under each name that it needs", id);
             if (task.Ledger is { Debts: var debts } && IsTurnOf(debts.Length))
                 Require(Rise(debts.Select(static debt => debt.ScheduledMs)), "debts are sorted, each time once", id);
@@ -63,7 +63,7 @@ internal sealed class StateInvariants : IStateObserver
     {
         foreach (var name in tables.Needs.Names())
         {
-            var needs = tables.Needs.Of(name).Select(id => EncodedDefinition.NeedsOf(tables.Find(id)?.Definition));
+            var needs = tables.Needs.Of(name).Select(id => new EncodedDefinition(tables.Find(id)?.DefinitionBytes).Needs);
             Require(
                 needs.DefaultIfEmpty([]).All(names => names.Contains(name)),
                 "a name is listed only with the tasks that need it");
@@ -93,14 +93,15 @@ internal sealed class StateInvariants : IStateObserver
 
     private void CheckRuns(TaskRecord task)
     {
-        foreach (var run in task.Runs)
+        var runs = task.Runs;
+        for (var i = 0; i < runs.Count; i++)
         {
-            Require(!run.IsHeld || task.Phase == TaskPhase.Paused, "only a paused task holds a run", task.Id);
-            Require(run.Sequence <= task.RunSequence, "a task knows the highest number of its runs", task.Id);
+            Require(!runs[i].IsHeld || task.Phase == TaskPhase.Paused, "only a paused task holds a run", task.Id);
+            Require(runs[i].Sequence <= task.RunSequence, "a task knows the highest number of its runs", task.Id);
+            for (var other = 0; other < i; other++)
+                Require(runs[other].Sequence != runs[i].Sequence, "open runs have different numbers", task.Id);
         }
 
-        var sequences = task.Runs.DistinctBy(static run => run.Sequence);
-        Require(sequences.Count() == task.Runs.Count, "open runs have different numbers", task.Id);
         if (task.History is { Earlier.Length: > 0 and var bytes } history
             && (bytes < RunHistory.MaxKept || IsTurnOf(bytes)))
             Require(history.IsSound, "a history with earlier runs has a last one, and a limit", task.Id);
@@ -122,7 +123,7 @@ internal sealed class StateInvariants : IStateObserver
 
         static bool AreLinked(TaskRecord first, TaskRecord next) =>
             next.Predecessor == first.Id && first.HasFollower(next.Id)
-            && EncodedDefinition.AfterOf(next.Definition)?.Name == EncodedDefinition.NameOf(first.Definition);
+            && next.Definition.After?.Name == first.Definition.Name;
     }
 
     private TaskRecord? Find(TaskId id, StateTables tables) => _changed.GetValueOrDefault(id) ?? tables.Find(id);

@@ -40,7 +40,7 @@ internal sealed class CalendarPlanner
     /// <summary>Returns null if the task has no calendar, or if this node lacks its calendar or time zone.</summary>
     public static CalendarPlanner? Of(TaskRecord task, CalendarTable calendars)
     {
-        if (task.Plan is not { } plan || EncodedDefinition.CalendarOf(task.Definition) is not { } work
+        if (task.Plan is not { } plan || task.Definition.Calendar is not { } work
             || calendars.Find(work.Name) is not { } calendar)
             return null;
 
@@ -49,7 +49,7 @@ internal sealed class CalendarPlanner
         var anchorMs = task.NextDueMs != 0
             ? task.NextDueMs
             : Math.Max(plan.FirstMark, Math.Max(plan.UsedMark, plan.QueuedMark));
-        var terms = EncodedDefinition.TermsOf(task.Definition);
+        var terms = task.Definition.Terms;
         return ScheduleParser.Parse(terms.Format, terms.Timezone, anchorMs) is ScheduleParse.Parsed parsed
             ? new CalendarPlanner(parsed, work, calendar)
             : null;
@@ -113,7 +113,7 @@ internal sealed class CalendarPlanner
     /// <summary>The claim that makes a task current. Its next due time may have passed, and is then missed.</summary>
     public ClaimRun Replan(TaskRecord task, long nowMs)
     {
-        var terms = EncodedDefinition.TermsOf(task.Definition);
+        var terms = task.Definition.Terms;
         var plan = new CalendarPlan(task.Plan!) { CalendarHash = Hash };
         var claim = new ClaimRun
         {

@@ -1,5 +1,4 @@
 using System.Diagnostics;
-using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
 using XCron.Proto.Tasks;
@@ -52,7 +51,7 @@ internal static class ClaimRules
     /// With max_attempts 1, this is allowed only if the attempt was certainly not sent.
     /// </summary>
     public static bool MaySendAgain(TaskRecord record, OpenRun run) =>
-        run.IsUnsent || !EncodedDefinition.IsSentAtMostOnce(record.Definition);
+        run.IsUnsent || !record.Definition.IsSentAtMostOnce;
 
     public static TaskRecord? Grant(
         TaskRecord record, ClaimRun claim, OwnerSession session, Ownership owners, long nowMs,
@@ -78,7 +77,7 @@ internal static class ClaimRules
     private static TaskRecord? Retry(TaskRecord record, ClaimRun claim, OwnerSession session, long nowMs) =>
         RunOf(record, claim) is { IsUnderWay: false } run && run.RetryAtMs <= nowMs
         && !run.IsHeldBy(record.Phase == TaskPhase.Paused)
-        && (record.Runs.CountUnderWay() == 0 || EncodedDefinition.OverlapOf(record.Definition) == Overlap.Allow)
+        && (record.Runs.CountUnderWay() == 0 || record.Definition.Overlap == Overlap.Allow)
             ? NextAttempt(record, run, session, nowMs)
             : null;
 
@@ -123,5 +122,5 @@ internal static class ClaimRules
         claim.RunSequence == 0 ? record.Run : record.Runs.Find(claim.RunSequence);
 
     private static TaskRecord NextAttempt(TaskRecord record, OpenRun run, OwnerSession session, long nowMs) =>
-        record.WithRun(run.Claim(session, nowMs, EncodedDefinition.IsSentAtMostOnce(record.Definition)));
+        record.WithRun(run.Claim(session, nowMs, record.Definition.IsSentAtMostOnce));
 }

@@ -63,7 +63,7 @@ internal static class ClockRules
     private static OpenRun Rewind(TaskRecord task, OpenRun run, long nowMs)
     {
         var atMs = run.IsByHand ? nowMs : Math.Max(nowMs, run.ScheduledMs);
-        var waitMs = run.State == RunState.NotBegun ? 0 : EncodedDefinition.Decode(task.Definition).MaxBackoffMs;
+        var waitMs = run.State == RunState.NotBegun ? 0 : EncodedDefinition.Decode(task.DefinitionBytes).MaxBackoffMs;
         return run with
         {
             RetryAtMs = run.RetryAtMs > atMs + waitMs ? atMs : run.RetryAtMs,

@@ -25,7 +25,7 @@ internal static class DefinitionChanges
     {
         if (before is null && after is null)
             return;
-        if (EncodedDefinition.NameOf(before) is var formerName && formerName != entry.Name)
+        if (new EncodedDefinition(before).Name is var formerName && formerName != entry.Name)
             entry.FormerName = formerName;
 
         var (old, now) = (Split(before), Split(after));
@@ -73,10 +73,10 @@ internal static class DefinitionChanges
         return text.Length <= MaxLongCharacters ? text : $"{RunEnding.Cut(text, MaxLongCharacters)}…";
     }
 
-    private static List<Value> Split(ReadOnlySpan<byte> definition)
+    private static List<Value> Split(EncodedDefinition definition)
     {
         List<Value> values = [];
-        for (var reader = new WireReader(definition); !reader.AtEnd;)
+        for (var reader = new WireReader(definition.Bytes); !reader.AtEnd;)
         {
             var rest = reader.Rest;
             var tag = reader.ReadTag();

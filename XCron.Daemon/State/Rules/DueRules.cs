@@ -1,4 +1,3 @@
-using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
 using XCron.Proto.Tasks;
@@ -29,7 +28,7 @@ internal static class DueRules
             return null;
         if (record.Runs.CountUnderWay() is not (>= 1 and < OpenRuns.Most))
             return null;
-        return EncodedDefinition.OverlapOf(record.Definition) == Overlap.Allow
+        return record.Definition.Overlap == Overlap.Allow
             ? Consume(record, claim, session, nowMs, version)
             : null;
     }
@@ -125,7 +124,7 @@ internal static class DueRules
     public static TaskRecord Open(TaskRecord record, OpenRun run, OwnerSession session, long nowMs)
     {
         if (!session.IsNone)
-            run = run.Claim(session, nowMs, EncodedDefinition.IsSentAtMostOnce(record.Definition));
+            run = run.Claim(session, nowMs, record.Definition.IsSentAtMostOnce);
         return record with
         {
             RunSequence = Math.Max(record.RunSequence, run.Sequence),

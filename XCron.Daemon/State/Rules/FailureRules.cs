@@ -1,5 +1,4 @@
 using XCron.Daemon.State.Accounts;
-using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
 using XCron.Proto.Tasks;
@@ -60,5 +59,5 @@ internal static class FailureRules
     /// </summary>
     private static bool Replaces(FinishedRun run, FinishedRun failure, TaskRecord task) =>
         run.ScheduledMs >= failure.ScheduledMs || failure.ScheduledMs > run.EndMs
-        || EncodedDefinition.TypeOf(task.Definition) == TaskType.OneShot;
+        || task.Definition.Type == TaskType.OneShot;
 }

@@ -1,6 +1,5 @@
 using XCron.Daemon.Basics.Contract;
 using XCron.Daemon.State.Accounts;
-using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
 using XCron.Proto.Tasks;
@@ -37,7 +36,7 @@ internal static class FinishRules
         if (attempt.Outcome == AttemptOutcome.Sending)
             return record.WithRun(run.Announce());
         if (attempt.Outcome is AttemptOutcome.Returned or AttemptOutcome.Skipped)
-            return record.WithRun(run.GiveBack(EncodedDefinition.IsSentAtMostOnce(record.Definition)));
+            return record.WithRun(run.GiveBack(record.Definition.IsSentAtMostOnce));
         if (attempt.Outcome == AttemptOutcome.Accepted)
             return run.Job is { IsRevoked: false } ? JobRules.Accept(record, run, attempt.EndMs) : null;
 
@@ -74,7 +73,7 @@ internal static class FinishRules
             && (attempt.InDoubt || (job.IsInDoubt && (isUnreported || !IsFromService(attempt)))))
         {
             // After max_attempts it is left to expire, so that a run in order does not keep its slot for ever.
-            isRetried &= !record.IsInOrder || run.Failures + 1 < EncodedDefinition.MaxAttemptsOf(record.Definition);
+            isRetried &= !record.IsInOrder || run.Failures + 1 < record.Definition.MaxAttempts;
             var presumed = WorkRules.Fail(run, report).Accept(attempt.EndMs, record.Queue?.Name ?? "");
             return record.WithRun(presumed with { RetryAtMs = isRetried ? attempt.RetryAtMs : 0 });
         }
@@ -88,7 +87,7 @@ internal static class FinishRules
     /// <summary>There are millions of one-time tasks, so their successes keep none.</summary>
     private static bool KeepsAnswer(TaskRecord record, FinishAttempt attempt, ClusterVersion version) =>
         attempt is not { Outcome: AttemptOutcome.Succeeded, Answer: not "" } || !version.Has(Rule.RunDetails)
-        || EncodedDefinition.TypeOf(record.Definition) == TaskType.Periodic;
+        || record.Definition.Type == TaskType.Periodic;
 
     /// <summary>Without a status, or with that of a gateway, a failure says nothing about an earlier attempt.</summary>
     private static bool IsFromService(FinishAttempt attempt) => attempt.HttpStatus is not (0 or 502 or 503 or 504);
@@ -97,7 +96,7 @@ internal static class FinishRules
     {
         // For a run with its own body, 410 is about what that body names.
         var isPaused = report.Status == RunStatus.Failed && attempt.Pause && record.Phase == TaskPhase.Scheduled
-            && record.HasFuture && EncodedDefinition.TypeOf(record.Definition) == TaskType.Periodic
+            && record.HasFuture && record.Definition.Type == TaskType.Periodic
             && !record.Runs.Find(report.Sequence)!.HasOwnBody;
         if (isPaused)
         {

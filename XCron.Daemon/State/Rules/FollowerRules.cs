@@ -1,6 +1,5 @@
 using XCron.Daemon.Basics.Schedules;
 using XCron.Daemon.State.Accounts;
-using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
 using XCron.Proto.Tasks;
@@ -44,7 +43,7 @@ internal static class FollowerRules
     /// <summary>Whether a time is within its start_at, end_at and max_runs. In order, it may come late.</summary>
     public static bool Takes(TaskRecord follower, long timeMs)
     {
-        var terms = EncodedDefinition.TermsOf(follower.Definition);
+        var terms = follower.Definition.Terms;
         return (!follower.IsFinished || follower.IsInOrder) && timeMs >= terms.StartAtMs
             && follower.FollowerEndMs(terms) is var endMs && (endMs == 0 || timeMs <= endMs);
     }
@@ -52,7 +51,7 @@ internal static class FollowerRules
     /// <summary>Finishes a follower whose end has come. Returns null if it has not.</summary>
     public static TaskRecord? Finish(TaskRecord follower, long nowMs, long expireAtMs) =>
         follower is { IsFollower: true, Runs.IsEmpty: true, Phase: TaskPhase.Scheduled }
-        && follower.FollowerEndMs(EncodedDefinition.TermsOf(follower.Definition)) is not 0 and var endMs
+        && follower.FollowerEndMs(follower.Definition.Terms) is not 0 and var endMs
         && endMs <= nowMs
             ? follower with
             {

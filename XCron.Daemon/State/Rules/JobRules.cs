@@ -27,7 +27,7 @@ internal static class JobRules
             throw new InvalidDataException($"The secret of a token has {secret.Length} bytes.");
 
         var run = record.Run!;
-        var (timeoutMs, heartbeatMs) = EncodedDefinition.AsyncOf(record.Definition);
+        var (timeoutMs, heartbeatMs) = record.Definition.AsyncLimits;
         var job = new LongJob
         {
             Secrets = run.Job switch
@@ -94,7 +94,7 @@ internal static class JobRules
         const int Steps = 1000;
         var chance = (double)Jitter.DelayMs(record.Id.Value, nowMs, Steps) / Steps;
         var retryAtMs = mayRetry
-            ? RetryTime.Of(EncodedDefinition.Decode(record.Definition), record, run, nowMs, chance)
+            ? RetryTime.Of(EncodedDefinition.Decode(record.DefinitionBytes), record, run, nowMs, chance)
             : 0;
         return retryAtMs != 0
             ? record.WithRun(WorkRules.Fail(run, failure).AwaitRetry(retryAtMs, mayBeAccepted: false))

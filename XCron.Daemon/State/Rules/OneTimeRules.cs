@@ -1,4 +1,3 @@
-using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
 using XCron.Proto.Tasks;
@@ -32,7 +31,7 @@ internal static class OneTimeRules
                 Attempt = 1,
                 ClaimedBy = session,
                 ClaimedMs = nowMs,
-                IsUnsent = !claim.Sending && EncodedDefinition.IsSentAtMostOnce(task.Definition),
+                IsUnsent = !claim.Sending && task.Definition.IsSentAtMostOnce,
                 Work = version.Has(Rule.StoredWork) ? Work.NotStarted : Work.None,
             },
         };
@@ -71,5 +70,5 @@ internal static class OneTimeRules
         };
     }
 
-    private static bool IsOneTime(TaskRecord task) => EncodedDefinition.TypeOf(task.Definition) == TaskType.OneShot;
+    private static bool IsOneTime(TaskRecord task) => task.Definition.Type == TaskType.OneShot;
 }

@@ -1,4 +1,3 @@
-using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
 using XCron.Proto.Tasks;
@@ -32,7 +31,7 @@ internal static class OrderRules
     /// <summary>The result that a run would just have ended with if it were not in order; otherwise null.</summary>
     public static FinishedRun? FindFailure(TaskRecord before, TaskRecord after) =>
         after.Run is { Failures: > 0, LastAttempt: { } attempt } run && after.Insists(run)
-        && run.Failures >= EncodedDefinition.MaxAttemptsOf(after.Definition)
+        && run.Failures >= after.Definition.MaxAttempts
         && attempt != before.Runs.Find(run.Sequence)?.LastAttempt
             ? WorkRules.End(run, attempt)
             : null;

@@ -1,5 +1,4 @@
 using XCron.Daemon.Basics.Schedules;
-using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
 using XCron.Proto.Tasks;
@@ -146,12 +145,12 @@ internal static class RunEnding
         if (record is { NextDueMs: 0, QueuedDueMs: 0, Phase: TaskPhase.Scheduled, Runs.HaveAllOwnBodies: true })
             return AfterDelay(record) ?? record;
         if (record is not { Runs.IsEmpty: true, NextDueMs: 0, QueuedDueMs: 0, IsFollower: false }
-            || EncodedDefinition.IsManual(record.Definition))
+            || record.Definition.IsManual)
             return record;
 
         // A one-time task that was restored paused during its run has nothing to resume.
         if (record.Phase != TaskPhase.Scheduled
-            && (record.Pause is null || EncodedDefinition.TypeOf(record.Definition) == TaskType.Periodic))
+            && (record.Pause is null || record.Definition.Type == TaskType.Periodic))
             return record;
         return AfterDelay(record) ?? record with { Phase = phase, ExpireAtMs = expireAtMs };
     }
@@ -234,10 +233,10 @@ internal static class RunEnding
     /// <summary>Returns null unless the format is @delay and another run is allowed.</summary>
     private static TaskRecord? AfterDelay(TaskRecord record)
     {
-        if (EncodedDefinition.DelayOf(record.Definition) is not (not 0 and var delayMs))
+        if (record.Definition.DelayMs is not (not 0 and var delayMs))
             return null;
 
-        var terms = EncodedDefinition.TermsOf(record.Definition);
+        var terms = record.Definition.Terms;
         var dueMs = Math.Max(record.LastRun?.EndMs ?? record.CreateTimeMs, terms.StartAtMs) + delayMs;
         if ((terms.MaxRuns != 0 && record.CountedRuns >= terms.MaxRuns)
             || (terms.EndAtMs != 0 && dueMs > terms.EndAtMs))

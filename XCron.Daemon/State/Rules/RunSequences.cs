@@ -1,4 +1,3 @@
-using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Store;
 using XCron.Proto.Tasks;
 
@@ -19,7 +18,7 @@ internal static class RunSequences
     public static long Next(TaskRecord record, long scheduledMs, long nowMs, ClusterVersion version)
     {
         var next = record.RunSequence + 1;
-        if (EncodedDefinition.TypeOf(record.Definition) != TaskType.Periodic)
+        if (record.Definition.Type != TaskType.Periodic)
             return next;
 
         // In 0.2, the numbers of a task always rise.
@@ -28,7 +27,7 @@ internal static class RunSequences
 
     /// <summary>For another run of a time that has had one. Its number is higher than all earlier ones.</summary>
     public static long OfRepetition(TaskRecord record, long scheduledMs, long nowMs, ClusterVersion version) =>
-        !version.Has(Rule.IdsOfTimes) || EncodedDefinition.TypeOf(record.Definition) != TaskType.Periodic
+        !version.Has(Rule.IdsOfTimes) || record.Definition.Type != TaskType.Periodic
             ? Next(record, scheduledMs, nowMs, version)
             : Math.Max(FirstRepetition + nowMs, record.RunSequence + 1);
 }

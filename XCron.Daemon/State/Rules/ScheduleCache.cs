@@ -38,7 +38,7 @@ internal sealed class ScheduleCache
     /// <summary>Like <see cref="CalendarPlanner.Of"/>.</summary>
     public CalendarPlanner? FindPlanner(TaskRecord task, in ScheduleTerms terms, CalendarTable calendars)
     {
-        var work = EncodedDefinition.CalendarOf(task.Definition);
+        var work = task.Definition.Calendar;
         var key = (terms.Format, terms.Timezone, work, calendars.Of(task)?.Hash);
         if (_planners.TryGetValue(key, out var planner))
             return planner;
@@ -58,7 +58,7 @@ internal sealed class ScheduleCache
     /// </summary>
     public DueTimes? FindDueTimes(TaskRecord task, CalendarTable calendars)
     {
-        var terms = EncodedDefinition.TermsOf(task.Definition);
+        var terms = task.Definition.Terms;
         var schedule = task.Plan is not null
             ? FindPlanner(task, terms, calendars)?.Schedule
             : Find(terms, task.NextDueMs != 0 ? task.NextDueMs : task.QueuedDueMs);

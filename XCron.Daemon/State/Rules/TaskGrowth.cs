@@ -57,33 +57,33 @@ internal static class TaskGrowth
     }
 
     /// <summary>For a task that <see cref="TaskRecord.IsNew"/>.</summary>
-    public static long OfNew(ReadOnlySpan<byte> definition) =>
+    public static long OfNew(EncodedDefinition definition) =>
         Timer + FirstRun + OfPeriodic(definition, isFollower: false, earlierRuns: 0, earlierBytes: 0);
 
     /// <summary>About all the memory that a task with this definition will count for; 0 for an empty one.</summary>
     /// <param name="definition">The definition.</param>
     /// <param name="inherited">The watch that it has from its predecessor, if it is a follower.</param>
-    public static long WithTask(ReadOnlySpan<byte> definition, WatchTerms inherited = default)
+    public static long WithTask(EncodedDefinition definition, WatchTerms inherited = default)
     {
         if (definition.IsEmpty)
             return 0;
-        var isFollower = EncodedDefinition.TypeOf(definition) == TaskType.Periodic
-            && EncodedDefinition.AfterOf(definition) is not null;
-        return NewRecord + definition.Length + Timer + FirstRun
+        var isFollower = definition.Type == TaskType.Periodic
+            && definition.After is not null;
+        return NewRecord + definition.Bytes.Length + Timer + FirstRun
             + OfPeriodic(definition, isFollower, earlierRuns: 0, earlierBytes: 0, isFollower ? inherited : null);
     }
 
     /// <summary>After an update, each run that has begun keeps the old body beside the new one.</summary>
     /// <param name="before">The task, or null if it is new.</param>
     /// <param name="definition">Empty if the task is deleted.</param>
-    public static long OfKeptBodies(TaskRecord? before, ReadOnlySpan<byte> definition)
+    public static long OfKeptBodies(TaskRecord? before, EncodedDefinition definition)
     {
         if (before is null || before.Runs.IsEmpty || definition.IsEmpty)
             return 0;
 
         var bytes = 0L;
-        var body = EncodedDefinition.BodyOf(before.Definition);
-        foreach (var run in body.SequenceEqual(EncodedDefinition.BodyOf(definition)) ? default : before.Runs)
+        var body = before.Definition.Body;
+        foreach (var run in body.SequenceEqual(definition.Body) ? default : before.Runs)
             bytes += run is { Body: null, IsUntouched: false, HasOwnBody: false } ? body.Length : 0;
         return bytes;
     }
@@ -92,14 +92,14 @@ internal static class TaskGrowth
         + Encoding.UTF8.GetByteCount(job.Worker) + Encoding.UTF8.GetByteCount(job.Log);
 
     private static long OfPeriodic(
-        ReadOnlySpan<byte> definition, bool isFollower, long earlierRuns, int earlierBytes, WatchTerms? inForce = null,
+        EncodedDefinition definition, bool isFollower, long earlierRuns, int earlierBytes, WatchTerms? inForce = null,
         int debts = 0)
     {
-        if (EncodedDefinition.TypeOf(definition) != TaskType.Periodic)
+        if (definition.Type != TaskType.Periodic)
             return 0;
 
         // Twice the size, because a task that changes often has old frames that are not removed yet.
-        var (keptRuns, isAsync, hasSet, watch) = EncodedDefinition.SizeTermsOf(definition);
+        var (keptRuns, isAsync, hasSet, watch) = definition.SizeTerms;
         watch = inForce ?? watch;
         var run = EarlierRun + (isAsync ? Token : 0) + (isFollower ? AfterRun : 0)
             + (isAsync && watch.WithinMs != 0 ? Ledger.MaxMessageBytes : 0);
@@ -113,11 +113,11 @@ internal static class TaskGrowth
     }
 
     /// <summary>The tokens of a run that keeps failing, and the entries in the table of needs.</summary>
-    private static int OfOrder(ReadOnlySpan<byte> definition, bool isAsync)
+    private static int OfOrder(EncodedDefinition definition, bool isAsync)
     {
-        return !EncodedDefinition.IsInOrder(definition)
+        return !definition.IsInOrder
             ? 0
-            : (isAsync ? JobRules.MaxSecretsBytes : 0) + (OneNeed * EncodedDefinition.NeedsOf(definition).Length);
+            : (isAsync ? JobRules.MaxSecretsBytes : 0) + (OneNeed * definition.Needs.Length);
     }
 
     private static int OfLedger(WatchTerms watch, int debts) => watch.WithinMs == 0

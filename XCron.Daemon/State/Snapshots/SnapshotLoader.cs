@@ -106,7 +106,7 @@ internal static class SnapshotLoader
             var frame = new TaskFrame(frameBytes);
             rest = rest[frameBytes.Length..];
             if (frame.Id.Value <= 0 || TaskFrame.IdOf(frameBytes) != frame.Id
-                || !EncodedDefinition.TryRead(frame.Definition, out _, out var name, out _))
+                || !frame.Definition.TryRead(out _, out var name, out _))
                 throw new InvalidDataException($"The definition of task {frame.Id} cannot be read.");
 
             if (!queues.TryFind(frame.Definition, out var queue))
@@ -132,7 +132,7 @@ internal static class SnapshotLoader
                     throw new InvalidDataException($"The calendar of task {frame.Id} is not in the snapshot.");
                 calendars.TaskRedefined(null, record);
                 tables.Debts.TaskChanged(null, record);
-                tables.Needs.TaskRedefined(record.Id, [], record.Definition);
+                tables.Needs.TaskRedefined(record.Id, default, record.Definition);
                 result.BytesToCome += TaskGrowth.Of(record);
             }
 
@@ -162,7 +162,7 @@ internal static class SnapshotLoader
             lastShard = shard;
             if (!block.HasNames)
                 continue;
-            var name = EncodedDefinition.Utf8NameOf(new TaskFrame(frame).Definition);
+            var name = new TaskFrame(frame).Definition.Utf8Name;
             if (name.Length > 0 && tables.Names.TryAdd(name, id) is { } holder)
                 throw new InvalidDataException($"Tasks {holder} and {id} have one name.");
         }

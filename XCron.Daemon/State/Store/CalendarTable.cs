@@ -36,7 +36,7 @@ internal sealed class CalendarTable
 
     /// <summary>Null if the task names no calendar, or if it does not exist.</summary>
     public StoredCalendar? Of(TaskRecord task) =>
-        EncodedDefinition.CalendarOf(task.Definition) is { } terms ? Find(terms.Name) : null;
+        task.Definition.Calendar is { } terms ? Find(terms.Name) : null;
 
     /// <summary>Whether the due times of a task were not computed by its calendar as it is now.</summary>
     public bool IsOutdated(TaskRecord task) => task.Plan is { } plan && plan.CalendarHash != Of(task)?.Hash;
@@ -45,9 +45,9 @@ internal sealed class CalendarTable
     /// <param name="definition">The encoded definition.</param>
     /// <param name="proposed">The plan in the command. Without one, the owner of the task makes it.</param>
     /// <param name="plan">Null if the definition names no calendar.</param>
-    public bool TryPlan(ReadOnlySpan<byte> definition, CalendarPlan? proposed, out CalendarPlan? plan)
+    public bool TryPlan(EncodedDefinition definition, CalendarPlan? proposed, out CalendarPlan? plan)
     {
-        var terms = EncodedDefinition.CalendarOf(definition);
+        var terms = definition.Calendar;
         plan = terms is null ? null : proposed ?? new CalendarPlan();
         return terms is null || Find(terms.Value.Name) is not null;
     }
@@ -95,5 +95,5 @@ internal sealed class CalendarTable
         _calendars = new(_calendars.Where(one => one.Key != name), StringComparer.Ordinal);
     }
 
-    private static string NameIn(TaskRecord task) => EncodedDefinition.CalendarOf(task.Definition)!.Value.Name;
+    private static string NameIn(TaskRecord task) => task.Definition.Calendar!.Value.Name;
 }

@@ -2,6 +2,7 @@ using System.Buffers;
 using System.Numerics;
 using System.Runtime.CompilerServices;
 using Google.Protobuf;
+using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Runs;
 
 namespace XCron.Daemon.State.Store;
@@ -237,8 +238,8 @@ internal readonly ref struct StoredTask(ReadOnlySpan<byte> stored, LargeTask? la
 
     public bool IsNew => large?.Record.IsNew ?? (IsPacked ? Packed.IsNew() : new TaskFrame(_stored).IsNew);
 
-    public ReadOnlySpan<byte> Definition =>
-        large?.Definition ?? (IsPacked ? Packed.ToDefinition() : new TaskFrame(_stored).Definition);
+    public EncodedDefinition Definition =>
+        large is not null ? large.Definition : IsPacked ? Packed.ToDefinition() : new TaskFrame(_stored).Definition;
 
     public int FrameBytes => large?.FrameBytes ?? (IsPacked ? Packed.FrameBytes : _stored.Length);
 
@@ -293,7 +294,7 @@ internal sealed class LargeTask
 
     public TaskRecord Record => _ledger is null ? _record : _record with { Ledger = LedgerFormat.Read(_ledger) };
 
-    public byte[] Definition => _record.Definition;
+    public byte[] Definition => _record.DefinitionBytes;
 
     public int FrameBytes { get; }
 

@@ -29,13 +29,13 @@ internal sealed class QueueTable
     public TaskQueue? Find(string name) => _queues.GetValueOrDefault(name);
 
     /// <summary>The queue that a definition names. Null for the default queue, or if it does not exist.</summary>
-    public TaskQueue? Of(ReadOnlySpan<byte> definition) => TryFind(definition, out var queue) ? queue : null;
+    public TaskQueue? Of(EncodedDefinition definition) => TryFind(definition, out var queue) ? queue : null;
 
     /// <summary>Whether the queue that a definition names exists. The default queue does, and is null.</summary>
-    public bool TryFind(ReadOnlySpan<byte> definition, out TaskQueue? queue)
+    public bool TryFind(EncodedDefinition definition, out TaskQueue? queue)
     {
         queue = null;
-        var name = EncodedDefinition.QueueOf(definition);
+        var name = definition.Queue;
         if (name.IsEmpty)
             return true;
 

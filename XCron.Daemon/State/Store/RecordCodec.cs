@@ -22,7 +22,7 @@ internal static class RecordCodec
         var start = fields.Begin();
         fields.Number(TaskRecordMessage.TaskIdFieldNumber, record.Id.Value);
         fields.Number(TaskRecordMessage.CreateTimeMsFieldNumber, record.CreateTimeMs);
-        fields.Bytes(TaskRecordMessage.DefinitionFieldNumber, record.Definition);
+        fields.Bytes(TaskRecordMessage.DefinitionFieldNumber, record.DefinitionBytes);
         fields.Number(TaskRecordMessage.RevisionFieldNumber, record.Revision);
         fields.Number(TaskRecordMessage.PhaseFieldNumber, (int)record.Phase);
         fields.Number(TaskRecordMessage.NextDueMsFieldNumber, record.NextDueMs);
@@ -98,7 +98,7 @@ internal static class RecordCodec
         {
             Id = id,
             CreateTimeMs = createTimeMs,
-            Definition = definition,
+            DefinitionBytes = definition,
             Queue = queue,
             Revision = revision,
             Phase = PhaseOf(id, phase),

@@ -90,7 +90,7 @@ internal readonly ref struct TaskFrame
 
     public TaskId Id { get; }
 
-    public ReadOnlySpan<byte> Definition { get; }
+    public EncodedDefinition Definition { get; }
 
     public long CreateTimeMs { get; }
 
@@ -127,7 +127,7 @@ internal readonly ref struct TaskFrame
     /// </summary>
     public bool IsCanonicalNew =>
         IsNew && Phase is >= TaskPhase.Scheduled and <= TaskPhase.Expired && NextDelayMs is >= 0 and <= int.MaxValue
-        && SizeOfNew(Id, CreateTimeMs, Definition.Length, Revision, Phase, NextDueMs, NextDelayMs)
+        && SizeOfNew(Id, CreateTimeMs, Definition.Bytes.Length, Revision, Phase, NextDueMs, NextDelayMs)
         == _message.Length;
 
     /// <summary>The task has no run before this time. 0 if a run is open or waits; the maximum if none comes.</summary>

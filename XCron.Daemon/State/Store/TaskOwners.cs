@@ -1,5 +1,4 @@
 using System.Diagnostics.CodeAnalysis;
-using XCron.Daemon.State.Encodings;
 
 namespace XCron.Daemon.State.Store;
 
@@ -22,5 +21,5 @@ internal static class TaskOwners
         !session.IsNone && owners.Of(task) == session;
 
     public static bool Covers(this NamePrefix prefix, [NotNullWhen(true)] TaskRecord? task) =>
-        task is not null && prefix.Covers(EncodedDefinition.Utf8NameOf(task.Definition));
+        task is not null && prefix.Covers(task.Definition.Utf8Name);
 }

@@ -21,7 +21,9 @@ internal sealed record TaskRecord
     public required long CreateTimeMs { get; init; }
 
     /// <summary>The encoded TaskDefinition; the array never changes, an update brings another.</summary>
-    public required byte[] Definition { get; init; }
+    public required byte[] DefinitionBytes { get; init; }
+
+    public EncodedDefinition Definition => DefinitionBytes;
 
     /// <summary>
     /// The queue that the definition names, or null for the default queue. Installing a snapshot replaces all queues,
@@ -121,7 +123,7 @@ internal sealed record TaskRecord
 
     public bool IsWatched => Ledger is not null;
 
-    public bool IsInOrder => Ledger is not null && EncodedDefinition.IsInOrder(Definition);
+    public bool IsInOrder => Ledger is not null && Definition.IsInOrder;
 
     /// <summary>Whether the run is for a debt of a task in order, and so is retried until it succeeds.</summary>
     public bool Insists(OpenRun run) => IsInOrder && !run.HasOwnBody && Ledger!.Owes(run.ScheduledMs);
@@ -197,7 +199,7 @@ internal sealed record TaskRecord
     /// <summary>Returns the record with one more entry in its history. A full history drops its oldest.</summary>
     public TaskRecord WithEnded(FinishedRun run)
     {
-        var keptRuns = LastRun is null ? EncodedDefinition.DefaultKeptRuns : EncodedDefinition.KeptRunsOf(Definition);
+        var keptRuns = LastRun is null ? EncodedDefinition.DefaultKeptRuns : Definition.KeptRuns;
         return this with
         {
             History = RunHistory.Add(History, run, keptRuns, Ledger is null ? 0 : Ledger.MaxMessageBytes),
@@ -208,7 +210,7 @@ internal sealed record TaskRecord
 
     /// <summary>Whether more runs can come: from a due time, from the ends of other runs, or with @manual.</summary>
     public bool HasFuture => NextDueMs != 0 || QueuedDueMs != 0 || (!IsFinished
-        && (IsFollower || EncodedDefinition.DelayOf(Definition) != 0 || EncodedDefinition.IsManual(Definition)));
+        && (IsFollower || Definition.DelayMs != 0 || Definition.IsManual));
 
     /// <summary>Whether the task is paused, and not just by a restore, whose pause anybody can take over.</summary>
     public bool IsPausedOnPurpose => Phase == TaskPhase.Paused && Pause?.By != TaskWords.PausedByRestore;
@@ -225,7 +227,7 @@ internal sealed record TaskRecord
     /// set again, debts must be settled first, and a follower in order can still get times from before its end_at.
     /// </summary>
     public bool IsNeverSwept =>
-        !Followers.IsEmpty || !EncodedDefinition.SetOf(Definition).IsEmpty || Ledger is { HasDebts: true }
+        !Followers.IsEmpty || !Definition.Set.IsEmpty || Ledger is { HasDebts: true }
         || (IsFollower && IsInOrder);
 
     /// <summary>The failed run that makes the task a failing one, or null. See <c>FailureRules</c>.</summary>
@@ -236,7 +238,7 @@ internal sealed record TaskRecord
 
     /// <summary>Whether runTask can give a run a body. All runs of a one-time task do the same work.</summary>
     public bool TakesOwnBodies =>
-        EncodedDefinition.Decode(Definition) is { Type: TaskType.Periodic, Method: not "GET" };
+        EncodedDefinition.Decode(DefinitionBytes) is { Type: TaskType.Periodic, Method: not "GET" };
 
     /// <summary>False spares most tasks a look at their history.</summary>
     public bool HasAnyFailure =>
@@ -295,7 +297,7 @@ internal sealed record TaskRecord
     public int EstimateBytes()
     {
         const int ObjectBytes = 128;
-        var bytes = ObjectBytes + Definition.Length + (History?.Earlier.Length ?? 0) + BytesOf(LastRun)
+        var bytes = ObjectBytes + DefinitionBytes.Length + (History?.Earlier.Length ?? 0) + BytesOf(LastRun)
             + BytesOf(KeptFailure) + (sizeof(long) * Followers.Length) + (Plan is null ? 0 : ObjectBytes)
             + (Ledger is null ? 0 : ObjectBytes + (Ledger.Debts.Length * Unsafe.SizeOf<Debt>()))
             + (Taken is null ? 0 : ObjectBytes + (Taken.Ranges.Count * ObjectBytes / 2))
@@ -322,7 +324,7 @@ internal sealed record TaskRecord
     }
 
     private long EndOrSweepMs() =>
-        IsFollower && !IsFinished ? FollowerEndMs(EncodedDefinition.TermsOf(Definition))
+        IsFollower && !IsFinished ? FollowerEndMs(Definition.Terms)
         : IsNeverSwept ? 0
         : ExpireAtMs;
 

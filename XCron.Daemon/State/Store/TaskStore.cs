@@ -1,5 +1,4 @@
 using System.Text;
-using XCron.Daemon.State.Encodings;
 
 namespace XCron.Daemon.State.Store;
 
@@ -59,7 +58,7 @@ internal sealed class TaskStore
         // The task may have been deleted or renamed between the two reads.
         var utf8 = Encoding.UTF8.GetBytes(name);
         var record = Names.Find(utf8) is { } id ? Find(id) : null;
-        return record is not null && EncodedDefinition.Utf8NameOf(record.Definition).SequenceEqual(utf8)
+        return record is not null && record.Definition.Utf8Name.SequenceEqual(utf8)
             ? record
             : null;
     }
@@ -139,7 +138,7 @@ internal sealed class TaskShard(ShardId shard, QueueTable queues)
         {
             var place = _places.Find(id);
             return place != PlaceIndex.None
-                && EncodedDefinition.Utf8NameOf(_pages[place].Definition).SequenceEqual(name);
+                && _pages[place].Definition.Utf8Name.SequenceEqual(name);
         }
     }
 

@@ -1,5 +1,4 @@
 using XCron.Daemon.State.Accounts;
-using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Rules;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
@@ -57,7 +56,7 @@ internal sealed record Backlog(Hold Root, TimeAccount? Time, long Waiting)
                     && afterMs < debt.ScheduledMs && debt.ScheduledMs <= nowMs);
         }
 
-        var maxRuns = EncodedDefinition.TermsOf(task.Definition).MaxRuns;
+        var maxRuns = task.Definition.Terms.MaxRuns;
         return Math.Max(0, maxRuns == 0 ? count : Math.Min(count, maxRuns - task.CountedRuns));
     }
 }

@@ -29,10 +29,10 @@ internal sealed class Chains(StateTables tables)
     /// <param name="predecessor">0 if the definition names none.</param>
     /// <param name="mayBeCycle">False spares the walk along the chain, which can be thousands of tasks long.</param>
     public int FindPredecessor(
-        ReadOnlySpan<byte> definition, TaskId task, out TaskId predecessor, bool mayBeCycle = true)
+        EncodedDefinition definition, TaskId task, out TaskId predecessor, bool mayBeCycle = true)
     {
         predecessor = default;
-        if (EncodedDefinition.AfterOf(definition) is not { } after)
+        if (definition.After is not { } after)
             return ResultCode.Ok;
         if (tables.Tasks.FindByName(after.Name) is not { } found)
         {
@@ -40,7 +40,7 @@ internal sealed class Chains(StateTables tables)
             if (!tables.Version.Has(Rule.AdoptedFollowers) || !tables.Unlinked.Contains(after.Name, task))
                 return ResultCode.NoPredecessor;
             predecessor = tables.Tasks.Find(task)!.Predecessor;
-            return EncodedDefinition.NameOf(definition) == after.Name ? ResultCode.Cycle : ResultCode.Ok;
+            return definition.Name == after.Name ? ResultCode.Cycle : ResultCode.Ok;
         }
 
         predecessor = found.Id;
@@ -70,7 +70,7 @@ internal sealed class Chains(StateTables tables)
         }
 
         if (after is not null && tables.Unlinked.Count > 0 && tables.Version.Has(Rule.AdoptedFollowers))
-            Adopt(EncodedDefinition.NameOf(after.Definition));
+            Adopt(after.Definition.Name);
         if (after?.Links is not null)
             Rewatch(after.Id);
     }
@@ -163,7 +163,7 @@ internal sealed class Chains(StateTables tables)
             foreach (var id in tables.Tasks.Find(ended.Task)!.Followers)
             {
                 var follower = tables.Tasks.Find(id)!;
-                var after = EncodedDefinition.AfterOf(follower.Definition)!;
+                var after = follower.Definition.After!;
 
                 // A follower of every end has already had its run for this one.
                 if (ended.HadFailed && after.When == AfterWhen.Ends)
@@ -234,7 +234,7 @@ internal sealed class Chains(StateTables tables)
     private TaskRecord? Inherit(TaskRecord follower, TaskRecord predecessor)
     {
         var terms = predecessor.Ledger is { } ledger
-            && EncodedDefinition.AfterOf(follower.Definition)!.When == AfterWhen.Succeeds ? ledger.Terms : default;
+            && follower.Definition.After!.When == AfterWhen.Succeeds ? ledger.Terms : default;
         var watched = DebtRules.Watch(follower, terms, sinceMs: 0);
         return ReferenceEquals(watched, follower) || (!watched.IsWatched && _toRewatch is not null)
             ? null
@@ -274,11 +274,11 @@ internal sealed class Chains(StateTables tables)
     }
 
     /// <summary>Whether a task that takes a free name would run after one that waits for this name.</summary>
-    private bool WouldFollowItsFollower(ReadOnlySpan<byte> definition, TaskRecord predecessor)
+    private bool WouldFollowItsFollower(EncodedDefinition definition, TaskRecord predecessor)
     {
         if (tables.Unlinked.Count == 0 || !tables.Version.Has(Rule.AdoptedFollowers))
             return false;
-        var name = EncodedDefinition.NameOf(definition);
+        var name = definition.Name;
         return tables.Unlinked.CountOf(name) > 0 && tables.Tasks.FindByName(name) is null
             && UpFrom(predecessor).Any(earlier => tables.Unlinked.Contains(name, earlier));
     }

@@ -74,7 +74,7 @@ internal sealed class ChangeRecorder(Journal journal)
     }
 
     public void NoteUpdate(TaskRecord before, TaskRecord after) =>
-        Note(ChangeAction.Update, after, null, before.Definition);
+        Note(ChangeAction.Update, after, null, before.DefinitionBytes);
 
     /// <summary>For a node, a queue or a calendar. It is null before its create and after its delete.</summary>
     public void Note(ChangeKind kind, string name, ChangeAction action, IMessage? before, IMessage? after)
@@ -115,11 +115,11 @@ internal sealed class ChangeRecorder(Journal journal)
     {
         if (_author is null)
             return;
-        var isOneTime = EncodedDefinition.TypeOf(task.Definition) == TaskType.OneShot;
+        var isOneTime = task.Definition.Type == TaskType.OneShot;
         if (isOneTime && !_author.IsBulk)
             return;
 
-        var (name, debts) = (EncodedDefinition.NameOf(task.Definition), _endedDebts);
+        var (name, debts) = (task.Definition.Name, _endedDebts);
         _endedDebts = 0;
         if (isOneTime || _taskChanges++ > MaxEntries)
         {
@@ -127,7 +127,7 @@ internal sealed class ChangeRecorder(Journal journal)
             if (!isOneTime)
             {
                 _summary.AddName(name);
-                _summary.AddName(EncodedDefinition.NameOf(formerDefinition));
+                _summary.AddName(new EncodedDefinition(formerDefinition).Name);
             }
 
             return;
@@ -137,8 +137,8 @@ internal sealed class ChangeRecorder(Journal journal)
         (entry.Action, entry.TaskId, entry.Name, entry.Debts) = (action, task.Id.Value, name, debts);
         _changes.Add(action switch
         {
-            ChangeAction.Create or ChangeAction.Update => new(entry, formerDefinition, task.Definition),
-            ChangeAction.Delete => new(entry, task.Definition, null),
+            ChangeAction.Create or ChangeAction.Update => new(entry, formerDefinition, task.DefinitionBytes),
+            ChangeAction.Delete => new(entry, task.DefinitionBytes, null),
             _ => new(entry, null, null),
         });
     }
@@ -157,7 +157,7 @@ internal sealed class ChangeRecorder(Journal journal)
             if (isMany && IsCounted(entry))
             {
                 _summary.Add(entry);
-                _summary.AddName(EncodedDefinition.NameOf(before));
+                _summary.AddName(new EncodedDefinition(before).Name);
                 continue;
             }
 

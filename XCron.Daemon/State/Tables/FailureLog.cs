@@ -1,6 +1,5 @@
 using Google.Protobuf;
 using XCron.Daemon.State.Accounts;
-using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Rules;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
@@ -212,10 +211,10 @@ internal sealed class FailureLog : IFailedRuns
     {
         var shown = new TaskDefinition
         {
-            Type = EncodedDefinition.TypeOf(task.Definition),
-            Name = EncodedDefinition.NameOf(task.Definition),
-            Title = RunEnding.Cut(EncodedDefinition.TitleOf(task.Definition), MostTitleCharacters),
-            Url = run.IsUrlChanged ? "" : RunEnding.Cut(EncodedDefinition.UrlOf(task.Definition), MostUrlCharacters),
+            Type = task.Definition.Type,
+            Name = task.Definition.Name,
+            Title = RunEnding.Cut(task.Definition.Title, MostTitleCharacters),
+            Url = run.IsUrlChanged ? "" : RunEnding.Cut(task.Definition.Url, MostUrlCharacters),
             Queue = task.Queue?.Name ?? "",
         };
         var failed = new FailedRun

@@ -1,4 +1,3 @@
-using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Rules;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
@@ -165,7 +164,7 @@ internal sealed class IncidentTable
         {
             if (has.Count == 0)
             {
-                var isSettled = after.Ledger is not null && !EncodedDefinition.IsWithoutAlert(after.Definition);
+                var isSettled = after.Ledger is not null && !after.Definition.IsWithoutAlert;
                 End(key, nowMs, isNews: isSettled);
                 return;
             }
@@ -271,7 +270,7 @@ internal sealed class IncidentTable
     }
 
     /// <summary>Whether a failure alone sends no alert. No later run makes up for one with its own body.</summary>
-    public static bool FailsQuietly(TaskRecord task) => EncodedDefinition.IsWithoutAlert(task.Definition)
+    public static bool FailsQuietly(TaskRecord task) => task.Definition.IsWithoutAlert
         || task is { Ledger.Terms.OnlyLatest: true, OwnBodies: null or { LatestFailure: null } };
 
     private static FinishedRun? AlertedFailureOf(TaskRecord task) =>
@@ -289,7 +288,7 @@ internal sealed class IncidentTable
 
     private static (long Count, long OldestMs) AlertedOf(TaskRecord? task) =>
         task?.Ledger?.CountOutstanding() is ( > 0, _) and var outstanding
-        && !EncodedDefinition.IsWithoutAlert(task.Definition) ? outstanding : default;
+        && !task.Definition.IsWithoutAlert ? outstanding : default;
 
     /// <summary>Without an address, there are no alerts to send.</summary>
     private long ToldToAll() => _told.Count == 0 ? long.MaxValue : _told.Values.Min();
@@ -312,7 +311,7 @@ internal sealed class IncidentTable
         // An open incident keeps its number, so a task that keeps failing causes only one message.
         return opened != 0
             ? _incidents[opened].Clone()
-            : Begin(key, key == More ? "" : EncodedDefinition.NameOf(task.Definition), nowMs, "");
+            : Begin(key, key == More ? "" : task.Definition.Name, nowMs, "");
     }
 
     private void Fail(

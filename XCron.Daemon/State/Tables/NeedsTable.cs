@@ -35,9 +35,9 @@ internal sealed class NeedsTable
     }
 
     /// <summary>A definition is empty if the task is new, or gone.</summary>
-    public void TaskRedefined(TaskId task, ReadOnlySpan<byte> before, ReadOnlySpan<byte> after)
+    public void TaskRedefined(TaskId task, EncodedDefinition before, EncodedDefinition after)
     {
-        var (former, names) = (EncodedDefinition.NeedsOf(before), EncodedDefinition.NeedsOf(after));
+        var (former, names) = (before.Needs, after.Needs);
         if (former.Length + names.Length == 0)
             return;
 

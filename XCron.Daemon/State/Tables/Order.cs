@@ -1,5 +1,4 @@
 using XCron.Daemon.State.Accounts;
-using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
 
@@ -96,7 +95,7 @@ internal sealed class Order(ITaskLookup state)
             yield return task = earlier;
     }
 
-    private static string NameOf(TaskRecord task) => EncodedDefinition.NameOf(task.Definition);
+    private static string NameOf(TaskRecord task) => task.Definition.Name;
 
     private static Hold? Oldest(IEnumerable<TaskRecord> tasks, long untilMs, bool isNeed)
     {
@@ -110,7 +109,7 @@ internal sealed class Order(ITaskLookup state)
         return oldest;
     }
 
-    private Hold? NeedOf(TaskRecord task, long timeMs) => EncodedDefinition.NeedsOf(task.Definition)
+    private Hold? NeedOf(TaskRecord task, long timeMs) => task.Definition.Needs
         .Select(name => NeedOf(name, timeMs)).OfType<Hold>().MinBy(static hold => hold.ScheduledMs);
 
     private Hold? NeedOf(string name, long timeMs)
@@ -119,7 +118,7 @@ internal sealed class Order(ITaskLookup state)
             return new Hold(name, null, timeMs, IsNeed: true);
 
         List<TaskRecord> steps = [.. Up(needed).Reverse()];
-        if (EncodedDefinition.AfterOf(steps[0].Definition) is { } missing)
+        if (steps[0].Definition.After is { } missing)
             return new Hold(missing.Name, null, timeMs, IsNeed: true);
 
         // A change of the calendar can bring an earlier due time.

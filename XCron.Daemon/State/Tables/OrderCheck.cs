@@ -18,19 +18,19 @@ internal sealed class OrderCheck(ITaskLookup state)
     public IEnumerable<OrderFault> Errors => NewFaults().Where(static fault => !fault.IsWarning);
 
     /// <summary>For the applier, and one change. It allocates nothing for a task that cannot matter.</summary>
-    public static bool Refuses(ITaskLookup state, TaskRecord? before, ReadOnlySpan<byte> after) =>
+    public static bool Refuses(ITaskLookup state, TaskRecord? before, EncodedDefinition after) =>
         (before is { IsWatched: true } or { IsFollower: true } || state.Unlinked.Count > 0
-            || EncodedDefinition.IsInOrder(after)
-            || (!state.Needs.IsEmpty && EncodedDefinition.TypeOf(after) == TaskType.Periodic))
+            || after.IsInOrder
+            || (!state.Needs.IsEmpty && after.Type == TaskType.Periodic))
         && new OrderCheck(state).Change(before, after).Errors.Any();
 
     /// <param name="before">The stored task, or null for a new one.</param>
     /// <param name="after">Its new definition, or empty if it is deleted.</param>
-    public OrderCheck Change(TaskRecord? before, ReadOnlySpan<byte> after) =>
+    public OrderCheck Change(TaskRecord? before, EncodedDefinition after) =>
         Change(TermsOf(before), after.IsEmpty ? null : OrderTerms.Of(before?.Id ?? default, after));
 
     /// <summary>Adds a new task. It may have been stored by now.</summary>
-    public OrderCheck Add(TaskId id, ReadOnlySpan<byte> definition) => Change(null, OrderTerms.Of(id, definition));
+    public OrderCheck Add(TaskId id, EncodedDefinition definition) => Change(null, OrderTerms.Of(id, definition));
 
     /// <summary>Adds the steps of an atomic batch that <c>BatchCheck</c> has accepted.</summary>
     public OrderCheck Change(IEnumerable<TaskCommand> steps)
@@ -38,11 +38,11 @@ internal sealed class OrderCheck(ITaskLookup state)
         foreach (var step in steps)
         {
             if (step.Create?.Tasks[0].Definition is { } created)
-                Change(state.FindByName(EncodedDefinition.NameOf(created.Span)), created.Span);
+                Change(state.FindByName(created.View.Name), created.Span);
             else if (step.Update is { } update)
                 Change(state.Find(new TaskId(update.TaskId)), update.Definition.Span);
             else if (step.Delete is { } delete)
-                Change(state.Find(new TaskId(delete.TaskId)), []);
+                Change(state.Find(new TaskId(delete.TaskId)), default);
         }
 
         return this;

@@ -111,18 +111,18 @@ internal sealed record OrderTerms(string Name)
     // One text, so that equal terms are equal records.
     private string Needs { get; init; } = "";
 
-    public static OrderTerms Of(TaskId id, ReadOnlySpan<byte> definition)
+    public static OrderTerms Of(TaskId id, EncodedDefinition definition)
     {
-        var (after, watch) = (EncodedDefinition.AfterOf(definition), EncodedDefinition.WatchOf(definition));
-        return new(EncodedDefinition.NameOf(definition) is not "" and var name ? name : $"task {id}")
+        var (after, watch) = (definition.After, definition.Watch);
+        return new(definition.Name is not "" and var name ? name : $"task {id}")
         {
             After = after?.Name,
             FollowsSuccesses = after?.When == AfterWhen.Succeeds,
-            IsInOrder = EncodedDefinition.IsInOrder(definition),
+            IsInOrder = definition.IsInOrder,
             HasWatch = watch.WithinMs != 0,
             OnlyLatest = watch.OnlyLatest,
-            Calendar = EncodedDefinition.CalendarOf(definition),
-            Needs = string.Join(' ', EncodedDefinition.NeedsOf(definition)),
+            Calendar = definition.Calendar,
+            Needs = string.Join(' ', definition.Needs),
         };
     }
 }

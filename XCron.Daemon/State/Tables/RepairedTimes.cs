@@ -1,4 +1,3 @@
-using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
 using XCron.Proto.Tasks;
@@ -29,7 +28,7 @@ internal sealed class RepairedTimes
     /// <param name="isRepeat">Whether another run of its time has failed.</param>
     public void Note(TaskRecord task, FinishedRun success, bool isRepeat)
     {
-        if (EncodedDefinition.TypeOf(task.Definition) == TaskType.OneShot)
+        if (task.Definition.Type == TaskType.OneShot)
             Add((task.Id.Value, AllTimes), success.EndMs);
         else if (isRepeat || task.Runs.Find(success.Sequence) is not { IsReopened: false })
             Add((task.Id.Value, success.ScheduledMs), success.EndMs);

@@ -20,7 +20,7 @@ internal sealed class SetTable
             return [.. _tasks.GetValueOrDefault(set) ?? []];
     }
 
-    public void Add(TaskId task, ReadOnlySpan<byte> definition)
+    public void Add(TaskId task, EncodedDefinition definition)
     {
         if (NameIn(definition) is not { } set)
             return;
@@ -32,7 +32,7 @@ internal sealed class SetTable
         }
     }
 
-    public void Remove(TaskId task, ReadOnlySpan<byte> definition)
+    public void Remove(TaskId task, EncodedDefinition definition)
     {
         if (NameIn(definition) is not { } set)
             return;
@@ -43,6 +43,6 @@ internal sealed class SetTable
         }
     }
 
-    private static string? NameIn(ReadOnlySpan<byte> definition) =>
-        EncodedDefinition.SetOf(definition) is [_, ..] set ? Encoding.UTF8.GetString(set) : null;
+    private static string? NameIn(EncodedDefinition definition) =>
+        definition.Set is [_, ..] set ? Encoding.UTF8.GetString(set) : null;
 }

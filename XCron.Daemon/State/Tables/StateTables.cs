@@ -107,7 +107,7 @@ internal sealed class StateTables(StateObservers observers, TaskIdSequence ids) 
     public void Create(TaskRecord record, ReadOnlySpan<byte> name)
     {
         if (!record.IsFollower)
-            record = DebtRules.Watch(record, EncodedDefinition.WatchOf(record.Definition), sinceMs: 0);
+            record = DebtRules.Watch(record, record.Definition.Watch, sinceMs: 0);
 
         // Add the record before the name, so that a reader who finds the name also finds the record.
         Tasks.Put(record);
@@ -171,7 +171,7 @@ internal sealed class StateTables(StateObservers observers, TaskIdSequence ids) 
     public void Redefine(TaskRecord before, TaskRecord after, ReadOnlySpan<byte> name)
     {
         // If a reader finds a name while the record has the other one, the reader can see this in the record.
-        var oldName = EncodedDefinition.Utf8NameOf(before.Definition);
+        var oldName = before.Definition.Utf8Name;
         if (!oldName.SequenceEqual(name))
         {
             ReleaseName(before.Id, oldName);
@@ -237,7 +237,7 @@ internal sealed class StateTables(StateObservers observers, TaskIdSequence ids) 
     {
         // 0.3 passes on only the runs that the history has room for.
         if (!Version.Has(Rule.EveryEndIsPassedOn))
-            ended = ended[Math.Max(0, ended.Length - EncodedDefinition.KeptRunsOf(after.Definition))..];
+            ended = ended[Math.Max(0, ended.Length - after.Definition.KeptRuns)..];
         var hadFailed = corrected is { IsFailure: true };
         if (hadFailed)
             Failures.Forget(after.Id, corrected!.Sequence);
@@ -273,7 +273,7 @@ internal sealed class StateTables(StateObservers observers, TaskIdSequence ids) 
     /// </summary>
     private static bool ConcernsFollowers(TaskRecord task, FinishedRun run) =>
         !(run is { IsDismissed: true, Sequence: not 0 } && task.IsInOrder)
-        && (!run.HasOwnBody || EncodedDefinition.IsManual(task.Definition));
+        && (!run.HasOwnBody || task.Definition.IsManual);
 
     /// <summary>All that <see cref="Order"/> reads of another task, beside its definition.</summary>
     private static (bool, long, long?, TaskId, int) HoldingOf(TaskRecord task) => (
@@ -287,8 +287,8 @@ internal sealed class StateTables(StateObservers observers, TaskIdSequence ids) 
         if (before is null or { Ledger: null, Links: null } && after is null or { Ledger: null, Links: null })
             return;
 
-        Needs.TaskRedefined(task.Id, before?.Definition, after?.Definition);
-        var needed = EncodedDefinition.NeedsOf(before?.Definition).Select(FindByName).OfType<TaskRecord>();
+        Needs.TaskRedefined(task.Id, before?.DefinitionBytes, after?.DefinitionBytes);
+        var needed = new EncodedDefinition(before?.DefinitionBytes).Needs.Select(FindByName).OfType<TaskRecord>();
         observers.WaitsChanged([.. needed.Select(static one => one.Id)]);
         if (!Needs.IsEmpty || before is { IsInOrder: true })
             observers.WaitsChanged(Order.WaitersOf(Find(task.Id) ?? task));
@@ -324,7 +324,7 @@ internal sealed class StateTables(StateObservers observers, TaskIdSequence ids) 
 
     private void Remove(TaskRecord record)
     {
-        ReleaseName(record.Id, EncodedDefinition.Utf8NameOf(record.Definition));
+        ReleaseName(record.Id, record.Definition.Utf8Name);
         Tasks.Remove(record.Id);
         Queues.CountChanged(record, null);
         Calendars.TaskRedefined(record, null);

@@ -1,4 +1,3 @@
-using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Store;
 
 namespace XCron.Daemon.State.Tables;
@@ -80,5 +79,5 @@ internal sealed class UnlinkedFollowers
     }
 
     private static string? NameAfter(TaskRecord task) =>
-        task.IsFollower ? EncodedDefinition.AfterOf(task.Definition)?.Name : null;
+        task.IsFollower ? task.Definition.After?.Name : null;
 }

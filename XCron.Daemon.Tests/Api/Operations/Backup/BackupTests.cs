@@ -258,7 +258,7 @@ internal sealed class BackupTests
     {
         // Each entry adds a queue and its two tasks, so in every state there are twice as many tasks as queues.
         var log = new AppliedLog(_new.State);
-        var definition = TaskDefinition.Parser.ParseFrom(_old.State.Find(new TaskId(1002))!.Definition);
+        var definition = TaskDefinition.Parser.ParseFrom(_old.State.Find(new TaskId(1002))!.DefinitionBytes);
         definition.Name = "";
         var applying = Task.Run(() =>
         {

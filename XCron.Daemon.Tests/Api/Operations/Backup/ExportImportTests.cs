@@ -75,8 +75,8 @@ internal sealed class ExportImportTests
             foreach (var before in AllOf(_state))
             {
                 var after = otherState.Find(before.Id)!;
-                Assert.That(after.Definition, Is.EqualTo(before.Definition), $"{before.Id}");
-                Assert.That(after with { Definition = before.Definition }, Is.EqualTo(before));
+                Assert.That(after.DefinitionBytes, Is.EqualTo(before.DefinitionBytes), $"{before.Id}");
+                Assert.That(after with { DefinitionBytes = before.DefinitionBytes }, Is.EqualTo(before));
             }
 
             Assert.That(await ExportAsync(other), Is.EqualTo(export));

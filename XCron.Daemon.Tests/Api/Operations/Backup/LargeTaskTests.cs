@@ -112,7 +112,8 @@ internal sealed class LargeTaskTests
             Assert.That(export, Has.Length.LessThan(TaskSize.MostLineBytes(MaxRequestBytes)));
             Assert.That(import.Data.GetProperty("created").GetInt32(), Is.EqualTo(1), import.Text);
             Assert.That(
-                taken.Find(new TaskId(1001))!.Definition, Is.EqualTo(_state.Find(new TaskId(1001))!.Definition));
+                taken.Find(new TaskId(1001))!.DefinitionBytes,
+                Is.EqualTo(_state.Find(new TaskId(1001))!.DefinitionBytes));
         }
     }
 

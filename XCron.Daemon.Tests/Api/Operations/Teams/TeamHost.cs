@@ -101,7 +101,7 @@ internal sealed partial class TeamHost
     {
         using var state = Running.State.View();
         var tasks = state.Records()
-            .Where(static task => !IsOwn(EncodedDefinition.NameOf(task.Definition)))
+            .Where(static task => !IsOwn(task.Definition.Name))
             .Select(static task => SnapshotFormat.MessageOf(task).ToString());
         var queues = state.Header.Queues.Where(static queue => !IsOwn(queue.Name));
         return string.Join('\n', [.. tasks, .. queues.Select(static queue => $"{queue}"), $"{state.Header.Calendars}"]);

@@ -254,7 +254,7 @@ internal sealed class ClaimPlannerTests
     {
         Id = new TaskId(5),
         CreateTimeMs = 1,
-        Definition = [],
+        DefinitionBytes = [],
         Revision = 3,
         Phase = TaskPhase.Scheduled,
         NextDueMs = nextDueMs,

@@ -311,7 +311,7 @@ internal sealed class DuePlannerTests
     {
         Id = new TaskId(5),
         CreateTimeMs = 1,
-        Definition = [],
+        DefinitionBytes = [],
         Revision = 3,
         Phase = TaskPhase.Scheduled,
         NextDueMs = nextDueMs,

@@ -47,7 +47,7 @@ internal sealed class AttemptInboxTests
         var open = TestRuns.Claimed(run, 1000, attempt, Self);
         var record = new TaskRecord
         {
-            Id = new TaskId(Task), CreateTimeMs = 1, Revision = 1, Definition = [], Phase = TaskPhase.Scheduled,
+            Id = new TaskId(Task), CreateTimeMs = 1, Revision = 1, DefinitionBytes = [], Phase = TaskPhase.Scheduled,
         };
         _inbox.Offer(record, open);
     }

@@ -111,7 +111,7 @@ internal sealed class RetryPolicyTests
     {
         Id = new TaskId(5),
         CreateTimeMs = 1,
-        Definition = [],
+        DefinitionBytes = [],
         Revision = 1,
         Phase = TaskPhase.Scheduled,
         Run = TestRuns.Claimed(1, End, failures + 1) with { Failures = failures },

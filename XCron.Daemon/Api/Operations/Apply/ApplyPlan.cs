@@ -108,7 +108,7 @@ internal sealed class ApplyPlan : IDisposable
                 continue;
             }
 
-            if (StateErrors.OfDefinition(Add(new TaskCommand { SetCalendar = after.Message }), []) is { } full)
+            if (StateErrors.OfDefinition(Add(new TaskCommand { SetCalendar = after.Message }), default) is { } full)
                 Report.Refuse(item, full);
             if (before is null)
                 Report.Add(FieldValues.Creation(item, Values.Of(after.Message)));
@@ -154,7 +154,7 @@ internal sealed class ApplyPlan : IDisposable
                 continue;
             }
 
-            if (StateErrors.OfDefinition(Add(new TaskCommand { SetQueue = queue }), []) is { } full)
+            if (StateErrors.OfDefinition(Add(new TaskCommand { SetQueue = queue }), default) is { } full)
                 Report.Refuse(item, full);
             Report.Add(before is null
                 ? FieldValues.Creation(item, Values.Of(after))

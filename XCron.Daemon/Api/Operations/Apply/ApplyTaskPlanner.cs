@@ -96,7 +96,7 @@ internal sealed class ApplyTaskPlanner
         foreach (var (item, task) in _tasks.Values)
         {
             if (task.Steps.Count > 0 && !task.Definition.IsEmpty && _state.FindByName(item.Name!) is { } stored)
-                warningLog.Report(stored.Id, task.Definition.Span, task.Before?.Definition);
+                warningLog.Report(stored.Id, task.Definition.Span, task.Before?.DefinitionBytes);
         }
     }
 
@@ -154,14 +154,14 @@ internal sealed class ApplyTaskPlanner
         planned = null;
         if (_planner.Normalize(ref task, record.CreateTimeMs) is { } error)
             return error;
-        TaskItem.KeepSameJson(ref task, TaskDraft.Decode(record.Definition));
+        TaskItem.KeepSameJson(ref task, TaskDraft.Decode(record.DefinitionBytes));
         return _planner.Update(ref task, record, _nowMs + _leadMs, out planned);
     }
 
     private ApiError? RefuseOwner(TaskRecord record)
     {
-        var set = EncodedDefinition.SetOf(record.Definition);
-        var why = EncodedDefinition.TypeOf(record.Definition) != TaskType.Periodic
+        var set = record.Definition.Set;
+        var why = record.Definition.Type != TaskType.Periodic
             ? "a one-time task; choose another name, or delete that task"
             : set.IsEmpty ? _request.Adopts ? null : "a task of no set; to take it over, apply with adopt"
             : set.SequenceEqual(_set) ? null
@@ -175,8 +175,8 @@ internal sealed class ApplyTaskPlanner
         _plan.Batch.Expected.Add(Expectations.OfSet(_request.Set, members));
         foreach (var record in members.Order().Select(_state.Find).OfType<TaskRecord>())
         {
-            var name = EncodedDefinition.NameOf(record.Definition);
-            if (_plan.Lists(ApplyItem.Task, name) || !EncodedDefinition.SetOf(record.Definition).SequenceEqual(_set))
+            var name = record.Definition.Name;
+            if (_plan.Lists(ApplyItem.Task, name) || !record.Definition.Set.SequenceEqual(_set))
                 continue;
             var delete = new TaskCommand { Delete = new DeleteTask { TaskId = record.Id.Value } };
             _tasks[name] = (new ApplyItem(ApplyItem.Task, null, name), new(record, ByteString.Empty, [delete]));
@@ -197,25 +197,25 @@ internal sealed class ApplyTaskPlanner
         return _depths[name];
     }
 
-    private string? PredecessorOf(string name) => EncodedDefinition.AfterOf(
-        _tasks.TryGetValue(name, out var one) && one.Task.Definition is { IsEmpty: false } definition
-            ? definition.Span
-            : _state.FindByName(name)?.Definition)?.Name;
+    private string? PredecessorOf(string name) =>
+        _tasks.TryGetValue(name, out var one) && !one.Task.Definition.IsEmpty
+            ? one.Task.Definition.View.After?.Name
+            : _state.FindByName(name)?.Definition.After?.Name;
 
     /// <summary>
     /// Null also if a listed item is missing because of its own errors, or if a task has just changed.
     /// </summary>
     private ApiError? ErrorOf(int code, ApplyItem item, PlannedTask task)
     {
-        var definition = task.Definition.Span;
+        EncodedDefinition definition = task.Definition;
         return code switch
         {
             ResultCode.Ok => null,
             ResultCode.NoPredecessor when _plan.Lists(ApplyItem.Task, PredecessorOf(item.Name!)!) => null,
             ResultCode.NoSuchQueue when _plan.Lists(
-                ApplyItem.Queue, Encoding.UTF8.GetString(EncodedDefinition.QueueOf(definition))) => null,
+                ApplyItem.Queue, Encoding.UTF8.GetString(definition.Queue)) => null,
             ResultCode.NoSuchCalendar
-                when _plan.Lists(ApplyItem.Calendar, EncodedDefinition.CalendarOf(definition)!.Value.Name) => null,
+                when _plan.Lists(ApplyItem.Calendar, definition.Calendar!.Value.Name) => null,
             ResultCode.HasFollowers => new ApiError(
                 ApiCode.Conflict,
                 $"prune would delete this task, but other tasks run after it: {FollowersOf(item.Name!, task.Before!)}; "
@@ -230,11 +230,11 @@ internal sealed class ApplyTaskPlanner
     private string FollowersOf(string name, TaskRecord record)
     {
         var others = record.Followers.Select(_state.Find).OfType<TaskRecord>()
-            .Select(static follower => EncodedDefinition.NameOf(follower.Definition) is not "" and var own
+            .Select(static follower => follower.Definition.Name is not "" and var own
                 ? own
                 : $"task {follower.Id}")
             .Where(follower => !_tasks.ContainsKey(follower));
-        var listed = _tasks.Where(one => EncodedDefinition.AfterOf(one.Value.Task.Definition.Span)?.Name == name);
+        var listed = _tasks.Where(one => one.Value.Task.Definition.View.After?.Name == name);
         var names = listed.Select(static one => one.Key).Concat(others).Take(MaxNamed);
         return string.Join(", ", names.DefaultIfEmpty(StateErrors.UnseenTasks));
     }
@@ -256,7 +256,7 @@ internal sealed class ApplyTaskPlanner
         {
             // The stored paused is what was last asked for. Show whether the task is paused, unless nothing else
             // differs.
-            var before = TaskDraft.Decode(record.Definition);
+            var before = TaskDraft.Decode(record.DefinitionBytes);
             var wasPaused = record.Phase == TaskPhase.Paused;
             if (wasPaused != task.IsPaused)
                 before.Set(TaskFields.Paused, wasPaused ? 1 : 0);

@@ -39,7 +39,7 @@ internal sealed class ChainImport(StateAccess state, IImportTarget target, Impor
 
     public void NoteRead(TaskRecordMessage task)
     {
-        if (Pause is not null && EncodedDefinition.TypeOf(task.Definition.Span) == TaskType.Periodic)
+        if (Pause is not null && task.Definition.View.Type == TaskType.Periodic)
             _read.Add(task.TaskId);
     }
 
@@ -49,11 +49,11 @@ internal sealed class ChainImport(StateAccess state, IImportTarget target, Impor
 
     /// <summary>Whether it would take the task that was not replaced for the one that it needs.</summary>
     public bool NeedsRefused(TaskRecordMessage task) =>
-        _refused.Count > 0 && EncodedDefinition.NeedsOf(task.Definition.Span).Any(_refused.Contains);
+        _refused.Count > 0 && task.Definition.View.Needs.Any(_refused.Contains);
 
     /// <summary>The watched task of the cluster whose successes this one follows, or null.</summary>
-    public TaskRecord? FindJoined(ReadOnlySpan<byte> definition) =>
-        EncodedDefinition.AfterOf(definition) is { When: AfterWhen.Succeeds } after
+    public TaskRecord? FindJoined(EncodedDefinition definition) =>
+        definition.After is { When: AfterWhen.Succeeds } after
         && target.FindByName(after.Name) is { IsWatched: true } predecessor ? predecessor : null;
 
     /// <param name="chain">In the order in which they must be written.</param>
@@ -87,7 +87,7 @@ internal sealed class ChainImport(StateAccess state, IImportTarget target, Impor
         }
     }
 
-    private static string NameOf(TaskRecordMessage task) => EncodedDefinition.NameOf(task.Definition.Span);
+    private static string NameOf(TaskRecordMessage task) => task.Definition.View.Name;
 
     private static ApiError CannotReplace(TaskRecordMessage task, string why) => new(
         ApiCode.Conflict, $"\"{NameOf(task)}\" cannot be replaced, and its chain stays as it is: {why}",
@@ -95,7 +95,7 @@ internal sealed class ChainImport(StateAccess state, IImportTarget target, Impor
 
     private static ReplacedTask Describe(TaskRecord task, TaskRecord replaced, Succession succession) => new()
     {
-        Name = EncodedDefinition.NameOf(task.Definition),
+        Name = task.Definition.Name,
         TaskId = task.Id.ToString(),
         ReplacedTaskId = replaced.Id.ToString(),
         Differs = !SameDefinition.Is(task.Definition, replaced.Definition),
@@ -112,7 +112,7 @@ internal sealed class ChainImport(StateAccess state, IImportTarget target, Impor
         var (task, nowMs) = (RestoredTask.RecordOf(line, null, target.Queues), state.NowMs);
         var joined = task.IsFollower ? FindJoined(task.Definition) : null;
         if (!task.IsFollower || (joined is not null && !task.IsWatched))
-            task = DebtRules.Watch(task, joined?.Ledger!.Terms ?? EncodedDefinition.WatchOf(task.Definition), 0);
+            task = DebtRules.Watch(task, joined?.Ledger!.Terms ?? task.Definition.Watch, 0);
         if (replaces && FindReplaced(line) is { } replaced)
         {
             if (replaced.Ledger is { OlderCount: > 0 })
@@ -157,7 +157,7 @@ internal sealed class ChainImport(StateAccess state, IImportTarget target, Impor
     {
         List<TaskRecord> steps = [task];
         var seen = new HashSet<TaskId>();
-        while (EncodedDefinition.AfterOf(steps[^1].Definition) is { } after
+        while (steps[^1].Definition.After is { } after
             && target.FindByName(after.Name) is { } earlier && seen.Add(earlier.Id))
             steps.Add(earlier);
         return steps;
@@ -167,8 +167,8 @@ internal sealed class ChainImport(StateAccess state, IImportTarget target, Impor
     private DueTimes? DueTimesOf(TaskRecord task)
     {
         var first = Up(task)[^1];
-        return EncodedDefinition.TypeOf(first.Definition) != TaskType.Periodic || first.IsFollower
-            || EncodedDefinition.DelayOf(first.Definition) != 0 || EncodedDefinition.IsManual(first.Definition)
+        return first.Definition.Type != TaskType.Periodic || first.IsFollower
+            || first.Definition.DelayMs != 0 || first.Definition.IsManual
                 ? null
                 : _schedules.FindDueTimes(task.IsFollower ? first with { Taken = null } : first, target.Calendars);
     }

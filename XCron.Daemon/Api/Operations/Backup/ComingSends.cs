@@ -31,7 +31,7 @@ internal sealed class ComingSends(StateAccess state, ApiSettings settings, IImpo
     public void Count(TaskRecordMessage task)
     {
         var (definition, nowMs) = (task.Definition, state.NowMs);
-        if (EncodedDefinition.TypeOf(definition.Span) == TaskType.OneShot && RestoredTask.HasWork(task))
+        if (definition.View.Type == TaskType.OneShot && RestoredTask.HasWork(task))
             OneTime++;
         if (!RestoredTask.StartsAtOnce(task, nowMs) || target.Queues.Of(definition.Span) is { Limits.IsPaused: true }
             || FindSent(RestoredTask.RecordOf(task, null, target.Queues), nowMs) is not (not 0 and var scheduledMs)
@@ -40,7 +40,7 @@ internal sealed class ComingSends(StateAccess state, ApiSettings settings, IImpo
         _shown.Add(new OverdueTask
         {
             TaskId = new TaskId(task.TaskId).ToString(),
-            Name = ResponseValue.OrNull(EncodedDefinition.NameOf(definition.Span)),
+            Name = ResponseValue.OrNull(definition.View.Name),
             ScheduledTime = new Moment(scheduledMs),
         });
     }
@@ -59,7 +59,7 @@ internal sealed class ComingSends(StateAccess state, ApiSettings settings, IImpo
                 return run.ScheduledMs;
         }
 
-        var terms = EncodedDefinition.TermsOf(task.Definition);
+        var terms = task.Definition.Terms;
         if (isPaused || (task.Runs.CountUnderWay() > 0 && terms.Overlap != Overlap.Allow))
             return 0;
         if (Waits(task, task.QueuedDueMs != 0 ? task.QueuedDueMs : task.NextDueMs))

@@ -71,7 +71,7 @@ internal sealed partial class HeldTasks(
             && target.Queues.Of(task.Definition.Span) is { Limits.MaxConcurrent: > 0 };
         var isExpiring = task is { Ledger: not null, ExpireAtMs: not 0 };
         var replaces = chains.FindReplaced(task) is not null;
-        var mayNeedReplaced = chains.Pause is not null && EncodedDefinition.NeedsOf(task.Definition.Span).Length > 0;
+        var mayNeedReplaced = chains.Pause is not null && task.Definition.View.Needs.Length > 0;
         if (!isInChain && !needsSlot && !isExpiring && !replaces && !mayNeedReplaced)
             return false;
 
@@ -80,16 +80,16 @@ internal sealed partial class HeldTasks(
         var isNew = existing is null;
         if (!isNew && !isInChain)
             return false;
-        var definition = task.Definition.Span;
+        EncodedDefinition definition = task.Definition;
         var entry = new Entry(task.TaskId, line, isNew ? task.ToByteArray() : null, holdsSlot, needsSlot)
         {
-            Name = isInChain ? EncodedDefinition.NameOf(definition) : null,
+            Name = isInChain ? definition.Name : null,
             HasFollowers = content.HasFollowers,
             IsExpiring = isExpiring,
             Replaces = replaces && isNew,
 
             // Somebody may have taken the task out of its chain since the file was written.
-            After = EncodedDefinition.AfterOf(IsSameTask(existing, task) ? existing.Definition : definition)?.Name,
+            After = (IsSameTask(existing, task) ? existing.Definition : definition).After?.Name,
         };
         if ((error = Reserve(entry.Bytes)) is not null)
             return false;
@@ -156,8 +156,8 @@ internal sealed partial class HeldTasks(
 
     private static bool IsSameTask([NotNullWhen(true)] TaskRecord? existing, TaskRecordMessage task) =>
         existing is not null && (existing.CreateTimeMs == task.CreateTimeMs
-            || (EncodedDefinition.NameOf(existing.Definition) is not "" and var name
-                && name == EncodedDefinition.NameOf(task.Definition.Span)));
+            || (existing.Definition.Name is not "" and var name
+                && name == task.Definition.View.Name));
 
     private ApiError? Reserve(long bytes) => _memory.Add(bytes, target.UncountedBytes - ImportBatch.SpareBytes(budget));
 
@@ -169,7 +169,7 @@ internal sealed partial class HeldTasks(
         {
             var entry = _entries[index];
             var name = entry.Name
-                ?? EncodedDefinition.NameOf(TaskRecordMessage.Parser.ParseFrom(entry.Record).Definition.Span);
+                ?? TaskRecordMessage.Parser.ParseFrom(entry.Record).Definition.View.Name;
             if (!_followers.ContainsKey(name) && !_lackFollower.Contains(name))
                 continue;
             _entries[index] = entry with { Name = name };

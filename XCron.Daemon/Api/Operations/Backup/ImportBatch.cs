@@ -168,7 +168,7 @@ internal sealed class ImportBatch(ApiSettings settings, MemoryBudget budget, IIm
             ApiReason.IdTaken),
         ResultCode.NameTaken when item.Task is { } task => new(
             ApiCode.Conflict,
-            $"name \"{EncodedDefinition.NameOf(task.Definition.Span)}\" belongs to another task; must be free",
+            $"name \"{task.Definition.View.Name}\" belongs to another task; must be free",
             ApiReason.NameTaken),
         ResultCode.NameTaken when item.Calendar is { } calendar => new(
             ApiCode.Conflict,
@@ -179,7 +179,7 @@ internal sealed class ImportBatch(ApiSettings settings, MemoryBudget budget, IIm
             $"the queue \"{item.Queue.Name}\" exists with other settings; an import does not overwrite queues",
             ApiReason.NameTaken),
         ResultCode.NoSuchQueue => ApiError.BadRequest(
-            $"task.queue is \"{Encoding.UTF8.GetString(EncodedDefinition.QueueOf(item.Task.Definition.Span))}\", which "
+            $"task.queue is \"{Encoding.UTF8.GetString(item.Task.Definition.View.Queue)}\", which "
             + "does not exist; create it with setQueue first"),
         ResultCode.TooManyQueues => new(
             ApiCode.Conflict,
@@ -187,20 +187,20 @@ internal sealed class ImportBatch(ApiSettings settings, MemoryBudget budget, IIm
             ApiReason.LimitReached),
         ResultCode.FollowerMissing => new(
             ApiCode.Conflict,
-            $"\"{EncodedDefinition.NameOf(item.Task.Definition.Span)}\" was not imported, because the line of a task "
+            $"\"{item.Task.Definition.View.Name}\" was not imported, because the line of a task "
             + "that runs after it was refused; correct or remove that line, and import the file again"),
         ResultCode.ChainRefused => new(
             ApiCode.Conflict,
-            $"\"{EncodedDefinition.NameOf(item.Task.Definition.Span)}\" was not imported, because another line of its "
+            $"\"{item.Task.Definition.View.Name}\" was not imported, because another line of its "
             + "chain was refused"),
         ResultCode.RunGoingOn => new(
             ApiCode.Conflict,
-            $"\"{EncodedDefinition.NameOf(item.Task.Definition.Span)}\" was not imported, because a task that its "
+            $"\"{item.Task.Definition.View.Name}\" was not imported, because a task that its "
             + "chain replaces is running; pause that task, and wait for its run or cancel it",
             ApiReason.RunInProgress),
         ResultCode.Changed => new(
             ApiCode.Conflict,
-            $"\"{EncodedDefinition.NameOf(item.Task.Definition.Span)}\" was not imported, because its chain keeps "
+            $"\"{item.Task.Definition.View.Name}\" was not imported, because its chain keeps "
             + "changing; pause the chain, and import the file again",
             ApiReason.ConcurrentChange),
         _ => StateErrors.OfDefinition(code, item.Task is { } task ? task.Definition.Span : [])
@@ -220,7 +220,7 @@ internal sealed class ImportBatch(ApiSettings settings, MemoryBudget budget, IIm
         var namesake = target.FindNamesake(item.Task);
         var record = RestoredTask.RecordOf(item.Task, null, target.Queues);
         if (record is { IsWatched: true, NextDueMs: not 0 }
-            && EncodedDefinition.TypeOf(record.Definition) == TaskType.Periodic)
+            && record.Definition.Type == TaskType.Periodic)
         {
             var due = new ScheduleCache().FindDueTimes(record, target.Calendars);
             record = DebtRules.Name(record, DebtPlanner.Name(record, due, namesake?.CreateTimeMs ?? NowMs));

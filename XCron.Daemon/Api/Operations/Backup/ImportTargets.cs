@@ -31,9 +31,9 @@ internal interface IImportTarget
 
     /// <summary>The periodic task with another id that has the name of this periodic task, or null.</summary>
     TaskRecord? FindNamesake(TaskRecordMessage task) =>
-        EncodedDefinition.TypeOf(task.Definition.Span) == TaskType.Periodic
-        && EncodedDefinition.NameOf(task.Definition.Span) is not "" and var name && FindByName(name) is { } other
-        && other.Id.Value != task.TaskId && EncodedDefinition.TypeOf(other.Definition) == TaskType.Periodic
+        task.Definition.View.Type == TaskType.Periodic
+        && task.Definition.View.Name is not "" and var name && FindByName(name) is { } other
+        && other.Id.Value != task.TaskId && other.Definition.Type == TaskType.Periodic
             ? other
             : null;
 

@@ -19,14 +19,14 @@ internal sealed class ImportedNeeds(StateAccess state, MemoryBudget budget, bool
 
     public IEnumerable<string> Warnings => OrderFaults.WarningsOf(_check, state.Guard);
 
-    public void NoteRead(TaskRecordMessage task) => _names.UnionWith(EncodedDefinition.NeedsOf(task.Definition.Span));
+    public void NoteRead(TaskRecordMessage task) => _names.UnionWith(task.Definition.View.Needs);
 
     /// <summary>The state does not have the tasks of a dry run, so the check gets all that can be needed.</summary>
     public void NoteCreated(TaskRecordMessage task)
     {
-        var definition = task.Definition.Span;
-        if (EncodedDefinition.IsInOrder(definition) || (isDryRun
-            && (task.Predecessor != 0 || task.Followers.Count > 0 || EncodedDefinition.WatchOf(definition) != default)))
+        EncodedDefinition definition = task.Definition;
+        if (definition.IsInOrder || (isDryRun
+            && (task.Predecessor != 0 || task.Followers.Count > 0 || definition.Watch != default)))
             _check.Add(new TaskId(task.TaskId), definition);
     }
 
@@ -48,7 +48,7 @@ internal sealed class ImportedNeeds(StateAccess state, MemoryBudget budget, bool
         return _finished;
     }
 
-    public bool IsNeeded(TaskRecordMessage task) => EncodedDefinition.NameOf(task.Definition.Span) is var name
+    public bool IsNeeded(TaskRecordMessage task) => task.Definition.View.Name is var name
         && (_names.Contains(name) || state.Tasks.Needs.Contains(name));
 
     public void Dispose() => _memory.Dispose();

@@ -1,6 +1,5 @@
 using XCron.Daemon.Basics.Schedules;
 using XCron.Daemon.State.Accounts;
-using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Rules;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
@@ -71,7 +70,7 @@ internal static class MissedSuccesses
     {
         var knownMs = own.Runs.Where(static run => run.AfterRun.Length > 0).Select(static run => run.ScheduledMs)
             .Concat(steps.Append(own.Task).Select(static step =>
-                Math.Max(step.CreateTimeMs, EncodedDefinition.TermsOf(step.Definition).StartAtMs - 1))).Max();
+                Math.Max(step.CreateTimeMs, step.Definition.Terms.StartAtMs - 1))).Max();
         if (steps[^1].NextDueMs is not 0 and var nextMs)
             untilMs = Math.Min(untilMs, nextMs - 1);
         if (due.NextAfter(knownMs) is not (not 0 and var firstMs) || firstMs > untilMs)

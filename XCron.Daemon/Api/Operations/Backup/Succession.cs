@@ -2,7 +2,6 @@ using Google.Protobuf;
 using XCron.Daemon.Basics.Schedules;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Accounts;
-using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Rules;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
@@ -68,7 +67,7 @@ internal sealed class Succession
         foreach (var body in Replaced.OwnBodies?.All ?? [])
             task = task with { OwnBodies = OwnBodies.Add(task.OwnBodies, body, task.Runs) };
         task = TakeRuns(task, times);
-        var maxRuns = EncodedDefinition.TermsOf(task.Definition).MaxRuns;
+        var maxRuns = task.Definition.Terms.MaxRuns;
         return maxRuns == 0 || task.CountedRuns < maxRuns ? task : DebtRules.EndSchedule(
             task with { NextDueMs = 0, NextDelayMs = 0, QueuedDueMs = 0 }, lastMs: 0, _nowMs);
     }
@@ -80,10 +79,10 @@ internal sealed class Succession
 
     private static bool HaveSameSchedule(TaskRecord one, TaskRecord other)
     {
-        var (terms, others) = (EncodedDefinition.TermsOf(one.Definition), EncodedDefinition.TermsOf(other.Definition));
+        var (terms, others) = (one.Definition.Terms, other.Definition.Terms);
         return (terms.Format, terms.Timezone) == (others.Format, others.Timezone)
             && !ScheduleParser.CountsFromStart(terms.Format)
-            && EncodedDefinition.CalendarOf(one.Definition) == EncodedDefinition.CalendarOf(other.Definition);
+            && one.Definition.Calendar == other.Definition.Calendar;
     }
 
     private static TaskRecord MoveSchedule(TaskRecord task, DueTimes? due)
@@ -144,7 +143,7 @@ internal sealed class Succession
     {
         var unusedMs = Replaced.QueuedDueMs != 0 ? Replaced.QueuedDueMs : Replaced.NextDueMs;
         var lastMs = Math.Min(_replaced.ForgottenUntilMs, unusedMs == 0 ? _nowMs : unusedMs - 1);
-        var firstMs = Math.Max(Replaced.CreateTimeMs + 1, EncodedDefinition.TermsOf(Replaced.Definition).StartAtMs);
+        var firstMs = Math.Max(Replaced.CreateTimeMs + 1, Replaced.Definition.Terms.StartAtMs);
         if (!HaveSameSchedule(task, Replaced) && _dueTimesOf(Replaced) is { } other)
         {
             for (var compared = 0; compared < MaxCompared; compared++)

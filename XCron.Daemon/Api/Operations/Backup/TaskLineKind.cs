@@ -175,7 +175,7 @@ internal sealed class TaskLine
 
     public static TaskLine Of(TaskRecordMessage record, LineWriter writer)
     {
-        var body = EncodedDefinition.BodyOf(record.Definition.Span);
+        var body = record.Definition.View.Body;
         var line = new TaskLine
         {
             Record = record,

@@ -47,7 +47,7 @@ internal sealed class CalendarForecast(StateAccess state, ApiSettings settings)
                 continue;
             }
 
-            var terms = EncodedDefinition.TermsOf(task.Definition);
+            var terms = task.Definition.Terms;
             if (_schedules.FindPlanner(task, terms, oldTable) is not { } oldPlanner
                 || _schedules.FindPlanner(task, terms, newTable) is not { } planner)
                 continue;
@@ -60,7 +60,7 @@ internal sealed class CalendarForecast(StateAccess state, ApiSettings settings)
             var old = new ComingTimes(task, oldPlanner, _nowMs);
             var next = new ComingTimes(old.Task, planner, _nowMs);
             var differences = new RunDifferences(
-                old, next, planner.Zone, days.For(EncodedDefinition.CalendarOf(task.Definition)!.Value));
+                old, next, planner.Zone, days.For(task.Definition.Calendar!.Value));
             if (!differences.DroppedAndAdded().Any())
                 continue;
 
@@ -94,7 +94,7 @@ internal sealed class CalendarForecast(StateAccess state, ApiSettings settings)
         return new AffectedTask
         {
             TaskId = task.Id.ToString(),
-            Name = ResponseValue.OrNull(EncodedDefinition.NameOf(task.Definition)),
+            Name = ResponseValue.OrNull(task.Definition.Name),
             Paused = task.Phase == TaskPhase.Paused,
             RunsNow = Moment.OrNull(runsNowMs),
             Changes = [.. changes.Take(MaxChanges)],
@@ -113,7 +113,7 @@ internal sealed class CalendarForecast(StateAccess state, ApiSettings settings)
 
         var claim = DebtPlanner.Complete(planner.Replan(task, _nowMs), task, terms, planner.Schedule, _nowMs)!;
         var replanned = new TaskAccount(DebtRules.Replan(planner.AsReplanned(task, _nowMs), claim.Owed, _nowMs));
-        var ended = EncodedDefinition.WatchOf(task.Definition).OnlyLatest
+        var ended = task.Definition.Watch.OnlyLatest
             ? account.DebtCount - replanned.DebtCount
             : account.Times.Count(timeMs => account.At(timeMs).Debt is not null && replanned.At(timeMs).Debt is null);
         if (ended > 0)

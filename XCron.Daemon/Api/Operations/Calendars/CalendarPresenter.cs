@@ -30,7 +30,7 @@ internal static class CalendarPresenter
                 .Select(static task => new CalendarUser
                 {
                     TaskId = task.Id.ToString(),
-                    Name = ResponseValue.OrNull(EncodedDefinition.NameOf(task.Definition)),
+                    Name = ResponseValue.OrNull(task.Definition.Name),
                 }),
         };
     }

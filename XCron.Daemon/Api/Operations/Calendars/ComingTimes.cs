@@ -1,5 +1,4 @@
 using XCron.Daemon.Basics.Schedules;
-using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Rules;
 using XCron.Daemon.State.Store;
 
@@ -18,7 +17,7 @@ internal sealed class ComingTimes
 
     public ComingTimes(TaskRecord task, CalendarPlanner planner, long nowMs)
     {
-        var terms = EncodedDefinition.TermsOf(task.Definition);
+        var terms = task.Definition.Terms;
         (Task, Schedule) = (planner.AsReplanned(task, nowMs), planner.Schedule);
         _due = DuePlanner.DueTimesOf(task, terms, Schedule);
         if (FirstMs == 0)

@@ -4,7 +4,6 @@ using System.Text;
 using XCron.Daemon.Basics.Contract;
 using XCron.Daemon.Basics.Formats.Json;
 using XCron.Daemon.State;
-using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Store;
 using XCron.Daemon.State.Tables;
 using XCron.Proto.Tasks;
@@ -114,7 +113,7 @@ internal sealed class ListChangesOperation(StateAccess state)
     }
 
     private static bool IsPeriodic(TaskRecord? task) =>
-        task is not null && EncodedDefinition.TypeOf(task.Definition) == TaskType.Periodic;
+        task is not null && task.Definition.Type == TaskType.Periodic;
 
     /// <summary>Whether it is a summary that may have a matching task, although what is shown of it has none.</summary>
     private bool MayMatch(ChangeEntry entry, Query query, TaskRecord? task, HashSet<string> names)
@@ -139,7 +138,7 @@ internal sealed class ListChangesOperation(StateAccess state)
     /// <summary>What the names begin with that the query is about.</summary>
     private string NameOf(Query query, TaskRecord? task)
     {
-        var name = query.Key.Name ?? (task is null ? query.Prefix : EncodedDefinition.NameOf(task.Definition));
+        var name = query.Key.Name ?? (task is null ? query.Prefix : task.Definition.Name);
         return state.Guard is { Prefix: var own } && !own.Covers(name) ? own.Text : name;
     }
 

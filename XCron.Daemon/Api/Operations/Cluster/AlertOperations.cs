@@ -57,7 +57,7 @@ internal sealed class ListAlertsOperation(
         {
             Kind = IncidentNames.Of(incident.Kind),
             Name = ResponseValue.OrNull(incident.Name),
-            Title = ResponseValue.OrNull(EncodedDefinition.TitleOf(record?.Definition)),
+            Title = ResponseValue.OrNull(new EncodedDefinition(record?.DefinitionBytes).Title),
             Since = new Moment(incident.BeganMs),
             Detail = ResponseValue.OrNull(incident.Kind == IncidentKind.RunsOutstanding && record is not null
                 ? DebtCauses.Describe(
@@ -86,8 +86,8 @@ internal sealed class ListAlertsOperation(
             select new HeldTask
             {
                 TaskId = id.ToString(),
-                Name = ResponseValue.OrNull(EncodedDefinition.NameOf(task.Definition)),
-                Title = ResponseValue.OrNull(EncodedDefinition.TitleOf(task.Definition)),
+                Name = ResponseValue.OrNull(task.Definition.Name),
+                Title = ResponseValue.OrNull(task.Definition.Title),
                 Since = new Moment(sinceMs),
             };
         return [.. held.Take(MostIncidents)];

@@ -2,7 +2,6 @@ using XCron.Daemon.Basics.Contract;
 using XCron.Daemon.Basics.Formats.Json;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Commands;
-using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Rules;
 using XCron.Proto.Tasks;
 using XCron.Raft;
@@ -124,7 +123,7 @@ internal sealed class DismissRunOperation(StateAccess state, ApiSettings setting
         // The log cannot tell which of the times that a task in order only counts come after until.
         var left = command is { UntilMs: not 0, Owed.Later: > 0 } && result.Dismissed > command.Owed.Later
             && result.Outstanding == 0
-            ? due!.Count(timeMs, Math.Max(timeMs, nowMs - EncodedDefinition.WatchOf(task.Definition).WithinMs))
+            ? due!.Count(timeMs, Math.Max(timeMs, nowMs - task.Definition.Watch.WithinMs))
             : 0;
         return new DismissResponse
         {

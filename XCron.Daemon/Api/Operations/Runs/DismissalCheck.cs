@@ -1,6 +1,5 @@
 using XCron.Daemon.Basics.Contract;
 using XCron.Daemon.State.Accounts;
-using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
 using XCron.Proto.Tasks;
@@ -113,7 +112,7 @@ internal sealed class DismissalCheck(StateAccess state, TaskAccount account, Dis
 
         var isPaused = task.Phase == TaskPhase.Paused;
         return (task.IsStillDue(lastMs) || Covers(task.QueuedDueMs))
-            && !(isPaused && EncodedDefinition.TermsOf(task.Definition).Misfire == Misfire.Skip)
+            && !(isPaused && task.Definition.Terms.Misfire == Misfire.Skip)
             ? $"The schedule will still send a dismissed time{(isPaused ? " after the resume" : "")}, as set by "
                 + "misfire. To stop that, pause the task, and set misfire \"skip\" before the resume."
             : null;

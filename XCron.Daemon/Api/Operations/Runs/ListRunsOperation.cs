@@ -6,7 +6,6 @@ using XCron.Daemon.Basics.Formats.Json;
 using XCron.Daemon.Node.Overview;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Accounts;
-using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Store;
 
 namespace XCron.Daemon.Api.Operations.Runs;
@@ -203,7 +202,7 @@ internal sealed class ListRunsOperation(
             return false;
         if (!urls.TryGetValue(run.Task, out var url))
         {
-            url = state.Tasks.Find(run.Task) is { } task ? EncodedDefinition.UrlOf(task.Definition) : null;
+            url = state.Tasks.Find(run.Task) is { } task ? task.Definition.Url : null;
             urls[run.Task] = url;
         }
 

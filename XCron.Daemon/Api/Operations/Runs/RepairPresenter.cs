@@ -3,7 +3,6 @@ using XCron.Daemon.Basics.Contract;
 using XCron.Daemon.Node.Overview;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Accounts;
-using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
 using XCron.Daemon.State.Tables;
@@ -38,7 +37,7 @@ internal sealed class RepairPresenter(StateAccess state, TaskAccount? only)
         return account.NextRepair is not { } time ? null : new TaskTime
         {
             TaskId = task.Id.ToString(),
-            Name = ResponseValue.OrNull(EncodedDefinition.NameOf(task.Definition)),
+            Name = ResponseValue.OrNull(task.Definition.Name),
             ScheduledTime = new Moment(time.ScheduledMs),
             Repair = NameOf(Repair.For(time)),
         };

@@ -3,7 +3,6 @@ using XCron.Daemon.Basics.Formats.Json;
 using XCron.Daemon.Basics.Schedules;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Accounts;
-using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Rules;
 using XCron.Daemon.State.Runs;
 using XCron.Raft;
@@ -140,7 +139,7 @@ internal sealed class RetryRunOperation(StateAccess state, MemoryBudget budget)
     {
         Standing.Dismissed => "This time was dismissed, so its work may have been done in another way.",
         _ when time is { IsUnsettled: false, Latest: null } && state.Tasks.Find(account.Task.Predecessor) is { } earlier
-            && EncodedDefinition.AfterOf(account.Task.Definition)?.When == AfterWhen.Succeeds
+            && account.Task.Definition.After?.When == AfterWhen.Succeeds
             && state.AccountOf(earlier).At(time.ScheduledMs).IsUnsettled =>
             "The task before this one has not succeeded for this time. Its success would start this one.",
         Standing.NotOwed => "The task does not owe this time. It may have succeeded or have been dismissed.",

@@ -87,8 +87,8 @@ internal sealed class RunFilter
         && run.Ended.EndMs >= EndedSinceMs && MatchesTarget(run) && (Error is null || run.Ended.Error == Error)
         && Runs?.Contains((run.Task, run.Ended.Sequence)) != false;
 
-    public bool MatchesSet(ReadOnlySpan<byte> definition) =>
-        Set is null || EncodedDefinition.SetOf(definition).SequenceEqual(Set);
+    public bool MatchesSet(EncodedDefinition definition) =>
+        Set is null || definition.Set.SequenceEqual(Set);
 
     public bool MatchesTarget(TaskRun run) => HasPrefix(run.Url) && (Queue is null || run.Queue == Queue);
 

@@ -122,7 +122,7 @@ internal sealed class RunTaskOperation(StateAccess state, MemoryBudget budget)
             return false;
         if (CalendarPlanner.Of(task, state.Tasks.Calendars) is { } calendar)
             return !calendar.IsDue(scheduledMs);
-        var terms = EncodedDefinition.TermsOf(task.Definition);
+        var terms = task.Definition.Terms;
         return terms.Type == TaskType.OneShot
             || (ScheduleParser.Parse(terms.Format, terms.Timezone, task.NextDueMs) is ScheduleParse.Parsed parsed
                 && parsed.Schedule.NextAfter(scheduledMs - 1) != scheduledMs);

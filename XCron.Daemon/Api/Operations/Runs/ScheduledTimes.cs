@@ -1,7 +1,6 @@
 using XCron.Daemon.Basics.Contract;
 using XCron.Daemon.Basics.Schedules;
 using XCron.Daemon.State.Accounts;
-using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Rules;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
@@ -94,8 +93,8 @@ internal sealed class ScheduledTimes(StateAccess state, TaskAccount account)
     private DueTimes? FindSchedule()
     {
         var first = Predecessors.LastOrDefault() ?? account.Task;
-        var terms = EncodedDefinition.TermsOf(first.Definition);
-        return terms.Type != TaskType.Periodic || first.IsFollower || EncodedDefinition.DelayOf(first.Definition) != 0
+        var terms = first.Definition.Terms;
+        return terms.Type != TaskType.Periodic || first.IsFollower || first.Definition.DelayMs != 0
             || (first.NextDueMs == 0 && ScheduleParser.CountsFromStart(terms.Format))
             ? null
             : new ScheduleCache().FindDueTimes(first, state.Tasks.Calendars);

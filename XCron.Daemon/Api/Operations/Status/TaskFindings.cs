@@ -3,7 +3,6 @@ using XCron.Daemon.Api.Operations.Runs;
 using XCron.Daemon.Basics.Contract;
 using XCron.Daemon.Node.Overview;
 using XCron.Daemon.State;
-using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Store;
 using XCron.Daemon.State.Tables;
 using XCron.Proto.Tasks;
@@ -29,10 +28,10 @@ internal sealed class TaskFindings(StateAccess state, IRecentRuns recentRuns)
             : [],
         .. Name(
             FindingKinds.NeedsBroken, state.Tasks.Order.NewCheck().FindBlocked(),
-            static task => string.Join(", ", EncodedDefinition.NeedsOf(task.Definition))),
+            static task => string.Join(", ", task.Definition.Needs)),
         .. Name(
             FindingKinds.PredecessorMissing, state.Tasks.Unlinked.All(),
-            static task => EncodedDefinition.FormatOf(task.Definition)),
+            static task => task.Definition.Format),
         .. Findings.Of(FindingKinds.TasksFailing, CountFailing()).Select(found =>
             state.Guard is null ? found with { Since = Moment.OrNull(recentRuns.ReadFailing().SinceMs) } : found),
     ];
@@ -85,7 +84,7 @@ internal sealed class TaskFindings(StateAccess state, IRecentRuns recentRuns)
         for (var looks = 1; !hasMore && scan.MoveNext(); looks++)
         {
             var frame = new TaskFrame(scan.Frame);
-            if (frame.Phase == TaskPhase.Paused && EncodedDefinition.TypeOf(frame.Definition) == TaskType.Periodic
+            if (frame.Phase == TaskPhase.Paused && frame.Definition.Type == TaskType.Periodic
                 && frame.ToRecord(queue: null) is { IsWatched: false } task)
                 paused[task.Id] = FoundOf(task);
             hasMore = paused.Count == MaxTasks
@@ -120,7 +119,7 @@ internal sealed class TaskFindings(StateAccess state, IRecentRuns recentRuns)
     private static FoundTask FoundOf(TaskRecord task, string? detail = null) => new()
     {
         TaskId = task.Id.ToString(),
-        Name = ResponseValue.OrNull(EncodedDefinition.NameOf(task.Definition)),
+        Name = ResponseValue.OrNull(task.Definition.Name),
         Detail = detail,
     };
 }

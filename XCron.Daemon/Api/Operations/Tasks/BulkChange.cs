@@ -3,7 +3,6 @@ using XCron.Daemon.Basics.Formats.Input;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Commands;
-using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Store;
 using XCron.Daemon.State.Tables;
 using XCron.Proto.Tasks;
@@ -120,7 +119,7 @@ internal sealed class BulkChange(
                 continue;
             _predecessors.Remove(id);
             yield return task;
-            foreach (var name in EncodedDefinition.NeedsOf(task.Definition))
+            foreach (var name in task.Definition.Needs)
                 next.Push(state.Tasks.FindByName(name)?.Id ?? default);
             next.Push(task.Predecessor);
         }
@@ -132,7 +131,7 @@ internal sealed class BulkChange(
     private bool IsFree(TaskRecord task) => DependentsOf(task).All(_deletedFollowers.Contains);
 
     private IEnumerable<TaskId> DependentsOf(TaskRecord task) => task.IsWatched
-        ? task.Followers.Concat(state.Tasks.Needs.Of(EncodedDefinition.NameOf(task.Definition)))
+        ? task.Followers.Concat(state.Tasks.Needs.Of(task.Definition.Name))
         : task.Followers;
 
     private async Task<ApiError?> ChangeAsync(IEnumerable<TaskRecord> tasks)
@@ -163,7 +162,7 @@ internal sealed class BulkChange(
             _debts[task.Id] = new TaskAccount(task).DebtCount;
 
         // The log knows expectations only by name. A task without a name has no followers, so it may go first.
-        var name = EncodedDefinition.NameOf(task.Definition);
+        var name = task.Definition.Name;
         if (code != ResultCode.Ok || isDryRun)
             Count(task.Id, name, code);
         else

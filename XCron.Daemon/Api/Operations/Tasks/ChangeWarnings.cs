@@ -32,7 +32,7 @@ internal sealed class ChangeWarnings(
     public static string[] OfOnly(StateAccess state, PlannedTask change) =>
     [
         .. new ChangeWarnings(state, state.Tasks.Calendars, static _ => null).Of(change),
-        .. EncodedDefinition.TypeOf(change.Definition.Span) == TaskType.OneShot
+        .. change.Definition.View.Type == TaskType.OneShot
             ? []
             : OrderFaults.WarningsOf(state.Tasks.Order.NewCheck().Change(change.Steps), state.Guard),
     ];
@@ -48,9 +48,9 @@ internal sealed class ChangeWarnings(
 
         var start = StartOf(new(change.Definition.Memory, change.NextDueMs), isAfter: true);
         List<string> warnings = task.IsWatched ? [.. OfDebts(change, task, start?.Watch)] : [];
-        if (start is not null && StartOf(new(task.Definition, task.NextDueMs), isAfter: false) is { } old)
+        if (start is not null && StartOf(new(task.DefinitionBytes, task.NextDueMs), isAfter: false) is { } old)
             warnings.AddRange(_schedules.Of(task, old, state.Tasks.Calendars, start, calendars));
-        if (task.IsFollower && EncodedDefinition.AfterOf(change.Definition.Span) is null
+        if (task.IsFollower && change.Definition.View.After is null
             && task.Runs.FindWaitingOfChain() is not null)
             warnings.Add(OfWaitingRuns(task, change.IsPaused));
         return [.. warnings, .. OfBacklog(change, task)];
@@ -58,7 +58,7 @@ internal sealed class ChangeWarnings(
 
     private IEnumerable<string> OfBacklog(PlannedTask change, TaskRecord task)
     {
-        var (isInOrder, update) = (EncodedDefinition.IsInOrder(change.Definition.Span), change.Steps[0].Update);
+        var (isInOrder, update) = (change.Definition.View.IsInOrder, change.Steps[0].Update);
         if ((!isInOrder && !task.IsInOrder) || change.Steps[0].Create is not null)
             return [];
         var after = update is null ? task : OrderRules.Switch(task, UpdateTaskHandler.Preview(task, update));
@@ -82,7 +82,7 @@ internal sealed class ChangeWarnings(
     {
         List<TaskRecord> concerned = watch is { WithinMs: 0 } or { OnlyLatest: true } ? WithFollowers(task) : [task];
         var isRenewed = change.Steps[0].Create is not null
-            || (!KeepsDebts && !task.IsFollower && EncodedDefinition.AfterOf(change.Definition.Span) is not null);
+            || (!KeepsDebts && !task.IsFollower && change.Definition.View.After is not null);
         var (named, others) = (0, 0L);
         foreach (var one in concerned)
         {
@@ -111,7 +111,7 @@ internal sealed class ChangeWarnings(
         {
             found.AddRange(found[index].Followers.Select(state.Tasks.Find).OfType<TaskRecord>().Where(one =>
                 one.IsWatched && !_changed.Contains(one.Id)
-                && (!KeepsDebts || findChanged(EncodedDefinition.NameOf(one.Definition)) is null)));
+                && (!KeepsDebts || findChanged(one.Definition.Name) is null)));
         }
 
         return found;
@@ -133,13 +133,13 @@ internal sealed class ChangeWarnings(
     {
         var (known, links) = (isAfter ? _newStarts : _oldStarts, new Stack<AfterSchedule>());
         var start = (ChainStart?)task;
-        while (start is not null && EncodedDefinition.AfterOf(start.Definition.Span) is { } after)
+        while (start is not null && start.Definition.View.After is { } after)
         {
             links.Push(after);
             start = !known.TryAdd(after.Name, null) ? known[after.Name]
                 : isAfter && findChanged(after.Name) is { Definition.IsEmpty: false } changed
                     ? new(changed.Definition.Memory, changed.NextDueMs)
-                : state.Tasks.FindByName(after.Name) is { } stored ? new(stored.Definition, stored.NextDueMs)
+                : state.Tasks.FindByName(after.Name) is { } stored ? new(stored.DefinitionBytes, stored.NextDueMs)
                 : null;
         }
 

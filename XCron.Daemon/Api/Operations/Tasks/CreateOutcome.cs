@@ -51,14 +51,14 @@ internal readonly record struct CreateOutcome(TaskId Task, bool IsExisting, ApiE
     /// <summary>
     /// Adds the warnings of the task's definition, and logs them if the task is new. Adds the state of an existing one.
     /// </summary>
-    public CreateOutcome WithWarnings(StateAccess state, WarningLog warningLog, ReadOnlySpan<byte> definition)
+    public CreateOutcome WithWarnings(StateAccess state, WarningLog warningLog, EncodedDefinition definition)
     {
         if (Error is not null)
             return this;
         if (!IsExisting)
         {
             var own = warningLog.Report(Task, definition);
-            var check = EncodedDefinition.IsInOrder(definition)
+            var check = definition.IsInOrder
                 ? state.Tasks.Order.NewCheck().Add(Task, definition)
                 : null;
             return this with

@@ -7,7 +7,6 @@ using XCron.Daemon.Basics.Formats.Json;
 using XCron.Daemon.Node.Overview;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Accounts;
-using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Store;
 using XCron.Daemon.State.Tables;
 
@@ -191,7 +190,7 @@ internal readonly record struct TaskPlace(TaskOrder Order, long Key, ReadOnlyMem
     /// buffer.</param>
     public static TaskPlace Of(in TaskFrame task, TaskOrder order, byte[] name)
     {
-        if (order == TaskOrder.Name && EncodedDefinition.Utf8NameOf(task.Definition) is { Length: > 0 } given)
+        if (order == TaskOrder.Name && task.Definition.Utf8Name is { Length: > 0 } given)
         {
             given.CopyTo(name);
             return new TaskPlace(order, 0, name.AsMemory(0, given.Length), task.Id);
@@ -391,7 +390,7 @@ internal sealed class TaskSearch(ITaskReader tasks, TaskFilter filter, TaskOrder
         for (var i = 0; i < found.Count; i++)
         {
             var task = found[i].Task ?? tasks.Find(found[i].Place.Id);
-            bytes += task?.Definition.Length ?? 0;
+            bytes += task?.DefinitionBytes.Length ?? 0;
             if (i == limit || (page.Count > 0 && bytes > MaxBytes))
                 return new TaskPage(page, found[i - 1].Place);
             if (task is not null)

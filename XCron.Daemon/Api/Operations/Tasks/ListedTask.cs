@@ -17,9 +17,9 @@ internal readonly record struct ListedTask(TaskId Id, long? Fingerprint)
 
     public static ListedTask Of(TaskRecord task)
     {
-        var content = StoredCalendar.HashOf(task.Definition) ^ (task.Phase == TaskPhase.Paused ? 1 : 0)
+        var content = StoredCalendar.HashOf(task.Definition.Bytes) ^ (task.Phase == TaskPhase.Paused ? 1 : 0)
             ^ ((task.Pause?.TimeMs ?? 0) << 1);
-        var isWaitingOnce = task.NextDueMs != 0 && EncodedDefinition.TypeOf(task.Definition) == TaskType.OneShot;
+        var isWaitingOnce = task.NextDueMs != 0 && task.Definition.Type == TaskType.OneShot;
         return new(task.Id, (content << TimeBits) | (isWaitingOnce ? 1 + (task.NextDueMs % TimeMask) : 0));
     }
 

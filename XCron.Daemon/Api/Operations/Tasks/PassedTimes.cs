@@ -70,7 +70,7 @@ internal static class PassedTimes
             return null;
         var after = record with
         {
-            Definition = update.Definition.ToByteArray(), NextDueMs = update.NextDueMs, Plan = task.Plan,
+            DefinitionBytes = update.Definition.ToByteArray(), NextDueMs = update.NextDueMs, Plan = task.Plan,
         };
         return new ScheduleCache().FindDueTimes(after, calendars);
     }

@@ -2,6 +2,7 @@ using XCron.Daemon.Api.Definitions;
 using XCron.Daemon.Basics.Contract;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Commands;
+using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Store;
 
 namespace XCron.Daemon.Api.Operations.Tasks;
@@ -54,7 +55,7 @@ internal sealed class RepeatedCreate(StateAccess state, WarningLog warningLog, T
     }
 
     /// <summary>The fault may be gone, because a later task of the same command has mended it.</summary>
-    private ApiError ExplainOrder(ReadOnlySpan<byte> definition) => OrderFaults.Refuse(state, null, definition)
+    private ApiError ExplainOrder(EncodedDefinition definition) => OrderFaults.Refuse(state, null, definition)
         ?? ApiError.BadRequest(
             "a task that this one needs or follows was created or changed only after it; send this one again, and "
             + "list each task after those that it needs");

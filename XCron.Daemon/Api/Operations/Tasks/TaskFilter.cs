@@ -171,14 +171,14 @@ internal sealed class TaskFilter
         (PausedBy is null || (task.Phase == TaskPhase.Paused && task.ToRecord(queue: null).Pause?.By == PausedBy)) &&
         (!NeedsDefinition || Matches(task.Definition));
 
-    private bool Matches(ReadOnlySpan<byte> definition)
+    private bool Matches(EncodedDefinition definition)
     {
         // Most definitions do not contain the part at all. This check is faster than finding each field first.
-        if (_isPlainPart && definition.Length <= MostSearchedWhole && !TextPart.Has(definition, Part))
+        if (_isPlainPart && definition.Bytes.Length <= MostSearchedWhole && !TextPart.Has(definition.Bytes, Part))
             return false;
-        if (Calendar is not null && EncodedDefinition.CalendarOf(definition)?.Name != Calendar)
+        if (Calendar is not null && definition.Calendar?.Name != Calendar)
             return false;
-        if (Set is not null && !EncodedDefinition.SetOf(definition).SequenceEqual(Set))
+        if (Set is not null && !definition.Set.SequenceEqual(Set))
             return false;
         var type = TaskType.Unspecified;
         ReadOnlySpan<byte> name = default;
@@ -186,7 +186,7 @@ internal sealed class TaskFilter
         ReadOnlySpan<byte> queue = default;
         var tagsFound = 0;
         var hasPart = Part is null;
-        var reader = new WireReader(definition);
+        var reader = new WireReader(definition.Bytes);
         while (!reader.AtEnd)
         {
             switch (reader.ReadTag())

@@ -67,7 +67,7 @@ internal sealed class TaskPlanner(StateAccess state, ApiSettings settings, TaskV
     public ApiError? Update(ref TaskDraft task, TaskRecord record, long nowMs, out PlannedTask? planned)
     {
         planned = null;
-        var before = TaskDraft.Decode(record.Definition);
+        var before = TaskDraft.Decode(record.DefinitionBytes);
         var update = _update.Make(ref task, in before, record, nowMs, out var error);
         if (update is not null)
             error ??= state.Guard?.RefuseTask(update.Definition.Span, record.Definition);
@@ -98,7 +98,7 @@ internal sealed class TaskPlanner(StateAccess state, ApiSettings settings, TaskV
                 after = after with { NextDueMs = resume.NextDueMs, NextDelayMs = (int)resume.NextDelayMs };
         }
 
-        planned = new PlannedTask(record, UnsafeByteOperations.UnsafeWrap(after.Definition), steps)
+        planned = new PlannedTask(record, UnsafeByteOperations.UnsafeWrap(after.DefinitionBytes), steps)
         {
             MovesRuns = update is { ReplacesDue: true } || after.Phase != record.Phase,
             NextRunMs = TaskStates.NextRunMs(after),

@@ -15,7 +15,7 @@ internal sealed class TaskPresenter(StateAccess state, IClusterView clusterView,
 
     public TaskResponse Of(TaskRecord record, Audience audience, bool showsLogs = false)
     {
-        var definition = EncodedDefinition.Decode(record.Definition);
+        var definition = EncodedDefinition.Decode(record.DefinitionBytes);
         TaskId[] followers = [.. record.Followers.Where(state.Shows)];
         var account = state.AccountOf(record);
         var (name, only) = (definition.Name, showsLogs ? account : null);
@@ -54,7 +54,7 @@ internal sealed class TaskPresenter(StateAccess state, IClusterView clusterView,
             Recent = account.NewestRows(EncodedDefinition.DefaultKeptRuns)
                 .Select(static run => RunPresenter.StatusName(run.Status)),
             Owner = OwnerOf(record),
-        }.WithOptions(record.Definition, audience.SeesSecrets);
+        }.WithOptions(record.DefinitionBytes, audience.SeesSecrets);
     }
 
     /// <summary>The node that will run the task. Null if it has no future run or no owner.</summary>

@@ -84,7 +84,7 @@ internal sealed class TaskReplacement(
         return new CreateOutcome(id, false, null)
         {
             IsReplaced = before is not null,
-            Warnings = [.. effects, .. warningLog.Report(id, definition.Span, before?.Definition)],
+            Warnings = [.. effects, .. warningLog.Report(id, definition.Span, before?.DefinitionBytes)],
         };
     }
 
@@ -107,12 +107,12 @@ internal sealed class TaskReplacement(
     private ApiError? Plan(ref TaskDraft task, TaskRecord record, long nowMs, out PlannedTask? planned)
     {
         planned = null;
-        var before = TaskDraft.Decode(record.Definition);
+        var before = TaskDraft.Decode(record.DefinitionBytes);
         if (!task.IsOneShot && !task.Has(TaskFields.Set))
             task.Set(TaskFields.Set, before.Bytes(TaskFields.Set).ToArray());
         if (IsRepeated(task, record))
         {
-            planned = new PlannedTask(record, ByteString.CopyFrom(record.Definition), []);
+            planned = new PlannedTask(record, ByteString.CopyFrom(record.DefinitionBytes), []);
             return null;
         }
 

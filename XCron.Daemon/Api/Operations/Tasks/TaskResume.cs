@@ -49,7 +49,7 @@ internal sealed record TaskResume(ResumeTask Command, long Missed = 0, long Runs
         {
             TaskId = record.Id.Value, Revision = record.Revision, NowMs = nowMs, PauseMs = record.Pause?.TimeMs ?? 0,
         };
-        var terms = EncodedDefinition.TermsOf(record.Definition);
+        var terms = record.Definition.Terms;
 
         // The state finds the next due time of @delay itself, or finishes the task.
         if (terms.Type == TaskType.Periodic && record is { NextDueMs: 0, QueuedDueMs: 0 }
@@ -125,5 +125,5 @@ internal sealed record TaskResume(ResumeTask Command, long Missed = 0, long Runs
 
     private static bool MayStart(TaskRecord record, StateAccess state) =>
         !IsQueuePaused(record, state) && (record.Runs.CountUnderWay() == 0
-            || EncodedDefinition.OverlapOf(record.Definition) == Overlap.Allow);
+            || record.Definition.Overlap == Overlap.Allow);
 }

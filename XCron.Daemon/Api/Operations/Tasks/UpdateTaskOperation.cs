@@ -123,7 +123,7 @@ internal sealed class TaskUpdate(TaskValidator validator, ITaskReader tasks)
     /// <param name="error">What is wrong, or null.</param>
     public UpdateTask? Make(ReadOnlyMemory<byte> body, TaskRecord record, long nowMs, out ApiError? error)
     {
-        var before = TaskDraft.Decode(record.Definition);
+        var before = TaskDraft.Decode(record.DefinitionBytes);
         var task = before with { IsUpdate = true };
         error = TaskJson.Read(body, ref task) ?? Merge(ref task, in before)
             ?? TaskValidator.CompleteTimes(ref task, nowMs);
@@ -163,7 +163,7 @@ internal sealed class TaskUpdate(TaskValidator validator, ITaskReader tasks)
         };
 
         // A task that was created with a higher max_request_bytes can be updated if it does not grow.
-        if (update.Definition.Length > record.Definition.Length)
+        if (update.Definition.Length > record.DefinitionBytes.Length)
             error = validator.CheckSize(update.Definition.Length);
         error ??= TaskSize.CheckUpdate(record, update.Definition.Span);
         if (error is not null)
@@ -181,7 +181,7 @@ internal sealed class TaskUpdate(TaskValidator validator, ITaskReader tasks)
 
         if (isChanged && task.Plan is not null)
             TaskCalendar.SetPlan(update, in task, record, isSameGrid, validator.Calendars, nowMs);
-        return isChanged || !update.Definition.Span.SequenceEqual(record.Definition) ? update : null;
+        return isChanged || !update.Definition.Span.SequenceEqual(record.DefinitionBytes) ? update : null;
     }
 
     /// <summary>The zone and the URL that the task had count as given, unless they were given anew.</summary>

@@ -1,5 +1,4 @@
 using XCron.Daemon.State;
-using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Store;
 using XCron.Daemon.State.Tables;
 using XCron.Proto.Tasks;
@@ -74,7 +73,7 @@ internal sealed class GuardedTasks(ITaskReader all, PrefixGuard guard) : ITaskRe
                 var task = new TaskFrame(frame);
                 after = task.Id;
                 rest = rest[frame.Length..];
-                if (!guard.Prefix.Covers(EncodedDefinition.Utf8NameOf(task.Definition)))
+                if (!guard.Prefix.Covers(task.Definition.Utf8Name))
                     continue;
                 frame.CopyTo(frames[kept..]);
                 kept += frame.Length;

@@ -1,5 +1,4 @@
 using XCron.Daemon.State;
-using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Store;
 using XCron.Daemon.State.Tables;
 using XCron.Proto.Tasks;
@@ -52,7 +51,7 @@ internal sealed class BusyTargets(ITaskReader tasks, FiringOptions options)
     /// <param name="seenMs">When this owner would have.</param>
     public long HeldSinceMs(TaskRecord task, long seenMs)
     {
-        var host = TargetId.OfUrl(EncodedDefinition.Utf8UrlOf(task.Definition)).Host;
+        var host = TargetId.OfUrl(task.Definition.Utf8Url).Host;
         var dueMs = task.QueuedDueMs != 0 ? Math.Max(task.QueuedDueMs, task.LastRun?.EndMs ?? 0) : task.NextRunMs;
         return Find(host, task.Queue?.Name ?? "", seenMs) is { } wait && wait.SinceMs < seenMs
             ? Math.Max(wait.SinceMs, dueMs)

@@ -138,7 +138,7 @@ internal sealed class ClaimBatcher(
         var id = record.Id.Value;
         try
         {
-            var terms = EncodedDefinition.TermsOf(record.Definition);
+            var terms = record.Definition.Terms;
 
             // Each overlapping run needs memory. If it is scarce, a third one waits until another has ended.
             var mustWait = record.Runs.CountUnderWay() > 1 && !record.Runs.HasForeign(self) && options.IsSpaceScarce()
@@ -154,7 +154,7 @@ internal sealed class ClaimBatcher(
             {
                 // An attempt that starts at once needs no second write to announce it.
                 claim.Sending = claim.Action == ClaimAction.Start
-                    && EncodedDefinition.IsSentAtMostOnce(record.Definition) && record.Queue is null
+                    && record.Definition.IsSentAtMostOnce && record.Queue is null
                     && Volatile.Read(ref _proposed) + command.Claims.Count < FreePlaces();
                 if (terms.IsAsync && ClaimRules.OpensAttempt(claim.Action))
                     claim.Secret = ByteString.CopyFrom(options.NewSecret().ToByteArray());
@@ -201,7 +201,7 @@ internal sealed class ClaimBatcher(
         && record.Queue is { Limits.MaxConcurrent: > 0 }
         && record.Runs.Find(claim.RunSequence) is { State: RunState.Claimed, IsUnsent: false } run
         && MayStillCall(
-            run.ClaimedBy, TimeSpan.FromMilliseconds(EncodedDefinition.Decode(record.Definition).TimeoutMs));
+            run.ClaimedBy, TimeSpan.FromMilliseconds(EncodedDefinition.Decode(record.DefinitionBytes).TimeoutMs));
 
     private async Task ProposeAsync(ClaimRuns command, List<ClaimRelease> claimed)
     {

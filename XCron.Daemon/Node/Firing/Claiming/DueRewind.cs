@@ -3,7 +3,6 @@ using XCron.Daemon.Basics.Schedules;
 using XCron.Daemon.Basics.Timing;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Commands;
-using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Rules;
 using XCron.Daemon.State.Store;
 using XCron.Daemon.State.Tables;
@@ -91,7 +90,7 @@ internal sealed class DueRewind(
         while (scan.MoveNext())
         {
             var frame = new TaskFrame(scan.Frame);
-            if (frame.NextDueMs != 0 && EncodedDefinition.TypeOf(frame.Definition) == TaskType.Periodic
+            if (frame.NextDueMs != 0 && frame.Definition.Type == TaskType.Periodic
                 && tasks.Find(frame.Id) is { } record && tasks.Ownership.MayClaim(self, record)
                 && UpdateOf(record, NowMs) is { } update)
                 yield return update;
@@ -113,20 +112,20 @@ internal sealed class DueRewind(
     {
         TaskId = record.Id.Value,
         Revision = record.Revision,
-        Definition = UnsafeByteOperations.UnsafeWrap(record.Definition),
+        Definition = UnsafeByteOperations.UnsafeWrap(record.DefinitionBytes),
     };
 
     private UpdateTask? MoveBack(TaskRecord record, long nowMs)
     {
         // The due times of @delay and @after do not follow from the clock alone.
-        var terms = EncodedDefinition.TermsOf(record.Definition);
+        var terms = record.Definition.Terms;
         var later = _schedules.Find(terms, record.NextDueMs);
         if (record.NextDueMs <= nowMs || later is not (CrontabSchedule or IntervalSchedule))
             return null;
 
         // A run that a calendar moves can come again with another id, so a task with such runs must not forget them.
         var calendar = CalendarPlanner.Of(record, tasks.Calendars);
-        if (EncodedDefinition.CalendarOf(record.Definition) is { } work && (work.MovesRuns || calendar is null))
+        if (record.Definition.Calendar is { } work && (work.MovesRuns || calendar is null))
             return null;
 
         // An interval has no due times before its start, so start it a whole number of intervals earlier.

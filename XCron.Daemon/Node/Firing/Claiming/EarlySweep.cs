@@ -1,7 +1,6 @@
 using XCron.Daemon.State;
 using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Commands;
-using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Rules;
 using XCron.Daemon.State.Store;
 using XCron.Daemon.State.Tables;
@@ -57,8 +56,8 @@ internal sealed class EarlySweep(
         {
             var frame = new TaskFrame(scan.Frame);
             if (frame.ExpireAtMs == 0 || frame.IsRunning || frame.HasFollowers || tasks.Debts.HasDebts(frame.Id)
-                || !EncodedDefinition.SetOf(frame.Definition).IsEmpty
-                || (frame.ExpireAtMs > namesExpireMs && !EncodedDefinition.Utf8NameOf(frame.Definition).IsEmpty))
+                || !frame.Definition.Set.IsEmpty
+                || (frame.ExpireAtMs > namesExpireMs && !frame.Definition.Utf8Name.IsEmpty))
                 continue;
             if ((bytes <= 0 && newestFirst.Peek().ExpireAtMs <= frame.ExpireAtMs) || NeedsRepair(frame))
                 continue;

@@ -1,4 +1,3 @@
-using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Store;
 using XCron.Daemon.State.Tables;
 
@@ -27,7 +26,7 @@ internal sealed class OutageDoubt(TimeSpan patience, ITaskReader tasks, TimeProv
 
         // These can be overdue without an outage.
         if (task.Phase != TaskPhase.Scheduled || task.IsRunning || queue is { Limits.AreNone: false }
-            || (EncodedDefinition.IsInOrder(task.Definition)
+            || (task.Definition.IsInOrder
                 && tasks.Order.HoldOf(task.ToRecord(queue), task.NextDueMs) is not null))
             return;
 

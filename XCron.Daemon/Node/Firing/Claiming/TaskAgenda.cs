@@ -255,7 +255,7 @@ internal sealed class TaskAgenda
     }
 
     /// <summary>Puts a task in its line. If there is no memory for a new line, the task stays armed.</summary>
-    private bool Enter(long id, ReadOnlySpan<byte> definition, TaskQueue? queue, bool needsPlace, long dueMs)
+    private bool Enter(long id, EncodedDefinition definition, TaskQueue? queue, bool needsPlace, long dueMs)
     {
         const int LinesWithoutMemory = 1024;
         var target = queue is { Limits.AreNone: false } ? default : _order.TargetOf(definition);
@@ -287,9 +287,9 @@ internal sealed class TaskAgenda
             needsPlace &= run.State switch
             {
                 RunState.Claimed =>
-                    run.ClaimedBy == _self && EncodedDefinition.OverlapOf(task.Definition) == Overlap.Allow,
+                    run.ClaimedBy == _self && task.Definition.Overlap == Overlap.Allow,
                 RunState.Accepted or RunState.Stopping =>
-                    run.CanExpire && EncodedDefinition.OverlapOf(task.Definition) == Overlap.Allow,
+                    run.CanExpire && task.Definition.Overlap == Overlap.Allow,
                 RunState.NotBegun or RunState.GivenBack or RunState.AwaitingRetry => true,
             };
         }

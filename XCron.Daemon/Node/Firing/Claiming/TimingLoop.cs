@@ -1,7 +1,6 @@
 using System.Runtime.InteropServices;
 using XCron.Daemon.Node.Firing.Sending;
 using XCron.Daemon.State;
-using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
 using XCron.Daemon.State.Tables;
 

@@ -1,5 +1,6 @@
 using XCron.Daemon.Node.Firing.Sending;
 using XCron.Daemon.State;
+using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Store;
 using XCron.Daemon.State.Tables;
 using XCron.Proto.Tasks;
@@ -38,7 +39,7 @@ internal sealed class TurnOrder(
 
     public void Gained(ShardId shard) => _since[shard.Value] = time.GetTimestamp();
 
-    public TargetId TargetOf(ReadOnlySpan<byte> definition) => TargetId.Of(definition, attempts.Accounts);
+    public TargetId TargetOf(EncodedDefinition definition) => TargetId.Of(definition, attempts.Accounts);
 
     public QueueTurns Of(TaskQueue queue)
     {

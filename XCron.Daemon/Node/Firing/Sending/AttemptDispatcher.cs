@@ -194,7 +194,7 @@ internal sealed class AttemptDispatcher(
                     _ending.Add((ticket, new SendOutcome.GivenBack()));
                     break;
                 case SendVerdict.Clear when !ticket.WasShort || tries-- > 0:
-                    Place(ticket, record!.Definition);
+                    Place(ticket, record!.DefinitionBytes);
                     break;
                 case SendVerdict.Gone:
                     _ending.Add((ticket, new SendOutcome.Gone()));

@@ -60,7 +60,7 @@ internal sealed class AttemptInbox(TimeProvider time)
                 Pace = pace,
                 Target = target,
             };
-            _filling.Add(new GrantedAttempt(ticket, record.Definition));
+            _filling.Add(new GrantedAttempt(ticket, record.DefinitionBytes));
             if (_filling.Count > 1)
                 return; // the first one has woken the dispatcher
         }

@@ -1,7 +1,6 @@
 using System.Net;
 using XCron.Daemon.Node.Callbacks;
 using XCron.Daemon.State;
-using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Rules;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
@@ -65,7 +64,7 @@ internal sealed class AttemptResults(ITaskReader tasks, RetryPolicy retries, Fir
     {
         var run = record.Run!;
         var latest = tasks.Find(record.Id) ?? record;
-        var terms = EncodedDefinition.TermsOf(latest.Definition);
+        var terms = latest.Definition.Terms;
         var schedule = terms.Type == TaskType.Periodic ? new ScheduleCache().Find(terms, run.ScheduledMs) : null;
         var result = EndedNow(record, AttemptOutcome.Skipped);
         (result.NextDueMs, result.NextDelayMs) = DuePlanner.Replacement(latest, run, terms, schedule);

@@ -2,7 +2,6 @@ using XCron.Daemon.Basics.Schedules;
 using XCron.Daemon.Node.Callbacks;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Accounts;
-using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Rules;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
@@ -47,7 +46,7 @@ internal sealed class RetryPolicy(Random random)
             return run.IsFromSchedule && plan.UsedMs > run.ScheduledMs;
 
         // A later run may already have ended. Only scheduled runs count, because a manual run can have any time.
-        var terms = EncodedDefinition.TermsOf(record.Definition);
+        var terms = record.Definition.Terms;
         if (!run.IsFromSchedule || terms.Type != TaskType.Periodic || record.LastRun is null
             || new ScheduleCache().Find(terms, run.ScheduledMs) is not { } schedule)
             return false;

@@ -95,7 +95,7 @@ internal sealed class SendPermit(AttemptTicket ticket, SendCheck check, TimeProv
     {
         try
         {
-            Definition = EncodedDefinition.Decode(Record.Definition);
+            Definition = EncodedDefinition.Decode(Record.DefinitionBytes);
             return null;
         }
         catch (InvalidDataException exception)

@@ -166,7 +166,7 @@ internal sealed class FiringStation : IStateObserver, IDisposable, IAsyncDisposa
         {
             Id = id,
             CreateTimeMs = nowMs,
-            Definition = [],
+            DefinitionBytes = [],
             Revision = 1,
             Phase = TaskPhase.Scheduled,
             Run = run,

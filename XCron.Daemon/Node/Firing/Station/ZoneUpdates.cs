@@ -3,7 +3,6 @@ using XCron.Daemon.Basics.Schedules;
 using XCron.Daemon.Node.Diagnostics;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Commands;
-using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Rules;
 using XCron.Daemon.State.Store;
 using XCron.Daemon.State.Tables;
@@ -68,8 +67,8 @@ internal sealed class ZoneUpdates(ITaskReader tasks, IReplica replica, TimeProvi
         while (scan.MoveNext())
         {
             var task = new TaskFrame(scan.Frame);
-            if (task.NextDueMs != 0 && EncodedDefinition.TypeOf(task.Definition) == TaskType.Periodic
-                && _changed.TryGetValue(EncodedDefinition.TermsOf(task.Definition).Timezone, out var change)
+            if (task.NextDueMs != 0 && task.Definition.Type == TaskType.Periodic
+                && _changed.TryGetValue(task.Definition.Terms.Timezone, out var change)
                 && change.Old.At(task.NextDueMs / 1000).Offset != change.Zone.Clock.At(task.NextDueMs / 1000).Offset)
             {
                 found.Add(task.Id);
@@ -86,7 +85,7 @@ internal sealed class ZoneUpdates(ITaskReader tasks, IReplica replica, TimeProvi
 
     private UpdateTask? MoveOf(TaskRecord record)
     {
-        var terms = EncodedDefinition.TermsOf(record.Definition);
+        var terms = record.Definition.Terms;
         if (record.NextDueMs == 0 || ScheduleParser.CountsFromStart(terms.Format)
             || !_changed.TryGetValue(terms.Timezone, out var change)
             || new ScheduleCache().Find(terms, record.NextDueMs) is not { } schedule
@@ -105,7 +104,7 @@ internal sealed class ZoneUpdates(ITaskReader tasks, IReplica replica, TimeProvi
         {
             TaskId = record.Id.Value,
             Revision = record.Revision,
-            Definition = ByteString.CopyFrom(record.Definition),
+            Definition = ByteString.CopyFrom(record.DefinitionBytes),
             ReplacesDue = true,
             NextDueMs = dueMs,
             NextDelayMs = delayMs,

@@ -1,5 +1,4 @@
 using Google.Protobuf;
-using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Snapshots;
 using XCron.Daemon.State.Store;
@@ -24,7 +23,7 @@ internal static class ConvertedTasksHandler
         {
             var before = Remove(tables, task.Record.TaskId);
             var after = RecordOf(task, before);
-            tables.Create(after, EncodedDefinition.Utf8NameOf(after.Definition));
+            tables.Create(after, after.Definition.Utf8Name);
             foreach (var run in task.Ended)
                 tables.Observers.RunEnded(before ?? after, FinishedRunCodec.RunOf(run)!);
         }
@@ -49,7 +48,7 @@ internal static class ConvertedTasksHandler
 
         var message = task.Record;
         if (message.Definition.IsEmpty)
-            message.Definition = ByteString.CopyFrom(before!.Definition);
+            message.Definition = ByteString.CopyFrom(before!.DefinitionBytes);
         if (history?.Last is { } last)
         {
             message.LastRun = FinishedRunCodec.MessageOf(last);
