@@ -25,9 +25,9 @@ internal sealed class InMemoryTasks : ITaskReader
 
     public Ownership Ownership => Ownership.Nobody.Renew(Sessions.Of(Owner));
 
-    public SetTable Sets { get; } = new();
+    public TaskIndex Sets { get; } = TaskIndex.BySet();
 
-    public UnlinkedFollowers Unlinked { get; } = new();
+    public TaskIndex Unlinked { get; } = TaskIndex.ByPredecessor();
 
     public long SweptDueMs => 0;
 
@@ -45,7 +45,7 @@ internal sealed class InMemoryTasks : ITaskReader
 
     public QueueTable Queues { get; } = new();
 
-    public NeedsTable Needs { get; } = new();
+    public TaskIndex Needs { get; } = TaskIndex.ByNeeds();
 
     public Order Order => new(this);
 

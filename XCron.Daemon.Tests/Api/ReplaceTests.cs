@@ -89,7 +89,7 @@ internal sealed class ReplaceTests
         var id = _world.Tasks.FindByName("a")!.Id;
 
         await _world.CreateAsync("a", "@hourly", Replace);
-        var (inSet, state) = (_world.Tasks.Sets.TasksOf("pay"), await _world.StateAsync("a"));
+        var (inSet, state) = (_world.Tasks.Sets.Of("pay"), await _world.StateAsync("a"));
         await _world.CreateAsync("a", "+1h", Replace);
 
         Assert.That(inSet, Is.EqualTo(new[] { id }));

@@ -67,7 +67,7 @@ internal sealed class BatchHandlerTests
         }
 
         Assert.That(
-            state.Sets.TasksOf("pay"),
+            state.Sets.Of("pay"),
             Is.EquivalentTo(tasks.Where(task => !task.Definition.Set.IsEmpty).Select(t => t.Id)));
     }
 

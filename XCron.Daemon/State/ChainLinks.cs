@@ -4,7 +4,7 @@ namespace XCron.Daemon.State;
 
 /// <summary>
 /// The place of a task in a chain. Invariant: a task is among the followers of its predecessor, whose name is in its
-/// format. Otherwise it is one of the <c>UnlinkedFollowers</c>.
+/// format. Otherwise it is in <c>ITaskLookup.Unlinked</c>.
 /// </summary>
 /// <param name="Predecessor">The task after which it runs; 0 for none.</param>
 /// <param name="Followers">The tasks that run after it, sorted.</param>

@@ -37,7 +37,7 @@ internal static class Expectations
         Expectation.SubjectOneofCase.Task => OfTask(expected.Task, state.FindByName(expected.Task)),
         Expectation.SubjectOneofCase.Queue => OfQueue(expected.Queue, state.Queues.Find(expected.Queue)?.Limits),
         Expectation.SubjectOneofCase.Calendar => OfCalendar(expected.Calendar, state.Calendars.Find(expected.Calendar)),
-        Expectation.SubjectOneofCase.Set => OfSet(expected.Set, state.Sets.TasksOf(expected.Set)),
+        Expectation.SubjectOneofCase.Set => OfSet(expected.Set, state.Sets.Of(expected.Set)),
         _ => null,
     });
 }

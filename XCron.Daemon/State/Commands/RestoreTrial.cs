@@ -114,7 +114,7 @@ internal sealed class RestoreTrial(ITaskLookup real)
         {
             var followers = task.Followers.Where(id => chain.GetValueOrDefault(id.Value)?.Predecessor == task.Id);
             Put(task with { Links = ChainLinks.Of(task.Predecessor, followers) });
-            if (chain.GetValueOrDefault(task.Predecessor.Value)?.HasFollower(task.Id) != true)
+            if (task.IsFollower && chain.GetValueOrDefault(task.Predecessor.Value)?.HasFollower(task.Id) != true)
                 Tables.Unlinked.Add(task);
         }
 
@@ -148,7 +148,7 @@ internal sealed class RestoreTrial(ITaskLookup real)
             Tables.Names.Add(name, task.Id);
         Tables.Queues.CountChanged(null, task);
         Tables.Calendars.TaskRedefined(null, task);
-        Tables.Sets.Add(task.Id, task.Definition);
+        Tables.Sets.Add(task);
         Tables.ExpectBytes(TaskGrowth.Of(task));
     }
 }

@@ -61,13 +61,13 @@ internal sealed class SchedulerState : IStateMachine, ITaskReader
 
     public CalendarTable Calendars => _tables.Calendars;
 
-    public SetTable Sets => _tables.Sets;
+    public TaskIndex Sets => _tables.Sets;
 
-    public NeedsTable Needs => _tables.Needs;
+    public TaskIndex Needs => _tables.Needs;
 
     public Order Order => _tables.Order;
 
-    public UnlinkedFollowers Unlinked => _tables.Unlinked;
+    public TaskIndex Unlinked => _tables.Unlinked;
 
     public long SweptDueMs => _tables.SweptDueMs;
 

@@ -63,7 +63,7 @@ internal sealed class StateInvariants : IStateObserver
     {
         foreach (var name in tables.Needs.Names())
         {
-            var needs = tables.Needs.Of(name).Select(id => new EncodedDefinition(tables.Find(id)?.DefinitionBytes).Needs);
+            var needs = tables.Needs.Of(name).Select(id => tables.Find(id)?.Definition.Needs ?? []);
             Require(
                 needs.DefaultIfEmpty([]).All(names => names.Contains(name)),
                 "a name is listed only with the tasks that need it");

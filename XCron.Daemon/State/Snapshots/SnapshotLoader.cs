@@ -132,7 +132,7 @@ internal static class SnapshotLoader
                     throw new InvalidDataException($"The calendar of task {frame.Id} is not in the snapshot.");
                 calendars.TaskRedefined(null, record);
                 tables.Debts.TaskChanged(null, record);
-                tables.Needs.TaskRedefined(record.Id, default, record.Definition);
+                tables.Needs.Add(record);
                 result.BytesToCome += TaskGrowth.Of(record);
             }
 

@@ -12,11 +12,13 @@ internal interface ITaskLookup
 
     CalendarTable Calendars { get; }
 
-    SetTable Sets { get; }
+    TaskIndex Sets { get; }
 
-    NeedsTable Needs { get; }
+    /// <summary>The tasks that need each name.</summary>
+    TaskIndex Needs { get; }
 
-    UnlinkedFollowers Unlinked { get; }
+    /// <summary>The followers that no predecessor knows, by the name that they follow.</summary>
+    TaskIndex Unlinked { get; }
 
     /// <summary>The latest time of a one-time task with a name that was swept, or 0.</summary>
     long SweptDueMs { get; }

@@ -54,13 +54,13 @@ internal sealed class StateTables(StateObservers observers, TaskIdSequence ids) 
 
     public CalendarTable Calendars { get; } = new();
 
-    public SetTable Sets { get; } = new();
+    public TaskIndex Sets { get; } = TaskIndex.BySet();
 
-    public NeedsTable Needs { get; } = new();
+    public TaskIndex Needs { get; } = TaskIndex.ByNeeds();
 
     public Order Order => field ??= new Order(this);
 
-    public UnlinkedFollowers Unlinked { get; } = new();
+    public TaskIndex Unlinked { get; } = TaskIndex.ByPredecessor();
 
     public StateObservers Observers => observers;
 
@@ -115,7 +115,7 @@ internal sealed class StateTables(StateObservers observers, TaskIdSequence ids) 
             Names.Add(name, record.Id);
         Queues.CountChanged(null, record);
         Calendars.TaskRedefined(null, record);
-        Sets.Add(record.Id, record.Definition);
+        Sets.Add(record);
         ExpectBytes(TaskGrowth.Of(record));
         Counters.CountCreated(record);
         TellDebts(null, record);
@@ -180,8 +180,7 @@ internal sealed class StateTables(StateObservers observers, TaskIdSequence ids) 
         }
 
         Calendars.TaskRedefined(before, after);
-        Sets.Remove(before.Id, before.Definition);
-        Sets.Add(after.Id, after.Definition);
+        Sets.Replace(before, after);
         Change(before, after);
         if (before.Queue != after.Queue)
             observers.TaskMoved(after.Id);
@@ -287,8 +286,8 @@ internal sealed class StateTables(StateObservers observers, TaskIdSequence ids) 
         if (before is null or { Ledger: null, Links: null } && after is null or { Ledger: null, Links: null })
             return;
 
-        Needs.TaskRedefined(task.Id, before?.DefinitionBytes, after?.DefinitionBytes);
-        var needed = new EncodedDefinition(before?.DefinitionBytes).Needs.Select(FindByName).OfType<TaskRecord>();
+        Needs.Replace(before, after);
+        var needed = (before?.Definition.Needs ?? []).Select(FindByName).OfType<TaskRecord>();
         observers.WaitsChanged([.. needed.Select(static one => one.Id)]);
         if (!Needs.IsEmpty || before is { IsInOrder: true })
             observers.WaitsChanged(Order.WaitersOf(Find(task.Id) ?? task));
@@ -328,7 +327,7 @@ internal sealed class StateTables(StateObservers observers, TaskIdSequence ids) 
         Tasks.Remove(record.Id);
         Queues.CountChanged(record, null);
         Calendars.TaskRedefined(record, null);
-        Sets.Remove(record.Id, record.Definition);
+        Sets.Remove(record);
         Debts.TaskChanged(record, null);
         Incidents.TaskGone(record.Id);
         ExpectBytes(-TaskGrowth.Of(record));

@@ -171,7 +171,7 @@ internal sealed class ApplyTaskPlanner
 
     private void PlanPrune()
     {
-        var members = _state.Sets.TasksOf(_request.Set);
+        var members = _state.Sets.Of(_request.Set);
         _plan.Batch.Expected.Add(Expectations.OfSet(_request.Set, members));
         foreach (var record in members.Order().Select(_state.Find).OfType<TaskRecord>())
         {

@@ -21,10 +21,10 @@ internal sealed class GuardedTasks(ITaskReader all, PrefixGuard guard) : ITaskRe
     public CalendarTable Calendars => all.Calendars;
 
     /// <summary>It has only ids, which <see cref="Find"/> hides.</summary>
-    public SetTable Sets => all.Sets;
+    public TaskIndex Sets => all.Sets;
 
     /// <inheritdoc cref="Sets"/>
-    public UnlinkedFollowers Unlinked => all.Unlinked;
+    public TaskIndex Unlinked => all.Unlinked;
 
     public long SweptDueMs => all.SweptDueMs;
 
@@ -32,7 +32,7 @@ internal sealed class GuardedTasks(ITaskReader all, PrefixGuard guard) : ITaskRe
     public DebtTable Debts => all.Debts;
 
     /// <inheritdoc cref="Sets"/>
-    public NeedsTable Needs => all.Needs;
+    public TaskIndex Needs => all.Needs;
 
     /// <summary>Whoever shows a hold asks whether the key sees its task.</summary>
     public Order Order => all.Order;
