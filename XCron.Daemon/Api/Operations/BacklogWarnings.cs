@@ -10,7 +10,7 @@ internal static class BacklogWarnings
 {
     public static IEnumerable<string> OfResume(StateAccess state, TaskRecord task, CalendarTable calendars)
     {
-        if (!task.IsInOrder)
+        if (!task.Ordering.SendsEveryTime)
             yield break;
         var open = task.Runs.Where(static run => !run.IsUnderWay)
             .Select(static run => run.ScheduledMs);

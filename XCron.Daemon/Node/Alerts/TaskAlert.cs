@@ -59,7 +59,7 @@ internal sealed class TaskAlert
     public bool WaitsForOtherTeam { get; }
 
     /// <summary>Whether the task is in order, and its chain has no time left that is late.</summary>
-    public bool HasCaughtUp => _task is { IsInOrder: true } && Backlog is null
+    public bool HasCaughtUp => _task is { Ordering.WaitsForEarlierTimes: true } && Backlog is null
         && _tasks!.Order.Up(_task).All(static step => new TaskAccount(step).OutstandingCount == 0);
 
     /// <summary>0 if there is no run, or if it is forgotten.</summary>

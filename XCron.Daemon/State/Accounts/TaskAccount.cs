@@ -73,7 +73,7 @@ internal sealed class TaskAccount(TaskRecord task, IFailedRuns? listed = null)
                 return long.MaxValue;
 
             // Behind a dismissed time that stays due, the ledger knows how far it has named the times.
-            var nextMs = task.NextDueMs != 0 && ledger.Dismisses(task.NextDueMs) && !task.IsInOrder
+            var nextMs = task.NextDueMs != 0 && ledger.Dismisses(task.NextDueMs) && !task.Ordering.DismissalStopsSending
                 ? Math.Max(ledger.NextOwedMs, Math.Max(task.NextDueMs, ledger.DismissedUntilMs) + 1)
                 : task.NextDueMs;
             var firstMs = long.MaxValue;

@@ -65,7 +65,7 @@ internal static class ClaimHandler
         var earlier = after.Run is null ? null : record.Runs.Find(after.Run.Sequence);
         var hasAttempt = ClaimRules.OpensAttempt(claim.Action) && after.Run is { } run
             && run.Attempt != earlier?.Attempt;
-        if (hasAttempt && record.IsInOrder && tables.Order.HoldOf(record, after.Run!.ScheduledMs) is not null)
+        if (hasAttempt && tables.Order.HoldOf(record, after.Run!.ScheduledMs) is not null)
             return false;
         if (hasAttempt && !claim.Secret.IsEmpty)
         {
@@ -73,7 +73,7 @@ internal static class ClaimHandler
             after = JobRules.WithToken(after, claim.Secret, isInDoubt);
         }
 
-        if ((ClaimRules.UsesDue(claim.Action) || claim.Missed > 0) && !record.IsInOrder)
+        if ((ClaimRules.UsesDue(claim.Action) || claim.Missed > 0) && !record.Ordering.RetriesPastNextTime)
             after = RunEnding.Overtake(after, claim.ScheduledMs, tables.Version);
         if (claim.Plan is not null && record.Plan is not null)
             after = after with { Plan = claim.Plan };
@@ -93,7 +93,7 @@ internal static class ClaimHandler
             return DebtRules.Replan(after, claim.Owed, nowMs);
         // In order, a claim lists times that were counted as outstanding already.
         var ledger = DebtRules.Name(before, claim.Owed).Ledger!;
-        after = after with { Ledger = before.IsInOrder ? DebtRules.Mark(ledger, nowMs) : ledger };
+        after = after with { Ledger = before.Ordering.ListsOldestDebts ? DebtRules.Mark(ledger, nowMs) : ledger };
         return before.NextDueMs != 0 && after.NextDueMs == 0
             ? DebtRules.EndSchedule(after, Math.Max(claim.ScheduledMs, claim.MissedUntilMs), nowMs)
             : after;

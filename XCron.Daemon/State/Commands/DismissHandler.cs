@@ -27,7 +27,7 @@ internal static class DismissHandler
             return new ApplyResult(ResultCode.NotWatched);
         if (!ReferenceEquals(after, before))
         {
-            after = record.IsInOrder ? OrderRules.EndDismissed(after, command) : after;
+            after = record.Ordering.DismissalStopsSending ? OrderRules.EndDismissed(after, command) : after;
             after = tables.Change(record, after with { Revision = record.Revision + 1 });
             PassOn(tables, record.IsFollower ? record : before, after, command.NowMs);
         }
@@ -72,13 +72,13 @@ internal static class DismissHandler
     /// <summary>In order, a time that is still to come is passed on when the schedule skips it.</summary>
     private static void PassOn(StateTables tables, TaskRecord before, TaskRecord after, long nowMs)
     {
-        if (after.Followers.IsEmpty || (!after.IsInOrder && tables.Needs.IsEmpty))
+        if (after.Followers.IsEmpty || (!after.Ordering.WaitsForEarlierTimes && tables.Needs.IsEmpty))
             return;
 
         foreach (var timeMs in new TaskAccount(before).Debts.Select(static debt => debt.ScheduledMs))
         {
             if (before.Ledger!.Owes(timeMs) && !after.Ledger!.Owes(timeMs)
-                && !(after.IsInOrder && after.IsStillDue(timeMs)))
+                && !(after.Ordering.DismissalStopsSending && after.IsStillDue(timeMs)))
                 tables.Chains.TimeDismissed(after.Id, timeMs, nowMs);
         }
     }

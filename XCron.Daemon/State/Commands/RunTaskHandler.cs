@@ -136,7 +136,7 @@ internal static class RunTaskHandler
     }
 
     private static bool IsBehind(StateTables tables, TaskRecord task, long timeMs) =>
-        task.IsInOrder && tables.Order.EarlierThan(task, timeMs) is not null;
+        task.Ordering.WaitsForEarlierTimes && tables.Order.EarlierThan(task, timeMs) is not null;
 
     private static ApplyResult Ok(ChangeResult answer) => new(ResultCode.Ok, answer.Encode());
 

@@ -31,7 +31,7 @@ internal static class ClockRules
                 chain.Enqueue(find(id));
 
             var debts = ledger.Debts.RemoveAll(debt => debt.ScheduledMs > passedMs && IsNamedAgain(task, debt));
-            var runs = task.IsInOrder ? task.Runs.Map(run => Rewind(task, run, nowMs)) : task.Runs;
+            var runs = task.Ordering.HasEndlessRetries ? task.Runs.Map(run => Rewind(task, run, nowMs)) : task.Runs;
             if (ledger.FreeUntilMs <= passedMs && debts.Length == ledger.Debts.Length && runs.Equals(task.Runs))
                 continue;
 
@@ -48,7 +48,8 @@ internal static class ClockRules
     /// Whether a task in order has left out no time from now up to its next one. Its schedule must then stay, or it
     /// would send forgotten successes and dismissed times.
     /// </summary>
-    public static bool HasUsedEachTime(TaskRecord task, long nowMs) => task is { IsInOrder: true, Ledger: { } ledger }
+    public static bool HasUsedEachTime(TaskRecord task, long nowMs) =>
+        task is { Ordering.SendsEveryTime: true, Ledger: { } ledger }
         && task.CreateTimeMs <= nowMs && ledger.FreeUntilMs <= Math.Max(nowMs, ledger.DismissedUntilMs)
         && !ledger.Debts.Any(debt =>
             debt.ScheduledMs > nowMs && debt.ScheduledMs < task.NextDueMs && IsNamedAgain(task, debt));

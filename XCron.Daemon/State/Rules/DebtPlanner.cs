@@ -24,7 +24,7 @@ internal static class DebtPlanner
             return claim;
         if (claim.Action is ClaimAction.Start or ClaimAction.StartBeside or ClaimAction.Queue or ClaimAction.SkipDue)
         {
-            var untilMs = task.IsInOrder ? nowMs : Math.Max(claim.ScheduledMs, claim.MissedUntilMs);
+            var untilMs = task.Ordering.ListsOldestDebts ? nowMs : Math.Max(claim.ScheduledMs, claim.MissedUntilMs);
             claim.Owed = Name(task, DuePlanner.DueTimesOf(task, terms, schedule), untilMs);
         }
         else if (claim.Action == ClaimAction.Replan)
@@ -45,7 +45,7 @@ internal static class DebtPlanner
     /// <param name="untilMs">The last time to name.</param>
     public static OwedTimes? Name(TaskRecord task, DueTimes? due, long untilMs)
     {
-        if (task is { IsInOrder: true, NextDueMs: not 0 } && due is not null)
+        if (task is { Ordering.ListsOldestDebts: true, NextDueMs: not 0 } && due is not null)
             return NameOldest(task, task.Ledger!, due, untilMs);
         if (task is not { Ledger: { } ledger, NextDueMs: not 0 } || ledger.NextOwedMs > untilMs)
             return null;

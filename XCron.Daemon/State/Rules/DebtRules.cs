@@ -184,7 +184,8 @@ internal static class DebtRules
         }
 
         // A day off can be taken back until a later time is used.
-        if (task is { IsInOrder: true, Plan: { } plan } && debt.ScheduledMs > Math.Max(plan.UsedMs, plan.StartMs))
+        if (task is { Ordering.SendsEveryTime: true, Plan: { } plan }
+            && debt.ScheduledMs > Math.Max(plan.UsedMs, plan.StartMs))
             return false;
 
         var fromMs = task.QueuedDueMs != 0 ? task.QueuedDueMs : task.NextDueMs;

@@ -33,16 +33,16 @@ internal sealed class DuePlanner(TimeSpan misfireThreshold, Func<long, long> exp
         }
 
         var due = DueTimesOf(record, terms, schedule);
-        var isInOrder = record.IsInOrder;
-        var latestMs = isInOrder ? record.NextDueMs : due.LatestBegun(record.NextDueMs, nowMs);
-        if (IsPastEnd(terms, nowMs) && !isInOrder)
+        var sendsEveryTime = record.Ordering.SendsEveryTime;
+        var latestMs = sendsEveryTime ? record.NextDueMs : due.LatestBegun(record.NextDueMs, nowMs);
+        if (IsPastEnd(terms, nowMs) && !sendsEveryTime)
             return SkipUpTo(claim, record, due, latestMs, SkipReason.End, nowMs);
 
-        switch (isInOrder ? Misfire.FireOnce : terms.Misfire)
+        switch (sendsEveryTime ? Misfire.FireOnce : terms.Misfire)
         {
             case Misfire.Skip when nowMs - record.NextRunMs > _thresholdMs:
                 return SkipUpTo(claim, record, due, latestMs, SkipReason.Misfire, nowMs);
-            case Misfire.FireOnce or Misfire.Skip when !isInOrder && record.Taken is not null
+            case Misfire.FireOnce or Misfire.Skip when !sendsEveryTime && record.Taken is not null
                 && record.IsTaken(schedule!.LatestAtOrBefore(nowMs, latestMs)):
                 return SkipUpTo(claim, record, due, latestMs, SkipReason.Superseded, nowMs);
             case Misfire.FireOnce or Misfire.Skip:
@@ -106,7 +106,7 @@ internal sealed class DuePlanner(TimeSpan misfireThreshold, Func<long, long> exp
         var isPastDeadline = IsPastDeadline(runMs, terms, nowMs);
         var isMissed = IsMissed(runMs, record, terms, nowMs);
         var isPastEnd = IsPastEnd(terms, nowMs);
-        if (record.IsInOrder || (!isPastDeadline && !isPastEnd && !isMissed))
+        if (record.Ordering.SendsEveryTime || (!isPastDeadline && !isPastEnd && !isMissed))
             return claim;
 
         claim.Action = ClaimAction.SkipQueued;

@@ -73,7 +73,7 @@ internal static class FinishRules
             && (attempt.InDoubt || (job.IsInDoubt && (isUnreported || !IsFromService(attempt)))))
         {
             // After max_attempts it is left to expire, so that a run in order does not keep its slot for ever.
-            isRetried &= !record.IsInOrder || run.Failures + 1 < record.Definition.MaxAttempts;
+            isRetried &= !record.Ordering.HasEndlessRetries || run.Failures + 1 < record.Definition.MaxAttempts;
             var presumed = WorkRules.Fail(run, report).Accept(attempt.EndMs, record.Queue?.Name ?? "");
             return record.WithRun(presumed with { RetryAtMs = isRetried ? attempt.RetryAtMs : 0 });
         }

@@ -44,7 +44,7 @@ internal static class FollowerRules
     public static bool Takes(TaskRecord follower, long timeMs)
     {
         var terms = follower.Definition.Terms;
-        return (!follower.IsFinished || follower.IsInOrder) && timeMs >= terms.StartAtMs
+        return (!follower.IsFinished || follower.Ordering.SendsEveryTime) && timeMs >= terms.StartAtMs
             && follower.FollowerEndMs(terms) is var endMs && (endMs == 0 || timeMs <= endMs);
     }
 

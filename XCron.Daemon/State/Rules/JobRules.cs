@@ -33,7 +33,8 @@ internal static class JobRules
             Secrets = run.Job switch
             {
                 null => secret,
-                { IsRevoked: true } earlier => Append(earlier.Secrets.Span, secret.Span, record.IsInOrder),
+                { IsRevoked: true } earlier =>
+                    Append(earlier.Secrets.Span, secret.Span, record.Ordering.HasEndlessRetries),
                 var same => same.Secrets,
             },
             TimeoutMs = timeoutMs,

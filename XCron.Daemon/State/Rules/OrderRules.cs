@@ -10,16 +10,16 @@ internal static class OrderRules
     /// <summary>After any change: a pause holds the runs that go on for ever, and their failures count.</summary>
     public static TaskRecord Carry(TaskRecord before, TaskRecord after)
     {
-        if (after is not { Runs.IsEmpty: false, IsInOrder: true })
+        if (after is not { Runs.IsEmpty: false, Ordering.HasEndlessRetries: true })
             return after;
 
         // A run that a person has asked for during the pause gets one attempt.
-        var wasHolding = before is { Phase: TaskPhase.Paused, IsInOrder: true };
+        var wasHolding = before is { Phase: TaskPhase.Paused, Ordering.HasEndlessRetries: true };
         var failure = FindFailure(before, after);
         return after with
         {
             KeptFailure = failure is null ? after.KeptFailure : failure with { Message = "" },
-            Runs = after.Runs.Map(run => !after.Insists(run) ? run : run with
+            Runs = after.Runs.Map(run => !after.Ordering.RetriesUntilDone(run) ? run : run with
             {
                 IsHeld = run.IsHeld
                     || (after.Phase == TaskPhase.Paused && (!wasHolding || run.State == RunState.Claimed)),
@@ -30,14 +30,14 @@ internal static class OrderRules
 
     /// <summary>The result that a run would just have ended with if it were not in order; otherwise null.</summary>
     public static FinishedRun? FindFailure(TaskRecord before, TaskRecord after) =>
-        after.Run is { Failures: > 0, LastAttempt: { } attempt } run && after.Insists(run)
+        after.Run is { Failures: > 0, LastAttempt: { } attempt } run && after.Ordering.RetriesUntilDone(run)
         && run.Failures >= after.Definition.MaxAttempts
         && attempt != before.Runs.Find(run.Sequence)?.LastAttempt
             ? WorkRules.End(run, attempt)
             : null;
 
     /// <summary>Whether retryRun can bring the next attempt of an open run forward.</summary>
-    public static bool CanHasten(TaskRecord task, OpenRun run) => task.Insists(run)
+    public static bool CanHasten(TaskRecord task, OpenRun run) => task.Ordering.RetriesUntilDone(run)
         && (run.IsHeldBy(task.Phase == TaskPhase.Paused) || run is { RetryAtMs: not 0, State: not RunState.NotBegun });
 
     public static TaskRecord Hasten(TaskRecord task, OpenRun run, long nowMs) => task.WithRun(run with

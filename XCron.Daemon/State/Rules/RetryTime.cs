@@ -20,7 +20,8 @@ internal static class RetryTime
         TaskDefinition definition, TaskRecord record, OpenRun run, long endMs, double chance, long leastWaitMs = 0)
     {
         var failures = run.Failures + 1;
-        if (failures >= definition.MaxAttempts && (definition.MaxAttempts == 1 || !record.Insists(run)))
+        if (failures >= definition.MaxAttempts
+            && (definition.MaxAttempts == 1 || !record.Ordering.RetriesUntilDone(run)))
             return 0;
 
         var maxMs = definition.MaxBackoffMs;
@@ -35,7 +36,7 @@ internal static class RetryTime
         var retryAtMs = endMs + Math.Max(1, (long)waitMs);
 
         // The next due time of a paused task starts no run, and that of a task in order waits.
-        var nextRunMs = record.Phase == TaskPhase.Paused || record.IsInOrder ? 0 : record.NextRunMs;
+        var nextRunMs = record.Phase == TaskPhase.Paused || record.Ordering.RetriesPastNextTime ? 0 : record.NextRunMs;
         return nextRunMs != 0 && retryAtMs >= nextRunMs ? 0 : retryAtMs;
     }
 }

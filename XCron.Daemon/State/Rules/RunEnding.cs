@@ -104,7 +104,7 @@ internal static class RunEnding
     /// </summary>
     public static bool HasNextCome(TaskRecord record, OpenRun run, ClusterVersion version)
     {
-        if (record.IsInOrder)
+        if (record.Ordering.RetriesPastNextTime)
             return false;
         if (record.QueuedDueMs != 0 || run.IsOvertaken)
             return true;

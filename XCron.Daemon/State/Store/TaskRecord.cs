@@ -125,12 +125,12 @@ internal sealed record TaskRecord
 
     public bool IsInOrder => Ledger is not null && Definition.IsInOrder;
 
-    /// <summary>Whether the run is for a debt of a task in order, and so is retried until it succeeds.</summary>
-    public bool Insists(OpenRun run) => IsInOrder && !run.HasOwnBody && Ledger!.Owes(run.ScheduledMs);
+    public Ordering Ordering => new(this);
 
     /// <summary>Whether a due time gets no run, because it was dismissed while the task was in order.</summary>
     public bool Skips(long timeMs) =>
-        timeMs != 0 && Ledger?.Dismisses(timeMs) == true && (timeMs <= Ledger.SkipUntilMs || IsInOrder);
+        timeMs != 0 && Ledger?.Dismisses(timeMs) == true
+        && (timeMs <= Ledger.SkipUntilMs || Ordering.DismissalStopsSending);
 
     /// <summary>The task after which this one runs; 0 for none.</summary>
     public TaskId Predecessor => Links?.Predecessor ?? default;
@@ -217,7 +217,7 @@ internal sealed record TaskRecord
 
     /// <summary>Whether a pause would hold back a run.</summary>
     public bool CanPause => HasFuture || Phase == TaskPhase.Paused || Runs.FindNotBegun() is { IsByHand: false }
-        || (!Runs.IsEmpty && IsInOrder);
+        || (!Runs.IsEmpty && Ordering.HasEndlessRetries);
 
     /// <summary>Whether it has open runs, and its pause holds all of them back.</summary>
     public bool HasOnlyHeldRuns => Phase == TaskPhase.Paused && Runs.AreHeldByPause;
@@ -228,7 +228,7 @@ internal sealed record TaskRecord
     /// </summary>
     public bool IsNeverSwept =>
         !Followers.IsEmpty || !Definition.Set.IsEmpty || Ledger is { HasDebts: true }
-        || (IsFollower && IsInOrder);
+        || (IsFollower && Ordering.SendsEveryTime);
 
     /// <summary>The failed run that makes the task a failing one, or null. See <c>FailureRules</c>.</summary>
     public FinishedRun? OpenFailure => ScheduledFailure ?? OwnBodies?.LatestFailure;

@@ -26,7 +26,7 @@ internal sealed record Backlog(Hold Root, TimeAccount? Time, long Waiting)
     public static Backlog? Of(TaskRecord task, ITaskReader state, long nowMs)
     {
         var order = state.Order;
-        if (!task.IsInOrder || order.EarlierThan(task, nowMs + 1) is not { } first)
+        if (!task.Ordering.WaitsForEarlierTimes || order.EarlierThan(task, nowMs + 1) is not { } first)
             return null;
 
         // Only an import can have made a cycle.

@@ -81,7 +81,8 @@ internal sealed class DebtTable
             if (after?.Ledger is not { } ledger)
                 return;
             var deadlineMs = DebtRules.NextDeadlineMs(after, ledger);
-            var unsettledMs = after.IsInOrder ? new TaskAccount(after).FirstUnsettledMs : long.MaxValue;
+            var unsettledMs =
+                after.Ordering.WaitsForEarlierTimes ? new TaskAccount(after).FirstUnsettledMs : long.MaxValue;
             _tasks.Add(id, new Entry(deadlineMs, count, oldestMs, unsettledMs, ledger.HasDebts));
             _earliestMs = Math.Min(_earliestMs, deadlineMs);
         }

@@ -322,7 +322,7 @@ internal sealed class IncidentTable
 
         // The last message may have said that xcron is still trying, and now a person is needed. Or it was about
         // other work, because one of the two runs has its own body.
-        if (wasOpen && (task.IsInOrder || (!wasFailing && task.OwnBodies is not null)))
+        if (wasOpen && (task.Ordering.HasEndlessRetries || (!wasFailing && task.OwnBodies is not null)))
             (incident.Renewed, incident.RenewedMs) = (++_news, run.EndMs);
         incident.Count++;
         incident.Final = incident.IsOfTask() && task.IsFinished;

@@ -6,6 +6,7 @@ namespace XCron.Daemon.State.Tables;
 
 /// <summary>
 /// Answers "what holds this time back?" for in_order and needs. Pure functions of the state, without a clock.
+/// <see cref="Ordering"/> names what else in_order decides.
 /// </summary>
 /// <remarks>
 /// Nothing about a wait is stored: the backlog is the next due time, left where it is. The owner asks before it arms a
@@ -18,11 +19,11 @@ internal sealed class Order(ITaskLookup state)
     public Hold? HoldOf(TaskRecord task, long timeMs)
     {
         var run = task.Runs.FindAt(timeMs);
-        if (!task.IsInOrder || run is { IsUnderWay: true })
+        if (!task.Ordering.WaitsForEarlierTimes || run is { IsUnderWay: true })
             return null;
 
         // An extra run that has been accepted goes first.
-        return (run is null || task.Insists(run) ? EarlierThan(task, timeMs) : null)
+        return (run is null || task.Ordering.RetriesUntilDone(run) ? EarlierThan(task, timeMs) : null)
             ?? (run is null or { State: RunState.NotBegun } ? NeedOf(task, timeMs) : null);
     }
 

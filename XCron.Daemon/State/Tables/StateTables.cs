@@ -159,7 +159,8 @@ internal sealed class StateTables(StateObservers observers, TaskIdSequence ids) 
         TellFailedAttempts(before, after);
         observers.TaskChanged(after.Id, after);
         Chains.PassOn();
-        if (after.IsWatched && (!Needs.IsEmpty || after.IsInOrder) && HoldingOf(before) != HoldingOf(after))
+        if (after.IsWatched && (!Needs.IsEmpty || after.Ordering.WaitsForEarlierTimes)
+            && HoldingOf(before) != HoldingOf(after))
             observers.WaitsChanged(Order.WaitersOf(after));
         return after;
     }
@@ -250,7 +251,8 @@ internal sealed class StateTables(StateObservers observers, TaskIdSequence ids) 
 
             if (!after.Followers.IsEmpty && ConcernsFollowers(after, run))
                 Chains.RunEnded(after.Id, run, hadFailed, DebtRules.DeadlineOf(owed, run, after.NextDueMs));
-            if (run.Status == RunStatus.Skipped && after is { Ledger.SkipUntilMs: not 0, IsInOrder: false })
+            if (run.Status == RunStatus.Skipped
+                && after is { Ledger.SkipUntilMs: not 0, Ordering.DismissalStopsSending: false })
                 Chains.TimesMissed(before, run);
         }
     }
@@ -271,7 +273,7 @@ internal sealed class StateTables(StateObservers observers, TaskIdSequence ids) 
     /// body does only a part of the work, unless the task has no other runs than manual ones.
     /// </summary>
     private static bool ConcernsFollowers(TaskRecord task, FinishedRun run) =>
-        !(run is { IsDismissed: true, Sequence: not 0 } && task.IsInOrder)
+        !(run is { IsDismissed: true, Sequence: not 0 } && task.Ordering.DismissalStopsSending)
         && (!run.HasOwnBody || task.Definition.IsManual);
 
     /// <summary>All that <see cref="Order"/> reads of another task, beside its definition.</summary>
@@ -289,7 +291,7 @@ internal sealed class StateTables(StateObservers observers, TaskIdSequence ids) 
         Needs.Replace(before, after);
         var needed = (before?.Definition.Needs ?? []).Select(FindByName).OfType<TaskRecord>();
         observers.WaitsChanged([.. needed.Select(static one => one.Id)]);
-        if (!Needs.IsEmpty || before is { IsInOrder: true })
+        if (!Needs.IsEmpty || before is { Ordering.WaitsForEarlierTimes: true })
             observers.WaitsChanged(Order.WaitersOf(Find(task.Id) ?? task));
     }
 

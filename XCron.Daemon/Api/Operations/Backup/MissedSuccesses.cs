@@ -29,7 +29,8 @@ internal static class MissedSuccesses
         var hasExtraRuns = steps.Exists(static step => step.History is { ByHand: > 0 });
         var times = predecessor.Rows
             .Where(row => row.EndMs > heardMs && !row.HasOwnBody && (row.Status == RunStatus.Ok
-                || (follower.IsInOrder && predecessor.At(row.ScheduledMs).Standing == Standing.Dismissed)))
+                || (follower.Ordering.WaitsForEarlierTimes
+                    && predecessor.At(row.ScheduledMs).Standing == Standing.Dismissed)))
             .Select(static row => row.ScheduledMs)
             .Where(timeMs => !hasExtraRuns || due is null || due.NextAfter(timeMs - 1) == timeMs).ToList();
         var owed = new OwedTimes();

@@ -121,7 +121,8 @@ internal sealed class Succession
             ranges = ranges.Concat(FindForgotten(task, due));
         else
             return task.Taken;
-        if (!task.IsFollower && Replaced is { IsInOrder: true, NextDueMs: not 0, Ledger: { } ledger })
+        if (!task.IsFollower
+            && Replaced is { Ordering.DismissalStopsSending: true, NextDueMs: not 0, Ledger: { } ledger })
             ranges = ranges.Append((Replaced.NextDueMs, ledger.DismissedUntilMs));
 
         List<TimeRange> merged = [];
@@ -165,7 +166,7 @@ internal sealed class Succession
             return task;
 
         // In order, the times before a failure of the replaced task must be listed before it is.
-        if (task is { IsInOrder: true, IsFollower: false })
+        if (task is { Ordering.ListsOldestDebts: true, IsFollower: false })
             task = DebtRules.Name(task, DebtPlanner.Name(task, _dueTimesOf(task), _nowMs));
         var debts = task.Ledger!.Debts.Where(debt => ledger.IsOlder(debt) || !task.IsTaken(debt.ScheduledMs)
                 || debt.State == DebtState.Dismissed || !DebtRules.IsUnused(task, debt))

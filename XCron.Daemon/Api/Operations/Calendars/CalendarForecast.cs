@@ -55,7 +55,7 @@ internal sealed class CalendarForecast(StateAccess state, ApiSettings settings)
             notChecked--;
             if (task.IsWatched)
                 found.Add(WarningsOf(task, terms, oldPlanner, planner));
-            if (task.IsInOrder)
+            if (task.Ordering.SendsEveryTime)
                 found.Add(BacklogWarnings.OfNewDays(state, task, task, newTable));
             var old = new ComingTimes(task, oldPlanner, _nowMs);
             var next = new ComingTimes(old.Task, planner, _nowMs);
@@ -108,7 +108,7 @@ internal sealed class CalendarForecast(StateAccess state, ApiSettings settings)
         if (_frequencies.OfRarer(task, oldPlanner.Schedule, planner.Schedule) is { } rarer)
             yield return rarer;
         var account = new TaskAccount(task);
-        if (account.DebtCount == 0 || task.IsInOrder)
+        if (account.DebtCount == 0 || task.Ordering.SendsEveryTime)
             yield break;
 
         var claim = DebtPlanner.Complete(planner.Replan(task, _nowMs), task, terms, planner.Schedule, _nowMs)!;
@@ -129,7 +129,7 @@ internal sealed class CalendarForecast(StateAccess state, ApiSettings settings)
             return 0;
 
         // The debts of waiting times are still those of the former calendar.
-        if (task.IsInOrder
+        if (task.Ordering.WaitsForEarlierTimes
             && state.Tasks.Order.HoldOf(DebtRules.Replan(task, new OwedTimes(), _nowMs), task.NextDueMs) is not null)
             return 0;
         return _due.Consume(new() { Action = ClaimAction.Start }, task, terms, times.Schedule, _nowMs) switch

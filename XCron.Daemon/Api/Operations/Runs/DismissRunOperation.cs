@@ -64,7 +64,8 @@ internal sealed class DismissRunOperation(StateAccess state, ApiSettings setting
     {
         if (request.Key.FindIn(state.Tasks) is not { } task)
             return request.Key.NotFound();
-        if (request.ScheduledMs > state.NowMs && !task.IsInOrder && !(request.Skips && task.IsFollower))
+        if (request.ScheduledMs > state.NowMs && !task.Ordering.DismissalStopsSending
+            && !(request.Skips && task.IsFollower))
         {
             return ApiError.BadRequest(
                 $"scheduled_time is {UnixTime.Format(request.ScheduledMs)}, which has not come yet; to dismiss future "
@@ -104,7 +105,7 @@ internal sealed class DismissRunOperation(StateAccess state, ApiSettings setting
         if (state.Tasks.Version.Has(Rule.TimesInOrder))
         {
             // In order, the watch must list the times for which there is room now.
-            command.NextOwedMs = task.IsInOrder ? 1 : due?.NextAfter(nowMs) ?? 0;
+            command.NextOwedMs = task.Ordering.ListsOldestDebts ? 1 : due?.NextAfter(nowMs) ?? 0;
             command.ExpireAtMs = settings.ExpireAtMs(nowMs);
             command.Ahead = foundMs is not null && check.IsAhead(request.Skips);
         }

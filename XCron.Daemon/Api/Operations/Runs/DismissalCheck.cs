@@ -23,7 +23,8 @@ internal sealed class DismissalCheck(StateAccess state, TaskAccount account, Dis
 
     /// <summary>Whether the ledger must keep the dismissal of one time until that time arrives.</summary>
     public bool IsAhead(bool skips) => command.ScheduledMs != 0 && IsComing
-        && (_task.IsInOrder || (skips && _task.IsFollower && state.Tasks.Order.OwesDismissed(_task)));
+        && (_task.Ordering.DismissalStopsSending
+            || (skips && _task.IsFollower && state.Tasks.Order.OwesDismissed(_task)));
 
     public ApiError? Refuse(bool skips)
     {
@@ -34,7 +35,7 @@ internal sealed class DismissalCheck(StateAccess state, TaskAccount account, Dis
                 ApiReason.LimitReached);
         }
 
-        if (!_task.IsInOrder)
+        if (!_task.Ordering.DismissalStopsSending)
         {
             return skips && !_task.IsFollower && IsComing
                 ? ApiError.BadRequest("skip is true, but without in_order the time would still be sent; leave skip out")
@@ -97,7 +98,7 @@ internal sealed class DismissalCheck(StateAccess state, TaskAccount account, Dis
                 + "task.";
         }
 
-        if (task.IsInOrder)
+        if (task.Ordering.DismissalStopsSending)
             return null;
 
         var open = account.Runs.Find(run => run.Open is { State: not RunState.Stopping } && Covers(run.ScheduledMs));

@@ -161,7 +161,8 @@ internal sealed class ListRunsOperation(
     private RunListResponse Find(Request request)
     {
         var account = request.Record is null ? null : state.AccountOf(request.Record);
-        if (request is { Status: Outstanding or Unsettled } or { Status: RunPresenter.Waiting, Record.IsInOrder: true })
+        if (request is { Status: Outstanding or Unsettled }
+            or { Status: RunPresenter.Waiting, Record.Ordering.WaitsForEarlierTimes: true })
         {
             var unsettled = new UnsettledRuns(state, _presenter);
             var rows = unsettled.Find(request);
@@ -261,7 +262,7 @@ internal sealed class ListRunsOperation(
         public DueQuery ToDueQuery(long nowMs) => new()
         {
             Only = Record?.Id,
-            MissesNothing = Record is { IsInOrder: true },
+            MissesNothing = Record is { Ordering.SendsEveryTime: true },
             SinceMs = SinceMs,
             UntilMs = Status == RunPresenter.Waiting ? Math.Min(UntilMs, nowMs) : UntilMs,
             After = After,

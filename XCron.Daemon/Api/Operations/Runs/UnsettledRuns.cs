@@ -71,7 +71,7 @@ internal sealed class UnsettledRuns(StateAccess state, RunPresenter presenter)
     private IEnumerable<long> UnsettledOf(TaskAccount account, bool onlyWaiting)
     {
         var times = new ScheduledTimes(state, account);
-        return (account.Task.IsInOrder ? times.Waiting() : [])
+        return (account.Task.Ordering.WaitsForEarlierTimes ? times.Waiting() : [])
             .Concat(account.Skips.Where(static row => row.Missed > 2).SelectMany(times.Within))
             .Take(MaxUnnamed).Select(account.At).Where(static time => time.IsUnsettled).Concat(account.Unsettled)
             .Where(time => !onlyWaiting || time is { Standing: Standing.Coming } or { Latest.Open.IsWaiting: true })

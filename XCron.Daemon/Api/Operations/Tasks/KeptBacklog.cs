@@ -23,7 +23,7 @@ internal sealed class KeptBacklog(ITaskReader state, TaskRecord record, List<lon
     /// <summary>Null if the task is not in order, or if no time waits.</summary>
     public static KeptBacklog? Of(TaskRecord task, ITaskReader state, long nowMs)
     {
-        if (!task.IsInOrder || state.Unlinked.Contains(task))
+        if (!task.Ordering.SendsEveryTime || state.Unlinked.Contains(task))
             return null;
         TaskRecord[] steps = [.. state.Order.Up(task)];
         long[] owed =

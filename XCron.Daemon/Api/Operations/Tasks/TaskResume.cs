@@ -63,7 +63,7 @@ internal sealed record TaskResume(ResumeTask Command, long Missed = 0, long Runs
         // If the calendar has changed, the owner first plans the task again, and then handles what was missed.
         // A task in order misses nothing.
         var calendar = CalendarPlanner.Of(record, state.Tasks.Calendars);
-        if (calendar?.HasPlanned(record) == false || record is { IsInOrder: true, HasFuture: true })
+        if (calendar?.HasPlanned(record) == false || record is { Ordering.SendsEveryTime: true, HasFuture: true })
             return new(resume);
         var anchorMs = record.NextDueMs != 0 ? record.NextDueMs : record.CreateTimeMs;
         var schedule = calendar?.Schedule ?? new ScheduleCache().Find(terms, anchorMs);

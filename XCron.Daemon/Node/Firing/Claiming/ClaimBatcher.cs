@@ -147,7 +147,7 @@ internal sealed class ClaimBatcher(
                 || FindClaim(record, terms, owners, nowMs, heldSinceMs) is not { } claim
                 || IsPlaceInUse(record, claim))
             {
-                var waitMs = record.Runs.HasForeign(self) || record.IsInOrder ? AgainMs : IdleMs;
+                var waitMs = record.Runs.HasForeign(self) || record.Ordering.WaitsForEarlierTimes ? AgainMs : IdleMs;
                 _releases.Add(new ClaimRelease(id, record.Revision, nowMs + waitMs, IsWaiting: true));
             }
             else

@@ -53,7 +53,7 @@ internal sealed class ClaimPlanner(OwnerSession self, FiringOptions options)
             return Ending(record, ClaimAction.GiveUp, lost.Sequence, nowMs);
         }
 
-        if (record.IsInOrder)
+        if (record.Ordering.WaitsForEarlierTimes)
             return PlanInOrder(record, terms, schedule, nowMs);
 
         // An idle follower finishes exactly at its end_at, so a waiting run gets no more time either.
@@ -103,7 +103,7 @@ internal sealed class ClaimPlanner(OwnerSession self, FiringOptions options)
 
     private ClaimRun? PlanIdle(TaskRecord record, in ScheduleTerms terms, ISchedule? schedule, long nowMs)
     {
-        if (record is { IsInOrder: true } and not { NextDueMs: 0, QueuedDueMs: 0 })
+        if (record is { Ordering.WaitsForEarlierTimes: true } and not { NextDueMs: 0, QueuedDueMs: 0 })
             return PlanInOrder(record, terms, schedule, nowMs);
         if (record.Phase == TaskPhase.Paused)
             return null;

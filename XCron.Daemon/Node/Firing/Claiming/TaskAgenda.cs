@@ -233,7 +233,8 @@ internal sealed class TaskAgenda
         var dueMs = wakeMs == AtOnce ? sinceMs : wakeMs;
         if (task is { Runs.IsEmpty: true } and ({ IsFinished: true } or { IsFollower: true }) || IsOutdated(task)
             || expiryMs <= Math.Max(wakeMs, _nowMs)
-            || (task.IsInOrder && task.Skips(task.NextDueMs) && task.NextRunMs <= Math.Max(wakeMs, _nowMs)))
+            || (task.Ordering.DismissalStopsSending && task.Skips(task.NextDueMs)
+                && task.NextRunMs <= Math.Max(wakeMs, _nowMs)))
         {
             Enter(id, task.Definition, queue: null, needsPlace: false, dueMs);
             return;
