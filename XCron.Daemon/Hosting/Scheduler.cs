@@ -28,6 +28,7 @@ internal sealed class Scheduler : IAsyncDisposable
 
     private readonly XCronOptions _options;
     private readonly Surroundings _around;
+    private readonly SteadyTime _steadyTime;
     private readonly ClusterTime _time;
     private readonly ILogger _logger;
     private readonly PeersTrace _peersTrace;
@@ -48,6 +49,7 @@ internal sealed class Scheduler : IAsyncDisposable
     private readonly RecentRuns _runs;
     private readonly AlertStation _alerts;
     private readonly Handover _handover;
+    private readonly Probes _probes;
     private readonly TestCalls _tests;
 
     // Null if this node writes no backups.
@@ -55,31 +57,30 @@ internal sealed class Scheduler : IAsyncDisposable
 
     public Scheduler(XCronOptions options, Surroundings around)
     {
-        var steadyTime = new SteadyTime(around.Clock);
-        (_options, _around, _raft, _time) = (options, around, around.Raft, new ClusterTime(steadyTime));
+        _steadyTime = new SteadyTime(around.Clock);
+        (_options, _around, _raft, _time) = (options, around, around.Raft, new ClusterTime(_steadyTime));
         _logger = around.Loggers.CreateLogger(DaemonTrace.Category);
         _peersTrace = new PeersTrace(around.Loggers.CreateLogger(PeersTrace.Category));
         _version = new VersionRaiser(_raft, _state, around.Dialer, around.Peer, _time, _peersTrace);
         _replica = new VersionGuard(_raft, _state, _version.RaiseAsync);
         _rules = new MemberRules(_raft, _state, around.Dialer) { Protection = PartOptions.ProtectionOf(options) };
         Session = new OwnerSession(_raft.Self, around.Incarnation);
-        _firingOptions = PartOptions.Firing(options, around, () => _memory!.IsScarce || _raft.IsDiskFull);
-        _firingOptions.Sender.Accounts.Replace(options.Callback.Credentials, around.CallbackTls);
-        _firingOptions.Sender.ConnectsSlowly = definition => _handover!.Doubt(definition);
         var taskMemory = new TaskMemory.Limit(
             options.MaxTaskMemoryBytes > 0 ? options.MaxTaskMemoryBytes : MemoryShares.Tasks, options.Peer.Self);
+        _memory = new TaskMemory(_state, taskMemory, _time, _logger);
+        _firingOptions = PartOptions.Firing(options, around, () => _memory.IsScarce || _raft.IsDiskFull);
+        _firingOptions.Sender.Accounts.Replace(options.Callback.Credentials, around.CallbackTls);
+        _handover = new Handover(_state, Session, _firingOptions, around.LookInterval, _time, _logger)
+        {
+            IsOn = options.Callback.HandOver,
+        };
+        _firingOptions.Sender.ConnectsSlowly = _handover.Doubt;
 
         // These two compare the clocks as they are, also while a jump is not accepted yet. So a node with a wrong clock
         // gives its tasks to others before it believes that clock.
         _lease = new Lease(_replica, _state, Session, options.OwnerTimeout, around.Clock)
         {
             IsAlone = () => _raft.IsAlone,
-            IsBusy = () => _firing!.IsBusy,
-            IsUnfit = () => _firing!.IsShort || steadyTime.IsInDoubt || _liveness!.IsClockInDoubt
-                || _handover!.MissedBeforeStart is not null,
-            YieldsTo = () => _handover!.Takers,
-            IsDiskFull = () => _raft.IsDiskFull,
-            IsCalling = () => _firing!.Dispatcher is { InFlight: > 0, Waiting: 0 },
             RequestTimeout = options.RequestTimeout,
             FinishLimit = options.DrainTimeout,
             TaskMemoryBytes = taskMemory.Bytes,
@@ -93,18 +94,9 @@ internal sealed class Scheduler : IAsyncDisposable
         _firing = new FiringStation(
             _state, _replica, () => _lease.MaySend && _time.Settled.IsCompleted, Session, _firingOptions, _time,
             around.FiringMetrics, _logger, around.Random.Next(), around.Targets, around.Start, around.LongestSleepMs);
-        var probes = new Probes(
+        _probes = new Probes(
             Session.Node, LiveOthers, around.Dialer, options.Peer.SharedSecret, _firing.ProbeAsync,
             around.LookInterval, _time);
-        _handover = HandoverOf(probes);
-        _memory = new TaskMemory(
-            _state,
-            new EarlySweep(_state, _replica, Session, _firingOptions, _time),
-            taskMemory,
-            () => _liveness.Others.Select(static other =>
-                new TaskMemory.Limit(other.Heard.Session.LastRenewal.TaskMemoryBytes, other.Member.Address)),
-            _time,
-            _logger);
         Readiness = new Readiness(_raft, _state, _firing, _lease, _liveness, _version, Session, _time);
         _settings = new SharedSettings(options);
         _poll = new PeerPoll(_raft, around.Dialer, options.Peer.SharedSecret, _settings, around.LookInterval, _time);
@@ -120,7 +112,7 @@ internal sealed class Scheduler : IAsyncDisposable
         _tests = new TestCalls(_firing, _alerts, _raft, around.Dialer, around.Peer, _time);
         Cluster = new ClusterPeerService(around.Peer, _clusterView.Own)
         {
-            Probe = probes.AnswerAsync,
+            Probe = _probes.AnswerAsync,
             Test = _tests.AnswerAsync,
         };
         _runs = new RecentRuns(_state)
@@ -188,14 +180,17 @@ internal sealed class Scheduler : IAsyncDisposable
         var lost = new LostSenders(_raft, _state, _liveness, _around.Dialer, _around.Peer, _time);
         _firing.Claims.MayStillCall = lost.MayStillCall;
         _firing.StartLoops();
+        var called = new CalledServices(_state, _handover.Suspects, _firingOptions, _time);
+        var checks = new ReachChecks(_state, Session, _handover, _probes, called, _around.LookInterval, _time);
+        var sweep = new EarlySweep(_state, _replica, Session, _firingOptions, _time);
         Task[] loops =
         [
-            _lease.RunAsync(stopping),
+            _lease.RunAsync(OwnCondition(), stopping),
             _liveness.RunAsync(stopping),
-            _handover.RunAsync(stopping),
+            checks.RunAsync(stopping),
             _version.RunAsync(stopping),
             lost.RunAsync(stopping),
-            _memory.RunAsync(_around.LookInterval, stopping),
+            _memory.RunAsync(sweep, OtherMemoryLimits, _around.LookInterval, stopping),
             _alerts.RunAsync(_around.LookInterval, stopping),
             new TurnGuard("Asking the other nodes", _time, _logger)
                 .RepeatAsync(() => _poll.TurnAsync(stopping), _around.LookInterval, stopping),
@@ -249,6 +244,7 @@ internal sealed class Scheduler : IAsyncDisposable
         _state.Observe(_liveness);
         _state.Observe(_recalls);
         _state.Observe(_firing);
+        _state.Observe(_handover);
         _state.Observe(_runs);
         _state.Observe(Api.Events);
         _raft.Changed += _lease.MembersChanged;
@@ -258,16 +254,18 @@ internal sealed class Scheduler : IAsyncDisposable
         _liveness.TimeSettled += _firing.GoOn;
     }
 
-    private Handover HandoverOf(Probes probes)
+    private OwnerCondition OwnCondition() => new()
     {
-        var suspects = new Suspects();
-        var called = new CalledServices(_state, suspects, _firingOptions, _time);
-        return new Handover(
-            _state, Session, suspects, probes, called, _firingOptions, _around.LookInterval, _time, _logger)
-        {
-            IsOn = _options.Callback.HandOver,
-        };
-    }
+        IsBusy = () => _firing.IsBusy,
+        IsUnfit = () => _firing.IsShort || _steadyTime.IsInDoubt || _liveness.IsClockInDoubt
+            || _handover.MissedBeforeStart is not null,
+        YieldsTo = () => _handover.Verdict.Takers,
+        IsDiskFull = () => _raft.IsDiskFull,
+        IsCalling = () => _firing.Dispatcher is { InFlight: > 0, Waiting: 0 },
+    };
+
+    private IEnumerable<TaskMemory.Limit> OtherMemoryLimits() => _liveness.Others.Select(static other =>
+        new TaskMemory.Limit(other.Heard.Session.LastRenewal.TaskMemoryBytes, other.Member.Address));
 
     private BackupStation BackupsOf(BackupOptions backup)
     {

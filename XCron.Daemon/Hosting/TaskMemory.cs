@@ -10,9 +10,7 @@ namespace XCron.Daemon.Hosting;
 /// Keeps the tasks within the available memory: logs a warning, removes finished tasks early, and refuses new tasks.
 /// Every member holds all tasks, so the lowest limit in the cluster applies. The members tell each other their limits.
 /// </summary>
-internal sealed class TaskMemory(
-    ITaskReader tasks, EarlySweep sweep, TaskMemory.Limit own, Func<IEnumerable<TaskMemory.Limit>> others,
-    TimeProvider time, ILogger logger)
+internal sealed class TaskMemory(ITaskReader tasks, TaskMemory.Limit own, TimeProvider time, ILogger logger)
 {
     private const double WarnsAt = 0.8;
     private const double SweepsAt = 0.9;
@@ -64,14 +62,15 @@ internal sealed class TaskMemory(
         };
     }
 
-    public async Task RunAsync(TimeSpan interval, CancellationToken stopping)
+    public async Task RunAsync(
+        EarlySweep sweep, Func<IEnumerable<Limit>> others, TimeSpan interval, CancellationToken stopping)
     {
         try
         {
             while (true)
             {
                 var start = time.GetTimestamp();
-                await LookAsync(stopping);
+                await LookAsync(sweep, others(), stopping);
                 var pause = time.GetElapsedTime(start) * PauseAfterLook;
                 await Task.Delay(pause > interval ? pause : interval, time, stopping);
             }
@@ -82,9 +81,9 @@ internal sealed class TaskMemory(
         }
     }
 
-    public async Task LookAsync(CancellationToken stopping)
+    public async Task LookAsync(EarlySweep sweep, IEnumerable<Limit> others, CancellationToken stopping)
     {
-        _limit = others().Append(_own).MinBy(static limit => limit.Bytes)!;
+        _limit = others.Append(_own).MinBy(static limit => limit.Bytes)!;
         Tell();
         var used = tasks.TaskBytes;
         if (used <= _limit.Bytes * SweepsAt || !HasFinished(tasks.Counters))

@@ -68,10 +68,6 @@ internal sealed class SessionWorld
             Lease = new Lease(this, State, Session, OwnerTimeout, _clock)
             {
                 IsAlone = () => IsAlone,
-                IsBusy = static () => false,
-                IsUnfit = () => Liveness!.IsClockInDoubt,
-                IsDiskFull = () => IsDiskLow,
-                IsCalling = () => IsCalling,
                 RequestTimeout = TimeSpan.FromSeconds(3),
                 FinishLimit = TimeSpan.FromSeconds(30),
             };
@@ -83,7 +79,14 @@ internal sealed class SessionWorld
             _replica.Observe(Lease);
             _replica.Observe(Liveness);
             _replica.Observe(Recalls);
-            _context.Do(() => Loops = [Lease.RunAsync(default), Liveness.RunAsync(default)]);
+            var condition = new OwnerCondition
+            {
+                IsBusy = static () => false,
+                IsUnfit = () => Liveness.IsClockInDoubt,
+                IsDiskFull = () => IsDiskLow,
+                IsCalling = () => IsCalling,
+            };
+            _context.Do(() => Loops = [Lease.RunAsync(condition, default), Liveness.RunAsync(default)]);
         }
 
         public event Action? Changed

@@ -68,20 +68,6 @@ internal sealed class Lease(
     /// </summary>
     public required Func<bool> IsAlone { get; init; }
 
-    /// <summary>Whether this process still has granted attempts, or results that are not recorded yet.</summary>
-    public required Func<bool> IsBusy { get; init; }
-
-    /// <summary>
-    /// Whether other nodes should run this node's tasks, because its machine lacks a resource or its clock is wrong.
-    /// </summary>
-    public required Func<bool> IsUnfit { get; init; }
-
-    /// <summary>Whether this node may soon be unable to follow the log. Other nodes should then take over.</summary>
-    public Func<bool> IsDiskFull { get; init; } = static () => false;
-
-    /// <summary>Whether this process has requests to targets in progress, and no attempts that wait.</summary>
-    public Func<bool> IsCalling { get; init; } = static () => false;
-
     /// <summary>How long a proposal waits until it is applied here.</summary>
     public TimeSpan RequestTimeout { get; init; }
 
@@ -93,9 +79,6 @@ internal sealed class Lease(
 
     /// <summary>Whether this node is not to get a vote.</summary>
     public bool StaysLearner { get; init; }
-
-    /// <summary>The nodes that may have this node's shards, because it cannot reach a service.</summary>
-    public Func<IEnumerable<NodeId>> YieldsTo { get; init; } = static () => [];
 
     /// <summary>Whether callbacks may be sent now.</summary>
     public bool MaySend => time.GetTimestamp() < Volatile.Read(ref _until) || IsAlone();
@@ -110,13 +93,6 @@ internal sealed class Lease(
     /// <summary>How long the slowest renewal of the last two owner timeouts took; 0 if there was none.</summary>
     public long SlowestMs => Volatile.Read(ref _slowestMs);
 
-    /// <summary>
-    /// Whether this process only waits for its last callbacks, because its disk is full. It may soon stop following the
-    /// log, but its renewals and results still reach the leader. It keeps its session, so no callback is repeated.
-    /// </summary>
-    private bool IsFinishing => IsDiskFull() && IsCalling() && !tasks.Ownership.Owners.Contains(self)
-        && time.GetElapsedTime(Volatile.Read(ref _until)) < FinishLimit;
-
     /// <summary>Renews now, or as soon as the renewal in progress is applied.</summary>
     public void Hurry()
     {
@@ -124,7 +100,7 @@ internal sealed class Lease(
         _woken.Set();
     }
 
-    public async Task RunAsync(CancellationToken stopping)
+    public async Task RunAsync(OwnerCondition condition, CancellationToken stopping)
     {
         while (true)
         {
@@ -132,7 +108,7 @@ internal sealed class Lease(
             if (wait != TimeSpan.Zero)
                 await _woken.WaitAsync(wait, time, stopping);
             else
-                await (_renewing = RenewAsync(stopping));
+                await (_renewing = RenewAsync(condition, stopping));
         }
     }
 
@@ -248,11 +224,11 @@ internal sealed class Lease(
     /// After a renewal that was not applied, the next one waits until this node follows the log, unless the process
     /// <see cref="IsFinishing"/>.
     /// </summary>
-    private async Task RenewAsync(CancellationToken stopping)
+    private async Task RenewAsync(OwnerCondition condition, CancellationToken stopping)
     {
-        if (!_isInDoubt || IsFinishing || await replica.ReadBarrierAsync(stopping))
+        if (!_isInDoubt || IsFinishing(condition) || await replica.ReadBarrierAsync(stopping))
         {
-            var outcome = await replica.ProposeAsync(TaskCommands.EncodeRenew(Next()));
+            var outcome = await replica.ProposeAsync(TaskCommands.EncodeRenew(Next(condition)));
             _isInDoubt = outcome is not ProposeOutcome.Applied;
             if (outcome is ProposeOutcome.Rejected)
             {
@@ -266,13 +242,21 @@ internal sealed class Lease(
             await Task.Delay(ownerTimeout / RetriesInTimeout, time, stopping);
     }
 
-    private RenewSession Next()
+    /// <summary>
+    /// Whether this process only waits for its last callbacks, because its disk is full. It may soon stop following the
+    /// log, but its renewals and results still reach the leader. It keeps its session, so no callback is repeated.
+    /// </summary>
+    private bool IsFinishing(OwnerCondition condition) =>
+        condition.IsDiskFull() && condition.IsCalling() && !tasks.Ownership.Owners.Contains(self)
+        && time.GetElapsedTime(Volatile.Read(ref _until)) < FinishLimit;
+
+    private RenewSession Next(OwnerCondition condition)
     {
         _isHurried = false;
 
         // Read this before IsBusy: attempts that were granted up to this entry are then already counted.
         var applied = tasks.Applied.Value;
-        var isFinishing = IsFinishing;
+        var isFinishing = IsFinishing(condition);
         lock (_gate)
         {
             var hold = NextHold(isFinishing);
@@ -288,13 +272,13 @@ internal sealed class Lease(
                 SlowestMs = _slowestMs,
                 Applied = applied,
                 Draining = _isDraining || (isFinishing && _isInDoubt), // it would not learn of new shards
-                Unfit = IsUnfit(),
-                DiskFull = IsDiskFull(),
-                Busy = IsBusy(),
+                Unfit = condition.IsUnfit(),
+                DiskFull = condition.IsDiskFull(),
+                Busy = condition.IsBusy(),
                 Rules = ShardRules.Newest,
                 TaskMemoryBytes = TaskMemoryBytes,
                 StaysLearner = StaysLearner,
-                YieldsTo = { YieldsTo().Select(static node => node.Value) },
+                YieldsTo = { condition.YieldsTo().Select(static node => node.Value) },
                 NowMs = time.GetUtcNow().ToUnixTimeMilliseconds(),
             };
 

@@ -1,5 +1,5 @@
-using System.Collections.Immutable;
 using System.Text;
+using XCron.Daemon.Basics.Timing;
 using XCron.Daemon.Node.Callbacks;
 using XCron.Daemon.Node.Firing;
 using XCron.Daemon.Node.Firing.Sending;
@@ -11,75 +11,76 @@ using XCron.Raft;
 namespace XCron.Daemon.Node.Reach;
 
 /// <summary>
-/// Decides to which nodes this one yields its shards, because it cannot reach a service. Its renewals name them.
+/// Keeps what this node knows about who reaches which service, and the <see cref="Verdict"/> on it. Its renewals name
+/// the nodes to which it yields its shards. Register it as an observer of the state. Thread-safe.
 /// </summary>
 /// <remarks>
-/// A <em>check</em> probes one service on all nodes: after a failed attempt, and again and again while it is in the
-/// <see cref="ReachTable"/>. A <em>survey</em> probes all services that tasks call, and no node gets work before it has
-/// taken part in one. Nothing is stored. A process that finds the incident of its node open begins with a survey.
+/// Failed attempts add <see cref="Suspects"/>. <see cref="ReachChecks"/> probes them, and notes the samples here. Each
+/// note makes a new verdict and wakes the attempts that wait for one. Nothing is stored.
 /// </remarks>
 internal sealed class Handover(
-    ITaskReader tasks,
-    OwnerSession self,
-    Suspects suspects,
-    Probes probes,
-    CalledServices called,
-    FiringOptions options,
-    TimeSpan second,
-    TimeProvider time,
-    ILogger logger) : IAttemptWatch
+    ITaskReader tasks, OwnerSession self, FiringOptions options, TimeSpan second, TimeProvider time, ILogger logger)
+    : IAttemptWatch, IStateObserver
 {
-    /// <summary>Services that are known to be real have as many more.</summary>
-    private const int MaxChecks = 32;
+    private const int MaxDecisionSeconds = 5;
 
-    // A check keeps its slot for so many seconds after its end, which limits the rate for each service and for all.
-    private const int CheckPause = 2;
-    private const int SurveyPause = 10;
-    private const int MaxDecision = 5;
-
-    // Only for the loop.
-    private readonly Dictionary<Service, Task> _checks = [];
-    private Task _survey = Task.CompletedTask;
-
+    // Guards all fields below.
     private readonly Lock _gate = new();
     private readonly ReachTable _table = new(self.Node, second, time);
     private readonly HashSet<NodeId> _surveyed = [];
     private readonly HashSet<Service> _justChecked = [];
 
-    // How many attempts wait for a decision. They may take a quarter of all places.
-    private int _held;
+    // One for each attempt that waits for a verdict. They may take a quarter of all places.
+    private readonly List<ChangeSignal> _waiting = [];
+    private Verdict _verdict = Verdict.None;
+    private bool _hasProbed;
 
-    // Written under _gate, read by the lease and the alerts.
-    private volatile NodeId[] _takers = [];
-    private volatile string? _missed;
-    private volatile bool _hasBegun;
-
-    /// <summary>Raised when <see cref="Takers"/> has changed. Handlers must return at once.</summary>
+    /// <summary>Raised when the takers have changed. Handlers must return at once.</summary>
     public event Action? Changed;
 
     public required bool IsOn { get; init; }
 
-    /// <summary>The nodes that may have this node's shards. Usually none.</summary>
-    public IReadOnlyList<NodeId> Takers => _takers;
+    public Suspects Suspects { get; } = new();
+
+    public Verdict Verdict
+    {
+        get
+        {
+            lock (_gate)
+                return _verdict;
+        }
+    }
 
     /// <summary>The services that others reach and this node does not, with the errors. Null if none.</summary>
-    public string? MissedServices => MissedBeforeStart ?? _missed;
+    public string? MissedServices => MissedBeforeStart ?? Verdict.Missed;
 
     /// <summary>What the node's last process has missed, until this process has probed for itself.</summary>
-    public string? MissedBeforeStart => _hasBegun || !IsOn ? null : tasks.Alerts.Incidents.FirstOrDefault(incident =>
-        incident is { Kind: IncidentKind.NodeCannotReach, Closed: 0 } && incident.Subject == self.Node.Value)?.Detail;
+    public string? MissedBeforeStart
+    {
+        get
+        {
+            lock (_gate)
+            {
+                if (_hasProbed || !IsOn)
+                    return null;
+            }
+
+            return tasks.Alerts.Incidents.FirstOrDefault(incident => incident.Subject == self.Node.Value
+                && incident is { Kind: IncidentKind.NodeCannotReach, Closed: 0 })?.Detail;
+        }
+    }
 
     private int LiveNodes => tasks.Ownership.Live.Length;
 
     private bool CanCompare => IsOn && LiveNodes > 1 && tasks.Version.Has(Rule.Handovers);
 
-    private bool HasYielded => _takers.Length > 0 && !tasks.Ownership.Owners.Contains(self);
+    private bool HasYielded => !Verdict.Takers.IsEmpty && !tasks.Ownership.Owners.Contains(self);
 
     /// <summary>A request that was written counts too: a firewall also silences connections that are open.</summary>
     public void AttemptEnded(TargetId target, TaskDefinition definition, CallbackAnswer answer)
     {
         if (answer.HttpStatus != 0)
-            suspects.NoteResponse(target);
+            Suspects.NoteResponse(target);
         else
             Doubt(definition);
     }
@@ -91,7 +92,7 @@ internal sealed class Handover(
             return;
 
         var target = TargetId.OfUrl(Encoding.UTF8.GetBytes(definition.Url));
-        suspects.Add(new Suspect(service, suspects.HasResponded(target), Failures: 1));
+        Suspects.Add(new Suspect(service, Suspects.HasResponded(target), Failures: 1));
     }
 
     public async Task<bool> HandsOverAsync(TaskDefinition definition, CancellationToken stopping)
@@ -99,148 +100,96 @@ internal sealed class Handover(
         if (!CanCompare || Service.Of(definition, options.Sender.Accounts) is not { } service)
             return false;
 
-        var (started, mayWait) = (time.GetTimestamp(), Interlocked.Increment(ref _held) <= options.MaxConcurrent / 4);
-        while (mayWait && !HasYielded && IsUndecided() && time.GetElapsedTime(started) < second * MaxDecision
-            && !stopping.IsCancellationRequested)
-            await Task.Delay(second / 50, time, CancellationToken.None);
-        Interlocked.Decrement(ref _held);
+        // The signal is in the list before the first look, so no change between a look and the wait is missed.
+        var (changed, started) = (new ChangeSignal(), time.GetTimestamp());
+        lock (_gate)
+        {
+            if (_waiting.Count >= options.MaxConcurrent / 4)
+                return HasYielded;
+            _waiting.Add(changed);
+        }
+
+        using var stop = stopping.Register(changed.Set);
+        while (!HasYielded && IsUndecided(service) && !stopping.IsCancellationRequested
+            && (second * MaxDecisionSeconds) - time.GetElapsedTime(started) is { Ticks: > 0 } left)
+            await changed.WaitAsync(left, time, CancellationToken.None);
+        lock (_gate)
+            _waiting.Remove(changed);
         return HasYielded;
-
-        bool IsUndecided()
-        {
-            lock (_gate)
-                return !_justChecked.Contains(service) || _table.BetterNodes.Any();
-        }
     }
 
-    public async Task RunAsync(CancellationToken stopping)
+    public void OwnersChanged() => WakeAttempts();
+
+    public void StateReplaced() => WakeAttempts();
+
+    /// <summary>From now on, this process goes by its own probes.</summary>
+    public void NoteFirstProbes()
     {
-        if (!IsOn)
-            return;
-
-        probes.ReachedForOther += DoubtTakers;
-        while (!tasks.Ownership.IsAlive(self))
-            await Task.Delay(second / 2, time, stopping);
-        if (MissedBeforeStart is not null)
-        {
-            var all = called.List(ImmutableHashSet<Service>.Empty);
-            await Task.WhenAll(all.Select(service => CheckAsync(new Suspect(service), stopping)));
-            await SurveyAsync(stopping);
-        }
-
-        _hasBegun = true;
-        try
-        {
-            while (true)
-            {
-                await TurnAsync(stopping);
-                if (_checks.Count == 0)
-                    await suspects.Added.WaitAsync(stopping);
-                else
-                    await Task.Delay(second / 10, time, stopping);
-            }
-        }
-        finally
-        {
-            await Task.WhenAll([_survey, .. _checks.Values]);
-        }
+        lock (_gate)
+            _hasProbed = true;
     }
 
-    private async Task TurnAsync(CancellationToken stopping)
+    /// <summary>The services that some nodes reach and others do not.</summary>
+    public HashSet<Service> Disputed()
     {
-        foreach (var (service, check) in _checks.Where(static pair => pair.Value.IsCompleted).ToArray())
-        {
-            _checks.Remove(service);
-            await check;
-        }
-
-        Service[] found;
         lock (_gate)
-            found = [.. _table.Services];
-
-        foreach (var service in found.Where(service => !_checks.ContainsKey(service)))
-            _checks[service] = CheckAndPauseAsync(new Suspect(service), stopping);
-        while (suspects.Take(CanCheck) is { } suspect)
-            _checks[suspect.Service] = CheckAndPauseAsync(suspect, stopping);
-
-        if (found.Length > 0 && _survey.IsCompleted)
-        {
-            await _survey;
-            _survey = SurveyAndPauseAsync(stopping);
-        }
-
-        bool CanCheck(Suspect suspect) => !_checks.ContainsKey(suspect.Service)
-            && _checks.Count - found.Length < MaxChecks * (suspect.IsReal ? 2 : 1);
+            return [.. _table.Services];
     }
 
-    private async Task CheckAndPauseAsync(Suspect suspect, CancellationToken stopping)
+    /// <summary>Returns false for a sample that says something new. Confirm it, and call <see cref="Note"/>.</summary>
+    public bool TryNote(Service service, Sample sample)
     {
-        await CheckAsync(suspect, stopping);
-        lock (_gate)
-            _justChecked.Add(suspect.Service);
-        await Task.Delay(second * CheckPause, time, stopping);
-        lock (_gate)
-            _justChecked.Remove(suspect.Service);
-    }
-
-    private async Task CheckAsync(Suspect suspect, CancellationToken stopping)
-    {
-        var service = suspect.Service;
-        var sample = await probes.TakeAsync(service, hasFailed: suspect.Failures > 0, stopping);
         lock (_gate)
         {
-            if (!_table.IsNews(service, sample))
-            {
-                Note(service, sample);
-                return;
-            }
-        }
-
-        sample = await probes.ConfirmAsync(service, sample, stopping);
-        lock (_gate)
+            if (_table.IsNews(service, sample))
+                return false;
             Note(service, sample);
-    }
-
-    /// <summary>The pause ends early if the work could move and only waits for a survey.</summary>
-    private async Task SurveyAndPauseAsync(CancellationToken stopping)
-    {
-        await Task.Yield(); // reading all tasks must not hold up the checks
-        await SurveyAsync(stopping);
-        for (var waited = 0; waited < SurveyPause; waited++)
-        {
-            await Task.Delay(second, time, stopping);
-            lock (_gate)
-            {
-                if (_takers.Length == 0 && _table.BetterNodes.Any(node => tasks.Ownership.Find(node) is not null))
-                    return;
-            }
+            return true;
         }
     }
 
-    private async Task SurveyAsync(CancellationToken stopping)
+    public void Note(Service service, Sample confirmed)
     {
-        HashSet<Service> known;
-        lock (_gate)
-            known = [.. _table.Services];
-
-        var services = called.List(known);
         lock (_gate)
         {
-            _table.Forget(known.Except(services));
+            _table.Note(service, confirmed, LiveNodes);
             Decide();
-            if (!_table.CallForHandover)
-                return;
         }
+    }
 
-        services = [.. services.Except(known)];
-        HashSet<NodeId> heard = [.. tasks.Ownership.Live.Select(static live => live.Session.Node)];
-        var samples = await Task.WhenAll(services.Select(one => probes.TakeAsync(one, hasFailed: false, stopping)));
+    /// <summary>While the last check of a service is recent, an attempt does not wait for another one.</summary>
+    public void NoteCheck(Service service, bool isRecent)
+    {
         lock (_gate)
         {
-            foreach (var (service, sample) in services.Zip(samples))
+            if (isRecent)
+                _justChecked.Add(service);
+            else
+                _justChecked.Remove(service);
+            WakeAttempts();
+        }
+    }
+
+    public void Forget(IEnumerable<Service> services)
+    {
+        lock (_gate)
+        {
+            _table.Forget(services);
+            Decide();
+        }
+    }
+
+    /// <param name="asked">The nodes that were alive when the survey began.</param>
+    /// <param name="samples">One for each service that was not disputed.</param>
+    public void NoteSurvey(IEnumerable<NodeId> asked, IEnumerable<(Service, Sample)> samples)
+    {
+        lock (_gate)
+        {
+            HashSet<NodeId> heard = [.. asked];
+            foreach (var (service, sample) in samples)
             {
                 if (_table.IsNews(service, sample))
-                    suspects.Add(new Suspect(service));
+                    Suspects.Add(new Suspect(service));
                 if (!sample.Reaching.Contains(self.Node))
                     continue;
 
@@ -254,35 +203,34 @@ internal sealed class Handover(
         }
     }
 
-    private void DoubtTakers(Service service)
+    private bool IsUndecided(Service service)
     {
-        if (_takers.Length > 0)
-            suspects.Add(new Suspect(service));
+        lock (_gate)
+            return !_justChecked.Contains(service) || !_verdict.BetterNodes.IsEmpty;
     }
 
-    private void Note(Service service, Sample sample)
+    private void WakeAttempts()
     {
-        _table.Note(service, sample, LiveNodes);
-        Decide();
+        lock (_gate)
+            _waiting.ForEach(static attempt => attempt.Set());
     }
 
     private void Decide()
     {
-        if (!_table.CallForHandover)
+        var before = _verdict;
+        _verdict = Verdict.Of(self.Node, _table.Rows, _surveyed);
+        if (!_verdict.SeeksTakers)
             _surveyed.Clear();
-
-        var (missed, takers) = (_table.Describe(), _table.BetterNodes.Intersect(_surveyed).Order().ToArray());
-        if (missed is not null && missed != _missed)
+        WakeAttempts();
+        if (_verdict.Missed is { } missed && missed != before.Missed)
             logger.CannotReach(missed);
-        _missed = missed;
-        if (takers.SequenceEqual(_takers))
+        if (_verdict.Takers.SequenceEqual(before.Takers))
             return;
 
-        if (takers.Length == 0)
+        if (_verdict.Takers.IsEmpty)
             logger.TakesWorkAgain();
-        else if (_takers.Length == 0)
+        else if (before.Takers.IsEmpty)
             logger.HandsWorkOver();
-        _takers = takers;
         Changed?.Invoke();
     }
 }

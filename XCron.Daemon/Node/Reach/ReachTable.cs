@@ -1,17 +1,17 @@
+using System.Collections.Immutable;
 using XCron.Daemon.Node.Callbacks;
 using XCron.Raft;
 
 namespace XCron.Daemon.Node.Reach;
 
 /// <summary>
-/// The services that some nodes reach and others do not, and what follows from them for this node. A sample changes
-/// only what it is sure of, so a row outlasts an outage of its service. Not thread-safe.
+/// The services that some nodes reach and others do not. A sample changes only what it is sure of, so a row
+/// outlasts an outage of its service. Not thread-safe.
 /// </summary>
 internal sealed class ReachTable(NodeId self, TimeSpan second, TimeProvider time)
 {
     /// <summary>More services that the same nodes miss would change no decision.</summary>
     private const int MaxAlike = 8;
-    private const int MaxNamed = 3;
 
     // For how many seconds this node must reach a service again. Each relapse within the longest proof doubles it.
     private const int FirstProof = 10;
@@ -22,24 +22,8 @@ internal sealed class ReachTable(NodeId self, TimeSpan second, TimeProvider time
 
     public IReadOnlyCollection<Service> Services => _all.Keys;
 
-    /// <summary>Whether this node misses a service that most nodes reach.</summary>
-    public bool CallForHandover => _all.Values.Any(IsReason);
-
-    /// <summary>The nodes that reach such a service, and miss none that this node reaches.</summary>
-    public IEnumerable<NodeId> BetterNodes => _all.Values.Where(IsReason).SelectMany(static one => one.Known.Reaching)
-        .Except(_all.Values.Where(one => !IsOwn(one)).SelectMany(static one => one.Known.Missing));
-
-    /// <summary>The services that this node misses, each with its error. Null if there is none.</summary>
-    public string? Describe()
-    {
-        string[] own =
-        [
-            .. _all.Where(pair => IsOwn(pair.Value))
-                .Select(static pair => $"{pair.Key.Origin} ({pair.Value.Known.OwnError})")
-                .Distinct().Order(StringComparer.Ordinal),
-        ];
-        return own.Length == 0 ? null : string.Join(", ", own.Take(MaxNamed)) + (own.Length > MaxNamed ? ", …" : "");
-    }
+    public IEnumerable<Reachability> Rows =>
+        _all.Select(static pair => new Reachability(pair.Key, pair.Value.Known, pair.Value.IsOfMost));
 
     /// <summary>Whether a single sample says something new. It must then be confirmed before it is noted.</summary>
     public bool IsNews(Service service, Sample sample)
@@ -82,15 +66,13 @@ internal sealed class ReachTable(NodeId self, TimeSpan second, TimeProvider time
         foreach (var service in services)
             _all.Remove(service);
 
-        var isLooking = CallForHandover;
+        var isLooking = Verdict.Of(self, Rows, ImmutableHashSet<NodeId>.Empty).SeeksTakers;
         foreach (var (service, row) in _all)
         {
             if (row.Known.Missing.IsEmpty || !(isLooking || IsOwn(row)))
                 _all.Remove(service);
         }
     }
-
-    private static bool IsReason(Row row) => row.IsOfMost;
 
     private bool IsOwn(Row row) => row.Known.Missing.Contains(self);
 
@@ -108,7 +90,6 @@ internal sealed class ReachTable(NodeId self, TimeSpan second, TimeProvider time
 
         public Sample Known { get; set; } = Sample.None;
 
-        /// <summary>This node misses it, and most nodes have reached it since. It stays so if they die.</summary>
         public bool IsOfMost { get; set; }
 
         public long? ReachedSince { get; set; }

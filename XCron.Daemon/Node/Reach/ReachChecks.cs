@@ -1,0 +1,140 @@
+using System.Collections.Immutable;
+using XCron.Daemon.Node.Callbacks;
+using XCron.Daemon.State;
+using XCron.Daemon.State.Tables;
+using XCron.Raft;
+
+namespace XCron.Daemon.Node.Reach;
+
+/// <summary>The loop that decides what to probe and when. It tells <see cref="Handover"/> the results.</summary>
+/// <remarks>
+/// A <em>check</em> probes one service on all nodes: after a failed attempt, and again and again while the service is
+/// disputed. A <em>survey</em> probes all services that tasks call, and no node gets work before it has taken part in
+/// one. A process that finds the incident of its node open begins with a survey.
+/// </remarks>
+internal sealed class ReachChecks(
+    ITaskReader tasks,
+    OwnerSession self,
+    Handover handover,
+    Probes probes,
+    CalledServices called,
+    TimeSpan second,
+    TimeProvider time)
+{
+    /// <summary>Checks of suspects at the same time. Twice as many for services that have responded before.</summary>
+    private const int MaxChecks = 32;
+
+    // A check keeps its slot for so many seconds after its end, which limits the rate for each service and for all.
+    private const int CheckPause = 2;
+    private const int SurveyPause = 10;
+
+    private readonly Dictionary<Service, Task> _checks = [];
+    private Task _survey = Task.CompletedTask;
+
+    public async Task RunAsync(CancellationToken stopping)
+    {
+        if (!handover.IsOn)
+            return;
+
+        probes.ReachedForOther += DoubtTakers;
+        while (!tasks.Ownership.IsAlive(self))
+            await Task.Delay(second / 2, time, stopping);
+        if (handover.MissedBeforeStart is not null)
+        {
+            var all = called.List(ImmutableHashSet<Service>.Empty);
+            await Task.WhenAll(all.Select(service => CheckAsync(new Suspect(service), stopping)));
+            await SurveyAsync(stopping);
+        }
+
+        handover.NoteFirstProbes();
+        try
+        {
+            while (true)
+            {
+                await TurnAsync(stopping);
+                if (_checks.Count == 0)
+                    await handover.Suspects.Added.WaitAsync(stopping);
+                else
+                    await Task.Delay(second / 10, time, stopping);
+            }
+        }
+        finally
+        {
+            await Task.WhenAll([_survey, .. _checks.Values]);
+        }
+    }
+
+    private async Task TurnAsync(CancellationToken stopping)
+    {
+        foreach (var (service, check) in _checks.Where(static pair => pair.Value.IsCompleted).ToArray())
+        {
+            _checks.Remove(service);
+            await check;
+        }
+
+        var disputed = handover.Disputed();
+        foreach (var service in disputed.Where(service => !_checks.ContainsKey(service)))
+            _checks[service] = CheckAndPauseAsync(new Suspect(service), stopping);
+        while (handover.Suspects.Take(CanCheck) is { } suspect)
+            _checks[suspect.Service] = CheckAndPauseAsync(suspect, stopping);
+
+        if (disputed.Count > 0 && _survey.IsCompleted)
+        {
+            await _survey;
+            _survey = SurveyAndPauseAsync(stopping);
+        }
+
+        bool CanCheck(Suspect suspect) => !_checks.ContainsKey(suspect.Service)
+            && _checks.Count - disputed.Count < MaxChecks * (suspect.IsReal ? 2 : 1);
+    }
+
+    private async Task CheckAndPauseAsync(Suspect suspect, CancellationToken stopping)
+    {
+        await CheckAsync(suspect, stopping);
+        handover.NoteCheck(suspect.Service, isRecent: true);
+        await Task.Delay(second * CheckPause, time, stopping);
+        handover.NoteCheck(suspect.Service, isRecent: false);
+    }
+
+    private async Task CheckAsync(Suspect suspect, CancellationToken stopping)
+    {
+        var service = suspect.Service;
+        var sample = await probes.TakeAsync(service, hasFailed: suspect.Failures > 0, stopping);
+        if (!handover.TryNote(service, sample))
+            handover.Note(service, await probes.ConfirmAsync(service, sample, stopping));
+    }
+
+    /// <summary>The pause ends early if the work could move and only waits for a survey.</summary>
+    private async Task SurveyAndPauseAsync(CancellationToken stopping)
+    {
+        await Task.Yield(); // reading all tasks must not hold up the checks
+        await SurveyAsync(stopping);
+        for (var waited = 0; waited < SurveyPause; waited++)
+        {
+            await Task.Delay(second, time, stopping);
+            if (handover.Verdict is { Takers: [] } verdict
+                && verdict.BetterNodes.Any(node => tasks.Ownership.Find(node) is not null))
+                return;
+        }
+    }
+
+    private async Task SurveyAsync(CancellationToken stopping)
+    {
+        var disputed = handover.Disputed();
+        var services = called.List(disputed);
+        handover.Forget(disputed.Except(services));
+        if (!handover.Verdict.SeeksTakers)
+            return;
+
+        services = [.. services.Except(disputed)];
+        NodeId[] asked = [.. tasks.Ownership.Live.Select(static live => live.Session.Node)];
+        var samples = await Task.WhenAll(services.Select(one => probes.TakeAsync(one, hasFailed: false, stopping)));
+        handover.NoteSurvey(asked, services.Zip(samples));
+    }
+
+    private void DoubtTakers(Service service)
+    {
+        if (!handover.Verdict.Takers.IsEmpty)
+            handover.Suspects.Add(new Suspect(service));
+    }
+}
