@@ -43,9 +43,9 @@ internal static class ClusterVersions
     /// <summary>Whether every release that can run with this version understands an encoded TaskCommand.</summary>
     public static bool Knows(this ClusterVersion version, ReadOnlySpan<byte> command) => version switch
     {
-        ClusterVersion.V02 => CommandsOf02.Include(command),
-        ClusterVersion.V03 => CommandsOf03.Include(command),
-        ClusterVersion.V04 => CommandsOf04.Include(command),
+        ClusterVersion.V02 => ReleasedCommands.Of02.Include(command),
+        ClusterVersion.V03 => ReleasedCommands.Of03.Include(command),
+        ClusterVersion.V04 => ReleasedCommands.Of04.Include(command),
         ClusterVersion.V05 => true,
         _ => throw new UnreachableException($"No version: {version}."),
     };

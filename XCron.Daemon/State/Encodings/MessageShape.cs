@@ -12,10 +12,15 @@ internal sealed class MessageShape(uint last, ulong[]? unused = null)
     /// <summary>Only for a text: whether it says something that the release cannot read.</summary>
     public Func<string, bool>? IsNewText { get; init; }
 
+    /// <summary>The shape of a field that the release did not have yet is dropped.</summary>
     public MessageShape? this[int field]
     {
         get => _fields[field];
-        init => _fields[field] = value;
+        init
+        {
+            if (field <= last)
+                _fields[field] = value;
+        }
     }
 
     public bool Fits(ReadOnlySpan<byte> message)

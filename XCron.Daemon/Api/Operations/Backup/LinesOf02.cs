@@ -17,7 +17,7 @@ internal static class LinesOf02
     private const long MsPerSecond = 1000;
 
     public static bool Include(RestoreItem item) =>
-        ImportHandler.TaskOf(item) is { } task && CommandsOf02.Include(TaskCommands.EncodeImport([task]))
+        ImportHandler.TaskOf(item) is { } task && ReleasedCommands.Of02.Include(TaskCommands.EncodeImport([task]))
         && WasValidAtCreate(item.Task);
 
     /// <summary>Changes a task of an export into the nearest one that 0.2 takes. No run is lost or added.</summary>

@@ -3,49 +3,83 @@ using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.State.Compatibility;
 
-/// <summary>
-/// The commands that xcron 0.4 understands, in the same way as <see cref="CommandsOf02"/>. This describes a release, so
-/// a new field or value is never added here.
-/// </summary>
-internal static class CommandsOf04
+/// <summary>The commands that an older release understands.</summary>
+/// <remarks>
+/// Each message has the number of its last field, and each enum that of its last value: first for 0.2, then for 0.3,
+/// and so on. The last number also holds for later releases. 0 stands for a message that the release did not have.
+/// These numbers describe releases, so they never change. A new release only adds numbers at the end.
+/// </remarks>
+internal sealed class ReleasedCommands
 {
-    private static readonly MessageShape Session = new(2);
-    private static readonly MessageShape Plan = new(6);
-    private static readonly MessageShape Calendar = new(5);
-    private static readonly MessageShape Skipped = new(3);
-    private static readonly MessageShape Deciding = new(16, unused: [11, 12, 14]);
+    private readonly ClusterVersion _release;
+    private readonly MessageShape _command;
 
-    private static readonly MessageShape Owed = new(2)
+    private ReleasedCommands(ClusterVersion release)
+    {
+        _release = release;
+
+        // The steps of a batch are never batches themselves.
+        var batch = new MessageShape(3)
+        {
+            [Batch.StepsFieldNumber] = Command(batch: null),
+            [Batch.ExpectedFieldNumber] = new(5),
+        };
+        _command = Command(batch);
+    }
+
+    public static ReleasedCommands Of02 { get; } = new(ClusterVersion.V02);
+
+    public static ReleasedCommands Of03 { get; } = new(ClusterVersion.V03);
+
+    public static ReleasedCommands Of04 { get; } = new(ClusterVersion.V04);
+
+    private bool Is02 => _release == ClusterVersion.V02;
+
+    private static MessageShape Session => new(2);
+
+    private static MessageShape Plan => new(6);
+
+    private static MessageShape Calendar => new(5);
+
+    private static MessageShape Skipped => new(3);
+
+    private static MessageShape Deciding => new(16, unused: [11, 12, 14]);
+
+    private static MessageShape Owed => new(2)
     {
         [OwedTimes.TimesFieldNumber] = new(3),
         [OwedTimes.OlderFieldNumber] = Skipped,
     };
 
-    private static readonly MessageShape FinishedRun = new(20)
+    private MessageShape? Body => Is02 ? Text(TextsOf02.IsNewBody) : null;
+
+    private MessageShape FinishedRun => new(Last(0, 13, 20))
     {
         [FinishedRunMessage.DecidingAttemptFieldNumber] = Deciding,
     };
 
-    private static readonly MessageShape Definition = new(38, unused: [28, 32, 33])
+    private MessageShape Definition => new(Last(23, 35, 38), unused: [28, 32, 33])
     {
         [TaskDefinition.TypeFieldNumber] = new(2),
-        [TaskDefinition.FormatFieldNumber] = new(0) { IsNewText = TextsOf04.IsNewFormat },
-        [TaskDefinition.ExpectFieldNumber] = new(0) { IsNewText = TextsOf04.IsNewExpect },
+        [TaskDefinition.FormatFieldNumber] = Text(Is02 ? TextsOf02.IsNewFormat : TextsOf04.IsNewFormat),
+        [TaskDefinition.TimezoneFieldNumber] = Is02 ? Text(TextsOf02.IsNewTimezone) : null,
+        [TaskDefinition.BodyFieldNumber] = Body,
+        [TaskDefinition.ExpectFieldNumber] = Text(TextsOf04.IsNewExpect),
         [TaskDefinition.HeadersFieldNumber] = new(2),
         [TaskDefinition.MisfireFieldNumber] = new(2),
         [TaskDefinition.TagsFieldNumber] = new(2),
         [TaskDefinition.OverlapFieldNumber] = new(2),
     };
 
-    private static readonly MessageShape OpenRun = new(21)
+    private MessageShape OpenRun => new(Last(0, 14, 21))
     {
         [OpenRunMessage.ClaimedByFieldNumber] = Session,
         [OpenRunMessage.LastAttemptFieldNumber] = FinishedRun,
-        [OpenRunMessage.JobFieldNumber] = new(12),
+        [OpenRunMessage.JobFieldNumber] = new(Last(0, 11, 12)),
         [OpenRunMessage.DecidingAttemptFieldNumber] = Deciding,
     };
 
-    private static readonly MessageShape Record = new(26, unused: [15])
+    private MessageShape Record => new(Last(0, 22, 26), unused: [15])
     {
         [TaskRecordMessage.DefinitionFieldNumber] = Definition,
         [TaskRecordMessage.OpenRunFieldNumber] = OpenRun,
@@ -58,11 +92,11 @@ internal static class CommandsOf04
         [TaskRecordMessage.PauseFieldNumber] = new(4),
     };
 
-    private static readonly MessageShape RestoredItem = new(5)
+    private MessageShape RestoredItem => new(Last(0, 4, 5))
     {
         [RestoreItem.TaskFieldNumber] = Record,
         [RestoreItem.QueueFieldNumber] = new(5),
-        [RestoreItem.FailureFieldNumber] = new(3)
+        [RestoreItem.FailureFieldNumber] = new(Last(0, 2, 3))
         {
             [RestoreFailure.FailedFieldNumber] = new(3)
             {
@@ -82,19 +116,20 @@ internal static class CommandsOf04
         },
     };
 
-    private static readonly MessageShape Command = CommandWith(
-        batch: new(3) { [Batch.StepsFieldNumber] = CommandWith(batch: null), [Batch.ExpectedFieldNumber] = new(5) });
-
     /// <param name="command">An encoded TaskCommand.</param>
-    public static bool Include(ReadOnlySpan<byte> command) => Command.Fits(command);
+    public bool Include(ReadOnlySpan<byte> command) => _command.Fits(command);
 
-    /// <param name="batch">Null for the steps of a batch, which are never batches themselves.</param>
-    private static MessageShape CommandWith(MessageShape? batch) =>
-        new(41, unused: [12, 13, 18, 19, 23, 25, 28, 29, 30, 31, 34, 35])
+    private static MessageShape Text(Func<string, bool> isNew) => new(0) { IsNewText = isNew };
+
+    private uint Last(params ReadOnlySpan<uint> byRelease) =>
+        byRelease[Math.Min(_release - ClusterVersion.V02, byRelease.Length - 1)];
+
+    private MessageShape Command(MessageShape? batch) =>
+        new(Last(21, 36, 41), unused: Is02 ? [12, 13, 15, 18, 19] : [12, 13, 18, 19, 23, 25, 28, 29, 30, 31, 34, 35])
         {
             [TaskCommand.CreateFieldNumber] = new(1)
             {
-                [CreateTasks.TasksFieldNumber] = new(5)
+                [CreateTasks.TasksFieldNumber] = new(Last(4, 5))
                 {
                     [CreateTask.DefinitionFieldNumber] = Definition,
                     [CreateTask.PlanFieldNumber] = Plan,
@@ -104,10 +139,10 @@ internal static class CommandsOf04
             [TaskCommand.ClaimFieldNumber] = new(4)
             {
                 [ClaimRuns.SessionFieldNumber] = Session,
-                [ClaimRuns.ClaimsFieldNumber] = new(17)
+                [ClaimRuns.ClaimsFieldNumber] = new(Last(12, 15, 17))
                 {
-                    [ClaimRun.ActionFieldNumber] = new(14),
-                    [ClaimRun.ReasonFieldNumber] = new(8),
+                    [ClaimRun.ActionFieldNumber] = new(Last(10, 13, 14)),
+                    [ClaimRun.ReasonFieldNumber] = new(Last(4, 5, 8)),
                     [ClaimRun.PlanFieldNumber] = Plan,
                     [ClaimRun.OwedFieldNumber] = Owed,
                 },
@@ -116,18 +151,21 @@ internal static class CommandsOf04
             [TaskCommand.FinishFieldNumber] = new(2)
             {
                 [FinishAttempts.SessionFieldNumber] = Session,
-                [FinishAttempts.AttemptsFieldNumber] = new(17) { [FinishAttempt.OutcomeFieldNumber] = new(6) },
+                [FinishAttempts.AttemptsFieldNumber] = new(Last(14, 15, 17))
+                {
+                    [FinishAttempt.OutcomeFieldNumber] = new(Last(5, 6)),
+                },
             },
             [TaskCommand.RenewFieldNumber] = new(14) { [RenewSession.SessionFieldNumber] = Session },
             [TaskCommand.PauseFieldNumber] = new(2),
-            [TaskCommand.ResumeFieldNumber] = new(12)
+            [TaskCommand.ResumeFieldNumber] = new(Last(8, 9, 12))
             {
                 [ResumeTask.PlanFieldNumber] = Plan,
                 [ResumeTask.SkippedFieldNumber] = Skipped,
                 [ResumeTask.OwedFieldNumber] = Owed,
             },
             [TaskCommand.RunFieldNumber] = new(8),
-            [TaskCommand.UpdateFieldNumber] = new(13)
+            [TaskCommand.UpdateFieldNumber] = new(Last(7, 9, 13))
             {
                 [UpdateTask.DefinitionFieldNumber] = Definition,
                 [UpdateTask.PlanFieldNumber] = Plan,
@@ -141,7 +179,7 @@ internal static class CommandsOf04
                 [ImportTasks.TasksFieldNumber] = new(12)
                 {
                     [ImportTask.DefinitionFieldNumber] = Definition,
-                    [ImportTask.OpenRunsFieldNumber] = new(8),
+                    [ImportTask.OpenRunsFieldNumber] = new(8) { [ImportRun.BodyFieldNumber] = Body },
                 },
             },
             [TaskCommand.ReplaceFieldNumber] = new(3)
@@ -154,7 +192,7 @@ internal static class CommandsOf04
             },
             [TaskCommand.SetQueueFieldNumber] = new(4),
             [TaskCommand.DeleteQueueFieldNumber] = new(1),
-            [TaskCommand.IncidentFieldNumber] = new(6) { [ReportIncident.KindFieldNumber] = new(7) },
+            [TaskCommand.IncidentFieldNumber] = new(6) { [ReportIncident.KindFieldNumber] = new(Last(5, 6, 7)) },
             [TaskCommand.AlertFieldNumber] = new(6),
             [TaskCommand.RaiseFieldNumber] = new(1),
             [TaskCommand.RestoreFieldNumber] = new(2) { [Restore.ItemsFieldNumber] = RestoredItem },
