@@ -43,12 +43,12 @@ internal sealed class DnsRebindingTests
     [TestCase("10.0.0.7.page.test", 1061)]
     public async Task A_browser_can_use_the_names_of_the_node_and_the_configured_ones(string host, int code)
     {
-        var options = new XCronOptions
+        var values = new ConfigurationValues().With(Settings.PeerHosts, ["node2.corp.test:8899"])
+            .With(Settings.Open, true).With(Settings.AllowedHosts, [Pattern("*.ours.test"), Pattern("例子.test")]);
+        var options = new XCronOptions(values)
         {
             MachineName = "node1",
-            Peer = new PeerSection { PeerHosts = ["node2.corp.test:8899"] },
             Alerts = new AlertOptions { ConsoleUrl = "https://console.test/cron/" },
-            Auth = new AuthSection { Open = true, AllowedHosts = [Pattern("*.ours.test"), Pattern("例子.test")] },
         };
 
         Assert.That((await AskAsync(options, host, "User-Agent", Chrome)).Code, Is.EqualTo(code));
@@ -60,7 +60,7 @@ internal sealed class DnsRebindingTests
         Assert.That(ApiKeyHash.TryParse($"read:{ApiKeyHash.Hash("key")}", out var hash));
         var context = ApiHost.Request("GET", "/xcron/listTasks");
         (context.Request.Headers.UserAgent, context.Request.Headers.Authorization) = (Chrome, "Bearer key");
-        var keys = PartOptions.Keys(new XCronOptions { Auth = new AuthSection { ApiKeys = [hash!] } });
+        var keys = PartOptions.Keys(new XCronOptions(new ConfigurationValues().With(Settings.ApiKeys, [hash!])));
 
         Assert.That((await new ApiHost(keys: keys).SendAsync(context)).Code, Is.Zero);
     }

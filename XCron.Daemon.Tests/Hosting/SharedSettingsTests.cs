@@ -21,11 +21,10 @@ internal sealed class SharedSettingsTests
     private static SharedSettings Of(string secret, params string[] allowed)
     {
         var client = new OAuthClient(new Uri("https://login.test/"), "xcron") { Secret = secret };
-        var callback = new CallbackSection
+        var values = new ConfigurationValues().With(Settings.Allow, Array.ConvertAll(allowed, IPNetwork.Parse));
+        return new(new XCronOptions(values)
         {
-            Allow = Array.ConvertAll(allowed, IPNetwork.Parse),
             Credentials = [new(new Uri("https://pay.test/"), "") { Client = client }],
-        };
-        return new(new XCronOptions { Callback = callback });
+        });
     }
 }

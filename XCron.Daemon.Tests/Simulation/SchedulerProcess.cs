@@ -150,18 +150,18 @@ internal sealed class SchedulerProcess : IDisposable
         Scheduler.Firing.Dispose();
     }
 
-    private static XCronOptions OptionsOf(SimulatedMachine machine, SimulationWorld world) => new()
+    private static XCronOptions OptionsOf(SimulatedMachine machine, SimulationWorld world)
     {
-        RequestTimeout = world.Timeouts.Request,
-        OwnerTimeout = world.Timeouts.Owner,
-        DrainTimeout = world.Timeouts.Drain,
-        MisfireThreshold = world.Timeouts.MisfireThreshold,
-        MaxTaskMemoryBytes = world.Plan.MaxTaskMemoryBytes,
-        MaxRequestBytes = world.Plan.HasSets ? SmallRequestBytes : new XCronOptions().MaxRequestBytes,
-        Peer = new PeerSection { Self = machine.Address },
-        Auth = new AuthSection { Open = true },
-        Alerts = world.Alerts?.Options ?? new(),
-    };
+        var values = new ConfigurationValues()
+            .With(Settings.RequestTimeout, world.Timeouts.Request)
+            .With(Settings.OwnerTimeout, world.Timeouts.Owner)
+            .With(Settings.DrainTimeout, world.Timeouts.Drain)
+            .With(Settings.MisfireThreshold, world.Timeouts.MisfireThreshold)
+            .With(Settings.MaxTaskMemoryBytes, world.Plan.MaxTaskMemoryBytes)
+            .With(Settings.MaxRequestBytes, world.Plan.HasSets ? SmallRequestBytes : Settings.MaxRequestBytes.Default)
+            .With(Settings.Open, true);
+        return new(values) { Self = machine.Address, Alerts = world.Alerts?.Options ?? new() };
+    }
 
     private Surroundings SurroundingsOf(Random random) => new()
     {

@@ -64,7 +64,7 @@ internal sealed class VerdictTests
         var cluster = SimulatedCluster.Form(3, stretch: 10);
         var (odd, leader) = (cluster.Followers[0], cluster.Leader);
         Assert.That(SigningSecret.TryParse($"whsec_{new string('A', 32)}", out var secret));
-        var signed = new XCronOptions { Callback = new() { SigningSecrets = [secret!] } };
+        var signed = new XCronOptions(new ConfigurationValues().With(Settings.SigningSecrets, [secret!]));
 
         odd.Process!.Scheduler.Reload(signed);
         cluster.GoOn(25_000);

@@ -105,7 +105,7 @@ internal sealed class ClusterView(
         Term = 0,
         Version = tasks.Version,
         Members = [],
-        NotStarted = readiness.ReasonNotReady() is { } why ? (options.Peer.Self, why) : null,
+        NotStarted = readiness.ReasonNotReady() is { } why ? (options.Self, why) : null,
     };
 
     private ClusterFigures Show(RaftStatus status, IEnumerable<PeerAnswer> others)

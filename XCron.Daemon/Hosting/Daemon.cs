@@ -66,7 +66,8 @@ internal static class Daemon
             {
                 var scheduler = host.Scheduler;
                 logger.Starting(
-                    DaemonVersion.Full, options.Env, scheduler.Session.Node, options.Peer.Self, options.RaftDir);
+                    DaemonVersion.Full, options.Get(Settings.Env), scheduler.Session.Node, options.Self,
+                    options.RaftDir);
                 host.Observe(app.Services.GetServices<ConnectionLimit>(), watch.Reloader);
                 TelemetryExport.Start(app.Services);
                 DaemonHost.Map(app, options, scheduler.Api, scheduler.Cluster, host.Cluster, scheduler.Readiness);
@@ -112,8 +113,9 @@ internal static class Daemon
 
     private static void WarnOfSetup(XCronOptions options, ILogger logger)
     {
-        if (options.Auth.ApiKeys.Count == 0)
-            logger.ApiIsOpen(options.Auth.Open ? "everyone" : "clients in private networks and on this machine");
+        if (options.Get(Settings.ApiKeys).Count == 0)
+            logger.ApiIsOpen(
+                options.Get(Settings.Open) ? "everyone" : "clients in private networks and on this machine");
         if (options.IsMeantForMany && !options.IsPeerPortGuarded)
             logger.PeersAreOpen();
         if (ZoneCatalog.FindOfMachine("Etc/UTC") is { Timezone: not "Etc/UTC" and var mounted })
@@ -130,7 +132,9 @@ internal static class Daemon
             ? null
             : PosixSignalRegistration.Create(FileTooLarge, static signal => signal.Cancel = true);
         await app.StartAsync(stopping);
-        logger.Listening(options.Bind.ToString(), options.HttpPort, options.MonitorPort, options.PeerPort);
+        logger.Listening(
+            options.Get(Settings.Bind).ToString(), options.Get(Settings.HttpPort),
+            options.Get(Settings.MonitorPort), options.Get(Settings.PeerPort));
         int? exitCode = 0;
         LogDamagedException? found = null;
         try
@@ -234,8 +238,9 @@ internal static class Daemon
 
     private static IPEndPoint HealthOf(XCronOptions options)
     {
-        var isEverywhere = options.Bind.Equals(IPAddress.Any) || options.Bind.Equals(IPAddress.IPv6Any);
-        return new IPEndPoint(isEverywhere ? IPAddress.Loopback : options.Bind, options.MonitorPort);
+        var bind = options.Get(Settings.Bind);
+        var isEverywhere = bind.Equals(IPAddress.Any) || bind.Equals(IPAddress.IPv6Any);
+        return new IPEndPoint(isEverywhere ? IPAddress.Loopback : bind, options.Get(Settings.MonitorPort));
     }
 
     /// <summary>

@@ -36,8 +36,8 @@ internal static class DaemonHost
         var builder = WebApplication.CreateSlimBuilder(
             new WebApplicationOptions { Args = ["--hostBuilder:reloadConfigOnChange=false"] });
         builder.Configuration.Sources.Clear();
-        ConsoleLogging.Configure(builder.Logging, options.Log.Level);
-        TelemetryExport.Add(builder, options.Env, options.Peer.Self);
+        ConsoleLogging.Configure(builder.Logging, options.Get(Settings.Level));
+        TelemetryExport.Add(builder, options.Get(Settings.Env), options.Self);
         builder.Services.AddGrpc(grpc =>
         {
             grpc.MaxReceiveMessageSize = GrpcTransportOptions.MaxMessageBytes;
@@ -50,9 +50,11 @@ internal static class DaemonHost
             options.Tls.Callback,
             made.GetRequiredService<ILoggerFactory>(),
             TimeProvider.System));
-        AddLimit(options.HttpPort, "http", (int)Math.Min(options.MaxHttpConnections, MemoryShares.Connections));
-        AddLimit(options.MonitorPort, "monitor", FileDescriptors.ForMonitor);
-        AddLimit(options.PeerPort, "peer", (int)Math.Min(FileDescriptors.ForPeers, MemoryShares.PeerConnections));
+        AddLimit(options.Get(Settings.HttpPort), "http",
+            (int)Math.Min(options.MaxHttpConnections, MemoryShares.Connections));
+        AddLimit(options.Get(Settings.MonitorPort), "monitor", FileDescriptors.ForMonitor);
+        AddLimit(options.Get(Settings.PeerPort), "peer",
+            (int)Math.Min(FileDescriptors.ForPeers, MemoryShares.PeerConnections));
 
         // By default, the server reads ahead up to 1 MiB per connection, which the API's limits do not cover.
         builder.Services.Configure<SocketTransportOptions>(sockets => sockets.MaxReadBufferSize = ReadBufferBytes);
@@ -84,11 +86,11 @@ internal static class DaemonHost
     {
         ConnectionLimit.Map(app, api.RefuseAsync);
         app.UseWhen(
-            context => context.Connection.LocalPort == options.MonitorPort,
+            context => context.Connection.LocalPort == options.Get(Settings.MonitorPort),
             static monitor => monitor.Use(ConnectionLimit.AsIdleAsync));
-        MonitorEndpoints.Map(app, options.MonitorPort, readiness.ReasonNotLive, readiness.ReasonNotReady);
+        MonitorEndpoints.Map(app, options.Get(Settings.MonitorPort), readiness.ReasonNotLive, readiness.ReasonNotReady);
         app.MapWhen(
-            context => context.Connection.LocalPort == options.PeerPort,
+            context => context.Connection.LocalPort == options.Get(Settings.PeerPort),
             peers =>
             {
                 peers.Use(FirstPeerMessage.AwaitAsync);
@@ -100,7 +102,7 @@ internal static class DaemonHost
                 });
             });
         var console = new ConsoleFiles();
-        new PathPrefix(options.PathPrefix, path => api.Serves(path) || console.Serves(path)).Map(app);
+        new PathPrefix(options.Get(Settings.PathPrefix), path => api.Serves(path) || console.Serves(path)).Map(app);
         api.Map(app);
         console.Map(app);
         api.MapRest(app);
@@ -125,24 +127,24 @@ internal static class DaemonHost
         kestrel.Limits.Http2.InitialConnectionWindowSize = 8 << 20;
         kestrel.Limits.Http2.InitialStreamWindowSize = 4 << 20;
         var limits = kestrel.ApplicationServices.GetServices<ConnectionLimit>().ToDictionary(limit => limit.Port);
-        kestrel.Listen(options.Bind, options.MonitorPort, listen =>
+        kestrel.Listen(options.Get(Settings.Bind), options.Get(Settings.MonitorPort), listen =>
         {
-            limits[options.MonitorPort].Watch(listen);
+            limits[options.Get(Settings.MonitorPort)].Watch(listen);
             listen.Protocols = HttpProtocols.Http1;
         });
         if (isDamaged)
             return;
 
-        kestrel.Listen(options.Bind, options.HttpPort, listen =>
+        kestrel.Listen(options.Get(Settings.Bind), options.Get(Settings.HttpPort), listen =>
         {
-            limits[options.HttpPort].Watch(listen);
+            limits[options.Get(Settings.HttpPort)].Watch(listen);
             listen.Protocols = HttpProtocols.Http1;
             if (tls.Http is { } http)
                 listen.Secure(http);
         });
-        kestrel.Listen(options.Bind, options.PeerPort, listen =>
+        kestrel.Listen(options.Get(Settings.Bind), options.Get(Settings.PeerPort), listen =>
         {
-            limits[options.PeerPort].Watch(listen);
+            limits[options.Get(Settings.PeerPort)].Watch(listen);
             listen.Protocols = HttpProtocols.Http2;
             if (tls.Peer is { } peer)
                 listen.Secure(peer);

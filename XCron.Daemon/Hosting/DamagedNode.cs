@@ -60,7 +60,7 @@ internal static class DamagedNode
             return Failed;
         }
 
-        MonitorEndpoints.Map(app, options.MonitorPort, static () => null, () => quarantine.WhyNotReady);
+        MonitorEndpoints.Map(app, options.Get(Settings.MonitorPort), static () => null, () => quarantine.WhyNotReady);
         return await WaitAsync(app, quarantine, logger);
     }
 

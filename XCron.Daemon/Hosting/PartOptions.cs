@@ -37,23 +37,23 @@ internal static class PartOptions
 
     public static PeerOptions Peer(XCronOptions options) => new()
     {
-        SharedSecret = options.Peer.SharedSecret,
-        OwnerTimeout = options.OwnerTimeout,
-        DrainTimeout = options.DrainTimeout,
-        RequestTimeout = options.RequestTimeout,
+        SharedSecret = options.Get(Settings.SharedSecret),
+        OwnerTimeout = options.Get(Settings.OwnerTimeout),
+        DrainTimeout = options.Get(Settings.DrainTimeout),
+        RequestTimeout = options.Get(Settings.RequestTimeout),
     };
 
     public static Protection ProtectionOf(XCronOptions options) =>
-        (options.Auth.ApiKeys.Count > 0 ? Protection.ApiKeys : default)
-        | (options.Callback.SigningSecrets.Count > 0 ? Protection.SigningSecrets : default);
+        (options.Get(Settings.ApiKeys).Count > 0 ? Protection.ApiKeys : default)
+        | (options.Get(Settings.SigningSecrets).Count > 0 ? Protection.SigningSecrets : default);
 
     public static ClusterOptions Node(XCronOptions options, TlsStation tls) => new()
     {
         Directory = options.RaftDir,
-        Address = options.Peer.Self,
-        Peers = options.Peer.PeerHosts,
-        Join = options.Peer.Join,
-        SharedSecret = options.Peer.SharedSecret,
+        Address = options.Self,
+        Peers = options.Get(Settings.PeerHosts),
+        Join = options.Get(Settings.Join),
+        SharedSecret = options.Get(Settings.SharedSecret),
         Raft = Raft(options),
         PeerTls = tls.Peer is { } secured ? secured.ClientOptions : null,
         Terms = Terms,
@@ -61,64 +61,65 @@ internal static class PartOptions
 
     public static RaftOptions Raft(XCronOptions options) => new()
     {
-        ElectionTimeout = options.Raft.ElectionTimeout,
-        HeartbeatInterval = options.Raft.HeartbeatInterval,
-        RequestTimeout = options.RequestTimeout,
-        SegmentBytes = options.Raft.SegmentBytes,
-        SnapshotLogBytes = options.Raft.SnapshotLogBytes,
+        ElectionTimeout = options.Get(Settings.ElectionTimeout),
+        HeartbeatInterval = options.Get(Settings.HeartbeatInterval),
+        RequestTimeout = options.Get(Settings.RequestTimeout),
+        SegmentBytes = options.Get(Settings.SegmentBytes),
+        SnapshotLogBytes = options.Get(Settings.SnapshotLogBytes),
         MaxEntryBytes = ApiLimits.MaxEntryBytes,
         MaxUncommittedBytes = MemoryShares.UncommittedLog,
     };
 
     public static FiringOptions Firing(XCronOptions options, Surroundings around, Func<bool> isSpaceScarce) => new()
     {
-        MisfireThreshold = options.MisfireThreshold,
+        MisfireThreshold = options.Get(Settings.MisfireThreshold),
         ClockPatience = SteadyTime.Patience,
-        CompletedRetention = options.CompletedRetention,
-        MaxConcurrent = options.Callback.MaxConcurrent,
-        MaxPerHost = options.Callback.MaxPerHost,
+        CompletedRetention = options.Get(Settings.CompletedRetention),
+        MaxConcurrent = options.Get(Settings.MaxConcurrent),
+        MaxPerHost = options.Get(Settings.MaxPerHost),
         MaxConcurrentBytes = MemoryShares.Callbacks,
         MaxDue = MemoryShares.DueRuns,
         IsSpaceScarce = isSpaceScarce,
         NewSecret = around.NewSecret,
-        LogsRuns = options.Log.Runs,
+        LogsRuns = options.Get(Settings.Runs),
         Sender = new SenderOptions
         {
-            MaxKeptConnections = options.Callback.MaxConcurrent,
-            MaxPerHost = options.Callback.MaxPerHost,
-            AllowedNetworks = options.Callback.Allow,
-            DeniedNetworks = options.Callback.Deny,
-            Proxy = options.Callback is { Proxy.Length: > 0 } callback
-                ? new CallbackProxy(new Uri(callback.Proxy), host => callback.ProxyHosts.Any(one => one.Matches(host)))
+            MaxKeptConnections = options.Get(Settings.MaxConcurrent),
+            MaxPerHost = options.Get(Settings.MaxPerHost),
+            AllowedNetworks = options.Get(Settings.Allow),
+            DeniedNetworks = options.Get(Settings.Deny),
+            Proxy = options.Get(Settings.Proxy) is not "" and var proxy
+                ? new CallbackProxy(
+                    new Uri(proxy), host => options.Get(Settings.ProxyHosts).Any(one => one.Matches(host)))
                 : null,
             Tls = around.CallbackTls,
-            SigningSecrets = options.Callback.SigningSecrets,
+            SigningSecrets = options.Get(Settings.SigningSecrets),
         },
     };
 
     public static ApiSettings Api(XCronOptions options) => new()
     {
-        MisfireThreshold = options.MisfireThreshold,
+        MisfireThreshold = options.Get(Settings.MisfireThreshold),
         LateAfter = options.Alerts.LateAfter,
-        RefuseTarget = new CallbackRules(options.Callback.Allow, options.Callback.Deny).Refusal,
+        RefuseTarget = new CallbackRules(options.Get(Settings.Allow), options.Get(Settings.Deny)).Refusal,
         DefaultTimezone = options.DefaultTimezone.Timezone,
         Version = DaemonVersion.Number,
-        CompletedRetention = options.CompletedRetention,
-        MaxRequestBytes = options.MaxRequestBytes,
-        LogUrl = options.LogUrl,
-        RequestTimeout = options.RequestTimeout,
+        CompletedRetention = options.Get(Settings.CompletedRetention),
+        MaxRequestBytes = options.Get(Settings.MaxRequestBytes),
+        LogUrl = options.Get(Settings.LogUrl),
+        RequestTimeout = options.Get(Settings.RequestTimeout),
     };
 
     public static ApiKeys Keys(XCronOptions options, RefusedKeyLog? refusals = null)
     {
-        string[] peers = [options.Peer.Self, .. options.Peer.PeerHosts, .. options.Peer.Join];
+        string[] peers = [options.Self, .. options.Get(Settings.PeerHosts), .. options.Get(Settings.Join)];
         HostPattern[] names =
         [
-            new(options.MachineName), .. options.Auth.AllowedHosts,
+            new(options.MachineName), .. options.Get(Settings.AllowedHosts),
             .. peers.Select(static peer => new HostPattern(HostPort.TryParse(peer, out var at) ? at.Host : "")),
             new(Uri.TryCreate(options.Alerts.ConsoleUrl, UriKind.Absolute, out var console) ? console.IdnHost : ""),
         ];
-        return new ApiKeys(options.Auth.ApiKeys, options.Auth.Open)
+        return new ApiKeys(options.Get(Settings.ApiKeys), options.Get(Settings.Open))
         {
             IsOwnName = host => names.Any(name => name.Matches(host)),
             Refusals = refusals,
@@ -127,7 +128,7 @@ internal static class PartOptions
 
     public static string HttpAddress(XCronOptions options)
     {
-        var self = options.Peer.Self;
-        return $"{self[..self.LastIndexOf(':')]}:{options.HttpPort}";
+        var self = options.Self;
+        return $"{self[..self.LastIndexOf(':')]}:{options.Get(Settings.HttpPort)}";
     }
 }

@@ -50,7 +50,7 @@ internal static class RecoverCommand
         {
             RecoverAction.CutDamage => recovery.CutDamage(),
             RecoverAction.ForceNewCluster =>
-                recovery.ForceNewCluster(recover.Options.Peer.Self, recover.Ask.CutsDamage),
+                recovery.ForceNewCluster(recover.Options.Self, recover.Ask.CutsDamage),
             RecoverAction.Rejoin => recovery.Leave(),
             RecoverAction.Moved => recovery.TrustMove(),
             _ => throw new UnreachableException($"No action: {recover.Ask.Action}."),

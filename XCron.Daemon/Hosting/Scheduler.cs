@@ -66,27 +66,27 @@ internal sealed class Scheduler : IAsyncDisposable
         _rules = new MemberRules(_raft, _state, around.Dialer) { Protection = PartOptions.ProtectionOf(options) };
         Session = new OwnerSession(_raft.Self, around.Incarnation);
         var taskMemory = new TaskMemory.Limit(
-            options.MaxTaskMemoryBytes > 0 ? options.MaxTaskMemoryBytes : MemoryShares.Tasks, options.Peer.Self);
+            options.Get(Settings.MaxTaskMemoryBytes) is > 0 and var bytes ? bytes : MemoryShares.Tasks, options.Self);
         _memory = new TaskMemory(_state, taskMemory, _time, _logger);
         _firingOptions = PartOptions.Firing(options, around, () => _memory.IsScarce || _raft.IsDiskFull);
-        _firingOptions.Sender.Accounts.Replace(options.Callback.Credentials, around.CallbackTls);
+        _firingOptions.Sender.Accounts.Replace(options.Credentials, around.CallbackTls);
         _handover = new Handover(_state, Session, _firingOptions, around.LookInterval, _time, _logger)
         {
-            IsOn = options.Callback.HandOver,
+            IsOn = options.Get(Settings.HandOver),
         };
         _firingOptions.Sender.ConnectsSlowly = _handover.Doubt;
 
         // These two compare the clocks as they are, also while a jump is not accepted yet. So a node with a wrong clock
         // gives its tasks to others before it believes that clock.
-        _lease = new Lease(_replica, _state, Session, options.OwnerTimeout, around.Clock)
+        _lease = new Lease(_replica, _state, Session, options.Get(Settings.OwnerTimeout), around.Clock)
         {
             IsAlone = () => _raft.IsAlone,
-            RequestTimeout = options.RequestTimeout,
-            FinishLimit = options.DrainTimeout,
+            RequestTimeout = options.Get(Settings.RequestTimeout),
+            FinishLimit = options.Get(Settings.DrainTimeout),
             TaskMemoryBytes = taskMemory.Bytes,
-            StaysLearner = options.Peer.Learner,
+            StaysLearner = options.Get(Settings.Learner),
         };
-        _liveness = new Liveness(_raft, _state, _lease, options.OwnerTimeout, around.Clock, _peersTrace)
+        _liveness = new Liveness(_raft, _state, _lease, options.Get(Settings.OwnerTimeout), around.Clock, _peersTrace)
         {
             ClusterTime = _time,
         };
@@ -95,11 +95,12 @@ internal sealed class Scheduler : IAsyncDisposable
             _state, _replica, () => _lease.MaySend && _time.Settled.IsCompleted, Session, _firingOptions, _time,
             around.FiringMetrics, _logger, around.Random.Next(), around.Targets, around.Start, around.LongestSleepMs);
         _probes = new Probes(
-            Session.Node, LiveOthers, around.Dialer, options.Peer.SharedSecret, _firing.ProbeAsync,
+            Session.Node, LiveOthers, around.Dialer, options.Get(Settings.SharedSecret), _firing.ProbeAsync,
             around.LookInterval, _time);
         Readiness = new Readiness(_raft, _state, _firing, _lease, _liveness, _version, Session, _time);
         _settings = new SharedSettings(options);
-        _poll = new PeerPoll(_raft, around.Dialer, options.Peer.SharedSecret, _settings, around.LookInterval, _time);
+        _poll = new PeerPoll(
+            _raft, around.Dialer, options.Get(Settings.SharedSecret), _settings, around.LookInterval, _time);
         _clusterView = new ClusterView(
             _raft, _state, _liveness, Readiness, _poll, _settings, options, around.Machine,
             () => _backups?.Figures, _time);
@@ -150,7 +151,7 @@ internal sealed class Scheduler : IAsyncDisposable
         MeterWiring.Observe(metrics, _state, _alerts);
         MeterWiring.Observe(metrics, ApiParts, Readiness);
         MeterWiring.Observe(metrics, _backups, _time);
-        if (_options.TaskMetrics)
+        if (_options.Get(Settings.TaskMetrics))
             MeterWiring.Observe(metrics, new WatchedFigures(_state));
     }
 
@@ -162,11 +163,11 @@ internal sealed class Scheduler : IAsyncDisposable
     /// </summary>
     public void Reload(XCronOptions options)
     {
-        _firingOptions.Sender.SigningSecrets = options.Callback.SigningSecrets;
-        _firingOptions.Sender.Accounts.Replace(options.Callback.Credentials, _around.CallbackTls);
+        _firingOptions.Sender.SigningSecrets = options.Get(Settings.SigningSecrets);
+        _firingOptions.Sender.Accounts.Replace(options.Credentials, _around.CallbackTls);
         _settings.Reload(options);
         _alerts.Reload(options.Alerts);
-        ApiParts.Keys.Replace(options.Auth.ApiKeys);
+        ApiParts.Keys.Replace(options.Get(Settings.ApiKeys));
         _rules.Protection = PartOptions.ProtectionOf(options);
     }
 
@@ -210,7 +211,7 @@ internal sealed class Scheduler : IAsyncDisposable
     {
         Readiness.Stage = "stopping";
         var eventsEnding = Api.Events.StopAsync();
-        using var late = new CancellationTokenSource(_options.DrainTimeout, _time);
+        using var late = new CancellationTokenSource(_options.Get(Settings.DrainTimeout), _time);
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(late.Token, atOnce);
         if (_raft.Status is not null)
         {
@@ -218,7 +219,7 @@ internal sealed class Scheduler : IAsyncDisposable
             await _lease.DrainAsync(atOnce);
             await HandOverLeadershipAsync(atOnce);
             if (_firing.Figures.AttemptsInFlight is > 0 and var callbacks)
-                _logger.Draining(callbacks, _options.DrainTimeout.TotalSeconds);
+                _logger.Draining(callbacks, _options.Get(Settings.DrainTimeout).TotalSeconds);
             await LookUntilAsync(() => !_firing.IsBusy || _firing.Failure.IsCompleted, limit.Token);
         }
 
@@ -280,7 +281,8 @@ internal sealed class Scheduler : IAsyncDisposable
             _logger);
 
         // The next snapshot, and the log until then.
-        long LogReserveBytes() => _state.TaskBytes + _options.Raft.SnapshotLogBytes + _options.Raft.SegmentBytes;
+        long LogReserveBytes() =>
+            _state.TaskBytes + _options.Get(Settings.SnapshotLogBytes) + _options.Get(Settings.SegmentBytes);
     }
 
     private IEnumerable<Member> LiveOthers() => _raft.Membership.Members
@@ -360,7 +362,7 @@ internal sealed class Scheduler : IAsyncDisposable
             RefuseAll = () => RefuseUndecided() is { } refusal && _state.IsEmpty ? refusal : null,
             Observers = new ApiObservers
             {
-                Audit = options.Log.Audit
+                Audit = options.Get(Settings.Audit)
                     ? new AuditTrail(keys, _around.Loggers.CreateLogger(DaemonTrace.AuditCategory))
                     : null,
                 Warnings = new WarningLog((task, warning) => _logger.TaskWarning(task.Value, warning)),

@@ -29,7 +29,7 @@ internal sealed class SharedSettings(XCronOptions started)
     public void Refresh()
     {
         var options = _options;
-        if (options != _digested || options.Callback.Credentials.Any(static one => one.Client?.SecretFile is not null))
+        if (options != _digested || options.Credentials.Any(static one => one.Client?.SecretFile is not null))
             (_digests, _digested) = (DigestsOf(options), options);
     }
 
@@ -42,18 +42,19 @@ internal sealed class SharedSettings(XCronOptions started)
 
     private static MapField<string, ByteString> DigestsOf(XCronOptions options)
     {
-        var (digests, callback) = (new MapField<string, ByteString>(), options.Callback);
+        var digests = new MapField<string, ByteString>();
         var zone = options.DefaultTimezone.Timezone.Replace("Etc/", "", StringComparison.Ordinal);
-        Add(ConfigurationKeys.DefaultTimezone.Label, [zone]);
-        AddSecret(ConfigurationKeys.ApiKeys.Label, options.Auth.ApiKeys.Select(static key => key.ToString()));
-        AddSecret(ConfigurationKeys.SigningSecrets.Label, callback.SigningSecrets.Select(one => one.Sign("", "", [])));
-        AddSecret($"[[{CredentialsRules.Table}]]", callback.Credentials.Select(TextOf));
-        Add(ConfigurationKeys.Allow.Label, callback.Allow.Select(static network => network.ToString()));
-        Add(ConfigurationKeys.Deny.Label, callback.Deny.Select(static network => network.ToString()));
-        Add(ConfigurationKeys.ProxyHosts.Label, callback.ProxyHosts.Select(static host => host.Text));
-        Add(ConfigurationKeys.HandOver.Label, [callback.HandOver.ToString()]);
-        AddSecret(ConfigurationKeys.AlertsTo.Label, options.Alerts.To.Select(static to => $"{to.Hash} {to.Secret}"));
-        AddSecret(ConfigurationKeys.HeartbeatUrl.Label, [options.Alerts.HeartbeatUrl]);
+        Add(Settings.DefaultTimezone.Label, [zone]);
+        AddSecret(Settings.ApiKeys.Label, options.Get(Settings.ApiKeys).Select(static key => key.ToString()));
+        AddSecret(
+            Settings.SigningSecrets.Label, options.Get(Settings.SigningSecrets).Select(one => one.Sign("", "", [])));
+        AddSecret($"[[{CredentialsRules.Table}]]", options.Credentials.Select(TextOf));
+        Add(Settings.Allow.Label, options.Get(Settings.Allow).Select(static network => network.ToString()));
+        Add(Settings.Deny.Label, options.Get(Settings.Deny).Select(static network => network.ToString()));
+        Add(Settings.ProxyHosts.Label, options.Get(Settings.ProxyHosts).Select(static host => host.Text));
+        Add(Settings.HandOver.Label, [options.Get(Settings.HandOver).ToString()]);
+        AddSecret(Settings.AlertsTo.Label, options.Alerts.To.Select(static to => $"{to.Hash} {to.Secret}"));
+        AddSecret(Settings.HeartbeatUrl.Label, [options.Alerts.HeartbeatUrl]);
         return digests;
 
         void Add(string name, IEnumerable<string> items) =>
@@ -66,7 +67,7 @@ internal sealed class SharedSettings(XCronOptions started)
             if (digests[name] is not { IsEmpty: false } text)
                 return;
 
-            var key = Encoding.UTF8.GetBytes(name + options.Peer.SharedSecret);
+            var key = Encoding.UTF8.GetBytes(name + options.Get(Settings.SharedSecret));
             if (OpenSsl.IsThere)
                 digests[name] = ByteString.CopyFrom(HMACSHA256.HashData(key, text.Span));
             else

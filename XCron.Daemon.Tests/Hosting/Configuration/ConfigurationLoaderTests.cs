@@ -16,30 +16,30 @@ internal sealed class ConfigurationLoaderTests
 
         using (Assert.EnterMultipleScope())
         {
-            Assert.That(options.Env, Is.EqualTo("product"));
-            Assert.That(options.HttpPort, Is.EqualTo(8000));
-            Assert.That(options.MonitorPort, Is.EqualTo(9910));
-            Assert.That(options.PeerPort, Is.EqualTo(8899));
-            Assert.That(options.Bind, Is.EqualTo(IPAddress.Any));
+            Assert.That(options.Get(Settings.Env), Is.EqualTo("product"));
+            Assert.That(options.Get(Settings.HttpPort), Is.EqualTo(8000));
+            Assert.That(options.Get(Settings.MonitorPort), Is.EqualTo(9910));
+            Assert.That(options.Get(Settings.PeerPort), Is.EqualTo(8899));
+            Assert.That(options.Get(Settings.Bind), Is.EqualTo(IPAddress.Any));
             Assert.That(options.RaftDir, Is.EqualTo(Path.Combine(configuration.WorkingDirectory, "data/")));
             Assert.That(options.DefaultTimezone.Timezone, Is.EqualTo("UTC"));
-            Assert.That(options.RequestTimeout, Is.EqualTo(TimeSpan.FromSeconds(3)));
-            Assert.That(options.MaxRequestBytes, Is.EqualTo(262144));
-            Assert.That(options.OwnerTimeout, Is.EqualTo(TimeSpan.FromSeconds(2)));
-            Assert.That(options.CompletedRetention, Is.EqualTo(TimeSpan.FromSeconds(86400)));
-            Assert.That(options.MisfireThreshold, Is.EqualTo(TimeSpan.FromSeconds(60)));
-            Assert.That(options.Peer.PeerHosts, Is.Empty);
-            Assert.That(options.Peer.Self, Is.EqualTo("10.0.0.1:8899"));
-            Assert.That(options.Peer.SharedSecret, Is.Empty);
-            Assert.That(options.Raft.ElectionTimeout, Is.EqualTo(TimeSpan.FromMilliseconds(1000)));
-            Assert.That(options.Raft.HeartbeatInterval, Is.EqualTo(TimeSpan.FromMilliseconds(100)));
-            Assert.That(options.Raft.SegmentBytes, Is.EqualTo(16777216));
-            Assert.That(options.Raft.SnapshotLogBytes, Is.EqualTo(67108864));
-            Assert.That(options.Callback.MaxConcurrent, Is.EqualTo(256));
-            Assert.That(options.Callback.MaxPerHost, Is.EqualTo(64));
-            Assert.That(options.Callback.Allow, Is.Empty);
-            Assert.That(options.Callback.Deny, Does.Contain(IPNetwork.Parse("169.254.0.0/16")));
-            Assert.That(options.Log.Level, Is.EqualTo(LogLevel.Information));
+            Assert.That(options.Get(Settings.RequestTimeout), Is.EqualTo(TimeSpan.FromSeconds(3)));
+            Assert.That(options.Get(Settings.MaxRequestBytes), Is.EqualTo(262144));
+            Assert.That(options.Get(Settings.OwnerTimeout), Is.EqualTo(TimeSpan.FromSeconds(2)));
+            Assert.That(options.Get(Settings.CompletedRetention), Is.EqualTo(TimeSpan.FromSeconds(86400)));
+            Assert.That(options.Get(Settings.MisfireThreshold), Is.EqualTo(TimeSpan.FromSeconds(60)));
+            Assert.That(options.Get(Settings.PeerHosts), Is.Empty);
+            Assert.That(options.Self, Is.EqualTo("10.0.0.1:8899"));
+            Assert.That(options.Get(Settings.SharedSecret), Is.Empty);
+            Assert.That(options.Get(Settings.ElectionTimeout), Is.EqualTo(TimeSpan.FromMilliseconds(1000)));
+            Assert.That(options.Get(Settings.HeartbeatInterval), Is.EqualTo(TimeSpan.FromMilliseconds(100)));
+            Assert.That(options.Get(Settings.SegmentBytes), Is.EqualTo(16777216));
+            Assert.That(options.Get(Settings.SnapshotLogBytes), Is.EqualTo(67108864));
+            Assert.That(options.Get(Settings.MaxConcurrent), Is.EqualTo(256));
+            Assert.That(options.Get(Settings.MaxPerHost), Is.EqualTo(64));
+            Assert.That(options.Get(Settings.Allow), Is.Empty);
+            Assert.That(options.Get(Settings.Deny), Does.Contain(IPNetwork.Parse("169.254.0.0/16")));
+            Assert.That(options.Get(Settings.Level), Is.EqualTo(LogLevel.Information));
         }
     }
 
@@ -55,7 +55,10 @@ internal sealed class ConfigurationLoaderTests
         using var configuration = new LoadedConfiguration().WithFile($"log_url = '{url}'\ntask_metrics = true");
 
         if (isValid)
-            Assert.That((configuration.Options().LogUrl, configuration.Options().TaskMetrics), Is.EqualTo((url, true)));
+        {
+            Assert.That(configuration.Options().Get(Settings.LogUrl), Is.EqualTo(url));
+            Assert.That(configuration.Options().Get(Settings.TaskMetrics), Is.True);
+        }
         else
             Assert.That(configuration.Error(), Does.Contain("log_url").And.Contains("{run_id}"));
     }
@@ -100,41 +103,42 @@ internal sealed class ConfigurationLoaderTests
 
         using (Assert.EnterMultipleScope())
         {
-            Assert.That(options.Env, Is.EqualTo("test"));
-            Assert.That(options.HttpPort, Is.EqualTo(1));
-            Assert.That(options.MonitorPort, Is.EqualTo(2));
-            Assert.That(options.PeerPort, Is.EqualTo(3));
-            Assert.That(options.Bind, Is.EqualTo(IPAddress.IPv6Any));
+            Assert.That(options.Get(Settings.Env), Is.EqualTo("test"));
+            Assert.That(options.Get(Settings.HttpPort), Is.EqualTo(1));
+            Assert.That(options.Get(Settings.MonitorPort), Is.EqualTo(2));
+            Assert.That(options.Get(Settings.PeerPort), Is.EqualTo(3));
+            Assert.That(options.Get(Settings.Bind), Is.EqualTo(IPAddress.IPv6Any));
             Assert.That(options.RaftDir, Is.EqualTo(Path.GetFullPath("/var/lib/xcron")));
             Assert.That(options.DefaultTimezone.Timezone, Is.EqualTo("Asia/Shanghai"));
-            Assert.That(options.RequestTimeout, Is.EqualTo(TimeSpan.FromSeconds(1.5)));
-            Assert.That(options.MaxRequestBytes, Is.EqualTo(2048));
-            Assert.That(options.MaxTaskMemoryBytes, Is.EqualTo(6_000_000));
-            Assert.That(options.OwnerTimeout, Is.EqualTo(TimeSpan.FromSeconds(4.25)));
-            Assert.That(options.CompletedRetention, Is.EqualTo(TimeSpan.Zero));
-            Assert.That(options.MisfireThreshold, Is.EqualTo(TimeSpan.FromSeconds(5)));
+            Assert.That(options.Get(Settings.RequestTimeout), Is.EqualTo(TimeSpan.FromSeconds(1.5)));
+            Assert.That(options.Get(Settings.MaxRequestBytes), Is.EqualTo(2048));
+            Assert.That(options.Get(Settings.MaxTaskMemoryBytes), Is.EqualTo(6_000_000));
+            Assert.That(options.Get(Settings.OwnerTimeout), Is.EqualTo(TimeSpan.FromSeconds(4.25)));
+            Assert.That(options.Get(Settings.CompletedRetention), Is.EqualTo(TimeSpan.Zero));
+            Assert.That(options.Get(Settings.MisfireThreshold), Is.EqualTo(TimeSpan.FromSeconds(5)));
             Assert.That(
-                string.Join(' ', options.Peer.PeerHosts), Is.EqualTo("10.0.0.1:3 10.0.0.2:3 node3.example.com:3"));
-            Assert.That(options.Peer.Self, Is.EqualTo("10.0.0.2:3"));
-            Assert.That(options.Peer.SharedSecret, Is.EqualTo("between us"));
-            Assert.That(options.Raft.ElectionTimeout, Is.EqualTo(TimeSpan.FromSeconds(2)));
-            Assert.That(options.Raft.HeartbeatInterval, Is.EqualTo(TimeSpan.FromMilliseconds(150)));
-            Assert.That(options.Raft.SegmentBytes, Is.EqualTo(1048576));
-            Assert.That(options.Raft.SnapshotLogBytes, Is.EqualTo(4294967296));
-            Assert.That(options.Callback.MaxConcurrent, Is.EqualTo(10));
-            Assert.That(options.Callback.MaxPerHost, Is.EqualTo(9));
+                string.Join(' ', options.Get(Settings.PeerHosts)),
+                Is.EqualTo("10.0.0.1:3 10.0.0.2:3 node3.example.com:3"));
+            Assert.That(options.Self, Is.EqualTo("10.0.0.2:3"));
+            Assert.That(options.Get(Settings.SharedSecret), Is.EqualTo("between us"));
+            Assert.That(options.Get(Settings.ElectionTimeout), Is.EqualTo(TimeSpan.FromSeconds(2)));
+            Assert.That(options.Get(Settings.HeartbeatInterval), Is.EqualTo(TimeSpan.FromMilliseconds(150)));
+            Assert.That(options.Get(Settings.SegmentBytes), Is.EqualTo(1048576));
+            Assert.That(options.Get(Settings.SnapshotLogBytes), Is.EqualTo(4294967296));
+            Assert.That(options.Get(Settings.MaxConcurrent), Is.EqualTo(10));
+            Assert.That(options.Get(Settings.MaxPerHost), Is.EqualTo(9));
             Assert.That(
-                options.Callback.Allow,
+                options.Get(Settings.Allow),
                 Is.EquivalentTo([IPNetwork.Parse("10.0.0.0/8"), IPNetwork.Parse("192.168.1.7/32")]));
-            Assert.That(options.Callback.Deny, Is.Empty);
-            Assert.That(options.Log.Level, Is.EqualTo(LogLevel.Debug));
+            Assert.That(options.Get(Settings.Deny), Is.Empty);
+            Assert.That(options.Get(Settings.Level), Is.EqualTo(LogLevel.Debug));
         }
     }
 
     [Test]
     public void Every_key_can_be_set_by_environment_and_command_line()
     {
-        foreach (var key in ConfigurationKeys.All)
+        foreach (var key in Settings.All)
         {
             var value = key.DefaultToml.Trim('[', ']').Replace("\"", "");
             using var configuration = new LoadedConfiguration().WithVariable(key.Variable, value);
@@ -156,9 +160,9 @@ internal sealed class ConfigurationLoaderTests
 
         using (Assert.EnterMultipleScope())
         {
-            Assert.That(options.HttpPort, Is.EqualTo(1));
-            Assert.That(options.MonitorPort, Is.EqualTo(12));
-            Assert.That(options.PeerPort, Is.EqualTo(23));
+            Assert.That(options.Get(Settings.HttpPort), Is.EqualTo(1));
+            Assert.That(options.Get(Settings.MonitorPort), Is.EqualTo(12));
+            Assert.That(options.Get(Settings.PeerPort), Is.EqualTo(23));
         }
     }
 
@@ -170,8 +174,9 @@ internal sealed class ConfigurationLoaderTests
             .WithVariable("XCRON_PEER__PEER_HOSTS", "10.0.0.1:8899, 10.0.0.9:8899");
 
         Assert.That(
-            string.Join(' ', configuration.Options().Peer.PeerHosts), Is.EqualTo("10.0.0.1:8899 10.0.0.9:8899"));
-        Assert.That(configuration.Options("--peer.peer_hosts=").Peer.PeerHosts, Is.Empty);
+            string.Join(' ', configuration.Options().Get(Settings.PeerHosts)),
+            Is.EqualTo("10.0.0.1:8899 10.0.0.9:8899"));
+        Assert.That(configuration.Options("--peer.peer_hosts=").Get(Settings.PeerHosts), Is.Empty);
     }
 
     [TestCase("--http_port", "8001")]
@@ -184,7 +189,7 @@ internal sealed class ConfigurationLoaderTests
     {
         using var configuration = new LoadedConfiguration().WithFile("http_port = 8001", "other.toml");
 
-        Assert.That(configuration.Options(arguments).HttpPort, Is.EqualTo(8001));
+        Assert.That(configuration.Options(arguments).Get(Settings.HttpPort), Is.EqualTo(8001));
     }
 
     [Test]
@@ -195,8 +200,8 @@ internal sealed class ConfigurationLoaderTests
             .WithFile("http_port = 2", "two.toml")
             .WithVariable("XCRON_CONF", "one.toml");
 
-        Assert.That(configuration.Options().HttpPort, Is.EqualTo(1));
-        Assert.That(configuration.Options("--conf", "two.toml").HttpPort, Is.EqualTo(2));
+        Assert.That(configuration.Options().Get(Settings.HttpPort), Is.EqualTo(1));
+        Assert.That(configuration.Options("--conf", "two.toml").Get(Settings.HttpPort), Is.EqualTo(2));
     }
 
     [Test]
@@ -237,9 +242,9 @@ internal sealed class ConfigurationLoaderTests
 
         using (Assert.EnterMultipleScope())
         {
-            Assert.That(options.Log.Level, Is.EqualTo(LogLevel.Error));
-            Assert.That(options.Callback.MaxPerHost, Is.EqualTo(5));
-            Assert.That(options.Callback.MaxConcurrent, Is.EqualTo(6));
+            Assert.That(options.Get(Settings.Level), Is.EqualTo(LogLevel.Error));
+            Assert.That(options.Get(Settings.MaxPerHost), Is.EqualTo(5));
+            Assert.That(options.Get(Settings.MaxConcurrent), Is.EqualTo(6));
         }
     }
 
@@ -255,7 +260,7 @@ internal sealed class ConfigurationLoaderTests
             .WithVariable("XCRON_PORT_8000_TCP_ADDR", "10.96.0.7")
             .WithVariable("XCRON_HTTP_PORT", "tcp://10.96.0.7:8000");
 
-        Assert.That(configuration.Options().HttpPort, Is.EqualTo(8000));
+        Assert.That(configuration.Options().Get(Settings.HttpPort), Is.EqualTo(8000));
     }
 
     [Test]
@@ -311,7 +316,7 @@ internal sealed class ConfigurationLoaderTests
         using var configuration = new LoadedConfiguration().WithFile(
             "[peer]\npeer_hosts = [\"10.0.0.1:8899\", \"10.0.0.5:8899\"]\n");
 
-        Assert.That(configuration.Options().Peer.Self, Is.EqualTo("10.0.0.1:8899"));
-        Assert.That(configuration.Options("--bind", "10.0.0.5").Peer.Self, Is.EqualTo("10.0.0.5:8899"));
+        Assert.That(configuration.Options().Self, Is.EqualTo("10.0.0.1:8899"));
+        Assert.That(configuration.Options("--bind", "10.0.0.5").Self, Is.EqualTo("10.0.0.5:8899"));
     }
 }

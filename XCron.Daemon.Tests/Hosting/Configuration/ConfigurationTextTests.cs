@@ -13,7 +13,7 @@ internal sealed class ConfigurationTextTests
             shipped,
             Is.EqualTo(ConfigurationText.DefaultFile()),
             "dotnet run --project XCron.Daemon -- --default-conf > xcron.toml");
-        foreach (var key in ConfigurationKeys.All)
+        foreach (var key in Settings.All)
             Assert.That(shipped, Does.Contain($"\n{key.Name} = {key.DefaultToml}\n"), key.Path);
     }
 
@@ -42,7 +42,7 @@ internal sealed class ConfigurationTextTests
 
         using (Assert.EnterMultipleScope())
         {
-            foreach (var key in ConfigurationKeys.All)
+            foreach (var key in Settings.All)
                 Assert.That(help, Does.Contain($"\n  {key.Option} "), key.Path);
             Assert.That(help, Does.Contain("\n  --http_port 8000\n"));
             Assert.That(help, Does.Contain("\n  --peer.peer_hosts \"\"\n"));
@@ -66,9 +66,9 @@ internal sealed class ConfigurationTextTests
     {
         using (Assert.EnterMultipleScope())
         {
-            Assert.That(ConfigurationKeys.All.Select(key => key.Path), Is.Unique);
-            Assert.That(ConfigurationKeys.All.Select(key => key.Variable), Is.Unique);
-            foreach (var key in ConfigurationKeys.All)
+            Assert.That(Settings.All.Select(key => key.Path), Is.Unique);
+            Assert.That(Settings.All.Select(key => key.Variable), Is.Unique);
+            foreach (var key in Settings.All)
                 Assert.That(key.Doc, Does.EndWith("."), key.Path);
         }
     }

@@ -33,7 +33,7 @@ internal sealed class RecoverAskTests
 
         Assert.That(
             recover.Options.RaftDir, Is.EqualTo(Path.Combine(_configuration.WorkingDirectory, "elsewhere")));
-        Assert.That(recover.Options.Peer.Self, Does.EndWith(":9001"));
+        Assert.That(recover.Options.Self, Does.EndWith(":9001"));
     }
 
     [Test]

@@ -15,7 +15,7 @@ internal sealed class ReloaderTests : IDisposable
     private readonly List<XCronOptions> _applied = [];
     private Reloader _reloader = null!;
 
-    private string[] Labels => [.. _reloader.Current.Options.Auth.ApiKeys.Select(static key => key.Label)];
+    private string[] Labels => [.. _reloader.Current.Options.Get(Settings.ApiKeys).Select(static key => key.Label)];
 
     [Test]
     public void A_file_is_applied_once_when_it_has_stopped_changing()
@@ -30,7 +30,7 @@ internal sealed class ReloaderTests : IDisposable
 
         Look(3);
 
-        Assert.That(_applied.Single().Auth.ApiKeys, Has.Count.EqualTo(2));
+        Assert.That(_applied.Single().Get(Settings.ApiKeys), Has.Count.EqualTo(2));
         Assert.That(_log, Is.EqualTo((string[])
             ["The configuration was reloaded. Changed: [callback] signing_secrets, [alerts] to, [auth] api_keys"]));
     }
@@ -133,7 +133,7 @@ internal sealed class ReloaderTests : IDisposable
         Change("http_port = 8001\n[peer]\nshared_secret = \"0123456789abcdef0123\"\n" + Keys("b"));
 
         using var _ = Assert.EnterMultipleScope();
-        Assert.That((Labels.Single(), _reloader.Current.Options.HttpPort), Is.EqualTo(("b", 8000)));
+        Assert.That((Labels.Single(), _reloader.Current.Options.Get(Settings.HttpPort)), Is.EqualTo(("b", 8000)));
         Assert.That(_log[^1], Is.EqualTo("These changed settings need a restart: http_port, [peer] shared_secret"));
     }
 

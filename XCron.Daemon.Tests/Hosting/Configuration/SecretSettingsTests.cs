@@ -21,8 +21,9 @@ internal sealed class SecretSettingsTests
         using (Assert.EnterMultipleScope())
         {
             Assert.That(
-                options.Auth.ApiKeys.Select(key => key.Role), Is.EqualTo((ApiRole[])[ApiRole.Read, ApiRole.Admin]));
-            Assert.That(options.Callback.SigningSecrets, Has.Count.EqualTo(2));
+                options.Get(Settings.ApiKeys).Select(key => key.Role),
+                Is.EqualTo((ApiRole[])[ApiRole.Read, ApiRole.Admin]));
+            Assert.That(options.Get(Settings.SigningSecrets), Has.Count.EqualTo(2));
         }
     }
 

@@ -79,7 +79,7 @@ internal sealed class TlsSettingsTests
         File.WriteAllText(PathOf("secret"), "\uFEFFhunter2\r\n");
 
         var entry = _configuration.WithFile(Credentials("FOR|TOKEN|client_secret_file = 'secret'|CERT")).Options()
-            .Callback.Credentials.Single();
+            .Credentials.Single();
 
         Assert.That((entry.Client!.ReadSecret(), entry.Files!.Value.Key), Is.EqualTo(("hunter2", PathOf("c-n.key"))));
     }

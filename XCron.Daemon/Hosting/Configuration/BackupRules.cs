@@ -1,6 +1,6 @@
 using XCron.Daemon.Api.Backups;
 using XCron.Daemon.Node.Diagnostics;
-using static XCron.Daemon.Hosting.Configuration.ConfigurationKeys;
+using static XCron.Daemon.Hosting.Configuration.Settings;
 
 namespace XCron.Daemon.Hosting.Configuration;
 

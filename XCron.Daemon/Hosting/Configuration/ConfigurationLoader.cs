@@ -30,8 +30,8 @@ internal static class ConfigurationLoader
     {
         var (values, old) = (running.Values.WithReloadableOf(newer.Values), running.Options);
         var options = Bind(
-            values, running.Environment, old.Peer.Self, old.DefaultTimezone, old.Tls,
-            newer.Options.Callback.Credentials);
+            values, running.Environment, old.Self, old.DefaultTimezone, old.Tls,
+            newer.Options.Credentials);
         return running with { Options = options, File = newer.File, Values = values };
     }
 
@@ -102,25 +102,25 @@ internal static class ConfigurationLoader
     private static string FindSelf(ConfigurationValues values, ProcessEnvironment environment, List<string> errors)
     {
         // If xcron listens on only one address, peers can only reach this one.
-        var bind = values.Get(ConfigurationKeys.Bind);
+        var bind = values.Get(Settings.Bind);
         var isEverywhere = bind.Equals(IPAddress.Any) || bind.Equals(IPAddress.IPv6Any);
         var detected = SelfAddress.Detect(
-            values.Get(ConfigurationKeys.PeerHosts),
-            values.Get(ConfigurationKeys.Self),
+            values.Get(Settings.PeerHosts),
+            values.Get(Settings.Self),
             isEverywhere ? environment.Addresses : [bind],
             environment.HostName,
-            values.Get(ConfigurationKeys.PeerPort));
+            values.Get(Settings.PeerPort));
         if (detected is SelfAddress.Found found)
             return found.Address;
 
-        var where = values.WhereFirst(ConfigurationKeys.PeerHosts);
+        var where = values.WhereFirst(Settings.PeerHosts);
         errors.Add($"{where}: {((SelfAddress.Unclear)detected).Message}");
         return "";
     }
 
     private static Zone FindZone(ConfigurationValues values, ProcessEnvironment environment, List<string> errors)
     {
-        var name = values.Get(ConfigurationKeys.DefaultTimezone);
+        var name = values.Get(Settings.DefaultTimezone);
         var isLocal = name.Length == 0;
         var variable = environment.Environment.GetValueOrDefault(ZoneVariable.Name, "");
         if (isLocal && !OperatingSystem.IsWindows() && !ZoneVariable.IsUnderstood(variable))
@@ -151,91 +151,39 @@ internal static class ConfigurationLoader
         string self,
         Zone zone,
         TlsSection tls,
-        IReadOnlyList<ServiceCredentials> credentials) => new()
+        IReadOnlyList<ServiceCredentials> credentials) => new(values)
     {
-        Env = values.Get(ConfigurationKeys.Env),
-        HttpPort = values.Get(ConfigurationKeys.HttpPort),
-        MonitorPort = values.Get(ConfigurationKeys.MonitorPort),
-        PeerPort = values.Get(ConfigurationKeys.PeerPort),
-        Bind = values.Get(ConfigurationKeys.Bind),
         MachineName = environment.HostName,
-        RaftDir = Path.GetFullPath(values.Get(ConfigurationKeys.RaftDir), environment.WorkingDirectory),
+        RaftDir = Path.GetFullPath(values.Get(Settings.RaftDir), environment.WorkingDirectory),
         DefaultTimezone = zone,
         MaxHttpConnections = environment.Descriptors.Clients(
-            values.Get(ConfigurationKeys.MaxConcurrent),
-            values.Get(ConfigurationKeys.SnapshotLogBytes),
-            values.Get(ConfigurationKeys.SegmentBytes)) ?? 0,
-        RequestTimeout = values.Get(ConfigurationKeys.RequestTimeout),
-        PathPrefix = values.Get(ConfigurationKeys.PathPrefix),
-        MaxRequestBytes = values.Get(ConfigurationKeys.MaxRequestBytes),
-        MaxTaskMemoryBytes = values.Get(ConfigurationKeys.MaxTaskMemoryBytes),
-        OwnerTimeout = values.Get(ConfigurationKeys.OwnerTimeout),
-        CompletedRetention = values.Get(ConfigurationKeys.CompletedRetention),
-        MisfireThreshold = values.Get(ConfigurationKeys.MisfireThreshold),
-        DrainTimeout = values.Get(ConfigurationKeys.DrainTimeout),
-        LogUrl = values.Get(ConfigurationKeys.LogUrl),
-        TaskMetrics = values.Get(ConfigurationKeys.TaskMetrics),
-        Peer = new PeerSection
-        {
-            PeerHosts = values.Get(ConfigurationKeys.PeerHosts),
-            Join = values.Get(ConfigurationKeys.Join),
-            Learner = values.Get(ConfigurationKeys.Learner),
-            Self = self,
-            SharedSecret = values.Get(ConfigurationKeys.SharedSecret),
-        },
-        Raft = new RaftSection
-        {
-            ElectionTimeout = values.Get(ConfigurationKeys.ElectionTimeout),
-            HeartbeatInterval = values.Get(ConfigurationKeys.HeartbeatInterval),
-            SegmentBytes = values.Get(ConfigurationKeys.SegmentBytes),
-            SnapshotLogBytes = values.Get(ConfigurationKeys.SnapshotLogBytes),
-        },
-        Callback = new CallbackSection
-        {
-            MaxConcurrent = values.Get(ConfigurationKeys.MaxConcurrent),
-            MaxPerHost = values.Get(ConfigurationKeys.MaxPerHost),
-            HandOver = values.Get(ConfigurationKeys.HandOver),
-            Allow = values.Get(ConfigurationKeys.Allow),
-            Deny = values.Get(ConfigurationKeys.Deny),
-            Proxy = values.Get(ConfigurationKeys.Proxy),
-            ProxyHosts = values.Get(ConfigurationKeys.ProxyHosts),
-            SigningSecrets = values.Get(ConfigurationKeys.SigningSecrets),
-            Credentials = credentials,
-        },
+            values.Get(Settings.MaxConcurrent),
+            values.Get(Settings.SnapshotLogBytes),
+            values.Get(Settings.SegmentBytes)) ?? 0,
+        Self = self,
+        Credentials = credentials,
         Alerts = new AlertOptions
         {
-            To = values.Get(ConfigurationKeys.AlertsTo),
-            LateAfter = values.Get(ConfigurationKeys.LateAfter),
-            RemindAfter = values.Get(ConfigurationKeys.RemindAfter),
-            HeartbeatUrl = values.Get(ConfigurationKeys.HeartbeatUrl),
-            ConsoleUrl = values.Get(ConfigurationKeys.ConsoleUrl),
-            Language = values.Get(ConfigurationKeys.AlertLanguage),
-            Env = values.Get(ConfigurationKeys.Env),
+            To = values.Get(Settings.AlertsTo),
+            LateAfter = values.Get(Settings.LateAfter),
+            RemindAfter = values.Get(Settings.RemindAfter),
+            HeartbeatUrl = values.Get(Settings.HeartbeatUrl),
+            ConsoleUrl = values.Get(Settings.ConsoleUrl),
+            Language = values.Get(Settings.AlertLanguage),
+            Env = values.Get(Settings.Env),
             Zone = zone,
         },
         Backup = new BackupOptions
         {
-            To = values.Get(ConfigurationKeys.BackupTo) is var to && (to.Length == 0 || BackupOptions.IsBucket(to))
+            To = values.Get(Settings.BackupTo) is var to && (to.Length == 0 || BackupOptions.IsBucket(to))
                 ? to
                 : Path.GetFullPath(to, environment.WorkingDirectory),
-            Every = values.Get(ConfigurationKeys.BackupEvery),
-            Keep = values.Get(ConfigurationKeys.BackupKeep),
-            S3Endpoint = values.Get(ConfigurationKeys.S3Endpoint),
+            Every = values.Get(Settings.BackupEvery),
+            Keep = values.Get(Settings.BackupKeep),
+            S3Endpoint = values.Get(Settings.S3Endpoint),
             Aws = new AwsVariables(environment.Environment),
         },
-        Auth = new AuthSection
-        {
-            ApiKeys = values.Get(ConfigurationKeys.ApiKeys),
-            Open = values.Get(ConfigurationKeys.Open),
-            AllowedHosts = values.Get(ConfigurationKeys.AllowedHosts),
-        },
         Tls = tls,
-        Log = new LogSection
-        {
-            Level = values.Get(ConfigurationKeys.Level),
-            Audit = values.Get(ConfigurationKeys.Audit),
-            Runs = values.Get(ConfigurationKeys.Runs),
-        },
     };
 }
 

@@ -42,7 +42,7 @@ internal static class ConfigurationText
 
 
              """.ReplaceLineEndings("\n"));
-        foreach (var key in ConfigurationKeys.All)
+        foreach (var key in Settings.All)
         {
             text.Append("  ").Append(key.Option).Append(' ').Append(AsArgument(key.DefaultToml)).Append('\n');
             AppendWrapped(text, "      ", DocOf(key));
@@ -63,7 +63,7 @@ internal static class ConfigurationText
             + "(XCRON_HTTP_PORT, XCRON_PEER__SELF) override this file, and the command line (--http_port 8001) "
             + "overrides both.");
         var section = "";
-        foreach (var key in ConfigurationKeys.All)
+        foreach (var key in Settings.All)
         {
             text.Append('\n');
             if (key.Section != section)

@@ -21,7 +21,7 @@ internal sealed class ConfigurationValues
     /// </summary>
     public void Take(Setting setting)
     {
-        if (ConfigurationKeys.Find(setting.Path) is not { } key)
+        if (Settings.Find(setting.Path) is not { } key)
         {
             var meant = setting.Path.StartsWith(CredentialsRules.Table, StringComparison.Ordinal)
                 ? $"; credentials stand only in the file, each under [[{CredentialsRules.Table}]]."
@@ -44,6 +44,14 @@ internal sealed class ConfigurationValues
     public T Get<T>(TypedKey<T> key)
         where T : notnull =>
         _written.TryGetValue(key, out var written) ? (T)written.Value : key.Default;
+
+    /// <summary>Sets a value without checking it. A simulation needs timeouts outside the usual ranges.</summary>
+    public ConfigurationValues With<T>(TypedKey<T> key, T value)
+        where T : notnull
+    {
+        _written[key] = new(value, $"{value}", "code", Overrides: false);
+        return this;
+    }
 
     /// <summary>Returns where the key was written, or null if it has its default.</summary>
     public string? WhereWritten(ConfigurationKey key) =>
@@ -73,7 +81,7 @@ internal sealed class ConfigurationValues
     public ConfigurationValues WithReloadableOf(ConfigurationValues newer)
     {
         var merged = new ConfigurationValues();
-        foreach (var key in ConfigurationKeys.All)
+        foreach (var key in Settings.All)
         {
             if ((key.IsReloadable ? newer : this)._written.TryGetValue(key, out var written))
                 merged._written[key] = written;

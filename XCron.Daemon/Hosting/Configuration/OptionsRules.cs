@@ -1,6 +1,6 @@
 using XCron.Daemon.Node.Diagnostics;
 using XCron.Daemon.Node.Tls;
-using static XCron.Daemon.Hosting.Configuration.ConfigurationKeys;
+using static XCron.Daemon.Hosting.Configuration.Settings;
 
 namespace XCron.Daemon.Hosting.Configuration;
 

@@ -51,17 +51,17 @@ internal sealed class Reloader(ConfigurationOutcome.Run started)
 
     /// <summary>A half-saved file can be valid, and must not open the API or silence the alerts.</summary>
     private IEnumerable<string> Emptied(ConfigurationOutcome.Run newer) =>
-        from key in ConfigurationKeys.All
+        from key in Settings.All
         where key.IsReloadable && Current.Values.HasItems(key) && !newer.Values.HasItems(key)
         select $"{newer.File}: {key.Label} would become empty, so the file may be missing or half saved; if you "
             + "want that, restart the node.";
 
     private void Apply(ConfigurationOutcome.Run newer, Action<XCronOptions> apply, ILogger logger)
     {
-        var changed = ConfigurationKeys.All.Where(key => newer.Values.Differs(key, Current.Values))
+        var changed = Settings.All.Where(key => newer.Values.Differs(key, Current.Values))
             .ToLookup(static key => key.IsReloadable, static key => key.Label);
         List<string> reloaded = [.. changed[true]];
-        if (!newer.Options.Callback.Credentials.SequenceEqual(Current.Options.Callback.Credentials))
+        if (!newer.Options.Credentials.SequenceEqual(Current.Options.Credentials))
             reloaded.Add($"[[{CredentialsRules.Table}]]");
         Current = ConfigurationLoader.Merge(Current, newer);
         apply(Current.Options);
@@ -69,7 +69,7 @@ internal sealed class Reloader(ConfigurationOutcome.Run started)
         logger.Reloaded(reloaded.Count > 0 ? string.Join(", ", reloaded) : "nothing");
         if (changed.Contains(false))
             logger.RestartNeeded(string.Join(", ", changed[false]));
-        foreach (var key in ConfigurationKeys.All.Where(key => key.IsReloadable && newer.Values.IsOverridden(key)))
+        foreach (var key in Settings.All.Where(key => key.IsReloadable && newer.Values.IsOverridden(key)))
             logger.SettingOverridden(key.Label, newer.Values.WhereFirst(key));
     }
 }

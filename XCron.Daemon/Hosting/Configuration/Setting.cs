@@ -149,11 +149,12 @@ internal sealed class TomlSettings
             return;
         }
 
-        if (!ConfigurationKeys.Sections.Contains(path))
+        var sections = Configuration.Settings.Sections;
+        if (!sections.Contains(path))
         {
-            var meant = NearMiss.Find(path, ConfigurationKeys.Sections) is { } section ? $"did you mean [{section}]?"
+            var meant = NearMiss.Find(path, sections) is { } section ? $"did you mean [{section}]?"
                 : path.Contains("credential", StringComparison.Ordinal) ? $"did you mean [[{CredentialsRules.Table}]]?"
-                : $"there are [{string.Join("], [", ConfigurationKeys.Sections)}].";
+                : $"there are [{string.Join("], [", sections)}].";
 
             // A list of one secret that has lost its key looks like a section with a name in quotes.
             var shown = table.Name!.Key is StringValueSyntax ? "\"…\"" : path;
@@ -242,7 +243,7 @@ internal static partial class EnvironmentSettings
         // XCRON_X_PORT may also be a misspelled setting, but only a service's variable contains a URL.
         var isAddress = value.Contains("://", StringComparison.Ordinal);
         return ServiceLink().IsMatch(name)
-            ? ConfigurationKeys.Find(path) is null || isAddress
+            ? Settings.Find(path) is null || isAddress
             : name.EndsWith("_PORT", StringComparison.Ordinal) && isAddress;
     }
 

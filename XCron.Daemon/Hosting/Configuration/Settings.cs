@@ -1,0 +1,316 @@
+using System.Net;
+using XCron.Daemon.Api.Backups;
+using XCron.Daemon.Api.Http;
+using XCron.Daemon.Basics.Schedules;
+using XCron.Daemon.Node.Alerts;
+using XCron.Daemon.Node.Callbacks;
+
+namespace XCron.Daemon.Hosting.Configuration;
+
+/// <summary>
+/// All settings, in the order of the file. A setting is declared only here: this table is the source for reading and
+/// checking it, for --help, and for xcron.toml. Code gets its value from <see cref="XCronOptions.Get"/>.
+/// </summary>
+internal static class Settings
+{
+    private const long MiB = 1024 * 1024;
+
+    private static readonly List<ConfigurationKey> Declared = [];
+
+    // These parts have defaults of their own.
+    private static readonly AlertOptions Alerts = new();
+    private static readonly BackupOptions Backup = new();
+
+    private static readonly string[] MetadataNetworks =
+        ["169.254.0.0/16", "fe80::/10", "100.100.100.200/32", "fd00:ec2::254/128", "fd20:ce::254/128"];
+
+    public static readonly TypedKey<string> Env = Add("env", "product", ValueKinds.Text(0, 64),
+        "A label that distinguishes this installation from others in logs and metrics.");
+
+    public static readonly TypedKey<int> HttpPort = Add("http_port", 8000, Port(),
+        "The port of the API and the console.");
+
+    public static readonly TypedKey<int> MonitorPort = Add("monitor_port", 9910, Port(),
+        "The port of /metrics (Prometheus), /livez and /readyz.");
+
+    public static readonly TypedKey<int> PeerPort = Add("peer_port", 8899, Port(),
+        "The port on which the other nodes reach this one.");
+
+    public static readonly TypedKey<IPAddress> Bind = Add("bind", IPAddress.Any, ValueKinds.Address(),
+        "The address on which all three ports listen. \"0.0.0.0\" means all IPv4 addresses of the machine, and \"::\" "
+        + "means all addresses.");
+
+    public static readonly TypedKey<string> PathPrefix = Add("path_prefix", "", ValueKinds.Prefix(),
+        "The path under which a reverse proxy offers the API and the console. Needed only if the proxy does not send "
+        + "it in the header X-Forwarded-Prefix.");
+
+    public static readonly TypedKey<string> LogUrl = Add("log_url", "", ValueKinds.OptionalLogUrl(),
+        "A link from each run to the logs of your services, for example in Kibana or Grafana. xcron fills in the id of "
+        + "the run, the name of its task, and the times between which it ran. Everybody who can read runs sees the "
+        + "link. Empty: no links.");
+
+    public static readonly TypedKey<bool> TaskMetrics = Add("task_metrics", false, ValueKinds.Flag(),
+        "Whether /metrics has the last success and the outstanding times of up to 1000 watched tasks, by name. "
+        + "monitor_port needs no key, so everybody who reaches it then sees these names.");
+
+    public static readonly TypedKey<string> RaftDir = Add("raft_dir", "./data/", ValueKinds.Text(1, 1024),
+        "The directory for all data of this node. Relative paths start at the working directory. Each node needs its "
+        + "own directory.");
+
+    public static readonly TypedKey<string> DefaultTimezone = Add("default_timezone", "", ValueKinds.TimeZoneName(),
+        "The time zone of periodic tasks without a timezone, such as \"Asia/Shanghai\". Empty: the time zone of the "
+        + "machine. Existing tasks keep their time zone, so a change affects only new tasks.");
+
+    public static readonly TypedKey<TimeSpan> RequestTimeout = Add(
+        "request_timeout", TimeSpan.FromSeconds(3), ValueKinds.Seconds(0.1m, 60),
+        "How many seconds a request waits for a leader and a majority. After that it fails with error 1050.");
+
+    public static readonly TypedKey<int> MaxRequestBytes = Add(
+        "max_request_bytes", 256 * 1024, ValueKinds.WholeNumber(1024, 4 * (int)MiB),
+        "The size of the largest request body. At most a quarter of [raft] segment_bytes.");
+
+    public static readonly TypedKey<long> MaxTaskMemoryBytes = Add(
+        "max_task_memory_bytes", 0, ValueKinds.WholeNumber(0, 1024 * 1024 * MiB),
+        "How much memory all tasks may use. When it is used up, creates fail with error 1051. Every node holds all "
+        + "tasks, so the lowest limit in the cluster applies. 0: up to two fifths of the memory that the process may "
+        + "use.");
+
+    public static readonly TypedKey<TimeSpan> OwnerTimeout = Add(
+        "owner_timeout", TimeSpan.FromSeconds(2), ValueKinds.Seconds(0.2m, 60),
+        "How many seconds a node can be silent before other nodes take over its tasks. With a shorter time, runs are "
+        + "less late after a crash, but tasks also move after short pauses. At least [raft] election_timeout_ms.");
+
+    public static readonly TypedKey<TimeSpan> CompletedRetention = Add(
+        "completed_retention", TimeSpan.FromDays(1), ValueKinds.Seconds(0, 31_536_000),
+        "How many seconds you can query a finished task before it is removed.");
+
+    public static readonly TypedKey<TimeSpan> MisfireThreshold = Add(
+        "misfire_threshold", TimeSpan.FromMinutes(1), ValueKinds.Seconds(1, 86_400),
+        "How many seconds late a run may start before it counts as missed. Tasks with misfire = skip drop missed runs. "
+        + "Must be longer than owner_timeout, so that no runs are dropped when a node dies.");
+
+    public static readonly TypedKey<TimeSpan> DrainTimeout = Add(
+        "drain_timeout", TimeSpan.FromSeconds(70), ValueKinds.Seconds(0, 3600),
+        "How many seconds callbacks have to finish when the node is stopped (SIGTERM). The node exits as soon as they "
+        + "have finished. Callbacks that take longer are aborted and sent again, so use more than your longest "
+        + "callback takes. The service manager must wait 15 s longer: TimeoutStopSec in systemd, "
+        + "terminationGracePeriodSeconds in Kubernetes.");
+
+    public static readonly TypedKey<IReadOnlyList<string>> PeerHosts = Add("peer.peer_hosts", [], ValueKinds.Hosts(),
+        "All nodes of a new cluster, with their peer ports. Use the same list on every node: [\"10.0.0.1:8899\", "
+        + "\"10.0.0.2:8899\", \"10.0.0.3:8899\"]. Empty: a single node.");
+
+    public static readonly TypedKey<IReadOnlyList<string>> Join = Add("peer.join", [], ValueKinds.Hosts(),
+        "For a new node that joins an existing cluster: some nodes of that cluster. Leave peer_hosts empty. The node "
+        + "first copies the data, and becomes a voting member when it has caught up. After that, this setting is "
+        + "ignored. Empty: the node does not join a cluster.");
+
+    public static readonly TypedKey<bool> Learner = Add("peer.learner", false, ValueKinds.Flag(),
+        "Whether a node that joins stays a learner. It serves clients and sends callbacks, but gets no vote. A node "
+        + "that already has a vote keeps it.");
+
+    public static readonly TypedKey<string> Self = Add("peer.self", "", ValueKinds.OptionalHost(),
+        "The address at which the other nodes reach this one. Needed only if xcron cannot detect which address in "
+        + "peer_hosts belongs to this machine. Empty: xcron detects it.");
+
+    public static readonly TypedKey<string> SharedSecret = Add("peer.shared_secret", "", ValueKinds.Text(0, 256),
+        "A password that all nodes of the cluster share. Empty: no password is needed. Keep it in the environment "
+        + "(XCRON_PEER__SHARED_SECRET) or in a file that only xcron can read.",
+        isSecret: true);
+
+    public static readonly TypedKey<TimeSpan> ElectionTimeout = Add(
+        "raft.election_timeout_ms", TimeSpan.FromMilliseconds(1000), ValueKinds.Milliseconds(50, 60_000),
+        "How many milliseconds the leader can be silent before the other nodes elect a new one. Each node waits a "
+        + "random time between this value and twice this value. At least ten heartbeats, so that a few lost ones do "
+        + "not cause an election.");
+
+    public static readonly TypedKey<TimeSpan> HeartbeatInterval = Add(
+        "raft.heartbeat_interval_ms", TimeSpan.FromMilliseconds(100), ValueKinds.Milliseconds(5, 6_000),
+        "Milliseconds between two heartbeats of the leader.");
+
+    public static readonly TypedKey<int> SegmentBytes = Add(
+        "raft.segment_bytes", 16 * 1024 * 1024, ValueKinds.WholeNumber((int)MiB, 1024 * (int)MiB),
+        "The size of one log file. Files have their full size from the beginning and are reused.");
+
+    public static readonly TypedKey<long> SnapshotLogBytes = Add(
+        "raft.snapshot_log_bytes", 64 * 1024 * 1024, ValueKinds.WholeNumber(MiB, 1024 * 1024 * MiB),
+        "How much log is written between two snapshots. A higher value needs more disk space and makes restarts "
+        + "slower. A lower value causes more snapshots.");
+
+    public static readonly TypedKey<int> MaxConcurrent = Add(
+        "callback.max_concurrent", 256, ValueKinds.WholeNumber(1, 65_536),
+        "How many callbacks this node sends at the same time. 256 is enough for 10,000 short callbacks per second.");
+
+    public static readonly TypedKey<int> MaxPerHost = Add(
+        "callback.max_per_host", 64, ValueKinds.WholeNumber(1, 65_536),
+        "How many of these callbacks go to the same host and port. This way, a slow service does not delay callbacks "
+        + "to others. At most max_concurrent.");
+
+    public static readonly TypedKey<bool> HandOver = Add("callback.hand_over", true, ValueKinds.Flag(),
+        "Whether this node gives its work to others if it cannot reach a service that they reach.");
+
+    public static readonly TypedKey<IReadOnlyList<IPNetwork>> Allow = Add("callback.allow", [], ValueKinds.Networks(),
+        "Networks that callbacks may reach, such as [\"10.0.0.0/8\"]. xcron checks the IP address that it connects to, "
+        + "not the host name. Empty: all networks.");
+
+    public static readonly TypedKey<IReadOnlyList<IPNetwork>> Deny = Add(
+        "callback.deny", [.. MetadataNetworks.Select(IPNetwork.Parse)], ValueKinds.Networks(),
+        "Networks that callbacks may not reach. If allow and deny both contain an address, the smaller network "
+        + "decides. The default blocks link-local addresses and the metadata services of clouds.");
+
+    public static readonly TypedKey<string> Proxy = Add("callback.proxy", "", ValueKinds.OptionalProxy(),
+        "The HTTP proxy for callbacks and alerts to proxy_hosts, such as \"http://proxy:3128\" or "
+        + "\"http://USER:PASSWORD@proxy:3128\". xcron ignores HTTP_PROXY and similar variables. Empty: no proxy.",
+        isSecret: true);
+
+    public static readonly TypedKey<IReadOnlyList<HostPattern>> ProxyHosts = Add(
+        "callback.proxy_hosts", [], ValueKinds.HostPatterns(),
+        "The hosts that are reached through the proxy, such as [\"hooks.slack.com\", \"*.example.com\"]. No other "
+        + "host uses it. allow and deny apply to these hosts too, if this machine can resolve their names.");
+
+    public static readonly TypedKey<IReadOnlyList<SigningSecret>> SigningSecrets = Add(
+        "callback.signing_secrets", [], ValueKinds.SigningSecrets(),
+        "Secrets for signing callbacks (Standard Webhooks). Use the same on every node. To replace a secret, list the "
+        + "old and the new one until all receivers know the new one. Empty: callbacks are not signed. Keep them in a "
+        + "file that only xcron can read, or in the environment (XCRON_CALLBACK__SIGNING_SECRETS).",
+        isSecret: true, isReloadable: true);
+
+    public static readonly TypedKey<string> TargetCa = Add("callback.ca", "", PemPath(),
+        "A PEM file with the root certificate of your own certificate authority, for https services. xcron also trusts "
+        + "the root certificates of the machine. When this file or one of the next two changes, new connections use "
+        + "the new one. Empty: only the root certificates of the machine.");
+
+    public static readonly TypedKey<string> ClientCert = Add("callback.client_cert", "", PemPath(),
+        "A PEM file with the client certificate for services that require one, followed by its chain. xcron sends it "
+        + "to every service that asks for it. Empty: no client certificate. For OAuth tokens, or a certificate for "
+        + "only one service, add a [[callback.credentials]] at the end of this file; see docs/guides/credentials.md.");
+
+    public static readonly TypedKey<string> ClientKey = Add("callback.client_key", "", PemPath(),
+        "A PEM file with the key of client_cert, without a passphrase. Only xcron should be able to read it.");
+
+    public static readonly TypedKey<IReadOnlyList<AlertAddress>> AlertsTo = Add(
+        "alerts.to", Alerts.To, ValueKinds.AlertAddresses(),
+        "Where to send a message when a task fails, runs are late, a node is down or a disk is nearly full, and when "
+        + "the problem is over. Use the same addresses on every node. An address such as "
+        + "\"https://ops.example.com/hook\" gets JSON, signed like a callback. To send messages to Slack, DingTalk, "
+        + "Feishu or WeCom, put \"slack+\", \"dingtalk+\", \"feishu+\" or \"wecom+\" in front of the URL. If DingTalk "
+        + "or Feishu requires signatures, add &secret=SECRET or ?secret=SECRET. An address that ends with "
+        + "\"#prefix=pay/\" gets only the alerts of tasks whose names begin with pay/. The rules of [callback] "
+        + "also apply here. Empty: no messages. Keep the addresses in a file that only xcron can read, or in the "
+        + "environment (XCRON_ALERTS__TO).",
+        isSecret: true, isReloadable: true);
+
+    public static readonly TypedKey<TimeSpan> LateAfter = Add(
+        "alerts.late_after", Alerts.LateAfter, ValueKinds.Seconds(1, 86_400),
+        "After how many seconds a due run that has not started counts as late.",
+        isReloadable: true);
+
+    public static readonly TypedKey<TimeSpan> RemindAfter = Add(
+        "alerts.remind_after", Alerts.RemindAfter, ValueKinds.Seconds(0, 31 * 86_400),
+        "After how many seconds an incident that is still open is sent again. 0: never.",
+        isReloadable: true);
+
+    public static readonly TypedKey<string> HeartbeatUrl = Add(
+        "alerts.heartbeat_url", Alerts.HeartbeatUrl, ValueKinds.OptionalUrl(),
+        "A URL that one node requests each minute while the cluster can write, so that a service such as Healthchecks "
+        + "or Uptime Kuma can tell you when xcron is gone. Use the same URL on every node. Empty: no requests.",
+        isSecret: true, isReloadable: true);
+
+    public static readonly TypedKey<string> ConsoleUrl = Add(
+        "alerts.console_url", Alerts.ConsoleUrl, ValueKinds.OptionalUrl(),
+        "The URL of the console, for links in messages. Empty: no links.");
+
+    public static readonly TypedKey<Language> AlertLanguage = Add(
+        "alerts.language", Alerts.Language, ValueKinds.LanguageCode(),
+        "The language of messages: \"en\" for English or \"zh\" for Chinese.",
+        isReloadable: true);
+
+    public static readonly TypedKey<string> BackupTo = Add("backup.to", Backup.To, ValueKinds.BackupStore(),
+        "Where this node writes backups by itself. They contain the secrets in the headers of callbacks. A bucket "
+        + "needs the variables AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, and at AWS also AWS_REGION. Empty: no "
+        + "backups.");
+
+    public static readonly TypedKey<TimeSpan> BackupEvery = Add(
+        "backup.every", Backup.Every, ValueKinds.Seconds(1, 31 * 86_400),
+        "Seconds between two backups of this node.");
+
+    public static readonly TypedKey<int> BackupKeep = Add("backup.keep", Backup.Keep, ValueKinds.WholeNumber(1, 10_000),
+        "How many of its own backups this node keeps. It never deletes those of another node or cluster.");
+
+    public static readonly TypedKey<string> S3Endpoint = Add(
+        "backup.s3_endpoint", Backup.S3Endpoint, ValueKinds.OptionalEndpoint(),
+        "The URL of another store that speaks S3. Empty: AWS.");
+
+    public static readonly TypedKey<IReadOnlyList<ApiKeyHash>> ApiKeys = Add("auth.api_keys", [], ValueKinds.ApiKeys(),
+        "Hashes of the API keys: \"ROLE:sha256:HASH\", or \"ROLE:LABEL:sha256:HASH\" with a label for [log] audit. The "
+        + "roles are read, write and admin, and each includes the rights of the previous one. xcron_server --hash-key "
+        + "creates a key and its hash. Clients send the key as \"Authorization: Bearer KEY\" or \"X-Api-Key: KEY\". "
+        + "A key that ends with a prefix, such as \"write:pay:sha256:HASH:pay/\", sees and changes only the tasks, "
+        + "queues and sets whose names begin with it. "
+        + "Empty: no key is needed, and only private networks can use the API.",
+        isSecret: true, isReloadable: true);
+
+    public static readonly TypedKey<bool> Open = Add("auth.open", false, ValueKinds.Flag(),
+        "Whether public addresses can use the API if there are no API keys. Everybody who reaches the API then has all "
+        + "rights.");
+
+    public static readonly TypedKey<IReadOnlyList<HostPattern>> AllowedHosts = Add(
+        "auth.allowed_hosts", [], ValueKinds.HostPatterns(),
+        "Further host names under which browsers can use the API if there are no API keys, such as "
+        + "[\"xcron.example.com\"] or [\"*.example.com\"]. IP addresses, localhost, the name of this machine, and "
+        + "the names in [peer] and in console_url always work. Programs can use any name.");
+
+    public static readonly TypedKey<string> PeerCert = Add("tls.peer_cert", "", PemPath(),
+        "A PEM file with this node's certificate. Together with peer_key and peer_ca, it turns on TLS between the "
+        + "nodes. xcron does not check the host names in it. If the certificate has an extended key usage, this must "
+        + "include clientAuth and serverAuth. When the files change, new connections use the new ones. Empty: no TLS "
+        + "between nodes.");
+
+    public static readonly TypedKey<string> PeerKey = Add("tls.peer_key", "", PemPath(),
+        "A PEM file with the key of peer_cert, without a passphrase. Only xcron should be able to read it.");
+
+    public static readonly TypedKey<string> PeerCa = Add("tls.peer_ca", "", PemPath(),
+        "A PEM file with the root certificate of the cluster's own certificate authority, and any intermediate "
+        + "certificates. Everyone with a certificate of this authority can join the cluster, so use it only for this "
+        + "cluster. To replace the authority, put both the old and the new root certificate into this file for a "
+        + "while.");
+
+    public static readonly TypedKey<string> HttpCert = Add("tls.http_cert", "", PemPath(),
+        "A PEM file with the certificate for https on http_port, followed by its chain. Needs http_key. monitor_port "
+        + "always uses plain HTTP. When the files change, new connections use the new ones. Empty: plain HTTP.");
+
+    public static readonly TypedKey<string> HttpKey = Add("tls.http_key", "", PemPath(),
+        "A PEM file with the key of http_cert, without a passphrase. Only xcron should be able to read it.");
+
+    public static readonly TypedKey<LogLevel> Level = Add("log.level", LogLevel.Information, ValueKinds.Level(),
+        "The least severe messages to log.");
+
+    public static readonly TypedKey<bool> Audit = Add("log.audit", false, ValueKinds.Flag(),
+        "Whether to log every call that can change something, and every download of a backup or an export, at any log "
+        + "level. The log then has the path, the label of the API key, the client's address and the response, which "
+        + "contains the ids of the tasks.");
+
+    public static readonly TypedKey<bool> Runs = Add("log.runs", false, ValueKinds.Flag(),
+        "Whether to log one line for each finished run, at the level info. One node of the cluster writes it.");
+
+    public static IReadOnlyList<ConfigurationKey> All => Declared;
+
+    /// <summary>The tables of the file.</summary>
+    public static IReadOnlyList<string> Sections { get; } =
+        [.. All.Select(key => key.Section).Where(section => section.Length > 0).Distinct()];
+
+    public static ConfigurationKey? Find(string path) => All.FirstOrDefault(key => key.Path == path);
+
+    private static TypedKey<T> Add<T>(
+        string path, T defaultValue, ValueKind<T> kind, string doc, bool isSecret = false, bool isReloadable = false)
+        where T : notnull
+    {
+        var key = new TypedKey<T>(path, defaultValue, kind, doc) { IsSecret = isSecret, IsReloadable = isReloadable };
+        Declared.Add(key);
+        return key;
+    }
+
+    private static ValueKind<string> PemPath() => ValueKinds.Text(0, 1024);
+
+    private static ValueKind<int> Port() => ValueKinds.WholeNumber(1, 65535);
+}
