@@ -1,100 +1,115 @@
+using System.Text;
 using System.Text.Json.Nodes;
-using System.Text.RegularExpressions;
 using XCron.Daemon.Tests.Api;
 
 namespace XCron.Daemon.Tests.WebConsole;
 
-/// <summary>tsc checks the console against answers.d.ts. This checks its names and types against OpenAPI.</summary>
-internal sealed partial class AnswerTypesTests
+/// <summary>Generates answers.d.ts from the OpenAPI document. tsc checks the console against that file.</summary>
+internal sealed class AnswerTypesTests
 {
-    /// <summary>The console collects the first four from several calls, and keeps the others as JSON text.</summary>
-    private static readonly string[] MadeByConsole = ["chain", "runAt", "holdups", "grid", "body", "expect"];
+    private const int Columns = 120;
 
-    private static string Source =>
-        File.ReadAllText(Path.Combine(DocumentsTests.Root, "XCron.Daemon", "WebConsole", "core", "answers.d.ts"));
+    private const string Head = """
+        // What the API answers: types for tsc, which no browser loads. AnswerTypesTests generates this file from
+        // /openapi/v1.json, which describes each field. Times are strings of unix seconds.
 
-    private JsonNode _document = null!;
+        """;
 
-    [OneTimeSetUp]
-    public async Task ReadDocumentAsync()
-    {
-        var host = new ApiHost();
-        var context = ApiHost.Request("GET", "/openapi/v1.json");
-        await host.Endpoints.HandleAsync(context);
-        await context.Response.CompleteAsync();
-        _document = JsonNode.Parse(((MemoryStream)context.Response.Body).ToArray())!;
-    }
+    private static readonly string FilePath =
+        Path.Combine(DocumentsTests.Root, "XCron.Daemon", "WebConsole", "core", "answers.d.ts");
 
     [Test]
-    public void The_api_has_every_field_that_the_console_reads() => Assert.That(FindDifferences(Source), Is.Empty);
-
-    [TestCase("disk_free: number", "free: number", "Machine.free")]
-    [TestCase("max_attempts: number", "max_attempts: string", "Task.retry.max_attempts")]
-    [TestCase("followers?: string[]", "followers?: string", "Task.followers")]
-    public void A_wrong_name_or_type_is_found(string right, string wrong, string path) =>
-        Assert.That(FindDifferences(Source.Replace(right, wrong, StringComparison.Ordinal)), Is.EqualTo([path]));
-
-    private static IEnumerable<(string Name, string Type)> PairsOf(Regex pattern, string text) =>
-        pattern.Matches(text).Select(static match => (match.Groups["name"].Value, match.Groups["type"].Value.Trim()))
-            .Where(static pair => !MadeByConsole.Contains(pair.Item1, StringComparer.Ordinal));
-
-    private static string JsonTypeOf(string type) => type switch
+    public async Task The_types_of_the_console_are_those_of_the_api()
     {
-        [.., '[', ']'] => "array",
-        ['{', ..] or [.., '>'] => "object",
-        ['\'', ..] => "string",
-        [>= '0' and <= '9', ..] => "number",
-        "true" or "false" => "boolean",
-        _ => type,
-    };
+        var context = ApiHost.Request("GET", "/openapi/v1.json");
+        await new ApiHost().Endpoints.HandleAsync(context);
+        await context.Response.CompleteAsync();
+        var types = new Generator().Write(JsonNode.Parse(((MemoryStream)context.Response.Body).ToArray())!);
 
-    [GeneratedRegex(@"//[^\n]*|/\*.*?\*/| \| null", RegexOptions.Singleline)]
-    private static partial Regex CommentOrNull();
+        var generated = Path.Combine(AppContext.BaseDirectory, Path.GetFileName(FilePath));
+        await File.WriteAllTextAsync(generated, types);
+        Assert.That(
+            (await File.ReadAllTextAsync(FilePath)).ReplaceLineEndings("\n"), Is.EqualTo(types),
+            $"The API has changed. Run: cp {generated} {FilePath}");
+    }
 
-    [GeneratedRegex(@"(?s)interface (?<name>\w+) (?<type>.*?\n})|type (?<name>\w+) =(?<type>.*?);")]
-    private static partial Regex Declaration();
-
-    /// <summary>A type ends at the first comma, semicolon or closing brace outside its own brackets.</summary>
-    [GeneratedRegex(@"(?<name>\w+)\??:(?<type>(?:(?<open>[{<])|(?<-open>[}>])|(?(open)[^{}<>]|[^{}<>,;]))+)")]
-    private static partial Regex Member();
-
-    /// <summary>A type stands for several schemas, such as a run with and without its task. One must fit.</summary>
-    private List<string> FindDifferences(string source)
+    /// <summary>An object is named after the place where it first occurs, such as TaskLastRun.</summary>
+    private sealed class Generator
     {
-        var types = PairsOf(Declaration(), CommentOrNull().Replace(source, "")).ToDictionary();
-        var fits = new Dictionary<string, bool>();
-        foreach (var (call, type) in PairsOf(Member(), types["Answers"]))
+        private readonly StringBuilder _text = new(Head.ReplaceLineEndings("\n"));
+        private readonly Dictionary<string, string> _namesByFields = [];
+
+        public string Write(JsonNode document)
         {
-            var response = _document["paths"]![$"/xcron/{call}"]?[0]!["responses"]!["200"]!;
-            Compare(call, type, response?["content"]![0]!["schema"]!["properties"]!["data"]);
+            foreach (var (name, schema) in document["components"]!["schemas"]!.AsObject())
+            {
+                if (!name.EndsWith("Refusal", StringComparison.Ordinal))
+                    TypeOf(schema!, name);
+            }
+
+            List<string> calls = [];
+            foreach (var (path, methods) in document["paths"]!.AsObject())
+            {
+                var call = path.Split('/')[^1];
+                var success = methods![0]!["responses"]!["200"]!["content"]!["application/json"]?["schema"];
+                if (success?["properties"]?["data"] is { } data)
+                    calls.Add($"{call}: {TypeOf(data, $"{Pascal(call)}Answer")};");
+            }
+
+            Declare("Answers", calls);
+            return _text.ToString();
         }
 
-        return [.. fits.Where(static pair => !pair.Value).Select(static pair => pair.Key)];
+        private static string Pascal(string name) =>
+            string.Concat(name.Split('_').Select(static word => char.ToUpperInvariant(word[0]) + word[1..]));
 
-        void Compare(string path, string name, JsonNode? schema)
+        private string TypeOf(JsonNode schema, string name)
         {
-            var type = types.GetValueOrDefault(name, name);
-            if (schema?["$ref"] is { } reference)
-                schema = _document["components"]!["schemas"]![reference.ToString().Split('/')[^1]];
-            if ((schema?["oneOf"] ?? schema?["anyOf"]) is JsonArray choices)
+            if (schema["$ref"] is { } reference)
+                return reference.ToString().Split('/')[^1];
+            var types = schema["type"] is JsonArray several ? several.GetValues<string>() : [$"{schema["type"]}"];
+            return string.Join(" | ", types.Select(type => type switch
             {
-                foreach (var choice in choices)
-                    Compare(path, name, choice);
-                return;
+                "" => "unknown",
+                "integer" => "number",
+                "array" => $"{TypeOf(schema["items"]!, name)}[]",
+                "object" when schema["properties"] is null =>
+                    $"Record<string, {TypeOf(schema["additionalProperties"] ?? new JsonObject(), name)}>",
+                "object" => ObjectOf(schema, name),
+                _ => type,
+            }));
+        }
+
+        private string ObjectOf(JsonNode schema, string name)
+        {
+            var required = schema["required"]?.AsArray().GetValues<string>() ?? [];
+            List<string> fields =
+            [
+                .. from field in schema["properties"]!.AsObject()
+                   let type = TypeOf(field.Value!, name + Pascal(field.Key))
+                   select $"{field.Key}{(required.Contains(field.Key) ? "" : "?")}: {type};",
+            ];
+            if (_namesByFields.TryAdd(string.Concat(fields), name))
+                Declare(name, fields);
+            return _namesByFields[string.Concat(fields)];
+        }
+
+        private void Declare(string name, List<string> fields)
+        {
+            var line = " ";
+            _text.Append("\ninterface ").Append(name).Append(" {\n");
+            foreach (var field in fields)
+            {
+                if (line.Length + field.Length >= Columns)
+                {
+                    _text.Append(line).Append('\n');
+                    line = " ";
+                }
+
+                line += $" {field}";
             }
 
-            var isSame = $"{schema?["type"]}".Replace("integer", "number", StringComparison.Ordinal)
-                .Contains(JsonTypeOf(type), StringComparison.Ordinal);
-            fits[path] = isSame || fits.GetValueOrDefault(path);
-            if (isSame && type is [.. var item, '[', ']'])
-            {
-                Compare($"{path}[]", item, schema!["items"]);
-            }
-            else if (isSame)
-            {
-                foreach (var (member, inner) in PairsOf(Member(), type))
-                    Compare($"{(type == name ? path : name)}.{member}", inner, schema!["properties"]?[member]);
-            }
+            _text.Append(line).Append("\n}\n");
         }
     }
 }

@@ -13,6 +13,9 @@ export const otherLanguage = language === 'zh' ? 'en' : 'zh';
 
 export const text = language === 'zh' ? chinese : english;
 
+/** The text for a word of the API, such as a role. @param {Record<string, string>} texts @param {string} word */
+export const textOf = (texts, word) => texts[word];
+
 /** For Intl: the reader's own English or Chinese, so that dates look as everywhere else on this machine. */
 export const locale = navigator.languages.find(tag => tag.toLowerCase().startsWith(language)) ?? language;
 

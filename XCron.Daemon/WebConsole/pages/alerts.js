@@ -2,7 +2,7 @@
 
 import { may, post, Question } from '../core/api.js';
 import { h } from '../core/elements.js';
-import { number, text, time } from '../core/language.js';
+import { number, text, textOf, time } from '../core/language.js';
 import { redraw } from '../core/router.js';
 import { drawCode } from '../parts/curl.js';
 import { linkTo } from '../parts/runs.js';
@@ -59,8 +59,8 @@ export function open() {
 const drawSection = (title, ...content) =>
   h('div', { class: 'columns' }, h('section', {}, h('h2', {}, title), content));
 
-/** What became of a message. @param {Test['status']} status */
-const drawOutcome = status => h('span', { class: `status ${status}` }, text.alerts.outcome[status]);
+/** What became of a message. @param {string} status */
+const drawOutcome = status => h('span', { class: `status ${status}` }, textOf(text.alerts.outcome, status));
 
 /** @param {string} key @param {string} address @param {Test | undefined} test @param {() => void} send */
 const drawAddress = (key, address, test, send) => h('li', { key },
@@ -80,7 +80,7 @@ const drawMessage = ({ time: sent, address, title, status, error }) => h('li', {
 /** @param {Incident} incident */
 function drawIncident({ kind, name, title, since, detail, task_id: task, failed_runs: runs, outstanding }) {
   const subject = name ?? task ?? '';
-  const what = outstanding ? text.findings.runs_outstanding(number(outstanding)) : text.alerts.kinds[kind];
+  const what = outstanding ? text.findings.runs_outstanding(number(outstanding)) : textOf(text.alerts.kinds, kind);
   const href = kind === 'calendar_ending' && `/calendars?name=${encodeURIComponent(subject)}`;
   return h('li', { key: `${kind} ${task ?? name}` },
     task ? linkTo({ task_id: task, name: subject, title }) : h(href ? 'a' : 'span', { class: 'name', href }, subject),

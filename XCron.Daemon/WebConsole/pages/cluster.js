@@ -2,7 +2,7 @@
 
 import { may, Question } from '../core/api.js';
 import { h } from '../core/elements.js';
-import { duration, now, number, text, time } from '../core/language.js';
+import { duration, now, number, text, textOf, time } from '../core/language.js';
 import { confirmLoss, say } from '../core/notices.js';
 import { attempt } from '../parts/actions.js';
 import { drawCode } from '../parts/curl.js';
@@ -78,7 +78,7 @@ function drawMember(member, isSelf, share, isNearlyFull) {
   return [
     h('header', {}, h('h2', {}, member.host), h('span', {},
       member.drained && [h('strong', { class: 'drained' }, words.isDrained), ' · '],
-      h('span', { class: `role ${role}` }, words.role[role]))),
+      h('span', { class: `role ${role}` }, textOf(words.role, role)))),
     h('p', { class: 'quiet' }, member.up ? words.upSince : words.silentSince, time(member.since), isSelf && words.self),
     meters,
     h('dl', {}, facts.map(([name, fact]) =>

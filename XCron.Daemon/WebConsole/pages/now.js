@@ -3,7 +3,7 @@
 
 import { may, Question } from '../core/api.js';
 import { h } from '../core/elements.js';
-import { ahead, duration, now, number, setClock, text, time } from '../core/language.js';
+import { ahead, duration, now, number, setClock, text, textOf, time } from '../core/language.js';
 import { holdStill, redraw, release } from '../core/router.js';
 import { resume } from '../parts/actions.js';
 import { retry } from '../parts/on-demand.js';
@@ -307,6 +307,6 @@ function drawNodes(members) {
     h('ul', { class: 'lines' }, members.map(member => h('li', { key: member.id },
       h('a', { class: 'name', href: '/cluster' }, member.host),
       h('span', { class: 'end' }, member.up
-        ? [member.drained && `${text.cluster.isDrained} · `, text.cluster.role[member.role]]
+        ? [member.drained && `${text.cluster.isDrained} · `, textOf(text.cluster.role, member.role)]
         : h('span', { class: 'status failed' }, text.cluster.role.silent))))));
 }

@@ -249,7 +249,7 @@ function drawFacts(task) {
     [words.dismissedUntil, time(task.dismissed_until, dateAndClock)],
     [words.timeout, duration(task.callback.timeout)],
     [words.attempts, task.retry.max_attempts],
-    [words.expect, task.callback.expect && h('code', {}, task.callback.expect)],
+    [words.expect, typeof task.callback.expect === 'string' && h('code', {}, task.callback.expect)],
     [words.okStatus, task.callback.ok_status?.join(', ')],
     [words.jobTimeout, task.async && duration(task.async.timeout)],
     [words.heartbeat, task.async?.heartbeat && duration(task.async.heartbeat)],

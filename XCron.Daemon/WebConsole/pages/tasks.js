@@ -44,7 +44,7 @@ class Search extends Question {
 
 /** Tasks without a name often differ only in what they send. @param {Task} task */
 function drawBody({ callback }) {
-  const body = (callback.text ?? callback.body ?? '').slice(0, BodyShown);
+  const body = String(callback.text ?? callback.body ?? '').slice(0, BodyShown);
   return body && body !== '{}' && h('p', { class: 'quiet' }, h('code', {}, body));
 }
 

@@ -2,7 +2,7 @@
 // and whatever sends a callback says for which task, for which time, and how many.
 
 import { get, post } from '../core/api.js';
-import { dateAndClock, exact, number, text } from '../core/language.js';
+import { dateAndClock, exact, number, text, textOf } from '../core/language.js';
 import { confirmLoss, say, sayFailure } from '../core/notices.js';
 import { isManual, nameOf } from './runs.js';
 import { valuesOf } from './task-request.js';
@@ -35,7 +35,7 @@ export const startsFollowers = (task, hasOwnBody) => task.followers && (!hasOwnB
 
 /** What the service may have done, and the attempt that decided it. @param {Partial<Run>} run */
 export const workOf = ({ work, work_detail }) =>
-  [work && text.work[work], work_detail].filter(line => line !== undefined);
+  [work && textOf(text.work, work), work_detail].filter(line => line !== undefined);
 
 /**
  * Makes a call, and says why if it is refused.

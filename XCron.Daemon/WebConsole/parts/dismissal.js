@@ -27,7 +27,7 @@ export async function dismiss(task, runs) {
     loss: (isOne ? words.one : words.until)(when) + (task.in_order ? words.neverSent : words.changesNoRun),
     lines: isOne ? workOf(last) : [],
     note: words.note,
-    option: task.watched && (task.predecessor || task.followers) && words.chain,
+    option: task.watched && (task.predecessor || task.followers) ? words.chain : undefined,
     action: text.action.dismiss,
   });
   if (choice !== 'yes') return;

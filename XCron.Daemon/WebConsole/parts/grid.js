@@ -130,7 +130,7 @@ async function rowOf({ task, head }) {
   // Only the list of due times has those that were dismissed while they wait.
   const [history, unsettled, due] = await Promise.all([
     list({}),
-    task.watched && list({ status: 'unsettled' }),
+    task.watched ? list({ status: 'unsettled' }) : undefined,
     task.in_order && !task.predecessor ? list({ status: 'due', until: Math.floor(now()) }) : undefined,
   ]);
   const { skipped = [], sent = [] } = Object.groupBy(history.runs, run => run.run_id ? 'sent' : 'skipped');
@@ -179,7 +179,7 @@ const drawHeadings = (columns, timeZone) => columns.map(({ date, unix }, place) 
 function stateAt({ task, runs, isComplete }, unix, rows) {
   const run = runs.find(one => covers(one, unix));
   if (run) {
-    const status = statusOf(run);
+    const status = /** @type {State | 'due'} */ (statusOf(run));
     if (status !== 'running' && status !== 'waiting') return status === 'due' ? 'waiting' : status;
     return run.error && !run.accept_time && !run.waits_for ? 'retrying' : status;
   }

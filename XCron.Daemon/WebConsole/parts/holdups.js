@@ -2,7 +2,7 @@
 
 import { ApiError, get, may, Question } from '../core/api.js';
 import { h } from '../core/elements.js';
-import { dateAndClock, number, text, time, zone } from '../core/language.js';
+import { dateAndClock, number, text, textOf, time, zone } from '../core/language.js';
 import { holdStill, release } from '../core/router.js';
 import { words } from '../texts/holdups.js';
 import { resume } from './actions.js';
@@ -69,7 +69,7 @@ function drawHoldup({ root, holder, tasks }, after, timeZone) {
       ' · ',
       cause === 'missing' ? words.missing : [
         time(unix, moment => dateAndClock(moment, timeZone)), timeZone !== zone() && [' ', h('small', {}, timeZone)],
-        ' · ', text.cause[cause],
+        ' · ', textOf(text.cause, cause),
       ]),
     error && h('p', { class: 'error' }, error),
     h('p', {}, count > 0 ? words.waiting(number(count)) : words.willWait,

@@ -2,7 +2,7 @@
 
 import { get, may } from '../core/api.js';
 import { h } from '../core/elements.js';
-import { dateAndClock, number, text, time } from '../core/language.js';
+import { dateAndClock, number, text, textOf, time } from '../core/language.js';
 import { sayFailure } from '../core/notices.js';
 import { holdStill } from '../core/router.js';
 import { words } from '../texts/outstanding.js';
@@ -24,7 +24,7 @@ export const keyOf = run => `${run.task_id} ${run.scheduled_time} ${run.cause}`;
 export function causeOf({ cause, missed, work_detail, error }) {
   if (missed) return words.older;
   const detail = [work_detail, error].filter(Boolean).join(' · ');
-  return (cause ? text.cause[cause] : '') + (detail && `: ${detail}`);
+  return (cause ? textOf(text.cause, cause) : '') + (detail && `: ${detail}`);
 }
 
 /** A run that is in progress or has yet to start has nothing to retry. @param {Run} run @param {Act} act */

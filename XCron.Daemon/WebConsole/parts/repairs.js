@@ -2,7 +2,7 @@
 
 import { ApiError, get, post } from '../core/api.js';
 import { h } from '../core/elements.js';
-import { dateAndClock, number, text, zone } from '../core/language.js';
+import { dateAndClock, number, text, textOf, zone } from '../core/language.js';
 import { askFirst, confirmLoss, say, sayFailure } from '../core/notices.js';
 import { words } from '../texts/repairs.js';
 import { attempt, CallsAtOnce, chunks, startsFollowers, timeOf, unedited, workOf, zoneOf } from './actions.js';
@@ -23,7 +23,7 @@ const NoAttempt = 2 ** 31 - 1;
 const requestOf = ({ repair, run_id, attempt, task_id, scheduled_time }) =>
   repair === 'retry' ? { run_id, attempt: attempt || undefined } : { task_id, scheduled_time, attempt: NoAttempt };
 
-/** @param {Known} task @param {Wanted} run @returns {Promise<Answers['retryRun']>} */
+/** @param {Known} task @param {Wanted} run @returns {Promise<Answers['retryRun'] & TaskTime>} */
 const planOf = ({ task_id }, { scheduled_time }) => post('retryRun', { task_id, scheduled_time, dry_run: true });
 
 /** @param {Known} task @param {Wanted} run */
@@ -107,7 +107,7 @@ export async function retryAll(rows, task) {
 function linesOf(runs, task) {
   const timeZone = task && zoneOf(task) || zone();
   const groups = Map.groupBy(runs, ({ in_doubt, work, status }) =>
-    in_doubt ? words.held : text.work[work ?? (status === 'skipped' ? 'not_started' : 'unknown')]);
+    in_doubt ? words.held : textOf(text.work, work ?? (status === 'skipped' ? 'not_started' : 'unknown')));
   return [...groups].flatMap(([heading, some]) => [
     h('strong', {}, heading),
     ...some.map(run => [

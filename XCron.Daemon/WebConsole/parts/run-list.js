@@ -130,7 +130,7 @@ export function drawRuns(all, actions, chosen, format, changes = []) {
         range && h('small', { class: 'narrow-only' }, range),
         run.warning && h('span', { class: 'error' }, ' · ', run.warning)),
       h('span', { class: 'quiet wide-only' },
-        range || (run.attempt > 1 || isEarlier) && text.task.attempt(run.attempt)),
+        range || (Number(run.attempt) > 1 || isEarlier) && text.task.attempt(run.attempt)),
       h('span', { class: 'quiet wide-only' }, drawLength(run)),
       h('small', { class: 'wide-only', title: text.task.owner }, run.node && `xcron ${run.node}`),
       button,
@@ -174,10 +174,10 @@ function fold(run) {
   for (const earlier of run.earlier_attempts ?? []) {
     const last = lines[lines.length - 1];
     const isAlike = failureOf(earlier) === failureOf(last) && (earlier.worker ?? last.worker) === last.worker;
-    if (isAlike && earlier.attempt === (last.firstAttempt ?? last.attempt) - 1) {
+    if (isAlike && earlier.attempt === Number(last.firstAttempt ?? last.attempt) - 1) {
       last.firstAttempt = earlier.attempt;
     } else {
-      lines.push({ ...earlier });
+      lines.push(/** @type {Folded} */ ({ ...earlier }));
     }
   }
   return lines.slice(0, MaxLinesOfRun);

@@ -1,7 +1,7 @@
 // How tasks and runs are shown on every page.
 
 import { h } from '../core/elements.js';
-import { duration, now, number, text, time, zone } from '../core/language.js';
+import { duration, now, number, text, textOf, time, zone } from '../core/language.js';
 
 const Repeating = 1;
 const MostSquares = 20;
@@ -14,7 +14,7 @@ const HeldAfter = 5;
 /** Ids and times, which differ although the cause is the same. */
 const Incidental = /\b[\da-f]{8,}[\da-f-]*\b|(\d{4}-\d\d-\d\d[T ])?\d+:\d\d:\d\d[\d.]*/gi;
 
-/** Equal for failures with one cause. @param {Run} run */
+/** Equal for failures with one cause. @param {OwnRun} run */
 export const failureOf = run => `${run.error} ${run.answer}`.replace(Incidental, '');
 
 /** The last runs as small squares, the newest on the right. @param {string[]} statuses Newest first. */
@@ -27,9 +27,9 @@ export function drawHistory(statuses) {
     h('rect', { class: status, x: end - 6 - place * SquareEvery, y: 1, width: 6, height: 10, rx: 1.5 })));
 }
 
-/** @param {RunStatus | TaskState | 'dismissed' | 'manual'} status */
+/** @param {string} status Of a run or a task. */
 export const drawStatus = status =>
-  h('span', { class: `status ${status}` }, { ...text.state, ...text.outcome }[status]);
+  h('span', { class: `status ${status}` }, textOf({ ...text.state, ...text.outcome }, status));
 
 /** @param {{ format?: string }} task */
 export const isManual = ({ format = '' }) => /^\s*@manual\s*$/i.test(format);
@@ -40,10 +40,10 @@ export const drawState = task => drawStatus(task.state === 'scheduled' && isManu
 /** An open run goes on although its time is dismissed. @param {Run} run */
 export const statusOf = run => run.dismissed && (isRetriable(run) || !run.run_id) ? 'dismissed' : run.status;
 
-/** @param {{ repair?: Repair }} [time] */
+/** @param {{ repair?: string }} [time] */
 export const needsRepair = time => time?.repair === 'retry' || time?.repair === 'make_up';
 
-/** What the worker of a long job has reported. @param {Run | undefined} run */
+/** What the worker of a long job has reported. @param {OwnRun | undefined} run */
 export const drawProgress = run => run?.progress !== undefined && h('span', { class: 'progress' },
   h('progress', { value: run.progress, 'aria-label': text.job.progress }),
   `${Math.floor(run.progress * 100 + 1e-9)}%`);

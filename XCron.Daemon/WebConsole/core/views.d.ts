@@ -1,0 +1,53 @@
+// Names for parts of the answers, and what the console collects from several calls. Types for tsc, like answers.d.ts.
+
+/** A run within a task lacks the fields of its task. */
+type OwnRun = NonNullable<Task['last_run']>;
+type TaskTime = NonNullable<Task['waits_for']>;
+type Slot = Answers['timeline']['steps'][number];
+type Target = Answers['targets']['targets'][number];
+type Machine = NonNullable<Member['machine']>;
+type Calendar = Answers['listCalendars']['calendars'][number];
+type CalendarEffect = NonNullable<Answers['setCalendar']['effect']>;
+type RunChange = CalendarEffect['tasks'][number]['changes'][number];
+type Change = Answers['listChanges']['changes'][number];
+type DayOff = NonNullable<Answers['previewSchedule']['days_off']>[number];
+type Reading = NonNullable<Answers['previewSchedule']['readings']>[number];
+type Cluster = Answers['cluster'];
+type FoundTask = NonNullable<Finding['tasks']>[number];
+type Stats = Answers['stats'];
+type Incident = Answers['listAlerts']['incidents'][number];
+type HeldTask = NonNullable<Answers['listAlerts']['held_back']>[number];
+type Message = Answers['listAlerts']['messages'][number];
+
+/** A task of a chain with its last run for one scheduled time. */
+interface Step {
+  task: Task;
+  run: Run | undefined;
+  isForgotten: boolean;
+  followers: Step[];
+}
+
+/** One time, and one task of each chain that it holds back. */
+interface Holdup {
+  root: TaskTime;
+  holder: Task | undefined;
+  tasks: FoundTask[];
+}
+
+/** A row of the grid. */
+interface GridRow {
+  task: Task;
+  /** The first task of its chain. */
+  head: Task;
+  /** Of several rows for one time, the first counts. */
+  runs: Run[];
+  isComplete: boolean;
+}
+
+/** These are loaded like calls. */
+interface Answers {
+  chain: { first: Step, time: string | undefined, times: string[], isCut: boolean };
+  runAt: { unix: string, run: Run | undefined, isForgotten: boolean };
+  holdups: Holdup[];
+  grid: { rows: GridRow[], unknown: string[], isCut: boolean };
+}
