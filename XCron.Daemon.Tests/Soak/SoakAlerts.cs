@@ -23,15 +23,14 @@ internal sealed class SoakAlerts
 
     /// <summary>Creates such tasks for so long, by each node in turn.</summary>
     public static async Task CreateAsync(
-        SoakApi api, SoakCluster cluster, string receiverUrl, TimeSpan howLong, CancellationToken stop)
+        SoakClient client, string receiverUrl, TimeSpan howLong, CancellationToken stop)
     {
         const string Task = "\"type\":2,\"format\":\"+2s\",\"retry\":{\"max_attempts\":1}";
         var endMs = SoakTime.NowMs + howLong.TotalMilliseconds;
-        for (var i = 0; SoakTime.NowMs < endMs && !stop.IsCancellationRequested; i++)
+        while (SoakTime.NowMs < endMs && !stop.IsCancellationRequested)
         {
-            var node = cluster.Nodes[i % cluster.Nodes.Length];
             var json = $"{{{Task},\"callback\":{{\"url\":\"{receiverUrl}{BrokenPath}\"}}}}";
-            await api.PostAsync(node.Ports.Http, "/xcron/createTask", json, stop);
+            await client.PostAsync("createTask", json);
             await SoakTime.Delay(EverySeconds, stop);
         }
     }

@@ -123,9 +123,10 @@ internal static class SoakCommand
         public async Task<bool> RunAsync(CancellationToken stop)
         {
             using var api = new SoakApi();
-            var jobs = new SoakJobs(api, _cluster, _options.Seed, stop);
-            var debts = new SoakDebts(api, _cluster, _faults, _options.Seed, stop);
-            var order = new SoakOrder(api, _cluster, _options.Seed, stop);
+            var client = new SoakClient(api, _cluster, stop);
+            var jobs = new SoakJobs(client, _options.Seed, stop);
+            var debts = new SoakDebts(client, _faults, _options.Seed, stop);
+            var order = new SoakOrder(client, _options.Seed, stop);
             await using var receiver =
                 await SoakReceiver.StartAsync(_stories, _alerts, _queue, jobs, debts, order, _history);
             var actions = new FaultActions(_cluster, api, _faults, _options.Seed);
@@ -144,8 +145,8 @@ internal static class SoakCommand
             var howLong = TimeSpan.FromMinutes(_options.Minutes);
             await order.CreateAsync(receiver.Url, howLong);
             var ordering = order.OperateAsync();
-            var failing = SoakAlerts.CreateAsync(api, _cluster, receiver.Url, howLong, stop);
-            var queueing = _queue.RunAsync(api, _cluster, receiver.Url, howLong, stop);
+            var failing = SoakAlerts.CreateAsync(client, receiver.Url, howLong, stop);
+            var queueing = _queue.RunAsync(client, receiver.Url, howLong, stop);
             var chaining = jobs.RunAsync(receiver.Url, howLong);
             var owing = debts.RunAsync(receiver.Url, howLong);
             await SoakAsync(actions, new MemberActions(_cluster, api, _faults, actions), workload, watch, stop);

@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Globalization;
 using System.Text.Json;
 using Microsoft.AspNetCore.Http;
+using XCron.Daemon.Basics.Contract;
 
 namespace XCron.Daemon.Tests.Soak;
 
@@ -9,7 +10,7 @@ namespace XCron.Daemon.Tests.Soak;
 /// Watched tasks with a follower each, and their operators. An operator creates a task, pauses it, changes it in one
 /// way, retries and dismisses some of its times, judges it, deletes it, and starts again. Thread-safe.
 /// </summary>
-internal sealed class SoakDebts(SoakApi api, SoakCluster cluster, FaultLog faults, int seed, CancellationToken stop)
+internal sealed class SoakDebts(SoakClient client, FaultLog faults, int seed, CancellationToken stop)
 {
     public const string Path = "/watched";
 
@@ -31,7 +32,6 @@ internal sealed class SoakDebts(SoakApi api, SoakCluster cluster, FaultLog fault
     private readonly ConcurrentDictionary<string, long> _brokenMs = new();
 
     // Interlocked: all operators take their next node from it.
-    private int _turn;
 
     private enum Change
     {
@@ -184,7 +184,7 @@ internal sealed class SoakDebts(SoakApi api, SoakCluster cluster, FaultLog fault
             }
             else if (random.Next(2) == 0 && row.Status == "skipped")
             {
-                await api.PostAsync(NextPort(), "/xcron/runTask", time, stop);
+                await client.PostAsync("runTask", time);
             }
         }
 
@@ -194,7 +194,7 @@ internal sealed class SoakDebts(SoakApi api, SoakCluster cluster, FaultLog fault
     private async Task RetryAsync(WatchedRow row)
     {
         var retry = $$"""{"run_id":"{{row.RunId}}","attempt":{{row.Attempt}}}""";
-        var answer = await api.PostAsync(NextPort(), "/xcron/retryRun", retry, stop);
+        var answer = await client.PostAsync("retryRun", retry);
         if (answer.Ending != Ending.Done)
             return;
         Count("retries", 1);
@@ -233,7 +233,7 @@ internal sealed class SoakDebts(SoakApi api, SoakCluster cluster, FaultLog fault
     private async Task<WatchedSight?> LookAsync(string name)
     {
         if (await ListAsync(name) is not { } rows || await ListAsync($"{name}&status=outstanding") is not { } owed
-            || await api.GetAsync(NextPort(), "/xcron/listAlerts", stop) is not { Ending: Ending.Done } alerts)
+            || await client.GetAsync("listAlerts") is not { Ending: Ending.Done } alerts)
             return null;
         var hasIncident = alerts.Data.GetProperty("incidents").EnumerateArray()
             .Any(incident => Text(incident, "kind") == "runs_outstanding" && Text(incident, "name") == name);
@@ -241,7 +241,7 @@ internal sealed class SoakDebts(SoakApi api, SoakCluster cluster, FaultLog fault
     }
 
     private async Task<WatchedRow[]?> ListAsync(string query) =>
-        await api.GetAsync(NextPort(), $"/xcron/listRuns?limit=1000&name={query}", stop) is { Ending: Ending.Done } list
+        await client.GetAsync($"listRuns?limit=1000&name={query}") is { Ending: Ending.Done } list
             ? [.. list.Data.GetProperty("runs").EnumerateArray().Select(RowOf)]
             : null;
 
@@ -249,15 +249,11 @@ internal sealed class SoakDebts(SoakApi api, SoakCluster cluster, FaultLog fault
     private async Task<Between> InsistAsync(string call, string json)
     {
         var fromMs = SoakTime.NowMs;
-        while (await api.PostAsync(NextPort(), $"/xcron/{call}", json, stop) is var answer
-            && answer.Code != 0 && !(answer.Code == 1040 && call is "pauseTask" or "resumeTask"))
-        {
-            // A node whose clock is behind takes the time of a dismissal for a future one.
-            if (answer.Code is >= 1000 and < 1030 && call != "dismissRun")
-                throw new InvalidOperationException($"{call} was refused: {answer}");
-            await SoakTime.Delay(0.2, stop);
-        }
 
+        // A node whose clock is behind takes the time of a dismissal for a future one.
+        await client.InsistAsync(
+            call, json, orCode: call is "pauseTask" or "resumeTask" ? ApiCode.Conflict : 0,
+            passingCode: call == "dismissRun" ? ApiCode.BadRequest : 0);
         var toMs = SoakTime.NowMs;
         var slackMs = 1000 + faults.Windows.Where(window => window.Touches(fromMs - PatienceMs, toMs))
             .Select(static window => Math.Abs(window.AheadMs)).DefaultIfEmpty().Max();
@@ -265,6 +261,4 @@ internal sealed class SoakDebts(SoakApi api, SoakCluster cluster, FaultLog fault
     }
 
     private void Count(string what, int count) => _counts.AddOrUpdate(what, count, (_, sum) => sum + count);
-
-    private int NextPort() => cluster.Nodes[Interlocked.Increment(ref _turn) % cluster.Nodes.Length].Ports.Http;
 }

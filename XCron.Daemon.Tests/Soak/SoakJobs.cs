@@ -8,7 +8,7 @@ namespace XCron.Daemon.Tests.Soak;
 /// Chains of long jobs, and their workers: some are slow, die, lose their response, or report late, twice and out of
 /// order. They report to one node after the other. Thread-safe.
 /// </summary>
-internal sealed class SoakJobs(SoakApi api, SoakCluster cluster, int seed, CancellationToken stop)
+internal sealed class SoakJobs(SoakClient client, int seed, CancellationToken stop)
 {
     public const string Path = "/job";
 
@@ -29,11 +29,10 @@ internal sealed class SoakJobs(SoakApi api, SoakCluster cluster, int seed, Cance
     private readonly Random _random = new(seed);
 
     // Interlocked: all workers take their next node from it.
-    private int _turn;
 
     public async Task RunAsync(string receiverUrl, TimeSpan howLong)
     {
-        await InsistAsync("setQueue", $$"""{"name":"{{Queue}}","max_concurrent":{{Slots}}}""");
+        await client.InsistAsync("setQueue", $$"""{"name":"{{Queue}}","max_concurrent":{{Slots}}}""");
         var endMs = SoakTime.NowMs + howLong.TotalMilliseconds;
         for (var chain = 0; SoakTime.NowMs < endMs; chain++)
         {
@@ -43,14 +42,14 @@ internal sealed class SoakJobs(SoakApi api, SoakCluster cluster, int seed, Cance
                 var when = step == 0
                     ? "\"format\":\"@every 5s\",\"max_runs\":4,\"paused\":true"
                     : $"\"format\":\"@after {names[step - 1]}\",\"queue\":\"{Queue}\"";
-                await InsistAsync("createTask", $$"""
+                await client.InsistAsync("createTask", $$"""
                     {"type":1,"name":"{{names[step]}}",{{when}},"callback":{"url":"{{receiverUrl}}{{Path}}"},
                      "async":{"timeout":600,"heartbeat":{{HeartbeatSeconds}} },"retry":{"max_attempts":3} }
                     """);
             }
 
             // A repeated resume finds the task running, which is a conflict.
-            await InsistAsync("resumeTask", $$"""{"name":"{{names[0]}}"}""", orCode: 1040);
+            await client.InsistAsync("resumeTask", $$"""{"name":"{{names[0]}}"}""", orCode: 1040);
             _chains.Enqueue(names);
             await SoakTime.Delay(Math.Clamp((endMs - SoakTime.NowMs) / 1000, 0, ChainEverySeconds), stop);
         }
@@ -107,12 +106,12 @@ internal sealed class SoakJobs(SoakApi api, SoakCluster cluster, int seed, Cance
         var isStill = _working.All(static work => work.IsCompleted);
         foreach (var names in _chains)
         {
-            var first = await api.GetAsync(NextPort(), $"/xcron/queryTask?name={names[0]}", stop);
+            var first = await client.GetAsync($"queryTask?name={names[0]}");
             isStill &= first.Ending == Ending.Done
                 && first.Data.GetProperty("state").GetString() is "completed" or "failed";
             foreach (var name in names)
             {
-                var answer = await api.GetAsync(NextPort(), $"/xcron/listRuns?name={name}", stop);
+                var answer = await client.GetAsync($"listRuns?name={name}");
                 if (answer.Ending != Ending.Done)
                     return false;
                 _runs[name] = [.. answer.Data.GetProperty("runs").EnumerateArray().Select(static run => new JobRun(
@@ -154,7 +153,7 @@ internal sealed class SoakJobs(SoakApi api, SoakCluster cluster, int seed, Cance
     private async Task<bool> ReportAsync(JobWorker worker, string status)
     {
         var report = $$"""{"token":"{{worker.Call.Token}}","status":"{{status}}"}""";
-        var answer = await api.PostAsync(NextPort(), "/xcron/reportRun", report, stop);
+        var answer = await client.PostAsync("reportRun", report);
         if (answer.Ending != Ending.Done)
             return answer.Code is 1030 or 1040;
 
@@ -170,17 +169,4 @@ internal sealed class SoakJobs(SoakApi api, SoakCluster cluster, int seed, Cance
 
         return true;
     }
-
-    private async Task InsistAsync(string call, string json, int orCode = 0)
-    {
-        while (await api.PostAsync(NextPort(), $"/xcron/{call}", json, stop) is var answer
-            && answer.Code != 0 && answer.Code != orCode)
-        {
-            if (answer.Code is >= 1000 and < 1030)
-                throw new InvalidOperationException($"{call} was refused: {answer}");
-            await SoakTime.Delay(0.2, stop);
-        }
-    }
-
-    private int NextPort() => cluster.Nodes[Interlocked.Increment(ref _turn) % cluster.Nodes.Length].Ports.Http;
 }

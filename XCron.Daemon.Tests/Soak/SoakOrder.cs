@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Globalization;
 using Microsoft.AspNetCore.Http;
+using XCron.Daemon.Basics.Contract;
 
 namespace XCron.Daemon.Tests.Soak;
 
@@ -8,7 +9,7 @@ namespace XCron.Daemon.Tests.Soak;
 /// Tasks in order that last for the whole soak, their service, and an operator who pauses them. Some times fail for
 /// longer than max_attempts. Thread-safe.
 /// </summary>
-internal sealed class SoakOrder(SoakApi api, SoakCluster cluster, int seed, CancellationToken stop)
+internal sealed class SoakOrder(SoakClient client, int seed, CancellationToken stop)
 {
     public const string Path = "/ordered";
 
@@ -18,7 +19,6 @@ internal sealed class SoakOrder(SoakApi api, SoakCluster cluster, int seed, Canc
     private readonly ConcurrentQueue<OrderedCall> _calls = new();
     private SoakOrderChecker _checker = new(0, 0);
     private long _endMs;
-    private int _turn;
 
     /// <summary>Call it before the first fault, so that the tasks exist before their first due time.</summary>
     public async Task CreateAsync(string receiverUrl, TimeSpan howLong)
@@ -86,16 +86,6 @@ internal sealed class SoakOrder(SoakApi api, SoakCluster cluster, int seed, Canc
         $"times {_calls.DistinctBy(static call => (call.Task, call.ScheduledMs)).Count()}, calls {_calls.Count}";
 
     /// <summary>A pause or a resume is a conflict if it is repeated, or if the task has ended.</summary>
-    private async Task InsistAsync(string call, OrderedTask task, string fields = "")
-    {
-        var json = $$"""{"name":"{{Prefix}}{{task}}"{{fields}}}""";
-        while (await api.PostAsync(NextPort(), $"/xcron/{call}", json, stop) is { Code: not (0 or 1040) } answer)
-        {
-            if (answer.Code is >= 1000 and <= 1030)
-                throw new InvalidOperationException($"{call} was refused: {answer}");
-            await SoakTime.Delay(0.2, stop);
-        }
-    }
-
-    private int NextPort() => cluster.Nodes[Interlocked.Increment(ref _turn) % cluster.Nodes.Length].Ports.Http;
+    private Task InsistAsync(string call, OrderedTask task, string fields = "") =>
+        client.InsistAsync(call, $$"""{"name":"{{Prefix}}{{task}}"{{fields}}}""", orCode: ApiCode.Conflict);
 }

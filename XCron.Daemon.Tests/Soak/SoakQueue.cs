@@ -29,18 +29,16 @@ internal sealed class SoakQueue
     private readonly ConcurrentQueue<(long FromMs, long ToMs)> _pauses = new();
 
     /// <summary>Creates the queue and its tasks, and pauses it after each second burst.</summary>
-    public async Task RunAsync(
-        SoakApi api, SoakCluster cluster, string receiverUrl, TimeSpan howLong, CancellationToken stop)
+    public async Task RunAsync(SoakClient client, string receiverUrl, TimeSpan howLong, CancellationToken stop)
     {
-        await SetAsync(api, cluster, $"\"max_per_second\":{PerSecond},\"max_concurrent\":{AtOnce}", stop);
+        await SetAsync(client, $"\"max_per_second\":{PerSecond},\"max_concurrent\":{AtOnce}");
         var endMs = SoakTime.NowMs + howLong.TotalMilliseconds;
         for (var i = 0; SoakTime.NowMs < endMs && !stop.IsCancellationRequested; i++)
         {
             var task = $"{{\"type\":2,\"format\":\"+2s\",\"queue\":\"{Name}\",\"retry\":{{\"max_attempts\":20}},"
                 + $"\"callback\":{{\"url\":\"{receiverUrl}{Path}\"}}}}";
             var tasks = string.Join(',', Enumerable.Repeat(task, Burst));
-            var port = cluster.Nodes[i % cluster.Nodes.Length].Ports.Http;
-            var answer = await api.PostAsync(port, "/xcron/createTasks", $"{{\"tasks\":[{tasks}]}}", stop);
+            var answer = await client.PostAsync("createTasks", $"{{\"tasks\":[{tasks}]}}");
             if (answer.Ending == Ending.Done)
             {
                 // While the memory is full, single tasks are refused.
@@ -53,7 +51,7 @@ internal sealed class SoakQueue
 
             await SoakTime.Delay(EverySeconds / 2, stop);
             if (i % 2 == 1)
-                await PauseAsync(api, cluster, stop);
+                await PauseAsync(client, stop);
             await SoakTime.Delay(EverySeconds / 2, stop);
         }
     }
@@ -87,27 +85,17 @@ internal sealed class SoakQueue
 
     private QueueChecker Checker => new(_calls, PerSecond, AtOnce);
 
-    private async Task PauseAsync(SoakApi api, SoakCluster cluster, CancellationToken stop)
+    private async Task PauseAsync(SoakClient client, CancellationToken stop)
     {
-        await SetAsync(api, cluster, "\"paused\":true", stop);
+        await SetAsync(client, "\"paused\":true");
         var fromMs = SoakTime.NowMs;
         await SoakTime.Delay(EverySeconds / 4, stop);
         _pauses.Enqueue((fromMs, SoakTime.NowMs));
-        await SetAsync(api, cluster, "\"paused\":false", stop);
+        await SetAsync(client, "\"paused\":false");
     }
 
-    /// <summary>Asks one node after the other until one has done it.</summary>
-    private static async Task SetAsync(SoakApi api, SoakCluster cluster, string what, CancellationToken stop)
-    {
-        for (var i = 0; ; i++)
-        {
-            var port = cluster.Nodes[i % cluster.Nodes.Length].Ports.Http;
-            var answer = await api.PostAsync(port, "/xcron/setQueue", $"{{\"name\":\"{Name}\",{what}}}", stop);
-            if (answer.Ending == Ending.Done)
-                return;
-            await SoakTime.Delay(0.2, stop);
-        }
-    }
+    private static Task SetAsync(SoakClient client, string what) =>
+        client.InsistAsync("setQueue", $"{{\"name\":\"{Name}\",{what}}}");
 }
 
 /// <summary>A call of a task in the queue.</summary>
