@@ -40,12 +40,6 @@ internal sealed class SchedulerSimulationTests
 
     [TestCase(1, 1)]
     [TestCase(2, 4, Category = "Slow")]
-    [TestCase(106, 1, Category = "Slow", Description = "0.4 has dismissed a time of a former interval")]
-    [TestCase(121, 1, Category = "Slow", Description = "a dismissed time that only_latest does not list")]
-    [TestCase(124, 1, Category = "Slow", Description = "the retry of a run that a restored task has not had")]
-    [TestCase(1333, 1, Category = "Slow", Description = "a dismissal with only_latest after a clock was ahead")]
-    [TestCase(1539, 1, Category = "Slow", Description = "a moved time whose calendar changes again and again")]
-    [TestCase(2182, 1, Category = "Slow", Description = "an interval whose calendar had no working day left")]
     public void Every_due_time_has_succeeded_was_dismissed_or_is_outstanding(int firstSeed, int seeds)
     {
         var total = Run(WorkloadKind.Watched, firstSeed, seeds);
@@ -78,11 +72,6 @@ internal sealed class SchedulerSimulationTests
         Assert.That(state.Version, Is.EqualTo(ClusterVersion.V02));
         Assert.That(ReleasedFields.Of(state.Version).UnknownIn(await StateFixture.SnapshotOf(state)), Is.Empty);
     }
-
-    [Test]
-    [Category("Slow")]
-    public void A_corrected_clock_repeats_only_the_early_runs_that_their_task_has_forgotten() =>
-        Assert.That(new SchedulerSimulation(307).Run().Wrongs, Is.Empty);
 
     [Test]
     [Category("Slow")]

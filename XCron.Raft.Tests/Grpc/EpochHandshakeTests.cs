@@ -42,6 +42,24 @@ internal sealed class EpochHandshakeTests
         Assert.That(() => Handshake.Check(older, Host.Self, Host, ""), Throws.InstanceOf<RpcException>());
     }
 
+    [TestCase("old:1", false, ExpectedResult = false, Description = "A stale name has led to the original.")]
+    [TestCase("new:1", false, ExpectedResult = true)]
+    [TestCase("next:1", true, ExpectedResult = true)]
+    public bool A_lane_is_kept_only_to_a_process_that_has_the_seat_or_asks_for_it(string address, bool isMoving)
+    {
+        var answering = new Node(new NodeId(2), Cluster, Epoch: 1) { Origin = new(address) { IsMoving = isMoving } };
+        var answer = new Envelope { From = 2, To = 1, Hello = Handshake.HelloOf(answering, "") };
+        var host = Host with { Origin = new("own:1") };
+        try
+        {
+            return Handshake.CheckAnswer(answer, new Member(answering.Self, "new:1"), "new:1", host, "") is not null;
+        }
+        catch (RpcException refusal) when (Handshake.IsRefusal(refusal))
+        {
+            return false;
+        }
+    }
+
     private static void Check(Node caller) => Handshake.Check(Handshake.HelloOf(caller, ""), Host.Self, Host, "");
 
     private sealed record Node(NodeId Self, Guid ClusterId, long Epoch) : IRaftTransportHost

@@ -7,12 +7,6 @@ internal sealed class SeatSimulationTests
     public void No_move_copy_or_empty_disk_splits_a_cluster_or_loses_a_write() =>
         Assert.That(SeatsCommand.Simulate(from: 1, seeds: 20, threads: 1).Failures, Is.Empty);
 
-    [TestCase(218, Description = "A moved node did not name a lost voter that only another log had.")]
-    [TestCase(857, Description = "A stale name led a lane to the original of a moved node, for good.")]
-    [TestCase(2419, Description = "Two copies took the seat from each other, and both retired.")]
-    public void A_seed_that_has_found_a_fault_passes(int seed) =>
-        Assert.That(SeatsCommand.Simulate(seed, seeds: 1, threads: 1).Failures, Is.Empty);
-
     [Test]
     [Category("Slow")]
     public void More_seeds_meet_every_event()

@@ -54,6 +54,39 @@ internal sealed class SeatStoryTests
     }
 
     [Test]
+    public void A_moved_node_also_names_a_missing_voter_that_only_another_log_has()
+    {
+        var (a, _, original) = FormThree();
+        World.Scrap(original);
+        var added = World.Build();
+        added.Join = [a.Address];
+        added.Start();
+        Until(() => World.Witness.Committed.Membership is { Outgoing.IsEmpty: true, Voters.Length: 4 });
+        World.GoOn(3000);
+        a.Kill();
+        added.Kill();
+
+        var moved = StartCopy(original.Disk);
+        World.GoOn(PatienceMs);
+
+        Assert.That(moved.Process!.WhyNotReady, Does.Contain(a.Address).And.Contain(added.Address));
+    }
+
+    [Test]
+    public void Of_two_copies_that_ask_for_one_seat_one_keeps_it([Values(0, 5, 20, 50)] int laterMs)
+    {
+        var (_, _, original) = FormThree();
+        World.Scrap(original);
+
+        var first = StartCopy(original.Disk);
+        World.GoOn(laterMs);
+        SeatMachine[] copies = [first, StartCopy(original.Disk)];
+        World.GoOn(PatienceMs);
+
+        Assert.That(copies.Select(static copy => copy.IsReady), Is.EquivalentTo([true, false]));
+    }
+
+    [Test]
     public void A_copy_that_was_refused_as_old_stays_out_under_the_next_leader()
     {
         var (a, _, original) = FormThree();

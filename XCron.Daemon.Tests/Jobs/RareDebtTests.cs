@@ -1,0 +1,100 @@
+using System.Net;
+using XCron.Daemon.State;
+using XCron.Daemon.State.Accounts;
+using XCron.Daemon.State.Rules;
+using XCron.Proto.Tasks;
+using static XCron.Daemon.Tests.Jobs.DebtWorld;
+
+namespace XCron.Daemon.Tests.Jobs;
+
+/// <summary>Faults in the debts of a task that the simulation has found, each in the fewest steps.</summary>
+internal sealed class RareDebtTests
+{
+    private const string Watched = """ "done_within": 5, "retry": {"max_attempts": 1} """;
+
+    [Test]
+    public async Task With_only_latest_a_dismissal_does_not_settle_the_times_up_to_one_that_a_wrong_clock_has_named()
+    {
+        using var world = Failing();
+        await world.CreateAsync("job", Every10, $"{Watched}, \"only_latest\": true");
+        await world.PassAsync(16);
+        var task = DebtRules.Name(world.Tasks.FindByName("job")!, Owed(seconds: 3600));
+
+        var ledger = DebtRules.Dismiss(task.Ledger!, Ms(10), world.Clock.NowMs);
+
+        var later = DebtRules.Name(task with { Ledger = ledger }, Owed(seconds: 20)).Ledger!;
+        Assert.That((later.Owes(Ms(10)), later.Owes(Ms(20))), Is.EqualTo((false, true)));
+
+        static OwedTimes Owed(int seconds) => new() { Times = { new EvenTimes { FirstMs = Ms(seconds) } } };
+    }
+
+    [Test]
+    public async Task With_only_latest_a_skipped_time_that_the_ledger_does_not_list_stays_dismissed()
+    {
+        using var world = Failing();
+        await world.CreateAsync("job", Every10, $"{Watched}, \"only_latest\": true, \"misfire\": \"skip\"");
+        await world.OnJobAsync("pauseTask");
+        await world.PassAsync(46);
+        await world.OnJobAsync("resumeTask");
+        Assert.That(await world.RowsAsync(), Is.EqualTo("10-40 skipped"));
+
+        await world.OnJobAsync("dismissRun", $"\"scheduled_time\": \"{At(20)}\"");
+
+        var time = new TaskAccount(world.Tasks.FindByName("job")!).At(Ms(20));
+        Assert.That(time.Standing, Is.EqualTo(Standing.Dismissed));
+    }
+
+    [Test]
+    public async Task An_interval_keeps_its_rhythm_and_its_waiting_time_after_its_calendar_had_no_working_day_left()
+    {
+        using var world = new JobWorld();
+        await world.DoAsync("setCalendar", """{"name": "cn"}""");
+        await world.CreateAsync(
+            "job", "@every 10s", $$""" "calendar": "cn", "end_at": "{{At(3600)}}", "async": {"timeout": 600} """);
+        await world.PassAsync(21);
+        var waitingMs = world.Tasks.FindByName("job")!.QueuedDueMs;
+
+        await world.DoAsync("setCalendar", """{"name": "cn", "off": ["2027-01-15"]}""");
+        Assert.That(world.Tasks.FindByName("job") is { NextDueMs: 0, QueuedDueMs: 0 }, Is.True);
+        await world.DoAsync("setCalendar", """{"name": "cn", "off": []}""");
+        await world.PassAsync(1);
+
+        var task = world.Tasks.FindByName("job")!;
+        Assert.That((waitingMs, task.QueuedDueMs, task.NextDueMs), Is.EqualTo((Ms(20), Ms(20), Ms(30))));
+    }
+
+    [Test]
+    public async Task What_0_4_has_dismissed_of_an_interval_stays_settled_under_a_cron_expression()
+    {
+        using var world = Failing(ClusterVersion.V04);
+        await world.CreateAsync("job", "@every 10s", $"{Watched}, \"start_at\": \"{At(10)}.5\"");
+        await world.PassAsync(36);
+        await world.OnJobAsync("dismissRun", $"\"until\": \"{At(35)}\"");
+        await world.RaiseToAsync(ClusterVersion.V05);
+
+        await world.OnJobAsync("updateTask", "\"format\": \"0 3 * * *\"");
+
+        Assert.That(await world.RowsAsync(), Is.EqualTo("20.500 failed, 30.500 failed"));
+        Assert.That(new TaskAccount(world.Tasks.FindByName("job")!).Unsettled, Is.Empty);
+    }
+
+    [Test]
+    public async Task A_restored_task_counts_the_number_of_a_retried_run_that_is_newer_than_its_backup()
+    {
+        using var world = Failing();
+        await world.CreateAsync("job", Every10, Watched);
+        var restored = world.Tasks.FindByName("job")!;
+        await world.PassAsync(11);
+        var failed = world.Tasks.FindByName("job")!.LastRun!;
+
+        var task = ReopenRules.Reopen(restored, failed, world.Clock.NowMs, ClusterVersions.Newest);
+
+        // No node could load a snapshot with an open run above that number.
+        Assert.That(task.RunSequence, Is.EqualTo(task.Run!.Sequence).And.Not.Zero);
+    }
+
+    private static long Ms(int seconds) => JobWorld.StartMs + (seconds * 1000L);
+
+    private static JobWorld Failing(ClusterVersion version = ClusterVersions.Newest) =>
+        new(version) { Respond = JobWorld.Always(HttpStatusCode.InternalServerError) };
+}
