@@ -51,7 +51,7 @@ internal sealed partial class DocumentsTests
         var text = Read(document);
 
         // The networks that callbacks never go to are told in words.
-        var missing = ConfigurationKeys.All
+        var missing = Settings.All
             .Select(static key => $"| `{key.Label}` |{(key.Label is "[callback] deny" ? "" : $" {key.DefaultToml} |")}")
             .Where(line => !text.Contains($"\n{line}", StringComparison.Ordinal));
 

@@ -1,6 +1,6 @@
 namespace XCron.Daemon.Tests.EndToEnd;
 
-/// <summary>Faults.txt 28: two processes on one data directory, and a node of one cluster that is shown to another.
+/// <summary>Two processes on one data directory, and a node of one cluster that is shown to another.
 /// </summary>
 [Category("EndToEnd")]
 [Category("Slow")]

@@ -3,7 +3,7 @@ using System.Text.Json;
 namespace XCron.Daemon.Tests.EndToEnd;
 
 /// <summary>
-/// Faults 1, 4, 5 and 6 of Faults.txt with processes: three daemons, of which the leader is killed, or stands still for
+/// Three daemons, of which the leader is killed, or stands still for
 /// longer than its shards stay with it, or is left alone because the others do.
 /// </summary>
 [Category("EndToEnd")]

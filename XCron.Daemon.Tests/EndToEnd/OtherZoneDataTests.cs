@@ -3,7 +3,7 @@ using XCron.Daemon.Tests.Basics.Schedules;
 namespace XCron.Daemon.Tests.EndToEnd;
 
 /// <summary>
-/// Faults.txt 26: of three daemons one has another TZ, and one takes Tokyo's clock for Berlin's and New York's. A next
+/// Of three daemons one has another TZ, and one takes Tokyo's clock for Berlin's and New York's. A next
 /// due time is computed once and stands in the log: on every node it is the same, whoever leads.
 /// </summary>
 [Category("EndToEnd")]

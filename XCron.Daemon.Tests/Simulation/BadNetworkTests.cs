@@ -1,7 +1,7 @@
 namespace XCron.Daemon.Tests.Simulation;
 
 /// <summary>
-/// Faults.txt 7: messages take up to half a second and a third of them is lost, or one direction of a line is dead. No
+/// Messages take up to half a second and a third of them is lost, or one direction of a line is dead. No
 /// term follows the other, and every run is sent.
 /// </summary>
 internal sealed class BadNetworkTests

@@ -1,7 +1,7 @@
 namespace XCron.Daemon.Tests.Simulation;
 
 /// <summary>
-/// Faults.txt 20: every node is off for 24 hours, with tasks that are due each minute. What they missed is made up for
+/// Every node is off for 24 hours, with tasks that are due each minute. What they missed is made up for
 /// by the misfire rule: one, none, or each, of which fire_all has at most a thousand.
 /// </summary>
 [Category("Slow")]

@@ -3,7 +3,7 @@ using XCron.Daemon.Tests.Basics.Schedules;
 namespace XCron.Daemon.Tests.Simulation;
 
 /// <summary>
-/// Faults.txt 13: every zone whose clocks are moved about a moment of 2026, with tasks in the hour that is missing or
+/// Every zone whose clocks are moved about a moment of 2026, with tasks in the hour that is missing or
 /// comes twice, while the leader changes within that hour, again and again. By the naive cron each due time is served
 /// once and no other is.
 /// </summary>

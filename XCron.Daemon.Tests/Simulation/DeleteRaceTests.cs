@@ -1,7 +1,7 @@
 namespace XCron.Daemon.Tests.Simulation;
 
 /// <summary>
-/// Faults.txt 17: ten thousand orders, each paid, and its task so deleted, within 5 ms of the due time, on whatever
+/// Ten thousand orders, each paid, and its task so deleted, within 5 ms of the due time, on whatever
 /// node; quietly, and with the leader killed in the midst of it.
 /// </summary>
 [Category("Slow")]

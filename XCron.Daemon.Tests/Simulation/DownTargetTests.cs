@@ -10,7 +10,7 @@ using XCron.Daemon.Tests.Node.Firing;
 namespace XCron.Daemon.Tests.Simulation;
 
 /// <summary>
-/// Faults.txt 14: one target is down for an hour with 10,000 runs due. Whether it refuses or swallows every call, the
+/// One target is down for an hour with 10,000 runs due. Whether it refuses or swallows every call, the
 /// others are served as if it were not there, nothing piles up, and each run ends as its options say.
 /// </summary>
 [FixtureLifeCycle(LifeCycle.InstancePerTestCase)]

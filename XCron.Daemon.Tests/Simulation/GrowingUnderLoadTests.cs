@@ -1,7 +1,7 @@
 namespace XCron.Daemon.Tests.Simulation;
 
 /// <summary>
-/// Faults.txt 21: one node becomes three, five, and three again, while tasks are created and run. Each that comes has
+/// One node becomes three, five, and three again, while tasks are created and run. Each that comes has
 /// an empty disk and gets a snapshot. Nothing is lost or sent twice, and no create waits for an election.
 /// </summary>
 [FixtureLifeCycle(LifeCycle.InstancePerTestCase)]

@@ -3,7 +3,7 @@ using XCron.Daemon.State;
 namespace XCron.Daemon.Tests.Simulation;
 
 /// <summary>
-/// Faults.txt 1 to 3: the leader, which owns its share of the tasks, dies about the moment at which they are due:
+/// The leader, which owns its share of the tasks, dies about the moment at which they are due:
 /// before it has claimed them, between claim and call, and between call and record.
 /// </summary>
 internal sealed class LeaderKillTests

@@ -3,7 +3,7 @@ using XCron.Daemon.State;
 namespace XCron.Daemon.Tests.Simulation;
 
 /// <summary>
-/// Faults.txt 4 and 5: a leader that stands still for 10 s, or hears nobody, while attempts that it was granted wait
+/// A leader that stands still for 10 s, or hears nobody, while attempts that it was granted wait
 /// for a place at a slow target, so that it has something to send all the while; and all is served by the others.
 /// </summary>
 internal sealed class LostLeaderTests

@@ -1,7 +1,7 @@
 namespace XCron.Daemon.Tests.Simulation;
 
 /// <summary>
-/// Faults.txt 6: three schedulers that hear nobody for five minutes. Nothing is sent meanwhile, nothing promised; then
+/// Three schedulers that hear nobody for five minutes. Nothing is sent meanwhile, nothing promised; then
 /// every one-shot runs, each crontab line as its misfire rule says, and nothing twice.
 /// </summary>
 [Category("Slow")]

@@ -1,7 +1,7 @@
 namespace XCron.Daemon.Tests.Simulation;
 
 /// <summary>
-/// Faults.txt 8: every node loses its power, and what was not synced, at each millisecond of a burst of creates and
+/// Every node loses its power, and what was not synced, at each millisecond of a burst of creates and
 /// deletes. What was acknowledged has happened.
 /// </summary>
 [Category("Slow")]

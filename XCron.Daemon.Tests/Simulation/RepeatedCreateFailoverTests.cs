@@ -1,7 +1,7 @@
 namespace XCron.Daemon.Tests.Simulation;
 
 /// <summary>
-/// Faults.txt 18: a client creates a task under a name, hears nothing because the leader dies, at whatever millisecond,
+/// A client creates a task under a name, hears nothing because the leader dies, at whatever millisecond,
 /// and asks again elsewhere, and once more, until it is answered.
 /// </summary>
 [Category("Slow")]

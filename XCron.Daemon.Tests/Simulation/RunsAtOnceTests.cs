@@ -1,7 +1,7 @@
 namespace XCron.Daemon.Tests.Simulation;
 
 /// <summary>
-/// Faults.txt 27: a task that takes seconds or fails is run by hand, is due, and has its retry, all within the same few
+/// A task that takes seconds or fails is run by hand, is due, and has its retry, all within the same few
 /// milliseconds, and the node that has its run dies. Where runs may not overlap there are never two open.
 /// </summary>
 internal sealed class RunsAtOnceTests

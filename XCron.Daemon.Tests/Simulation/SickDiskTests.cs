@@ -1,7 +1,7 @@
 namespace XCron.Daemon.Tests.Simulation;
 
 /// <summary>
-/// Faults.txt 9 and 10: the leader's disk is full, or every sync on it, or on all, takes up to two seconds. What is
+/// The leader's disk is full, or every sync on it, or on all, takes up to two seconds. What is
 /// acknowledged stays; what cannot be is refused by a code; when the disk is well again all goes on.
 /// </summary>
 internal sealed class SickDiskTests

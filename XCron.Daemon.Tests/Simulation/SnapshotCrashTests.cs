@@ -3,7 +3,7 @@ using XCron.Raft.Tests.Simulation;
 namespace XCron.Daemon.Tests.Simulation;
 
 /// <summary>
-/// Faults.txt 24: a node of three that takes one snapshot after the other while runs are sent dies at each operation of
+/// A node of three that takes one snapshot after the other while runs are sent dies at each operation of
 /// its disk in turn, by kill -9 or by a loss of power. Whatever was written, renamed or cut by then, its state is in
 /// the end that of the nodes that have applied every entry.
 /// </summary>

@@ -95,7 +95,7 @@ internal sealed class BackpressureTests
         Assert.That(node.Propose(ReadOnlyMemory<byte>.Empty), Is.EqualTo(RejectReason.Overloaded));
     }
 
-    // S48, and its bound: a peer whose pulls never succeed must not fill the leader's disk.
+    // A peer whose pulls never succeed must not fill the leader's disk.
     [TestCase(100, 20)]
     [TestCase(101, 28)]
     public void The_log_is_kept_for_a_pull_until_it_has_grown_to_its_bound(long logBytes, long expectedFirst)

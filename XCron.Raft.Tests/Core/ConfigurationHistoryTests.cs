@@ -41,7 +41,7 @@ internal sealed class ConfigurationHistoryTests
         }
     }
 
-    // S38: truncation rolls back to the previous configuration, also where that one is only in the snapshot.
+    // Truncation rolls back to the previous configuration, also where that one is only in the snapshot.
     [Test]
     public void Truncation_rolls_back_across_the_snapshots_edge()
     {

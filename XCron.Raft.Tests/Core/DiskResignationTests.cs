@@ -5,7 +5,7 @@ namespace XCron.Raft.Tests.Core;
 /// <summary>A leader whose disk fails it gives its office away (hashicorp 503, 666, 683; vault 14372).</summary>
 internal sealed class DiskResignationTests
 {
-    // S61: "slow fsync 10 s -> leader hands over".
+    // "slow fsync 10 s -> leader hands over".
     [Test]
     public void A_leader_whose_disk_stalls_hands_over_and_everything_commits_by_the_others_disks()
     {

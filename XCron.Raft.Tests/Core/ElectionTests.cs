@@ -256,7 +256,7 @@ internal sealed class ElectionTests
         Assert.That(node.Take<Message.VoteResponse>(), Is.EqualTo(new[] { Say.Voted(1, 3, 2) }));
     }
 
-    // S3: its own vote binds a candidate too, so it counts only once it is on disk.
+    // Its own vote binds a candidate too, so it counts only once it is on disk.
     [Test]
     public void A_candidates_own_vote_counts_only_once_it_is_on_disk()
     {
@@ -272,7 +272,7 @@ internal sealed class ElectionTests
         Assert.That(node.Kind, Is.EqualTo(RaftRole.Leader));
     }
 
-    // S3: the vote of an earlier campaign becomes durable late and must not count in the next one.
+    // The vote of an earlier campaign becomes durable late and must not count in the next one.
     [Test]
     public void A_late_own_vote_of_an_earlier_term_does_not_count_in_a_later_one()
     {
@@ -381,7 +381,7 @@ internal sealed class ElectionTests
         }
     }
 
-    // S6, §5.2: "Randomized election timeouts [...] ensure that split votes are rare and that they are resolved
+    // §5.2: "Randomized election timeouts [...] ensure that split votes are rare and that they are resolved
     // quickly."
     [Test]
     public void Split_votes_are_resolved_quickly([Range(1, 20)] int seed, [Values(2, 3, 4, 5)] int voters)
@@ -413,7 +413,7 @@ internal sealed class ElectionTests
         Assert.That(node.Term, Is.EqualTo(4), "the term is adopted in any case");
     }
 
-    // S4: "2 of 3 alive with crossed logs elect": one is longer, the other newer.
+    // "2 of 3 alive with crossed logs elect": one is longer, the other newer.
     [Test]
     public void Of_two_with_crossed_logs_the_newer_one_is_elected()
     {
@@ -428,7 +428,7 @@ internal sealed class ElectionTests
         Assert.That(cluster[1].Terms, Is.EqualTo(cluster[2].Terms));
     }
 
-    // S5: the vote survives a step-down within the term.
+    // The vote survives a step-down within the term.
     [Test]
     public void A_vote_survives_a_step_down_within_its_term()
     {
@@ -442,7 +442,7 @@ internal sealed class ElectionTests
         Assert.That(node.Core.Vote, Is.EqualTo(Make.Id(1)));
     }
 
-    // S5: a term that is learned is not a vote.
+    // A term that is learned is not a vote.
     [Test]
     public void A_term_learned_from_an_answer_creates_no_vote()
     {
@@ -476,7 +476,7 @@ internal sealed class ElectionTests
         Assert.That(node.Take<Message.Heartbeat>(), Has.Length.EqualTo(2));
     }
 
-    // S10 and the cluster of one.
+    // A cluster of one.
     [Test]
     public void A_single_voter_elects_itself_at_once_and_commits_when_its_own_disk_has_it()
     {
@@ -529,7 +529,7 @@ internal sealed class ElectionTests
         Assert.That(learner.Core.NextDeadlineMs, Is.EqualTo(long.MaxValue));
     }
 
-    // S42, thesis §4.2.2: "a server must process incoming RPC requests without consulting its current configuration.
+    // Thesis §4.2.2: "a server must process incoming RPC requests without consulting its current configuration.
     // For example, a server must accept [...] a RequestVote from a candidate that is not part of its latest
     // configuration."
     [Test]

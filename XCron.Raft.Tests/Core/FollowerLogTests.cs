@@ -85,7 +85,7 @@ internal sealed class FollowerLogTests
         }
     }
 
-    // S12: every order and repetition of the same appends gives the same log.
+    // Every order and repetition of the same appends gives the same log.
     [Test]
     public void Doubled_delayed_and_reordered_appends_never_shorten_the_log([Range(1, 50)] int seed)
     {
@@ -123,7 +123,6 @@ internal sealed class FollowerLogTests
         Assert.That(node.Machine.Skip(1), Is.EqualTo(log).Using<LogEntry>(Make.IsSame), $"seed {seed}");
     }
 
-    // S13
     [Test]
     public void Truncating_what_is_committed_stops_the_node()
     {
@@ -134,7 +133,7 @@ internal sealed class FollowerLogTests
             Throws.TypeOf<LogDivergedException>().With.Message.Contains("committed entry 2 of term 1"));
     }
 
-    // S14, figure 2: "If leaderCommit > commitIndex, set commitIndex = min(leaderCommit, index of last new entry)".
+    // Figure 2: "If leaderCommit > commitIndex, set commitIndex = min(leaderCommit, index of last new entry)".
     [TestCase(1, "", 5, 1)]
     [TestCase(2, "", 5, 2)]
     [TestCase(2, "1", 5, 3)]
@@ -161,7 +160,6 @@ internal sealed class FollowerLogTests
         Assert.That(node.Commit, Is.EqualTo(3));
     }
 
-    // S15
     [Test]
     public void A_heartbeat_moves_the_commit_index_and_never_the_log()
     {
@@ -215,7 +213,7 @@ internal sealed class FollowerLogTests
         Assert.That(node.Take<Message.HeartbeatResponse>(), Has.Length.EqualTo(1));
     }
 
-    // S1: "any message with higher term -> follower, term persisted before any reply".
+    // "any message with higher term -> follower, term persisted before any reply".
     [Test]
     public void The_first_heartbeat_of_a_term_is_answered_once_the_term_is_on_disk()
     {
@@ -280,7 +278,7 @@ internal sealed class FollowerLogTests
         Assert.That(node.Core.Log.UnsettledBytes, Is.Zero);
     }
 
-    // S20: entries of term 2 are being written; term 3 cuts them, term 4 puts others in their place.
+    // Entries of term 2 are being written; term 3 cuts them, term 4 puts others in their place.
     [Test]
     public void The_report_of_a_write_whose_entries_were_replaced_confirms_nothing_of_their_successors()
     {
@@ -301,7 +299,7 @@ internal sealed class FollowerLogTests
         Assert.That(node.Take<Message.AppendResponse>()[^1].Match.Value, Is.EqualTo(4));
     }
 
-    // S21: at every boundary a crash leaves what had been asked for up to there, term and entries in their order.
+    // At every boundary a crash leaves what had been asked for up to there, term and entries in their order.
     [Test]
     public void Whatever_write_a_crash_comes_after_the_disk_is_a_prefix_of_history([Range(0, 4)] int writes)
     {

@@ -501,7 +501,7 @@ internal sealed class MembershipChangeTests
         Assert.That(leader.Change(new MemberEdit.Promote(Make.Id(4))).Accepted);
     }
 
-    // S53: "heartbeats/config/no-op still pass". A change of the members may be what is needed to get out of it.
+    // "heartbeats/config/no-op still pass". A change of the members may be what is needed to get out of it.
     [Test]
     public void The_members_are_changed_whatever_waits_to_be_committed()
     {

@@ -18,7 +18,7 @@ internal sealed class MembershipCrashTests
     public void Whenever_the_leader_dies_the_change_is_completed_exactly_once_or_not_begun(string voters) =>
         Assert.That(OutcomesOfEveryPoint(3, voters), Has.Count.EqualTo(2), "both ends were seen");
 
-    // S44, etcd 12359: with an even number of voters a leader that dies in the middle must not leave a cluster that
+    // etcd 12359: with an even number of voters a leader that dies in the middle must not leave a cluster that
     // nobody can lead any more, once it is back.
     [TestCase(2, "1 2 3", Description = "two become three")]
     [TestCase(2, "1", Description = "two become one")]

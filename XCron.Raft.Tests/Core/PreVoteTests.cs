@@ -7,7 +7,7 @@ internal sealed class PreVoteTests
 {
     private static readonly Membership Three = Make.Cluster(3);
 
-    // S24: a query that binds nobody.
+    // A query that binds nobody.
     [Test]
     public void Answering_a_pre_vote_writes_nothing_and_changes_nothing([Values] bool upToDate)
     {
@@ -23,7 +23,7 @@ internal sealed class PreVoteTests
             Is.EqualTo(new[] { Say.Voted(1, 2, upToDate ? 9 : 2, upToDate, preVote: true) }));
     }
 
-    // S24, thesis §9.6: "a candidate would increment its term only if it first learns from a majority of the cluster
+    // Thesis §9.6: "a candidate would increment its term only if it first learns from a majority of the cluster
     // that they would be willing to grant the candidate their votes".
     [Test]
     public void The_term_rises_only_when_a_majority_is_willing()
@@ -90,7 +90,6 @@ internal sealed class PreVoteTests
         Assert.That((node.Kind, node.Term), Is.EqualTo((RaftRole.Candidate, 2L)), "a late pre-vote is no vote");
     }
 
-    // S22
     [Test]
     public void A_node_that_was_cut_off_comes_back_without_a_higher_term_and_deposes_nobody()
     {
@@ -124,7 +123,7 @@ internal sealed class PreVoteTests
         Assert.That((leader.IsLeader, leader.Options.ElectionTimeoutMs), Is.EqualTo((true, 1000L)));
     }
 
-    // S23, etcd 8243: "node with old term + longest log and node with new term + short log".
+    // etcd 8243: "node with old term + longest log and node with new term + short log".
     [Test]
     public void A_longest_log_of_an_old_term_and_a_new_term_with_a_short_log_elect_somebody()
     {
@@ -151,7 +150,7 @@ internal sealed class PreVoteTests
         Assert.That(node.Kind, Is.EqualTo(RaftRole.Follower));
     }
 
-    // S26, thesis §4.2.3: "if a server receives a RequestVote request within the minimum election timeout of hearing
+    // Thesis §4.2.3: "if a server receives a RequestVote request within the minimum election timeout of hearing
     // from a current leader, it does not update its term or grant its vote."
     [Test]
     public void A_vote_request_within_the_shortest_timeout_of_a_leader_is_ignored()
@@ -194,7 +193,7 @@ internal sealed class PreVoteTests
         Assert.That((node.Kind, node.Term), Is.EqualTo((RaftRole.Leader, 2L)));
     }
 
-    // S25, thesis §6.2: "a leader steps down if an election timeout elapses without a successful round of heartbeats to
+    // Thesis §6.2: "a leader steps down if an election timeout elapses without a successful round of heartbeats to
     // a majority of its cluster".
     [Test]
     public void A_leader_that_hears_no_majority_steps_down_within_an_election_timeout()
@@ -232,7 +231,7 @@ internal sealed class PreVoteTests
         Assert.That(node.Kind, Is.EqualTo(RaftRole.Follower));
     }
 
-    // S27: the leader's words arrive, the answers do not.
+    // The leader's words arrive, the answers do not.
     [Test]
     public void A_leader_that_can_send_and_not_receive_is_replaced_once()
     {
@@ -247,7 +246,7 @@ internal sealed class PreVoteTests
         Assert.That(cluster.Checks.TermsLed, Is.EqualTo(2), "no flapping");
     }
 
-    // S27: the reverse.
+    // The reverse.
     [Test]
     public void A_leader_that_can_receive_and_not_send_is_replaced_once()
     {
@@ -262,7 +261,7 @@ internal sealed class PreVoteTests
         Assert.That(cluster.Checks.TermsLed, Is.EqualTo(2), "no flapping");
     }
 
-    // S27: a chain A - B - C.
+    // A chain A - B - C.
     [Test]
     public void In_a_chain_somebody_leads_and_stays([Values(1, 2, 3)] int first)
     {
@@ -280,7 +279,7 @@ internal sealed class PreVoteTests
         Assert.That(leader.Commit, Is.EqualTo(leader.Last));
     }
 
-    // S27: everybody sees only node 3; the old leader is one of the others.
+    // Everybody sees only node 3; the old leader is one of the others.
     [Test]
     public void In_a_star_of_five_the_middle_comes_to_lead()
     {
@@ -297,7 +296,6 @@ internal sealed class PreVoteTests
         Assert.That(cluster.Checks.TermsLed, Is.EqualTo(terms), "no flapping");
     }
 
-    // S28
     [TestCase(2)]
     [TestCase(4)]
     [TestCase(6)]

@@ -7,7 +7,7 @@ internal sealed class ReadTests
 {
     private static readonly Membership Three = Make.Cluster(3);
 
-    // S31, thesis §6.4: "If the leader has not yet marked an entry from its current term committed, it waits until it
+    // Thesis §6.4: "If the leader has not yet marked an entry from its current term committed, it waits until it
     // has done so."
     [Test]
     public void A_read_waits_for_the_first_commit_of_the_term()
@@ -53,7 +53,7 @@ internal sealed class ReadTests
         Assert.That(node.Reads[1], Is.EqualTo(Make.At(2)));
     }
 
-    // S32: a round that began before the read arrived says nothing about it (etcd 20418).
+    // A round that began before the read arrived says nothing about it (etcd 20418).
     [Test]
     public void Answers_to_earlier_rounds_confirm_nothing()
     {
@@ -88,7 +88,7 @@ internal sealed class ReadTests
         Assert.That(node.Reads, Has.Count.EqualTo(3));
     }
 
-    // S32: a round whose heartbeats were lost is carried by the next regular ones.
+    // A round whose heartbeats were lost is carried by the next regular ones.
     [Test]
     public void A_round_that_was_lost_is_asked_again_with_the_next_heartbeats()
     {
@@ -103,7 +103,7 @@ internal sealed class ReadTests
         Assert.That(node.Reads[1], Is.Not.Null);
     }
 
-    // S31: the index is the commit index of when the round began, and every write acknowledged before is below it.
+    // The index is the commit index of when the round began, and every write acknowledged before is below it.
     [Test]
     public void A_reads_index_covers_every_write_acknowledged_before_it()
     {
@@ -137,7 +137,7 @@ internal sealed class ReadTests
         Assert.That((answer.To, answer.ReadId, answer.Accepted), Is.EqualTo((Make.Id(2), 77L, false)));
     }
 
-    // S32: "pause leader SIGSTOP 3 s and resume": what it believed before the pause serves no read.
+    // "pause leader SIGSTOP 3 s and resume": what it believed before the pause serves no read.
     [Test]
     public void A_leader_that_was_paused_serves_no_read_from_before_and_steps_down()
     {
@@ -152,7 +152,6 @@ internal sealed class ReadTests
         Assert.That(node.Reads[1], Is.Null);
     }
 
-    // S33
     [Test]
     public void A_follower_asks_its_leader()
     {
@@ -167,7 +166,7 @@ internal sealed class ReadTests
         Assert.That(cluster[3].Reads[5], Is.EqualTo(leader.Core.Log.Commit));
     }
 
-    // S33: "leader change while waiting -> retry with NEW round or fail, never old index".
+    // "leader change while waiting -> retry with NEW round or fail, never old index".
     [Test]
     public void A_followers_read_fails_when_its_leader_changes_or_does_not_answer([Values] bool changes)
     {
@@ -273,7 +272,6 @@ internal sealed class ReadTests
         Assert.That(node.Reads.Keys, Is.EqualTo(Enumerable.Range(11, 5)), "what is over the bound fails at once");
     }
 
-    // S34
     [Test]
     public void In_a_joint_configuration_a_read_needs_both_majorities()
     {

@@ -136,7 +136,6 @@ internal sealed class ReplicationTests
         Assert.That(node.Take<Message.AppendRequest>().Single().PrevIndex.Value, Is.EqualTo(expectedPrev));
     }
 
-    // S16
     [Test]
     public void Answers_in_any_order_only_move_a_peer_forward()
     {
@@ -165,7 +164,7 @@ internal sealed class ReplicationTests
         Assert.That((Peer(node, 2).State, node.Sent.Count), Is.EqualTo((PeerState.Replicate, 0)));
     }
 
-    // S17, heartbeat_resp_recovers_from_probing
+    // heartbeat_resp_recovers_from_probing
     [Test]
     public void A_lost_probe_is_sent_again_after_a_heartbeats_answer()
     {
@@ -180,7 +179,7 @@ internal sealed class ReplicationTests
         Assert.That(node.Take<Message.AppendRequest>().Single().To, Is.EqualTo(Make.Id(2)));
     }
 
-    // S17: all of the appends or all of their answers are lost; the window must not stay shut.
+    // All of the appends or all of their answers are lost; the window must not stay shut.
     [Test]
     public void A_full_window_opens_again_whatever_was_lost([Values] bool appendsAreLost)
     {
@@ -203,7 +202,7 @@ internal sealed class ReplicationTests
         ClusterChecks.CheckEqual(cluster.Nodes);
     }
 
-    // S18: "unreachable peer -> Probe: at most one message per heartbeat; memory per peer bounded by inflight bytes".
+    // "unreachable peer -> Probe: at most one message per heartbeat; memory per peer bounded by inflight bytes".
     [Test]
     public void A_silent_peer_is_sent_no_more_than_its_window()
     {
@@ -221,7 +220,7 @@ internal sealed class ReplicationTests
         Assert.That(bytes, Is.EqualTo(500), "an entry needs 128 bytes beside its payload");
     }
 
-    // S18: a peer that answers heartbeats while its disk hangs must not be sent ever more to hold in memory.
+    // A peer that answers heartbeats while its disk hangs must not be sent ever more to hold in memory.
     [Test]
     public void A_peer_whose_disk_hangs_is_sent_no_more_than_its_window()
     {
@@ -334,7 +333,7 @@ internal sealed class ReplicationTests
         Assert.That(node.Core.Peers.Select(peer => peer.State), Is.All.EqualTo(PeerState.Replicate));
     }
 
-    // S18: "unreachable peer -> Probe: <= 1 message per heartbeat".
+    // "unreachable peer -> Probe: <= 1 message per heartbeat".
     [Test]
     public void A_peer_that_is_away_is_sent_one_heartbeat_an_interval_and_nothing_else()
     {
@@ -357,7 +356,6 @@ internal sealed class ReplicationTests
         Assert.That(toIt, Has.Length.EqualTo(20).And.All.InstanceOf<Message.Heartbeat>());
     }
 
-    // S19
     [Test]
     public void A_slow_follower_does_not_slow_the_others()
     {

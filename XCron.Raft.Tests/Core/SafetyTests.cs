@@ -34,7 +34,7 @@ internal sealed class SafetyTests
         Assert.That(leader.IsLeader);
     }
 
-    // S11: "O(terms) not O(entries) round trips".
+    // "O(terms) not O(entries) round trips".
     [Test]
     public void Where_logs_meet_is_found_in_as_many_looks_as_there_are_terms()
     {
@@ -114,7 +114,7 @@ internal sealed class SafetyTests
         Assert.That(node.Commit, Is.EqualTo(4));
     }
 
-    // S8, §8: "each leader commit a blank no-op entry into the log at the start of its term."
+    // §8: "each leader commit a blank no-op entry into the log at the start of its term."
     [Test]
     public void A_new_leader_appends_a_no_op_and_commits_nothing_before_it()
     {
@@ -137,7 +137,7 @@ internal sealed class SafetyTests
             Assert.That(() => node.Receive(message), Throws.TypeOf<LogDivergedException>(), $"{message}");
     }
 
-    // S9, thesis §10.2.1: "If the leader's disk is slow, it may even commit an entry before it has been written to its
+    // Thesis §10.2.1: "If the leader's disk is slow, it may even commit an entry before it has been written to its
     // own disk, if a majority of followers have written it".
     [Test]
     public void A_leader_counts_its_own_log_only_as_far_as_it_is_on_disk()
@@ -159,7 +159,7 @@ internal sealed class SafetyTests
         Assert.That(node.Disk.Last.Value, Is.EqualTo(3));
     }
 
-    // S9: "crash of leader before flush loses nothing".
+    // "crash of leader before flush loses nothing".
     [Test]
     public void What_was_committed_without_the_leaders_disk_survives_the_leaders_crash()
     {
@@ -180,7 +180,7 @@ internal sealed class SafetyTests
         ClusterChecks.CheckEqual(cluster.Nodes);
     }
 
-    // S39's arithmetic, §6: commitment needs both majorities while a configuration is being left.
+    // §6: commitment needs both majorities while a configuration is being left.
     [Test]
     public void In_a_joint_configuration_both_majorities_must_have_an_entry()
     {
@@ -201,7 +201,6 @@ internal sealed class SafetyTests
         Assert.That(node.Commit, Is.EqualTo(2));
     }
 
-    // S53
     [Test]
     public void More_than_the_budget_of_uncommitted_bytes_is_refused_until_something_is_committed()
     {
@@ -221,7 +220,7 @@ internal sealed class SafetyTests
         Assert.That(node.Propose(bytes: 1), Is.EqualTo(RejectReason.Overloaded));
     }
 
-    // S53: "enforced across leader changes; heartbeats/config/no-op still pass".
+    // "enforced across leader changes; heartbeats/config/no-op still pass".
     [Test]
     public void A_new_leader_counts_what_it_inherits_and_its_no_op_passes()
     {

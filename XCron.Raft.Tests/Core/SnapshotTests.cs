@@ -58,7 +58,7 @@ internal sealed class SnapshotTests
         Assert.That((log.Applied.Value, log.UnsettledBytes, node.Applies.Count), Is.EqualTo((4L, 0L, 0)));
     }
 
-    // S46, hashicorp 697: an entry of another term at the snapshot's index: nothing of the log may be kept.
+    // Hashicorp 697: an entry of another term at the snapshot's index: nothing of the log may be kept.
     [TestCase("1 1 1 1 1 1", TestName = "A log with another entry at the snapshots index is dropped")]
     [TestCase("1 1", TestName = "A log that ends before the snapshot is dropped")]
     public void A_log_that_does_not_agree_is_dropped_as_a_whole(string terms)
@@ -77,7 +77,7 @@ internal sealed class SnapshotTests
         Assert.That((node.Last, node.Core.Log.View.LastTerm.Value), Is.EqualTo((5L, 2L)));
     }
 
-    // S46: "behind commit (ignore, ack commit)".
+    // "behind commit (ignore, ack commit)".
     [Test]
     public void A_snapshot_of_what_is_committed_here_is_not_pulled_but_answered()
     {
@@ -125,7 +125,7 @@ internal sealed class SnapshotTests
         Assert.That(node.Installs, Has.Count.EqualTo(1));
     }
 
-    // S46: "longer matching (keep suffix)": not even a pull is needed.
+    // "longer matching (keep suffix)": not even a pull is needed.
     [Test]
     public void A_snapshot_whose_last_entry_is_in_the_log_is_not_pulled()
     {
@@ -175,7 +175,7 @@ internal sealed class SnapshotTests
         Assert.That(node.Installs, Has.Count.EqualTo(1), "that of 12 is still under way");
     }
 
-    // S47: "leader change midway": the new leader's offer counts.
+    // "leader change midway": the new leader's offer counts.
     [Test]
     public void A_new_leaders_offer_is_pulled_from_the_new_leader()
     {
@@ -237,7 +237,7 @@ internal sealed class SnapshotTests
             (before, pulling, failed, again, node.Core.InstallingSnapshot.Value), Is.EqualTo((0L, 9L, 0L, 9L, 0L)));
     }
 
-    // S46: a crash between the snapshot's file and the log that begins anew behind it.
+    // A crash between the snapshot's file and the log that begins anew behind it.
     [Test]
     public void A_crash_before_the_log_begins_anew_leaves_the_snapshot()
     {
@@ -271,7 +271,7 @@ internal sealed class SnapshotTests
     public void A_log_with_an_entry_of_a_later_term_than_the_nodes_own_is_damage() => Assert.That(
         () => new CoreNode(1, Make.State(Three, [1, 3], term: 2)), Throws.TypeOf<InvariantException>());
 
-    // S48's core: whatever the answer is, it leads on.
+    // Whatever the answer is, it leads on.
     [Test]
     public void A_peer_in_need_of_a_snapshot_is_offered_the_newest_until_it_answers()
     {

@@ -20,7 +20,7 @@ internal sealed class FlushTraceTests
     [TearDown]
     public void TearDown() => _path.Delete(recursive: true);
 
-    // S70: "exactly one fdatasync per batch, and ack after it; no sync I/O on the core thread".
+    // "exactly one fdatasync per batch, and ack after it; no sync I/O on the core thread".
     [Test]
     public async Task Each_acknowledgement_comes_after_one_write_and_one_sync_and_the_loop_makes_none()
     {

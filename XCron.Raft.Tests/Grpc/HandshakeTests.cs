@@ -7,7 +7,7 @@ using XCron.Raft.Tests.Runtime;
 
 namespace XCron.Raft.Tests.Grpc;
 
-/// <summary>S65: "wrong cluster id, wrong node id refused at handshake"; and what versions may meet (S66).</summary>
+/// <summary>"wrong cluster id, wrong node id refused at handshake"; and what versions may meet.</summary>
 internal sealed class HandshakeTests
 {
     private const string Secret = "the secret of the tests";

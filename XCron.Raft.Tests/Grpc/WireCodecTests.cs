@@ -129,7 +129,7 @@ internal sealed class WireCodecTests
         }
     }
 
-    // S66: an older peer knows neither the transfer flag, nor the commit index and disk in a heartbeat's answer.
+    // An older peer knows neither the transfer flag, nor the commit index and disk in a heartbeat's answer.
     [Test]
     public void What_an_older_peer_does_not_say_has_a_default_that_changes_nothing()
     {

@@ -2,7 +2,7 @@ using XCron.Raft.Grpc;
 
 namespace XCron.Raft.Tests.Runtime;
 
-/// <summary>S68: "disposal at any time: no hang, every pending task completes; leadership stream ends".</summary>
+/// <summary>"disposal at any time: no hang, every pending task completes; leadership stream ends".</summary>
 internal sealed class DisposalTests
 {
     private const int Proposals = 200;

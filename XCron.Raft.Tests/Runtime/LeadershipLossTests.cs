@@ -8,7 +8,7 @@ internal sealed class LeadershipLossTests
     // Without snapshots, because a proposal that arrives inside one has an unknown outcome.
     private static readonly SimulationPlan Patient = new() { Seed = 1, SnapshotLogBytes = 1 << 30 };
 
-    // S25: "isolated leader steps down within one election timeout". What it has appended may be in another's log; what
+    // "isolated leader steps down within one election timeout". What it has appended may be in another's log; what
     // comes after that was sent to no leader at all.
     [Test]
     public void On_a_leader_that_is_cut_off_proposals_end_as_unknown_and_later_ones_as_rejected()

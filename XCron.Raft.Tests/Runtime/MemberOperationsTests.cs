@@ -93,7 +93,7 @@ internal sealed class MemberOperationsTests
         await memberships.DisposeAsync();
     }
 
-    // S49: "snapshot carries config at its index; restart from snapshot only; snapshot index == config entry index".
+    // "snapshot carries config at its index; restart from snapshot only; snapshot index == config entry index".
     [Test]
     public async Task A_node_that_starts_from_nothing_but_a_snapshot_has_its_members()
     {
