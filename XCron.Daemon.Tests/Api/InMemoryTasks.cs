@@ -1,6 +1,5 @@
 using Google.Protobuf;
 using XCron.Daemon.State;
-using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Store;
 using XCron.Daemon.State.Tables;
 using XCron.Daemon.Tests.State;

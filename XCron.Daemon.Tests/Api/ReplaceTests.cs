@@ -1,5 +1,4 @@
 using System.Net;
-using XCron.Daemon.State.Encodings;
 using XCron.Daemon.Tests.Jobs;
 
 namespace XCron.Daemon.Tests.Api;

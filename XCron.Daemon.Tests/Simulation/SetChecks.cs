@@ -1,6 +1,5 @@
 using System.Text.Json;
 using XCron.Daemon.Basics.Contract;
-using XCron.Daemon.State.Encodings;
 
 namespace XCron.Daemon.Tests.Simulation;
 

@@ -1,5 +1,4 @@
 using XCron.Daemon.State;
-using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Machine;
 using XCron.Daemon.State.Store;
 using XCron.Daemon.State.Tables;

@@ -1,6 +1,5 @@
 using Google.Protobuf;
 using XCron.Daemon.State;
-using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Machine;
 using XCron.Daemon.State.Runs;
 using XCron.Proto.Tasks;

@@ -202,6 +202,32 @@ internal sealed class MemberChangesTests
         Assert.That(_raft.Asked.Single(), Is.EqualTo("add 3 at x:1"));
     }
 
+    [Test]
+    public async Task A_second_copy_does_not_take_the_seat_that_the_first_has_moved(CancellationToken cancellationToken)
+    {
+        // The second copy is at a:1, and its log still has node 3 at c:1.
+        var copy = new InMemoryMembers(new NodeId(3), new(ClusterId, [Of(2, "b:1"), Of(3, "c:1")]))
+        {
+            Leader = NodeId.None,
+        };
+        var asked = new TaskCompletionSource<MemberRequest>(TaskCreationOptions.RunContinuationsAsynchronously);
+        _dialer.ChangeMembers = (_, request) =>
+        {
+            asked.TrySetResult(request);
+            throw new PeerCallException("down", refused: false);
+        };
+        using var stopping = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        var running = AdmissionOf(copy).RunAsync(wasMember: true, static () => true, stopping.Token);
+        var request = await asked.Task;
+        await stopping.CancelAsync();
+        await running;
+        _raft.Become([Of(1, "l:1"), Of(2, "b:1"), Of(3, "x:1")]);
+
+        var reply = await _changes.AnswerAsync(request, cancellationToken);
+
+        Assert.That($"{reply}", Does.Contain("is at x:1 now, not at c:1"));
+    }
+
     [TestCase(8, MemberReply.Types.Status.Refused)]
     [TestCase(9, MemberReply.Types.Status.Done)]
     [TestCase(0, MemberReply.Types.Status.Done)]

@@ -73,20 +73,6 @@ internal sealed class SeatStoryTests
     }
 
     [Test]
-    public void Of_two_copies_that_ask_for_one_seat_one_keeps_it([Values(0, 5, 20, 50)] int laterMs)
-    {
-        var (_, _, original) = FormThree();
-        World.Scrap(original);
-
-        var first = StartCopy(original.Disk);
-        World.GoOn(laterMs);
-        SeatMachine[] copies = [first, StartCopy(original.Disk)];
-        World.GoOn(PatienceMs);
-
-        Assert.That(copies.Select(static copy => copy.IsReady), Is.EquivalentTo([true, false]));
-    }
-
-    [Test]
     public void A_copy_that_was_refused_as_old_stays_out_under_the_next_leader()
     {
         var (a, _, original) = FormThree();

@@ -2,7 +2,6 @@ using System.Text;
 using System.Text.RegularExpressions;
 using Microsoft.AspNetCore.Http;
 using XCron.Daemon.Api.Http;
-using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Tables;
 
 namespace XCron.Daemon.Tests.Api.Operations.Teams;
