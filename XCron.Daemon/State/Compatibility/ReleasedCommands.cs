@@ -11,10 +11,11 @@ namespace XCron.Daemon.State.Compatibility;
 /// </remarks>
 internal sealed class ReleasedCommands
 {
-    private readonly ClusterVersion _release;
+    // 2 for 0.2, and so on.
+    private readonly int _release;
     private readonly MessageShape _command;
 
-    private ReleasedCommands(ClusterVersion release)
+    private ReleasedCommands(int release)
     {
         _release = release;
 
@@ -27,13 +28,13 @@ internal sealed class ReleasedCommands
         _command = Command(batch);
     }
 
-    public static ReleasedCommands Of02 { get; } = new(ClusterVersion.V02);
+    public static ReleasedCommands Of02 { get; } = new(2);
 
-    public static ReleasedCommands Of03 { get; } = new(ClusterVersion.V03);
+    public static ReleasedCommands Of03 { get; } = new(3);
 
-    public static ReleasedCommands Of04 { get; } = new(ClusterVersion.V04);
+    public static ReleasedCommands Of04 { get; } = new(4);
 
-    private bool Is02 => _release == ClusterVersion.V02;
+    private bool Is02 => _release == 2;
 
     private static MessageShape Session => new(2);
 
@@ -122,7 +123,7 @@ internal sealed class ReleasedCommands
     private static MessageShape Text(Func<string, bool> isNew) => new(0) { IsNewText = isNew };
 
     private uint Last(params ReadOnlySpan<uint> byRelease) =>
-        byRelease[Math.Min(_release - ClusterVersion.V02, byRelease.Length - 1)];
+        byRelease[Math.Min(_release - 2, byRelease.Length - 1)];
 
     private MessageShape Command(MessageShape? batch) =>
         new(Last(21, 36, 41), unused: Is02 ? [12, 13, 15, 18, 19] : [12, 13, 18, 19, 23, 25, 28, 29, 30, 31, 34, 35])
