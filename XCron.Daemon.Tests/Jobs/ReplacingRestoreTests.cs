@@ -114,9 +114,9 @@ internal sealed class ReplacingRestoreTests : IDisposable
     }
 
     /// <summary>A person retries only what is outstanding, and so books nothing twice either.</summary>
-    [Test]
+    [TestCaseSource(typeof(Seeds), nameof(Seeds.UpTo), [40])]
     [Category("Slow")]
-    public async Task No_night_is_lost_or_booked_twice([Range(1, 40)] int seed)
+    public async Task No_night_is_lost_or_booked_twice(int seed)
     {
         var random = new Random(seed);
         var (isInOrder, keep) = (random.Next(2) == 0, $"\"keep_runs\": {random.GetItems<int>([1, 2, 20], 1)[0]}");
@@ -314,9 +314,9 @@ internal sealed class ReplacingRestoreTests : IDisposable
     }
 
     /// <summary>After the backup, tasks are deleted, renamed, linked anew and created again.</summary>
-    [Test]
+    [TestCaseSource(typeof(Seeds), nameof(Seeds.UpTo), [60])]
     [Category("Slow")]
-    public async Task A_dry_run_says_what_the_restore_does([Range(1, 60)] int seed)
+    public async Task A_dry_run_says_what_the_restore_does(int seed)
     {
         var random = new Random(seed);
         _failing.UnionWith(["t0 10", "t1 20", "t2 30", "t3 10"]);

@@ -22,9 +22,9 @@ internal sealed class AlertSimulationTests
         Assert.That(hook.Calls, Has.Count.EqualTo(1));
     }
 
-    [Test]
+    [TestCaseSource(typeof(Seeds), nameof(Seeds.UpTo), [6])]
     [Category("Slow")]
-    public void Each_failure_is_told_once_although_nodes_die([Range(1, 6)] int seed)
+    public void Each_failure_is_told_once_although_nodes_die(int seed)
     {
         var cluster = SimulatedCluster.Form(seed);
         var random = new Random(seed);

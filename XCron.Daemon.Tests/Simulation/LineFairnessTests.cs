@@ -22,9 +22,9 @@ internal sealed class LineFairnessTests : IDisposable
 
     public void Dispose() => _firing.Dispose();
 
-    [Test]
+    [TestCaseSource(typeof(Seeds), nameof(Seeds.UpTo), [12])]
     [Category("Slow")]
-    public void No_line_starves_and_each_keeps_its_order([Range(1, 12)] int seed)
+    public void No_line_starves_and_each_keeps_its_order(int seed)
     {
         var random = new Random(seed);
         var places = random.Next(1, 9);

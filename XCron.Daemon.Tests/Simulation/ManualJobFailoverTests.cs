@@ -11,9 +11,9 @@ internal sealed class ManualJobFailoverTests
 {
     private const int Requests = 30;
 
-    [Test]
+    [TestCaseSource(typeof(Seeds), nameof(Seeds.UpTo), [8])]
     [Category("Slow")]
-    public void Each_run_keeps_its_body_and_only_a_report_starts_the_follower([Range(1, 8)] int seed)
+    public void Each_run_keeps_its_body_and_only_a_report_starts_the_follower(int seed)
     {
         var (cluster, random) = (SimulatedCluster.Form(seed, snapshotLogBytes: 10_000), new Random(seed));
         var job = cluster.Create("@manual", 1, host: SimulatedWorkers.Host, more: """

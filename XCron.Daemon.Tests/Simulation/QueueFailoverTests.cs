@@ -82,7 +82,7 @@ internal sealed class QueueFailoverTests
     /// <summary>With flushes of a second, single seeds use 79 to 100 % of the rate, so a mean needs many.</summary>
     [TestCase(150, 8)]
     [TestCase(600, 8)]
-    [TestCase(1000, 48)]
+    [TestCase(1000, 48, Category = "Release")]
     [Category("Slow")]
     public void With_slow_disks_the_rate_is_used_and_it_is_not_exceeded_when_they_are_fast_again(
         int flushMs, int seeds) => Assert.That(

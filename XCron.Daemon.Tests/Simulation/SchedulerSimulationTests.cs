@@ -73,9 +73,11 @@ internal sealed class SchedulerSimulationTests
         Assert.That(ReleasedFields.Of(state.Version).UnknownIn(await StateFixture.SnapshotOf(state)), Is.Empty);
     }
 
-    [Test]
+    [TestCase(4)]
+    [TestCase(5, Category = "Release")]
+    [TestCase(6, Category = "Release")]
     [Category("Slow")]
-    public void The_same_seed_gives_the_same_history([Values(4, 5, 6)] int seed)
+    public void The_same_seed_gives_the_same_history(int seed)
     {
         var first = new SchedulerSimulation(seed);
         var second = new SchedulerSimulation(seed);

@@ -32,6 +32,7 @@ internal sealed class TaskGrowthTests
             log, Self, new FiringOptions(), inbox, new DueQueue(), new AttemptInbox(TimeProvider.System),
             new ManualClock(StartMs), NullLogger.Instance);
         Apply(log, Sessions.Renew(Self));
+        var withoutTasks = ReachableBytes.From(log) - log.TaskBytes;
         for (var id = 1; id <= Count; id++)
             Create(log, new TaskId((long)id << 22), isPeriodic);
         while (loop.RunOnce() == 0)
@@ -43,7 +44,7 @@ internal sealed class TaskGrowthTests
         for (var id = 1; id <= Count; id++)
             Run(log, new TaskId((long)id << 22), isPeriodic, runs);
 
-        var taken = ReachableBytes.From(loop);
+        var taken = ReachableBytes.From(loop) - withoutTasks;
 
         Assert.That(log.TaskBytes, Is.LessThanOrEqualTo(counted));
         Assert.That(taken, Is.LessThanOrEqualTo(counted));

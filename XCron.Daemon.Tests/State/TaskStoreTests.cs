@@ -13,9 +13,9 @@ internal sealed class TaskStoreTests
 {
     private const int Steps = 30_000;
 
-    [Test]
+    [TestCaseSource(typeof(Seeds), nameof(Seeds.UpTo), [8])]
     [Category("Slow")]
-    public void It_holds_what_a_sorted_dictionary_holds([Range(1, 8)] int seed)
+    public void It_holds_what_a_sorted_dictionary_holds(int seed)
     {
         var random = new Random(seed);
         var store = new TaskStore();

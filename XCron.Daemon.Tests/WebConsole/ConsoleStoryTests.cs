@@ -8,7 +8,7 @@ namespace XCron.Daemon.Tests.WebConsole;
 
 /// <summary>What a person does with the console, without reading anything first, on one node and on three.</summary>
 [Category("EndToEnd")]
-[TestFixture(1)]
+[TestFixture(1, Category = "Release")]
 [TestFixture(3)]
 [Category("Slow")]
 internal sealed class ConsoleStoryTests(int nodes)

@@ -7,9 +7,9 @@ namespace XCron.Daemon.Tests.Api.Definitions;
 
 internal sealed class CreateCommandEncoderTests
 {
-    [Test]
+    [TestCaseSource(typeof(Seeds), nameof(Seeds.UpTo), [20])]
     [Category("Slow")]
-    public void Commands_are_those_of_the_generated_types([Range(1, 20)] int seed)
+    public void Commands_are_those_of_the_generated_types(int seed)
     {
         var random = new Random(seed);
         var expected = new TaskCommand { Create = new CreateTasks() };

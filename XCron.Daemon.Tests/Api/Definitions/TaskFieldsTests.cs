@@ -125,9 +125,9 @@ internal sealed class TaskFieldsTests
         }
     }
 
-    [Test]
+    [TestCaseSource(typeof(Seeds), nameof(Seeds.UpTo), [10])]
     [Category("Slow")]
-    public void A_draft_reads_and_writes_the_bytes_of_the_generated_code([Range(1, 10)] int seed)
+    public void A_draft_reads_and_writes_the_bytes_of_the_generated_code(int seed)
     {
         var random = new Random(seed);
         for (var round = 0; round < 20; round++)

@@ -23,11 +23,11 @@ internal sealed class CrontabBruteForceTests
         "* 0 2,3 * * *", "30 0,30 * * * *", "0/15 0 0 * * *", "*/10 30 1,2 * * *; */15 * * * * *; 5 0 3 * * *",
     ];
 
-    [TestCase("UTC", 2025)]
-    [TestCase("Asia/Shanghai", 2025)]
+    [TestCase("UTC", 2025, Category = "Release")]
+    [TestCase("Asia/Shanghai", 2025, Category = "Release")]
     [TestCase("America/New_York", 2025)]
-    [TestCase("Australia/Lord_Howe", 2025)]
-    [TestCase("America/Sao_Paulo", 2018)]
+    [TestCase("Australia/Lord_Howe", 2025, Category = "Release")]
+    [TestCase("America/Sao_Paulo", 2018, Category = "Release")]
     [Category("Slow")]
     public void Every_minute_of_two_years_agrees(string timezone, int year)
     {

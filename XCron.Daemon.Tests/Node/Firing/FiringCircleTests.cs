@@ -3,9 +3,9 @@ namespace XCron.Daemon.Tests.Node.Firing;
 /// <summary>Two sessions and the real state machine, while commands fail, states lag and shards move about.</summary>
 internal sealed class FiringCircleTests
 {
-    [Test]
+    [TestCaseSource(typeof(Seeds), nameof(Seeds.UpTo), [12])]
     [Category("Slow")]
-    public async Task Every_due_time_is_served_once_while_commands_fail_and_shards_move([Range(1, 12)] int seed)
+    public async Task Every_due_time_is_served_once_while_commands_fail_and_shards_move(int seed)
     {
         var circle = new FiringCircle(seed) { HasCuts = false };
 
@@ -15,9 +15,9 @@ internal sealed class FiringCircleTests
         circle.Check();
     }
 
-    [Test]
+    [TestCaseSource(typeof(Seeds), nameof(Seeds.UpTo), [12])]
     [Category("Slow")]
-    public async Task A_node_that_is_cut_off_loses_nothing_and_sends_nothing_that_is_anothers([Range(1, 12)] int seed)
+    public async Task A_node_that_is_cut_off_loses_nothing_and_sends_nothing_that_is_anothers(int seed)
     {
         var circle = new FiringCircle(seed) { HasCuts = true };
 

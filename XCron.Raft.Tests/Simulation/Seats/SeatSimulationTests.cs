@@ -9,6 +9,7 @@ internal sealed class SeatSimulationTests
 
     [Test]
     [Category("Slow")]
+    [Category("Release")]
     public void More_seeds_meet_every_event()
     {
         var (failures, counts) = SeatsCommand.Simulate(from: 21, seeds: 200, threads: 1);

@@ -17,14 +17,19 @@ internal sealed class AcceptedIsRestoredTests
 
     private static readonly int[] RequestLimits = [1024, 4096, 20_000, 64 * 1024, 256 * 1024];
 
-    private static IEnumerable<int> Seeds =>
+    private static IEnumerable<int> ManySeeds =>
         int.TryParse(Environment.GetEnvironmentVariable("XCRON_SEED"), out var one) ? [one] : Enumerable.Range(5, 120);
 
     [Test]
     public Task A_few_seeds([Range(1, 4)] int seed) => RunAsync(seed);
 
-    [TestCaseSource(nameof(Seeds))]
+    [Test]
     [Category("Slow")]
+    public Task Some_more_seeds([Range(125, 144)] int seed) => RunAsync(seed);
+
+    [TestCaseSource(nameof(ManySeeds))]
+    [Category("Slow")]
+    [Category("Release")]
     public Task Many_seeds(int seed) => RunAsync(seed);
 
     [Test]

@@ -47,6 +47,14 @@ internal sealed class RandomBackupTests
     });
 
     [Test]
+    public async Task A_restored_state_equals_the_old_one()
+    {
+        foreach (var seed in Enumerable.Range(1, Seeds / 5))
+            await RunAsync(seed, new StoredState());
+    }
+
+    [Test]
+    [Category("Release")]
     public async Task A_restored_state_equals_the_old_one_in_every_stored_field()
     {
         var stored = new StoredState();
