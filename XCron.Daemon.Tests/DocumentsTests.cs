@@ -155,7 +155,10 @@ internal sealed partial class DocumentsTests
     public void Every_alert_has_a_line_that_leads_to_its_steps(string document)
     {
         var text = Read(document);
-        var kinds = Enum.GetValues<IncidentKind>().Except([IncidentKind.Unspecified]).Select(IncidentNames.Of);
+        var kinds = Enum.GetValues<IncidentKind>().Except([IncidentKind.Unspecified, IncidentKind.Finding])
+            .Select(IncidentNames.Of)
+            .Concat(["data_lost", "restore_unfinished", "ahead_of_clock"])
+            .Concat(["certificate_expiring", "writes_refused", "outage"]);
         var rules = AlertRule().Matches(Read("deploy/monitoring/alerts.yaml"))
             .Select(static match => match.Groups["name"].Value).ToArray();
 

@@ -190,7 +190,7 @@ internal sealed class ApiKeysTests
                     ? isWrite ? ApiRole.Write : ApiRole.Read
                     : ApiRole.None;
                 var isChangeOfMembers = call.Path is "/xcron/addPeer" or "/xcron/removePeer" or "/xcron/transferLeader"
-                    or "/xcron/drainPeer" or "/xcron/import";
+                    or "/xcron/acceptLoss" or "/xcron/drainPeer" or "/xcron/import";
                 Assert.That(call.Role, Is.EqualTo(isChangeOfMembers ? ApiRole.Admin : expected), call.Path);
             }
         }

@@ -119,7 +119,7 @@ internal sealed class ChangeTaskEndpointsTests
                 "node":"10.0.0.1:8899"}],"complete":true,"next_cursor":null}
                 """.ReplaceLineEndings("")));
             Assert.That(again.Code, Is.EqualTo(1040));
-            Assert.That(again.Message, Does.Contain("overlap"));
+            Assert.That(again.Message, Does.Contain("in progress; wait"));
             Assert.That(ended.Data.GetRawText(), Is.EqualTo("""
                 {"runs":[{"task_id":"1001","type":1,"url":"http://a.test/x","run_id":"1001-1799996400000",
                 "scheduled_time":"1799996400","start_time":"1800000001",

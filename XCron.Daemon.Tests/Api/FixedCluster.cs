@@ -11,6 +11,8 @@ internal sealed class FixedCluster : IClusterView
 
     public NodeId Leader { get; set; } = new(2);
 
+    public LostBackup? Lost { get; init; }
+
     public Guid? ClusterId { get; } = new(Id);
 
     public ClusterFigures Read() => new()
@@ -27,6 +29,7 @@ internal sealed class FixedCluster : IClusterView
                 Id = new NodeId(1),
                 Host = "10.0.0.1:8899",
                 HttpHost = "10.0.0.1:8000",
+                Lost = Lost,
                 Role = "follower",
                 IsVoter = true,
                 Term = 3,

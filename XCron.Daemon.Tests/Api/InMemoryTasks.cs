@@ -24,6 +24,8 @@ internal sealed class InMemoryTasks : ITaskReader
 
     public Ownership Ownership => Ownership.Nobody.Renew(Sessions.Of(Owner));
 
+    public StartTable Start { get; } = new();
+
     public TaskIndex Sets { get; } = TaskIndex.BySet();
 
     public TaskIndex Unlinked { get; } = TaskIndex.ByPredecessor();

@@ -48,6 +48,7 @@ internal sealed class OpenApiTests
     [
         ("addPeer", "post", "host! note", [1040, 1041, 1050]),
         ("removePeer", "post", "host! note", [1040, 1041, 1050]),
+        ("acceptLoss", "post", "cluster! note", [1040, 1041, 1050, 1051, 1052]),
         ("drainPeer", "post", "host! drained note", [1040, 1041, 1050, 1051, 1052]),
         ("transferLeader", "post", "host! note", [1040, 1041, 1050]),
         (
@@ -64,7 +65,7 @@ internal sealed class OpenApiTests
         (
             "updateTask",
             "post",
-            "task_id note " + Task.Replace("!", "").Replace(" paused", "").Replace(" if_exists if_past", ""),
+            "task_id note rewind " + Task.Replace("!", "").Replace(" paused", "").Replace(" if_exists if_past", ""),
             [1001, 1002, 1003, 1005, 1010, 1011, 1020, 1030, 1040, 1041, 1050, 1051, 1052]),
         ("pauseTask", "post", "task_id name note", [1030, 1040, 1041, 1050, 1051, 1052]),
         ("resumeTask", "post", "task_id name note", [1030, 1040, 1041, 1050, 1051, 1052]),
@@ -122,7 +123,7 @@ internal sealed class OpenApiTests
         (
             "import",
             "post",
-            "dry_run task_id create_time state due_time delay queued_time expire_time run_sequence run_count " +
+            "part dry_run task_id create_time state due_time delay queued_time expire_time run_sequence run_count " +
             "fail_count missed_count runs_by_hand open_runs history body_text task queue failed_run task_type " +
             "task_name task_title task_url task_queue unrepeated format version time xcron stale " +
             "end queues failed_runs " +

@@ -91,7 +91,7 @@ internal sealed class CreateTaskCommandTests : CommandFixture
     [TestCase(ExitCode.Ok, "", "+1h", "--dry-run", "--json")]
     [TestCase(ExitCode.Failed, "fields", "0 1 * *")]
     [TestCase(ExitCode.Failed, "2130-13-24", "2130-13-24 08:00")]
-    [TestCase(ExitCode.Failed, "max_attempts", "+1h", "--attempts", "many")]
+    [TestCase(ExitCode.Failed, "--attempts is", "+1h", "--attempts", "many")]
     [TestCase(ExitCode.Usage, "NAME:VALUE", "+1h", "--header", "secret")]
     [TestCase(ExitCode.Usage, "twice", "+1h", "--header", "A:1", "--header", "A:2")]
     [TestCase(ExitCode.Usage, "is not valid JSON", "+1h", "--body", """{}, "paused": true""")]

@@ -1,4 +1,6 @@
 using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Basics.Messages;
+using XCron.Daemon.Basics.Schedules;
 using XCron.Daemon.Cli.Output;
 
 namespace XCron.Daemon.Tests.Cli;
@@ -42,15 +44,16 @@ internal sealed class StatusCommandTests : CommandFixture
         Assert.That((await Pipe.RunAsync("queue", "list")).Lines[^1], Does.Match("^sms +active .* 3 +-$"));
     }
 
-    [TestCase("calendar_ending", "Calendar cn has dates only through 2030-12-31, since noon.")]
-    [TestCase("of_a_later_version", "Incident of_a_later_version: cn 2030-12-31, since noon.")]
-    [TestCase("member_gone", "Node cn takes no part in the cluster, since noon.")]
-    [TestCase("task_failing", "Incident task_failing: cn 2030-12-31, since noon.")]
-    public void Every_incident_is_a_problem(string kind, string message)
+    [TestCase("calendar_ending", "Calendar cn has dates only through 2030-12-31")]
+    [TestCase("of_a_later_version", "of_a_later_version: cn 2030-12-31")]
+    [TestCase("member_gone", "Node cn is down")]
+    [TestCase("task_failing", "task_failing: cn 2030-12-31")]
+    public void Every_incident_is_a_problem(string kind, string title)
     {
         var incident = new Finding { Kind = kind, Name = "cn", Since = new Moment(1), Detail = "2030-12-31" };
-        var text = new FindingText(static _ => "noon", static _ => "", static _ => "");
 
-        Assert.That(text.WithMessage(Findings.Join([], [incident], []).Single()).Message, Is.EqualTo(message));
+        var message = FindingMessages.Of(Findings.Join([], [incident], []).Single(), Zone.Utc);
+
+        Assert.That(message.Title.English, Is.EqualTo(title));
     }
 }

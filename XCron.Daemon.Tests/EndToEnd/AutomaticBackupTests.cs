@@ -23,7 +23,7 @@ internal sealed class AutomaticBackupTests : DaemonFixture
             });
         await node.CreateOneShotAsync((NowMs / 1000) + 3600, node.HttpAddress);
 
-        await StatusShowsAsync(node, "fail (cannot upload: HTTP 403 AccessDenied)");
+        await StatusShowsAsync(node, "The backups of node", "cannot upload: HTTP 403 AccessDenied");
         bucket.RefusesParts = false;
         await StatusShowsAsync(node, "Everything is all right", "newest ");
 
@@ -32,6 +32,40 @@ internal sealed class AutomaticBackupTests : DaemonFixture
         await File.WriteAllBytesAsync(path, bucket.Objects.Values.First());
         var restored = await new FakeShell(other.HttpAddress).RunAsync("restore", path, "--yes", "--json");
         Assert.That(restored.Json.GetProperty("created").GetInt32(), Is.EqualTo(1));
+    }
+
+    [Test]
+    public async Task A_new_cluster_beside_old_backups_is_a_problem_until_they_are_restored_or_given_up(
+        [Values] bool restores)
+    {
+        var old = await Daemons.StartOneAsync();
+        await old.CreateOneShotAsync((NowMs / 1000) + 3600, old.HttpAddress);
+        await new FakeShell(old.HttpAddress).RunAsync(
+            "create", "pay/night", "0 1 * * *", $"{old.HttpAddress}/x", "--done-within", "5h");
+        var folder = Directory.CreateDirectory(Path.Join(old.Directory, "kept")).FullName;
+        var path = Path.Join(folder, "xcron-5f2c81d0-1-00000001-20260101T000000Z.jsonl.gz");
+        await new FakeShell(old.HttpAddress).RunAsync("backup", path);
+
+        var node = await Daemons.StartOneAsync(["--backup.to", folder]);
+        var shell = new FakeShell(node.HttpAddress);
+        await StatusShowsAsync(node, "1 problem", "The tasks of cluster 5f2c81d0 may be lost", path);
+        if (restores)
+        {
+            await shell.RunAsync("restore", path, "--only", "pay/night", "--paused", "--yes");
+            await StatusShowsAsync(node, "2 problems", "may be lost");
+            await TypeNextAsync(shell);
+            await StatusShowsAsync(node, "1 problem", "still paused by a restore");
+            await TypeNextAsync(shell);
+        }
+        else
+        {
+            Assert.That(
+                (await shell.RunAsync("accept-loss", "00000000")).Errors, Does.Contain("status names 5f2c81d0"));
+            await shell.RunAsync("accept-loss", "5f2c81d0");
+        }
+
+        await StatusShowsAsync(node, "Everything is all right");
+        Assert.That(path, Does.Exist);
     }
 
     [Test]
@@ -55,6 +89,14 @@ internal sealed class AutomaticBackupTests : DaemonFixture
             Assert.That(stale.Output, Does.Contain("1 task").And.Contain(", stale)"));
             Assert.That(File.ReadLines(path).First(), Does.Contain("stale"));
         }
+    }
+
+    private static async Task TypeNextAsync(FakeShell shell)
+    {
+        var problem = (await shell.RunAsync("status", "--json")).Json.GetProperty("problems")[0];
+        var typed = await shell.RunAsync(
+            [.. problem.GetProperty("next").GetProperty("command").GetString()!.Split(' ')[1..], "--yes"]);
+        Assert.That(typed.Exit, Is.EqualTo(ExitCode.Ok), typed.Errors);
     }
 
     private static Task StatusShowsAsync(DaemonProcess node, params string[] texts)

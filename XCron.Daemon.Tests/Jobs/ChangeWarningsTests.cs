@@ -54,13 +54,13 @@ internal sealed class ChangeWarningsTests
         await ExpectLosersAsync(world, data, losers);
     }
 
-    [TestCase("changeTasks", """{"action": "delete", "state": "paused", "dry_run": true}""", "3 due times of these")]
-    [TestCase("changeTasks", """{"action": "delete", "state": "paused"}""", "3 due times of these")]
-    [TestCase("updateTask", """{"name": "job", "only_latest": true}""", "2 due times of job")]
-    [TestCase("setCalendar", """{"name": "cn", "off": ["2027-01-15"]}""", "3 due times of job")]
+    [TestCase("changeTasks", """{"action": "delete", "state": "paused", "dry_run": true}""", "3 runs of these")]
+    [TestCase("changeTasks", """{"action": "delete", "state": "paused"}""", "3 runs of these")]
+    [TestCase("updateTask", """{"name": "job", "only_latest": true}""", "2 runs of job")]
+    [TestCase("setCalendar", """{"name": "cn", "off": ["2027-01-15"]}""", "3 runs of job")]
     [TestCase("setCalendar", """{"name": "cn", "off": ["2027-01-18"]}""", "^$")]
     [TestCase("setCalendar", """{"name": "cn", "weekdays": ["fri"]}""", "job runs less than half as often")]
-    [TestCase("apply", """{"set":"s","tasks":[],"calendars":[{"name":"cn","off":["2027-01-15"]}]}""", "cn: 3 due")]
+    [TestCase("apply", """{"set":"s","tasks":[],"calendars":[{"name":"cn","off":["2027-01-15"]}]}""", "cn: 3 runs")]
     public async Task The_times_of_a_pause_are_counted(string call, string body, string warning)
     {
         using var world = new JobWorld();
@@ -129,7 +129,7 @@ internal sealed class ChangeWarningsTests
     {
         string[] names = ["a", "b"];
         var owing = (await world.OutstandingRowsAsync()).Select(static row => row.GetProperty("name").ToString());
-        var warned = names.Where(name => WarningsOf(data).Contains($"1 due time of {name} ", StringComparison.Ordinal));
+        var warned = names.Where(name => WarningsOf(data).Contains($"1 run of {name} ", StringComparison.Ordinal));
         Assert.That((string.Join(' ', names.Except(owing)), string.Join(' ', warned)), Is.EqualTo((losers, losers)));
     }
 

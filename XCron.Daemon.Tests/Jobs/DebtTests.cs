@@ -417,8 +417,8 @@ internal sealed class DebtTests : IDisposable
             SecondsOf((await _world.GetAsync("listAlerts")).GetProperty("held_back")[0], "since"), Is.EqualTo(20));
     }
 
-    [TestCase("+1h", """ "done_within": 5 """, "a one-time task has no due times")]
-    [TestCase("@delay 1m", """ "done_within": 5 """, "@delay has no fixed due times")]
+    [TestCase("+1h", """ "done_within": 5 """, "a one-time task has only one run")]
+    [TestCase("@delay 1m", """ "done_within": 5 """, "@delay has no fixed times")]
     [TestCase("@after job", """ "done_within": 5 """, "set it on the first task")]
     [TestCase("@daily", """ "only_latest": true """, "done_within is not")]
     [TestCase("@daily", """ "done_within": 0.5 """, "1 to 2678400")]

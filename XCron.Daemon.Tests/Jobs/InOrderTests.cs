@@ -185,9 +185,9 @@ internal sealed class InOrderTests : IDisposable
 
         var lines = AlertMessage.Compose(_world.Tasks.Alerts, null, new(), _world.Tasks, _world.Clock.NowMs)!.Lines;
 
-        Assert.That(lines.Select(static line => line.Subject).Distinct(), Is.EquivalentTo(["job", "check", "month"]));
-        Assert.That(lines.Select(static line => line.Advice), Is.All.EqualTo(" Next: xcron get check"));
-        Assert.That(lines.Select(static line => line.Text), Is.All.Match("for check of .*00:10.*still trying"));
+        Assert.That(lines.Single().Subject, Is.EqualTo("check failed: HTTP 500 from shop.test."));
+        Assert.That(lines.Single().Advice, Is.EqualTo(" Next: xcron get check"));
+        Assert.That(lines.Single().Text, Does.Match("The run of .*00:10.*blocks .*job.*Fix the service"));
     }
 
     [Test]
@@ -199,10 +199,11 @@ internal sealed class InOrderTests : IDisposable
         await _world.PassAsync(37);
         Assert.That(NamePrefix.TryParse("pay/", out var team));
 
-        var line = AlertMessage.Compose(_world.Tasks.Alerts, null, new(), _world.Tasks, _world.Clock.NowMs, team)!
-            .Lines.Single(static line => line.Subject == "pay/month");
+        var own = new AlertState { Incidents = { _world.Tasks.OpenIncidents.Where(one => team!.Covers(one.Name)) } };
 
-        Assert.That(line.Text + line.Advice, Does.Contain("waits for another team's task").And.Not.Contain("check"));
+        var line = AlertMessage.Compose(own, null, new(), _world.Tasks, _world.Clock.NowMs, team)!.Lines.Single();
+
+        Assert.That($"{line}", Does.Match("Another team's task.*pay/month").And.Not.Match("check|HTTP|shop"));
     }
 
     [Test]
@@ -218,7 +219,7 @@ internal sealed class InOrderTests : IDisposable
         await _world.PassAsync(1);
 
         var alert = EndOf("job", IncidentKind.TaskFailing);
-        Assert.That(alert.Text(isNew: false), Does.Match("succeeds again.*paused.*A person is needed"));
+        Assert.That(alert.ToMessage(isNew: false, []).In(default), Does.Match("(?s)succeeds again.*paused.*Resume"));
         Assert.That(alert.Command, Is.EqualTo("xcron resume job"));
     }
 
@@ -272,7 +273,7 @@ internal sealed class InOrderTests : IDisposable
         var answer = await world.PostAsync("createTask", JobWorld.TaskOf("job", Every10, Nightly));
 
         Assert.That(world.Tasks.FindByName("job"), Is.Null);
-        Assert.That(answer.Text, Does.Contain("0.5"));
+        Assert.That(answer.Text, Does.Contain("0.6"));
     }
 
     public void Dispose() => _world.Dispose();

@@ -3,6 +3,7 @@ using System.Text.Json;
 using XCron.Daemon.Api.Http;
 using XCron.Daemon.Basics.Contract;
 using XCron.Daemon.State.Tables;
+using XCron.Daemon.Tests.Api;
 using static XCron.Daemon.Tests.Jobs.DebtWorld;
 
 namespace XCron.Daemon.Tests.Jobs;
@@ -33,6 +34,7 @@ internal sealed class JournalTests : IDisposable
         ["deleteQueue"] = ("""{"name": "bank"}""", "delete bank"),
         ["setCalendar"] = ("""{"name": "cn", "off": ["2027-02-01"]}""", "update cn"),
         ["deleteCalendar"] = ("""{"name": "cn"}""", "delete cn"),
+        ["acceptLoss"] = ("""{"cluster": "5f2c81d0"}""", "dismiss cluster 5f2c81d0"),
         ["addPeer"] = ("""{"host": "10.0.0.3:8899"}""", "add 10.0.0.3:8899"),
         ["drainPeer"] = ("""{"host": "10.0.0.2:8899", "drained": true}""", "drain 10.0.0.2:8899"),
         ["removePeer"] = ("""{"host": "10.0.0.2:8899"}""", "remove 10.0.0.2:8899"),
@@ -40,7 +42,11 @@ internal sealed class JournalTests : IDisposable
         ["import"] = ($$"""{"task_id": "7", "task": {{JobWorld.TaskOf("new", "@daily")}} }""", "restore 1"),
     };
 
-    private readonly JobWorld _world = new() { Respond = JobWorld.Always(HttpStatusCode.InternalServerError) };
+    private readonly JobWorld _world = new(
+        adapt: static parts => parts with { Cluster = new FixedCluster { Lost = new("5f2c81d0", "/x", new(1)) } })
+    {
+        Respond = JobWorld.Always(HttpStatusCode.InternalServerError),
+    };
 
     private static IEnumerable<string> JournaledCalls =>
         ApiCalls.All.Where(static call => call.IsJournaled).Select(static call => call.Path["/xcron/".Length..]);

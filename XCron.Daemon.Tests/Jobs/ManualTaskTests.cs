@@ -129,7 +129,9 @@ internal sealed class ManualTaskTests : IDisposable
         var created = await _world.PostAsync("createTask", JobWorld.TaskOf("b", "@manual", $"\"{field}\": {value}"));
         var updated = await _world.PostAsync("updateTask", $$"""{"name": "job", "{{field}}": {{value}} }""");
 
-        Assert.That(new[] { created.Text, updated.Text }, Has.All.Contains($"{field} is").And.All.Contains("no due"));
+        Assert.That(
+            new[] { created.Text, updated.Text },
+            Has.All.Contains($"{field} is").And.All.Match("has no (schedule|times)"));
     }
 
     [Test]

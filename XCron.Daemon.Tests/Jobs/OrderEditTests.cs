@@ -31,7 +31,7 @@ internal sealed class OrderEditTests : IDisposable
     [TestCase(Every10, $"{Watched}, 'needs': ['job']", "set in_order")]
     [TestCase(Every10, $"{Head}, 'needs': ['new']", "own name")]
     [TestCase(Every10, $"{Head}, 'needs': ['none']", "none.*does not exist")]
-    [TestCase(Every10, $"{Head}, 'needs': ['alarm']", "alarm.*not watched")]
+    [TestCase(Every10, $"{Head}, 'needs': ['alarm']", "alarm.*no done_within")]
     [TestCase("+1h", $"{Step}, 'needs': ['job']", "max_runs 1")]
     [TestCase("@delay 5s", Step, "use @every")]
     [TestCase("@after job fails", Step, "follower of successes")]
@@ -46,8 +46,8 @@ internal sealed class OrderEditTests : IDisposable
 
     [TestCase("deleteTask", "'name': 'check'", "has_followers.*month")]
     [TestCase("updateTask", "'task_id': 'ID', 'name': 'other'", "has_followers.*does not exist")]
-    [TestCase("updateTask", "'name': 'job', 'done_within': null", "has_followers.*not watched")]
-    [TestCase("updateTask", "'name': 'check', 'format': '@after job ends'", "has_followers.*not watched")]
+    [TestCase("updateTask", "'name': 'job', 'done_within': null", "has_followers.*no done_within")]
+    [TestCase("updateTask", "'name': 'check', 'format': '@after job ends'", "has_followers.*no done_within")]
     [TestCase("updateTask", "'name': 'job', 'only_latest': true", "only_latest")]
     [TestCase("updateTask", "'name': 'job', 'calendar': 'bank', 'day_off': 'next'", "day_off")]
     [TestCase("updateTask", $"'name': 'job', {Step}, 'needs': ['check']", "cycle")]
@@ -115,7 +115,7 @@ internal sealed class OrderEditTests : IDisposable
         await ApplyAsync(Job, Check, TaskOf("other", "@yearly", Head));
         await PauseAsync(35);
 
-        await RefusedAsync("updateTask", $"{{'name': '{name}', {fields}}}", "earlier_time_open.*3 due times");
+        await RefusedAsync("updateTask", $"{{'name': '{name}', {fields}}}", "earlier_time_open.*3 runs");
         await RefusedAsync("createTask", TaskOf(name, "+1h", "'if_exists': 'replace'"), "earlier_time_open");
     }
 
@@ -144,15 +144,15 @@ internal sealed class OrderEditTests : IDisposable
         await PauseAsync(35);
 
         Assert.That(await DoAsync("updateTask", $"{{'name': 'job', {edit}}}"), Is.Empty);
-        Assert.That(await DoAsync("changeTasks", "{'action': 'resume', 'set': 'pay'}"), Does.Contain("sends 3 due"));
+        Assert.That(await DoAsync("changeTasks", "{'action': 'resume', 'set': 'pay'}"), Does.Contain("sends 3 runs"));
         await _world.PassAsync(2);
 
         Assert.That(await _world.RowsAsync(), Is.EqualTo("10 ok, 20 ok, 30 ok"));
     }
 
-    [TestCase("setCalendar", "'name': 'bank', 'off': ['2027-01-18']", "ends 1 due time .2027-01-18", "0 4")]
-    [TestCase("updateTask", "'name': 'job', 'calendar': 'other'", "ends 1 due time .2027-01-15", "3 4")]
-    [TestCase("updateTask", "'name': 'job', 'calendar': null", "also makes up for 2 due", "0 1 2 3 4")]
+    [TestCase("setCalendar", "'name': 'bank', 'off': ['2027-01-18']", "ends 1 run .2027-01-18", "0 4")]
+    [TestCase("updateTask", "'name': 'job', 'calendar': 'other'", "ends 1 run .2027-01-15", "3 4")]
+    [TestCase("updateTask", "'name': 'job', 'calendar': null", "also sends 2 runs", "0 1 2 3 4")]
     public async Task A_new_calendar_names_the_times_that_change(string call, string edit, string warning, string days)
     {
         await DoAsync("setCalendar", "{'name': 'bank'}");
@@ -161,7 +161,7 @@ internal sealed class OrderEditTests : IDisposable
         await PauseAsync((4 * Day) + 100);
 
         Assert.That(await DoAsync(call, $"{{{edit}}}"), Does.Match(warning));
-        Assert.That(await DoAsync("resumeTask", "{'name': 'job'}"), Does.Contain($"sends {days.Split().Length} due"));
+        Assert.That(await DoAsync("resumeTask", "{'name': 'job'}"), Does.Contain($"sends {days.Split().Length} run"));
         await _world.PassAsync(2);
 
         Assert.That(
@@ -177,9 +177,9 @@ internal sealed class OrderEditTests : IDisposable
         await ApplyAsync(TaskOf("job", Every10, $"{Watched}, 'retry': {{'max_attempts': 1}}"));
         await _world.PassAsync(11);
 
-        Assert.That(await DoAsync("updateTask", $"{{'name': 'job', {Step}}}"), Does.Match("person.*1 due.*:00:10"));
+        Assert.That(await DoAsync("updateTask", $"{{'name': 'job', {Step}}}"), Does.Match("person.*1 run.*:00:10"));
         await _world.RestartAsync(24);
-        Assert.That(await DoAsync("updateTask", "{'name': 'job', 'in_order': false}"), Does.Match("2 due.*fire_once"));
+        Assert.That(await DoAsync("updateTask", "{'name': 'job', 'in_order': false}"), Does.Match("2 runs.*fire_once"));
     }
 
     [Test]
@@ -188,7 +188,7 @@ internal sealed class OrderEditTests : IDisposable
         await ApplyAsync(Job);
         await PauseAsync(25);
 
-        Assert.That(await ApplyAsync(TaskOf("job", "@daily", Watched)), Does.Contain("ends 2 due times"));
+        Assert.That(await ApplyAsync(TaskOf("job", "@daily", Watched)), Does.Contain("ends 2 runs"));
     }
 
     [Test]

@@ -95,7 +95,7 @@ internal sealed class OrderUnderFaultsTests : IDisposable
         var problems = (await _world.GetAsync("status")).GetProperty("problems").ToString();
         await DismissAsync("job", 10);
 
-        Assert.That(problems, Does.Contain("times_waiting").And.Contain("was cancelled. Later times will wait"));
+        Assert.That(problems, Does.Contain("times_waiting").And.Match("was cancelled.*will block later runs"));
         Assert.That((await _world.GetAsync("status")).ToString(), Does.Not.Contain("times_waiting"));
     }
 

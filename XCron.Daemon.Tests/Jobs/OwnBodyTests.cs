@@ -187,9 +187,9 @@ internal sealed class OwnBodyTests : IDisposable
         var own = await FailAsync(Seven);
 
         var alerts = AlertsNow();
-        Assert.That(alerts[0].Text(isNew: true), Does.Contain("its own body"));
+        Assert.That(alerts[0].ToMessage(isNew: true, []).Body.English, Does.Contain("its own body"));
         Assert.That(alerts[0].Command, Is.EqualTo($"xcron retry {own.RunId}"));
-        Assert.That(alerts[1].Command, Does.StartWith("xcron retry job --at").And.Contain(":00:10+"));
+        Assert.That(alerts[1].Command, Is.EqualTo($"xcron retry {_world.Calls[0].RunId}"));
         Assert.That(SecondsOf((await QueryAsync()).GetProperty("next_repair")), Is.EqualTo(10));
 
         await _world.OnJobAsync("updateTask", """ "callback": {"method": "GET"} """);

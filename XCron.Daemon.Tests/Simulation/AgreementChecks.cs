@@ -1,4 +1,5 @@
 using System.Text.Json;
+using XCron.Daemon.Basics.Contract;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Runs;
 
@@ -27,6 +28,7 @@ internal sealed class AgreementChecks(History history, List<RepairModel> models,
             foreach (var wrong in WrongsOfLists(survey, model).Concat(WrongsOfStatus(survey, model)))
                 verdict.Wrong(model.Task, wrong, survey.Task.InvokedMs);
             verdict.Count("surveys");
+            CheckPromise(survey, model);
         }
     }
 
@@ -57,6 +59,30 @@ internal sealed class AgreementChecks(History history, List<RepairModel> models,
         verdict.Count("advised");
     }
 
+    /// <summary>
+    /// While status is all right, nothing is outstanding or failing. And its advice is never refused.
+    /// </summary>
+    private void CheckPromise(Survey survey, RepairModel model)
+    {
+        if (During(survey.Name, survey.Task, survey.Status) is not null
+            && survey.Status.Data.GetProperty("ok").GetBoolean())
+        {
+            verdict.Count("all right");
+            if (model.FailingMs != 0
+                || survey.Task.Data.TryGetProperty("outstanding", out var late) && late.GetInt64() > 0)
+                verdict.Wrong(
+                    model.Task, "is failing or outstanding, and status is all right", survey.Status.InvokedMs);
+        }
+
+        foreach (var typed in survey.Typed.Where(typed =>
+            typed.EndedMs != 0 && _models[survey.Name].Last(one => one.AtMs <= typed.EndedMs) == model))
+        {
+            verdict.Count("typed");
+            if (typed.Code is ApiCode.BadRequest or ApiCode.NoSuchTask or ApiCode.Conflict)
+                verdict.Wrong(model.Task, $"advises a command that is refused: {typed.Body}", typed.EndedMs);
+        }
+    }
+
     private void CheckWarning(ClientOperation answer)
     {
         if (answer.IsExisting || During(models.Find(one => one.Task.Id == answer.TaskId)!.Task.Name, answer) is not
@@ -81,11 +107,12 @@ internal sealed class AgreementChecks(History history, List<RepairModel> models,
 
         if (failed.Exists(row => row.TimeMs > next.TimeMs))
             yield return $"has the next_repair {next}, and lists the later failure {failed.Max()}";
-        if (next != default && _advisedMs.GetValueOrDefault(model) is not 0 and var timeMs && timeMs != next.TimeMs)
-            yield return $"has the next_repair {next}, and its alert advises {timeMs}";
         if (model.Task.Older.Count != 0 || survey.Unsettled.Data.GetProperty("runs").GetArrayLength() == 1000)
             yield break;
 
+        if (_advisedMs.GetValueOrDefault(model) is not 0 and var timeMs
+            && !unsettled.Exists(row => row.TimeMs == timeMs && row.Repair is "retry" or "make_up"))
+            yield return $"has an alert that advises {timeMs}, which its list does not offer";
         foreach (var row in failed.Append(next).Except(unsettled).Where(static row => row != default))
             yield return $"offers {row}, which is not among its unsettled times";
         foreach (var owedMs in model.Task.Owed.Except(unsettled.Select(static row => row.TimeMs)))

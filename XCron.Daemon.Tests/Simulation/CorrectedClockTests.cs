@@ -110,7 +110,7 @@ internal sealed class CorrectedClockTests
         Assert.That(gaps.Contain(rightMs + 5000), Is.True, "a clock that is ahead leaves one");
     }
 
-    private static void Set(SimulatedCluster cluster, long aheadMs, bool isDown = false)
+    public static void Set(SimulatedCluster cluster, long aheadMs, bool isDown = false)
     {
         var machine = cluster.World.Machines[0];
         cluster.History.HadClockFaults = true;

@@ -60,14 +60,38 @@ internal sealed class HandoverTests
     }
 
     [Test]
-    public void A_service_that_only_one_node_reaches_moves_nothing()
+    public void A_node_that_alone_reaches_a_service_gets_the_work_unless_it_is_drained([Values] bool isDrained)
     {
         var cluster = SimulatedCluster.Form(3);
-        cluster.CreateOneShots(30, cluster.NowMs + 3000, 200);
+        var only = cluster.Leader;
+        if (isDrained)
+            cluster.Ask("drainPeer", 0, $$"""{"host":"{{only.Address}}"}""");
+        var ids = cluster.CreateOneShots(30, cluster.NowMs + 3000, 200);
         foreach (var machine in cluster.Followers)
             cluster.World.Target.Block("ok1.test", machine.Id, Always);
 
-        Assert.That(CountMoves(cluster, 20_000), Is.Zero);
+        cluster.GoOn(30_000);
+
+        using var _ = Assert.EnterMultipleScope();
+        Assert.That(ShardsOf(cluster, only), Is.EqualTo(isDrained ? 0 : ShardId.Count));
+        Assert.That(Succeeded(cluster), Is.EquivalentTo(isDrained ? [] : ids));
+        Assert.That(
+            cluster.World.Machines.Select(static one => one.Process!.Scheduler.Readiness.ReasonNotReady()),
+            Is.All.Null);
+    }
+
+    [Test]
+    public void With_two_sites_and_a_drained_voter_the_site_that_reaches_the_service_sends_all_runs()
+    {
+        var cluster = SimulatedCluster.Form(3);
+        cluster.Ask("drainPeer", 0, $$"""{"host":"{{cluster.Followers[1].Address}}"}""");
+        var ids = cluster.CreateOneShots(30, cluster.NowMs + 3000, 200);
+        foreach (var machine in cluster.Followers)
+            cluster.World.Target.Block("ok1.test", machine.Id, Always);
+
+        cluster.GoOn(30_000);
+
+        Assert.That(Succeeded(cluster), Is.EquivalentTo(ids));
     }
 
     [Test]

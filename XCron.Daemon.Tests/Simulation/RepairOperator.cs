@@ -51,7 +51,7 @@ internal sealed class RepairOperator(SimulationWorld world, long unitMs)
         else if (advice.IsRetry)
         {
             Survey(advice.Name);
-            var key = advice.RunId is { } id ? $"\"run_id\":\"{id}\"" : KeyOf(advice.Name, advice.TimeMs);
+            var key = KeyOf(advice);
             world.Agenda.After(Random.NextInt64(10 * unitMs), () => OnceOrTwice(() => RetryUnlessWarned(key)));
         }
     }
@@ -59,6 +59,9 @@ internal sealed class RepairOperator(SimulationWorld world, long unitMs)
     private static string Time(long unixMs) => $"\"{UnixTime.Format(unixMs)}\"";
 
     private static string KeyOf(string name, long timeMs) => $"\"name\":\"{name}\",\"scheduled_time\":{Time(timeMs)}";
+
+    private static string KeyOf(Advice advice) =>
+        advice.RunId is { } id ? $"\"run_id\":\"{id}\"" : KeyOf(advice.Name, advice.TimeMs);
 
     private void RetryNext(string name) => _client.Ask($"queryTask?name={name}", 0, "", answer =>
     {
@@ -77,14 +80,27 @@ internal sealed class RepairOperator(SimulationWorld world, long unitMs)
 
     private void Survey(string name)
     {
-        if (Query($"queryTask?name={name}") is not { } task)
+        List<ClientOperation> typed = [];
+        if (_client.Ask($"queryTask?name={name}", 0, "", answer => TryNext(name, answer, typed)) is not { } task)
             return;
         world.History.Surveys.Add(new Survey(
             name, task, Query("listTasks?last_run=failed&order=last_failure&limit=100")!,
             Query($"listRuns?status=unsettled&limit=1000&name={name}")!,
-            Query($"listRuns?status=failed&limit=1000&name={name}")!));
+            Query($"listRuns?status=failed&limit=1000&name={name}")!, Query("status?consistency=linearizable")!,
+            typed));
 
         ClientOperation? Query(string call) => _client.Ask(call, 0, "", static _ => { });
+    }
+
+    /// <summary>Asks what the command in next_repair would do, as the command line does first.</summary>
+    private void TryNext(string name, ClientOperation task, List<ClientOperation> typed)
+    {
+        if (!task.IsAcknowledged || !task.Data.TryGetProperty("next_repair", out var run)
+            || run.GetProperty("next") is var next && next.GetProperty("action").GetString() != "retry")
+            return;
+        var key = KeyOf(new Advice(name, 0, next.GetProperty("command").GetString()!));
+        world.Agenda.After(0, () => typed.AddRange(
+            _client.Ask("retryRun", 0, $"{{{key},\"dry_run\":true}}", static _ => { }) is { } sent ? [sent] : []));
     }
 
     private void OnceOrTwice(Action action)
@@ -104,7 +120,8 @@ internal sealed class RepairOperator(SimulationWorld world, long unitMs)
 
 /// <summary>What the tools say about a task at one moment. Failing is the list that "xcron status" shows.</summary>
 internal sealed record Survey(
-    string Name, ClientOperation Task, ClientOperation Failing, ClientOperation Unsettled, ClientOperation Failed);
+    string Name, ClientOperation Task, ClientOperation Failing, ClientOperation Unsettled, ClientOperation Failed,
+    ClientOperation Status, List<ClientOperation> Typed);
 
 /// <summary>The command in an alert, and the revision of the task that its sender had.</summary>
 internal sealed record Advice(string Name, long Revision, string Command)

@@ -1,5 +1,4 @@
 using XCron.Daemon.Api.Operations.Cluster;
-using XCron.Daemon.Api.Operations.Status;
 using XCron.Daemon.Basics.Contract;
 using XCron.Daemon.Hosting.Configuration;
 using XCron.Daemon.Node.Alerts;
@@ -18,7 +17,7 @@ internal sealed class VerdictTests
 
         cluster.World.Network.Cut(one.Id, other.Id);
         cluster.GoOn(5000);
-        Assert.That(VerdictOf(cluster.Leader), Is.EqualTo((2, 0)));
+        Assert.That(VerdictOf(cluster.Leader), Is.EqualTo((1, 0)), "both directions are one problem");
         Assert.That(cluster.Followers.Select(VerdictOf), Is.All.EqualTo((1, 0)), "each knows its own direction");
         Assert.That(
             ViewOf(cluster.Leader).BrokenLinks!.Select(static link => (link.From, link.To)),
@@ -77,7 +76,7 @@ internal sealed class VerdictTests
         Assert.That(VerdictOf(leader).Problems, Is.EqualTo(1));
         Assert.That(
             AlertMessage.Compose(leader.Process!.State.Alerts, 0, new())!.Lines.Single().Text,
-            Is.EqualTo("has settings that differ: [callback] signing_secrets."));
+            Does.StartWith("They are [callback] signing_secrets."));
 
         foreach (var machine in cluster.World.Machines)
             machine.Process!.Scheduler.Reload(signed);
@@ -90,8 +89,7 @@ internal sealed class VerdictTests
 
     private static (int Problems, int CanLose) VerdictOf(SimulatedMachine machine)
     {
-        var api = machine.Process!.Scheduler.ApiParts;
-        var status = new StatusOperation(api.State, api.Settings, api.Runs, api.Cluster, api.Sender);
-        return (status.CountProblems(), api.Cluster.Read().CanLose);
+        var scheduler = machine.Process!.Scheduler;
+        return (scheduler.Status.CountProblems(), scheduler.ApiParts.Cluster.Read().CanLose);
     }
 }

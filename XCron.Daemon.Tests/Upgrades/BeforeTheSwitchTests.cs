@@ -86,7 +86,7 @@ internal sealed class BeforeTheSwitchTests
         var other = await host.PostAsync("/xcron/updateTask", """{"name":"b","deadline":60}""");
         var restored = await HostOf(ClusterVersion.V03).PostAsync(Import, await host.SaveAsync("backup"));
 
-        Assert.That(refused.Message, Does.Contain("has no due times"));
+        Assert.That(refused.Message, Does.Contain("has no times of its own"));
         Assert.That((other.Code, restored.Code), Is.EqualTo((0, 0)), $"{other} {restored}");
     }
 

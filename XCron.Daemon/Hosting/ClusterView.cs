@@ -36,6 +36,15 @@ internal sealed class ClusterView(
     private readonly long _startedMs = time.GetUtcNow().ToUnixTimeMilliseconds();
     private readonly string _httpAddress = PartOptions.HttpAddress(options);
 
+    /// <summary>The machine's clock, also while the cluster overrules it. People must see how wrong it is.</summary>
+    public required TimeProvider Clock { get; init; }
+
+    public required Func<LostBackup?> Lost { get; init; }
+
+    public required Func<IEnumerable<(string Setting, long EndMs)>> Certificates { get; init; }
+
+    public required Func<bool> IsMemoryFull { get; init; }
+
     public Guid? ClusterId => raft.Status?.Membership.ClusterId;
 
     public string? HostOf(NodeId id) => raft.Status?.Membership.Find(id)?.Address;
@@ -64,7 +73,7 @@ internal sealed class ClusterView(
         Version = DaemonVersion.Number,
         HttpAddress = _httpAddress,
         StartedMs = _startedMs,
-        NowMs = time.GetUtcNow().ToUnixTimeMilliseconds(),
+        NowMs = Clock.GetUtcNow().ToUnixTimeMilliseconds(),
         CommitIndex = raft.Status?.Commit.Value ?? 0,
         AppliedIndex = raft.Status?.Applied.Value ?? 0,
         Machine = MachineReports.Of(machine()),
@@ -77,9 +86,16 @@ internal sealed class ClusterView(
             NamesNoPeers = !options.IsMeantForMany,
             Links = { poll.Links },
             OddSettings = { poll.FindOddSettings() ?? [] },
-            Backups = backups() is { } own
-                ? new BackupCondition { NewestMs = own.Newest?.ToUnixTimeMilliseconds() ?? 0, Error = own.Error }
-                : null,
+            IsDiskFull = raft.IsDiskFull,
+            Certificates = { Certificates().ToDictionary() },
+            Backups = backups() is not { } own ? null : new BackupCondition
+            {
+                NewestMs = own.Newest?.ToUnixTimeMilliseconds() ?? 0,
+                Error = own.Error,
+                Lost = Lost() is var (cluster, location, at)
+                    ? new() { Cluster = cluster, Location = location, TimeMs = at.UnixMs }
+                    : null,
+            },
         },
     };
 
@@ -98,6 +114,12 @@ internal sealed class ClusterView(
     /// <summary>A node that catches up hears old renewals, but it also reads the end of their session.</summary>
     private bool Renews(NodeId id) => !liveness.IsSilent(id) && tasks.Ownership.Find(id) is not null;
 
+    /// <summary>
+    /// Offsets count from the time of the cluster, which is this node's unless the others overrule it.
+    /// </summary>
+    private TimeSpan OwnOffset => Clock.GetUtcNow() - time.GetUtcNow() is var offset
+        && offset.Duration() > TimeSpan.FromSeconds(1) ? offset : TimeSpan.Zero;
+
     private ClusterFigures Unknown() => new()
     {
         Self = raft.Self,
@@ -110,7 +132,7 @@ internal sealed class ClusterView(
 
     private ClusterFigures Show(RaftStatus status, IEnumerable<PeerAnswer> others)
     {
-        var answers = others.Append(new PeerAnswer(status.Self, Own(new()), TimeSpan.Zero, TimeSpan.Zero))
+        var answers = others.Append(new PeerAnswer(status.Self, Own(new()), OwnOffset, TimeSpan.Zero))
             .ToDictionary(static answer => answer.Id);
         MemberFigures[] members = [.. status.Membership.Members.Select(member => Show(status, member, answers))];
 
@@ -133,6 +155,7 @@ internal sealed class ClusterView(
             Members = members,
             IsUpToDate = readiness.IsUpToDate,
             BrokenLinks = [.. broken],
+            IsMemoryFull = IsMemoryFull(),
             CanLose = FailureTolerance.Of(
                 members.Count(static member => member.IsVoter),
                 [.. members.Where(static member => member.IsVoter && member.FollowsLog).Select(member => member.Id)],
@@ -177,6 +200,14 @@ internal sealed class ClusterView(
             SecondCluster = ResponseValue.OrNull(condition?.SecondCluster ?? ""),
             NamesNoPeers = condition is { NamesNoPeers: true },
             OddSettings = condition?.OddSettings ?? [],
+            IsDiskFull = condition is { IsDiskFull: true },
+            Certificates = condition?.Certificates ?? [],
+
+            // The answer can be older than the state.
+            Lost = condition?.Backups?.Lost is { } lost && !tasks.Start.IsRestored
+                && !tasks.Start.HasAccepted(lost.Cluster)
+                ? new(lost.Cluster, lost.Location, new Moment(lost.TimeMs))
+                : null,
             Backups = condition?.Backups is { } own
                 ? new MemberBackups { Newest = Moment.OrNull(own.NewestMs), Error = ResponseValue.OrNull(own.Error) }
                 : null,

@@ -1,5 +1,5 @@
 using XCron.Daemon.Api.Backups;
-using XCron.Daemon.Api.Http;
+using XCron.Daemon.Api.Operations;
 using XCron.Daemon.Api.Operations.Status;
 using XCron.Daemon.Hosting.Configuration;
 using XCron.Daemon.Node.Alerts;
@@ -81,20 +81,24 @@ internal static class MeterWiring
     public static void Observe(DaemonMetrics metrics, WatchedFigures watched)
     {
         metrics.ObserveByTag(
-            "xcron.task.last_success_timestamp", "s", "When the latest success of a watched task has ended.", "name",
+            "xcron.task.last_success_timestamp", "s", "When the latest success of a task with done_within has ended.",
+            "name",
             watched.LastSuccesses);
         metrics.ObserveByTag(
             "xcron.task.outstanding", "{run}", "Due times of a task that have not succeeded within done_within.",
             "name", watched.Outstanding);
     }
 
-    public static void Observe(DaemonMetrics metrics, ApiParts api, Readiness readiness)
+    public static void Observe(DaemonMetrics metrics, StatusOperation status, IClusterView cluster, Readiness readiness)
     {
-        var status = new StatusOperation(api.State, api.Settings, api.Runs, api.Cluster, api.Sender);
+        metrics.ObserveByTag(
+            "xcron.cluster.member", "{node}", "Always 1. The label has the id of this node's cluster.", "cluster_id",
+            () => cluster.ClusterId is { } id ? [(id.ToString(), 1L)] : []);
         metrics.ObserveGauge(
-            "xcron.problems", "{problem}", "The problems that xcron status shows.", () => status.CountProblems());
+            "xcron.problems", "{problem}", "The problems that xcron status shows, without their consequences.", () =>
+                status.CountProblems());
         metrics.ObserveGauge(
-            "xcron.cluster.can_lose", "{node}", "How many more voters may fail.", () => api.Cluster.Read().CanLose);
+            "xcron.cluster.can_lose", "{node}", "How many more voters may fail.", () => cluster.Read().CanLose);
         metrics.ObserveGauge(
             "xcron.up_to_date", "{node}", "0 while the state of this node can be stale, otherwise 1.",
             () => readiness.IsUpToDate ? 1 : 0);

@@ -107,8 +107,8 @@ internal sealed class Readiness(
         }
     }
 
-    /// <summary>A drained node is ready, so that a rolling restart goes on.</summary>
-    private string? WhyWithoutShards(Ownership owners) => owners.Find(self.Node) is { IsDrained: true } ? null
-        : owners.Homes.Contains(self) ? "this node cannot reach a service, so other nodes send the callbacks"
+    /// <summary>A node that is drained or misses a service is ready, so that a rolling restart goes on.</summary>
+    private string? WhyWithoutShards(Ownership owners) =>
+        owners.Find(self.Node) is { IsDrained: true } || owners.Homes.Contains(self) ? null
         : "this node owns no shards: it has just started, is slow, or cannot send callbacks";
 }

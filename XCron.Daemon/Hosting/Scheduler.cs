@@ -1,6 +1,7 @@
 using XCron.Daemon.Api.Backups;
 using XCron.Daemon.Api.Http;
 using XCron.Daemon.Api.Operations;
+using XCron.Daemon.Api.Operations.Status;
 using XCron.Daemon.Basics.Contract;
 using XCron.Daemon.Basics.Timing;
 using XCron.Daemon.Hosting.Configuration;
@@ -54,6 +55,8 @@ internal sealed class Scheduler : IAsyncDisposable
 
     // Null if this node writes no backups.
     private readonly BackupStation? _backups;
+    private readonly LossWatch? _loss;
+    private readonly OutageWatch _outages;
 
     public Scheduler(XCronOptions options, Surroundings around)
     {
@@ -103,10 +106,20 @@ internal sealed class Scheduler : IAsyncDisposable
             _raft, around.Dialer, options.Get(Settings.SharedSecret), _settings, around.LookInterval, _time);
         _clusterView = new ClusterView(
             _raft, _state, _liveness, Readiness, _poll, _settings, options, around.Machine,
-            () => _backups?.Figures, _time);
+            () => _backups?.Figures, _time)
+        {
+            Clock = around.Clock,
+            Lost = () => _loss?.Lost,
+            Certificates = around.Certificates,
+            IsMemoryFull = () => _memory.IsFull,
+        };
         var figures = _clusterView.ForAlerts(_firing) with
         {
-            MissedServices = () => _handover.MissedServices, TaskMemoryLimit = () => _memory.LimitBytes,
+            MissedServices = () => _handover.MissedServices,
+            TaskMemoryLimit = () => _memory.LimitBytes,
+            Problems = () => Status!.FindUnwatched(),
+            MayHaveLostData = () => _loss is { IsUndecided: true }
+                || _clusterView.Read().Members.Any(static member => member.Lost is not null),
         };
         _alerts = new AlertStation(
             _state, _replica, Session, options.Alerts, figures, _firing.SendAsync, _time, _logger);
@@ -122,7 +135,14 @@ internal sealed class Scheduler : IAsyncDisposable
         };
         ApiParts = ApiPartsOf(options);
         Api = new ApiEndpoints(ApiParts);
-        _backups = options.Backup.To.Length > 0 ? BackupsOf(options.Backup) : null;
+        Status = new StatusOperation(ApiParts.State, ApiParts.Settings, _runs, _clusterView, ApiParts.Sender);
+        _outages = new OutageWatch(_state, _replica, () => _raft.IsAlone, _time.Settled, _time);
+        if (options.Backup.To.Length > 0)
+        {
+            _backups = BackupsOf(options.Backup);
+            _loss = new LossWatch(options.Backup.To, OpenBackupStore, () => _raft.Membership.ClusterId, _state, _time);
+        }
+
         Connect();
     }
 
@@ -144,12 +164,15 @@ internal sealed class Scheduler : IAsyncDisposable
 
     public ApiEndpoints Api { get; }
 
+    /// <summary>What is wrong, for a reader who sees everything.</summary>
+    public StatusOperation Status { get; }
+
     /// <summary>Adds the metrics of the parts. The Raft node must be running.</summary>
     public void Measure(DaemonMetrics metrics, RaftNode node, FiringMeters meters, MachineSampler machine)
     {
         MeterWiring.Observe(metrics, node, _state, _firing, meters, machine, _liveness, _memory);
         MeterWiring.Observe(metrics, _state, _alerts);
-        MeterWiring.Observe(metrics, ApiParts, Readiness);
+        MeterWiring.Observe(metrics, Status, _clusterView, Readiness);
         MeterWiring.Observe(metrics, _backups, _time);
         if (_options.Get(Settings.TaskMetrics))
             MeterWiring.Observe(metrics, new WatchedFigures(_state));
@@ -196,7 +219,14 @@ internal sealed class Scheduler : IAsyncDisposable
             new TurnGuard("Asking the other nodes", _time, _logger)
                 .RepeatAsync(() => _poll.TurnAsync(stopping), _around.LookInterval, stopping),
             Api.Reports.RunAsync(stopping),
-            .. _backups is null ? [] : (Task[])[_backups.RunAsync(_around.LookInterval, stopping)],
+            new TurnGuard("Reporting outages", _time, _logger)
+                .RepeatAsync(_outages.TurnAsync, _around.LookInterval, stopping),
+            .. _backups is null ? [] : (Task[])
+            [
+                _backups.RunAsync(_around.LookInterval, stopping),
+                new TurnGuard("Looking for lost data", _time, _logger)
+                    .RepeatAsync(() => _loss!.TurnAsync(stopping), _around.LookInterval, stopping),
+            ],
         ];
         Readiness.Stage = null;
         return loops;
@@ -247,6 +277,7 @@ internal sealed class Scheduler : IAsyncDisposable
         _state.Observe(_firing);
         _state.Observe(_handover);
         _state.Observe(_runs);
+        _state.Observe(_outages);
         _state.Observe(Api.Events);
         _raft.Changed += _lease.MembersChanged;
         _lease.Regained += _firing.GoOn;
@@ -260,7 +291,9 @@ internal sealed class Scheduler : IAsyncDisposable
         IsBusy = () => _firing.IsBusy,
         IsUnfit = () => _firing.IsShort || _steadyTime.IsInDoubt || _liveness.IsClockInDoubt
             || _handover.MissedBeforeStart is not null,
-        YieldsTo = () => _handover.Verdict.Takers,
+
+        // A person has drained a node so that it sends nothing, even if it alone reaches a service.
+        YieldsTo = () => _handover.Verdict.Takers.RemoveAll(_state.Ownership.Drained.Contains),
         IsDiskFull = () => _raft.IsDiskFull,
         IsCalling = () => _firing.Dispatcher is { InFlight: > 0, Waiting: 0 },
     };
@@ -268,17 +301,18 @@ internal sealed class Scheduler : IAsyncDisposable
     private IEnumerable<TaskMemory.Limit> OtherMemoryLimits() => _liveness.Others.Select(static other =>
         new TaskMemory.Limit(other.Heard.Session.LastRenewal.TaskMemoryBytes, other.Member.Address));
 
-    private BackupStation BackupsOf(BackupOptions backup)
-    {
-        return new BackupStation(
-            backup, Open, ApiParts.State, () => Readiness.IsUpToDate && _time.Settled.IsCompleted, _logger);
+    private BackupStation BackupsOf(BackupOptions backup) => new(
+        backup,
+        () => new(OpenBackupStore(), BackupName.PrefixOf(_raft.Membership.ClusterId, Session.Node), _logger),
+        ApiParts.State,
+        () => Readiness.IsUpToDate && _time.Settled.IsCompleted,
+        _logger);
 
-        BackupSeries Open() => new(
-            BackupOptions.IsBucket(backup.To)
-                ? S3Store.Open(backup)
-                : new DirectoryStore(backup.To, _options.RaftDir, LogReserveBytes),
-            BackupName.PrefixOf(_raft.Membership.ClusterId, Session.Node),
-            _logger);
+    private IBackupStore OpenBackupStore()
+    {
+        return BackupOptions.IsBucket(_options.Backup.To)
+            ? S3Store.Open(_options.Backup)
+            : new DirectoryStore(_options.Backup.To, _options.RaftDir, LogReserveBytes);
 
         // The next snapshot, and the log until then.
         long LogReserveBytes() =>

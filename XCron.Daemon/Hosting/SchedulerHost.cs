@@ -47,6 +47,7 @@ internal sealed class SchedulerHost : IAsyncDisposable
             Loggers = loggers,
             FiringMetrics = _firingMeters,
             Machine = () => _machine.Latest,
+            Certificates = tls.Presented,
             Rates = _rates.Read,
             RequestFinished = _metrics.RequestFinished,
         };

@@ -38,6 +38,9 @@ internal sealed record Surroundings
 
     public required Func<MachineFigures> Machine { get; init; }
 
+    /// <summary>When each certificate that this node presents ends.</summary>
+    public Func<IEnumerable<(string Setting, long EndMs)>> Certificates { get; init; } = static () => [];
+
     public Func<RateFigures?> Rates { get; init; } = static () => null;
 
     public Action<string, int> RequestFinished { get; init; } = static (_, _) => { };

@@ -16,6 +16,7 @@ internal sealed class TaskMemory(ITaskReader tasks, TaskMemory.Limit own, TimePr
     private const double SweepsAt = 0.9;
     private const double SweepsTo = 0.85;
     private const int ShortMessageBytes = 40;
+    private const int UsualTaskBytes = 4096;
 
     /// <summary>
     /// Which part of the memory is freed in one step. The list of tasks to remove also needs memory, so they are not
@@ -41,6 +42,9 @@ internal sealed class TaskMemory(ITaskReader tasks, TaskMemory.Limit own, TimePr
 
     /// <summary>Whether tasks are close to their limit, so that they should not grow by long error texts.</summary>
     public bool IsScarce => tasks.TaskBytes > _limit.Bytes * WarnsAt;
+
+    /// <summary>Whether a task of the usual size is refused.</summary>
+    public bool IsFull => Refusal(UsualTaskBytes) is not null;
 
     /// <summary>A report always counts, so its message must not take memory that there is not.</summary>
     public int MaxMessageBytes =>

@@ -21,12 +21,15 @@ internal enum ClusterVersion
 
     /// <summary>xcron 0.5.</summary>
     V05 = 3,
+
+    /// <summary>xcron 0.6.</summary>
+    V06 = 4,
 }
 
 internal static class ClusterVersions
 {
     /// <summary>The version that this build knows.</summary>
-    public const ClusterVersion Newest = ClusterVersion.V05;
+    public const ClusterVersion Newest = ClusterVersion.V06;
 
     public static bool Has(this ClusterVersion version, Rule rule) => version >= rule.Since;
 
@@ -37,6 +40,7 @@ internal static class ClusterVersions
         ClusterVersion.V03 => "0.3",
         ClusterVersion.V04 => "0.4",
         ClusterVersion.V05 => "0.5",
+        ClusterVersion.V06 => "0.6",
         _ => throw new UnreachableException($"No version: {version}."),
     };
 
@@ -46,7 +50,8 @@ internal static class ClusterVersions
         ClusterVersion.V02 => ReleasedCommands.Of02.Include(command),
         ClusterVersion.V03 => ReleasedCommands.Of03.Include(command),
         ClusterVersion.V04 => ReleasedCommands.Of04.Include(command),
-        ClusterVersion.V05 => true,
+        ClusterVersion.V05 => ReleasedCommands.Of05.Include(command),
+        ClusterVersion.V06 => true,
         _ => throw new UnreachableException($"No version: {version}."),
     };
 

@@ -135,4 +135,13 @@ internal readonly record struct Rule(ClusterVersion Since)
 
     /// <summary>Runs store their worker and its log, and the latest success its answer.</summary>
     public static Rule RunDetails => new(ClusterVersion.V05);
+
+    /// <summary>An incident can hold any finding of status.</summary>
+    public static Rule FindingsAsIncidents => new(ClusterVersion.V06);
+
+    /// <summary>The cluster stores when it began, and whether the loss of an earlier one is settled.</summary>
+    public static Rule KnownStart => new(ClusterVersion.V06);
+
+    /// <summary>An update can make a chain forget the runs that a wrong clock has sent early.</summary>
+    public static Rule Rewinds => new(ClusterVersion.V06);
 }

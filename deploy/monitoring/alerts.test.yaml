@@ -116,3 +116,89 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: xcron, instance: "b:9910"}
             exp_annotations: {summary: "The last 2 backups of b:9910 have failed. xcron status says why."}
+  - name: a cluster never forms
+    interval: 30s
+    input_series:
+      - {series: 'up{job="xcron", instance="a:9910"}', values: '1x20'}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing", severity="critical"})
+        eval_time: 8m
+        exp_samples:
+          - {labels: '{alertname="XcronNodeWithoutCluster"}', value: 1}
+  - name: a node takes a minute to join
+    interval: 30s
+    input_series:
+      - {series: 'up{job="xcron", instance="a:9910"}', values: '1x20'}
+      - {series: 'xcron_raft_has_leader{job="xcron", instance="a:9910"}', values: '1x20'}
+      - {series: 'xcron_up_to_date{job="xcron", instance="a:9910"}', values: '1x20'}
+      - {series: 'xcron_cluster_member{job="xcron", instance="a:9910", cluster_id="one"}', values: '1x20'}
+      - {series: 'up{job="xcron", instance="b:9910"}', values: '1x20'}
+      - {series: 'xcron_raft_has_leader{job="xcron", instance="b:9910"}', values: '_ _ 1x18'}
+      - {series: 'xcron_up_to_date{job="xcron", instance="b:9910"}', values: '_ _ 1x18'}
+      - {series: 'xcron_cluster_member{job="xcron", instance="b:9910", cluster_id="one"}', values: '_ _ 1x18'}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing", severity="critical"})
+        eval_time: 8m
+        exp_samples: []
+  - name: a healthy cluster beside one without a leader
+    interval: 30s
+    input_series:
+      - {series: 'up{job="xcron", instance="a:9910"}', values: '1x20'}
+      - {series: 'xcron_raft_has_leader{job="xcron", instance="a:9910"}', values: '1x20'}
+      - {series: 'xcron_up_to_date{job="xcron", instance="a:9910"}', values: '1x20'}
+      - {series: 'xcron_cluster_member{job="xcron", instance="a:9910", cluster_id="one"}', values: '1x20'}
+      - {series: 'up{job="xcron", instance="b:9910"}', values: '1x20'}
+      - {series: 'xcron_raft_has_leader{job="xcron", instance="b:9910"}', values: '0x20'}
+      - {series: 'xcron_up_to_date{job="xcron", instance="b:9910"}', values: '0x20'}
+      - {series: 'xcron_cluster_member{job="xcron", instance="b:9910", cluster_id="two"}', values: '1x20'}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing", severity="critical"})
+        eval_time: 8m
+        exp_samples:
+          - {labels: '{alertname="XcronNoLeader"}', value: 1}
+  - name: a healthy cluster beside one that is down
+    interval: 30s
+    input_series:
+      - {series: 'up{job="xcron", instance="a:9910"}', values: '1x20'}
+      - {series: 'xcron_raft_has_leader{job="xcron", instance="a:9910"}', values: '1x20'}
+      - {series: 'xcron_up_to_date{job="xcron", instance="a:9910"}', values: '1x20'}
+      - {series: 'xcron_cluster_member{job="xcron", instance="a:9910", cluster_id="one"}', values: '1x20'}
+      - {series: 'up{job="xcron", instance="b:9910"}', values: '1 1 0x18'}
+      - {series: 'xcron_raft_has_leader{job="xcron", instance="b:9910"}', values: '1 1 stale'}
+      - {series: 'xcron_up_to_date{job="xcron", instance="b:9910"}', values: '1 1 stale'}
+      - {series: 'xcron_cluster_member{job="xcron", instance="b:9910", cluster_id="two"}', values: '1 1 stale'}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing", severity="critical"})
+        eval_time: 8m
+        exp_samples:
+          - {labels: '{alertname="XcronClusterDown"}', value: 1}
+  - name: one node of a cluster is down
+    interval: 30s
+    input_series:
+      - {series: 'up{job="xcron", instance="a:9910"}', values: '1x20'}
+      - {series: 'xcron_raft_has_leader{job="xcron", instance="a:9910"}', values: '1x20'}
+      - {series: 'xcron_up_to_date{job="xcron", instance="a:9910"}', values: '1x20'}
+      - {series: 'xcron_cluster_member{job="xcron", instance="a:9910", cluster_id="one"}', values: '1x20'}
+      - {series: 'up{job="xcron", instance="b:9910"}', values: '1 1 0x18'}
+      - {series: 'xcron_raft_has_leader{job="xcron", instance="b:9910"}', values: '1 1 stale'}
+      - {series: 'xcron_up_to_date{job="xcron", instance="b:9910"}', values: '1 1 stale'}
+      - {series: 'xcron_cluster_member{job="xcron", instance="b:9910", cluster_id="one"}', values: '1 1 stale'}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing", severity="critical"})
+        eval_time: 8m
+        exp_samples: []
+  - name: a cluster is shut down and no longer scraped
+    interval: 30s
+    input_series:
+      - {series: 'up{job="xcron", instance="a:9910"}', values: '1x20'}
+      - {series: 'xcron_raft_has_leader{job="xcron", instance="a:9910"}', values: '1x20'}
+      - {series: 'xcron_up_to_date{job="xcron", instance="a:9910"}', values: '1x20'}
+      - {series: 'xcron_cluster_member{job="xcron", instance="a:9910", cluster_id="one"}', values: '1x20'}
+      - {series: 'up{job="xcron", instance="b:9910"}', values: '1 1 stale'}
+      - {series: 'xcron_raft_has_leader{job="xcron", instance="b:9910"}', values: '1 1 stale'}
+      - {series: 'xcron_up_to_date{job="xcron", instance="b:9910"}', values: '1 1 stale'}
+      - {series: 'xcron_cluster_member{job="xcron", instance="b:9910", cluster_id="two"}', values: '1 1 stale'}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing", severity="critical"})
+        eval_time: 8m
+        exp_samples: []

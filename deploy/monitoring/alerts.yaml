@@ -1,15 +1,25 @@
 # Prometheus alert rules for xcron. Prometheus scrapes every node's monitor_port under the job name "xcron".
 # Counters such as xcron_runs_total are the same on every node, so use max and not sum.
 # A node that is cut off has stale figures, so rules about runs leave it out.
+# Several clusters can share the job. xcron_cluster_member tells them apart, so that a healthy one hides no other.
 groups:
   - name: xcron
     rules:
       - alert: XcronClusterDown
-        expr: absent(up{job="xcron"} == 1)
+        expr: >-
+          absent(up{job="xcron"} == 1)
+          or (max by (job, cluster_id) (max_over_time(xcron_cluster_member{job="xcron"}[7d]) and on (job, instance) up == 0)
+            unless on (job, cluster_id) xcron_cluster_member) and on (job) up == 1
         for: 1m
         labels: {severity: critical}
         annotations:
           summary: "No node answers. Nothing is accepted and nothing is sent."
+      - alert: XcronNodeWithoutCluster
+        expr: up{job="xcron"} == 1 unless on (job, instance) xcron_raft_has_leader
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} runs, but has neither formed nor joined a cluster. Its /readyz says what it waits for."
       - alert: XcronProblems
         expr: max by (job) (xcron_problems{job="xcron"}) > 0
         for: 5m
@@ -23,7 +33,11 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} does not answer. The other nodes do its work while a majority is up."
       - alert: XcronNoLeader
-        expr: max by (job) (xcron_up_to_date{job="xcron"} or xcron_raft_has_leader{job="xcron"}) == 0 or max by (job) (xcron_raft_has_leader{job="xcron"}) == 0
+        expr: >-
+          max by (job, cluster_id) (
+            (xcron_raft_has_leader{job="xcron"} * on (job, instance) xcron_up_to_date or on (job, instance) xcron_raft_has_leader{job="xcron"})
+            * on (job, instance) group_left (cluster_id) (xcron_cluster_member or on (job, instance) xcron_raft_has_leader ^ 0)
+          ) == 0
         for: 30s
         labels: {severity: critical}
         annotations:
@@ -38,12 +52,12 @@ groups:
         expr: max by (job) (xcron_runs_outstanding{job="xcron"} unless on (instance) (xcron_raft_has_leader{job="xcron"} == 0 or xcron_up_to_date{job="xcron"} == 0)) > 0
         labels: {severity: critical}
         annotations:
-          summary: "{{ $value | printf \"%.0f\" }} scheduled times are not done in time. xcron runs --status outstanding says why."
+          summary: "{{ $value | printf \"%.0f\" }} runs are outstanding. xcron runs --status outstanding says why."
       - alert: XcronRunsFailed
         expr: max by (job) (increase(xcron_runs_total{job="xcron", status="failed"}[10m])) > 0
         labels: {severity: warning}
         annotations:
-          summary: "{{ $value | printf \"%.0f\" }} runs failed for good in the last 10 minutes. The console's page Failures has the reasons."
+          summary: "{{ $value | printf \"%.0f\" }} runs failed in the last 10 minutes. The console's page Failures has the reasons."
       - alert: XcronDiskNearlyFull
         expr: xcron_machine_disk_free_bytes{job="xcron"} / xcron_machine_disk_total_bytes{job="xcron"} < 0.1
         for: 5m
@@ -57,7 +71,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} needs {{ $value | humanizeDuration }} to flush its log. Every create and every run waits for it."
       - alert: XcronTaskMemoryNearlyFull
-        expr: max by (job) (xcron_task_memory_used_bytes{job="xcron"}) / min by (job) (xcron_task_memory_limit_bytes{job="xcron"}) > 0.8
+        expr: max by (job) (xcron_task_memory_used_bytes{job="xcron"} / xcron_task_memory_limit_bytes{job="xcron"}) > 0.8
         for: 1m
         labels: {severity: warning}
         annotations:

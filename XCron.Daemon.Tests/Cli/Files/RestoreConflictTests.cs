@@ -16,8 +16,8 @@ internal sealed class RestoreConflictTests : SharedNode
 
         using (Assert.EnterMultipleScope())
         {
-            Assert.That(refused.Errors, Does.Contain("--replace").And.Contain("2 unsettled times"));
-            Assert.That(skipped.Output, Does.Contain("2 unsettled times").And.Not.Contain("Restored."));
+            Assert.That(refused.Errors, Does.Contain("--replace").And.Contain("2 runs to do"));
+            Assert.That(skipped.Output, Does.Contain("2 runs to do").And.Not.Contain("Restored."));
             Assert.That(replaced.Output, Does.Contain("becomes 10").And.Contain("Restored."));
             Assert.That($"{(await CallAsync("queryTask?task_id=10")).GetProperty("state")}", Is.EqualTo("paused"));
         }

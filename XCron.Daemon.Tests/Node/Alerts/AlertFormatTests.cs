@@ -1,5 +1,6 @@
 using System.Text;
 using System.Text.Json;
+using System.Text.RegularExpressions;
 using XCron.Daemon.Basics.Schedules;
 using XCron.Daemon.Node.Alerts;
 using XCron.Daemon.Node.Callbacks;
@@ -21,6 +22,8 @@ internal sealed class AlertFormatTests
         Zone = ZoneCatalog.FindConfigured("Asia/Shanghai")!,
     };
 
+    private const string FailedRun = "The run of Wed 25 Dec 16:19:59 (Asia/Shanghai) has failed 5 times.";
+
     private static AlertMessage Message => AlertMessage.Compose(State(Failing(7, "settle")), 0, Options)!;
 
     [Test]
@@ -38,6 +41,7 @@ internal sealed class AlertFormatTests
             Assert.That(incident.GetRawText(), Is.EqualTo(
                 """
                 {"kind":"task_failing","over":false,"since":"1577262000","name":"settle","detail":"HTTP 500",
+                "message":"settle failed: HTTP 500\nThe run of Wed 25 Dec 16:19:59 (Asia/Shanghai) has failed 5 times.",
                 "task_id":"7","run_id":"7-3","scheduled_time":"1577261999","attempts":5,"http_status":500,
                 "failed_runs":1,"url":"https://xcron.example.com/tasks/7?at=1577261999"}
                 """.ReplaceLineEndings("")));
@@ -60,8 +64,8 @@ internal sealed class AlertFormatTests
             Assert.That(block.GetProperty("type").GetString(), Is.EqualTo("section"));
             Assert.That(block.GetProperty("text").GetProperty("type").GetString(), Is.EqualTo("mrkdwn"));
             Assert.That(block.GetProperty("text").GetProperty("text").GetString(), Is.EqualTo(
-                "*xcron (pay): settle failed*\n• <https://xcron.example.com/tasks/7?at=1577261999|settle> failed: "
-                + "&lt;!channel&gt; &amp; more (5 attempts, due 2019-12-25 16:19:59 +08:00)."));
+                "*xcron (pay): settle failed*\n• <https://xcron.example.com/tasks/7?at=1577261999|settle failed: "
+                + $"(!channel) &amp; more.> {FailedRun}"));
         }
     }
 
@@ -73,8 +77,8 @@ internal sealed class AlertFormatTests
         var notice = Write("slack+https://chat.example.com/hooks/abcdefghijkl", message);
 
         Assert.That(Json(notice).GetProperty("text").GetString(), Is.EqualTo(
-            "xcron (pay): settle failed\n• <https://xcron.example.com/tasks/7?at=1577261999|settle> failed: "
-            + "@\u200Ball (!here) (a)(b) (5 attempts, due 2019-12-25 16:19:59 +08:00)."));
+            "xcron (pay): settle failed\n• <https://xcron.example.com/tasks/7?at=1577261999|settle failed: "
+            + $"@\u200Ball (!here) (a)(b).> {FailedRun}"));
     }
 
     [Test]
@@ -86,7 +90,8 @@ internal sealed class AlertFormatTests
             [IncidentKind.RunsLate] = NodeWatch.LateDetail(TimeSpan.FromSeconds(75)),
             [IncidentKind.DiskNearlyFull] = NodeWatch.DiskDetail(0.075),
         };
-        var incidents = Enum.GetValues<IncidentKind>().Where(static kind => kind != 0).Select(kind => new Incident
+        var incidents = Enum.GetValues<IncidentKind>().Where(static kind => kind is not (0 or IncidentKind.Finding))
+            .Select(kind => new Incident
         {
             Kind = kind, Opened = 1, Count = 2, Name = "10.0.0.1", Detail = details.GetValueOrDefault(kind, ""),
         }).ToArray();
@@ -102,7 +107,8 @@ internal sealed class AlertFormatTests
 
         var texts = messages.Select(static message => Json(Write("slack+https://a.test/", message)))
             .Select(static json => json.GetProperty("text").GetString()!.Replace("xcron", "")).ToArray();
-        Assert.That(texts, Is.All.Not.Match("[A-Za-z]"));
+        const string Names = @"UTC|Asia/Shanghai|node list|list --failing|max_task_memory_bytes|\(backup\) to";
+        Assert.That(texts.Select(static text => Regex.Replace(text, Names, "")), Is.All.Not.Match("[A-Za-z]"));
         Assert.That(texts[0], Does.Contain("最久的已迟到 75 秒").And.Contain("剩余 7.5%"));
     }
 
@@ -122,9 +128,8 @@ internal sealed class AlertFormatTests
             Assert.That(Json(notice).GetProperty("msgtype").GetString(), Is.EqualTo("markdown"));
             Assert.That(markdown.GetProperty("title").GetString(), Is.EqualTo("xcron (pay): settle failed"));
             Assert.That(markdown.GetProperty("text").GetString(), Is.EqualTo(
-                "**xcron (pay): settle failed**\n\n- [settle](https://xcron.example.com/tasks/7?at=1577261999) "
-                + "failed: HTTP 500 "
-                + "(5 attempts, due 2019-12-25 16:19:59 +08:00)."));
+                "**xcron (pay): settle failed**\n\n- [settle failed: HTTP 500.]"
+                + $"(https://xcron.example.com/tasks/7?at=1577261999) {FailedRun}"));
         }
     }
 
@@ -148,9 +153,10 @@ internal sealed class AlertFormatTests
             Assert.That(Json(notice).GetProperty("msg_type").GetString(), Is.EqualTo("post"));
             Assert.That(post.GetProperty("title").GetString(), Is.EqualTo("xcron (pay): settle failed"));
             Assert.That(post.GetProperty("content")[0].GetRawText(), Is.EqualTo(
-                """[{"tag":"a","text":"settle","href":"https://xcron.example.com/tasks/7?at=1577261999"},"""
+                """[{"tag":"a","text":"settle failed: HTTP 500.","href":"""
+                + "\"https://xcron.example.com/tasks/7?at=1577261999\"},"
                 + """{"tag":"text","text":"""
-                + "\" failed: HTTP 500 (5 attempts, due 2019-12-25 16:19:59 +08:00).\"}]"));
+                + $"\" {FailedRun}\"}}]"));
             Assert.That(Json(Write(Feishu, Message)).TryGetProperty("sign", out _), Is.False, "without a secret");
         }
     }
@@ -318,12 +324,12 @@ internal sealed class AlertFormatTests
         using (Assert.EnterMultipleScope())
         {
             Assert.That(message.Title, Is.EqualTo(
-                "xcron (pay): task 3 failed, report succeeds again, node 10.0.0.3:8899 is gone"));
+                "xcron (pay): task 3 failed, report succeeds again, node 10.0.0.3:8899 is down"));
             Assert.That(message.Lines.Select(static line => $"{line.Subject} {line.Text}"), Is.EqualTo(new[]
             {
-                "node 10.0.0.3:8899 is gone, since 2019-12-25 16:20:00 +08:00.",
-                "task 3 failed: HTTP 500 (5 attempts, due 2019-12-25 16:19:59 +08:00).",
-                "report succeeds again. 12 runs failed since 2019-12-25 16:20:00 +08:00.",
+                "Node 10.0.0.3:8899 is down. Start it, or remove it if its machine is lost.",
+                $"task 3 failed: HTTP 500. {FailedRun}",
+                "report succeeds again. 12 runs have failed since Wed 25 Dec 16:20 (Asia/Shanghai).",
             }));
             Assert.That(message.UpTo, Is.EqualTo(4));
         }

@@ -1,6 +1,8 @@
 using System.Net;
+using System.Net.Sockets;
 using System.Text.Json;
 using Microsoft.Extensions.Logging.Abstractions;
+using XCron.Daemon.Basics.Messages;
 using XCron.Daemon.Basics.Schedules;
 using XCron.Daemon.Node.Alerts;
 using XCron.Daemon.Node.Callbacks;
@@ -53,17 +55,16 @@ internal sealed class DebtAlertTests : IDisposable
         await ListenAsync(OptionsOf(), 25);
 
         var message = _heard.Single();
-        var (debt, failure) = (message.Lines[0], message.Lines[1]);
+        var debt = message.Lines.Single();
         Assert.That(AlertAddress.TryParse("https://ops.test/hook", out var to));
         var body = AlertFormat.Write(to!, message, "1", _world.Clock.GetUtcNow()).Body;
         var hook = JsonElement.Parse(body.Span).GetProperty("incidents")[0];
         using var _ = Assert.EnterMultipleScope();
-        Assert.That(message.Summary, Is.EqualTo("job is not done in time, job failed"));
-        Assert.That(failure.Text, Does.Contain("due 2027-01-15 17:00:10 +09:00").And.Contain("ledger is locked"));
-        Assert.That(failure.Advice, Is.EqualTo($" Next: xcron retry {_world.Calls[0].RunId}"));
-        Assert.That(debt.Text, Does.StartWith("is not done for 2027-01-15 17:00:10 +09:00 (failed)."));
-        Assert.That(debt.Text, Does.Contain("HTTP 500").And.Contain("done a part").And.Contain("ledger is locked"));
-        Assert.That(debt.Advice, Is.EqualTo(" Next: xcron retry job --at 2027-01-15T17:00:10+09:00"));
+        Assert.That(message.Summary, Is.EqualTo("job is outstanding, job failed"));
+        Assert.That(debt.Subject, Does.StartWith("job failed: HTTP 500"));
+        Assert.That(debt.Text, Does.StartWith("The run of Fri 15 Jan 17:00:10 (Asia/Tokyo) has failed"));
+        Assert.That(debt.Text, Does.Contain("done a part").And.Contain("ledger is locked"));
+        Assert.That(debt.Advice, Is.EqualTo($" Next: xcron retry {_world.Calls[0].RunId}"));
         Assert.That(debt.Link, Is.EqualTo($"https://xcron.test/tasks/{id}?at=1800000010"));
         Assert.That(
             string.Join(' ', ((string[])["kind", "cause", "work", "run_id"]).Select(name => hook.GetProperty(name))),
@@ -77,17 +78,19 @@ internal sealed class DebtAlertTests : IDisposable
         await ListenAsync(OptionsOf(language: Language.Chinese), 30);
 
         using var _ = Assert.EnterMultipleScope();
-        Assert.That(_heard[0].Lines[0].Text, Is.EqualTo("逾期未完成：2027-01-15 17:00:10 +09:00（任务已暂停）。"));
+        Assert.That(_heard[0].Lines[0].Text, Does.StartWith("1 月 15 日周五 17:00:10（Asia/Tokyo）的执行正在等待任务恢复。"));
         Assert.That(_heard[0].Lines[0].Advice, Is.EqualTo("下一步：xcron resume job"));
         Assert.That(
-            ChineseErrors.Of("attempt 1, at 33 %: the job failed: no {money}"),
+            StoredErrors.InChinese("attempt 1, at 33 %: the job failed: no {money}"),
             Is.EqualTo("第 1 次尝试，进度 33%：作业报告失败：no {money}"));
         string[] own =
         [
-            ClaimRules.MayHaveBeenSent, FailureText.OfTimeout(1500),
+            ClaimRules.MayHaveBeenSent, FailureText.OfTimeout(1500), $"the response {ResponseBody.Compressed}",
+            .. ((SocketError[])[SocketError.ConnectionRefused, SocketError.TryAgain, SocketError.AccessDenied])
+                .Select(static code => $"proxy: {FailureText.OfSocket(new((int)code))}"),
             .. Enum.GetValues<SkipReason>()[1..].Select(static reason => RunEnding.WhySkipped(reason, 3)),
         ];
-        Assert.That(own.Select(ChineseErrors.Of), Has.None.Match("[a-z]+ [a-z]+ [a-z]+"));
+        Assert.That(own.Select(StoredErrors.InChinese), Has.None.Match("[a-z]+ [a-z]+ [a-z]+"));
     }
 
     [Test]
@@ -101,8 +104,8 @@ internal sealed class DebtAlertTests : IDisposable
 
         using var _ = Assert.EnterMultipleScope();
         Assert.That(_heard.Select(static message => message.Incidents[0].Outstanding), Is.EqualTo([1, 7, 12]));
-        Assert.That(_heard[1].Lines[0].Text, Does.Contain("18:10:00").And.EndWith("and 2 more."));
-        Assert.That(_heard[2].Summary, Is.EqualTo("job has no outstanding time any more"));
+        Assert.That(_heard[1].Lines[0].Text, Does.Contain("17:10").And.Contain("7 runs of this task are outstanding"));
+        Assert.That(_heard[2].Summary, Is.EqualTo("job is no longer outstanding"));
     }
 
     [Test]
@@ -114,7 +117,7 @@ internal sealed class DebtAlertTests : IDisposable
 
         await ListenAsync(OptionsOf(), 30);
 
-        Assert.That(_heard[^1].Lines.Single().Text, Does.EndWith("Scheduled times that are still not done: 2."));
+        Assert.That(_heard[^1].Lines.Single().Text, Does.EndWith("2 runs are still not done."));
     }
 
     [TestCase("10 0 * * * *", "", 3)]
@@ -156,7 +159,7 @@ internal sealed class DebtAlertTests : IDisposable
 
         using var _ = Assert.EnterMultipleScope();
         Assert.That(_world.Tasks.Debts.Outstanding, Is.EqualTo(((long)Tasks, Tasks)));
-        Assert.That(_heard.Single().Summary, Does.Contain("998 more").And.EndWith("are not done in time (50)"));
+        Assert.That(_heard.Single().Summary, Does.Contain("998 more").And.EndWith("are outstanding (50)"));
     }
 
     [Test]

@@ -22,12 +22,14 @@ internal sealed class MemoryWatchTests
         Assert.That(await TurnAsync(log, 79), Is.Null);
         Assert.That(await TurnAsync(log, 81), Does.Match(
             @"^81 % of the limit, most of it for pay/ \(4\d %\), tasks without a name \(2\d %\), order- \(1\d %\)$"));
-        Assert.That(LineOf(log, Language.English), Does.StartWith("is nearly full: 81 % of the limit"));
-        Assert.That(LineOf(log, Language.Chinese), Does.StartWith("即将用尽：已用上限的 81%，占用最多的是 pay/"));
+        Assert.That(
+            LineOf(log, Language.English),
+            Does.StartWith("The memory for tasks is nearly full. Tasks use 81 % of the limit"));
+        Assert.That(LineOf(log, Language.Chinese), Does.StartWith("任务内存即将用尽。 已用上限的 81%，占用最多的是 pay/"));
         Assert.That(await TurnAsync(log, 77), Does.StartWith("81 %"));
         Assert.That(await TurnAsync(log, 99), Does.StartWith("99 %"));
         Assert.That(await TurnAsync(log, 74), Is.Null);
-        Assert.That(LineOf(log, Language.English), Does.StartWith("has room again"));
+        Assert.That(LineOf(log, Language.English), Does.StartWith("The memory for tasks has room again"));
     }
 
     [Test]
@@ -84,7 +86,8 @@ internal sealed class MemoryWatchTests
     }
 
     private static string LineOf(MemoryLog log, Language language) =>
-        AlertMessage.Compose(log.Tasks.Alerts, 0, new AlertOptions { Language = language })!.Lines.Single().Text;
+        AlertMessage.Compose(log.Tasks.Alerts, 0, new AlertOptions { Language = language })!.Lines
+            .Select(static line => $"{line.Subject} {line.Text}").Single();
 
     private static async Task<string?> TurnAsync(MemoryLog log, int percent)
     {

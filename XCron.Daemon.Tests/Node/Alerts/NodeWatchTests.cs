@@ -94,14 +94,14 @@ internal sealed class NodeWatchTests
         _missed = "http://shop:80 (refused)";
         Assert.That(await TurnAsync(), Is.EqualTo(new[] { $"node_cannot_reach a:1: {_missed}" }));
         Assert.That(_log.Tasks.Alerts.Incidents.Single().HasNews);
-        Assert.That(TextIn(Language.English), Is.EqualTo($"cannot reach a service: {_missed}."));
-        Assert.That(TextIn(Language.Chinese), Is.EqualTo($"无法访问某个服务：{_missed}。"));
+        Assert.That(TextIn(Language.English), Does.Contain($"It cannot reach {_missed}."));
+        Assert.That(TextIn(Language.Chinese), Does.Contain($"无法访问：{_missed}。"));
         _missed = null;
         Assert.That(await TurnAsync(), Is.Empty);
-        Assert.That(TextIn(Language.English), Does.StartWith("no longer misses"));
+        Assert.That(TextIn(Language.English), Does.Contain("can reach its services again"));
 
         string TextIn(Language language) =>
-            AlertMessage.Compose(_log.Tasks.Alerts, 0, new() { Language = language })!.Lines[0].Text;
+            AlertMessage.Compose(_log.Tasks.Alerts, 0, new() { Language = language })!.Lines[0].ToString();
     }
 
     [Test]

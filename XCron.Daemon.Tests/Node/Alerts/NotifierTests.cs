@@ -56,6 +56,36 @@ internal sealed class NotifierTests
     }
 
     [Test]
+    public async Task A_robot_that_is_listed_five_times_gets_no_more_messages_than_if_it_were_listed_once()
+    {
+        AlertAddress[] all =
+        [
+            .. ((string[])["t", "ta", "tas", "task", "task-"]).Select(static prefix =>
+                AlertAddress.TryParse($"wecom+https://ops.test/robot#prefix={prefix}", out var to) ? to : null!),
+        ];
+        var (replica, options) = (new MemoryReplica(_log), new AlertOptions { To = all });
+        var proposer = new MemoryProposer(_log, replica);
+        var watch = new AddressWatch(replica.Tasks, proposer, First, options, static _ => true, _clock);
+        var notifiers = Array.ConvertAll(
+            all, to =>
+                new Notifier(to, replica.Tasks, proposer, First, options, HearAsync, _clock, NullLogger.Instance));
+
+        for (var second = 1; second <= 120; second++)
+        {
+            End(second, ok: false);
+            _clock.Advance(TurnMs);
+            replica.Follow();
+            await watch.TurnAsync();
+            foreach (var notifier in notifiers)
+                await notifier.TurnAsync(CancellationToken.None);
+        }
+
+        using var _ = Assert.EnterMultipleScope();
+        Assert.That(_heard, Has.Count.InRange(9, 12));
+        Assert.That(_log.Tasks.Alerts.Messages.Select(static sent => sent.Address).Distinct().Count(), Is.EqualTo(5));
+    }
+
+    [Test]
     public async Task Another_node_goes_on_where_the_notifier_died_whether_it_had_told_or_not()
     {
         End(1, ok: false);
@@ -260,13 +290,12 @@ internal sealed class NotifierTests
             End(task, ok: false);
         await TurnAsync(node, 15);
 
-        Assert.That(
-            _heard.Single(), Is.EqualTo("further tasks may have failed, because too many fail to name them all"));
+        Assert.That(_heard.Single(), Is.EqualTo("further tasks may have failed"));
     }
 
     [TestCase("", "\"name\":\"pay\",\"title\":\"结算 <!here> [a](b) @all\"")]
-    [TestCase("slack+", "*结算 (!here) (a)(b) @\u200Ball (pay)*")]
-    [TestCase("wecom+", "**结算 (!here) (a)(b) @\u200Ball (pay)**")]
+    [TestCase("slack+", "*结算 (!here) (a)(b) @\u200Ball (pay) failed.*")]
+    [TestCase("wecom+", "**结算 (!here) (a)(b) @\u200Ball (pay) failed.**")]
     public void A_message_shows_the_title_of_a_task_as_text(string product, string expected)
     {
         const string Title = "结算 <!here> [a](b) @all";

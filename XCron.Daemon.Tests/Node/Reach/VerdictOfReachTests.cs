@@ -9,7 +9,7 @@ internal sealed class VerdictOfReachTests
     private static readonly NodeId Self = new(1);
     private static readonly NodeId Second = new(2);
     private static readonly NodeId Third = new(3);
-    private static readonly Reachability MissedBank = Row("http://bank", [Third, Second], [Self], isOfMost: true);
+    private static readonly Reachability MissedBank = Row("http://bank", [Third, Second], [Self]);
 
     [Test]
     public void Work_goes_only_to_nodes_that_have_taken_part_in_a_survey()
@@ -25,7 +25,7 @@ internal sealed class VerdictOfReachTests
     [Test]
     public void A_node_that_misses_what_this_one_reaches_gets_no_work()
     {
-        var shop = Row("http://shop", [Self, Second], [Third], isOfMost: false);
+        var shop = Row("http://shop", [Self, Second], [Third]);
 
         var verdict = Verdict.Of(Self, [MissedBank, shop], new HashSet<NodeId> { Second, Third });
 
@@ -35,13 +35,13 @@ internal sealed class VerdictOfReachTests
     [Test]
     public void What_only_other_nodes_miss_is_no_reason_to_act()
     {
-        var shop = Row("http://shop", [Self, Second], [Third], isOfMost: false);
+        var shop = Row("http://shop", [Self, Second], [Third]);
 
         var verdict = Verdict.Of(Self, [shop], new HashSet<NodeId> { Second, Third });
 
         Assert.That(verdict is { Missed: null, SeeksTakers: false, Takers: [] }, Is.True);
     }
 
-    private static Reachability Row(string origin, NodeId[] reaching, NodeId[] missing, bool isOfMost) =>
-        new(new Service(origin, "", false), new Sample([.. reaching], [.. missing], "refused"), isOfMost);
+    private static Reachability Row(string origin, NodeId[] reaching, NodeId[] missing) =>
+        new(new Service(origin, "", false), new Sample([.. reaching], [.. missing], "refused"));
 }

@@ -10,11 +10,23 @@ namespace XCron.Daemon.Api.Backups;
 /// <param name="Time">The moment of the backup. The name has whole seconds.</param>
 internal sealed partial record BackupName(string Prefix, long Number, DateTimeOffset Time)
 {
+    public const string Beginning = "xcron-";
+
     private const string TimeAndEnding = "yyyyMMdd'T'HHmmss'Z.jsonl.gz'";
     private const int ClusterDigits = 8;
 
-    public static string PrefixOf(Guid cluster, NodeId node) =>
-        $"xcron-{cluster.ToString("N")[..ClusterDigits]}-{node}-";
+    /// <summary>The beginning of the cluster's id.</summary>
+    public string Cluster => Prefix.Split('-')[1];
+
+    public static string ShortIdOf(Guid cluster) => cluster.ToString("N")[..ClusterDigits];
+
+    public static string PrefixOf(Guid cluster, NodeId node) => $"{Beginning}{ShortIdOf(cluster)}-{node}-";
+
+    /// <summary>Null unless a node of any cluster has made the name.</summary>
+    public static BackupName? Parse(string text) =>
+        AnyName().IsMatch(text) && text.Split('-') is [_, { Length: ClusterDigits } cluster, var node, _, _]
+            ? Parse($"{Beginning}{cluster}-{node}-", text)
+            : null;
 
     /// <summary>Null unless a node with this prefix has made the name.</summary>
     public static BackupName? Parse(string prefix, string text) =>

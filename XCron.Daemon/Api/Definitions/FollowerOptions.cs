@@ -4,7 +4,7 @@ using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Api.Definitions;
 
-/// <summary>A follower has no due times, so options about them would be ignored.</summary>
+/// <summary>A follower has no times of its own, so options about them would be ignored.</summary>
 internal static class FollowerOptions
 {
     /// <summary>Returns the first such option that is set. Null if there is none, or the task is no follower.</summary>
@@ -19,7 +19,8 @@ internal static class FollowerOptions
 
     public static ApiError? Check(in TaskDraft task) => FindIgnored(in task) is { } ignored
         ? ApiError.BadRequest(
-            $"{ignored.Path} is given, but a task with @after has no due times, and its runs wait while it is paused "
+            $"{ignored.Path} is given, but a task with @after has no times of its own, and its runs wait while it "
+                + "is paused "
             + "or busy; leave it out")
         : null;
 }

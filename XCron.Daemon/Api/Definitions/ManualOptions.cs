@@ -28,5 +28,5 @@ internal static class ManualOptions
     }
 
     private static ApiError Refuse(string what) =>
-        ApiError.BadRequest($"{what}, but a task with @manual has no due times; remove it");
+        ApiError.BadRequest($"{what}, but a task with @manual has no schedule; remove it");
 }

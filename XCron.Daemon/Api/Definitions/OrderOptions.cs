@@ -18,7 +18,7 @@ internal static class OrderOptions
             return null;
         if (task.IsOneShot)
         {
-            return $"{(hasNeeds ? "needs" : "in_order")} is set, but a one-time task has no due times to watch; "
+            return $"{(hasNeeds ? "needs" : "in_order")} is set, but a one-time task has only one run; "
                 + "remove it, or use type 1 with a cron expression, done_within, in_order and max_runs 1";
         }
 
@@ -40,7 +40,7 @@ internal static class OrderOptions
         }
 
         return ScheduleParser.ReadDelayMs(format) != 0
-                ? "a task with @delay has no fixed due times; remove it, or use @every"
+                ? "a task with @delay has no fixed times; remove it, or use @every"
             : task.IsSet(TaskFields.DoneWithin) ? null
             : "done_within is not, so nobody would hear that the task is stuck; set done_within, such as \"5h\"";
     }

@@ -188,7 +188,7 @@ internal static class TaskFields
         new("done_within", DoneWithinMsFieldNumber, SecondMs, 31 * DayMs, " (31 days)")
         {
             Doc = "For a cron expression or @every: a due time that has not succeeded this much later is outstanding.",
-            NotForOneShot = "has no due times to watch, and its failure sends an alert",
+            NotForOneShot = "has only one run, and its failure sends an alert",
         };
 
     public static readonly FlagField OnlyLatest = new("only_latest", OnlyLatestFieldNumber, byDefault: false)
@@ -296,6 +296,12 @@ internal static class TaskFields
         NotInUpdate = IfExists.NotInUpdate,
     };
 
+    public static readonly FlagField Rewind = new("rewind", TaskField.NotStored, byDefault: false)
+    {
+        Doc = "After a clock was ahead: the chain forgets the runs that it has sent early, and plans from now.",
+        IsOnlyInUpdate = true,
+    };
+
     public static readonly TextField TaskId = new("task_id", TaskField.NotStored, Names.ExpectedId)
     {
         Doc = "The task to change. You can also identify it by name, which is then not changed.",
@@ -337,6 +343,7 @@ internal static class TaskFields
             Paused,
             IfExists,
             IfPast,
+            Rewind,
             TaskId,
         ]);
 

@@ -364,6 +364,17 @@ internal static class ApiCalls
             Codes = [.. MemberCodes, ApiCode.Overloaded, ApiCode.DiskFull],
         });
 
+    public static readonly ApiCall AcceptLoss = Declare(
+        new(
+            "/xcron/acceptLoss",
+            ApiRole.Admin,
+            "Says that the tasks of a lost cluster are not needed. It deletes nothing.")
+        {
+            Binding = Pipeline.Post(
+                AcceptLossOperation.Fields, static scope => new AcceptLossOperation(scope.State, scope.Parts.Cluster)),
+            Codes = [.. MemberCodes, ApiCode.Overloaded, ApiCode.DiskFull],
+        });
+
     public static readonly ApiCall TransferLeader = Declare(
         new("/xcron/transferLeader", ApiRole.Admin, "Makes a member the leader.")
         {

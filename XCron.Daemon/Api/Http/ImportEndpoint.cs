@@ -15,6 +15,7 @@ internal sealed class ImportEndpoint(
     private const string DryRun = "dry_run";
     private const string Paused = "paused";
     private const string Replace = "replace";
+    private const string Part = "part";
     private const string TrueOrFalse = "\"true\" or \"false\" (the default)";
 
     public static readonly FieldTable Parameters = new(
@@ -32,6 +33,10 @@ internal sealed class ImportEndpoint(
             {
                 Doc = "A periodic task replaces one that has its name and another id. Its chain is then paused.",
             },
+            new(Part, FieldType.Boolean, TrueOrFalse)
+            {
+                Doc = "The file is only a part of a backup, so it does not end the problem data_lost.",
+            },
             ChangeNote.Field,
         ]);
 
@@ -43,7 +48,8 @@ internal sealed class ImportEndpoint(
 
     public async ValueTask<ApiError?> HandleAsync(HttpContext context, Guid requestId, QueryValues query)
     {
-        if (Array.Find([DryRun, Paused, Replace], flag => query[flag] is not (null or "true" or "false")) is { } wrong)
+        if (Array.Find(
+            [DryRun, Paused, Replace, Part], flag => query[flag] is not (null or "true" or "false")) is { } wrong)
             return query.Refuse(wrong, query[wrong]!);
         var (note, isPaused) = (query[ChangeNote.Field.Name] ?? "", query[Paused] == "true");
         if (!ChangeNote.Fits(note))
@@ -63,7 +69,7 @@ internal sealed class ImportEndpoint(
         // The journal has the user and the note. A million tasks do not each need them.
         var author = authors.Begin(context, note, isBulk: true);
         var pause = new PauseMessage { By = TaskWords.PausedByRestore, TimeMs = author.TimeMs };
-        var options = new ImportOptions(pause, isPaused, replaces);
+        var options = new ImportOptions(pause, isPaused, replaces) { IsPart = query[Part] == "true" };
         if (query[DryRun] == "true")
             return await CheckAsync(context, requestId, options);
         await ImportAsync(context, requestId, new ClusterTarget(state, warningLog), options);

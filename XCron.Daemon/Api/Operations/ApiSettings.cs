@@ -1,3 +1,5 @@
+using XCron.Daemon.Basics.Schedules;
+
 namespace XCron.Daemon.Api.Operations;
 
 /// <summary>What the configuration says about calls. It does not change while the process runs.</summary>
@@ -10,6 +12,9 @@ internal sealed record ApiSettings
 
     /// <summary>The time zone of periodic tasks without a timezone: default_timezone, or that of the machine.</summary>
     public required string DefaultTimezone { get; init; }
+
+    /// <summary>The zone of the times in messages that belong to no schedule.</summary>
+    public Zone DefaultZone => ZoneCatalog.TryFind(DefaultTimezone, out var zone) ? zone : Zone.Utc;
 
     /// <summary>The product's version, as shown by stats.</summary>
     public required string Version { get; init; }

@@ -10,6 +10,14 @@ internal static class BacklogWarnings
 {
     public static IEnumerable<string> OfResume(StateAccess state, TaskRecord task, CalendarTable calendars)
     {
+        if (EndedTimes(task) is [_, ..] ended)
+        {
+            yield return $"The resume does not retry {WaitingTimes.Name(ended, task, state.Tasks)} of "
+                + $"{DebtWarnings.NameOf(task)}, which xcron has given up. "
+                + "Retry or dismiss "
+                + $"{(ended.Count == 1 ? "it" : "them")}{(task.IsInOrder ? ", or later runs keep waiting" : "")}.";
+        }
+
         if (!task.Ordering.SendsEveryTime)
             yield break;
         var open = task.Runs.Where(static run => !run.IsUnderWay)
@@ -19,27 +27,21 @@ internal static class BacklogWarnings
             yield break;
         yield return $"After the resume, {DebtWarnings.NameOf(task)} sends "
             + $"{WaitingTimes.Name(times, task, state.Tasks)}, oldest first."
-            + (state.Tasks.Order.HoldOf(task, times[0]) is null ? "" : " It first waits for another unsettled time.");
+            + (state.Tasks.Order.HoldOf(task, times[0]) is null ? "" : " It first waits for another run.");
     }
 
     /// <summary>For a task that has just got in_order.</summary>
     public static IEnumerable<string> OfSwitchOn(StateAccess state, TaskRecord task, CalendarTable calendars)
     {
-        var account = new TaskAccount(task);
-        List<long> ended =
-        [
-            .. account.Debts.Where(static debt => debt.State != DebtState.Dismissed)
-                .Select(static debt => debt.ScheduledMs)
-                .Where(timeMs => !task.IsStillDue(timeMs) && task.Runs.FindAt(timeMs) is null),
-        ];
-        if (ended.Count > 0)
+        if (EndedTimes(task) is [_, ..] ended)
         {
-            yield return "With in_order, later times wait until a person retries or dismisses "
-                + $"{WaitingTimes.Name(ended, task, state.Tasks, account.OlderDebts.Count > 0)} that did not succeed.";
+            yield return "With in_order, later runs wait until a person retries or dismisses "
+                + $"{WaitingTimes.Name(ended, task, state.Tasks, new TaskAccount(task).OlderDebts.Count > 0)} that "
+                + "did not succeed.";
         }
 
         if (WaitingTimes.Of(task, calendars, state.NowMs) is [_, ..] waiting)
-            yield return $"With in_order, the task makes up for {WaitingTimes.Name(waiting, task, state.Tasks)}.";
+            yield return $"With in_order, the task also sends {WaitingTimes.Name(waiting, task, state.Tasks)}.";
     }
 
     /// <summary>For a task that has just lost in_order.</summary>
@@ -51,7 +53,7 @@ internal static class BacklogWarnings
         var effect = terms.Misfire switch
         {
             _ when terms.EndAtMs != 0 && terms.EndAtMs < state.NowMs => "missed times are skipped after end_at",
-            Misfire.Skip => "\"skip\" sends no missed time",
+            Misfire.Skip => "\"skip\" sends none of them",
             Misfire.FireAll => "\"fire_all\" sends up to the latest 1000, even if an earlier one fails",
             _ => "\"fire_once\" sends only the latest, and skips the others",
         };
@@ -69,7 +71,7 @@ internal static class BacklogWarnings
         if (Lacking(old, next) is { } ended)
             yield return $"This change ends {ended} that {DebtWarnings.NameOf(after)} has not sent and will not send.";
         if (Lacking(next, old) is { } added)
-            yield return $"After this change, {DebtWarnings.NameOf(after)} also makes up for {added}.";
+            yield return $"After this change, {DebtWarnings.NameOf(after)} also sends {added}.";
 
         static bool IsCut(List<long> times) => times.Count == WaitingTimes.MaxListed;
 
@@ -78,4 +80,12 @@ internal static class BacklogWarnings
                 ? WaitingTimes.Name(lacking, before, state.Tasks, IsCut(times) || IsCut(others))
                 : null;
     }
+
+    /// <summary>The times that are not done, and that xcron will not send by itself.</summary>
+    private static List<long> EndedTimes(TaskRecord task) =>
+    [
+        .. new TaskAccount(task).Debts.Where(static debt => debt.State != DebtState.Dismissed)
+            .Select(static debt => debt.ScheduledMs)
+            .Where(timeMs => !task.IsStillDue(timeMs) && task.Runs.FindAt(timeMs) is null),
+    ];
 }

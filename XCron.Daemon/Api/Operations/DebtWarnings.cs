@@ -12,8 +12,8 @@ internal static class DebtWarnings
             : [];
 
     public static string OfEnded(long count, string whose) => count == 1
-        ? $"1 due time of {whose} has not succeeded. After this change, done_within no longer reports it."
-        : $"{count} due times of {whose} have not succeeded. After this change, done_within no longer reports them.";
+        ? $"1 run of {whose} is not done. After this change, done_within no longer reports it."
+        : $"{count} runs of {whose} are not done. After this change, done_within no longer reports them.";
 
     public static string NameOf(TaskRecord task) =>
         task.Definition.Name is not "" and var name ? name : $"task {task.Id}";

@@ -50,6 +50,9 @@ internal sealed record ClusterFigures
     public int CanLose { get; init; }
 
     public IReadOnlyList<BrokenLink> BrokenLinks { get; init; } = [];
+
+    /// <summary>Whether the tasks leave no room for another one.</summary>
+    public bool IsMemoryFull { get; init; }
 }
 
 /// <summary>
@@ -119,7 +122,22 @@ internal sealed record MemberFigures
 
     /// <summary>Null if it writes no automatic backups.</summary>
     public MemberBackups? Backups { get; init; }
+
+    /// <summary>Null unless it has found the backups of a lost cluster.</summary>
+    public LostBackup? Lost { get; init; }
+
+    /// <summary>Whether it refuses ordinary writes.</summary>
+    public bool IsDiskFull { get; init; }
+
+    /// <summary>When each certificate that it presents ends, in Unix milliseconds, by its setting.</summary>
+    public IEnumerable<KeyValuePair<string, long>> Certificates { get; init; } = [];
 }
+
+/// <summary>The newest backup of a cluster that was probably lost.</summary>
+/// <param name="Cluster">The beginning of its id.</param>
+/// <param name="Location">The path or URL of the file.</param>
+/// <param name="Time">When it was made.</param>
+internal sealed record LostBackup(string Cluster, string Location, Moment Time);
 
 /// <summary>The load of a member's machine.</summary>
 internal sealed record MachineLoad

@@ -53,8 +53,8 @@ internal static class OrderFaults
         OrderFaultKind.PredecessorNotInOrder => "is not in order",
         OrderFaultKind.Missing => "does not exist",
         OrderFaultKind.ChainBroken => "runs after a task that does not exist",
-        OrderFaultKind.NotWatched => "is not watched",
-        OrderFaultKind.OnlyLatest => "is watched with only_latest, so it does not settle each time",
+        OrderFaultKind.NotWatched => "has no done_within",
+        OrderFaultKind.OnlyLatest => "has only_latest, so not each of its runs must be done",
         OrderFaultKind.MovesToNextDay => "runs with day_off \"next\", so a day can move past the run that needs it",
         OrderFaultKind.Cycle => "waits for it in turn, in a cycle of needs and @after",
         OrderFaultKind.OtherCalendar =>

@@ -55,7 +55,7 @@ internal static class StateErrors
             + "next_repair of queryTask",
             ApiReason.EarlierTimeOpen),
         ResultCode.Settled => Conflict(
-            "this time has succeeded, was dismissed or is no longer owed; nothing was sent", ApiReason.TimeSettled),
+            "this run is done, was dismissed or is no longer needed; nothing was sent", ApiReason.TimeSettled),
         ResultCode.BodyForgotten => Conflict(
             "this run had a body of its own, and the task has forgotten the run or its body, or has the method GET "
             + "now; nothing was sent. To do its work, call runTask with that body",
@@ -64,7 +64,7 @@ internal static class StateErrors
             "body or text is given, but the task is a one-time task or has the method GET; leave it out, or create a "
             + "task for this work"),
         ResultCode.RunGoingOn => Conflict(
-            "a run of the task is in progress; wait until it has ended, or set overlap to \"allow\"",
+            "a run of the task is in progress; wait until it has ended",
             ApiReason.RunInProgress),
         ResultCode.StillDue => Conflict(
             "the schedule has yet to run this time, as set by misfire or in_order; if the task is paused, this "
@@ -74,7 +74,7 @@ internal static class StateErrors
         ResultCode.NothingToRetry => new ApiError(
             ApiCode.NoSuchTask,
             "the task has no run with this id, has skipped it, or has forgotten it (keep_runs); nothing was changed. "
-            + "To make up for its time, call retryRun with name and scheduled_time",
+            + "To send it again, call retryRun with name and scheduled_time",
             ApiReason.RunNotFound),
         ResultCode.UnknownRun when about.IsOneRun => new ApiError(
             ApiCode.NoSuchTask,

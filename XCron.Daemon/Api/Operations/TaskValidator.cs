@@ -39,7 +39,7 @@ internal sealed class TaskValidator(StateAccess state, ApiSettings settings, Cal
         + "offset; leave it out");
 
     private static readonly ApiError PeriodicIfPast = ApiError.BadRequest(
-        "if_past is \"run\", but a periodic task begins with its next due time; leave it out, and use runTask with "
+        "if_past is \"run\", but a periodic task begins with its next run; leave it out, and use runTask with "
         + "scheduled_time for a past one");
 
     private readonly CallbackUrls _urls = new(settings.RefuseTarget);
@@ -246,9 +246,9 @@ internal sealed class TaskValidator(StateAccess state, ApiSettings settings, Cal
 
         var format = task.Text(TaskFields.Format);
         var why = ScheduleParser.ReadAfter(format) is not null
-            ? "a task with @after is watched with its chain; set it on the first task of the chain"
+            ? "a task with @after has the done_within of its chain; set it on the first task of the chain"
             : ScheduleParser.ReadDelayMs(format) != 0
-                ? "a task with @delay has no fixed due times; remove it, or use @every"
+                ? "a task with @delay has no fixed times; remove it, or use @every"
             : null;
         return why is null ? null : ApiError.BadRequest($"done_within is set, but {why}");
     }

@@ -34,12 +34,12 @@ internal static class WaitingTimes
         return times;
     }
 
-    /// <summary>Such as "2 due times (…, …)", in the zone of the task's chain.</summary>
+    /// <summary>Such as "2 runs (…, …)", in the zone of the task's chain.</summary>
     public static string Name(List<long> times, TaskRecord task, ITaskLookup state, bool mayBeMore = false)
     {
         var zone = DebtCauses.ZoneOf(task, state.Find) ?? Zone.Utc;
         var named = string.Join(", ", times.Take(MaxNamed).Select(timeMs => DebtCauses.Format(timeMs, zone)));
-        return $"{(mayBeMore || times.Count >= MaxListed ? "at least " : "")}{times.Count} due "
-            + $"{(times.Count == 1 ? "time" : "times")} ({named}{(times.Count > MaxNamed ? " and later ones" : "")})";
+        return $"{(mayBeMore || times.Count >= MaxListed ? "at least " : "")}{times.Count} "
+            + $"{(times.Count == 1 ? "run" : "runs")} ({named}{(times.Count > MaxNamed ? " and later ones" : "")})";
     }
 }

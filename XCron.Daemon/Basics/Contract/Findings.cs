@@ -7,6 +7,11 @@ internal static class Findings
 {
     public const int MaxNamedTasks = 5;
 
+    // The details of writes_refused and restore_unfinished.
+    public const string OfDisk = "disk";
+    public const string OfMemory = "memory";
+    public const string OnlyOneTime = "one_time";
+
     private const decimal MaxClockOffsetSeconds = 1;
 
     public static IEnumerable<Finding> OfNodes(ClusterResponse? cluster)
@@ -49,7 +54,7 @@ internal static class Findings
 
     /// <summary>Empty if there are no tasks.</summary>
     public static Finding[] Of(string kind, FoundTask[] tasks, bool hasMore = false) =>
-        [.. Of(kind, tasks.Length, hasMore).Select(found => found with { Tasks = tasks.Take(MaxNamedTasks) })];
+        [.. Of(kind, tasks.Length, hasMore).Select(found => found with { Tasks = tasks })];
 
     /// <summary>Empty if the count is 0.</summary>
     public static Finding[] Of(string kind, long count, bool hasMore = false) =>
@@ -66,7 +71,8 @@ internal static class Findings
             "task_failing" => Has(FindingKinds.TasksFailing),
             "runs_outstanding" => Has(FindingKinds.RunsOutstanding),
             "more_failing" => Has(FindingKinds.TasksFailing) || Has(FindingKinds.RunsOutstanding),
-            "member_gone" => nodes.Any(node => node.Kind == FindingKinds.NodeDown && node.Name == incident.Name),
+            FindingKinds.MemberGone =>
+                nodes.Any(node => node.Kind == FindingKinds.NodeDown && node.Name == incident.Name),
             _ => false,
         };
 

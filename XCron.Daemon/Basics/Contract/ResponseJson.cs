@@ -109,6 +109,7 @@ internal static class ResponseJson
 [JsonSerializable(typeof(RunListResponse))]
 [JsonSerializable(typeof(StatsResponse))]
 [JsonSerializable(typeof(StatusResponse))]
+[JsonSerializable(typeof(AcceptLossResponse))]
 [JsonSerializable(typeof(TargetListResponse))]
 [JsonSerializable(typeof(TaskEvent))]
 [JsonSerializable(typeof(TaskListResponse))]

@@ -170,6 +170,72 @@ internal sealed record TaskTime
 
     [Description("With cause: true if nothing more happens until a person acts.")]
     public bool NeedsPerson { get; init; }
+
+    [Description("Whether later runs wait for this one, now or when they are due.")]
+    public bool Blocks { get; init; }
+
+    [Description("Whether it is not done by its deadline.")]
+    public bool Outstanding { get; init; }
+
+    [Description("The id of the run, once it has one.")]
+    public string? RunId { get; init; }
+
+    [Description("The zone of the times in message.")]
+    public string? Timezone { get; init; }
+
+    [Description("How many attempts have failed.")]
+    public int Failures { get; init; }
+
+    [Description("Why the last attempt failed, or why the run was skipped.")]
+    public string? Error { get; init; }
+
+    [Description("The host that the failed attempt has called.")]
+    public string? Host { get; init; }
+
+    [Description("What the service may have done, as in listRuns.")]
+    public string? Work { get; init; }
+
+    [Description("The attempt that work follows from.")]
+    public string? WorkDetail { get; init; }
+
+    [Description("The beginning of the service's explanation.")]
+    public string? Answer { get; init; }
+
+    [Description("Whether the run has a body of its own.")]
+    public bool OwnBody { get; init; }
+
+    [Description("The queue of the task.")]
+    public string? Queue { get; init; }
+
+    [Description("When the next attempt is due.")]
+    public Moment? RetryTime { get; init; }
+
+    [Description("When the worker of a long job was last heard.")]
+    public Moment? HeardTime { get; init; }
+
+    [Description("When xcron stops waiting for that worker.")]
+    public Moment? GiveUpTime { get; init; }
+
+    [Description("In next_repair and status: what happened, what it blocks and what to do, each on a line.")]
+    public string? Message { get; init; }
+
+    [Description("With message: what to do.")]
+    public NextStep? Next { get; init; }
+}
+
+/// <summary>The values of the field cause.</summary>
+internal static class RunCauses
+{
+    public const string Missing = "missing";
+    public const string Paused = "paused";
+    public const string Queue = "queue";
+    public const string EarlierRun = "earlier_run";
+    public const string Needs = "needs";
+    public const string Running = "running";
+    public const string Retrying = "retrying";
+    public const string Failed = "failed";
+    public const string Skipped = "skipped";
+    public const string Cancelled = "cancelled";
 }
 
 /// <summary>The values of the field repair.</summary>

@@ -8,7 +8,7 @@ internal sealed record StatusResponse
     [Description("Whether there is no problem.")]
     public required bool Ok { get; init; }
 
-    [Description("What needs a person: first the nodes, then the tasks.")]
+    [Description("What needs a person: first the nodes, then the tasks. A consequence follows its cause.")]
     public required IEnumerable<Finding> Problems { get; init; }
 
     [Description("What is worth knowing, but can be right.")]
@@ -22,8 +22,14 @@ internal sealed record Finding
     [Description("Such as node_down, or the kind of an incident. Later versions add kinds.")]
     public required string Kind { get; init; }
 
-    [Description("The finding in English, with times in UTC.")]
+    [Description("Up to three lines: what happened, the details, and what to do. In the language of Accept-Language.")]
     public string? Message { get; init; }
+
+    [Description("What to do.")]
+    public NextStep? Next { get; init; }
+
+    [Description("The kind of the problem that causes this one. It is then no problem of its own.")]
+    public string? CausedBy { get; init; }
 
     [Description("The node, queue, calendar or alert address that it is about.")]
     public string? Name { get; init; }
@@ -37,6 +43,12 @@ internal sealed record Finding
     [Description("When it began.")]
     public Moment? Since { get; init; }
 
+    [Description("When an outage has ended, a certificate ends, or the last backup of lost tasks was made.")]
+    public Moment? Until { get; init; }
+
+    [Description("For certificate_expiring: whether until has passed.")]
+    public bool Expired { get; init; }
+
     [Description("How many tasks, times or runs it is about.")]
     public long Count { get; init; }
 
@@ -46,8 +58,53 @@ internal sealed record Finding
     [Description("The first tasks that it is about.")]
     public IEnumerable<FoundTask>? Tasks { get; init; }
 
-    [Description("For times_waiting: the time that holds back the others.")]
+    [Description("For times_waiting: the run that blocks the others.")]
     public TaskTime? WaitsFor { get; init; }
+
+    [Description("For runs_outstanding and tasks_failing: the run to begin with.")]
+    public TaskTime? Run { get; init; }
+}
+
+/// <summary>What to do about a problem.</summary>
+[Schema("NextStep")]
+internal sealed record NextStep
+{
+    [Description("Such as retry, resume or fix_service. Later versions add actions.")]
+    public required string Action { get; init; }
+
+    [Description("The same in words.")]
+    public string? Text { get; init; }
+
+    [Description("What to type, if there is a command.")]
+    public string? Command { get; init; }
+}
+
+/// <summary>The values of <see cref="NextStep.Action"/>. Scripts use these, so they never change.</summary>
+internal static class NextActions
+{
+    public const string Retry = "retry";
+    public const string Verify = "verify";
+    public const string Dismiss = "dismiss";
+    public const string Resume = "resume";
+    public const string ResumeQueue = "resume_queue";
+    public const string FixService = "fix_service";
+    public const string CheckWorker = "check_worker";
+    public const string Inspect = "inspect";
+    public const string CreateTask = "create_task";
+    public const string AskOwner = "ask_owner";
+    public const string Rewind = "rewind";
+    public const string Restore = "restore";
+    public const string FixNode = "fix_node";
+    public const string Configure = "configure";
+    public const string FreeSpace = "free_space";
+    public const string RenewCertificate = "renew_certificate";
+}
+
+/// <summary>The data of acceptLoss.</summary>
+internal sealed record AcceptLossResponse
+{
+    [Description("The cluster whose loss is accepted.")]
+    public required string Cluster { get; init; }
 }
 
 internal sealed record FoundTask
@@ -126,4 +183,31 @@ internal static class FindingKinds
 
     /// <summary>A notice with tasks and count.</summary>
     public const string TasksHeldBack = "tasks_held_back";
+
+    /// <summary>With the lost cluster as name, its newest backup as detail, and the time of that as until.</summary>
+    public const string DataLost = "data_lost";
+
+    /// <summary>With tasks and count. The detail is one_time if no periodic task is among them.</summary>
+    public const string RestoreUnfinished = "restore_unfinished";
+
+    /// <summary>With the first task of each chain, and count.</summary>
+    public const string AheadOfClock = "ahead_of_clock";
+
+    /// <summary>With name, the setting as detail, until and expired. A notice at first.</summary>
+    public const string CertificateExpiring = "certificate_expiring";
+
+    /// <summary>With disk or memory as detail, and for a disk with name.</summary>
+    public const string WritesRefused = "writes_refused";
+
+    /// <summary>A notice with since, until and the count of runs.</summary>
+    public const string Outage = "outage";
+
+    // These are kinds of incidents too.
+    public const string MemberGone = "member_gone";
+    public const string NodeCannotReach = "node_cannot_reach";
+    public const string RunsLate = "runs_late";
+    public const string DiskNearlyFull = "disk_nearly_full";
+    public const string BackupFailing = "backup_failing";
+    public const string MemoryNearlyFull = "memory_nearly_full";
+    public const string CalendarEnding = "calendar_ending";
 }

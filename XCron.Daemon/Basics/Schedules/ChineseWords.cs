@@ -129,6 +129,8 @@ internal static class ChineseWords
                 $"{month}{Join(positions.Select(Position))}工作日",
             DayRule.All when rule?.DayOff == DayOff.Skip => $"{period}每个工作日",
             DayRule.All => $"{period}每天",
+            DayRule.OfMonth when months is null && fields.SkipsShortMonths =>
+                Concat(month, DaysOfMonth(fields), "（没有这一天的月份不执行）"),
             DayRule.OfMonth => Concat(month, DaysOfMonth(fields)),
             DayRule.OfWeek => DaysOfWeek(outline, $"{period}每", month),
             DayRule.Either => Concat(month, DaysOfMonth(fields), "以及", DaysOfWeek(outline, $"{period}每", month)),

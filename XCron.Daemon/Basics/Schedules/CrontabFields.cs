@@ -41,6 +41,9 @@ internal sealed class CrontabFields
     /// </summary>
     public required bool FollowsClock { get; init; }
 
+    /// <summary>Whether it names only days from the 29th on, so that some months have none of them.</summary>
+    public bool SkipsShortMonths => Signs.AreNone && (DaysOfMonth & ((1U << 29) - 1)) == 0;
+
     /// <summary>False for days that do not exist, such as February 30.</summary>
     public bool EverMatch => new CrontabCalendar(this).AtOrAfter(0) != CrontabCalendar.None;
 

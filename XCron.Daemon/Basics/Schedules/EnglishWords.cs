@@ -128,6 +128,8 @@ internal static class EnglishWords
                 $"on {Join(positions.Select(Position))} working day{ofMonths}",
             DayRule.All when rule?.DayOff == DayOff.Skip => $"every working day{inMonths}",
             DayRule.All => $"every day{inMonths}",
+            DayRule.OfMonth when months is null && fields.SkipsShortMonths =>
+                $"{DaysOfMonth(fields)}, only in months that have such a day",
             DayRule.OfMonth => DaysOfMonth(fields) + ofMonths,
             DayRule.OfWeek => DaysOfWeek(outline, ofMonths, inMonths),
             DayRule.Either => $"{DaysOfMonth(fields)}{ofMonths} and also {DaysOfWeek(outline, ofMonths, inMonths)}",

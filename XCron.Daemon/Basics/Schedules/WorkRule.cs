@@ -43,7 +43,7 @@ internal sealed class WorkRule(WorkCalendar calendar, DayOff dayOff, IReadOnlyLi
             IntervalSchedule when Positions.Count == 0 && dayOff == DayOff.Skip => null,
             IntervalSchedule => "an interval can only skip days off; use a cron expression to move runs or to count "
                 + "working days",
-            _ => "calendar is given, but format has no due times of its own; leave it out",
+            _ => "calendar is given, but format has no times of its own; leave it out",
         };
     }
 

@@ -73,7 +73,7 @@ internal sealed class BulkRepair(Invocation cli, TaskResponse task)
         {
             table.Add(
                 cli.Times.Exact(row.ScheduledTime), Words.Status(row.Status), row.Work ?? Words.Nothing,
-                row.InDoubt ? Styled.Yellow("held back") : row.Repair, row.Detail);
+                row.InDoubt ? Styled.Yellow("left out") : row.Repair, row.Detail);
         }
 
         if (!cli.IsJson)
@@ -81,7 +81,7 @@ internal sealed class BulkRepair(Invocation cli, TaskResponse task)
         if (held > 0)
         {
             cli.Terminal.Warn(
-                $"held back: {Words.Count(held, "time")}. The work may be done, and the task has max_attempts 1. Ask "
+                $"left out: {Words.Count(held, "run")}. The work may be done, and the task has max_attempts 1. Ask "
                 + "the service, and then use xcron retry or xcron dismiss with --at");
         }
     }

@@ -15,12 +15,12 @@ internal sealed class ChangeCommand(string verb)
 
     public static readonly CliCommand Pause = new ChangeCommand("pause").Define(
         "Stop tasks from starting new runs",
-        "A run that has started goes on. To hold back a whole queue, use \"xcron queue pause\".",
+        "A run that has started goes on. To stop a whole queue, use \"xcron queue pause\".",
         "--url-prefix http://billing.internal/");
 
     public static readonly CliCommand Resume = new ChangeCommand("resume").Define(
         "End the pause of tasks",
-        "The option misfire of each task decides about the runs that it missed. A task in order sends them all.",
+        "The option misfire of each task decides about the runs of the pause. A task in order sends them all.",
         "--prefix pay/ --dry-run");
 
     public static readonly CliCommand Delete = new ChangeCommand("delete").Define(

@@ -42,10 +42,10 @@ internal static class CreateTaskCommand
     private static readonly Option<string> Calendar = Options.Text("--calendar", "NAME", "Run only on working days");
 
     private static readonly Option<string> DoneWithin =
-        Options.Text("--done-within", "DURATION", "Alert if a due time has not succeeded this much later");
+        Options.Text("--done-within", "DURATION", "Alert if a run is not done this long after its time");
 
     private static readonly Option<bool> InOrder =
-        Options.Switch("--in-order", "With --done-within: run every due time, oldest first");
+        Options.Switch("--in-order", "With --done-within: send every run, oldest first");
 
     private static readonly Option<string> Queue = Options.Text("--queue", "NAME", "The queue whose limits apply");
     private static readonly Option<string> Title = Options.Text("--title", "TEXT", "A name for people");
@@ -70,6 +70,32 @@ internal static class CreateTaskCommand
     };
 
     private static async Task<int> RunAsync(Invocation cli)
+    {
+        try
+        {
+            return await CreateAsync(cli);
+        }
+        catch (ApiException error) when (error.Envelope.Message?.Split(' ', 2) is [var field, var rest]
+            && OptionOf(field) is { } option)
+        {
+            throw new ApiException(error.Envelope with { Message = $"{option} {rest}" });
+        }
+    }
+
+    /// <summary>An error of the node begins with the field. The caller has typed this in its place.</summary>
+    private static string? OptionOf(string field) => field switch
+    {
+        "name" => Name.Name,
+        "format" => Schedule.Name,
+        "callback.url" => Url.Name,
+        "callback.headers" => Header.Name,
+        "retry.max_attempts" => Attempts.Name,
+        "callback.body" or "callback.text" or "callback.method" or "callback.timeout" or "timezone" or "calendar"
+            or "done_within" or "in_order" or "queue" or "title" => $"--{field.Split('.')[^1].Replace('_', '-')}",
+        _ => null,
+    };
+
+    private static async Task<int> CreateAsync(Invocation cli)
     {
         var fields = FieldsOf(cli);
         var request = WithCallback(fields, cli, await OwnBody.ReadAsync(cli, Body, Text));

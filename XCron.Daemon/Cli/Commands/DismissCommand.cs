@@ -10,7 +10,7 @@ internal static class DismissCommand
 
     private static readonly Argument<string> Task = TaskLookup.Argument("A name or an id");
 
-    private static readonly Option<string> At = Options.Text("--at", "TIME", "Dismiss this scheduled time");
+    private static readonly Option<string> At = Options.Text("--at", "TIME", "Dismiss the run of this time");
 
     private static readonly Option<string> Until =
         Options.Text("--until", "TIME", "Dismiss all times up to this one, which can be in the future");
@@ -21,11 +21,11 @@ internal static class DismissCommand
     private static readonly Option<bool> Chain =
         Options.Switch("--chain", "Dismiss the time in every step of the task's chain");
 
-    public static readonly CliCommand Command = new("dismiss", "Say that a scheduled time needs no run", RunAsync)
+    public static readonly CliCommand Command = new("dismiss", "Say that a run is not needed", RunAsync)
     {
         Takes = [Task, At, Until, Skip, Chain],
-        Remarks = "It sends nothing. With in_order, a dismissed time is never sent, and the later times go on. Without "
-            + "--at and --until, it asks about the time that holds back the others, the task's only outstanding time, "
+        Remarks = "It sends nothing. With in_order, a dismissed run is never sent, and the later runs go on. Without "
+            + "--at and --until, it asks about the run that blocks the others, the task's only outstanding run, "
             + "or else its only failed one.",
         Examples =
         [
@@ -95,10 +95,10 @@ internal static class DismissCommand
         {
             [{ Missed: 0 } only] => only.ScheduledTime,
             [] => task.OpenFailure?.ScheduledTime
-                ?? throw new CommandException(ExitCode.Failed, $"{task.Label} has no outstanding time and no failure"),
+                ?? throw new CommandException(ExitCode.Failed, $"{task.Label} has no outstanding run and no failure"),
             _ => throw new CommandException(
                 ExitCode.Usage,
-                $"{task.Label} has {Math.Max(task.Outstanding, runs.Count)} {status} times; use --at or --until")
+                $"{task.Label} has {Math.Max(task.Outstanding, runs.Count)} {status} runs; use --at or --until")
             {
                 Details =
                 [

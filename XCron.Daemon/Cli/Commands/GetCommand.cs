@@ -70,10 +70,11 @@ internal static class GetCommand
                 ("runs", $"{Words.Number(task.RunCount)}, of which {Words.Number(task.FailCount)} failed"),
                 ("outstanding", Styled.Red(task.Outstanding == 0
                     ? null
-                    : $"{Words.Count(task.Outstanding, "time")}; see xcron runs {task.Label} --status outstanding")),
+                    : $"{Words.Count(task.Outstanding, "run")}; see xcron runs {task.Label} --status outstanding")),
                 ("dismissed until", Full(cli, task.DismissedUntil)),
-                ("held back", Styled.Yellow(Holdup.Of(task)?.Describe(cli.Times, task.TaskId))),
+                ("blocked", Styled.Yellow(Holdup.Of(task)?.Describe(cli.Times, task.TaskId))),
                 ("next repair", task.NextRepair is not { Cause: null } next ? null
+                    : next.Message is { } message ? Words.OnOneLine(message, next.Next?.Command)
                     : next.Repair == RepairWords.Wait ? $"{Full(cli, next.ScheduledTime)}; in progress"
                     : $"{Full(cli, next.ScheduledTime)}; xcron retry {task.Label}"),
                 ("work", WorkOf(failed)),

@@ -1,4 +1,6 @@
 using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Basics.Messages;
+using XCron.Daemon.Basics.Schedules;
 
 namespace XCron.Daemon.Cli.Commands;
 
@@ -57,7 +59,10 @@ internal sealed record Health
     {
         var nodes = Findings.OfNodes(Cluster);
         if (Queues is null)
-            return new() { Ok = false, Problems = [new() { Kind = FindingKinds.NoLeader }, .. nodes], Notices = [] };
+        {
+            Finding[] found = [new() { Kind = FindingKinds.NoLeader }, .. nodes];
+            return new() { Ok = false, Problems = Worded(found), Notices = [] };
+        }
 
         var alerts = await TryReadAsync<AlertListResponse>(api, "listAlerts");
         var unlinked = await TryReadAsync<TaskListResponse>(api, "listTasks", ("predecessor", "missing"));
@@ -83,7 +88,10 @@ internal sealed record Health
         FoundTask[] unwatched = [.. paused?.Tasks.Where(static task => !task.Watched).Select(FoundOf) ?? []];
         var notices = Findings.Of(FindingKinds.TasksPaused, unwatched, paused?.NextCursor is not null)
             .Concat(Findings.OfHeld(alerts?.HeldBack ?? []));
-        return new() { Ok = problems.Length == 0, Problems = problems, Notices = notices };
+        return new() { Ok = problems.Length == 0, Problems = Worded(problems), Notices = Worded(notices) };
+
+        static IEnumerable<Finding> Worded(IEnumerable<Finding> all) =>
+            all.Select(static found => found.WithWords(Language.English, Zone.Utc));
 
         static FoundTask FoundOf(TaskResponse task) => new() { TaskId = task.TaskId, Name = task.Text("name") };
     }

@@ -3,14 +3,14 @@ using XCron.Daemon.Cli.Output;
 
 namespace XCron.Daemon.Cli.Commands;
 
-/// <summary>The one time that holds back tasks in order, in words. The node names it in next_repair.</summary>
-/// <param name="Root">That time, with the number of all times that wait for it.</param>
+/// <summary>The one run that blocks tasks in order. The node names it in next_repair.</summary>
+/// <param name="Root">That run.</param>
 /// <param name="Tasks">One task of each chain that is behind.</param>
 internal sealed record Holdup(TaskTime Root, IReadOnlyList<TaskResponse> Tasks)
 {
     private const int MaxLookups = 30;
 
-    private bool IsMissing => Root.Cause == "missing";
+    private bool IsMissing => Root.Cause == RunCauses.Missing;
 
     private string? Label => Root.Name ?? Root.TaskId;
 
@@ -44,8 +44,7 @@ internal sealed record Holdup(TaskTime Root, IReadOnlyList<TaskResponse> Tasks)
                where one is not null && Of(tasks.GetValueOrDefault(task.Predecessor ?? "")) is null
                orderby one.Root.NeedsPerson descending, one.Root.ScheduledTime.UnixMs
                group task by (one.Label, one.IsMissing ? default : one.Root.ScheduledTime) into same
-               let waiting = same.Sum(static task => task.NextRepair!.Waiting)
-               select new Holdup(same.First().NextRepair! with { Waiting = waiting }, [.. same]),
+               select new Holdup(same.MaxBy(static task => task.NextRepair!.Waiting)!.NextRepair!, [.. same]),
         ];
 
         static string?[] RelatedTo(TaskResponse task) => Of(task) is { } one ? [task.Predecessor, one.Root.TaskId] : [];
@@ -63,7 +62,7 @@ internal sealed record Holdup(TaskTime Root, IReadOnlyList<TaskResponse> Tasks)
             if (await ReadAsync(cli.Api, task) is not { } holdup)
                 throw;
             throw holdup.Refuse(cli, error.Envelope.Reason == ApiReason.EarlierTimeOpen
-                ? $"{task.Label} is in order, and an earlier time is open; nothing was sent (code {error.Code})"
+                ? $"{task.Label} is in order, and an earlier run is not done; nothing was sent (code {error.Code})"
                 : error.Message);
         }
     }
@@ -73,8 +72,19 @@ internal sealed record Holdup(TaskTime Root, IReadOnlyList<TaskResponse> Tasks)
 
     public bool Is(TaskRunResponse row) => row.TaskId == Root.TaskId && row.ScheduledTime == Root.ScheduledTime;
 
-    /// <param name="times">The local zone.</param>
+    /// <summary>The node's message on one line, with its command.</summary>
+    /// <param name="times">For a node before 0.6, which sends no message.</param>
     /// <param name="shownId">The task that the person is already looking at.</param>
-    public string Describe(LocalTimes times, string? shownId = null) => times.Wording.OfHoldup(
-        Root, [.. Tasks.Where(static task => task.NextRepair!.Waiting > 0).Select(task => task.Label)], shownId);
+    public string Describe(LocalTimes times, string? shownId = null)
+    {
+        if (Root.Message is null)
+        {
+            return $"The run of {Label ?? "another team's task"} for {times.Exact(Root.ScheduledTime)} is not done "
+                + $"({Root.Cause}), and blocks {Words.Count(Root.Waiting, "later run")}.";
+        }
+
+        var isShown =
+            Root.TaskId == shownId && Root.Next?.Command?.StartsWith("xcron get ", StringComparison.Ordinal) == true;
+        return Words.OnOneLine(Root.Message, isShown ? null : Root.Next?.Command);
+    }
 }

@@ -53,7 +53,7 @@ internal static class OlderServer
         if (run is { Attempt: > 0 })
             body["attempt"] = run.Attempt;
         if (cli.IsDryRun)
-            return cli.ReportDryRun($"Would {(run is null ? "make up for" : "retry")} {what}.", body);
+            return cli.ReportDryRun($"Would {(run is null ? "send" : "retry")} {what}.", body);
 
         var reply = await cli.Api.SendAsync<ChangeResponse>(
             ApiRequest.Post(run is null ? "runTask" : "retryRun", body, isRepeatable: run is not { Attempt: 0 }));

@@ -10,17 +10,17 @@ internal static class RetryCommand
     private static readonly Argument<string> Task = TaskLookup.Argument("A name or an id, or the id of a run");
 
     private static readonly Option<string> At =
-        Options.Text("--at", "TIME", "Retry the run of this scheduled time, or make up for it if it has none");
+        Options.Text("--at", "TIME", "Retry the run of this time, or send it if it was skipped");
 
     private static readonly Option<bool> All =
-        Options.Switch("--all", "Show all times that can be repaired, and repair them oldest first");
+        Options.Switch("--all", "Show all runs that are not done, and retry them oldest first");
 
     public static readonly CliCommand Command = new("retry", "Try a failed run again, with the same run id", RunAsync)
     {
         Takes = [Task, RunCommand.Wait, At, All],
-        Remarks = "By default, it retries the latest failed time that has neither succeeded nor been dismissed. A "
+        Remarks = "By default, it retries the latest failed run that is neither done nor dismissed. A "
             + "service that uses the run id as its idempotency key does not repeat what it has done. With "
-            + "in_order, it sends the time that holds back the others now, also if that is another task's.",
+            + "in_order, it sends the run that blocks the others now, also if that is another task's.",
         Examples =
         [
             "xcron retry pay/settle --wait",
@@ -54,7 +54,7 @@ internal static class RetryCommand
 
         var next = task.NextRepair ?? throw new CommandException(
             ExitCode.Failed,
-            $"{task.Label} has no failed run that needs a retry. For skipped or cancelled times, use --all or --at")
+            $"{task.Label} has no failed run that needs a retry. For skipped or cancelled runs, use --all or --at")
         {
             Details = task.OpenFailure switch
             {
@@ -107,7 +107,7 @@ internal static class RetryCommand
         what += Words.WithBody(run);
         request = new(plan.TaskId, time) { RunId = runId, Attempt = run?.Attempt, UnlessSettled = !plan.Settled };
         if (cli.IsDryRun)
-            return cli.ReportDryRun($"Would {(runId is null ? "make up for" : "retry")} {what}.", request.ToBody());
+            return cli.ReportDryRun($"Would {(runId is null ? "send" : "retry")} {what}.", request.ToBody());
         if (plan.Warnings?.Any() == true)
             await cli.ConfirmAsync(task, $"Send {what} anyway?");
         return await RunCommand.ReportAsync(cli, task, what, await request.SendAsync(cli.Api), Advice);

@@ -13,12 +13,13 @@ internal static class RunCommand
         Options.Switch("--wait", "Follow the run, and exit with 0 only if it succeeds", "-w");
 
     private static readonly Option<string> At =
-        Options.Text("--at", "TIME", "Make up for this scheduled time. Each time gets only one run");
+        Options.Text("--at", "TIME", "Send the run of this time, unless it has been sent");
 
     private static readonly Option<bool> Again =
         Options.Switch("--again", "Repeat the last failed run, or the one that --at or the id names");
 
-    public static readonly CliCommand Command = new("run", "Run a task now, make up for a time, or repeat", RunAsync)
+    public static readonly CliCommand Command =
+        new("run", "Run a task now, send a skipped run, or repeat one", RunAsync)
     {
         Takes = [Task, Wait, At, Again, OwnBody.Body, OwnBody.Text],
         Remarks = "The schedule does not change. With the id of a run, --wait alone only follows it. Ctrl-C stops "
@@ -58,7 +59,7 @@ internal static class RunCommand
         }
 
         if (!task.IsManual && (task.Outstanding > 0 || task.OpenFailure is not null || task.Followers?.Any() == true))
-            cli.Terminal.Note("A run with its own body makes up for no scheduled time, and starts no followers.");
+            cli.Terminal.Note("A run with its own body replaces no scheduled run, and starts no followers.");
         var what = $"{task.Label} with {own.Describe(cli)}";
         var request = own.ToRequest(task.TaskId, cli.IsDryRun);
         if (cli.IsDryRun)

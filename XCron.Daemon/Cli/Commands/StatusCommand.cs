@@ -8,13 +8,12 @@ namespace XCron.Daemon.Cli.Commands;
 internal static class StatusCommand
 {
     private const int MaxShownProblems = 8;
-    private const int MaxShownTasks = 6;
+    private const int MaxShownTasks = 5;
 
     public static readonly CliCommand Command = new("status", "Say whether everything is all right", RunAsync)
     {
-        Remarks = "It exits with 0 if so; with 1 if a node is down or not ready, a link is broken, a time is "
-            + "outstanding, a task is failing or lacks its predecessor, times wait for a person, a queue is paused, "
-            + "alerts do not arrive or there is an incident; and with 4 if no node responds or there is no leader.",
+        Remarks = "It lists each problem with what to do, and its consequences below it. It exits with 0 if there is "
+            + "no problem, with 1 if there is one, and with 4 if no node responds or there is no leader.",
         Examples = ["xcron status", "xcron status --url 10.0.0.1,10.0.0.2,10.0.0.3", "xcron status --json | jq .ok"],
     };
 
@@ -22,8 +21,8 @@ internal static class StatusCommand
     {
         var health = await Health.ReadAsync(cli.Api);
         var verdict = await health.ReadVerdictAsync(cli.Api);
-        List<Finding> problems = [.. verdict.Problems.Select(cli.Times.Wording.WithMessage)];
-        List<Finding> notices = [.. verdict.Notices.Select(cli.Times.Wording.WithMessage)];
+        List<Finding> problems = [.. verdict.Problems];
+        List<Finding> notices = [.. verdict.Notices];
         if (cli.IsJson)
             cli.Terminal.Json(JsonOf(health, problems, notices).ToJsonString());
         else
@@ -39,15 +38,18 @@ internal static class StatusCommand
     private static void Show(Invocation cli, Health health, List<Finding> problems, List<Finding> notices)
     {
         var terminal = cli.Terminal;
+        var causes =
+            problems.Index().Where(static one => one.Item.CausedBy is null).Select(static one => one.Index).ToArray();
         terminal.Line(problems.Count == 0
             ? Styled.Green("Everything is all right.")
-            : Styled.Red($"{Words.Count(problems.Count, "problem")}:"));
-        var shown = terminal.Width is null ? problems.Count : MaxShownProblems;
-        terminal.Pairs([.. problems.Take(shown).Select(problem => (Styled.Red("!"), (Styled)problem.Message))]);
-        if (problems.Count > shown)
-            terminal.Line($"   and {problems.Count - shown} more, which a pipe or --json shows");
+            : Styled.Red($"{Words.Count(causes.Length, "problem")}:"));
+        var isCut = terminal.Width is not null && causes.Length > MaxShownProblems;
+        var shown = problems.Take(isCut ? causes[MaxShownProblems] : problems.Count);
+        terminal.Pairs([.. shown.SelectMany(problem => LinesOf(cli, problem, Styled.Red("!")))]);
+        if (isCut)
+            terminal.Line($"   and {causes.Length - MaxShownProblems} more, which a pipe or --json shows");
 
-        terminal.Pairs([.. notices.Select(notice => (Styled.Yellow("-"), (Styled)notice.Message))]);
+        terminal.Pairs([.. notices.SelectMany(notice => LinesOf(cli, notice, Styled.Yellow("-")))]);
         ShowOutstanding(cli, [.. health.Outstanding?.Runs.Where(run => !IsCounted(run)) ?? []]);
         ShowFailing(cli, [.. health.Failing?.Tasks ?? []]);
         terminal.Line();
@@ -55,6 +57,23 @@ internal static class StatusCommand
 
         bool IsCounted(TaskRunResponse run) => run.WaitsFor is not null
             && problems.Any(found => found.WaitsFor is not null && found.Tasks!.Any(task => task.TaskId == run.TaskId));
+    }
+
+    private static IEnumerable<(Styled, Styled)> LinesOf(Invocation cli, Finding found, Styled mark)
+    {
+        var lines = found.Message!.Split('\n');
+        if (found.CausedBy is not null)
+            return [(" ", Styled.Dim($"so: {lines[0]}"))];
+
+        // A message of 0.5 is one sentence that has its time.
+        var hasTime = found.Kind == FindingKinds.Outage || lines[0].EndsWith('.');
+        var since = found.Since is { } began && !hasTime ? $", since {cli.Times.Short(began)}" : "";
+        string?[] rest =
+        [
+            lines.Length > 1 ? string.Join(' ', lines[1..]) : null,
+            found.Next?.Command is { } command ? $"Next: {command}" : null,
+        ];
+        return [(mark, lines[0] + since), .. rest.OfType<string>().Select(static line => ((Styled)" ", (Styled)line))];
     }
 
     private static void ShowOutstanding(Invocation cli, TaskRunResponse[] runs)

@@ -121,7 +121,7 @@ internal static class RestoreCommand
         if (found.Overdue > 0)
         {
             var when = cli.Get(Paused) ? "as soon as you resume them" : "at once";
-            yield return Styled.Yellow($"Overdue, and sent {when}: {Words.Count(found.Overdue, "task")}.");
+            yield return Styled.Yellow($"Late, and sent {when}: {Words.Count(found.Overdue, "task")}.");
             foreach (var task in found.OverdueTasks)
                 yield return $"  {task.Name ?? task.TaskId}  {cli.Times.Exact(task.ScheduledTime)}";
             if (found.Overdue > found.OverdueTasks.Count)
@@ -165,19 +165,20 @@ internal static class RestoreCommand
     }
 
     private static string WithLoss(RejectedLine line) =>
-        line.Unsettled == 0 ? line.Message : $"{line.Message} (it has {Words.Count(line.Unsettled, "unsettled time")})";
+        line.Unsettled == 0 ? line.Message : $"{line.Message} (it has {Words.Count(line.Unsettled, "run")} to do)";
 
     private static Styled LeftOut(Invocation cli, ImportResponse found) =>
         Styled.Yellow($"Left out: {Words.Count(found.Failed, "line")}.{LossOf(found)}{ReplaceAdvice(cli, found)}");
 
     private static string LossOf(ImportResponse found) =>
         found.Errors.Sum(static line => line.Unsettled) is > 0 and var times
-            ? $" That drops {Words.Count(times, "unsettled time")}."
+            ? $" That drops {Words.Count(times, "run")} to do."
             : "";
 
     private static string ReplaceAdvice(Invocation cli, ImportResponse found) =>
         !cli.Get(Replace) && found.Errors.Any(static line => line.Replaceable)
-            ? " With --replace, the tasks of the file take the place of those with their names, and keep their debts."
+            ? " With --replace, the tasks of the file take the place of those with their names, and keep the runs "
+                + "that are not done."
             : "";
 
     /// <summary>Whether a task that was named is among the errors, or every task that was asked for.</summary>
@@ -245,9 +246,15 @@ internal static class RestoreCommand
         }
     }
 
+    /// <summary>A node before 0.6 refuses the parameter part.</summary>
+    private static async Task<bool> KnowsPartsAsync(Invocation cli) =>
+        (await cli.Api.SendAsync<ClusterResponse>(ApiRequest.Get("cluster"))).Data.ClusterVersion
+            is not (null or "0.2" or "0.3" or "0.4" or "0.5");
+
     private static async Task<ApiReply<ImportResponse>> ImportAsync(Invocation cli, Source source, bool isDryRun)
     {
         var (path, file, part, isPaused) = source;
+        var namesPart = part is not null && !isDryRun && await KnowsPartsAsync(cli);
         try
         {
             return await cli.Api.SendAsync<ImportResponse>(new ApiRequest("import")
@@ -255,7 +262,7 @@ internal static class RestoreCommand
                 Query =
                 [
                     ("dry_run", isDryRun ? "true" : null), ("paused", isPaused ? "true" : null),
-                    ("replace", cli.Get(Replace) ? "true" : null),
+                    ("replace", cli.Get(Replace) ? "true" : null), ("part", namesPart ? "true" : null),
                 ],
                 Body = () => ShowProgressAsync(
                     cli, file, part?.PiecesAsync(file, cli.Interrupt) ?? ReadAsync(cli, file), isDryRun),

@@ -20,8 +20,6 @@ internal sealed class LocalTimes(TimeProvider time, string? tz, Action<string> w
         ? $"TZ is \"{tz}\", which is not a zone such as Asia/Shanghai, a rule such as CST-8, or the file of a zone"
         : null;
 
-    public FindingText Wording => new(Short, Exact, moment => Format(moment, "yyyy-MM-ddTHH:mm:sszzz"));
-
     public Moment Now => new(time.GetUtcNow().ToUnixTimeMilliseconds());
 
     /// <summary>

@@ -50,7 +50,7 @@ internal static class Settings
         + "link. Empty: no links.");
 
     public static readonly TypedKey<bool> TaskMetrics = Add("task_metrics", false, ValueKinds.Flag(),
-        "Whether /metrics has the last success and the outstanding times of up to 1000 watched tasks, by name. "
+        "Whether /metrics has the last success and the outstanding runs of up to 1000 tasks with done_within. "
         + "monitor_port needs no key, so everybody who reaches it then sees these names.");
 
     public static readonly TypedKey<string> RaftDir = Add("raft_dir", "./data/", ValueKinds.Text(1, 1024),

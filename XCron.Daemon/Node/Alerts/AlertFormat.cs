@@ -4,13 +4,9 @@ using System.Text;
 using System.Text.Encodings.Web;
 using System.Text.Json;
 using XCron.Daemon.Basics.Formats.Text;
-using XCron.Daemon.Basics.Schedules;
 using XCron.Daemon.Node.Callbacks;
-using XCron.Daemon.State;
-using XCron.Daemon.State.Accounts;
+using XCron.Daemon.Node.Overview;
 using XCron.Daemon.State.Rules;
-using XCron.Daemon.State.Runs;
-using XCron.Daemon.State.Tables;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Node.Alerts;
@@ -34,8 +30,8 @@ internal static class AlertFormat
 
     // The parts of a chat message. A title and one line fit into the smallest limit, which is that of Slack.
     private const int MaxTitleBytes = 500;
-    private const int MaxSubjectBytes = 700;
-    private const int MaxTextBytes = 1200;
+    private const int MaxSubjectBytes = 800;
+    private const int MaxTextBytes = 1100;
 
     private static readonly JsonWriterOptions Json = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
 
@@ -104,7 +100,8 @@ internal static class AlertFormat
     private static void WriteIncident(Utf8JsonWriter json, Incident incident, AlertMessage message)
     {
         json.WriteStartObject();
-        json.WriteString("kind"u8, IncidentNames.Of(incident.Kind));
+        var found = incident.ToFinding();
+        json.WriteString("kind"u8, found.Kind);
         json.WriteBoolean("over"u8, AlertMessage.IsOver(incident));
         if (incident.Dismissed)
             json.WriteBoolean("dismissed"u8, true);
@@ -113,11 +110,15 @@ internal static class AlertFormat
         json.WriteString("since"u8, CallbackRequest.UnixSeconds(incident.BeganMs));
         if (AlertMessage.IsOver(incident))
             json.WriteString("until"u8, CallbackRequest.UnixSeconds(incident.EndedMs));
-        json.WriteString("name"u8, incident.Name);
+        json.WriteString("name"u8, found.Name ?? "");
         if (message.TaskTitleOf(incident) is not "" and var title)
             json.WriteString("title"u8, title);
         var details = message.DetailsOf(incident);
-        json.WriteString("detail"u8, details?.DetailIn(Language.English) ?? incident.Detail);
+        json.WriteString("detail"u8, details?.Detail ?? found.Detail ?? "");
+        var words = message.MessageOf(incident);
+        json.WriteString("message"u8, words.In(message.Language));
+        if (words.Next?.Command is { } command)
+            json.WriteString("command"u8, command);
         if (details is not null)
             WriteTask(json, incident, details);
         if (incident.Outstanding > 0)
@@ -131,28 +132,31 @@ internal static class AlertFormat
 
     private static void WriteTask(Utf8JsonWriter json, Incident incident, TaskAlert details)
     {
-        var task = new TaskId((long)incident.Subject);
-        json.WriteString("task_id"u8, task.ToString());
-        WriteIfAny("run_id", details.RunSequence == 0 ? null : RunId.Format(task, details.RunSequence));
-        json.WriteString("scheduled_time"u8, CallbackRequest.UnixSeconds(incident.ScheduledMs));
+        var (own, blocker) = (details.Own, details.Blocker);
+        json.WriteString("task_id"u8, own.TaskId);
+
+        // The command is about the run that blocks. If that is another one, next_repair has its id.
+        var isOwn = details.Run is not { } run || (run.TaskId, run.ScheduledTime) == (own.TaskId, own.ScheduledTime);
+        WriteIfAny("run_id", isOwn ? own.RunId : null);
+        json.WriteString("scheduled_time"u8, CallbackRequest.UnixSeconds(own.ScheduledTime.UnixMs));
         if (incident.Kind == IncidentKind.TaskFailing)
         {
             json.WriteNumber("attempts"u8, incident.Attempts);
             json.WriteNumber("http_status"u8, incident.HttpStatus);
         }
 
-        WriteIfAny("cause", details.Cause?.Name());
-        WriteIfAny("work", details.Work.Name());
-        WriteIfAny("work_detail", details.WorkDetail);
-        WriteIfAny("answer", details.Answer);
-        WriteIfAny("command", details.Command);
-        if (details.Backlog is { } backlog)
+        WriteIfAny("cause", incident.Kind == IncidentKind.RunsOutstanding ? own.Cause : null);
+        WriteIfAny("work", own.Work);
+        WriteIfAny("work_detail", own.WorkDetail);
+        WriteIfAny("answer", own.Answer);
+        if (blocker is not null)
         {
             json.WriteStartObject("next_repair"u8);
-            WriteIfAny("name", details.WaitsForOtherTeam ? null : backlog.Root.Name);
-            json.WriteString("scheduled_time"u8, CallbackRequest.UnixSeconds(backlog.Root.ScheduledMs));
-            json.WriteNumber("waiting"u8, backlog.Waiting);
-            json.WriteBoolean("needs_person"u8, backlog.NeedsPerson);
+            WriteIfAny("name", blocker.Name);
+            WriteIfAny("run_id", blocker.RunId);
+            json.WriteString("scheduled_time"u8, CallbackRequest.UnixSeconds(blocker.ScheduledTime.UnixMs));
+            json.WriteNumber("waiting"u8, blocker.Waiting);
+            json.WriteBoolean("needs_person"u8, blocker.NeedsPerson);
             json.WriteEndObject();
         }
 
@@ -269,10 +273,10 @@ internal static class AlertFormat
             : $"- [{SubjectOf(line, ChatText.Of)}]({line.Link}) {TextOf(line, ChatText.Of)}");
 
     private static string SubjectOf(AlertLine line, Func<string, string> inert) =>
-        ChatText.Cut(inert(line.Subject), MaxSubjectBytes);
+        Utf8Text.CutVisibly(inert(line.Subject), MaxSubjectBytes);
 
     private static string TextOf(AlertLine line, Func<string, string> inert) =>
-        ChatText.Cut(inert(line.Text), MaxTextBytes) + inert(line.Advice);
+        Utf8Text.CutVisibly(inert(line.Text), MaxTextBytes) + inert(line.Advice);
 
     /// <summary>As many lines as fit, followed by the number of the others.</summary>
     private static string Fit(string title, Chat chat, int mostBytes, Func<AlertLine, string> write)
@@ -350,6 +354,6 @@ internal static class AlertFormat
     {
         public IEnumerable<AlertLine> Lines => Message.Lines.Take(Listed);
 
-        public string Title(Func<string, string> inert) => ChatText.Cut(inert(Message.Title), MaxTitleBytes);
+        public string Title(Func<string, string> inert) => Utf8Text.CutVisibly(inert(Message.Title), MaxTitleBytes);
     }
 }

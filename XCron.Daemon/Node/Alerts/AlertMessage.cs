@@ -1,8 +1,8 @@
-using System.Diagnostics;
 using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Basics.Messages;
 using XCron.Daemon.Basics.Schedules;
+using XCron.Daemon.Node.Overview;
 using XCron.Daemon.State;
-using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Store;
 using XCron.Daemon.State.Tables;
@@ -24,6 +24,7 @@ internal sealed class AlertMessage
     private readonly long _told;
     private readonly long _nowMs;
     private readonly NamePrefix? _team;
+    private readonly Dictionary<Incident, TaskAlert> _details = new(ReferenceEqualityComparer.Instance);
 
     private AlertMessage(
         AlertOptions options, ITaskReader? tasks, IReadOnlyList<Incident> incidents, long told, long upTo,
@@ -31,16 +32,19 @@ internal sealed class AlertMessage
     {
         (_nowMs, _team) = (nowMs, team);
         (_options, _tasks, _told, Incidents, Count, UpTo) = (options, tasks, told, incidents, incidents.Count, upTo);
-        Lines = [.. incidents.Select(incident => LineOf(incident, isNew: incident.Opened > told))];
+        Lines = [.. incidents.Index().GroupBy(one => CauseOf(one.Item, one.Index), static one => one.Item)
+            .Select(same => LineOf([.. same]))];
         Summary = SummaryOf(incidents, told);
     }
 
     private AlertMessage(AlertOptions options)
     {
         (_options, Incidents) = (options, []);
-        Summary = Say("a test message", "测试消息");
-        Lines = [new AlertLine("xcron", Say("Alerts arrive here.", "告警会发送到这里。"), LinkTo("alerts"))];
+        Summary = Say(AlertMessages.TestSummary);
+        Lines = [new AlertLine("xcron", Say(AlertMessages.Test), LinkTo("alerts"))];
     }
+
+    public Language Language => _options.Language;
 
     /// <summary>A short summary.</summary>
     public string Summary { get; private init; }
@@ -48,7 +52,7 @@ internal sealed class AlertMessage
     /// <summary>The summary with the name of the cluster.</summary>
     public string Title => $"xcron ({_options.Env}): {Summary}";
 
-    /// <summary>One for each incident.</summary>
+    /// <summary>One for each cause. Several incidents can have the same.</summary>
     public IReadOnlyList<AlertLine> Lines { get; }
 
     public IReadOnlyList<Incident> Incidents { get; }
@@ -92,6 +96,7 @@ internal sealed class AlertMessage
         IncidentKind.MoreFailing => "failures",
         IncidentKind.CalendarEnding => "calendars",
         IncidentKind.MemoryNearlyFull => "alerts",
+        IncidentKind.Finding => "",
         _ => "cluster",
     });
 
@@ -100,7 +105,19 @@ internal sealed class AlertMessage
 
     /// <summary>Null unless the incident is about a task.</summary>
     public TaskAlert? DetailsOf(Incident incident) =>
-        incident.IsOfTask() ? new TaskAlert(incident, _tasks, _options, _nowMs, _team) : null;
+        !incident.IsOfTask() ? null
+        : _details.TryGetValue(incident, out var known) ? known
+        : _details[incident] = new TaskAlert(incident, _tasks, _options, _nowMs, _team);
+
+    /// <summary>The words for one incident.</summary>
+    public Message MessageOf(Incident incident, string[]? waiters = null) => incident switch
+    {
+        _ when DetailsOf(incident) is { } task => task.ToMessage(isNew: incident.Opened > _told, waiters ?? []),
+        { Kind: IncidentKind.MoreFailing } => AlertMessages.OfFurtherTasks(incident.Outstanding, incident.Count),
+        _ when IsOver(incident) =>
+            AlertMessages.OfEnd(incident.ToFinding(), incident.Detail == NodeWatch.Removed, _options.Zone),
+        _ => FindingMessages.Of(incident.ToFinding(), _options.Zone),
+    };
 
     /// <summary>Whether the address has received this open incident before.</summary>
     public bool IsReminder(Incident incident) => incident.Closed == 0 && incident.Opened <= _told;
@@ -119,7 +136,7 @@ internal sealed class AlertMessage
                 or IncidentKind.BackupFailing or IncidentKind.MemoryNearlyFull
                 ? new Incident(incident) { Detail = "", WorkDetail = "", Answer = "" }
                 : incident);
-        var refused = Say("this address refused an alert; see xcron status", "此地址拒收了一条告警，请查看 xcron status");
+        var refused = Say(AlertMessages.Refused);
         return
         [
             new(_options, null, [.. listed], _told, UpTo) { Summary = Summary, Count = Count },
@@ -128,16 +145,15 @@ internal sealed class AlertMessage
     }
 
     /// <summary>Ends a list of so many lines. Null if it is complete.</summary>
-    public string? RestAfter(int listed) => Count <= listed ? null
-        : listed == 0 ? Say($"incidents that are not shown: {Count}", $"有 {Count} 条未显示")
-        : More(Count - listed);
+    public string? RestAfter(int listed) =>
+        Count - Lines.Take(listed).Sum(static line => line.Incidents) is > 0 and var rest
+        ? Say(listed == 0 ? AlertMessages.NotShown(rest) : AlertMessages.More(rest))
+        : null;
 
     private TaskRecord? TaskOf(Incident incident) =>
         incident.IsOfTask() ? _tasks?.Find(new TaskId((long)incident.Subject)) : null;
 
-    private string More(int count) => Say($"and {count} more", $"另有 {count} 条");
-
-    private string Say(string english, string chinese) => _options.Language == Language.Chinese ? chinese : english;
+    private string Say(Phrase phrase) => phrase.In(_options.Language);
 
     private string? LinkTo(string page) =>
         _options.ConsoleUrl.Length == 0 ? null : $"{_options.ConsoleUrl.TrimEnd('/')}/{page}";
@@ -150,128 +166,55 @@ internal sealed class AlertMessage
         var owing = incidents.Where(static incident => incident.Kind == IncidentKind.RunsOutstanding).ToLookup(IsOver);
         var paid = owing[true].ToLookup(incident => DetailsOf(incident)!.HasCaughtUp);
         var others = incidents.Where(static incident => !incident.IsOfTask()).ToArray();
-        var parts = new List<string>();
-        Name(owing[false], "is not done in time", "are not done in time", "逾期未完成");
-        Name(failed, "failed", "failed", "执行失败");
-        Name(tasks.Where(IsReminder), "is still failing", "are still failing", "仍在失败");
-        Name(recovered[false], "succeeds again", "succeed again", "已恢复");
-        Name(recovered[true], "has had its failure dismissed", "have had their failures dismissed", "的失败已忽略");
-        Name(paid[true], "has caught up", "have caught up", "已追上进度");
-        Name(paid[false], "has no outstanding time any more", "have no outstanding time any more", "的逾期已了结");
-        parts.AddRange(others.Take(MaxNamedOthers).Select(incident => $"{SubjectOf(incident)} {Short(incident)}"));
-        if (others.Length > MaxNamedOthers)
-            parts.Add(More(others.Length - MaxNamedOthers));
-        return string.Join(Say(", ", "，"), parts);
-
-        void Name(IEnumerable<Incident> some, string one, string several, string chinese)
-        {
-            if (some.ToArray() is [_, ..] named)
-                parts.Add($"{Names(named)} {Say(named.Length == 1 ? one : several, chinese)}");
-        }
+        (TaskNews News, Incident[] Tasks)[] ofTasks =
+        [
+            (TaskNews.Outstanding, [.. owing[false]]),
+            (TaskNews.Failed, failed),
+            (TaskNews.StillFailing, [.. tasks.Where(IsReminder)]),
+            (TaskNews.Recovered, [.. recovered[false]]),
+            (TaskNews.Dismissed, [.. recovered[true]]),
+            (TaskNews.CaughtUp, [.. paid[true]]),
+            (TaskNews.NothingOutstanding, [.. paid[false]]),
+        ];
+        return Say(AlertMessages.Summary(
+            from some in ofTasks
+            where some.Tasks.Length > 0
+            select AlertMessages.Of(
+                some.News, [.. some.Tasks.Select(one => AlertMessages.Task(one.Name, one.Subject))]),
+            others.Take(MaxNamedOthers).Select(incident => MessageOf(incident).Title)
+                .Concat(others.Length > MaxNamedOthers ? [AlertMessages.More(others.Length - MaxNamedOthers)] : [])));
     }
 
-    private string Names(Incident[] tasks) => tasks.Take(4).Select(SubjectOf).ToArray() switch
-    {
-        [var one] => one,
-        [var one, var two] => Say($"{one} and {two}", $"{one} 和 {two}"),
-        [var one, var two, var three] => Say($"{one}, {two} and {three}", $"{one}、{two} 和 {three}"),
-        var first => Say(
-            $"{first[0]}, {first[1]} and {tasks.Length - 2} more", $"{first[0]}、{first[1]} 等 {tasks.Length} 个任务"),
-    };
+    /// <summary>The same for all open incidents that one run causes.</summary>
+    private string CauseOf(Incident incident, int place) => !IsOver(incident) && DetailsOf(incident)?.Run is { } run
+        ? $"{run.TaskId} {run.Name} {run.ScheduledTime.UnixMs}"
+        : $"{place}";
 
-    private string SubjectOf(Incident incident) => incident.Kind switch
+    private AlertLine LineOf(Incident[] same)
     {
-        _ when incident.IsOfTask() =>
-            incident.Name.Length > 0 ? incident.Name : $"{Say("task", "任务")} {incident.Subject}",
-        IncidentKind.MoreFailing => Say("further tasks", "其他任务"),
-        IncidentKind.CalendarEnding => $"{Say("calendar", "日历")} {incident.Name}",
-        IncidentKind.MemoryNearlyFull => Say("the memory for tasks", "任务内存"),
-        _ => $"{Say("node", "节点")} {incident.Name}",
-    };
-
-    private string Short(Incident incident) => (incident.Kind, IsOver(incident)) switch
-    {
-        (IncidentKind.MoreFailing, false) when incident.Outstanding > 0 => Say(
-            $"are not done in time ({incident.Outstanding})"
-                + (incident.Count > 0 ? $" or failed ({Runs(incident.Count)})" : ""),
-            $"逾期未完成（{incident.Outstanding} 个）{(incident.Count > 0 ? $"或执行失败（{incident.Count} 次）" : "")}"),
-        (IncidentKind.MoreFailing, false) when incident.Count == 0 =>
-            Say("may have failed, because too many fail to name them all", "可能也已失败（失败的任务太多，无法逐一列出）"),
-        (IncidentKind.MoreFailing, false) => Say($"failed ({Runs(incident.Count)})", $"执行失败（{incident.Count} 次）"),
-        (_, true) when incident.Detail.Length > 0 => DetailOf(incident),
-        (IncidentKind.RunsLate, false) => Say("sends runs late", "的执行迟到"),
-        (IncidentKind.RunsLate, true) => Say("sent runs late, and is on time again", "的执行曾经迟到，现已恢复准时"),
-        (IncidentKind.MemberGone, false) => Say("is gone", "已失联"),
-        (IncidentKind.MemberGone, true) => Say("is back", "已恢复"),
-        (IncidentKind.DiskNearlyFull, false) => Say("has a disk that is nearly full", "的磁盘即将写满"),
-        (IncidentKind.DiskNearlyFull, true) => Say("has space on its disk again", "的磁盘空间已恢复"),
-        (IncidentKind.NodeCannotReach, false) => Say("cannot reach a service", "无法访问某个服务"),
-        (IncidentKind.NodeCannotReach, true) => Say("no longer misses a service", "不再有无法访问的服务"),
-        (IncidentKind.SettingsDiffer, false) => Say("has settings that differ", "的配置与其他节点不一致"),
-        (IncidentKind.SettingsDiffer, true) => Say("has the same settings as the others again", "的配置已恢复一致"),
-        (IncidentKind.BackupFailing, false) => Say("fails to write backups", "的备份失败"),
-        (IncidentKind.BackupFailing, true) => Say("no longer fails to write backups", "的备份不再失败"),
-        (IncidentKind.MemoryNearlyFull, false) => Say("is nearly full", "即将用尽"),
-        (IncidentKind.MemoryNearlyFull, true) => Say("has room again", "已恢复充足"),
-        (IncidentKind.CalendarEnding, false) =>
-            Say($"has dates only through {incident.Detail}", $"的日期只到 {incident.Detail}"),
-        (IncidentKind.CalendarEnding, true) => Say("was extended, or is no longer used", "已延长或不再被使用"),
-        var unknown => throw new UnreachableException($"No news: {unknown}."),
-    };
-
-    private string DetailOf(Incident incident)
-    {
-        var number = string.Concat(incident.Detail.Where(static letter => letter is '.' or (>= '0' and <= '9')));
-        return Say(incident.Detail, incident switch
+        // The incident of the run's own task has its title and its link.
+        var first = same.MinBy(one => DetailsOf(one) is { } task && task.Run?.TaskId != task.Own.TaskId)!;
+        var waiting = same.Select(DetailsOf).Where(static task => task?.Blocker is { Waiting: > 0 });
+        string[] waiters = [.. waiting.Select(static task => task!.Own.Name ?? task.Own.TaskId!).Distinct()];
+        var message = MessageOf(first, waiters);
+        return new(
+            Say(message.Title.WithFullStop()), Say(Phrase.Sentences(message.Body, message.Advice)), LinkOf(first))
         {
-            { Detail: NodeWatch.Removed } => "已不再是集群成员",
-            { Kind: IncidentKind.RunsLate } => $"最久的已迟到 {number} 秒",
-            { Kind: IncidentKind.DiskNearlyFull } => $"剩余 {number}%",
-            { Kind: IncidentKind.MemoryNearlyFull, Detail: not "" } => MemoryWatch.InChinese(incident.Detail),
-            _ => incident.Detail,
-        });
-    }
-
-    private AlertLine LineOf(Incident incident, bool isNew)
-    {
-        var subject = TaskTitleOf(incident) is not "" and var title
-            ? Say($"{title} ({SubjectOf(incident)})", $"{title}（{SubjectOf(incident)}）")
-            : SubjectOf(incident);
-        var task = DetailsOf(incident);
-        return new(subject, task?.Text(isNew) ?? TextOfOther(incident), LinkOf(incident))
-        {
-            Advice = task is { Command: not "" and var command } ? Say($" Next: {command}", $"下一步：{command}") : "",
+            Advice = message.Next?.Command is { } command ? Say(AlertMessages.Next(command)) : "",
+            Incidents = same.Length,
         };
     }
-
-    private string TextOfOther(Incident incident)
-    {
-        var (news, began, detail) = (Short(incident), At(incident.BeganMs), DetailOf(incident));
-        if (IsOver(incident))
-            return Say($"{news}. It began at {began}.", $"{news}。问题开始于 {began}。");
-        if (incident.Kind == IncidentKind.CalendarEnding)
-        {
-            return Say(
-                $"{news}. After that, its tasks also run on holidays. Add the next dates with setCalendar.",
-                $"{news}。此后使用它的任务在节假日也会执行，请补充之后的日期。");
-        }
-
-        return detail.Length > 0
-            ? Say($"{news}: {detail}.", $"{news}：{detail}。")
-            : Say($"{news}, since {began}.", $"{news}，开始于 {began}。");
-    }
-
-    private static string Runs(long count) => count == 1 ? "1 run" : $"{count} runs";
-
-    private string At(long unixMs) => DebtCauses.Format(unixMs, _options.Zone);
 }
 
-/// <summary>One incident in words.</summary>
-/// <param name="Subject">The task or node, which is the text of the link.</param>
+/// <summary>One cause in words.</summary>
+/// <param name="Subject">What happened. It is the text of the link.</param>
 /// <param name="Text">Follows the subject.</param>
 /// <param name="Link">The target of the link, or null.</param>
 internal sealed record AlertLine(string Subject, string Text, string? Link)
 {
     /// <summary>The command to type. It follows the text, and is never cut.</summary>
     public string Advice { get; init; } = "";
+
+    /// <summary>How many incidents it stands for.</summary>
+    public int Incidents { get; init; } = 1;
 }

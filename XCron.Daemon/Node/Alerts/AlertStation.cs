@@ -23,13 +23,14 @@ internal sealed class AlertStation
     private readonly AddressWatch _addresses;
     private readonly CalendarWatch _calendars;
     private readonly MemoryWatch _memory;
+    private readonly ProblemWatch _problems;
     private readonly DebtWatch _debts;
     private readonly Reminders _reminders;
     private readonly Heartbeat _heartbeat;
     private readonly Func<AlertAddress, Notifier> _notifierOf;
     private readonly Func<bool> _isUpToDate;
     private readonly Lock _testsLock = new();
-    private readonly Dictionary<AlertAddress, Queue<long>> _tests = [];
+    private readonly Dictionary<Uri, Queue<long>> _tests = [];
 
     // Counted by notifiers and tests. Read by the metrics exporter.
     private long _arrived;
@@ -59,9 +60,11 @@ internal sealed class AlertStation
             tasks, replica, self, options, node => figures.Members().Any(member => member.Id == node), time);
         _calendars = new CalendarWatch(tasks, replica, self, options, time);
         _memory = new MemoryWatch(tasks, replica, self, figures.TaskMemoryLimit, time);
+        _problems = new ProblemWatch(tasks, replica, self, figures.Problems, time);
         _debts = new DebtWatch(tasks, replica, self, time);
         _reminders = new Reminders(tasks, replica, self, options, time);
-        _heartbeat = new Heartbeat(options, tasks, replica, self, send, time, logger);
+        _heartbeat =
+            new Heartbeat(options, tasks, replica, self, send, time, logger) { IsHeld = figures.MayHaveLostData };
         _isUpToDate = figures.IsUpToDate;
         _notifierOf = to => new Notifier(
             to, tasks, replica, self, options, (message, id, stop) => NotifyAsync(to, message, id, stop), time, logger);
@@ -82,7 +85,7 @@ internal sealed class AlertStation
         _options.Reload(newer);
         lock (_testsLock)
         {
-            foreach (var removed in _tests.Keys.Except(newer.To).ToArray())
+            foreach (var removed in _tests.Keys.Except(newer.To.Select(static to => to.Url)).ToArray())
                 _tests.Remove(removed);
         }
     }
@@ -93,6 +96,7 @@ internal sealed class AlertStation
         Guard("Listing the alert addresses").RepeatAsync(IfUpToDate(_addresses.TurnAsync), interval, stopping),
         Guard("Watching the calendars").RepeatAsync(IfUpToDate(_calendars.TurnAsync), interval, stopping),
         Guard("Watching the memory").RepeatAsync(IfUpToDate(_memory.TurnAsync), interval, stopping),
+        Guard("Watching the problems").RepeatAsync(IfUpToDate(_problems.TurnAsync), interval, stopping),
         Guard("Watching done_within").RepeatAsync(IfUpToDate(() => _debts.TurnAsync(stopping)), interval, stopping),
         Guard("Reminding of incidents").RepeatAsync(IfUpToDate(_reminders.TurnAsync), interval, stopping),
         Guard("Requesting heartbeat_url").RepeatAsync(() => _heartbeat.TurnAsync(stopping), interval, stopping),
@@ -163,8 +167,8 @@ internal sealed class AlertStation
     {
         lock (_testsLock)
         {
-            if (!_tests.TryGetValue(to, out var sent))
-                _tests[to] = sent = [];
+            if (!_tests.TryGetValue(to.Url, out var sent))
+                _tests[to.Url] = sent = [];
             while (sent.TryPeek(out var first) && _time.GetElapsedTime(first) > TimeSpan.FromMinutes(1))
                 sent.Dequeue();
             if (sent.Count >= MostTestsInMinute)

@@ -1,4 +1,3 @@
-using System.Text;
 using System.Text.RegularExpressions;
 using XCron.Daemon.Basics.Formats.Text;
 
@@ -10,8 +9,6 @@ namespace XCron.Daemon.Node.Alerts;
 /// </summary>
 internal static partial class ChatText
 {
-    private const string Ellipsis = "…";
-
     /// <summary>For products that read tags and entities, such as &lt;at&gt; and &amp;#64;.</summary>
     public static string Of(string text) =>
         Entity().Replace(WithoutMarkup(text), "&\u200B").Replace('<', '(').Replace('>', ')');
@@ -21,11 +18,6 @@ internal static partial class ChatText
 
     public static string EscapeForSlack(string text) =>
         text.Replace("&", "&amp;").Replace("<", "&lt;").Replace(">", "&gt;");
-
-    /// <summary>As many whole characters as fit into so many bytes of UTF-8, with a sign if some are missing.</summary>
-    public static string Cut(string text, int maxBytes) => Encoding.UTF8.GetByteCount(text) <= maxBytes
-        ? text
-        : Utf8Text.Cut(text, maxBytes - Encoding.UTF8.GetByteCount(Ellipsis)) + Ellipsis;
 
     private static string WithoutMarkup(string text)
     {

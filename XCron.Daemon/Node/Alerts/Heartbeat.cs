@@ -29,6 +29,9 @@ internal sealed class Heartbeat(
     private string _url = "";
     private bool _isFailing;
 
+    /// <summary>An empty cluster beside the backups of a lost one must not look like the lost one.</summary>
+    public Func<bool> IsHeld { get; init; } = static () => false;
+
     /// <summary>Call this about once a second, from one thread at a time.</summary>
     public async Task TurnAsync(CancellationToken stopping)
     {
@@ -43,7 +46,7 @@ internal sealed class Heartbeat(
         }
 
         var start = time.GetTimestamp();
-        if ((_last is { } last && time.GetElapsedTime(last.Since) < last.Wait)
+        if ((_last is { } last && time.GetElapsedTime(last.Since) < last.Wait) || IsHeld()
             || await replica.ProposeAsync(TaskCommands.EncodeProbe()) is not ProposeOutcome.Applied)
             return;
 

@@ -30,12 +30,6 @@ internal sealed class MemoryWatch(
     private const string MostBy = ", most of it for ";
     private const string Unnamed = "tasks without a name";
 
-    /// <summary>Details are stored in English. Names have no spaces, so none is mistaken for these words.</summary>
-    public static string InChinese(string detail) => "已用上限的 " + detail
-        .Replace(Used, "%", StringComparison.Ordinal)
-        .Replace(MostBy, "，占用最多的是 ", StringComparison.Ordinal)
-        .Replace(Unnamed, "未命名的任务", StringComparison.Ordinal);
-
     /// <summary>Call this about once a second. A report that fails is repeated by the next call.</summary>
     public async Task TurnAsync()
     {

@@ -1,4 +1,5 @@
 using System.Globalization;
+using XCron.Daemon.Basics.Contract;
 using XCron.Daemon.Node.Diagnostics;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Commands;
@@ -45,7 +46,7 @@ internal sealed class NodeWatch(
     private readonly Dictionary<NodeId, long> _downSince = [];
     private long? _oddSince;
 
-    /// <summary>Details are stored in English. A message in another language takes the number from them.</summary>
+    /// <summary>Details are stored in English. <c>StoredErrors</c> translates them.</summary>
     public static string LateDetail(TimeSpan late) =>
         string.Create(CultureInfo.InvariantCulture, $"the oldest is {late.TotalSeconds:0} s late");
 
@@ -193,6 +194,12 @@ internal sealed record NodeFigures
 
     /// <summary>False while the state of this node can be stale, including which shards it owns.</summary>
     public Func<bool> IsUpToDate { get; init; } = static () => true;
+
+    /// <summary>The problems of status that no other watch reports.</summary>
+    public Func<IEnumerable<Finding>> Problems { get; init; } = static () => [];
+
+    /// <summary>True while data is lost, and in a new cluster until it has looked for backups.</summary>
+    public Func<bool> MayHaveLostData { get; init; } = static () => false;
 
     /// <summary>Empty before this node runs.</summary>
     public required Func<IReadOnlyList<MemberHealth>> Members { get; init; }

@@ -1,4 +1,5 @@
 using XCron.Daemon.Node.Callbacks;
+using XCron.Daemon.Node.Overview;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Commands;
 using XCron.Daemon.State.Tables;
@@ -101,7 +102,7 @@ internal sealed class Notifier(
             ? TimeSpan.FromMilliseconds(failure.WaitMs)
             : Together;
         var isTime = time.GetElapsedTime(_newsSince.Value) >= pause || WaitedByLog(state, waiting, told ?? 0) > pause;
-        if (!isTime || IsWaiting() || IsFeishuBusy())
+        if (!isTime || IsWaiting() || IsFeishuBusy() || IsRobotBusy())
             return;
 
         // Another node may have taken over and sent the message. Only the log shows this.
@@ -130,6 +131,8 @@ internal sealed class Notifier(
                 Kind = incident.Kind, Opened = incident.Opened, Closed = incident.Closed, BeganMs = incident.BeganMs,
                 Renewed = incident.Renewed, RenewedMs = incident.RenewedMs,
             },
+            IncidentKind.Finding when incident.ToFinding().ForTeam(prefix) is { } found =>
+                new Incident(incident) { Detail = StoredFindings.DetailOf(found) },
             _ => null,
         });
         return new AlertState
@@ -242,6 +245,18 @@ internal sealed class Notifier(
         const int Spread = 40;
         return to.Product == AlertProduct.Feishu
             && time.GetUtcNow().ToUnixTimeSeconds() % HalfHour < Avoided + (int)(to.Hash % Spread);
+    }
+
+    /// <summary>
+    /// A chat robot can be listed several times, with different prefixes, and different nodes can send to it. These
+    /// addresses take turns by the clock, so that together they send no more than one would.
+    /// </summary>
+    private bool IsRobotBusy()
+    {
+        ulong[] sharing =
+            [.. options.To.Where(other => other.Url == to.Url).Select(static other => other.Hash).Order()];
+        var turn = time.GetUtcNow().ToUnixTimeSeconds() / (long)Together.TotalSeconds;
+        return to.Product != AlertProduct.Webhook && sharing.Length > 1 && sharing[turn % sharing.Length] != to.Hash;
     }
 
     private long? ToldOf(AlertState state) => state.Addresses.FirstOrDefault(known => known.Hash == to.Hash)?.Told;

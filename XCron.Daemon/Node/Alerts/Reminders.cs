@@ -1,3 +1,5 @@
+using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Node.Overview;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Commands;
 using XCron.Daemon.State.Tables;
@@ -38,6 +40,7 @@ internal sealed class Reminders(
     }
 
     private bool CanEnd(Incident incident) => incident.Kind != IncidentKind.TaskFailing
-        || (tasks.Find(new TaskId((long)incident.Subject)) is { } task && !IncidentTable.FailsQuietly(task)
-            && (!task.IsFinished || tasks.Debts.HasDebts(task.Id)));
+        ? incident.ToFinding().Kind != FindingKinds.Outage
+        : tasks.Find(new TaskId((long)incident.Subject)) is { } task && !IncidentTable.FailsQuietly(task)
+            && (!task.IsFinished || tasks.Debts.HasDebts(task.Id));
 }

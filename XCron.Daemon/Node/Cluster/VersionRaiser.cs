@@ -56,7 +56,8 @@ internal sealed class VersionRaiser(
             return new MemberOutcome.Done();
 
         var obstacles = await AskMembersAsync(cancellationToken);
-        var outcome = obstacles.Count == 0 ? await raft.ProposeAsync(TaskCommands.EncodeRaise()) : null;
+        var raise = TaskCommands.EncodeRaise(time.GetUtcNow().ToUnixTimeMilliseconds());
+        var outcome = obstacles.Count == 0 ? await raft.ProposeAsync(raise) : null;
         return outcome switch
         {
             _ when IsRaised => new MemberOutcome.Done(),

@@ -14,6 +14,8 @@ internal interface IRecentRuns
 
     (TaskId Task, long LastMs)[]? ReadFailingTasks();
 
+    TaskId[] FindAheadOfClock();
+
     long ForgottenUntilMs(bool onlyFailed);
 
     List<TaskRun> Read();

@@ -36,6 +36,8 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver, IRecentRun
     private readonly FailingTasks _failing = new();
     private readonly OutcomeCounts _outcomes = new();
     private int _replaced;
+    private long _latestScheduledMs;
+    private EarlyTasks? _early;
 
     // The latest end of a run that is not in _latest, and of a failed one that is not in _failed.
     private long _forgottenUntilMs;
@@ -63,6 +65,7 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver, IRecentRun
         {
             Keep(_latest, ended, ref _forgottenUntilMs);
             _outcomes.Add(run.ScheduledMs, run.Status, isLate);
+            _latestScheduledMs = Math.Max(_latestScheduledMs, run.LastScheduledMs);
             if (!run.IsFailure)
                 return;
             Keep(_failed, ended, ref _failedForgottenUntilMs);
@@ -94,6 +97,8 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver, IRecentRun
         lock (_lock)
         {
             NoteOpen(id, record);
+            if (record is { Runs.IsEmpty: false })
+                NoteScheduled(record);
             if (record is not { HasFailed: true })
                 _failing.Remove(id);
             else if (record.Runs.HasFailure)
@@ -146,6 +151,15 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver, IRecentRun
     {
         lock (_lock)
             return Seeded.IsCompletedSuccessfully ? _failing.ToArray() : null;
+    }
+
+    /// <summary>Returns the tasks that have sent runs early, and now wait beyond their next run.</summary>
+    public TaskId[] FindAheadOfClock()
+    {
+        long latestMs;
+        lock (_lock)
+            (latestMs, _early) = (_latestScheduledMs, _early ?? new(tasks, Time));
+        return _early.Find(latestMs);
     }
 
     /// <summary>Whether all open runs are kept.</summary>
@@ -242,6 +256,12 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver, IRecentRun
     private static (TaskId, long)? IdOf(TaskRun run) =>
         run.Ended is { Status: RunStatus.Failed or RunStatus.Cancelled } ended ? (run.Task, ended.Sequence) : null;
 
+    private void NoteScheduled(TaskRecord record)
+    {
+        foreach (var run in record.Runs)
+            _latestScheduledMs = Math.Max(_latestScheduledMs, run.ScheduledMs);
+    }
+
     private void NoteOpen(TaskId id, TaskRecord? record)
     {
         if (record is null || record.Runs.IsEmpty)
@@ -256,7 +276,7 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver, IRecentRun
         var failed = new OrderedDictionary<RunPlace, TaskRun>();
         foreach (var run in failures.Reverse().Select(TaskRun.Of))
             failed[run.Place] = run;
-        var outcomes = new OutcomeCounts();
+        var (outcomes, latestScheduledMs) = (new OutcomeCounts(), 0L);
         var (seenRuns, seenSkips, forgottenUntilMs, failedForgottenUntilMs) = (0L, 0L, 0L, 0L);
         foreach (var record in view.Tasks(onlyOld: true))
         {
@@ -268,6 +288,7 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver, IRecentRun
             forgottenUntilMs = Math.Max(forgottenUntilMs, account.ForgottenUntilMs);
             foreach (var run in history)
             {
+                latestScheduledMs = Math.Max(latestScheduledMs, run.LastScheduledMs);
                 seenRuns += run.Status == RunStatus.Skipped ? 0 : 1;
                 outcomes.Add(run.ScheduledMs, run.Status, WasLate(record, run, history));
                 var place = new RunPlace(run.EndMs, run.ScheduledMs, record.Id, run.Sequence);
@@ -294,6 +315,7 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver, IRecentRun
             PutBefore(_latest, latest.Take(), ref _forgottenUntilMs);
             PutBefore(_failed, [.. failed.Values], ref _failedForgottenUntilMs);
             _outcomes.Add(outcomes);
+            _latestScheduledMs = Math.Max(_latestScheduledMs, latestScheduledMs);
 
             // Only the counters tell of the runs of tasks that are gone.
             var nowMs = Time.GetUtcNow().ToUnixTimeMilliseconds();
@@ -326,6 +348,7 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver, IRecentRun
         {
             var record = tasks.Find(seen.Id);
             NoteOpen(seen.Id, record);
+            NoteScheduled(seen);
             if (record is { OpenFailure: { } open })
             {
                 var sinceMs = Math.Min((firstFailure ?? open).EndMs, open.EndMs);

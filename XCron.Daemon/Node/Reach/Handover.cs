@@ -70,9 +70,7 @@ internal sealed class Handover(
         }
     }
 
-    private int LiveNodes => tasks.Ownership.Live.Length;
-
-    private bool CanCompare => IsOn && LiveNodes > 1 && tasks.Version.Has(Rule.Handovers);
+    private bool CanCompare => IsOn && tasks.Ownership.Live.Length > 1 && tasks.Version.Has(Rule.Handovers);
 
     private bool HasYielded => !Verdict.Takers.IsEmpty && !tasks.Ownership.Owners.Contains(self);
 
@@ -152,7 +150,7 @@ internal sealed class Handover(
     {
         lock (_gate)
         {
-            _table.Note(service, confirmed, LiveNodes);
+            _table.Note(service, confirmed);
             Decide();
         }
     }
@@ -194,7 +192,7 @@ internal sealed class Handover(
                     continue;
 
                 // One doubt keeps work away from a node. Only a confirmed one takes it away again.
-                _table.Note(service, sample with { Missing = sample.Missing.Except(_surveyed) }, LiveNodes);
+                _table.Note(service, sample with { Missing = sample.Missing.Except(_surveyed) });
                 heard.IntersectWith(sample.Reaching.Union(sample.Missing));
             }
 

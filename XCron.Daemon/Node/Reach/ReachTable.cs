@@ -23,7 +23,7 @@ internal sealed class ReachTable(NodeId self, TimeSpan second, TimeProvider time
     public IReadOnlyCollection<Service> Services => _all.Keys;
 
     public IEnumerable<Reachability> Rows =>
-        _all.Select(static pair => new Reachability(pair.Key, pair.Value.Known, pair.Value.IsOfMost));
+        _all.Select(static pair => new Reachability(pair.Key, pair.Value.Known));
 
     /// <summary>Whether a single sample says something new. It must then be confirmed before it is noted.</summary>
     public bool IsNews(Service service, Sample sample)
@@ -34,10 +34,7 @@ internal sealed class ReachTable(NodeId self, TimeSpan second, TimeProvider time
             || !sample.Reaching.Remove(self).IsSubsetOf(row.Known.Reaching);
     }
 
-    /// <param name="service">What was probed.</param>
-    /// <param name="sample">The result.</param>
-    /// <param name="nodes">How many nodes are alive.</param>
-    public void Note(Service service, Sample sample, int nodes)
+    public void Note(Service service, Sample sample)
     {
         if (!_all.TryGetValue(service, out var row))
         {
@@ -54,7 +51,6 @@ internal sealed class ReachTable(NodeId self, TimeSpan second, TimeProvider time
             known.Reaching.Except(sample.AtFault).Union(reaching),
             known.Missing.Except(reaching).Union(sample.AtFault),
             wasOwn ? known.OwnError : sample.OwnError);
-        row.IsOfMost = IsOwn(row) && (row.IsOfMost || reaching.Count * 2 > nodes);
         if (wasOwn && isProven)
             _lastHealed = (service, row.Proof, time.GetTimestamp());
         Forget([]);
@@ -89,8 +85,6 @@ internal sealed class ReachTable(NodeId self, TimeSpan second, TimeProvider time
         public required int Proof { get; init; }
 
         public Sample Known { get; set; } = Sample.None;
-
-        public bool IsOfMost { get; set; }
 
         public long? ReachedSince { get; set; }
     }

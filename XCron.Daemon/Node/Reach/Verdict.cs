@@ -6,7 +6,7 @@ namespace XCron.Daemon.Node.Reach;
 
 /// <summary>What follows for one node from all that it knows about who reaches which service.</summary>
 /// <param name="Missed">The services that this node misses and others reach, each with its error. Null if none.</param>
-/// <param name="SeeksTakers">Whether this node misses a service that most nodes reach.</param>
+/// <param name="SeeksTakers">Whether this node misses a service that another node reaches.</param>
 /// <param name="BetterNodes">The nodes that reach such a service, and miss none that this node reaches.</param>
 /// <param name="Takers">Those of them that have taken part in a survey. They may have this node's shards.</param>
 internal sealed record Verdict(
@@ -21,13 +21,12 @@ internal sealed record Verdict(
     {
         var byOwn = services.ToLookup(one => one.Known.Missing.Contains(self));
         var (missed, reached) = (byOwn[true], byOwn[false]);
-        Reachability[] reasons = [.. missed.Where(static one => one.IsOfMost)];
         ImmutableArray<NodeId> better =
         [
-            .. reasons.SelectMany(static one => one.Known.Reaching)
+            .. missed.SelectMany(static one => one.Known.Reaching)
                 .Except(reached.SelectMany(static one => one.Known.Missing)).Order(),
         ];
-        return new Verdict(Describe(missed), reasons.Length > 0, better, [.. better.Where(surveyed.Contains)]);
+        return new Verdict(Describe(missed), missed.Any(), better, [.. better.Where(surveyed.Contains)]);
     }
 
     private static string? Describe(IEnumerable<Reachability> missed)
@@ -42,5 +41,4 @@ internal sealed record Verdict(
 }
 
 /// <summary>Which nodes reach a service.</summary>
-/// <param name="IsOfMost">This node misses it, and most nodes have reached it since. It stays so if they die.</param>
-internal sealed record Reachability(Service Service, Sample Known, bool IsOfMost);
+internal sealed record Reachability(Service Service, Sample Known);

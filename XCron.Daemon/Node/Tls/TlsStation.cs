@@ -52,6 +52,14 @@ internal sealed class TlsStation : IDisposable
     public IEnumerable<(string Setting, double Seconds)> SecondsLeft() =>
         FirstToEnd().Select(each => (each.Setting, TimeLeft(each.Certificate).TotalSeconds));
 
+    /// <summary>
+    /// Returns when the certificates end that this node presents. A file of authorities can have old ones.
+    /// </summary>
+    public IEnumerable<(string Setting, long EndMs)> Presented() =>
+        from each in FirstToEnd()
+        where each.Setting is not ("tls.peer_ca" or "callback.ca")
+        select (each.Setting, new DateTimeOffset(each.Certificate.NotAfter.ToUniversalTime()).ToUnixTimeMilliseconds());
+
     public void Dispose() => _watch.Dispose();
 
     private void Look()

@@ -53,22 +53,19 @@ internal static class DebtCauses
     /// <summary>The word in the API and in webhooks.</summary>
     public static string Name(this DebtCause cause) => JsonNamingPolicy.SnakeCaseLower.ConvertName(cause.ToString());
 
-    /// <summary>The outstanding times of a task with their causes, in words. Empty if it has none.</summary>
-    public static string Describe(
-        TaskRecord task, Func<TaskRecord, Debt, DebtCause> causeOf, Zone zone, Language language)
+    /// <summary>
+    /// The outstanding times of a task with their causes, for the field detail. Empty if it has none.
+    /// </summary>
+    public static string Describe(TaskRecord task, Func<TaskRecord, Debt, DebtCause> causeOf, Zone zone)
     {
         if (task.Ledger is not { } ledger)
             return "";
-        var isChinese = language == Language.Chinese;
         Debt[] debts = [.. ledger.Outstanding];
         Debt[] named = debts.Length > MaxNamed + 1 ? [.. debts[..MaxNamed], debts[^1]] : debts;
-        var text = string.Join(isChinese ? "；" : "; ", named.GroupBy(debt => causeOf(task, debt)).Select(same =>
-        {
-            var times = string.Join(isChinese ? "、" : ", ", same.Select(debt => Format(debt.ScheduledMs, zone)));
-            return isChinese ? $"{times}（{InChinese(same.Key)}）" : $"{times} ({InEnglish(same.Key)})";
-        }));
+        var text = string.Join("; ", named.GroupBy(debt => causeOf(task, debt)).Select(same =>
+            $"{string.Join(", ", same.Select(debt => Format(debt.ScheduledMs, zone)))} ({InEnglish(same.Key)})"));
         var more = ledger.CountOutstanding().Count - named.Length;
-        return more <= 0 ? text : text + (isChinese ? $"；另有 {more} 个" : $"; and {more} more");
+        return more <= 0 ? text : $"{text}; and {more} more";
     }
 
     /// <summary>The zone in which people think of a task's scheduled times: that of the first in its chain.</summary>
@@ -93,7 +90,7 @@ internal static class DebtCauses
             : DebtCause.Late;
     }
 
-    public static string InEnglish(DebtCause cause) => cause switch
+    private static string InEnglish(DebtCause cause) => cause switch
     {
         DebtCause.Paused => "the task is paused",
         DebtCause.Queue => "waiting for its queue",
@@ -105,20 +102,6 @@ internal static class DebtCauses
         DebtCause.Skipped => "skipped",
         DebtCause.Cancelled => "cancelled",
         DebtCause.Late => "no node has started it yet",
-    };
-
-    public static string InChinese(DebtCause cause) => cause switch
-    {
-        DebtCause.Paused => "任务已暂停",
-        DebtCause.Queue => "正在队列中等待",
-        DebtCause.EarlierRun => "正在等待之前的执行",
-        DebtCause.Needs => "正在等待所依赖的任务",
-        DebtCause.Running => "仍在执行",
-        DebtCause.Retrying => "仍在重试",
-        DebtCause.Failed => "执行失败",
-        DebtCause.Skipped => "已跳过",
-        DebtCause.Cancelled => "已取消",
-        DebtCause.Late => "还没有节点开始执行",
     };
 }
 

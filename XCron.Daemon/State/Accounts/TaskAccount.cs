@@ -44,7 +44,9 @@ internal sealed class TaskAccount(TaskRecord task, IFailedRuns? listed = null)
     {
         get
         {
-            var failed = (task.HasAnyFailure ? Times : []).Reverse().Select(At)
+            // A restore can set a task back to before a failure that the log of failures still has.
+            var mayHaveFailed = task.HasAnyFailure || listed?.Between(task.Id, 0, long.MaxValue) is [_, ..];
+            var failed = (mayHaveFailed ? Times : []).Reverse().Select(At)
                 .Where(static time => time is { HasFailed: true, IsUnsettled: true, IsBodyForgotten: false });
             return (task.OwnBodies is null ? failed : failed.OrderBy(static time => time.HasOwnBody)).FirstOrDefault();
         }

@@ -131,8 +131,9 @@ internal static class TaskCommands
 
     public static byte[] EncodeAlert(RecordAlert alert) => new TaskCommand { Alert = alert }.ToByteArray();
 
-    public static byte[] EncodeRaise() =>
-        new TaskCommand { Raise = new RaiseVersion { Version = (uint)ClusterVersions.Newest } }.ToByteArray();
+    public static byte[] EncodeRaise(long nowMs = 0) =>
+        new TaskCommand { Raise = new RaiseVersion { Version = (uint)ClusterVersions.Newest, NowMs = nowMs } }
+            .ToByteArray();
 
     public static byte[] EncodeRenew(RenewSession renewal) => new TaskCommand { Renew = renewal }.ToByteArray();
 

@@ -45,6 +45,8 @@ internal static class UpdateTaskHandler
             return new ApplyResult(linking);
         if (!isChecked && OrderCheck.Refuses(tables, record, definition))
             return new ApplyResult(ResultCode.BreaksOrder);
+        if (command.Rewinds && ChainRewind.IsBusy(record, tables.Find, command.CorrectedMs))
+            return new ApplyResult(ResultCode.RunGoingOn);
 
         var after = Update(record, command, queue, tables.Version) with { Plan = plan };
         after = after with { Links = ChainLinks.OfSorted(predecessor, record.Followers) };
@@ -59,6 +61,8 @@ internal static class UpdateTaskHandler
                 tables.Change(ahead, right);
         }
 
+        if (command.Rewinds)
+            ChainRewind.Apply(tables, record.Id, command.CorrectedMs);
         return new ApplyResult(ResultCode.Ok, record.ToChangeResult().Encode());
     }
 

@@ -34,6 +34,8 @@ internal sealed class ReleasedCommands
 
     public static ReleasedCommands Of04 { get; } = new(4);
 
+    public static ReleasedCommands Of05 { get; } = new(5);
+
     private bool Is02 => _release == 2;
 
     private static MessageShape Session => new(2);
@@ -44,9 +46,9 @@ internal sealed class ReleasedCommands
 
     private static MessageShape Skipped => new(3);
 
-    private static MessageShape Deciding => new(16, unused: [11, 12, 14]);
+    private MessageShape Deciding => new(Last(0, 0, 16, 23), unused: [11, 12, 14, 17, 18, 19, 20, 21]);
 
-    private static MessageShape Owed => new(2)
+    private MessageShape Owed => new(Last(0, 0, 2, 3))
     {
         [OwedTimes.TimesFieldNumber] = new(3),
         [OwedTimes.OlderFieldNumber] = Skipped,
@@ -54,33 +56,34 @@ internal sealed class ReleasedCommands
 
     private MessageShape? Body => Is02 ? Text(TextsOf02.IsNewBody) : null;
 
-    private MessageShape FinishedRun => new(Last(0, 13, 20))
+    private MessageShape FinishedRun => new(Last(0, 13, 20, 24))
     {
         [FinishedRunMessage.DecidingAttemptFieldNumber] = Deciding,
     };
 
-    private MessageShape Definition => new(Last(23, 35, 38), unused: [28, 32, 33])
+    private MessageShape Definition => new(Last(23, 35, 38, 41), unused: [28, 32, 33])
     {
         [TaskDefinition.TypeFieldNumber] = new(2),
-        [TaskDefinition.FormatFieldNumber] = Text(Is02 ? TextsOf02.IsNewFormat : TextsOf04.IsNewFormat),
+        [TaskDefinition.FormatFieldNumber] =
+            _release <= 4 ? Text(Is02 ? TextsOf02.IsNewFormat : TextsOf04.IsNewFormat) : null,
         [TaskDefinition.TimezoneFieldNumber] = Is02 ? Text(TextsOf02.IsNewTimezone) : null,
         [TaskDefinition.BodyFieldNumber] = Body,
-        [TaskDefinition.ExpectFieldNumber] = Text(TextsOf04.IsNewExpect),
+        [TaskDefinition.ExpectFieldNumber] = _release <= 4 ? Text(TextsOf04.IsNewExpect) : null,
         [TaskDefinition.HeadersFieldNumber] = new(2),
         [TaskDefinition.MisfireFieldNumber] = new(2),
         [TaskDefinition.TagsFieldNumber] = new(2),
         [TaskDefinition.OverlapFieldNumber] = new(2),
     };
 
-    private MessageShape OpenRun => new(Last(0, 14, 21))
+    private MessageShape OpenRun => new(Last(0, 14, 21, 22))
     {
         [OpenRunMessage.ClaimedByFieldNumber] = Session,
         [OpenRunMessage.LastAttemptFieldNumber] = FinishedRun,
-        [OpenRunMessage.JobFieldNumber] = new(Last(0, 11, 12)),
+        [OpenRunMessage.JobFieldNumber] = new(Last(0, 11, 12, 15)),
         [OpenRunMessage.DecidingAttemptFieldNumber] = Deciding,
     };
 
-    private MessageShape Record => new(Last(0, 22, 26), unused: [15])
+    private MessageShape Record => new(Last(0, 22, 26, 29), unused: [15])
     {
         [TaskRecordMessage.DefinitionFieldNumber] = Definition,
         [TaskRecordMessage.OpenRunFieldNumber] = OpenRun,
@@ -89,15 +92,17 @@ internal sealed class ReleasedCommands
         [TaskRecordMessage.EarlierRunsFieldNumber] = new(1) { [RunHistoryMessage.RunsFieldNumber] = FinishedRun },
         [TaskRecordMessage.PlanFieldNumber] = Plan,
         [TaskRecordMessage.OpenFailureFieldNumber] = FinishedRun,
-        [TaskRecordMessage.LedgerFieldNumber] = new(9),
+        [TaskRecordMessage.LedgerFieldNumber] = new(Last(0, 0, 9, 11)),
         [TaskRecordMessage.PauseFieldNumber] = new(4),
+        [TaskRecordMessage.TakenTimesFieldNumber] = new(2),
+        [TaskRecordMessage.OwnBodiesFieldNumber] = new(3) { [OwnBodyMessage.FailureFieldNumber] = FinishedRun },
     };
 
     private MessageShape RestoredItem => new(Last(0, 4, 5))
     {
         [RestoreItem.TaskFieldNumber] = Record,
         [RestoreItem.QueueFieldNumber] = new(5),
-        [RestoreItem.FailureFieldNumber] = new(Last(0, 2, 3))
+        [RestoreItem.FailureFieldNumber] = new(Last(0, 2, 3, 4))
         {
             [RestoreFailure.FailedFieldNumber] = new(3)
             {
@@ -106,12 +111,13 @@ internal sealed class ReleasedCommands
             },
         },
         [RestoreItem.CalendarFieldNumber] = Calendar,
-        [RestoreItem.ChangeFieldNumber] = new(2)
+        [RestoreItem.ChangeFieldNumber] = new(Last(0, 0, 2, 3))
         {
-            [RestoreChange.EntryFieldNumber] = new(22)
+            [RestoreChange.GapsFieldNumber] = new(2),
+            [RestoreChange.EntryFieldNumber] = new(Last(0, 0, 22, 23))
             {
-                [ChangeEntry.ActionFieldNumber] = new(10),
-                [ChangeEntry.KindFieldNumber] = new(2),
+                [ChangeEntry.ActionFieldNumber] = new(Last(0, 0, 10, 14)),
+                [ChangeEntry.KindFieldNumber] = new(Last(0, 0, 2, 3)),
                 [ChangeEntry.LongValuesFieldNumber] = new(3),
             },
         },
@@ -126,7 +132,9 @@ internal sealed class ReleasedCommands
         byRelease[Math.Min(_release - 2, byRelease.Length - 1)];
 
     private MessageShape Command(MessageShape? batch) =>
-        new(Last(21, 36, 41), unused: Is02 ? [12, 13, 15, 18, 19] : [12, 13, 18, 19, 23, 25, 28, 29, 30, 31, 34, 35])
+        new(
+            Last(21, 36, 41, 42),
+            unused: Is02 ? [12, 13, 15, 18, 19] : [12, 13, 18, 19, 23, 25, 28, 29, 30, 31, 34, 35])
         {
             [TaskCommand.CreateFieldNumber] = new(1)
             {
@@ -137,27 +145,28 @@ internal sealed class ReleasedCommands
                 },
             },
             [TaskCommand.DeleteFieldNumber] = new(2),
-            [TaskCommand.ClaimFieldNumber] = new(4)
+            [TaskCommand.ClaimFieldNumber] = new(Last(4, 4, 4, 5))
             {
                 [ClaimRuns.SessionFieldNumber] = Session,
                 [ClaimRuns.ClaimsFieldNumber] = new(Last(12, 15, 17))
                 {
                     [ClaimRun.ActionFieldNumber] = new(Last(10, 13, 14)),
-                    [ClaimRun.ReasonFieldNumber] = new(Last(4, 5, 8)),
+                    [ClaimRun.ReasonFieldNumber] = new(Last(4, 5, 8, 9)),
                     [ClaimRun.PlanFieldNumber] = Plan,
                     [ClaimRun.OwedFieldNumber] = Owed,
                 },
                 [ClaimRuns.WaitsFieldNumber] = new(2),
+                [ClaimRuns.TargetWaitsFieldNumber] = new(4),
             },
             [TaskCommand.FinishFieldNumber] = new(2)
             {
                 [FinishAttempts.SessionFieldNumber] = Session,
-                [FinishAttempts.AttemptsFieldNumber] = new(Last(14, 15, 17))
+                [FinishAttempts.AttemptsFieldNumber] = new(Last(14, 15, 17, 18))
                 {
                     [FinishAttempt.OutcomeFieldNumber] = new(Last(5, 6)),
                 },
             },
-            [TaskCommand.RenewFieldNumber] = new(14) { [RenewSession.SessionFieldNumber] = Session },
+            [TaskCommand.RenewFieldNumber] = new(Last(14, 14, 14, 15)) { [RenewSession.SessionFieldNumber] = Session },
             [TaskCommand.PauseFieldNumber] = new(2),
             [TaskCommand.ResumeFieldNumber] = new(Last(8, 9, 12))
             {
@@ -165,8 +174,8 @@ internal sealed class ReleasedCommands
                 [ResumeTask.SkippedFieldNumber] = Skipped,
                 [ResumeTask.OwedFieldNumber] = Owed,
             },
-            [TaskCommand.RunFieldNumber] = new(8),
-            [TaskCommand.UpdateFieldNumber] = new(Last(7, 9, 13))
+            [TaskCommand.RunFieldNumber] = new(Last(8, 8, 8, 11)),
+            [TaskCommand.UpdateFieldNumber] = new(Last(7, 9, 13, 14))
             {
                 [UpdateTask.DefinitionFieldNumber] = Definition,
                 [UpdateTask.PlanFieldNumber] = Plan,
@@ -193,22 +202,27 @@ internal sealed class ReleasedCommands
             },
             [TaskCommand.SetQueueFieldNumber] = new(4),
             [TaskCommand.DeleteQueueFieldNumber] = new(1),
-            [TaskCommand.IncidentFieldNumber] = new(6) { [ReportIncident.KindFieldNumber] = new(Last(5, 6, 7)) },
-            [TaskCommand.AlertFieldNumber] = new(6),
+            [TaskCommand.IncidentFieldNumber] = new(6) { [ReportIncident.KindFieldNumber] = new(Last(5, 6, 7, 11)) },
+            [TaskCommand.AlertFieldNumber] = new(Last(6, 6, 6, 8)),
             [TaskCommand.RaiseFieldNumber] = new(1),
-            [TaskCommand.RestoreFieldNumber] = new(2) { [Restore.ItemsFieldNumber] = RestoredItem },
-            [TaskCommand.ReportFieldNumber] = new(8) { [ReportRun.StatusFieldNumber] = new(3) },
+            [TaskCommand.RestoreFieldNumber] = new(Last(0, 2, 2, 3))
+            {
+                [Restore.ItemsFieldNumber] = RestoredItem,
+                [Restore.ExpectedFieldNumber] = new(3),
+            },
+            [TaskCommand.ReportFieldNumber] = new(Last(0, 8, 8, 10)) { [ReportRun.StatusFieldNumber] = new(3) },
             [TaskCommand.CancelFieldNumber] = new(4),
             [TaskCommand.SetCalendarFieldNumber] = Calendar,
             [TaskCommand.DeleteCalendarFieldNumber] = new(1),
             [TaskCommand.BatchFieldNumber] = batch,
-            [TaskCommand.RetryFieldNumber] = new(4),
+            [TaskCommand.RetryFieldNumber] = new(Last(0, 0, 4, 5)),
             [TaskCommand.WatchFieldNumber] = new(2)
             {
                 [WatchDebts.TasksFieldNumber] = new(4) { [WatchTask.OwedFieldNumber] = Owed },
             },
-            [TaskCommand.DismissFieldNumber] = new(6) { [DismissRun.OwedFieldNumber] = Owed },
+            [TaskCommand.DismissFieldNumber] = new(Last(0, 0, 6, 9)) { [DismissRun.OwedFieldNumber] = Owed },
             [TaskCommand.RemindFieldNumber] = new(2),
             [TaskCommand.AuthorFieldNumber] = new(7),
+            [TaskCommand.NodeFieldNumber] = new(5) { [ChangeNode.ActionFieldNumber] = new(14) },
         };
 }

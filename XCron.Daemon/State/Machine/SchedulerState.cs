@@ -79,6 +79,8 @@ internal sealed class SchedulerState : IStateMachine, ITaskReader
 
     public FailureLog Failures => _tables.Failures;
 
+    public StartTable Start => _tables.Start;
+
     public Journal Journal => _tables.Journal;
 
     public TargetWaits TargetWaits => _tables.TargetWaits;
@@ -194,6 +196,7 @@ internal sealed class SchedulerState : IStateMachine, ITaskReader
             TaskCommand.KindOneofCase.Dismiss => DismissHandler.Apply(tables, command.Dismiss),
             TaskCommand.KindOneofCase.Remind => tables.Incidents.Apply(command.Remind),
             TaskCommand.KindOneofCase.Raise => tables.Apply(command.Raise),
+            TaskCommand.KindOneofCase.Settle => tables.Start.Apply(command.Settle, tables.Changes),
 
             // An unknown command of a newer version must stop this node. If the node skipped it, its state would differ
             // from that of the others, and its next snapshot would spread the difference.

@@ -43,6 +43,7 @@ internal static class SnapshotLoader
         tables.Incidents.Load(header.Alerts);
         tables.Failures.Load(header);
         tables.Journal.Load(header);
+        tables.Start.Load(header);
         tables.TargetWaits.Put(header.TargetWaits);
         foreach (var queue in header.Queues)
             QueueFormat.Load(tables.Queues, queue);

@@ -58,6 +58,13 @@ internal sealed class DebtTable
     /// <summary>All watched tasks, in the order of their ids.</summary>
     public IEnumerable<TaskId> FindWatched() => Find(static _ => 0).Select(static one => one.Task);
 
+    /// <summary>Those with a failed run that has not been retried, in the same order.</summary>
+    public IEnumerable<TaskId> FindWithFailures() =>
+        Find(static entry => entry.HasHadFailure ? 0 : null).Select(static one => one.Task);
+
+    public IEnumerable<TaskId> FindPausedByRestore() =>
+        Find(static entry => entry.IsPausedByRestore ? 0 : null).Select(static one => one.Task);
+
     /// <summary>The tasks that have outstanding times, each with its oldest, in that order.</summary>
     public List<(long OldestMs, TaskId Task)> FindOutstanding() =>
         Find(static entry => entry.Outstanding > 0 ? entry.OldestMs : null);
@@ -83,7 +90,11 @@ internal sealed class DebtTable
             var deadlineMs = DebtRules.NextDeadlineMs(after, ledger);
             var unsettledMs =
                 after.Ordering.WaitsForEarlierTimes ? new TaskAccount(after).FirstUnsettledMs : long.MaxValue;
-            _tasks.Add(id, new Entry(deadlineMs, count, oldestMs, unsettledMs, ledger.HasDebts));
+            _tasks.Add(id, new Entry(deadlineMs, count, oldestMs, unsettledMs, ledger.HasDebts)
+            {
+                HasHadFailure = after.FailCount != 0,
+                IsPausedByRestore = after.Phase == TaskPhase.Paused && !after.IsPausedOnPurpose,
+            });
             _earliestMs = Math.Min(_earliestMs, deadlineMs);
         }
     }
@@ -105,5 +116,10 @@ internal sealed class DebtTable
     }
 
     private readonly record struct Entry(
-        long DeadlineMs, long Outstanding, long OldestMs, long UnsettledMs, bool HasDebts);
+        long DeadlineMs, long Outstanding, long OldestMs, long UnsettledMs, bool HasDebts)
+    {
+        public bool HasHadFailure { get; init; }
+
+        public bool IsPausedByRestore { get; init; }
+    }
 }

@@ -49,6 +49,8 @@ internal interface ITaskReader : ITaskLookup
 
     Journal Journal { get; }
 
+    StartTable Start { get; }
+
     /// <summary>It sees all tasks, also for a key with a prefix.</summary>
     Order Order { get; }
 

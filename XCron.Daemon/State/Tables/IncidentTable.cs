@@ -219,7 +219,7 @@ internal sealed class IncidentTable
         {
             var key = (report.Kind, report.NodeId);
             if (report.Over)
-                End(key, report.NowMs, isNews: true, report.Detail);
+                End(key, report.NowMs, isNews: !report.IsQuiet, report.Detail);
             else if (!_open.TryGetValue(key, out var opened))
                 Put(Begin(key, report.Host, report.NowMs, report.Detail));
             else if (report.Kind.FollowsDetail() && _incidents[opened].Detail != report.Detail)

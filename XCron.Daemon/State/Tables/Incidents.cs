@@ -17,7 +17,7 @@ internal static class Incidents
     /// <summary>Whether its subject is the id of a node.</summary>
     public static bool IsOfNode(this Incident incident) => !incident.IsOfTask()
         && incident.Kind is not (IncidentKind.MoreFailing or IncidentKind.CalendarEnding)
-            and not IncidentKind.MemoryNearlyFull;
+            and not (IncidentKind.MemoryNearlyFull or IncidentKind.Finding);
 
     /// <summary>Whether a further report replaces the detail of an open incident.</summary>
     public static bool FollowsDetail(this IncidentKind kind) =>

@@ -53,6 +53,8 @@ internal sealed class StateTables(StateObservers observers, TaskIdSequence ids) 
 
     public CalendarTable Calendars { get; } = new();
 
+    public StartTable Start { get; } = new();
+
     public TaskIndex Sets { get; } = TaskIndex.BySet();
 
     public TaskIndex Needs { get; } = TaskIndex.ByNeeds();
@@ -80,6 +82,10 @@ internal sealed class StateTables(StateObservers observers, TaskIdSequence ids) 
         var (former, version) = (_version, ClusterVersions.Read(command.Version));
         if (version > former)
             _version = version;
+
+        // Every log begins with the oldest version, and a new cluster leaves it as soon as all members are there.
+        if (Begins(Rule.KnownStart) && former == ClusterVersion.V02)
+            Start.Begin(command.NowMs);
         if (Begins(Rule.NotedForgetting))
             Failures.AssumeForgotten(Counters.Read().RunsFailed);
         if (Begins(Rule.AdoptedFollowers))

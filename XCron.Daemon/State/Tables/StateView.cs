@@ -20,6 +20,7 @@ internal sealed record StateView(SnapshotHeader Header, FrozenTasks Tasks) : IDi
         header.Alerts = tables.Incidents.Read();
         tables.Failures.WriteTo(header);
         tables.Journal.WriteTo(header);
+        tables.Start.WriteTo(header);
         header.TargetWaits.Add(tables.TargetWaits.All);
         header.LastTaskId = tables.Ids.Last;
         header.SweptDueMs = tables.SweptDueMs;

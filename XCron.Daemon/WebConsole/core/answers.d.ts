@@ -6,6 +6,10 @@ interface Queue {
   waiting: number; running: number; failed: number;
 }
 
+interface NextStep {
+  action: string; text?: string; command?: string;
+}
+
 interface TaskCallback {
   url: string; method: string; body?: unknown; text?: string; headers?: Record<string, string>; timeout: number;
   expect?: unknown; ok_status?: number[];
@@ -21,7 +25,10 @@ interface TaskAsync {
 
 interface TaskLastRunWaitsFor {
   task_id?: string; name?: string; scheduled_time: string; repair?: string; cause?: string; waiting?: number;
-  needs_person?: boolean;
+  needs_person?: boolean; blocks?: boolean; outstanding?: boolean; run_id?: string; timezone?: string;
+  failures?: number; error?: string; host?: string; work?: string; work_detail?: string; answer?: string;
+  own_body?: boolean; queue?: string; retry_time?: string; heard_time?: string; give_up_time?: string; message?: string;
+  next?: NextStep;
 }
 
 interface TaskLastRun {
@@ -81,8 +88,9 @@ interface FindingTasks {
 }
 
 interface Finding {
-  kind: string; message?: string; name?: string; peer?: string; detail?: string; since?: string; count?: number;
-  more?: boolean; tasks?: FindingTasks[]; waits_for?: TaskLastRunWaitsFor;
+  kind: string; message?: string; next?: NextStep; caused_by?: string; name?: string; peer?: string; detail?: string;
+  since?: string; until?: string; expired?: boolean; count?: number; more?: boolean; tasks?: FindingTasks[];
+  waits_for?: TaskLastRunWaitsFor; run?: TaskLastRunWaitsFor;
 }
 
 interface CreateTaskAnswer {
@@ -245,6 +253,10 @@ interface AddPeerAnswer {
   host: string; warnings?: string[];
 }
 
+interface AcceptLossAnswer {
+  cluster: string;
+}
+
 interface StatsAnswerTasks {
   scheduled: number; running: number; paused: number; completed: number; failed: number; expired: number;
   created: number; deleted: number;
@@ -344,7 +356,7 @@ interface Answers {
   deleteCalendar: DeleteQueueAnswer; listCalendars: ListCalendarsAnswer; queryTask: Task; listTasks: ListTasksAnswer;
   listRuns: ListRunsAnswer; listChanges: ListChangesAnswer; previewSchedule: PreviewScheduleAnswer;
   import: ImportAnswer; cluster: ClusterAnswer; addPeer: AddPeerAnswer; removePeer: AddPeerAnswer;
-  drainPeer: AddPeerAnswer; transferLeader: AddPeerAnswer; stats: StatsAnswer; status: StatusAnswer;
-  timeline: TimelineAnswer; targets: TargetsAnswer; testCallback: TestCallbackAnswer; listAlerts: ListAlertsAnswer;
-  testAlert: TestAlertAnswer; whoami: WhoamiAnswer;
+  drainPeer: AddPeerAnswer; acceptLoss: AcceptLossAnswer; transferLeader: AddPeerAnswer; stats: StatsAnswer;
+  status: StatusAnswer; timeline: TimelineAnswer; targets: TargetsAnswer; testCallback: TestCallbackAnswer;
+  listAlerts: ListAlertsAnswer; testAlert: TestAlertAnswer; whoami: WhoamiAnswer;
 }

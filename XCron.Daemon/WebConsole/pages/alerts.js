@@ -80,7 +80,7 @@ const drawMessage = ({ time: sent, address, title, status, error }) => h('li', {
 /** @param {Incident} incident */
 function drawIncident({ kind, name, title, since, detail, task_id: task, failed_runs: runs, outstanding }) {
   const subject = name ?? task ?? '';
-  const what = outstanding ? text.findings.runs_outstanding(number(outstanding)) : textOf(text.alerts.kinds, kind);
+  const what = outstanding ? text.outstandingRuns(number(outstanding)) : textOf(text.alerts.kinds, kind);
   const href = kind === 'calendar_ending' && `/calendars?name=${encodeURIComponent(subject)}`;
   return h('li', { key: `${kind} ${task ?? name}` },
     task ? linkTo({ task_id: task, name: subject, title }) : h(href ? 'a' : 'span', { class: 'name', href }, subject),

@@ -6,7 +6,7 @@ import { duration, now, number, text, textOf, time } from '../core/language.js';
 import { confirmLoss, say } from '../core/notices.js';
 import { attempt } from '../parts/actions.js';
 import { drawCode } from '../parts/curl.js';
-import { describe, detailOf, findingsOf } from '../parts/findings.js';
+import { drawFindings, findingsOf } from '../parts/findings.js';
 
 const Gigabyte = 1e9;
 const Unknown = '–';
@@ -32,17 +32,14 @@ export function open() {
       return [
         h('header', { class: 'title' }, h('div', {},
           h('h1', {}, words.title),
-          h('p', { class: 'quiet' }, leader ? words.summary(members.length, leader) : text.findings.no_leader(),
+          h('p', { class: 'quiet' }, leader ? words.summary(members.length, leader) : text.noLeader,
             leader && members.length > 1 && canLose !== undefined
               && [' · ', h('span', { class: canLose === 0 && 'error' }, words.canLose(canLose))]))),
         h('ul', { class: 'cards' }, members.map(member =>
           h('li', { key: member.id, class: member.up ? 'card' : 'card silent' },
             drawMember(member, member.id === self, member.shards / Math.max(1, shards), full.includes(member.host)),
             may.admin && members.length > 1 && drawActions(member)))),
-        findings.length > 0 && h('ul', { key: 'findings', id: 'findings' }, findings.map(finding =>
-          h('li', { class: status.data?.problems.includes(finding) ? 'job stuck' : 'job' },
-            h('h2', {}, describe(finding)),
-            detailOf(finding) && h('p', { class: 'quiet' }, detailOf(finding))))),
+        drawFindings(status.data, findings),
         status.error && h('p', { class: 'error' }, status.error),
         may.admin && h('section', { key: 'adding', class: 'adding' },
           drawCode(words.add, `./xcron_server --peer.join ${known.join(',')}`)),

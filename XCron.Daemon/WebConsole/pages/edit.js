@@ -10,9 +10,16 @@ import { choice, input, select, textArea } from '../parts/form.js';
 import { Explained, partsOf, ScheduleForm, withFormat } from '../parts/schedule-form.js';
 import { applies, changesOf, moment, requestOf, valuesOf } from '../parts/task-request.js';
 import { words } from '../texts/edit.js';
+import { fields } from '../texts/fields.js';
 
 const Once = 2;
 const FirstSchedule = '*/5 * * * *';
+
+/** An error of the node begins with the field, which the reader knows by its label. @param {string} error */
+const withLabel = error => error.replace(/^(?:\w+\.)?(\w+)(?= (?:is|has) )/, (path, name) => {
+  const field = fields[path === 'async.timeout' ? 'job_timeout' : name];
+  return field ? `“${field.label}”` : path;
+});
 
 /** Milliseconds. What is only half typed is not yet wrong. */
 const TypingPause = 200;
@@ -90,7 +97,7 @@ export function open(id) {
       if (answer.warnings) say(answer.warnings.join(' '), { kind: 'warning' });
       navigate(`/tasks/${id ?? answer.task_id}`);
     } catch (failure) {
-      problem = /** @type {Error} */ (failure).message;
+      problem = withLabel(/** @type {Error} */ (failure).message);
       redraw();
     }
   };

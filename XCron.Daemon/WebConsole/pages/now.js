@@ -8,7 +8,7 @@ import { holdStill, redraw, release } from '../core/router.js';
 import { resume } from '../parts/actions.js';
 import { retry } from '../parts/on-demand.js';
 import { drawFirstTask } from '../parts/curl.js';
-import { describe, detailOf, holdupsOf } from '../parts/findings.js';
+import { describe, drawFindings, findingsOf, holdupsOf } from '../parts/findings.js';
 import { drawHistory, drawRunList, holderOf, isBehind, isHeld, linkTo, needsRepair } from '../parts/runs.js';
 import { axisSpan, drawTimeAxis, Step } from '../parts/time-axis.js';
 
@@ -150,6 +150,7 @@ export function open() {
       const failingTasks = failing.data?.tasks ?? [];
       return [
         headline,
+        drawFindings(status.data, findingsOf(status.data).filter(hasNoOtherPlace).slice(0, Rows)),
         holdups?.draw(after),
         outstanding.error && h('p', { class: 'error' }, outstanding.error),
         outstandingPart?.drawAllOutstanding(times.filter(run => !holdups?.covers(run)), timeCount, after),
@@ -180,12 +181,10 @@ function newsOf({ data, error }, stats, hour) {
   const words = text.now;
   const ran = (hour?.ok ?? 0) + (hour?.failed ?? 0) + (hour?.overdue ?? 0);
 
-  // Each time that holds back others has a box below, so one line stands for all of them.
-  const problems = data.problems.filter(problem => !problem.waits_for || problem === holdupsOf(data)[0]);
+  const problems = data.problems.filter(problem => !problem.caused_by);
 
   /** @type {Line[]} */
   const lines = problems.slice(0, Rows).map(problem => ['failed', describe(problem)]);
-  if (problems[0] && detailOf(problems[0])) lines.splice(1, 0, ['failed', detailOf(problems[0])]);
   if (problems.length > Rows) lines.push(['failed', text.others(number(problems.length - Rows))]);
   if (hour?.late) lines.push(['late', words.late(number(hour.late), number(ran))]);
   if (lines.length === 0) {
@@ -200,6 +199,10 @@ function newsOf({ data, error }, stats, hour) {
   if (hour?.skipped) lines.push(['late', words.tasks(number(hour.skipped), text.outcome.skipped)]);
   return lines;
 }
+
+/** Runs have their own lists on this page, and most notices are on the page Cluster. @param {Finding} finding */
+const hasNoOtherPlace = ({ kind, next, caused_by: cause }) => next && !cause
+  && !['times_waiting', 'runs_outstanding', 'tasks_failing', 'join_missing'].includes(kind);
 
 /** @param {Line[]} lines */
 const drawHeadline = ([[kind, first], ...others]) => h('header', { class: 'headline' },

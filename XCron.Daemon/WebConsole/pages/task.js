@@ -170,7 +170,7 @@ export function open(id) {
             task.paused && changesPart ? h('p', { class: 'warning' }, changesPart.drawPause(task)) : drawNext(task),
             task.set && h('p', { class: 'quiet' }, text.task.managed(task.set))),
           may.write && drawActions(task)),
-        isBehind(task) && holdups?.draw(view.after, zoneOf(task)),
+        isBehind(task) && holdups?.draw(view.after),
         hasGrid() && grid?.draw(task, view),
         h('div', { class: 'beside' },
           h('div', {},

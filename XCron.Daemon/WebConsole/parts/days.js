@@ -52,7 +52,7 @@ export function openDays(view) {
     const shown = holdStill('outstanding', all.slice(0, rows), keyOf, 'main');
     return shown.length > 0 && h('section', { key: 'outstanding', id: 'outstanding' },
       h('header', {},
-        h('h2', {}, text.findings.runs_outstanding(number(countOf(all)))),
+        h('h2', {}, text.outstandingRuns(number(countOf(all)))),
         may.write && all.length > 1
           && h('button', { class: 'plain', onclick: () => view.after(dismiss(task, all)) }, words.dismissAll)),
       h('ul', { class: 'lines' }, shown.map(run => drawOutstanding(run, act, null, timeZone))),

@@ -1,22 +1,22 @@
-// The one time that holds back tasks in order. The node names it in its status, and in a task's next_repair.
+// The one run that blocks tasks in order. The node names it in its status, and in a task's next_repair.
 
 import { ApiError, get, may, Question } from '../core/api.js';
 import { h } from '../core/elements.js';
-import { dateAndClock, number, text, textOf, time, zone } from '../core/language.js';
+import { number, text } from '../core/language.js';
 import { holdStill, release } from '../core/router.js';
 import { words } from '../texts/holdups.js';
 import { resume } from './actions.js';
 import { retry } from './on-demand.js';
 import { dismiss } from './dismissal.js';
-import { holdupsOf } from './findings.js';
+import { drawAdvice, holdupsOf } from './findings.js';
 import { runAt } from './run-list.js';
-import { isBehind, linkTo, nameOf, needsRepair } from './runs.js';
+import { isBehind, linkTo } from './runs.js';
 
 const MaxShown = 5;
 
 /** @typedef {(action: Promise<unknown>) => Promise<unknown>} After */
 
-/** @param {TaskTime} [root] */
+/** @param {TaskTime | Run} [root] */
 const keyOf = root => `${root?.task_id} ${root?.name} ${root?.cause === 'missing' || root?.scheduled_time}`;
 
 /** @param {string} [task_id] @returns {Promise<Task | undefined>} Nothing if it was deleted meanwhile. */
@@ -45,36 +45,26 @@ export class Holdups extends Question {
       || (run.waits_for || run.cause === 'paused') && tasks.some(task => task.task_id === run.task_id));
   }
 
-  /** @param {After} after @param {string} [timeZone] */
-  draw(after, timeZone = zone()) {
+  /** @param {After} after */
+  draw(after) {
     const all = this.data ?? [];
     const shown = holdStill('holdups', all.slice(0, MaxShown), ({ root }) => `${keyOf(root)} ${root.cause}`, 'main');
 
     /** @type {After} */
     const act = action => after(action).then(() => release('holdups'));
     return shown.length > 0 && h('div', { key: 'holdups', id: 'holdups' },
-      shown.map(holdup => drawHoldup(holdup, act, timeZone)),
+      shown.map(holdup => drawHoldup(holdup, act)),
       all.length > MaxShown && h('p', { class: 'quiet' }, text.others(number(all.length - MaxShown))));
   }
 }
 
-/** @param {Holdup} holdup @param {After} after @param {string} timeZone */
-function drawHoldup({ root, holder, tasks }, after, timeZone) {
-  const { cause = 'late', scheduled_time: unix, waiting: count = 0 } = root;
-  const error = holder?.open_failure?.scheduled_time === unix && holder.open_failure.error;
+/** @param {Holdup} holdup @param {After} after */
+function drawHoldup({ root, holder, tasks }, after) {
+  const { cause, scheduled_time: unix, waiting: count = 0 } = root;
+  const [title] = (root.message ?? root.name ?? '').split('\n');
   return h('section', { key: keyOf(root), class: root.needs_person ? 'job stuck' : 'job' },
-    h('h2', {},
-      root.task_id ? h('a', { href: `/tasks/${root.task_id}?at=${unix}` }, nameOf(holder ?? root))
-        : root.name ?? words.hidden,
-      ' · ',
-      cause === 'missing' ? words.missing : [
-        time(unix, moment => dateAndClock(moment, timeZone)), timeZone !== zone() && [' ', h('small', {}, timeZone)],
-        ' · ', textOf(text.cause, cause),
-      ]),
-    error && h('p', { class: 'error' }, error),
-    h('p', {}, count > 0 ? words.waiting(number(count)) : words.willWait,
-      h('strong', {}, root.needs_person ? words.person : words.trying),
-      !root.task_id && root.needs_person && (root.name ? words.create : words.askOwner)),
+    h('h2', {}, root.task_id ? h('a', { href: `/tasks/${root.task_id}?at=${unix}` }, title) : title),
+    drawAdvice({ message: root.message }),
     count > 0 && tasks.some(task => task.task_id !== root.task_id) && h('ul', { class: 'names quiet' },
       tasks.slice(0, MaxShown).map(task => h('li', {}, linkTo(task)))),
     may.write && holder && cause !== 'running' && drawButtons(root, holder, after));
@@ -95,10 +85,12 @@ function drawButtons(root, holder, after) {
     await dismiss(holder, [{ ...failure, ...found?.run, ...wanted, missed: undefined, missed_until: undefined }]);
   };
 
+  const action = root.next?.action;
   return h('div', { class: 'buttons' },
-    root.cause === 'paused' ? button(text.action.resume, () => resume([holder]), 'primary')
-      : needsRepair(root) ? button(text.action.retry, () => retry(holder, wanted), 'primary')
-      : root.needs_person && root.cause !== 'cancelled' ? h('a', { class: 'button', href: '/queues' }, words.queue)
-      : root.cause === 'retrying' && holder.in_order && button(words.tryNow, () => retry(holder, wanted)),
+    action === 'resume' && button(text.action.resume, () => resume([holder]), 'primary'),
+    action === 'retry' && button(text.action.retry, () => retry(holder, wanted), 'primary'),
+    action === 'verify' && button(text.action.retry, () => retry(holder, wanted)),
+    action === 'resume_queue' && h('a', { class: 'button', href: '/queues' }, words.queue),
+    action === 'fix_service' && holder.in_order && button(words.tryNow, () => retry(holder, wanted)),
     button(text.action.dismiss, askAndDismiss));
 }

@@ -40,7 +40,7 @@ const english = {
   taken: (name = '') => `There is already a calendar ${name}.`,
   saveTitle: (name = '') => `Change the calendar ${name}?`,
   saveLoss: (count = '') => `${count === '1' ? '1 task follows' : `${count} tasks follow`} the change at once. `
-    + 'A run that moves into the past counts as missed, and may start now.',
+    + 'A run that moves into the past is late, and may start now.',
   affected: (count = '') => `This changes the runs of ${count} ${count === '1' ? 'task' : 'tasks'}.`,
   unaffected: 'No coming run changes.',
   notChecked: (count = '') => ` Tasks that were not checked, and may change too: ${count}.`,

@@ -27,7 +27,7 @@ const english = {
   sends: 'What is sent',
   bodies: { body: 'JSON', text: 'Text' },
   watch: 'Alert if it is not done in time',
-  mustSucceed: { false: 'Each scheduled time', true: 'Only the latest' },
+  mustSucceed: { false: 'Each run', true: 'Only the latest' },
   order: 'Catch up in order, and wait for other tasks',
   orders: { false: 'No', true: 'Yes, oldest first' },
   success: 'Long jobs and the expected response',

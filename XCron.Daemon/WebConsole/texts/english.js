@@ -31,7 +31,7 @@ export const english = {
       `${late} of ${all} runs in the last hour were late`,
     failingTitle: 'Failing',
     all: (count = '') => `All ${count}`,
-    held: 'Paused or held back',
+    held: 'Paused or waiting',
     allPaused: 'All paused tasks',
     jobs: 'Long jobs',
     allRunning: 'All running tasks',
@@ -42,30 +42,8 @@ export const english = {
     nodes: 'Nodes',
   },
 
-  findings: {
-    no_leader: () => 'The cluster has no leader: most of its nodes are missing',
-    node_down: (host = '') => `Node ${host} is down`,
-    node_not_ready: (host = '') => `Node ${host} is not ready`,
-    stranger: (host = '') => `Another node answers at ${host}`,
-    second_cluster: (host = '') => `Node ${host} belongs to a second cluster`,
-    join_missing: (host = '') => `Node ${host} needs this line in [peer], in case it loses its disk`,
-    node_cannot_reach: (host = '') => `Node ${host} cannot reach a service`,
-    link_broken: (host = '', peer = '') => `Node ${host} cannot reach node ${peer}`,
-    clock_wrong: (host = '', seconds = '') => `The clock of node ${host} differs by ${seconds} s`,
-    settings_differ: (host = '') => `Node ${host} has different settings`,
-    disk_nearly_full: (host = '') => `The disk of node ${host} is nearly full`,
-    backup_failing: (host = '') => `The backups of node ${host} fail`,
-    memory_nearly_full: () => 'The memory for tasks is nearly full',
-    runs_late: (host = '') => `Node ${host} starts runs late`,
-    alerts_undeliverable: (address = '') => `No node can deliver alerts to ${address}`,
-    calendar_ending: (name = '', day = '') => `Calendar ${name} has dates only through ${day}`,
-    queue_paused: (name = '') => `Queue ${name} is paused`,
-    times_waiting: () => 'A scheduled time holds back others',
-    needs_broken: (tasks = '') => `Tasks that do not run because their needs cannot be met: ${tasks}`,
-    runs_outstanding: (times = '') => `${times} scheduled ${times === '1' ? 'time is' : 'times are'} outstanding`,
-    tasks_failing: (tasks = '') => (tasks === '1' ? '1 task is failing' : `${tasks} tasks are failing`),
-    predecessor_missing: (tasks = '') => `Tasks that do not run because their predecessor is missing: ${tasks}`,
-  },
+  noLeader: 'The cluster has no leader: most of its nodes are missing',
+  outstandingRuns: (runs = '') => `${runs} ${runs === '1' ? 'run is' : 'runs are'} outstanding`,
 
   axis: {
     label: 'Runs around now',
@@ -116,7 +94,7 @@ export const english = {
   },
 
   runs: {
-    missed: (count = '') => `${count} times: `,
+    missed: (count = '') => `${count} runs: `,
     earlierUrl: 'Earlier URL',
     ownBody: 'With its own body',
     bodyForgotten: ', which is forgotten, so it cannot be repeated',
@@ -161,7 +139,7 @@ export const english = {
     removed: (what = '') => `Deleted ${what}`,
     kept: (what = '', why = '') => `Did not delete ${what}: ${why}`,
     edited: (what = '') => `Left ${what} alone: edited since it was shown`,
-    missed: (count = '') => `. ${count} scheduled ${count === '1' ? 'time was' : 'times were'} missed`,
+    missed: (count = '') => `. ${count} ${count === '1' ? 'run was' : 'runs were'} skipped`,
     starts: (time = '') => `. One run starts now, for ${time}.`,
     manyStart: (count = '') => `. ${count} runs start now.`,
     noneStarts: '. Nothing starts now.',
@@ -176,7 +154,7 @@ export const english = {
 
   send: {
     there: (time = '', zone = '') => `, which is ${time} in ${zone}`,
-    makeUp: 'Make up for it',
+    makeUp: 'Run it now',
     followers: ' The next steps of its chain follow as usual.',
     testTitle: 'Send a test?',
     test: (target = '') => `This sends 1 real callback now: ${target}`,
@@ -253,7 +231,7 @@ export const english = {
     noRuns: 'No runs yet.',
     attempt: (number = 0) => `attempt ${number}`,
     attemptRange: (first = 0, last = 0) => `attempts ${first}–${last}`,
-    makeUp: 'Make up for a missed run',
+    makeUp: 'Send a skipped run',
     durations: (longest = '') => `How long the runs took, at most ${longest}`,
     repetition: 'repeated ',
     forgotten: 'Older runs are forgotten: a time that is missing here may have had a run. '

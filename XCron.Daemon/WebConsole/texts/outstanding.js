@@ -14,11 +14,11 @@ const english = {
   one: (time = '') => `xcron stops waiting for a success for ${time}.`,
   until: (time = '') => `xcron stops waiting for a success for all times up to ${time}.`,
   changesNoRun: ' Nothing is sent or cancelled.',
-  neverSent: ' A dismissed time is never sent again, and the later times go on.',
+  neverSent: ' A dismissed run is never sent again, and the later runs go on.',
   chain: 'In every step of the chain',
   skipTitle: 'Skip what has had no attempt?',
   skipLoss: (what = '') => `${what} will never run for:`,
-  upTo: (time = '') => `all unsettled times up to ${time}`,
+  upTo: (time = '') => `all runs that are not done, up to ${time}`,
   skip: 'Skip',
   partly: (what = '') => `Stopped at ${what}. To go on, dismiss the same time there, in every step.`,
   tooLong: (count = 0) => `Nothing was dismissed: the chain has more than ${count} steps.`,
@@ -31,7 +31,7 @@ const english = {
   noRun: 'This time has no run.',
   forgotten: 'xcron no longer knows whether this time had a run.',
   coming: 'This time is not due yet.',
-  among: 'Missed together, ',
+  among: 'Skipped together, ',
 };
 
 /** @type {typeof english} */

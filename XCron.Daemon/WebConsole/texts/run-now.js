@@ -11,7 +11,7 @@ const english = {
   bodies: { body: 'JSON', text: 'Text' },
   mayEdit: 'You can change the body for this run. The task keeps its own.',
   ownBody: 'Only this run gets this body.',
-  settlesNothing: ' It makes up for no scheduled time, and ends no failure of a scheduled run.',
+  settlesNothing: ' It replaces no scheduled run, and ends no failure of a scheduled run.',
   noFollowers: ' The next steps of its chain do not follow.',
   noJson: 'The body must be a JSON object or array. For anything else, choose Text.',
   action: 'Run with this body',

@@ -111,8 +111,8 @@ internal sealed class CalendarEndpointsTests
     [TestCase("0 9 * * *", """  "calendar": "cn", "working_days": [31]  """, "never fires")]
     [TestCase("0 9 1 * *", """  "calendar": "cn", "working_days": [1]  """, "also limits the days")]
     [TestCase("@every 1h", """  "calendar": "cn", "day_off": "next"  """, "can only skip")]
-    [TestCase("@delay 1h", """  "calendar": "cn"  """, "no due times of its own")]
-    [TestCase("@after pay", """  "calendar": "cn"  """, "no due times of its own")]
+    [TestCase("@delay 1h", """  "calendar": "cn"  """, "no times of its own")]
+    [TestCase("@after pay", """  "calendar": "cn"  """, "no times of its own")]
     [TestCase("2232489600", """  "calendar": "cn"  """, "one-time task")]
     public async Task A_task_that_cannot_follow_a_calendar_is_refused(string format, string fields, string cause)
     {
@@ -126,7 +126,7 @@ internal sealed class CalendarEndpointsTests
 
     [TestCase("""  "calendar": "us"  """, "does not exist")]
     [TestCase("""  "calendar": null  """, "calendar is not")]
-    [TestCase("""  "format": "@delay 1h"  """, "no due times of its own")]
+    [TestCase("""  "format": "@delay 1h"  """, "no times of its own")]
     public async Task An_update_is_checked_like_a_create(string fields, string cause)
     {
         await SetAsync(Autumn);

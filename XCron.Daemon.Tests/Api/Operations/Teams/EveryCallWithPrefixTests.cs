@@ -133,7 +133,7 @@ internal sealed class EveryCallWithPrefixTests
     [
         ApiCalls.Stats, ApiCalls.Timeline, ApiCalls.Targets, ApiCalls.Cluster, ApiCalls.ListAlerts,
         ApiCalls.Backup, ApiCalls.Import, ApiCalls.SetCalendar, ApiCalls.DeleteCalendar, ApiCalls.AddPeer,
-        ApiCalls.RemovePeer, ApiCalls.DrainPeer, ApiCalls.TransferLeader,
+        ApiCalls.RemovePeer, ApiCalls.DrainPeer, ApiCalls.TransferLeader, ApiCalls.AcceptLoss,
     ];
 
     private static IEnumerable<TestCaseData> AllRequests => Requests.SelectMany(static call => call.Value.Select(

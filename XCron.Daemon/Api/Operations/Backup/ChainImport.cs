@@ -116,7 +116,7 @@ internal sealed class ChainImport(StateAccess state, IImportTarget target, Impor
         if (replaces && FindReplaced(line) is { } replaced)
         {
             if (replaced.Ledger is { OlderCount: > 0 })
-                return CannotReplace(line, "it owes more times than it can list; dismiss the oldest first");
+                return CannotReplace(line, "it has more outstanding runs than it can list; dismiss the oldest first");
             var succession = new Succession(replaced, state.Tasks.Failures, DueTimesOf, nowMs);
             task = succession.PassTo(task);
             Expect(command, replaced, isReplaced: true);

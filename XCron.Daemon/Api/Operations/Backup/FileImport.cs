@@ -1,5 +1,6 @@
 using System.IO.Pipelines;
 using System.Text;
+using Google.Protobuf;
 using XCron.Daemon.Basics.Contract;
 using XCron.Daemon.Basics.Formats.Input;
 using XCron.Daemon.Basics.Formats.Json;
@@ -67,6 +68,7 @@ internal sealed class FileImport(
             await _batch.EndAsync();
             foreach (var warning in _batch.Needs.Warnings)
                 report.Warn(warning);
+            await SettleLossAsync();
 
             // Many clients read no response before they have sent everything.
             await file.CopyToAsync(Stream.Null, cancellationToken);
@@ -83,6 +85,17 @@ internal sealed class FileImport(
         Held.Dispose();
         _batch.Needs.Dispose();
         _batch.Dispose();
+    }
+
+    /// <summary>A whole backup from before this cluster began has brought back what was lost.</summary>
+    private async Task SettleLossAsync()
+    {
+        if (target is DryRunTarget || options.IsPart || report.Error is not null || Chains.BackupMs == 0
+            || state.Tasks.Start.IsRestored || Chains.BackupMs >= state.Tasks.Start.BeganMs)
+            return;
+        var outcome = await state.Replica.ProposeAsync(new TaskCommand { Settle = new() }.ToByteArray());
+        if (WriteOutcome.Of(outcome) is not null)
+            report.Warn("All tasks are restored. If status still says that tasks are lost, use xcron accept-loss.");
     }
 
     private async Task ReadAsync(PipeReader file, CancellationToken cancellationToken)
@@ -310,4 +323,8 @@ internal sealed class FileImport(
 /// <param name="Pause">The pause of the tasks that the import pauses.</param>
 /// <param name="IsPaused">Whether it pauses all unfinished tasks.</param>
 /// <param name="Replaces">Whether a periodic task replaces one that has its name and another id.</param>
-internal sealed record ImportOptions(PauseMessage Pause, bool IsPaused, bool Replaces);
+internal sealed record ImportOptions(PauseMessage Pause, bool IsPaused, bool Replaces)
+{
+    /// <summary>Whether the client has left out some tasks of the backup.</summary>
+    public bool IsPart { get; init; }
+}

@@ -53,17 +53,17 @@ internal sealed class ListAlertsOperation(
     {
         var (task, isOfTask) = (new TaskId((long)incident.Subject), incident.IsOfTask());
         var record = isOfTask ? state.Tasks.Find(task) : null;
+        var found = incident.ToFinding();
         return new IncidentResponse
         {
-            Kind = IncidentNames.Of(incident.Kind),
-            Name = ResponseValue.OrNull(incident.Name),
+            Kind = found.Kind,
+            Name = found.Name,
             Title = ResponseValue.OrNull(new EncodedDefinition(record?.DefinitionBytes).Title),
             Since = new Moment(incident.BeganMs),
             Detail = ResponseValue.OrNull(incident.Kind == IncidentKind.RunsOutstanding && record is not null
                 ? DebtCauses.Describe(
-                    record, state.Tasks.Order.CauseOf, DebtCauses.ZoneOf(record, state.Tasks.Find) ?? Zone.Utc,
-                    Language.English)
-                : incident.Detail),
+                    record, state.Tasks.Order.CauseOf, DebtCauses.ZoneOf(record, state.Tasks.Find) ?? Zone.Utc)
+                : found.Detail ?? ""),
             TaskId = isOfTask ? task.ToString() : null,
             RunId = incident.Kind == IncidentKind.TaskFailing ? RunId.Format(task, incident.RunSequence) : null,
             FailedRuns = incident.Count,

@@ -68,8 +68,10 @@ internal sealed class DismissRunOperation(StateAccess state, ApiSettings setting
             && !(request.Skips && task.IsFollower))
         {
             return ApiError.BadRequest(
-                $"scheduled_time is {UnixTime.Format(request.ScheduledMs)}, which has not come yet; to dismiss future "
-                + "times, use until");
+                $"scheduled_time is {UnixTime.Format(request.ScheduledMs)}, which has not come yet; "
+                + (task.IsWatched
+                    ? "to dismiss future runs, use until"
+                    : "the task has no done_within, so pause it to leave out a run"));
         }
 
         if (task is { IsWatched: false, Runs.IsEmpty: true, LastRun: null, OwnBodies: null })

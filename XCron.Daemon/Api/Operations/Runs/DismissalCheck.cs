@@ -56,7 +56,7 @@ internal sealed class DismissalCheck(StateAccess state, TaskAccount account, Dis
                 && (time.Latest is { } run ? run.Attempt == 0 : time.Standing is Standing.Coming or Standing.Skipped));
         return skips || !isUntried ? null : new ApiError(
             ApiCode.Conflict,
-            "this would dismiss a time that has had no attempt, so that it is never sent; to do that, add "
+            "this would dismiss a run that has had no attempt, so that it is never sent; to do that, add "
             + "\"skip\": true",
             ApiReason.SkipRequired);
     }
@@ -78,8 +78,8 @@ internal sealed class DismissalCheck(StateAccess state, TaskAccount account, Dis
             .Where(task => state.Tasks.Order.OwesDismissed(task) && !task.Skips(_lastMs)
                 && (IsComing || new TaskAccount(task).FirstUnsettledMs <= _lastMs))
             .Take(MaxNamed).Select(DebtWarnings.NameOf).ToList();
-        return owing.Count == 0 ? null : "The next step still owes each dismissed time, and others wait for it: "
-            + $"{string.Join(", ", owing)}. Make up for the time there with a retry, or dismiss it there too.";
+        return owing.Count == 0 ? null : "The next step must still do each dismissed run, and others wait for it: "
+            + $"{string.Join(", ", owing)}. Retry the run there, or dismiss it there too.";
     }
 
     /// <summary>A repeated call is no error, but a wrong time must not look like a success.</summary>
@@ -94,8 +94,8 @@ internal sealed class DismissalCheck(StateAccess state, TaskAccount account, Dis
 
         if (dismissed == 0 && command.ScheduledMs != 0)
         {
-            return "Nothing was dismissed: this time has succeeded, was already dismissed, or is not a due time of the "
-                + "task.";
+            return "Nothing was dismissed: this run is done or was already dismissed, or the task has no run at "
+                + "this time.";
         }
 
         if (task.Ordering.DismissalStopsSending)
@@ -109,12 +109,12 @@ internal sealed class DismissalCheck(StateAccess state, TaskAccount account, Dis
         }
 
         if (!task.IsWatched)
-            return lastMs > command.NowMs ? "The task has no done_within, so future times are not dismissed." : null;
+            return lastMs > command.NowMs ? "The task has no done_within, so future runs are not dismissed." : null;
 
         var isPaused = task.Phase == TaskPhase.Paused;
         return (task.IsStillDue(lastMs) || Covers(task.QueuedDueMs))
             && !(isPaused && task.Definition.Terms.Misfire == Misfire.Skip)
-            ? $"The schedule will still send a dismissed time{(isPaused ? " after the resume" : "")}, as set by "
+            ? $"The schedule will still send a dismissed run{(isPaused ? " after the resume" : "")}, as set by "
                 + "misfire. To stop that, pause the task, and set misfire \"skip\" before the resume."
             : null;
     }

@@ -1,5 +1,6 @@
-using System.Diagnostics;
 using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Basics.Messages;
+using XCron.Daemon.Basics.Schedules;
 using XCron.Daemon.Node.Overview;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Accounts;
@@ -19,37 +20,18 @@ internal sealed class RepairPresenter(StateAccess state, TaskAccount? only)
 
     private readonly Dictionary<TaskId, TaskAccount?> _accounts = [];
 
-    public static string NameOf(Repair repair) => repair switch
+    /// <param name="account">The task.</param>
+    /// <param name="language">That of the message.</param>
+    /// <param name="defaultZone">For a task that has no zone.</param>
+    public TaskTime? NextRepairOf(TaskAccount account, Language language, Zone defaultZone)
     {
-        Repair.Retry => RepairWords.Retry,
-        Repair.MakeUp => RepairWords.MakeUp,
-        Repair.Wait => RepairWords.Wait,
-        Repair.Nothing => RepairWords.None,
-        _ => throw new UnreachableException($"No repair: {repair}."),
-    };
-
-    public TaskTime? NextRepairOf(TaskAccount account)
-    {
-        var task = account.Task;
+        var (task, reports) = (account.Task, new RunReports(state.Tasks, state.Guard?.Prefix, defaultZone));
         if (Backlog.Of(task, state.Tasks, state.NowMs) is { } backlog)
-            return Of(backlog);
+            return reports.Of(backlog, task).WithWords(language);
 
-        return account.NextRepair is not { } time ? null : new TaskTime
-        {
-            TaskId = task.Id.ToString(),
-            Name = ResponseValue.OrNull(task.Definition.Name),
-            ScheduledTime = new Moment(time.ScheduledMs),
-            Repair = NameOf(Repair.For(time)),
-        };
+        // Clients take a cause for the sign that the run blocks others.
+        return account.NextRepair is { } time ? reports.Of(task, time).WithWords(language) with { Cause = null } : null;
     }
-
-    public TaskTime Of(Backlog backlog) => Of(backlog.Root) with
-    {
-        Repair = backlog.Time is null ? RepairWords.None : NameOf(Repair.For(backlog.Time)),
-        Cause = backlog.Cause?.Name() ?? "missing",
-        Waiting = backlog.Waiting,
-        NeedsPerson = backlog.NeedsPerson,
-    };
 
     /// <summary>Null unless the time has come, and another one holds it back.</summary>
     public TaskTime? WaitOf(TaskRecord task, long timeMs) =>
@@ -59,7 +41,7 @@ internal sealed class RepairPresenter(StateAccess state, TaskAccount? only)
 
     public TaskRunResponse With(TaskRunResponse row, TaskRecord task, TimeAccount time) => row with
     {
-        Repair = NameOf(Repair.For(time)),
+        Repair = RunReports.NameOf(Repair.For(time)),
         Dismissed = time.Standing == Standing.Dismissed,
         InDoubt = Repair.For(time) is Repair.Retry or Repair.MakeUp && Repair.IsInDoubt(task, time, keepsId: true),
         WaitsFor = Repair.For(time) is Repair.Wait ? WaitOf(task, time.ScheduledMs) : null,

@@ -142,7 +142,7 @@ internal sealed class RetryRunOperation(StateAccess state, MemoryBudget budget)
             && account.Task.Definition.After?.When == AfterWhen.Succeeds
             && state.AccountOf(earlier).At(time.ScheduledMs).IsUnsettled =>
             "The task before this one has not succeeded for this time. Its success would start this one.",
-        Standing.NotOwed => "The task does not owe this time. It may have succeeded or have been dismissed.",
+        Standing.NotOwed => "This run is not needed. It may be done, or have been dismissed.",
         Standing.Unknown when time.ScheduledMs <= account.ForgottenUntilMs =>
             "The task has forgotten this time (keep_runs). It may have succeeded or have been dismissed.",
         _ => null,

@@ -2,8 +2,11 @@ using XCron.Daemon.Api.Operations.Cluster;
 using XCron.Daemon.Api.Operations.Runs;
 using XCron.Daemon.Basics.Contract;
 using XCron.Daemon.Basics.Formats.Json;
+using XCron.Daemon.Basics.Messages;
+using XCron.Daemon.Basics.Schedules;
 using XCron.Daemon.Node.Overview;
 using XCron.Daemon.State.Tables;
+using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Api.Operations.Status;
 
@@ -16,7 +19,7 @@ internal sealed class StatusOperation(
 {
     public static readonly FieldTable Parameters = new("", [ReadConsistency.Parameter]);
 
-    private readonly TaskFindings _tasks = new(state, recentRuns);
+    private readonly TaskFindings _tasks = new(state, recentRuns, settings.DefaultZone);
 
     public ApiError? Read(QueryValues query, out ReadConsistency request) => ReadConsistency.Read(query, out request);
 
@@ -25,7 +28,7 @@ internal sealed class StatusOperation(
         var hasRead = await request.AwaitAsync(state, caller.Aborted) is null;
         var cluster = state.Guard is null ? await clusterView.AskAsync(caller.Aborted) : clusterView.Read();
         if (!(request.IsStale ? cluster.IsUpToDate : hasRead))
-            return ResponseOf(FindWithoutState(cluster), []);
+            return ResponseOf(FindWithoutState(cluster), [], caller.Audience.Language);
 
         await recentRuns.Seeded.WaitAsync(caller.Aborted);
         var holdups = _tasks.FindHoldups();
@@ -34,10 +37,13 @@ internal sealed class StatusOperation(
             problems,
             [
                 .. NoticesOf(cluster).Where(one => !problems.Any(any => (any.Kind, any.Name) == (one.Kind, one.Name))),
+                .. ClusterFindings.OfCertificates(state.Guard is null ? cluster : null, state.NowMs)[false],
+                .. FindOutages(),
                 .. holdups[false],
                 .. _tasks.FindPaused(),
                 .. Findings.OfHeld(ListAlertsOperation.FindHeldBack(state, settings, recentRuns)),
-            ]);
+            ],
+            caller.Audience.Language);
     }
 
     /// <summary>Waits for no other node, and walks through no list of all tasks.</summary>
@@ -45,14 +51,19 @@ internal sealed class StatusOperation(
     {
         var cluster = clusterView.Read();
         return (cluster.IsUpToDate ? FindProblems(cluster, _tasks.FindHoldups()[true]) : FindWithoutState(cluster))
-            .Length;
+            .Count(static found => found.CausedBy is null);
     }
 
-    private static StatusResponse ResponseOf(Finding[] problems, Finding[] notices) => new()
+    /// <summary>The problems that send an alert although they are no incident by themselves.</summary>
+    public IEnumerable<Finding> FindUnwatched() =>
+        Causes.Link([.. FindOfCluster(clusterView.Read()), .. _tasks.FindUnwatched()])
+            .Where(static found => found.CausedBy is null);
+
+    private StatusResponse ResponseOf(Finding[] problems, Finding[] notices, Language language) => new()
     {
         Ok = problems.Length == 0,
-        Problems = problems.Select(FindingText.Utc.WithMessage),
-        Notices = notices.Select(FindingText.Utc.WithMessage),
+        Problems = problems.Select(found => found.WithWords(language, settings.DefaultZone)),
+        Notices = notices.Select(found => found.WithWords(language, settings.DefaultZone)),
     };
 
     /// <summary>Never empty. A stale node says only what it has from the other nodes themselves.</summary>
@@ -67,16 +78,24 @@ internal sealed class StatusOperation(
         return isOwnFault ? nodes : [new() { Kind = FindingKinds.NoLeader }, .. nodes];
     }
 
-    private Finding[] FindProblems(ClusterFigures cluster, IEnumerable<Finding> holdups) => Findings.Join(
-        OfNodes(cluster).Concat(FindUndeliverable()),
-        state.Tasks.OpenIncidents.Select(static incident => new Finding
-        {
-            Kind = IncidentNames.Of(incident.Kind),
-            Name = ResponseValue.OrNull(incident.Name),
-            Detail = ResponseValue.OrNull(incident.Detail),
-            Since = new Moment(incident.BeganMs),
-        }),
-        [.. holdups, .. _tasks.FindProblems()]);
+    private Finding[] FindProblems(ClusterFigures cluster, IEnumerable<Finding> holdups) => Causes.Link(Findings.Join(
+        [.. FindOfCluster(cluster), .. OfNodes(cluster), .. FindUndeliverable()],
+        state.Tasks.OpenIncidents.Where(static one => one.Kind != IncidentKind.Finding)
+            .Select(StoredFindings.ToFinding),
+        _tasks.FindProblems([.. holdups])));
+
+    private IEnumerable<Finding> FindOfCluster(ClusterFigures cluster) => Visible(
+        [.. ClusterFindings.OfData(cluster), .. ClusterFindings.OfCertificates(cluster, state.NowMs)[true]]);
+
+    private IEnumerable<Finding> FindOutages() => Visible(
+        from incident in state.Tasks.OpenIncidents
+        where incident.Kind == IncidentKind.Finding
+        let found = incident.ToFinding()
+        where found.Kind == FindingKinds.Outage
+        select found);
+
+    private IEnumerable<Finding> Visible(IEnumerable<Finding> all) =>
+        state.Guard is { Prefix: var team } ? all.Select(found => found.ForTeam(team)).OfType<Finding>() : all;
 
     private IEnumerable<Finding> OfNodes(ClusterFigures cluster) =>
         state.Guard is null ? Findings.OfNodes(ClusterOperation.ResponseOf(cluster)) : [];

@@ -1,6 +1,7 @@
 using XCron.Daemon.Api.Operations.Queues;
-using XCron.Daemon.Api.Operations.Runs;
 using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Basics.Messages;
+using XCron.Daemon.Basics.Schedules;
 using XCron.Daemon.Node.Overview;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Store;
@@ -10,7 +11,7 @@ using XCron.Proto.Tasks;
 namespace XCron.Daemon.Api.Operations.Status;
 
 /// <summary>What is wrong with the tasks and queues that a key sees.</summary>
-internal sealed class TaskFindings(StateAccess state, IRecentRuns recentRuns)
+internal sealed class TaskFindings(StateAccess state, IRecentRuns recentRuns, Zone defaultZone)
 {
     /// <summary>How many tasks are read for one kind of finding.</summary>
     private const int MaxTasks = 1000;
@@ -20,29 +21,48 @@ internal sealed class TaskFindings(StateAccess state, IRecentRuns recentRuns)
     /// <summary>Paused tasks have no index. They are only a notice, so their search may end early.</summary>
     private static readonly TimeSpan MaxSearch = TimeSpan.FromMilliseconds(50);
 
-    public Finding[] FindProblems() =>
-    [
-        .. Findings.Of(FindingKinds.RunsOutstanding, CountOutstanding()),
-        .. state.Tasks.Queues.All.Any(queue => queue.Limits.IsPaused && state.Guard?.Prefix.Covers(queue.Name) != false)
-            ? Findings.OfQueues(state.AllQueues().Select(QueuePresenter.Of))
-            : [],
-        .. Name(
-            FindingKinds.NeedsBroken, state.Tasks.Order.NewCheck().FindBlocked(),
-            static task => string.Join(", ", task.Definition.Needs)),
-        .. Name(
-            FindingKinds.PredecessorMissing, state.Tasks.Unlinked.All(),
-            static task => task.Definition.Format),
-        .. Findings.Of(FindingKinds.TasksFailing, CountFailing()).Select(found =>
-            state.Guard is null ? found with { Since = Moment.OrNull(recentRuns.ReadFailing().SinceMs) } : found),
-    ];
+    private RunReports Reports => new(state.Tasks, state.Guard?.Prefix, defaultZone);
+
+    /// <param name="holdups">Those of <see cref="FindHoldups"/> that are problems.</param>
+    public Finding[] FindProblems(Finding[] holdups)
+    {
+        var blockers = holdups.Select(static found => found.WaitsFor!).ToArray();
+        return
+        [
+            .. FindUnwatched(),
+            .. holdups.Select(found => found with { CausedBy = CauseOf(found.WaitsFor!) }),
+            .. FindOutstanding(blockers),
+            .. state.Tasks.Queues.All.Any(
+                queue => queue.Limits.IsPaused && state.Guard?.Prefix.Covers(queue.Name) != false)
+                ? Findings.OfQueues(state.AllQueues().Select(QueuePresenter.Of))
+                : [],
+            .. Name(
+                FindingKinds.NeedsBroken, state.Tasks.Order.NewCheck().FindBlocked(),
+                static task => string.Join(", ", task.Definition.Needs)),
+            .. Name(FindingKinds.PredecessorMissing, state.Tasks.Unlinked.All(), static task => task.Definition.Format),
+            .. FindFailing(blockers),
+        ];
+    }
+
+    /// <summary>The problems that are no incident by themselves.</summary>
+    public Finding[] FindUnwatched()
+    {
+        TaskId[] restored = [.. state.Tasks.Debts.FindPausedByRestore()];
+        var hasPeriodic = Find(restored).Any(static task => task.Definition.Type == TaskType.Periodic);
+        return
+        [
+            .. Name(FindingKinds.RestoreUnfinished, restored)
+            .Select(found => found with { Detail = hasPeriodic ? null : Findings.OnlyOneTime }),
+            .. Name(FindingKinds.AheadOfClock, recentRuns.FindAheadOfClock()),
+        ];
+    }
 
     /// <summary>
-    /// Each time that holds back tasks in order, by whether it is a problem. A month that waits for its last night to
+    /// Each run that blocks tasks in order, by whether it is a problem. A month that waits for its last night to
     /// end is none.
     /// </summary>
     public ILookup<bool, Finding> FindHoldups()
     {
-        var repairs = new RepairPresenter(state, null);
         var failing = FailingIncidents().ToHashSet();
 
         // All steps of a chain count the same waiting times, so the first one speaks for them.
@@ -56,14 +76,14 @@ internal sealed class TaskFindings(StateAccess state, IRecentRuns recentRuns)
             where backlog is not null
             let isProblem = backlog.NeedsPerson || IsLate(task) || IsInTrouble(backlog.Root.Task!)
             orderby backlog.NeedsPerson descending, isProblem descending, backlog.Root.ScheduledMs
-            group (Task: FoundOf(task), Root: repairs.Of(backlog), IsProblem: isProblem)
+            group (Task: FoundOf(task), Root: Reports.Of(backlog, task), IsProblem: isProblem)
                 by (backlog.Root.Name, backlog.Root.Task?.Id, backlog.Time?.ScheduledMs) into same
             let waiters = same.Where(static one => one.Root.Waiting > 0).Select(static one => one.Task).ToArray()
             select (same.First().IsProblem, Found: new Finding
             {
                 Kind = FindingKinds.TimesWaiting,
                 WaitsFor = same.First().Root with { Waiting = same.Sum(static one => one.Root.Waiting) },
-                Tasks = waiters.Take(Findings.MaxNamedTasks),
+                Tasks = waiters,
                 Count = waiters.Length,
             });
         return holdups.Take(MaxHoldups).ToLookup(static one => one.IsProblem, static one => one.Found);
@@ -94,23 +114,88 @@ internal sealed class TaskFindings(StateAccess state, IRecentRuns recentRuns)
         return Findings.Of(FindingKinds.TasksPaused, [.. paused.Values], hasMore);
     }
 
-    private long CountOutstanding() => state.Guard is null
-        ? state.Tasks.Debts.Outstanding.Runs
-        : Find(state.Tasks.Debts.FindOutstanding().Select(static one => one.Task))
-            .Sum(task => state.AccountOf(task).OutstandingCount);
+    /// <summary>The kind of the problem that keeps a run waiting; null if it is a problem of its own.</summary>
+    private static string? CauseOf(TaskTime run) => run.Next switch
+    {
+        { Action: NextActions.ResumeQueue } => FindingKinds.QueuePaused,
+        { Action: NextActions.CreateTask } => FindingKinds.NeedsBroken,
+        { Command: Commands.ResumeRestored } => FindingKinds.RestoreUnfinished,
+        _ => null,
+    };
 
-    /// <summary>A run in order that keeps failing has an incident, although it has not ended.</summary>
-    private int CountFailing() => Find(FailingIncidents()).Count(static task => !task.HasFailed)
-        + (state.Guard is null ? recentRuns.ReadFailing().Tasks : recentRuns.ReadFailingTasks()?.Length ?? 0);
+    /// <summary>It is a consequence only if every task that it counts has another problem as its cause.</summary>
+    private Finding[] FindOutstanding(TaskTime[] blockers)
+    {
+        var late = Find(state.Tasks.Debts.FindOutstanding().Select(static one => one.Task)).Select(state.AccountOf);
+        var count =
+            state.Guard is null ? state.Tasks.Debts.Outstanding.Runs : late.Sum(static one => one.OutstandingCount);
+        var (cause, looks) = ((string?)null, 0);
+        foreach (var account in count == 0 ? [] : late)
+        {
+            var run = Reports.OfOutstanding(account);
+            var own = run is null || ++looks > MaxTasks ? null : CauseOf(account.Task, run, blockers);
+            if (own is null)
+                return [new() { Kind = FindingKinds.RunsOutstanding, Count = count, Run = run }];
+            cause ??= own;
+        }
+
+        return [.. Findings.Of(FindingKinds.RunsOutstanding, count).Select(found => found with { CausedBy = cause })];
+    }
+
+    private string? CauseOf(TaskRecord task, TaskTime late, TaskTime[] blockers) =>
+        blockers.Length > 0 && Backlog.Of(task, state.Tasks, state.NowMs) is not null ? FindingKinds.TimesWaiting
+        : CauseOf(late) ?? (state.Tasks.Order.Up(task).Any(step => state.Shows(step.Id) && step.HasFailed
+            && state.AccountOf(step).At(late.ScheduledTime.UnixMs) is { HasFailed: true, IsUnsettled: true })
+            ? FindingKinds.TasksFailing
+            : null);
+
+    private Finding[] FindFailing(TaskTime[] blockers)
+    {
+        // A run in order that keeps failing has an incident, although it has not ended. And a failed run that was made
+        // by hand for a task with done_within is never outstanding, and a later success does not do its work.
+        TaskRecord[] watched = [.. Find(state.Tasks.Debts.FindWithFailures()).Take(MaxTasks)];
+        TaskRecord[] further =
+        [
+            .. Find(FailingIncidents())
+                .Concat(watched.Where(task => !task.HasFailed && state.AccountOf(task).NextRepair is { Debt: null }))
+                .Where(static task => !task.HasFailed).DistinctBy(static task => task.Id),
+        ];
+        var count = further.Length
+            + (state.Guard is null ? recentRuns.ReadFailing().Tasks : recentRuns.ReadFailingTasks()?.Length ?? 0);
+        if (count == 0)
+            return [];
+
+        // A settlement comes before the orders. One more than there are blockers is enough to find another task.
+        var ids = blockers.Select(static run => run.TaskId).ToHashSet();
+        var first = watched.Where(static task => task.HasFailed).Concat(further).Concat(LatestFailing(ids.Count + 1))
+            .FirstOrDefault(task => !ids.Contains(task.Id.ToString()));
+        return
+        [
+            new()
+            {
+                Kind = FindingKinds.TasksFailing,
+                Count = count,
+                Since = state.Guard is null ? Moment.OrNull(recentRuns.ReadFailing().SinceMs) : null,
+                CausedBy = first is null ? FindingKinds.TimesWaiting : null,
+                Run =
+                    first is not null && state.AccountOf(first).NextRepair is { } time ? Reports.Of(first, time) : null,
+            },
+        ];
+    }
+
+    private IEnumerable<TaskRecord> LatestFailing(int count) =>
+        Find(
+            (recentRuns.ReadFailingTasks() ?? []).OrderByDescending(static one => one.LastMs).Take(count)
+                .Select(static one => one.Task));
 
     private IEnumerable<TaskId> FailingIncidents() =>
         from incident in state.Tasks.OpenIncidents
         where incident.Kind == IncidentKind.TaskFailing
         select new TaskId((long)incident.Subject);
 
-    private Finding[] Name(string kind, TaskId[] ids, Func<TaskRecord, string> detail)
+    private Finding[] Name(string kind, TaskId[] ids, Func<TaskRecord, string>? detail = null)
     {
-        FoundTask[] tasks = [.. Find(ids.Order()).Take(MaxTasks).Select(task => FoundOf(task, detail(task)))];
+        FoundTask[] tasks = [.. Find(ids.Order()).Take(MaxTasks).Select(task => FoundOf(task, detail?.Invoke(task)))];
         return Findings.Of(kind, tasks, hasMore: tasks.Length == MaxTasks);
     }
 

@@ -69,8 +69,8 @@ internal sealed class KeptBacklog(ITaskReader state, TaskRecord record, List<lon
 
     public ApiError ErrorOf(TaskField field) => new(
         ApiCode.Conflict,
-        $"{field.Path} cannot change like this now, because the task is in order and has yet to settle "
-        + $"{WaitingTimes.Name(times, record, state)}; let it catch up, or dismiss these times with skip",
+        $"{field.Path} cannot change like this now, because the task is in order and has yet to do "
+        + $"{WaitingTimes.Name(times, record, state)}; let it catch up, or dismiss these runs with skip",
         ApiReason.EarlierTimeOpen);
 
     /// <summary>Leaves the next due time where it is. The owner then plans it by the calendar.</summary>

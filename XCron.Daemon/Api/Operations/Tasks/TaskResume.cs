@@ -14,7 +14,7 @@ namespace XCron.Daemon.Api.Operations.Tasks;
 /// <param name="RunsNowMs">The scheduled time of the run that starts at once, or 0.</param>
 internal sealed record TaskResume(ResumeTask Command, long Missed = 0, long RunsNowMs = 0)
 {
-    /// <summary>What a task in order will send, or null.</summary>
+    /// <summary>What a task in order will send, and what stays undone; or null.</summary>
     public string[]? Warnings { get; private init; }
 
     /// <exception cref="InvalidDataException">This machine does not have the time zone of the task.</exception>
@@ -26,13 +26,16 @@ internal sealed record TaskResume(ResumeTask Command, long Missed = 0, long Runs
         {
             var resumed = record with { Phase = TaskPhase.Scheduled };
             var (atMs, next) = IsQueuePaused(record, state) ? default : state.Tasks.Order.NextStart(resumed);
-            var timeMs = next?.ScheduledMs ?? (record.QueuedDueMs != 0 ? record.QueuedDueMs : record.NextDueMs);
-            resume = resume with
-            {
-                RunsNowMs = atMs != 0 && atMs <= state.NowMs ? timeMs : 0,
-                Warnings = [.. BacklogWarnings.OfResume(state, record, state.Tasks.Calendars)],
-            };
+
+            // The next due time can be a dismissed one, which is passed over.
+            var timeMs =
+                next?.ScheduledMs ?? WaitingTimes.Of(record, state.Tasks.Calendars, state.NowMs).FirstOrDefault();
+            var isFree = atMs != 0 && atMs <= state.NowMs && state.Tasks.Order.HoldOf(resumed, timeMs) is null;
+            resume = resume with { RunsNowMs = isFree ? timeMs : 0 };
         }
+
+        if (BacklogWarnings.OfResume(state, record, state.Tasks.Calendars).ToArray() is [_, ..] warnings)
+            resume = resume with { Warnings = warnings };
 
         // A run that a restore has held back goes first, unless the next due time ends its retries.
         OpenRun[] runs = [.. record.Runs];

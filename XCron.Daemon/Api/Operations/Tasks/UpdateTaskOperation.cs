@@ -28,15 +28,29 @@ internal sealed class UpdateTaskOperation(
 
     public ApiError? Read(ReadOnlyMemory<byte> body, out UpdateTaskRequest request)
     {
-        var error = TaskUpdate.ReadKey(body, out var key);
-        request = new UpdateTaskRequest(key, body);
+        var error = TaskUpdate.ReadKey(body, out var key, out var rewinds);
+        request = new UpdateTaskRequest(key, body, rewinds);
         return error;
     }
 
     public async ValueTask<ApiResult<ChangeResponse>> RunAsync(UpdateTaskRequest request, ICaller caller)
     {
         caller.Audit?.AddTask(request.Key, state.Tasks);
-        return await _change.RunAsync(() => TryAsync(request, caller.Audit), caller.Aborted);
+        return await _change.RunAsync(
+            () => request.Rewinds ? TryRewindAsync(request.Key) : TryAsync(request, caller.Audit), caller.Aborted);
+    }
+
+    private async Task<ApiResult<ChangeResponse>?> TryRewindAsync(TaskKey key)
+    {
+        if (key.FindIn(state.Tasks) is not { } record)
+            return key.NotFound();
+        if (TaskRewind.Make(record, state.Tasks, state.NowMs, out var error) is not { } update)
+            return error is null ? ChangePresenter.Of(record.ToChangeResult(), [TaskRewind.NotNeeded]) : error;
+
+        var outcome = await ProposeAsync(update);
+        if (outcome is ProposeOutcome.Applied { Result.Code: ResultCode.Changed })
+            return null;
+        return state.ResultOf(new() { Task = key }, outcome, [TaskRewind.Warning]);
     }
 
     /// <summary>Returns null if the task has changed before the command was applied.</summary>
@@ -90,7 +104,7 @@ internal sealed class UpdateTaskOperation(
 
 /// <param name="Key">The task.</param>
 /// <param name="Json">The body. Each attempt reads its fields over those that the task has then.</param>
-internal readonly record struct UpdateTaskRequest(TaskKey Key, ReadOnlyMemory<byte> Json);
+internal readonly record struct UpdateTaskRequest(TaskKey Key, ReadOnlyMemory<byte> Json, bool Rewinds);
 
 /// <summary>
 /// Makes the command of an update. The given fields replace those of the task, and the result is validated like a new
@@ -99,9 +113,9 @@ internal readonly record struct UpdateTaskRequest(TaskKey Key, ReadOnlyMemory<by
 internal sealed class TaskUpdate(TaskValidator validator, ITaskReader tasks)
 {
     /// <summary>Reads which task is meant, and whether each field by itself is right; what is wrong, or null.</summary>
-    public static ApiError? ReadKey(ReadOnlyMemory<byte> body, out TaskKey key)
+    public static ApiError? ReadKey(ReadOnlyMemory<byte> body, out TaskKey key, out bool rewinds)
     {
-        key = default;
+        (key, rewinds) = (default, false);
         var task = new TaskDraft { IsUpdate = true };
         if (TaskJson.Read(body, ref task) is { } error)
             return error;
@@ -111,6 +125,9 @@ internal sealed class TaskUpdate(TaskValidator validator, ITaskReader tasks)
         var name = id is null && task.Has(TaskFields.Name) ? task.Text(TaskFields.Name) : null;
         if (TaskKey.Read(id, name, out key) is { } wrong)
             return wrong;
+        rewinds = task.IsSet(TaskFields.Rewind);
+        if (rewinds && task.NamedFields > 2)
+            return ApiError.BadRequest("rewind is true; must be the only field besides task_id or name");
         return task.NamedFields > 1
             ? null
             : ApiError.BadRequest("the request has no field to change; must have at least one besides task_id or name");

@@ -14,6 +14,9 @@ internal sealed class GuardedRuns(IRecentRuns all, GuardedTasks tasks, PrefixGua
 
     public bool HasAllOpen => all.HasAllOpen;
 
+    /// <summary>The caller finds each task through its guard.</summary>
+    public TaskId[] FindAheadOfClock() => all.FindAheadOfClock();
+
     public long ForgottenUntilMs(bool onlyFailed) => all.ForgottenUntilMs(onlyFailed);
 
     public (TaskId Task, long LastMs)[]? ReadFailingTasks() =>

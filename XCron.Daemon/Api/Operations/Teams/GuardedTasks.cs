@@ -53,6 +53,8 @@ internal sealed class GuardedTasks(ITaskReader all, PrefixGuard guard) : ITaskRe
 
     public StateCounters Counters => Refuse<StateCounters>();
 
+    public StartTable Start => Refuse<StartTable>();
+
     public AlertState Alerts => Refuse<AlertState>();
 
     public TargetWaits TargetWaits => Refuse<TargetWaits>();

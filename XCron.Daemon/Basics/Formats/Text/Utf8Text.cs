@@ -25,4 +25,9 @@ internal static class Utf8Text
             start++;
         return Encoding.UTF8.GetString(bytes[start..]);
     }
+
+    /// <summary>Like <see cref="Cut"/>, with a sign at the end if something is missing.</summary>
+    public static string CutVisibly(string text, int maxBytes) => Encoding.UTF8.GetByteCount(text) <= maxBytes
+        ? text
+        : Cut(text, maxBytes - "…"u8.Length) + "…";
 }

@@ -1,0 +1,68 @@
+using XCron.Daemon.Api.Operations;
+using XCron.Daemon.Api.Operations.Status;
+using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Node.Overview;
+using XCron.Daemon.State;
+using XCron.Raft;
+
+namespace XCron.Daemon.Tests.Api.Operations.Status;
+
+internal sealed class ClusterFindingsTests
+{
+    private const long DayMs = 86_400_000;
+
+    [TestCase(15, 0, 0)]
+    [TestCase(13, 3, 0)]
+    [TestCase(2, 0, 3)]
+    [TestCase(-1, 0, 3)]
+    public void Certificates_are_notices_and_then_one_problem(int daysLeft, int notices, int problems)
+    {
+        var cluster = ClusterOf(member => member with { Certificates = [new("tls.peer_cert", daysLeft * DayMs)] });
+
+        var found = ClusterFindings.OfCertificates(cluster, nowMs: 0);
+
+        using var _ = Assert.EnterMultipleScope();
+        Assert.That((found[false].Count(), found[true].Count()), Is.EqualTo((notices, problems)));
+        Assert.That(found[true].Select(static one => one.Expired), Is.All.EqualTo(daysLeft < 0));
+        Assert.That(Causes.Link([.. found[true]]).Count(static one => one.CausedBy is null), Is.EqualTo(problems / 3));
+    }
+
+    [TestCase("", false)]
+    [TestCase("2", false)]
+    [TestCase("1", true)]
+    [TestCase("23", true)]
+    public void Writes_are_refused_if_the_disk_of_the_leader_or_of_most_nodes_is_full(string full, bool isRefused)
+    {
+        var cluster = ClusterOf(member => member with { IsDiskFull = full.Contains(member.Host) });
+
+        Assert.That(
+            ClusterFindings.OfData(cluster).Any(static one => one.Kind == FindingKinds.WritesRefused),
+            Is.EqualTo(isRefused));
+    }
+
+    [Test]
+    public void A_team_learns_of_lost_data_but_not_where_the_backups_are()
+    {
+        var cluster = ClusterOf(static member => member with { Lost = new("5f2c81d0", "/backups/x", new(1)) });
+        Assert.That(NamePrefix.TryParse("pay/", out var team));
+
+        Assert.That(
+            ClusterFindings.OfData(cluster).Single().ForTeam(team!),
+            Is.EqualTo(new Finding { Kind = FindingKinds.DataLost }));
+    }
+
+    private static ClusterFigures ClusterOf(Func<MemberFigures, MemberFigures> change) => new()
+    {
+        Self = new(1),
+        Leader = new(1),
+        Term = 1,
+        Version = ClusterVersions.Newest,
+        Members =
+        [
+            .. Enumerable.Range(1, 3).Select(id => change(new()
+            {
+                Id = new NodeId((ulong)id), Host = $"{id}", Role = "", IsVoter = true, Shards = 0, IsUp = true,
+            })),
+        ],
+    };
+}

@@ -1,0 +1,83 @@
+using XCron.Daemon.Api.Operations;
+using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Node.Overview;
+using XCron.Daemon.State;
+using XCron.Daemon.State.Tables;
+using XCron.Proto.Tasks;
+
+namespace XCron.Daemon.Api.Backups;
+
+/// <summary>
+/// Lets a new cluster look for the backups of an earlier one. If those end before it began, the data directories were
+/// probably lost, and nothing else would say so.
+/// </summary>
+/// <param name="location">The setting [backup] to.</param>
+/// <param name="open">Opens that location.</param>
+/// <param name="clusterId">This cluster.</param>
+/// <param name="tasks">Knows when it began, and which losses are settled.</param>
+/// <param name="time">The time of the cluster.</param>
+internal sealed class LossWatch(
+    string location, Func<IBackupStore> open, Func<Guid> clusterId, ITaskReader tasks, TimeProvider time)
+{
+    private static readonly TimeSpan LooksFor = TimeSpan.FromDays(7);
+
+    /// <summary>A cluster that shares the location is alive if it writes a new backup, so look again soon.</summary>
+    private static readonly TimeSpan AgainIfLost = TimeSpan.FromSeconds(15);
+
+    private static readonly TimeSpan Again = TimeSpan.FromMinutes(10);
+
+    // The newest backup of each other cluster. Null until the first look has ended. Only one look runs at a time.
+    private volatile BackupName[]? _others;
+    private (long At, bool HasFailed)? _last;
+    private Task _look = Task.CompletedTask;
+
+    /// <summary>Whether this cluster may be new, and has not looked yet. Any thread can ask.</summary>
+    public bool IsUndecided =>
+        tasks.Version.Has(Rule.KnownStart) ? _others is null && IsYoung : tasks.Counters.Tasks == 0;
+
+    /// <summary>Null if nothing is lost. Any thread can ask.</summary>
+    public LostBackup? Lost => !tasks.Start.IsRestored && (_others ?? [])
+        .Where(
+            name => name.Time.ToUnixTimeMilliseconds() < tasks.Start.BeganMs && !tasks.Start.HasAccepted(name.Cluster))
+        .MaxBy(static name => name.Time) is { } newest
+            ? new(newest.Cluster, $"{location.TrimEnd('/')}/{newest}", new Moment(newest.Time.ToUnixTimeMilliseconds()))
+            : null;
+
+    private bool IsYoung => tasks.Start is { BeganMs: not 0 and var beganMs, IsRestored: false }
+        && time.GetUtcNow().ToUnixTimeMilliseconds() - beganMs < LooksFor.TotalMilliseconds;
+
+    /// <summary>A loss that was found stays after the first days, also across restarts.</summary>
+    private bool IsReported => tasks.OpenIncidents.Any(static incident =>
+        incident.Kind == IncidentKind.Finding && incident.ToFinding().Kind == FindingKinds.DataLost);
+
+    /// <summary>Call this about once a second, from one thread at a time.</summary>
+    public async Task TurnAsync(CancellationToken stopping)
+    {
+        var wait = Lost is not null || _last is { HasFailed: true } ? AgainIfLost : Again;
+        if (!_look.IsCompleted || (_last is { } last && time.GetElapsedTime(last.At) < wait)
+            || !(IsYoung || IsReported))
+            return;
+
+        using var deadline = new BackupDeadline(time, stopping);
+        var token = deadline.Token;
+        _look = BackupThread.RunAsync(() => LookAsync(token));
+
+        // The backups of this node report a location that does not work, with the cause.
+        await _look.WaitAsync(token)
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
+        _last = (time.GetTimestamp(), !_look.IsCompletedSuccessfully);
+        _others ??= [];
+    }
+
+    private async Task LookAsync(CancellationToken cancellationToken)
+    {
+        using var store = open();
+        var (names, own) =
+            (await store.ListAsync(BackupName.Beginning, cancellationToken), BackupName.ShortIdOf(clusterId()));
+        _others =
+        [
+            .. names.Select(BackupName.Parse).OfType<BackupName>().Where(name => name.Cluster != own)
+                .GroupBy(static name => name.Cluster, static (_, same) => same.MaxBy(static name => name.Time)!),
+        ];
+    }
+}

@@ -1,0 +1,52 @@
+using Google.Protobuf;
+using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Basics.Formats.Json;
+using XCron.Daemon.State;
+using XCron.Proto.Tasks;
+
+namespace XCron.Daemon.Api.Operations.Cluster;
+
+/// <summary>POST /xcron/acceptLoss: ends the problem data_lost without a restore.</summary>
+internal sealed class AcceptLossOperation(StateAccess state, IClusterView cluster)
+    : IBodyOperation<AcceptLossOperation.Request, AcceptLossResponse>
+{
+    private static readonly ObjectReader<Request> Reader = new ObjectReader<Request>().Text(
+        new Field("cluster", FieldType.Text, "the name of the problem data_lost in status")
+        {
+            Doc = "The lost cluster, as status names it.", IsRequired = true,
+        },
+        static (request, id) => request.Cluster = id);
+
+    public static FieldTable Fields => Reader.Fields;
+
+    public ApiError? Read(ReadOnlyMemory<byte> body, out Request request) => Reader.ReadDocument(body, request = new());
+
+    public async ValueTask<ApiResult<AcceptLossResponse>> RunAsync(Request request, ICaller caller)
+    {
+        if (await state.RefuseUntilUpgradedAsync(Rule.KnownStart, "acceptLoss", caller.Aborted) is { } tooOld)
+            return tooOld;
+        if (!await state.Replica.ReadBarrierAsync(caller.Aborted))
+            return WriteOutcome.OfBarrier;
+        var response = new AcceptLossResponse { Cluster = request.Cluster };
+        if (state.Tasks.Start.HasAccepted(request.Cluster))
+            return response;
+
+        var figures = await cluster.AskAsync(caller.Aborted);
+        string[] lost = [.. figures.Members.Select(static member => member.Lost?.Cluster).OfType<string>().Distinct()];
+        if (!lost.Contains(request.Cluster))
+        {
+            return new ApiError(
+                ApiCode.Conflict,
+                $"this is no lost cluster; status names {(lost.Length == 0 ? "none" : string.Join(", ", lost))}");
+        }
+
+        caller.Audit?.Purpose = request.Cluster;
+        var command = new TaskCommand { Settle = new() { Cluster = request.Cluster } };
+        return WriteOutcome.Of(await state.Replica.ProposeAsync(command.ToByteArray())) is { } error ? error : response;
+    }
+
+    internal sealed class Request
+    {
+        public string Cluster = "";
+    }
+}

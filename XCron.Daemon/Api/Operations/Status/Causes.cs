@@ -1,0 +1,39 @@
+using XCron.Daemon.Basics.Contract;
+
+namespace XCron.Daemon.Api.Operations.Status;
+
+/// <summary>Makes one cause one problem: each consequence names its cause, and follows it in the list.</summary>
+internal static class Causes
+{
+    /// <param name="problems">Those that need the tasks to know their cause have its kind already.</param>
+    public static Finding[] Link(Finding[] problems)
+    {
+        var causes = problems.Select(
+            (found, place) =>
+                Array.FindIndex(problems, other => !ReferenceEquals(other, found) && IsCause(other, found)) is var cause
+            && (cause < 0 || problems[cause].Kind != found.Kind || cause < place) ? cause : -1).ToArray();
+        return [.. Below(-1)];
+
+        IEnumerable<Finding> Below(int cause) =>
+            Enumerable.Range(0, problems.Length).Where(place => causes[place] == cause)
+            .SelectMany(
+                place =>
+                    Below(place).Prepend(problems[place] with { CausedBy = cause < 0 ? null : problems[cause].Kind }));
+    }
+
+    /// <summary>No kind may be the cause of a kind that causes it, or both would leave the list.</summary>
+    private static bool IsCause(Finding cause, Finding found) => (cause.Kind, found.Kind) switch
+    {
+        (FindingKinds.ClockWrong or FindingKinds.DiskNearlyFull, FindingKinds.NodeNotReady) => cause.Name == found.Name,
+        (FindingKinds.NodeDown, FindingKinds.RunsLate or FindingKinds.NodeCannotReach or FindingKinds.BackupFailing) =>
+            cause.Name == found.Name,
+        (FindingKinds.Stranger, FindingKinds.NodeDown) => cause.Name == found.Name,
+        (FindingKinds.WritesRefused, FindingKinds.DiskNearlyFull) => cause.Detail == Findings.OfDisk,
+        (FindingKinds.WritesRefused, FindingKinds.MemoryNearlyFull) => cause.Detail == Findings.OfMemory,
+        (FindingKinds.CertificateExpiring, FindingKinds.CertificateExpiring) => cause.Detail == found.Detail,
+        (FindingKinds.LinkBroken, FindingKinds.LinkBroken) => cause.Name == found.Peer && cause.Peer == found.Name,
+        (FindingKinds.QueuePaused, FindingKinds.TimesWaiting) =>
+            cause.Kind == found.CausedBy && cause.Name == found.WaitsFor!.Queue,
+        _ => cause.Kind == found.CausedBy,
+    };
+}

@@ -1,0 +1,48 @@
+using XCron.Daemon.Basics.Contract;
+
+namespace XCron.Daemon.Api.Operations.Status;
+
+/// <summary>The findings that follow from what the members say about themselves.</summary>
+internal static class ClusterFindings
+{
+    private static readonly TimeSpan CertificateNotice = TimeSpan.FromDays(14);
+    private static readonly TimeSpan CertificateProblem = TimeSpan.FromDays(3);
+
+    /// <summary>Whether tasks are lost, and whether new ones are refused.</summary>
+    public static IEnumerable<Finding> OfData(ClusterFigures cluster)
+    {
+        if (cluster.Members.Select(static member => member.Lost).MaxBy(static lost => lost?.Time.UnixMs) is { } newest)
+        {
+            yield return new()
+            {
+                Kind = FindingKinds.DataLost, Name = newest.Cluster, Detail = newest.Location, Until = newest.Time,
+            };
+        }
+
+        // A write needs room on the leader and on a majority.
+        var voters =
+            cluster.Members.Where(static member => member.IsVoter).ToLookup(static member => member.IsDiskFull);
+        var full = voters[true].Count() >= voters[false].Count()
+            ? voters[true].FirstOrDefault()
+            : voters[true].FirstOrDefault(member => member.Id == cluster.Leader);
+        if (full is not null)
+            yield return new() { Kind = FindingKinds.WritesRefused, Name = full.Host, Detail = Findings.OfDisk };
+        else if (cluster.IsMemoryFull)
+            yield return new() { Kind = FindingKinds.WritesRefused, Detail = Findings.OfMemory };
+    }
+
+    /// <summary>The certificates that end soon, by whether that is a problem yet.</summary>
+    public static ILookup<bool, Finding> OfCertificates(ClusterFigures? cluster, long nowMs) => (
+        from member in cluster?.Members ?? []
+        from certificate in member.Certificates
+        where certificate.Value - nowMs <= CertificateNotice.TotalMilliseconds
+        orderby certificate.Value
+        select new Finding
+        {
+            Kind = FindingKinds.CertificateExpiring,
+            Name = member.Host,
+            Detail = certificate.Key,
+            Until = new Moment(certificate.Value),
+            Expired = certificate.Value <= nowMs,
+        }).ToLookup(found => found.Until!.Value.UnixMs - nowMs <= CertificateProblem.TotalMilliseconds);
+}

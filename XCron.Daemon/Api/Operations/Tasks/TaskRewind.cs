@@ -1,0 +1,41 @@
+using Google.Protobuf;
+using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.State.Rules;
+using XCron.Daemon.State.Store;
+using XCron.Daemon.State.Tables;
+using XCron.Proto.Tasks;
+
+namespace XCron.Daemon.Api.Operations.Tasks;
+
+/// <summary>updateTask with rewind.</summary>
+internal static class TaskRewind
+{
+    public const string Warning = "The runs that were sent early are sent again at their times, with the same ids. The "
+        + "service must forget these ids first, or it will take the runs for repetitions and do nothing.";
+
+    public const string NotNeeded = "Nothing was rewound: the task does not wait beyond its next run.";
+
+    /// <summary>Null if there is an error, or nothing to rewind.</summary>
+    public static UpdateTask? Make(TaskRecord task, ITaskReader state, long nowMs, out ApiError? error)
+    {
+        error = !task.IsFollower ? null : ApiError.BadRequest(
+            "rewind is true, but the task runs after another one; rewind the first task of its chain");
+        if (error is not null || !EarlyRuns.IsAhead(task, state.Calendars, nowMs))
+            return null;
+
+        var (dueMs, delayMs) = EarlyRuns.NextRunAfter(task, state.Calendars, nowMs);
+        return new UpdateTask
+        {
+            TaskId = task.Id.Value,
+            Revision = task.Revision,
+            Definition = UnsafeByteOperations.UnsafeWrap(task.DefinitionBytes),
+            ReplacesDue = true,
+            DropsQueued = task.QueuedDueMs > nowMs,
+            NextDueMs = dueMs,
+            NextDelayMs = delayMs,
+            Plan = CalendarPlanner.Of(task, state.Calendars)?.Begin(nowMs, dueMs),
+            CorrectedMs = nowMs,
+            Rewinds = true,
+        };
+    }
+}

@@ -1,0 +1,36 @@
+using System.Globalization;
+using System.Text.RegularExpressions;
+using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Basics.Schedules;
+
+namespace XCron.Daemon.Basics.Messages;
+
+/// <summary>The commands that messages advise. Each works when it is pasted into a shell as it is.</summary>
+internal static partial class Commands
+{
+    public const string ResumeRestored = "xcron resume --paused-by restore --type periodic";
+
+    /// <summary>The id if the command line, a shell or a chat could misread the name.</summary>
+    public static string TargetOf(string? name, string taskId) => PlainName().IsMatch(name ?? "") ? name! : taskId;
+
+    public static string MakeUp(string target, long timeMs, Zone zone) => $"xcron retry {target} --at "
+        + zone.ToLocal(timeMs).ToString("yyyy-MM-ddTHH:mm:ss.FFFzzz", CultureInfo.InvariantCulture);
+
+    public static string ResumeQueue(string name) => $"xcron queue resume {(name.StartsWith('-') ? "-- " : "")}{name}";
+
+    public static string Rewind(IEnumerable<FoundTask> tasks) =>
+        $"xcron update {string.Join(' ', tasks.Select(static task => TargetOf(task.Name, task.TaskId)))} --rewind";
+
+    /// <summary>Null for a backup in a bucket, which must be downloaded first.</summary>
+    public static string? Restore(string path) => path.Contains("://", StringComparison.Ordinal) ? null
+        : $"xcron restore {(PlainPath().IsMatch(path) ? path : $"'{path.Replace("'", "'\\''")}'")} --paused";
+
+    /// <summary>A chat reads an underscore at the edge of a word as markup, and links what begins with www.</summary>
+    [GeneratedRegex(
+        @"^(?!.*(://|\bwww\.))[a-z]([a-z0-9./:-]|(?<=[a-z0-9])_(?=[a-z0-9]))*$",
+        RegexOptions.IgnoreCase | RegexOptions.CultureInvariant)]
+    private static partial Regex PlainName();
+
+    [GeneratedRegex(@"^[\w./-]+$")]
+    private static partial Regex PlainPath();
+}

@@ -1,0 +1,282 @@
+using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Basics.Formats.Text;
+using XCron.Daemon.Basics.Schedules;
+
+namespace XCron.Daemon.Basics.Messages;
+
+/// <summary>
+/// The words for each kind of problem and notice. A title has names, and no error, so that a summary can use it.
+/// </summary>
+internal static class FindingMessages
+{
+    /// <summary>A consequence gets only its title, because its cause says the rest.</summary>
+    public static Finding WithWords(this Finding found, Language language, Zone zone)
+    {
+        var message = Of(found, zone);
+        var isShort = found.CausedBy is not null && found.WaitsFor is null;
+        return found with
+        {
+            Message = isShort ? message.Title.In(language) : message.In(language),
+            Next = message.NextIn(language),
+            Tasks = found.Tasks?.Take(Findings.MaxNamedTasks),
+            WaitsFor = found.WaitsFor?.WithWords(language, LabelsOf(found)),
+            Run = found.Run?.WithWords(language),
+        };
+    }
+
+    /// <param name="found">A kind that this version does not know keeps the message that it has.</param>
+    /// <param name="zone">For times that belong to no task.</param>
+    public static Message Of(Finding found, Zone zone) => OfNode(found, zone) ?? OfCluster(found, zone)
+        ?? OfTasks(found)
+        ?? new(Phrase.Same(found.Message ?? $"{found.Kind}: {found.Name} {found.Detail}".Trim()), Phrase.None);
+
+    private static Message? OfNode(Finding found, Zone zone)
+    {
+        var (name, detail) = (found.Name, DetailOf(found));
+        return found.Kind switch
+        {
+            FindingKinds.NodeDown or FindingKinds.MemberGone =>
+                Say($"Node {name} is down", $"节点 {name} 已失联").Advise(
+                    NextActions.FixNode, "Start it, or remove it if its machine is lost.", "请启动它；如果机器已丢失，请移除该节点。",
+                    "xcron node list"),
+            FindingKinds.NodeNotReady => Say($"Node {name} is not ready", $"节点 {name} 未就绪", detail)
+                .Advise(NextActions.FixNode, "Its log says more.", "详情见该节点的日志。"),
+            FindingKinds.Stranger => Say(
+                    $"Another node answers at {name}", $"在 {name} 应答的是另一个节点",
+                    new($"It is {found.Detail}, and counts for nothing.", $"它是 {found.Detail}，不算集群成员。"))
+                .Advise(NextActions.FixNode, "Its log says what it needs.", "该节点的日志说明了它需要什么。"),
+            FindingKinds.SecondCluster => Say("There are two clusters", "存在两个集群").Advise(
+                NextActions.FixNode, $"Node {name} says: {found.Detail}.", $"节点 {name} 的说明：{found.Detail}。"),
+            FindingKinds.JoinMissing =>
+                Say($"Node {name} would form a second cluster if it lost its disk", $"节点 {name} 丢失磁盘后会另建一个集群").Advise(
+                    NextActions.Configure,
+                    $"Add this line to [peer] in its configuration, in place of any peer_hosts: {found.Detail}",
+                    $"请在它的配置 [peer] 中加入这一行，并去掉 peer_hosts：{found.Detail}"),
+            FindingKinds.NodeDrained => Say($"Node {name} is drained", $"节点 {name} 已排空"),
+            FindingKinds.LinkBroken =>
+                Say($"Node {name} cannot reach node {found.Peer}", $"节点 {name} 无法连接节点 {found.Peer}", detail)
+                    .Advise(NextActions.FixNode, "Check the network and the firewall between them.", "请检查两者之间的网络和防火墙。"),
+            FindingKinds.ClockWrong =>
+                Say($"The clock of node {name} differs by {found.Detail} s", $"节点 {name} 的时钟偏差 {found.Detail} 秒")
+                    .Advise(NextActions.FixNode, "Synchronize the clocks with NTP.", "请用 NTP 同步时钟。"),
+            FindingKinds.SettingsDiffer => Say($"Node {name} has different settings", $"节点 {name} 的配置与其他节点不同", detail)
+                .Advise(NextActions.Configure, "Give all nodes the same values.", "请让所有节点使用相同的值。"),
+            FindingKinds.NodeCannotReach => Say($"Node {name} cannot reach a service", $"节点 {name} 无法访问某个服务", detail)
+                .Advise(
+                    NextActions.FixNode, "Other nodes reach it. Check the network of this one.", "其他节点可以访问，请检查该节点的网络。"),
+            FindingKinds.RunsLate => Say($"Node {name} sends runs late", $"节点 {name} 的执行迟到", detail).Advise(
+                NextActions.FixNode, "Check the load of the node, and whether a service answers slowly.",
+                "请检查节点负载，以及是否有服务响应缓慢。"),
+            FindingKinds.DiskNearlyFull => Say($"The disk of node {name} is nearly full", $"节点 {name} 的磁盘即将写满", detail)
+                .Advise(NextActions.FreeSpace, "Free some space, or new tasks will be refused.", "请释放空间，否则将无法创建任务。"),
+            FindingKinds.BackupFailing => Say($"The backups of node {name} fail", $"节点 {name} 的备份失败", detail)
+                .Advise(NextActions.Configure, "Check the location in [backup] to.", "请检查 [backup] to 指定的位置。"),
+            FindingKinds.CertificateExpiring when Phrase.TimeInZone(found.Until!.Value.UnixMs, zone) is var end => Say(
+                    found.Expired
+                        ? $"A certificate of node {name} has expired"
+                        : $"A certificate of node {name} expires soon",
+                    found.Expired ? $"节点 {name} 的证书已过期" : $"节点 {name} 的证书即将过期",
+                    new(
+                        $"The end of {found.Detail} is {end.English}. After that, new connections that use it fail, "
+                            + "also after a restart.",
+                        $"{found.Detail} 的有效期到 {end.Chinese}。此后新连接都会失败，节点重启后也无法恢复连接。"))
+                .Advise(
+                    NextActions.RenewCertificate,
+                    "Overwrite the file with a new certificate. No restart is needed.",
+                    "请用新证书覆盖该文件，无需重启。"),
+            _ => null,
+        };
+    }
+
+    private static Message? OfCluster(Finding found, Zone zone)
+    {
+        var name = found.Name;
+        return found.Kind switch
+        {
+            FindingKinds.NoLeader => Say(
+                "The cluster has no leader or no majority", "集群没有领导者，或在线的节点未过半数", new("No task runs.", "任何任务都不会执行。"))
+                .Advise(NextActions.FixNode, "Start the missing nodes.", "请启动缺失的节点。"),
+            FindingKinds.AlertsUndeliverable =>
+                Say(
+                    $"No node can deliver alerts to {name ?? "an address"}",
+                    $"所有节点都无法把告警发往 {name ?? "某个地址"}",
+                    DetailOf(found))
+                    .Advise(NextActions.Configure, "Check the address in [alerts] to.", "请检查 [alerts] to 中的地址。"),
+            FindingKinds.MemoryNearlyFull => Say("The memory for tasks is nearly full", "任务内存即将用尽", DetailOf(found))
+                .Advise(
+                    NextActions.FreeSpace,
+                    "Delete tasks, or raise max_task_memory_bytes.",
+                    "请删除任务，或调大 max_task_memory_bytes。"),
+            FindingKinds.WritesRefused when found.Detail == Findings.OfMemory =>
+                Say(
+                    "New tasks are refused: the memory for tasks is full",
+                    "无法创建任务：任务内存已用尽",
+                    new("Existing tasks still run.", "已有的任务照常执行。"))
+                    .Advise(
+                        NextActions.FreeSpace,
+                        "Delete tasks, or raise max_task_memory_bytes.",
+                        "请删除任务，或调大 max_task_memory_bytes。"),
+            FindingKinds.WritesRefused => Say("New tasks are refused: the disk is full", "无法创建任务：磁盘已写满").Advise(
+                NextActions.FreeSpace,
+                $"Free some space on the disk of {(name is null ? "the nodes" : $"node {name}")}.",
+                $"请释放{(name is null ? "各节点" : $"节点 {name} ")}的磁盘空间。"),
+            FindingKinds.DataLost when name is null =>
+                Say("The tasks of an earlier cluster may be lost", "之前集群的任务可能已丢失", LostTasks)
+                    .Advise(NextActions.AskOwner, "Ask the operator of xcron to restore them.", "请联系 xcron 的管理员恢复。"),
+            FindingKinds.DataLost when Phrase.TimeInZone(found.Until!.Value.UnixMs, zone) is var end => Say(
+                    $"The tasks of cluster {name} may be lost", $"集群 {name} 的任务可能已丢失",
+                    Phrase.Sentences(
+                        LostTasks, new($"The newest backup is of {end.English}.", $"最新的备份时间是 {end.Chinese}。")))
+                .Advise(
+                    NextActions.Restore,
+                    $"Restore that backup. If its tasks are not needed, run \"xcron accept-loss {name}\", which "
+                        + "deletes nothing.",
+                    $"请恢复该备份。如果不再需要这些任务，请运行“xcron accept-loss {name}”，它不会删除任何内容。",
+                    Commands.Restore(found.Detail!)),
+            FindingKinds.Outage => OfOutage(found, zone),
+            FindingKinds.CalendarEnding => Say(
+                    $"Calendar {name} has dates only through {found.Detail}", $"日历 {name} 的日期只到 {found.Detail}",
+                    new("After that, its tasks also run on holidays.", "此后使用它的任务在节假日也会执行。"))
+                .Advise(NextActions.Configure, "Add the next dates.", "请补充之后的日期。"),
+            FindingKinds.QueuePaused => Say(
+                    $"Queue {name} is paused", $"队列 {name} 已暂停",
+                    new($"{Phrase.Count(found.Count, "run is", "runs are")} waiting.", $"{found.Count} 次执行正在等待。"))
+                .Advise(
+                    NextActions.ResumeQueue,
+                    "Resume it when its service is ready.",
+                    "服务就绪后请恢复队列。",
+                    Commands.ResumeQueue(name!)),
+            _ => null,
+        };
+    }
+
+    private static Phrase LostTasks => new(
+        "This cluster is new, and has found the backups of another one that end before it began. Those tasks do "
+            + "not run.",
+        "本集群是新建的，却发现了另一个集群在此之前留下的备份。那些任务现在不会执行。");
+
+    private static Message OfOutage(Finding found, Zone zone)
+    {
+        var (from, to) =
+            (Phrase.Time(found.Since!.Value.UnixMs, zone), Phrase.TimeInZone(found.Until!.Value.UnixMs, zone));
+        var message = Say("xcron was down", "xcron 曾经停止服务", Phrase.Sentences(
+            new(
+                $"No node could send from {from.English} to {to.English}.",
+                $"从 {from.Chinese} 到 {to.Chinese}，没有节点能够发送。"),
+            found.Count == 0 ? null
+                : new(
+                    $"{Phrase.Count(found.Count, "run was", "runs were")} sent late or skipped.",
+                    $"{found.Count} 次执行因此迟到或被跳过。")));
+        return found.Count == 0
+            ? message
+            : message.Advise(
+                NextActions.Inspect, "Look at what was skipped.", "请查看哪些执行被跳过。", "xcron runs --status skipped");
+    }
+
+    private static Message? OfTasks(Finding found)
+    {
+        var (count, names) = (found.Count, NamesOf(found));
+        var over = found.More ? new("More than ", "超过 ") : Phrase.None;
+        return found.Kind switch
+        {
+            FindingKinds.TimesWaiting => RunMessages.Of(found.WaitsFor!, LabelsOf(found)),
+            FindingKinds.RunsOutstanding when count > 0 => WithRun(found, new(
+                $"{over.English}{Phrase.Count(count, "run is", "runs are")} outstanding",
+                $"{over.Chinese}{count} 次执行已逾期")),
+            FindingKinds.TasksFailing => WithRun(found, new(
+                $"{over.English}{Phrase.Count(count, "task is", "tasks are")} failing",
+                $"{over.Chinese}{count} 个任务正在失败")),
+            FindingKinds.NeedsBroken => Say(
+                    "Tasks do not run, because their needs cannot be met", "有任务因依赖无法满足而不会执行",
+                    Phrase.Sentences(
+                        names,
+                        new(
+                            "A needed task is missing, has no done_within, or is in a cycle.",
+                            "所依赖的任务不存在、没有 done_within，或形成了循环。")))
+                .Advise(NextActions.CreateTask, "Restore that task, or change needs.", "请恢复该任务，或修改 needs。"),
+            FindingKinds.PredecessorMissing =>
+                Say("Tasks do not run, because their predecessor is missing", "有任务因缺少前置任务而不会执行", names)
+                    .Advise(NextActions.CreateTask, "Create or restore it.", "请创建或恢复前置任务。"),
+            FindingKinds.RestoreUnfinished => Say(
+                "Tasks with done_within are still paused by a restore",
+                "恢复备份之后，有设置了 done_within 的任务仍处于暂停",
+                names) is var paused
+                && found.Detail == Findings.OnlyOneTime
+                ? paused.Advise(
+                    NextActions.Inspect,
+                    "They are one-time tasks, and may have run since the backup. Resume or delete each one.",
+                    "它们是一次性任务，备份之后可能已经执行过，请逐个恢复或删除。", "xcron list --paused-by restore")
+                : paused.Advise(
+                    NextActions.Resume,
+                    "Dismiss the runs that were done since the backup. Then resume all periodic tasks. One-time tasks "
+                        + "stay paused.",
+                    "请先忽略备份之后已完成的执行，再恢复所有周期任务。一次性任务会保持暂停。", Commands.ResumeRestored),
+            FindingKinds.AheadOfClock => Say(
+                    "Tasks have run ahead of the clock", "有任务的执行超前于时钟",
+                    Phrase.Sentences(
+                        names,
+                        new(
+                            "A clock was ahead, and they sent runs early. Now they send nothing until that day "
+                                + "has come.",
+                            "时钟曾经超前，这些任务提前发送了执行；在那一天到来之前，它们不会再发送。")))
+                .Advise(
+                    NextActions.Rewind, "Make the service forget the ids of the early runs, and then rewind the tasks.",
+                    "请先让服务忘记这些提前执行的 id，再回拨任务。", Commands.Rewind(found.Tasks!.Take(Findings.MaxNamedTasks))),
+            FindingKinds.TasksPaused => Say("Tasks are paused", "有任务已暂停", names),
+            FindingKinds.TasksHeldBack => Say("Tasks are waiting for an earlier run", "有任务正在等待之前的执行", names),
+            _ => null,
+        };
+    }
+
+    /// <summary>A count, with the run to begin with.</summary>
+    private static Message WithRun(Finding found, Phrase title)
+    {
+        if (found.Run is null)
+        {
+            var command =
+                found.Kind == FindingKinds.TasksFailing ? "xcron list --failing" : "xcron runs --status outstanding";
+            return new Message(title, Phrase.None).Advise(NextActions.Inspect, "The list says why.", "原因见列表。", command);
+        }
+
+        var run = RunMessages.Of(found.Run);
+        return run with { Title = title, Body = Phrase.Sentences(run.Title.WithFullStop(), run.Body) };
+    }
+
+    private static Message Say(string english, string chinese, Phrase? body = null) =>
+        new(new(english, chinese), body ?? Phrase.None);
+
+    private static Phrase DetailOf(Finding found)
+    {
+        var detail = PlainText.Of(found.Detail ?? "").TrimEnd('.');
+        var (english, chinese) = found.Kind switch
+        {
+            FindingKinds.SettingsDiffer => ("They are", "这些配置是："),
+            FindingKinds.NodeCannotReach => ("It cannot reach", "无法访问："),
+            FindingKinds.MemoryNearlyFull => ("Tasks use", ""),
+            FindingKinds.DiskNearlyFull => ("Only", ""),
+            FindingKinds.RunsLate => ("Of those that wait,", ""),
+            _ => ("The cause:", "原因："),
+        };
+        return detail.Length == 0
+            ? Phrase.None
+            : new($"{english} {detail}.", $"{chinese}{StoredErrors.InChinese(detail)}。");
+    }
+
+    private static string[] LabelsOf(Finding found) =>
+        [.. (found.Tasks ?? []).Select(static task => task.Name ?? task.TaskId)];
+
+    private static Phrase NamesOf(Finding found)
+    {
+        var verb = found.Kind == FindingKinds.NeedsBroken ? new("needs ", "依赖 ") : Phrase.None;
+        var tasks = (found.Tasks ?? []).Take(Findings.MaxNamedTasks).ToArray();
+        var names = Phrase.Join(new(", ", "、"), tasks.Select(task => task.Detail is null
+            ? Phrase.Same(task.Name ?? task.TaskId)
+            : new(
+                $"{task.Name ?? task.TaskId} ({verb.English}{task.Detail})",
+                $"{task.Name ?? task.TaskId}（{verb.Chinese}{task.Detail}）")));
+        var rest = found.More ? new(" and more", " 等")
+            : found.Count > tasks.Length ? new($" and {found.Count - tasks.Length} more", $" 等 {found.Count} 个任务")
+            : Phrase.None;
+        return new($"This concerns {names.English}{rest.English}.", $"涉及 {names.Chinese}{rest.Chinese}。");
+    }
+}

@@ -1,0 +1,64 @@
+using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Node.Overview;
+using XCron.Daemon.State;
+using XCron.Daemon.State.Commands;
+using XCron.Daemon.State.Tables;
+using XCron.Proto.Tasks;
+
+namespace XCron.Daemon.Node.Alerts;
+
+/// <summary>
+/// Opens an incident for each problem of status that has no watch of its own, and ends it again. The owner of
+/// <see cref="Notifier.Shard"/> does this. A new owner only begins the waiting time again.
+/// </summary>
+internal sealed class ProblemWatch(
+    ITaskReader tasks, IReplica replica, OwnerSession self, Func<IEnumerable<Finding>> problems, TimeProvider time)
+{
+    /// <summary>A problem must last this long for an alert, and be gone this long for the news of its end.</summary>
+    public static readonly TimeSpan After = TimeSpan.FromMinutes(1);
+
+    public static readonly TimeSpan OutageIsShownFor = TimeSpan.FromDays(1);
+
+    private static readonly TimeSpan LookInterval = TimeSpan.FromSeconds(2);
+
+    // Since when each subject has been a problem without an incident, or an incident without a problem.
+    private Dictionary<(ulong Subject, bool IsOver), long> _differsSince = [];
+    private long? _looked;
+
+    /// <summary>Call this about once a second. A report that fails is repeated by a later call.</summary>
+    public async Task TurnAsync()
+    {
+        if (!tasks.Version.Has(Rule.FindingsAsIncidents) || tasks.Ownership.Of(Notifier.Shard) != self)
+        {
+            _differsSince.Clear();
+            return;
+        }
+
+        if (_looked is { } last && time.GetElapsedTime(last) < LookInterval)
+            return;
+        var (now, nowMs) = (time.GetTimestamp(), time.GetUtcNow().ToUnixTimeMilliseconds());
+        _looked = now;
+        var found = problems().DistinctBy(StoredFindings.SubjectOf).ToDictionary(StoredFindings.SubjectOf);
+        var open = tasks.OpenIncidents.Where(static incident => incident.Kind == IncidentKind.Finding)
+            .ToDictionary(static incident => incident.Subject, StoredFindings.ToFinding);
+        var ended = open.Where(one => one.Value.Kind == FindingKinds.Outage
+            ? Math.Abs(nowMs - one.Value.Until!.Value.UnixMs) > OutageIsShownFor.TotalMilliseconds
+            : !found.ContainsKey(one.Key));
+        _differsSince = found.Keys.Except(open.Keys).Select(static subject => (subject, false))
+            .Concat(ended.Select(static one => (one.Key, true)))
+            .ToDictionary(static key => key, key => _differsSince.GetValueOrDefault(key, now));
+        foreach (var ((subject, isOver), _) in _differsSince.Where(one => time.GetElapsedTime(one.Value) >= After))
+            await replica.ProposeAsync(Report((isOver ? open : found)[subject], isOver, nowMs));
+    }
+
+    public static byte[] Report(Finding found, bool isOver, long nowMs) =>
+        TaskCommands.EncodeIncident(new ReportIncident
+    {
+        Kind = IncidentKind.Finding,
+        NodeId = StoredFindings.SubjectOf(found),
+        Over = isOver,
+        IsQuiet = isOver && found.Kind == FindingKinds.Outage,
+        NowMs = nowMs,
+        Detail = StoredFindings.DetailOf(found),
+    });
+}

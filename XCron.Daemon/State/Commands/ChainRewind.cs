@@ -1,0 +1,75 @@
+using XCron.Daemon.State.Accounts;
+using XCron.Daemon.State.Runs;
+using XCron.Daemon.State.Store;
+using XCron.Daemon.State.Tables;
+
+namespace XCron.Daemon.State.Commands;
+
+/// <summary>
+/// Makes a chain forget the runs that a wrong clock has sent early, so that their times are sent when they come.
+/// <c>ClockRules</c> corrects only what repeats no work. This is the rest, which a person must ask for.
+/// </summary>
+internal static class ChainRewind
+{
+    /// <summary>The task and all that follow it, each after its predecessor.</summary>
+    public static List<TaskRecord> StepsOf(TaskRecord first, Func<TaskId, TaskRecord?> find)
+    {
+        List<TaskRecord> steps = [first];
+        for (var index = 0; index < steps.Count; index++)
+            steps.AddRange(steps[index].Followers.Select(find).OfType<TaskRecord>());
+        return steps;
+    }
+
+    /// <summary>Whether a service has an early run now. Its result would come for a run that is forgotten.</summary>
+    public static bool IsBusy(TaskRecord first, Func<TaskId, TaskRecord?> find, long nowMs) =>
+        StepsOf(first, find).Exists(step => step.Runs.Any(run => run.ScheduledMs > nowMs && run.IsUnderWay));
+
+    public static void Apply(StateTables tables, TaskId first, long nowMs)
+    {
+        foreach (var id in StepsOf(tables.Find(first)!, tables.Find).Select(static step => step.Id))
+        {
+            foreach (var (_, sequence) in tables.Failures.Between(id, nowMs + 1, long.MaxValue))
+            {
+                tables.Failures.Forget(id, sequence);
+                tables.Observers.EndWithdrawn(id, sequence);
+            }
+
+            var task = tables.Find(id)!;
+            tables.Change(task, Forget(task, nowMs));
+        }
+    }
+
+    private static TaskRecord Forget(TaskRecord task, long nowMs)
+    {
+        var early = new TaskAccount(task).Rows.FindAll(row => row.ScheduledMs > nowMs);
+        var runs = early.Count(static row => row.Status != RunStatus.Skipped);
+        return task with
+        {
+            Revision = task.Revision + 1,
+            Runs = OpenRuns.Of([.. task.Runs.Where(run => run.ScheduledMs <= nowMs)]),
+            History = early.Aggregate(task.History, static (history, row) => history!.Without(row)),
+            KeptFailure = task.KeptFailure?.ScheduledMs > nowMs ? null : task.KeptFailure,
+            ForgottenMs = Math.Min(task.ForgottenMs, nowMs),
+            RunCount = Math.Max(0, task.RunCount - runs),
+            FailCount = Math.Max(0, task.FailCount - early.Count(static row => row.IsFailure)),
+            Ledger = task.Ledger is { } ledger ? Forget(ledger, nowMs) : null,
+        };
+    }
+
+    /// <summary>A dismissal that was meant for the future stays.</summary>
+    private static Ledger Forget(Ledger ledger, long nowMs)
+    {
+        var debts = ledger.Debts.RemoveAll(debt => debt.ScheduledMs > nowMs && debt.State != DebtState.Dismissed);
+        var hasOlder = ledger.OlderCount != 0 && ledger.Debts[0].ScheduledMs <= nowMs;
+        return ledger with
+        {
+            Debts = debts,
+            FreeUntilMs = Math.Min(ledger.FreeUntilMs, nowMs),
+            OlderCount = hasOlder ? ledger.OlderCount : 0,
+            OlderUntilMs = hasOlder ? Math.Min(ledger.OlderUntilMs, nowMs) : 0,
+            LaterCount = 0,
+            NextOwedMs = 0,
+            ChangedMs = nowMs,
+        };
+    }
+}
