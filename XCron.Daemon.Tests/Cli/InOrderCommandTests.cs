@@ -34,12 +34,12 @@ internal sealed class InOrderCommandTests : CommandFixture
 
         using var _ = Assert.EnterMultipleScope();
         Assert.That(status.Output.Split("Next: xcron resume bank/night"), Has.Length.EqualTo(2), status.Output);
-        Assert.That(status.Output, Does.Contain("4 times of bank/night, pay/month wait for it. A person is needed."));
+        Assert.That(status.Output, Does.Contain("blocks 4 runs of bank/night, pay/month."));
         Assert.That(
             (string[])[shown.Output, listed.Errors, paused.Errors, early.Errors, stuck.Errors],
-            Has.All.Contains("bank/night for 2020-01-01 09:00:00 is paused."));
+            Has.All.Contains("bank/night is paused. The run of Wed 1 Jan 01:00 (UTC)"));
         Assert.That(shown.Output, Does.Match("in_order +true").And.Match("needs +bank/check"));
-        Assert.That(hidden.Errors, Does.Contain("your key does not see").And.Not.Contain("bank/"));
+        Assert.That(hidden.Errors, Does.Contain("Another team's task").And.Not.Contain("bank/"));
         Assert.That((int[])[hidden.Exit, paused.Exit, early.Exit, stuck.Exit], Is.All.EqualTo(1));
         Assert.That(retried.Output, Does.Contain("Started bank/night for 2020-01-01 09:00:00."));
         Assert.That((retried.Exit, caughtUp.Exit), Is.EqualTo((0, 0)), retried.Errors + caughtUp.Errors);
@@ -77,7 +77,7 @@ internal sealed class InOrderCommandTests : CommandFixture
         var retried = await Pipe.RunAsync("retry", "lone/month");
 
         Assert.That((status.Exit, retried.Exit), Is.EqualTo((1, 1)));
-        Assert.That((string[])[status.Output, retried.Errors], Has.All.Contains("lone/gone is needed, but is missing"));
+        Assert.That((string[])[status.Output, retried.Errors], Has.All.Contains("lone/gone is missing"));
     }
 
     [Test]

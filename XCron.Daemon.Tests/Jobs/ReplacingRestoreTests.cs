@@ -114,7 +114,7 @@ internal sealed class ReplacingRestoreTests : IDisposable
     }
 
     /// <summary>A person retries only what is outstanding, and so books nothing twice either.</summary>
-    [TestCaseSource(typeof(Seeds), nameof(Seeds.UpTo), [40])]
+    [TestCaseSource(typeof(Seeds), nameof(Seeds.UpTo), new object[] { 40 })]
     [Category("Slow")]
     public async Task No_night_is_lost_or_booked_twice(int seed)
     {
@@ -314,7 +314,7 @@ internal sealed class ReplacingRestoreTests : IDisposable
     }
 
     /// <summary>After the backup, tasks are deleted, renamed, linked anew and created again.</summary>
-    [TestCaseSource(typeof(Seeds), nameof(Seeds.UpTo), [60])]
+    [TestCaseSource(typeof(Seeds), nameof(Seeds.UpTo), new object[] { 60 })]
     [Category("Slow")]
     public async Task A_dry_run_says_what_the_restore_does(int seed)
     {

@@ -106,7 +106,7 @@ internal sealed class RestoredFailureTests
         await world.DoAsync("resumeTask", Key);
         await world.PassAsync(2);
 
-        Assert.That(retry.Message, Does.Contain("the schedule has yet to run this time"));
+        Assert.That(retry.Message, Does.Contain("the schedule has yet to send this run"));
         Assert.That(world.Calls.Select(static call => call.RunId), Has.Exactly(2).Items.And.All.EqualTo(id));
     }
 

@@ -22,7 +22,7 @@ internal sealed class AlertSimulationTests
         Assert.That(hook.Calls, Has.Count.EqualTo(1));
     }
 
-    [TestCaseSource(typeof(Seeds), nameof(Seeds.UpTo), [6])]
+    [TestCaseSource(typeof(Seeds), nameof(Seeds.UpTo), new object[] { 6 })]
     [Category("Slow")]
     public void Each_failure_is_told_once_although_nodes_die(int seed)
     {

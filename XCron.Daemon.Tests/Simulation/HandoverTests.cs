@@ -176,7 +176,7 @@ internal sealed class HandoverTests
     /// Without handovers, a run succeeds if its first owner reaches its service. Some services have no run until long
     /// after the handover, and half of the runs have a single attempt.
     /// </summary>
-    [TestCaseSource(typeof(Seeds), nameof(Seeds.UpTo), [24])]
+    [TestCaseSource(typeof(Seeds), nameof(Seeds.UpTo), new object[] { 24 })]
     [Category("Slow")]
     public void No_handover_loses_a_run_and_ownership_comes_to_rest(int seed)
     {

@@ -22,7 +22,7 @@ internal sealed class LineFairnessTests : IDisposable
 
     public void Dispose() => _firing.Dispose();
 
-    [TestCaseSource(typeof(Seeds), nameof(Seeds.UpTo), [12])]
+    [TestCaseSource(typeof(Seeds), nameof(Seeds.UpTo), new object[] { 12 })]
     [Category("Slow")]
     public void No_line_starves_and_each_keeps_its_order(int seed)
     {

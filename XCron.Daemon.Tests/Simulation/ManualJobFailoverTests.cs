@@ -11,7 +11,7 @@ internal sealed class ManualJobFailoverTests
 {
     private const int Requests = 30;
 
-    [TestCaseSource(typeof(Seeds), nameof(Seeds.UpTo), [8])]
+    [TestCaseSource(typeof(Seeds), nameof(Seeds.UpTo), new object[] { 8 })]
     [Category("Slow")]
     public void Each_run_keeps_its_body_and_only_a_report_starts_the_follower(int seed)
     {

@@ -55,8 +55,10 @@ internal sealed class PromiseTests
         var (hook, machine) = (new AlertHook(cluster.World), cluster.World.Machines[0]);
         hook.Begin();
         cluster.GoOn(10_000);
-        var task = cluster.Create("*/5 * * * *", 1, ""","in_order":true,"done_within":600""");
-        cluster.GoOn(10_000);
+        var task = cluster.Create("*/5 * * * *", 1, ""","name":"night","in_order":true,"done_within":600""");
+        cluster.GoOn(5000);
+        var follower = cluster.Create("@after night", 1, ""","in_order":true""");
+        cluster.GoOn(5000);
         CorrectedClockTests.Set(cluster, 2 * HourMs);
         cluster.GoOn(120_000);
         CorrectedClockTests.Set(cluster, 0, isDown: restarts);
@@ -71,10 +73,11 @@ internal sealed class PromiseTests
         var rewind = cluster.Ask("updateTask", 0, $$"""{"task_id":"{{task.TaskId}}","rewind":true}""");
         cluster.GoOn(900_000);
 
-        var sent = cluster.History.Calls.Skip(calls).Select(static call => call.ScheduledMs).ToArray();
+        var sent = cluster.History.Calls.Skip(calls).ToLookup(static one => one.Task, static one => one.ScheduledMs);
         using var _ = Assert.EnterMultipleScope();
         Assert.That(rewind.Data.GetProperty("warnings")[0].GetString(), Does.Contain("must forget these ids"));
-        Assert.That(sent, Has.Length.EqualTo(3).And.Unique.And.All.InRange(rewoundMs, cluster.NowMs));
+        Assert.That(sent[task.TaskId], Has.Exactly(3).Items.And.Unique.And.All.InRange(rewoundMs, cluster.NowMs));
+        Assert.That(sent[follower.TaskId], Is.EqualTo(sent[task.TaskId]));
         Assert.That(StatusOf(cluster).Problems, Is.Empty);
         Assert.That(machine.Process!.State.Alerts.Incidents.Where(static one => one.Closed == 0)
             .Select(static one => one.ToFinding().Kind), Has.None.EqualTo(FindingKinds.AheadOfClock));
@@ -97,6 +100,22 @@ internal sealed class PromiseTests
                 decimal.Parse(cause.Detail!, System.Globalization.CultureInfo.InvariantCulture),
                 Is.EqualTo(3600m).Within(2m));
         }
+    }
+
+    [Test]
+    public void With_all_disks_full_status_says_that_writes_are_refused([Values(1, 3)] int nodes)
+    {
+        var cluster = SimulatedCluster.Form(5, nodes);
+        foreach (var machine in cluster.World.Machines)
+            machine.Disk.BytesUntilFull = 0;
+        var create = cluster.Create("+1h", 2);
+        cluster.GoOn(15_000);
+
+        var status = cluster.Ask("status?consistency=stale", 0, "");
+        cluster.GoOn(2000);
+
+        Assert.That(create.IsAcknowledged, Is.False);
+        Assert.That(status.Data.GetRawText(), Does.Contain("New tasks are refused: the disk is full"));
     }
 
     private static void Restart(SimulatedCluster cluster, long downMs)

@@ -13,7 +13,7 @@ internal sealed class TaskStoreTests
 {
     private const int Steps = 30_000;
 
-    [TestCaseSource(typeof(Seeds), nameof(Seeds.UpTo), [8])]
+    [TestCaseSource(typeof(Seeds), nameof(Seeds.UpTo), new object[] { 8 })]
     [Category("Slow")]
     public void It_holds_what_a_sorted_dictionary_holds(int seed)
     {

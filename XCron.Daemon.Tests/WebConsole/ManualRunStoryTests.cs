@@ -38,7 +38,7 @@ internal sealed class ManualRunStoryTests
         await Expect(page.Button("Run with this body")).ToBeDisabledAsync();
         await body.FillAsync(Body);
         Assert.That(await page.FindBarriersAsync(), Is.Empty);
-        await page.ConfirmAsync("makes up for no scheduled time");
+        await page.ConfirmAsync("replaces no scheduled run");
         await page.SeesAsync($"got {Body.Length} bytes");
 
         await Expect(page.Page.GetByText("With its own body")).ToHaveCountAsync(1);
@@ -93,7 +93,7 @@ internal sealed class ManualRunStoryTests
         await page.SeesAsync("<b>boom</b>");
         await Expect(page.Page.Locator("#runs .worker a"))
             .ToHaveAttributeAsync("href", $"https://logs.example/?q={runId}");
-        await Expect(page.Page.GetByText("Make up for")).ToHaveCountAsync(0);
+        await Expect(page.Page.GetByText("Send a skipped run")).ToHaveCountAsync(0);
         Assert.That(await page.FindBarriersAsync(), Is.Empty);
     }
 

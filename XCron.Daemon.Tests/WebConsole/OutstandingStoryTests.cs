@@ -51,13 +51,13 @@ internal sealed class OutstandingStoryTests
         await _page.GoToAsync("/alerts");
         await _page.SeesAsync("outstanding");
         await _page.GoToAsync("/");
-        await Expect(_page.Page.Locator("h1")).ToHaveTextAsync("2 scheduled times are outstanding");
+        await Expect(_page.Page.Locator(".headline")).ToContainTextAsync("2 runs are outstanding");
         await Expect(_page.Page.Locator("main section").First).ToContainTextAsync("failed: HTTP 504");
         Assert.That(await _page.FindBarriersAsync(), Is.Empty);
 
         _receiver.Answer = static _ => HttpStatusCode.OK;
         await _page.ClickAndConfirmAsync("Retry", "The service may have done the work");
-        await Expect(_page.Page.Locator("h1")).ToHaveTextAsync("1 scheduled time is outstanding");
+        await Expect(_page.Page.Locator(".headline")).ToContainTextAsync("1 run is outstanding");
         Assert.That(_receiver.Callbacks.Last().RunId, Is.EqualTo(first.RunId));
 
         await _page.GoToAsync($"/tasks/{id}");
@@ -83,7 +83,7 @@ internal sealed class OutstandingStoryTests
         await Expect(_page.Button("Retry")).ToHaveCountAsync(0);
 
         await _page.Page.Locator("#outstanding").GetByText("Resume").First.ClickAsync();
-        await Expect(_page.Page.Locator(".notice")).ToContainTextAsync("scheduled times were missed. One run starts");
+        await Expect(_page.Page.Locator(".notice")).ToContainTextAsync("runs were skipped. One run starts");
         await _receiver.WaitForAsync(1);
         var row = (await DataAsync($"listRuns?task_id={id}&status=skipped")).GetProperty("runs")[0];
         var second = long.Parse(row.GetProperty("scheduled_time").GetString()!, CultureInfo.InvariantCulture) + 1;
@@ -91,11 +91,11 @@ internal sealed class OutstandingStoryTests
         await Expect(_page.Page.Locator("#runs [aria-current]"))
             .ToContainTextAsync($"{row.GetProperty("missed")} times: ");
         await _page.Page.Locator(".chosen").GetByText("Retry").ClickAsync();
-        await _page.ConfirmAsync("Make up for a run of settle?");
+        await _page.ConfirmAsync("Send a skipped run of settle?");
 
         await Expect(_page.Page.Locator(".chosen .status")).ToHaveTextAsync("succeeded");
         Assert.That(_receiver.Callbacks.Last().ScheduledSeconds, Is.EqualTo(second));
-        await _page.ClickAndConfirmAsync("Dismiss all", "for all times up to");
+        await _page.ClickAndConfirmAsync("Dismiss all", "for all runs up to");
         await _page.SeesAsync("Still outstanding: 0");
     }
 
@@ -116,7 +116,7 @@ internal sealed class OutstandingStoryTests
         await Expect(_page.Page.Locator("#runs [aria-current] .status")).ToHaveTextAsync("failed");
 
         await _page.GoToAsync($"/tasks/{id}?at=1704067200");
-        await _page.SeesAsync("This time has no run.");
+        await _page.SeesAsync("This run was never sent.");
         await _page.GoToAsync($"/tasks/{id}?at=yesterday");
         await Expect(steps).ToHaveTextAsync(["succeeded", "succeeded"]);
     }
@@ -136,19 +136,19 @@ internal sealed class OutstandingStoryTests
         await _page.ClickAndConfirmAsync("Dismiss", "21 January 2025");
         await Expect(_page.Page.Locator("#runs .status").First).ToHaveTextAsync("dismissed");
         await _page.ClickAsync("Send anyway");
-        await _page.SeesAsync("This time was dismissed");
+        await _page.SeesAsync("This run was dismissed");
         await _page.ClickAsync("Cancel");
 
         _receiver.Answer = static _ => HttpStatusCode.OK;
         await _daemon.PostAsync("/xcron/setQueue", """{"name":"q","paused":true}""");
         await _page.ClickAsync("Retry all");
-        await _page.SeesAsync("Held back: 1.");
+        await _page.SeesAsync("Left out: 1.");
         await _daemon.PostAsync("/xcron/dismissRun", $$"""{"name":"settle","scheduled_time":{{times[1]}} }""");
         await _page.ConfirmAsync("Retry 19 runs?");
         await _page.SeesAsync("Keep this tab open");
         await _daemon.PostAsync("/xcron/setQueue", """{"name":"q","paused":false}""");
 
-        await _page.SeesAsync("18 started, 1 already retried or settled, 0 refused");
+        await _page.SeesAsync("18 started, 1 already retried, done or dismissed, 0 refused");
         var sent = (await _receiver.WaitForAsync(times.Length + 18)).Skip(times.Length);
         Assert.That(sent.Select(static call => call.ScheduledSeconds), Is.EqualTo(times[2..^1]));
         await _page.GoToAsync("/failures");

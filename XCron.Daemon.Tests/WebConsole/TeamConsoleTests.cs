@@ -37,7 +37,7 @@ internal sealed class TeamConsoleTests
 
         await page.GoToAsync("/");
         await page.SeesAsync("每日结算");
-        await Expect(page.Page.Locator("h1")).ToHaveTextAsync("1 scheduled time is outstanding");
+        await Expect(page.Page.Locator(".headline")).ToContainTextAsync("1 run is outstanding");
         await Expect(page.Page.Locator("#outstanding .name")).ToHaveTextAsync(["每日结算 pay/settle"]);
         await Expect(page.Page.Locator("nav .links a"))
             .ToHaveTextAsync(["Now", "Tasks", "Failures", "Queues", "Calendars"]);

@@ -7,7 +7,7 @@ namespace XCron.Daemon.Tests.Api.Definitions;
 
 internal sealed class CreateCommandEncoderTests
 {
-    [TestCaseSource(typeof(Seeds), nameof(Seeds.UpTo), [20])]
+    [TestCaseSource(typeof(Seeds), nameof(Seeds.UpTo), new object[] { 20 })]
     [Category("Slow")]
     public void Commands_are_those_of_the_generated_types(int seed)
     {

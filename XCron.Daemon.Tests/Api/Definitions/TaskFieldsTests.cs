@@ -125,7 +125,7 @@ internal sealed class TaskFieldsTests
         }
     }
 
-    [TestCaseSource(typeof(Seeds), nameof(Seeds.UpTo), [10])]
+    [TestCaseSource(typeof(Seeds), nameof(Seeds.UpTo), new object[] { 10 })]
     [Category("Slow")]
     public void A_draft_reads_and_writes_the_bytes_of_the_generated_code(int seed)
     {

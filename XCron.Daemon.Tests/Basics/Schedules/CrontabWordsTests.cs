@@ -55,6 +55,8 @@ internal sealed class CrontabWordsTests
     [TestCase("10,30,31 0 * * * *", "At seconds 10, 30 and 31 of minute 0 of every hour.", "每小时第 0 分的第 10、30 和 31 秒")]
     [TestCase("* * 9 * * *", "Every second from 09:00:00 to 09:59:59, every day.", "每天 09:00:00 至 09:59:59，每秒一次")]
     [TestCase("*/20 5-10 * * * *", "Every 20 seconds during minutes 5 to 10 of every hour.", "每小时第 5 至 10 分内每 20 秒")]
+    [TestCase("0 9 31 * *", "At 09:00, on the 31st, only in months that have such a day.",
+        "每月 31 日（没有这一天的月份不执行）09:00")]
     [TestCase("50 23 L * *", "At 23:50, on the last day of every month.", "每月最后一天 23:50")]
     [TestCase("0 9 L-3 * *", "At 09:00, 3 days before the last day of every month.", "每月倒数第 4 天 09:00")]
     [TestCase("0 9 15,L 2 *", "At 09:00, on the 15th and on the last day of February.", "每年 2 月 15 日和最后一天 09:00")]

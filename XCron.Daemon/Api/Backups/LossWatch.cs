@@ -3,7 +3,6 @@ using XCron.Daemon.Basics.Contract;
 using XCron.Daemon.Node.Overview;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Tables;
-using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Api.Backups;
 
@@ -26,36 +25,36 @@ internal sealed class LossWatch(
 
     private static readonly TimeSpan Again = TimeSpan.FromMinutes(10);
 
-    // The newest backup of each other cluster. Null until the first look has ended. Only one look runs at a time.
-    private volatile BackupName[]? _others;
+    // The newest backup of each other cluster. Null until a look has succeeded. Only one look runs at a time.
+    private volatile LostBackup[]? _others;
+    private volatile bool _hasTried;
     private (long At, bool HasFailed)? _last;
     private Task _look = Task.CompletedTask;
 
     /// <summary>Whether this cluster may be new, and has not looked yet. Any thread can ask.</summary>
-    public bool IsUndecided =>
-        tasks.Version.Has(Rule.KnownStart) ? _others is null && IsYoung : tasks.Counters.Tasks == 0;
+    public bool IsUndecided => tasks.Version == ClusterVersion.V02 ? tasks.Counters.Tasks == 0 : !_hasTried && IsYoung;
 
     /// <summary>Null if nothing is lost. Any thread can ask.</summary>
-    public LostBackup? Lost => !tasks.Start.IsRestored && (_others ?? [])
-        .Where(
-            name => name.Time.ToUnixTimeMilliseconds() < tasks.Start.BeganMs && !tasks.Start.HasAccepted(name.Cluster))
-        .MaxBy(static name => name.Time) is { } newest
-            ? new(newest.Cluster, $"{location.TrimEnd('/')}/{newest}", new Moment(newest.Time.ToUnixTimeMilliseconds()))
-            : null;
+    public LostBackup? Lost => (tasks.Start.IsRestored ? [] : _others ?? Reported)
+        .Where(other => other.Time.UnixMs < tasks.Start.BeganMs && !tasks.Start.HasAccepted(other.Cluster))
+        .MaxBy(static other => other.Time.UnixMs);
 
     private bool IsYoung => tasks.Start is { BeganMs: not 0 and var beganMs, IsRestored: false }
         && time.GetUtcNow().ToUnixTimeMilliseconds() - beganMs < LooksFor.TotalMilliseconds;
 
-    /// <summary>A loss that was found stays after the first days, also across restarts.</summary>
-    private bool IsReported => tasks.OpenIncidents.Any(static incident =>
-        incident.Kind == IncidentKind.Finding && incident.ToFinding().Kind == FindingKinds.DataLost);
+    /// <summary>A loss stays after the first days, across restarts, and while the location cannot be read.</summary>
+    private LostBackup[] Reported =>
+    [
+        .. tasks.OpenIncidents.FindingsOf(FindingKinds.DataLost)
+            .Select(static found => new LostBackup(found.Name!, found.Detail!, found.Until!.Value)),
+    ];
 
     /// <summary>Call this about once a second, from one thread at a time.</summary>
     public async Task TurnAsync(CancellationToken stopping)
     {
         var wait = Lost is not null || _last is { HasFailed: true } ? AgainIfLost : Again;
         if (!_look.IsCompleted || (_last is { } last && time.GetElapsedTime(last.At) < wait)
-            || !(IsYoung || IsReported))
+            || (!IsYoung && Reported is []))
             return;
 
         using var deadline = new BackupDeadline(time, stopping);
@@ -66,7 +65,7 @@ internal sealed class LossWatch(
         await _look.WaitAsync(token)
             .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
         _last = (time.GetTimestamp(), !_look.IsCompletedSuccessfully);
-        _others ??= [];
+        _hasTried = true;
     }
 
     private async Task LookAsync(CancellationToken cancellationToken)
@@ -76,8 +75,12 @@ internal sealed class LossWatch(
             (await store.ListAsync(BackupName.Beginning, cancellationToken), BackupName.ShortIdOf(clusterId()));
         _others =
         [
-            .. names.Select(BackupName.Parse).OfType<BackupName>().Where(name => name.Cluster != own)
-                .GroupBy(static name => name.Cluster, static (_, same) => same.MaxBy(static name => name.Time)!),
+            .. from name in names.Select(BackupName.Parse).OfType<BackupName>()
+               where name.Cluster != own
+               group name by name.Cluster into same
+               let newest = same.MaxBy(static name => name.Time)
+               select new LostBackup(
+                   same.Key, $"{location.TrimEnd('/')}/{newest}", new Moment(newest.Time.ToUnixTimeMilliseconds())),
         ];
     }
 }

@@ -52,7 +52,7 @@ internal static class BacklogWarnings
         var terms = task.Definition.Terms;
         var effect = terms.Misfire switch
         {
-            _ when terms.EndAtMs != 0 && terms.EndAtMs < state.NowMs => "missed times are skipped after end_at",
+            _ when terms.EndAtMs != 0 && terms.EndAtMs < state.NowMs => "late runs are skipped after end_at",
             Misfire.Skip => "\"skip\" sends none of them",
             Misfire.FireAll => "\"fire_all\" sends up to the latest 1000, even if an earlier one fails",
             _ => "\"fire_once\" sends only the latest, and skips the others",

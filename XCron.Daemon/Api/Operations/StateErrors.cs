@@ -51,7 +51,7 @@ internal static class StateErrors
             + "is nothing to dismiss. Times that such a task has skipped together end together: use until",
             ApiReason.NotWatched),
         ResultCode.EarlierTimeOpen => Conflict(
-            "the task is in order, and an earlier time has not succeeded; wait for it, or retry or dismiss the "
+            "the task is in order, and an earlier run is not done; wait for it, or retry or dismiss the "
             + "next_repair of queryTask",
             ApiReason.EarlierTimeOpen),
         ResultCode.Settled => Conflict(
@@ -67,7 +67,7 @@ internal static class StateErrors
             "a run of the task is in progress; wait until it has ended",
             ApiReason.RunInProgress),
         ResultCode.StillDue => Conflict(
-            "the schedule has yet to run this time, as set by misfire or in_order; if the task is paused, this "
+            "the schedule has yet to send this run, as set by misfire or in_order; if the task is paused, this "
             + "happens after you resume it"),
         ResultCode.RunIsOver => Conflict(
             "this run has already ended, so it cannot be cancelled; listRuns shows its result", ApiReason.RunEnded),
@@ -138,7 +138,7 @@ internal static class StateErrors
             $"{PredecessorOf(definition)} already has {ChainLinks.MaxFollowers} followers, which is the limit",
             ApiReason.LimitReached),
         ResultCode.SettledTimeToCome => Conflict(
-            "in_order cannot be switched on yet, because the task has yet to send a time that is dismissed or from "
+            "in_order cannot be switched on yet, because the task has yet to send a run that is dismissed or from "
             + "before done_within; set it after that run. If the task is paused, resume it first"),
         ResultCode.BodyStillNeeded => Conflict(
             "callback.method cannot become GET while a run with a body of its own is open; wait until that run has "

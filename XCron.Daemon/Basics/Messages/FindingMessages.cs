@@ -132,7 +132,7 @@ internal static class FindingMessages
                     $"Restore that backup. If its tasks are not needed, run \"xcron accept-loss {name}\", which "
                         + "deletes nothing.",
                     $"请恢复该备份。如果不再需要这些任务，请运行“xcron accept-loss {name}”，它不会删除任何内容。",
-                    Commands.Restore(found.Detail!)),
+                    CommandLines.Restore(found.Detail!)),
             FindingKinds.Outage => OfOutage(found, zone),
             FindingKinds.CalendarEnding => Say(
                     $"Calendar {name} has dates only through {found.Detail}", $"日历 {name} 的日期只到 {found.Detail}",
@@ -145,7 +145,7 @@ internal static class FindingMessages
                     NextActions.ResumeQueue,
                     "Resume it when its service is ready.",
                     "服务就绪后请恢复队列。",
-                    Commands.ResumeQueue(name!)),
+                    CommandLines.ResumeQueue(name!)),
             _ => null,
         };
     }
@@ -210,7 +210,7 @@ internal static class FindingMessages
                     NextActions.Resume,
                     "Dismiss the runs that were done since the backup. Then resume all periodic tasks. One-time tasks "
                         + "stay paused.",
-                    "请先忽略备份之后已完成的执行，再恢复所有周期任务。一次性任务会保持暂停。", Commands.ResumeRestored),
+                    "请先忽略备份之后已完成的执行，再恢复所有周期任务。一次性任务会保持暂停。", CommandLines.ResumeRestored),
             FindingKinds.AheadOfClock => Say(
                     "Tasks have run ahead of the clock", "有任务的执行超前于时钟",
                     Phrase.Sentences(
@@ -220,8 +220,19 @@ internal static class FindingMessages
                                 + "has come.",
                             "时钟曾经超前，这些任务提前发送了执行；在那一天到来之前，它们不会再发送。")))
                 .Advise(
-                    NextActions.Rewind, "Make the service forget the ids of the early runs, and then rewind the tasks.",
-                    "请先让服务忘记这些提前执行的 id，再回拨任务。", Commands.Rewind(found.Tasks!.Take(Findings.MaxNamedTasks))),
+                    NextActions.Rewind, "First check that the clock is right now. Then make the service forget the "
+                        + "ids of the early runs, "
+                        + "and rewind the tasks.",
+                    "请先确认现在的时钟是正确的，再让服务忘记这些提前执行的 id，然后回拨任务。",
+                    CommandLines.Rewind(found.Tasks!.Take(Findings.MaxNamedTasks))),
+
+            // An incident whose task is gone, and that has not ended yet.
+            "task_failing" or FindingKinds.RunsOutstanding => new(
+                AlertMessages.Of(
+                    found.Kind == FindingKinds.RunsOutstanding ? TaskNews.Outstanding : TaskNews.Failed,
+                    [found.Name is { } name ? Phrase.Same(name) : new("A task", "某个任务")]),
+                DetailOf(found)),
+            "more_failing" => AlertMessages.OfFurtherTasks(0, 0),
             FindingKinds.TasksPaused => Say("Tasks are paused", "有任务已暂停", names),
             FindingKinds.TasksHeldBack => Say("Tasks are waiting for an earlier run", "有任务正在等待之前的执行", names),
             _ => null,

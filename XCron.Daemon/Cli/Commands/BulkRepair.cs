@@ -24,7 +24,7 @@ internal sealed class BulkRepair(Invocation cli, TaskResponse task)
             || (Holdup.Of(task) is { Root.Cause: "retrying" } root && root.Is(row)));
         var held = rows.Count(static row => row.InDoubt);
         Show(rows.FindAll(static row => row.WaitsFor is null), held);
-        var what = $"{Words.Count(wanted.Count, "time")} of {task.Label}";
+        var what = $"{Words.Count(wanted.Count, "run")} of {task.Label}";
         var result = new JsonObject
         {
             ["runs"] = new JsonArray([.. listed.Select(static row => JsonObject.Create(row.Json))]),
@@ -62,7 +62,7 @@ internal sealed class BulkRepair(Invocation cli, TaskResponse task)
         var list = cli.Api.ListRuns([("task_id", task.TaskId), ("status", "unsettled")]);
         var rows = await list.ReadAsync().ToListAsync(cli.Interrupt);
         if (!list.IsComplete || rows.Exists(static row => row.Data.Missed > 1))
-            cli.Terminal.Warn("xcron no longer lists all older times one by one. Only listed times are repaired");
+            cli.Terminal.Warn("xcron no longer lists all older runs one by one. Only listed runs are retried");
         return rows;
     }
 

@@ -202,7 +202,7 @@ internal sealed class ChangeCommand(string verb)
 
     private static string EffectOf(Invocation cli, MatchedTask resumed) =>
         (resumed.RunsNow is { } time ? $" The run for {cli.Times.Exact(time)} starts at once." : "")
-        + (resumed.Missed > 0 ? $" Missed, and not run: {Words.Count(resumed.Missed, "time")}." : "");
+        + (resumed.Missed > 0 ? $" Skipped: {Words.Count(resumed.Missed, "run")}." : "");
 
     private static string StartsNow(ChangeTasksResponse outcome) =>
         $"Tasks that start a run at once: {Words.Number(outcome.RunsNow)}.";

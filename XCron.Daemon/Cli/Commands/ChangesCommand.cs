@@ -86,7 +86,7 @@ internal static class ChangesCommand
             change.Note is { } note ? $"\"{note}\"" : null,
             change.ScheduledTime is { } time ? $"for {cli.Times.Exact(time)}" : null,
             change.Until is { } until ? $"until {cli.Times.Exact(until)}" : null,
-            change.Debts > 0 ? $"no longer waits for {Words.Count(change.Debts, "time")}" : null,
+            change.Debts > 0 ? $"no longer waits for {Words.Count(change.Debts, "run")}" : null,
             .. ValuesOf(change),
         ]);
 

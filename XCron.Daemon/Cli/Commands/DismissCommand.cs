@@ -13,10 +13,10 @@ internal static class DismissCommand
     private static readonly Option<string> At = Options.Text("--at", "TIME", "Dismiss the run of this time");
 
     private static readonly Option<string> Until =
-        Options.Text("--until", "TIME", "Dismiss all times up to this one, which can be in the future");
+        Options.Text("--until", "TIME", "Dismiss all runs up to this time, which can be in the future");
 
     private static readonly Option<bool> Skip =
-        Options.Switch("--skip", "With in_order: also dismiss times that have had no attempt");
+        Options.Switch("--skip", "With in_order: also dismiss runs that have had no attempt");
 
     private static readonly Option<bool> Chain =
         Options.Switch("--chain", "Dismiss the time in every step of the task's chain");

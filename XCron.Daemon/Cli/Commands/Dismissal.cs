@@ -16,7 +16,7 @@ internal sealed class Dismissal(Invocation cli, Moment time, bool isUntil, bool 
     private string Option => $"{(isUntil ? "--until" : "--at")} {cli.Times.Format(time, "yyyy-MM-ddTHH:mm:sszzz")}";
 
     public string Describe(List<TaskResponse> steps) => $"{string.Join(", ", steps.Select(step => step.Label))} "
-        + $"{(isUntil ? "for all times up to" : "for")} {cli.Times.WithOffset(time)}";
+        + $"{(isUntil ? "for all runs up to" : "for")} {cli.Times.WithOffset(time)}";
 
     public JsonObject BodyOf(TaskResponse task, bool alsoSkips = false)
     {
@@ -131,7 +131,7 @@ internal sealed class Dismissal(Invocation cli, Moment time, bool isUntil, bool 
             var loss = lost.Count > 0 ? LossOf("would", task, lost) : $"{Describe([task])} would never run.";
             if (!cli.Asks || !cli.Terminal.CanAsk)
             {
-                throw new CommandException(ExitCode.Failed, "a time has had no attempt; to dismiss it, add --skip")
+                throw new CommandException(ExitCode.Failed, "a run has had no attempt; to dismiss it, add --skip")
                 {
                     Details = [loss],
                 };

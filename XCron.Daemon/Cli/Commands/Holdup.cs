@@ -1,4 +1,5 @@
 using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Basics.Messages;
 using XCron.Daemon.Cli.Output;
 
 namespace XCron.Daemon.Cli.Commands;
@@ -85,6 +86,9 @@ internal sealed record Holdup(TaskTime Root, IReadOnlyList<TaskResponse> Tasks)
 
         var isShown =
             Root.TaskId == shownId && Root.Next?.Command?.StartsWith("xcron get ", StringComparison.Ordinal) == true;
-        return Words.OnOneLine(Root.Message, isShown ? null : Root.Next?.Command);
+        return Words.OnOneLine(Root.Message, isShown ? null : Root.Next?.Command)
+            + (isShown && Root.Next!.Action == NextActions.FixService
+                ? $" To try now: xcron retry {CommandLines.TargetOf(Root.Name, Root.TaskId!)}"
+                : "");
     }
 }

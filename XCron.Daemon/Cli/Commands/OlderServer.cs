@@ -71,6 +71,6 @@ internal static class OlderServer
             : latest.Where(run => run.Status == "failed").MaxBy(run => run.ScheduledTime.UnixMs)
                 ?? throw new CommandException(
                     ExitCode.Failed,
-                    $"{task.Label} remembers no failed run. For a time that was skipped or cancelled, use --at");
+                    $"{task.Label} remembers no failed run. For a run that was skipped or cancelled, use --at");
     }
 }

@@ -64,7 +64,7 @@ internal static class RunsCommand
     }
 
     private static string SpanOf(Invocation cli, RunResponse run) =>
-        $"{Words.Count(run.Missed, "time")} until {cli.Cell(run.MissedUntil).Text}";
+        $"{Words.Count(run.Missed, "run")} until {cli.Cell(run.MissedUntil).Text}";
 
     private static async Task<int> RunAsync(Invocation cli)
     {

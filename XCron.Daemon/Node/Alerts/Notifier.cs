@@ -131,9 +131,7 @@ internal sealed class Notifier(
                 Kind = incident.Kind, Opened = incident.Opened, Closed = incident.Closed, BeganMs = incident.BeganMs,
                 Renewed = incident.Renewed, RenewedMs = incident.RenewedMs,
             },
-            IncidentKind.Finding when incident.ToFinding().ForTeam(prefix) is { } found =>
-                new Incident(incident) { Detail = StoredFindings.DetailOf(found) },
-            _ => null,
+            _ => incident.ForTeam(prefix),
         });
         return new AlertState
         {

@@ -90,7 +90,7 @@ internal sealed class RunReports(ITaskReader tasks, NamePrefix? team, Zone defau
             HeardTime = Moment.OrNull(job?.SilentSinceMs ?? 0),
             GiveUpTime = Moment.OrNull(job?.ExpiryMs(outageEndMs: 0) ?? 0),
         };
-        var (action, command) = Decide(task, time, cause, Commands.TargetOf(run.Name, run.TaskId));
+        var (action, command) = Decide(task, time, cause, CommandLines.TargetOf(run.Name, run.TaskId));
         return run with { Next = new() { Action = action, Command = command } };
     }
 
@@ -104,16 +104,16 @@ internal sealed class RunReports(ITaskReader tasks, NamePrefix? team, Zone defau
         return cause switch
         {
             DebtCause.Paused when !task.IsPausedOnPurpose && task.Definition.Type == Proto.Tasks.TaskType.Periodic =>
-                (NextActions.Resume, Commands.ResumeRestored),
+                (NextActions.Resume, CommandLines.ResumeRestored),
             DebtCause.Paused => (NextActions.Resume, $"xcron resume {target}"),
             _ when time.IsBodyForgotten && time.Latest is not { IsOpen: true } => (NextActions.Dismiss, look),
             _ when isRepairable && Repair.IsInDoubt(task, time, keepsId: true) => (NextActions.Verify, look),
             _ when repair is Repair.Retry retry =>
                 (NextActions.Retry, $"xcron retry {RunId.Format(task.Id, retry.Run.Sequence)}"),
-            _ when isRepairable => (NextActions.Retry, Commands.MakeUp(target, time.ScheduledMs, ZoneOf(task))),
+            _ when isRepairable => (NextActions.Retry, CommandLines.MakeUp(target, time.ScheduledMs, ZoneOf(task))),
             DebtCause.Running => (NextActions.CheckWorker, look),
             _ when task.Queue is { Limits.IsPaused: true } queue =>
-                (NextActions.ResumeQueue, Commands.ResumeQueue(queue.Name)),
+                (NextActions.ResumeQueue, CommandLines.ResumeQueue(queue.Name)),
             DebtCause.Retrying => (NextActions.FixService, look),
             DebtCause.Queue => (NextActions.Inspect, "xcron queue list"),
             _ => (NextActions.Inspect, look),

@@ -48,6 +48,16 @@ internal static class StoredFindings
         JsonSerializer.Serialize(
             found with { Tasks = found.Tasks?.Take(MaxTasks) }, ResponseJson.ContractOf(typeof(Finding)));
 
+    public static IEnumerable<Finding> FindingsOf(this IEnumerable<Incident> incidents, string kind) =>
+        incidents.Where(static one => one.Kind == IncidentKind.Finding).Select(ToFinding)
+            .Where(found => found.Kind == kind);
+
+    /// <summary>Null unless the incident holds a finding of which the team may know.</summary>
+    public static Incident? ForTeam(this Incident incident, NamePrefix team) =>
+        incident.Kind == IncidentKind.Finding && incident.ToFinding().ForTeam(team) is { } found
+            ? new(incident) { Detail = DetailOf(found) }
+            : null;
+
     /// <summary>What a key or an address with a prefix may know of it; null for nothing.</summary>
     public static Finding? ForTeam(this Finding found, NamePrefix team) => found.Kind switch
     {

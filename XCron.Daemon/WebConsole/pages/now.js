@@ -181,7 +181,7 @@ function newsOf({ data, error }, stats, hour) {
   const words = text.now;
   const ran = (hour?.ok ?? 0) + (hour?.failed ?? 0) + (hour?.overdue ?? 0);
 
-  const problems = data.problems.filter(problem => !problem.caused_by);
+  const { problems } = data;
 
   /** @type {Line[]} */
   const lines = problems.slice(0, Rows).map(problem => ['failed', describe(problem)]);

@@ -90,7 +90,7 @@ const chinese = {
   discard: '放弃修改',
   taken: name => `已经有名为 ${name} 的日历。`,
   saveTitle: name => `修改日历 ${name}？`,
-  saveLoss: count => `${count} 个任务会立即按新的日历执行。改期到过去的执行算作错过，可能马上开始。`,
+  saveLoss: count => `${count} 个任务会立即按新的日历执行。改期到过去的执行算作迟到，可能马上开始。`,
   affected: count => `${count} 个任务的执行会改变。`,
   unaffected: '之后的执行都不会改变。',
   notChecked: count => `另有 ${count} 个任务未检查，也可能改变。`,

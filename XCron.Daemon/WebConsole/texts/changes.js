@@ -20,7 +20,7 @@ const english = {
   by: (who = '') => `by ${who}`,
   among: (count = '') => `one of ${count} tasks`,
   scheduled: 'scheduled for ',
-  until: 'all times up to ',
+  until: 'all runs up to ',
   none: 'none',
   hidden: 'changed; the value is hidden',
   more: 'Show earlier changes',

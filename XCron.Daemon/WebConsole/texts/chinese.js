@@ -149,7 +149,7 @@ export const chinese = {
 
   send: {
     there: (time, zone) => `，即 ${zone} 的 ${time}`,
-    makeUp: '补跑',
+    makeUp: '立即发送',
     followers: '任务链的后续步骤会照常接着执行。',
     testTitle: '发送测试？',
     test: target => `将立即发送 1 次真实的回调：${target}`,
@@ -226,7 +226,7 @@ export const chinese = {
     noRuns: '还没有执行过。',
     attempt: number => `第 ${number} 次尝试`,
     attemptRange: (first, last) => `第 ${first}–${last} 次尝试`,
-    makeUp: '补跑错过的执行',
+    makeUp: '发送被跳过的执行',
     durations: longest => `各次执行的用时，最长 ${longest}`,
     repetition: '重新执行于 ',
     forgotten: '更早的执行已不再保留：这里没有的时间也可能执行过。要多保留一些，请调大“保留的执行记录”。',
@@ -247,7 +247,7 @@ export const chinese = {
     heartbeat: '心跳的最长间隔',
     inherited: '随任务链',
     onlyLatest: '只需最近一次',
-    inOrder: '每个时间，按顺序',
+    inOrder: '每次执行，按顺序',
     needs: '依赖的任务',
     dismissedUntil: '忽略至',
     mustReport: '成功的依据',
@@ -305,7 +305,7 @@ export const chinese = {
     runs: runs => `${runs} 次，`,
     kinds: {
       task_failing: '执行失败',
-      runs_outstanding: '逾期未完成',
+      runs_outstanding: '已逾期',
       more_failing: '还有其他任务失败',
       runs_late: '执行迟到',
       member_gone: '失联',
@@ -315,6 +315,12 @@ export const chinese = {
       settings_differ: '配置与其他节点不同',
       backup_failing: '备份失败',
       memory_nearly_full: '内存即将用尽',
+      data_lost: '任务可能已丢失',
+      restore_unfinished: '恢复尚未完成',
+      ahead_of_clock: '有任务超前于时钟',
+      certificate_expiring: '证书即将过期',
+      writes_refused: '无法创建任务',
+      outage: 'xcron 曾经停止服务',
     },
   },
 

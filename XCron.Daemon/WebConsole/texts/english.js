@@ -312,7 +312,7 @@ export const english = {
     runs: (runs = '') => (runs === '1' ? '1 run, ' : `${runs} runs, `),
     kinds: {
       task_failing: 'is failing',
-      runs_outstanding: 'has outstanding times',
+      runs_outstanding: 'has outstanding runs',
       more_failing: 'More tasks are failing',
       runs_late: 'starts runs late',
       member_gone: 'is down',
@@ -322,6 +322,12 @@ export const english = {
       settings_differ: 'has different settings',
       backup_failing: 'fails to write backups',
       memory_nearly_full: 'Memory is nearly full',
+      data_lost: 'tasks may be lost',
+      restore_unfinished: 'A restore is not finished',
+      ahead_of_clock: 'Tasks have run ahead of the clock',
+      certificate_expiring: 'certificate expires',
+      writes_refused: 'New tasks are refused',
+      outage: 'xcron was down',
     },
   },
 

@@ -10,9 +10,9 @@ const english = {
   byTask: 'By task',
   dismissAll: 'Dismiss all',
   dismissTitle: (count = '', what = '') =>
-    `Dismiss ${count} scheduled ${count === '1' ? 'time' : 'times'} of ${what}?`,
+    `Dismiss ${count} ${count === '1' ? 'run' : 'runs'} of ${what}?`,
   one: (time = '') => `xcron stops waiting for a success for ${time}.`,
-  until: (time = '') => `xcron stops waiting for a success for all times up to ${time}.`,
+  until: (time = '') => `xcron stops waiting for a success for all runs up to ${time}.`,
   changesNoRun: ' Nothing is sent or cancelled.',
   neverSent: ' A dismissed run is never sent again, and the later runs go on.',
   chain: 'In every step of the chain',
@@ -28,9 +28,9 @@ const english = {
   left: (count = '') => `. Still outstanding: ${count}`,
   days: 'Scheduled times',
   yours: 'Your time: ',
-  noRun: 'This time has no run.',
-  forgotten: 'xcron no longer knows whether this time had a run.',
-  coming: 'This time is not due yet.',
+  noRun: 'This run was never sent.',
+  forgotten: 'xcron no longer knows whether this run was sent.',
+  coming: 'This run is not due yet.',
   among: 'Skipped together, ',
 };
 
@@ -42,7 +42,7 @@ const chinese = {
   older: '时间太早，不再逐个列出',
   byTask: '按任务查看',
   dismissAll: '全部忽略',
-  dismissTitle: (count, what) => `忽略 ${what} 的 ${count} 个计划时间？`,
+  dismissTitle: (count, what) => `忽略 ${what} 的 ${count} 次执行？`,
   one: time => `xcron 不再等待 ${time} 的执行成功。`,
   until: time => `xcron 不再等待 ${time} 及更早的执行成功。`,
   changesNoRun: '不会发送回调，也不会取消任何执行。',
@@ -50,7 +50,7 @@ const chinese = {
   chain: '对任务链的每一步都忽略',
   skipTitle: '跳过还没有尝试过的时间？',
   skipLoss: what => `${what} 永远不会执行以下时间：`,
-  upTo: time => `${time} 及更早的所有未了结时间`,
+  upTo: time => `${time} 及更早的所有未完成的执行`,
   skip: '跳过',
   partly: what => `在 ${what} 处中断。如需继续，请在该任务上对每一步再次忽略同一时间。`,
   tooLong: count => `没有忽略任何时间：任务链超过 ${count} 步。`,
@@ -60,10 +60,10 @@ const chinese = {
   left: count => `，仍有 ${count} 个逾期`,
   days: '计划时间',
   yours: '你的时间：',
-  noRun: '该时间没有执行。',
-  forgotten: 'xcron 已不再保留该时间是否执行过。',
-  coming: '该时间尚未到期。',
-  among: '连续错过，',
+  noRun: '这次执行没有发送。',
+  forgotten: 'xcron 已不再保留这次执行是否发送过。',
+  coming: '这次执行尚未到期。',
+  among: '连续跳过，',
 };
 
 export const words = language === 'zh' ? chinese : english;

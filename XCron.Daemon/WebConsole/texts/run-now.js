@@ -26,7 +26,7 @@ const chinese = {
   bodies: { body: 'JSON', text: '文本' },
   mayEdit: '可以只为这次执行修改请求体，任务本身不变。',
   ownBody: '只有这次执行使用这个请求体。',
-  settlesNothing: '它不算补跑任何计划时间，也不会结束计划内执行的失败状态。',
+  settlesNothing: '它不代替任何计划内的执行，也不会结束计划内执行的失败状态。',
   noFollowers: '任务链的后续步骤不会接着执行。',
   noJson: '请求体必须是 JSON 对象或数组。其他内容请选择“文本”。',
   action: '用这个请求体执行',

@@ -50,7 +50,7 @@ internal static class CalendarPresenter
         foreach (var date in changed.Take(1))
         {
             yield return $"This changes {date:O}, which has passed. A run that now falls on a past day counts as "
-                + "missed, and the misfire of its task decides. A task with in_order sends it.";
+                + "late, and the misfire of its task decides. A task with in_order sends it.";
         }
     }
 }

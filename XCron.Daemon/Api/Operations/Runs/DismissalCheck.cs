@@ -31,7 +31,7 @@ internal sealed class DismissalCheck(StateAccess state, TaskAccount account, Dis
         if (command.Ahead && account.Debts.Count >= Ledger.MaxDebts - 1 && account.At(_lastMs).Debt is null)
         {
             return new ApiError(
-                ApiCode.Conflict, $"the task lists {Ledger.MaxDebts} times, which is the limit; use until",
+                ApiCode.Conflict, $"the task lists {Ledger.MaxDebts} runs, which is the limit; use until",
                 ApiReason.LimitReached);
         }
 
@@ -88,7 +88,7 @@ internal sealed class DismissalCheck(StateAccess state, TaskAccount account, Dis
         var (task, lastMs) = (_task, _lastMs);
         if (dismissed == 0 && account.OlderDebts.UntilMs is var olderMs && lastMs <= olderMs)
         {
-            return $"Nothing was dismissed. The times up to {UnixTime.Format(olderMs)} are only counted, and "
+            return $"Nothing was dismissed. The runs up to {UnixTime.Format(olderMs)} are only counted, and "
                 + "end together: set until to that time or a later one.";
         }
 

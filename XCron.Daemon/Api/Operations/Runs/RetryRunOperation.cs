@@ -144,7 +144,7 @@ internal sealed class RetryRunOperation(StateAccess state, MemoryBudget budget)
             "The task before this one has not succeeded for this time. Its success would start this one.",
         Standing.NotOwed => "This run is not needed. It may be done, or have been dismissed.",
         Standing.Unknown when time.ScheduledMs <= account.ForgottenUntilMs =>
-            "The task has forgotten this time (keep_runs). It may have succeeded or have been dismissed.",
+            "The task has forgotten this run (keep_runs). It may have succeeded or have been dismissed.",
         _ => null,
     };
 

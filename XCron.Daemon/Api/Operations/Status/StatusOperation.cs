@@ -75,6 +75,7 @@ internal sealed class StatusOperation(
         var host = clusterView.HostOf(cluster.Self);
         var isOwnFault = cluster.Members.Any(member => member.Id != cluster.Self && member.FollowsLog)
             && nodes.Any(found => found.Kind == FindingKinds.NodeNotReady && found.Name == host);
+        nodes = Causes.Link([.. nodes, .. FindOfCluster(cluster)]);
         return isOwnFault ? nodes : [new() { Kind = FindingKinds.NoLeader }, .. nodes];
     }
 
@@ -84,18 +85,13 @@ internal sealed class StatusOperation(
             .Select(StoredFindings.ToFinding),
         _tasks.FindProblems([.. holdups])));
 
-    private IEnumerable<Finding> FindOfCluster(ClusterFigures cluster) => Visible(
-        [.. ClusterFindings.OfData(cluster), .. ClusterFindings.OfCertificates(cluster, state.NowMs)[true]]);
+    private IEnumerable<Finding> FindOfCluster(ClusterFigures cluster)
+    {
+        var all = ClusterFindings.OfData(cluster).Concat(ClusterFindings.OfCertificates(cluster, state.NowMs)[true]);
+        return state.Guard is { Prefix: var team } ? all.Select(found => found.ForTeam(team)).OfType<Finding>() : all;
+    }
 
-    private IEnumerable<Finding> FindOutages() => Visible(
-        from incident in state.Tasks.OpenIncidents
-        where incident.Kind == IncidentKind.Finding
-        let found = incident.ToFinding()
-        where found.Kind == FindingKinds.Outage
-        select found);
-
-    private IEnumerable<Finding> Visible(IEnumerable<Finding> all) =>
-        state.Guard is { Prefix: var team } ? all.Select(found => found.ForTeam(team)).OfType<Finding>() : all;
+    private IEnumerable<Finding> FindOutages() => state.Tasks.OpenIncidents.FindingsOf(FindingKinds.Outage);
 
     private IEnumerable<Finding> OfNodes(ClusterFigures cluster) =>
         state.Guard is null ? Findings.OfNodes(ClusterOperation.ResponseOf(cluster)) : [];

@@ -119,7 +119,7 @@ internal sealed class TaskFindings(StateAccess state, IRecentRuns recentRuns, Zo
     {
         { Action: NextActions.ResumeQueue } => FindingKinds.QueuePaused,
         { Action: NextActions.CreateTask } => FindingKinds.NeedsBroken,
-        { Command: Commands.ResumeRestored } => FindingKinds.RestoreUnfinished,
+        { Command: CommandLines.ResumeRestored } => FindingKinds.RestoreUnfinished,
         _ => null,
     };
 

@@ -1,3 +1,4 @@
+using XCron.Daemon.Node.Overview;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Store;
 using XCron.Daemon.State.Tables;
@@ -46,8 +47,11 @@ internal sealed class GuardedTasks(ITaskReader all, PrefixGuard guard) : ITaskRe
     /// <summary>For the limit of memory, which all keys share.</summary>
     public long TaskBytes => all.TaskBytes;
 
-    public IEnumerable<Incident> OpenIncidents =>
-        all.OpenIncidents.Where(incident => incident.IsOfTask() && Find(new((long)incident.Subject)) is not null);
+    public IEnumerable<Incident> OpenIncidents => all.OpenIncidents
+        .Select(incident => incident.IsOfTask() && Find(new((long)incident.Subject)) is not null
+            ? incident
+            : incident.ForTeam(guard.Prefix))
+        .OfType<Incident>();
 
     public bool IsEmpty => Refuse<bool>();
 

@@ -6,7 +6,7 @@ using XCron.Daemon.Basics.Schedules;
 namespace XCron.Daemon.Basics.Messages;
 
 /// <summary>The commands that messages advise. Each works when it is pasted into a shell as it is.</summary>
-internal static partial class Commands
+internal static partial class CommandLines
 {
     public const string ResumeRestored = "xcron resume --paused-by restore --type periodic";
 
