@@ -5,6 +5,7 @@ using XCron.Proto.Tasks;
 namespace XCron.Daemon.Tests.Simulation;
 
 /// <summary>Status must not be all right after an outage or a wrong clock.</summary>
+[Category("Slow")]
 internal sealed class PromiseTests
 {
     private const long HourMs = 3_600_000;
@@ -76,7 +77,8 @@ internal sealed class PromiseTests
         var sent = cluster.History.Calls.Skip(calls).ToLookup(static one => one.Task, static one => one.ScheduledMs);
         using var _ = Assert.EnterMultipleScope();
         Assert.That(rewind.Data.GetProperty("warnings")[0].GetString(), Does.Contain("must forget these ids"));
-        Assert.That(sent[task.TaskId], Has.Exactly(3).Items.And.Unique.And.All.InRange(rewoundMs, cluster.NowMs));
+        Assert.That(
+            sent[task.TaskId].ToArray(), Has.Length.EqualTo(3).And.Unique.And.All.InRange(rewoundMs, cluster.NowMs));
         Assert.That(sent[follower.TaskId], Is.EqualTo(sent[task.TaskId]));
         Assert.That(StatusOf(cluster).Problems, Is.Empty);
         Assert.That(machine.Process!.State.Alerts.Incidents.Where(static one => one.Closed == 0)

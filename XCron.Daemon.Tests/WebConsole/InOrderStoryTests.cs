@@ -21,7 +21,7 @@ internal sealed class InOrderStoryTests
         var cells = page.Page.Locator("#grid a.cell");
 
         await page.GoToAsync("/");
-        await Expect(page.Page.Locator("#holdups section")).ToContainTextAsync("later runs");
+        await Expect(page.Page.Locator("#holdups section")).ToContainTextAsync("blocks 3 runs of night");
         await page.ClickAndConfirmAsync("Try now", "Retry a run of night?");
         await page.SeesAsync("1 task is failing");
         await page.GoToAsync("/tasks/3/edit");

@@ -89,7 +89,7 @@ internal sealed class OutstandingStoryTests
         var second = long.Parse(row.GetProperty("scheduled_time").GetString()!, CultureInfo.InvariantCulture) + 1;
         await _page.GoToAsync($"/tasks/{id}?at={second}");
         await Expect(_page.Page.Locator("#runs [aria-current]"))
-            .ToContainTextAsync($"{row.GetProperty("missed")} times: ");
+            .ToContainTextAsync($"{row.GetProperty("missed")} runs: ");
         await _page.Page.Locator(".chosen").GetByText("Retry").ClickAsync();
         await _page.ConfirmAsync("Send a skipped run of settle?");
 
