@@ -79,7 +79,8 @@ internal sealed class AgreementChecks(History history, List<RepairModel> models,
         {
             verdict.Count("typed");
             if (typed.Code is ApiCode.BadRequest or ApiCode.NoSuchTask or ApiCode.Conflict)
-                verdict.Wrong(model.Task, $"advises a command that is refused: {typed.Body}", typed.EndedMs);
+                verdict.Wrong(
+                    model.Task, $"advises a command that is refused: {typed.Body}: {typed.Text}", typed.EndedMs);
         }
     }
 

@@ -55,6 +55,7 @@ internal sealed class MessagePageTests
         With(Night with { Cause = "earlier_run", Outstanding = true }, "inspect"),
         With(Night with { Cause = "needs", Outstanding = true }, "inspect"),
         With(Night with { Cause = "late", Outstanding = true }, "inspect"),
+        With(Failed, "upgrade", "node list"),
         Blocking with { Cause = "missing", Next = new() { Action = "create_task" } },
         Blocking with { Cause = "failed", TaskId = null, Name = null, Next = new() { Action = "ask_owner" } },
     ];

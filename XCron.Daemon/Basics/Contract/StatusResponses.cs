@@ -94,6 +94,7 @@ internal static class NextActions
     public const string AskOwner = "ask_owner";
     public const string Rewind = "rewind";
     public const string Restore = "restore";
+    public const string Upgrade = "upgrade";
     public const string FixNode = "fix_node";
     public const string Configure = "configure";
     public const string FreeSpace = "free_space";

@@ -107,6 +107,7 @@ internal sealed class RunReports(ITaskReader tasks, NamePrefix? team, Zone defau
                 (NextActions.Resume, CommandLines.ResumeRestored),
             DebtCause.Paused => (NextActions.Resume, $"xcron resume {target}"),
             _ when time.IsBodyForgotten && time.Latest is not { IsOpen: true } => (NextActions.Dismiss, look),
+            _ when isRepairable && !tasks.Version.Has(Rule.RetriesById) => (NextActions.Upgrade, "xcron node list"),
             _ when isRepairable && Repair.IsInDoubt(task, time, keepsId: true) => (NextActions.Verify, look),
             _ when repair is Repair.Retry retry =>
                 (NextActions.Retry, $"xcron retry {RunId.Format(task.Id, retry.Run.Sequence)}"),
