@@ -55,6 +55,9 @@ internal sealed class MessagePageTests
         With(Night with { Cause = "earlier_run", Outstanding = true }, "inspect"),
         With(Night with { Cause = "needs", Outstanding = true }, "inspect"),
         With(Night with { Cause = "late", Outstanding = true }, "inspect"),
+        With(Failed with { Cause = "paused", Failures = 1, Error = "HTTP 410" }, "resume", "resume pay/transfer"),
+        With(Blocking with { Cause = "cancelled", HeardTime = new(NightMs) }, "check_worker"),
+        Blocking with { Cause = "running", Outstanding = false, Next = new() { Action = "wait" } },
         With(Failed, "upgrade", "node list"),
         Blocking with { Cause = "missing", Next = new() { Action = "create_task" } },
         Blocking with { Cause = "failed", TaskId = null, Name = null, Next = new() { Action = "ask_owner" } },
@@ -83,7 +86,7 @@ internal sealed class MessagePageTests
         Of("times_waiting") with { WaitsFor = Runs[0] }, Of("runs_outstanding") with { Run = Runs[10] },
         Of("tasks_failing") with { Run = Runs[1] }, Of("needs_broken"), Of("predecessor_missing"),
         Of("restore_unfinished"),
-        Of("restore_unfinished", "one_time"), Of("ahead_of_clock"), Of("tasks_paused"), Of("tasks_held_back"),
+        Of("ahead_of_clock"), Of("tasks_paused"), Of("tasks_held_back"),
     ];
 
     [Test]

@@ -13,8 +13,7 @@ internal static class BacklogWarnings
         if (EndedTimes(task) is [_, ..] ended)
         {
             yield return $"The resume does not retry {WaitingTimes.Name(ended, task, state.Tasks)} of "
-                + $"{DebtWarnings.NameOf(task)}, which xcron has given up. "
-                + "Retry or dismiss "
+                + $"{DebtWarnings.NameOf(task)}, which xcron has given up. Retry or dismiss "
                 + $"{(ended.Count == 1 ? "it" : "them")}{(task.IsInOrder ? ", or later runs keep waiting" : "")}.";
         }
 

@@ -7,10 +7,9 @@ internal static class Findings
 {
     public const int MaxNamedTasks = 5;
 
-    // The details of writes_refused and restore_unfinished.
+    // The details of writes_refused.
     public const string OfDisk = "disk";
     public const string OfMemory = "memory";
-    public const string OnlyOneTime = "one_time";
 
     private const decimal MaxClockOffsetSeconds = 1;
 

@@ -89,6 +89,7 @@ internal static class NextActions
     public const string ResumeQueue = "resume_queue";
     public const string FixService = "fix_service";
     public const string CheckWorker = "check_worker";
+    public const string Wait = "wait";
     public const string Inspect = "inspect";
     public const string CreateTask = "create_task";
     public const string AskOwner = "ask_owner";
@@ -188,7 +189,7 @@ internal static class FindingKinds
     /// <summary>With the lost cluster as name, its newest backup as detail, and the time of that as until.</summary>
     public const string DataLost = "data_lost";
 
-    /// <summary>With tasks and count. The detail is one_time if no periodic task is among them.</summary>
+    /// <summary>With tasks and count.</summary>
     public const string RestoreUnfinished = "restore_unfinished";
 
     /// <summary>With the first task of each chain, and count.</summary>

@@ -197,20 +197,14 @@ internal static class FindingMessages
             FindingKinds.PredecessorMissing =>
                 Say("Tasks do not run, because their predecessor is missing", "有任务因缺少前置任务而不会执行", names)
                     .Advise(NextActions.CreateTask, "Create or restore it.", "请创建或恢复前置任务。"),
-            FindingKinds.RestoreUnfinished => Say(
-                "Tasks with done_within are still paused by a restore",
-                "恢复备份之后，有设置了 done_within 的任务仍处于暂停",
-                names) is var paused
-                && found.Detail == Findings.OnlyOneTime
-                ? paused.Advise(
-                    NextActions.Inspect,
-                    "They are one-time tasks, and may have run since the backup. Resume or delete each one.",
-                    "它们是一次性任务，备份之后可能已经执行过，请逐个恢复或删除。", "xcron list --paused-by restore")
-                : paused.Advise(
-                    NextActions.Resume,
-                    "Dismiss the runs that were done since the backup. Then resume all periodic tasks. One-time tasks "
-                        + "stay paused.",
-                    "请先忽略备份之后已完成的执行，再恢复所有周期任务。一次性任务会保持暂停。", CommandLines.ResumeRestored),
+            FindingKinds.RestoreUnfinished =>
+                Say("Tasks with done_within are still paused by a restore", "恢复备份之后，有设置了 done_within 的任务仍处于暂停", names)
+                    .Advise(
+                        NextActions.Resume,
+                        "Dismiss the runs that were done since the backup. Then resume all periodic tasks. One-time "
+                            + "tasks stay paused.",
+                        "请先忽略备份之后已完成的执行，再恢复所有周期任务。一次性任务会保持暂停。",
+                        CommandLines.ResumeRestored),
             FindingKinds.AheadOfClock => Say(
                     "Tasks have run ahead of the clock", "有任务的执行超前于时钟",
                     Phrase.Sentences(

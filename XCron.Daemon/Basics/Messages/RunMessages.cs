@@ -27,6 +27,10 @@ internal static class RunMessages
         var zone = ZoneCatalog.TryFind(run.Timezone ?? "", out var found) ? found : Zone.Utc;
         var body = Phrase.Sentences(
             StateOf(run, zone, BlockedBy(run, waiters ?? [])),
+            run is { Error: { } error, Cause: not (RunCauses.Failed or RunCauses.Retrying or RunCauses.Skipped) }
+                && run.Failures > 0 && ErrorOf(error, MaxErrorBytes) is var last
+                    ? new($"Its last attempt failed: {last.English}.", $"上一次尝试失败：{last.Chinese}。")
+                    : null,
             run.OwnBody ? new("It had its own body.", "这次执行自带请求体。") : null,
             WorkOf(run),
             run.Answer?.Trim() is { Length: > 0 } answer && Cut(answer, MaxAnswerBytes) is var cut
@@ -152,6 +156,10 @@ internal static class RunMessages
                     ? new("xcron is retrying.", "xcron 正在重试。")
                     : new($"xcron retries on {retryTime.English}.", $"xcron 将在 {retryTime.Chinese} 重试。"),
                 run.Blocks ? new("After a success, it catches up.", "成功之后会追上进度。") : null),
+            NextActions.Wait => new("Nothing is late, so there is nothing to do.", "目前没有逾期，无需处理。"),
+            NextActions.CheckWorker when run.Cause == RunCauses.Cancelled => new(
+                "Its worker may still be at work. If it has stopped, cancel the run again, and then retry it.",
+                "执行器可能仍在工作。如果它已停止，请再取消一次，然后重试。"),
             NextActions.CheckWorker => Phrase.Sentences(
                 new(
                     "Check that the service is still at work. If it is not, cancel the run and retry it.",

@@ -15,9 +15,9 @@ internal sealed class ProblemWatch(
     ITaskReader tasks, IReplica replica, OwnerSession self, Func<IEnumerable<Finding>> problems, TimeProvider time)
 {
     /// <summary>A problem must last this long for an alert, and be gone this long for the news of its end.</summary>
-    public static readonly TimeSpan After = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan After = TimeSpan.FromMinutes(1);
 
-    public static readonly TimeSpan OutageIsShownFor = TimeSpan.FromDays(1);
+    private static readonly TimeSpan OutageIsShownFor = TimeSpan.FromDays(1);
 
     private static readonly TimeSpan LookInterval = TimeSpan.FromSeconds(2);
 
@@ -51,8 +51,7 @@ internal sealed class ProblemWatch(
             await replica.ProposeAsync(Report((isOver ? open : found)[subject], isOver, nowMs));
     }
 
-    public static byte[] Report(Finding found, bool isOver, long nowMs) =>
-        TaskCommands.EncodeIncident(new ReportIncident
+    public static byte[] Report(Finding found, bool isOver, long nowMs) => TaskCommands.EncodeIncident(new()
     {
         Kind = IncidentKind.Finding,
         NodeId = StoredFindings.SubjectOf(found),

@@ -104,20 +104,24 @@ internal sealed class TaskAlert
         }
 
         // A later success says nothing about the days before it.
-        var rest = AlertMessages.StillNotDone(
-            _account?.Unsettled.Count(static one => one.Debt is { State: DebtState.Outstanding } or { Status: not null }
-                || one is { Debt: null, Standing: Standing.Failed, Latest.Marks: var marks }
-                && marks.HasFlag(RunMarks.Extra)) ?? 0);
+        var rest = AlertMessages.StillNotDone(_account?.Unsettled.Count(IsLeftUndone) ?? 0);
         if (_incident.Dismissed)
-            return new(
-                AlertMessages.Of(TaskNews.Dismissed, [Label]),
-                Phrase.Sentences(AlertMessages.WasDismissed(time), rest));
+        {
+            var dismissed = Phrase.Sentences(AlertMessages.WasDismissed(time), rest);
+            return new(AlertMessages.Of(TaskNews.Dismissed, [Label]), dismissed);
+        }
+
         if (isNew && RunMessages.Of(Own, label: Label) is var failure)
             return failure with { Body = Phrase.Sentences(failure.Body, AlertMessages.SucceedsAgain, rest) };
 
         var failed = AlertMessages.FailedSince(_incident.Count, Phrase.TimeInZone(_incident.BeganMs, _zone));
         return new(AlertMessages.Of(TaskNews.Recovered, [Label]), Phrase.Sentences(failed, rest));
     }
+
+    /// <summary>An extra run has no debt, and still needs its success.</summary>
+    private static bool IsLeftUndone(TimeAccount time) =>
+        time.Debt is { State: DebtState.Outstanding } or { Status: not null }
+        || (time.Standing == Standing.Failed && time.Latest?.Marks.HasFlag(RunMarks.Extra) == true);
 
     /// <summary>What the incident itself says, for a run that has been settled or forgotten since.</summary>
     private TaskTime AsStored() => new()

@@ -43,6 +43,11 @@ internal sealed class RunReports(ITaskReader tasks, NamePrefix? team, Zone defau
             Cause = backlog.Cause?.Name() ?? RunCauses.Missing,
             Next = new() { Action = isSeen ? NextActions.CreateTask : NextActions.AskOwner },
         };
+
+        // A month that waits for its last night to end needs nobody.
+        if (run is { Cause: RunCauses.Running, Outstanding: false, Failures: 0 }
+            && new TaskAccount(waiter).OutstandingCount == 0)
+            run = run with { Next = new() { Action = NextActions.Wait } };
         return run with { Blocks = true, Waiting = backlog.Waiting, NeedsPerson = backlog.NeedsPerson };
     }
 
@@ -78,9 +83,7 @@ internal sealed class RunReports(ITaskReader tasks, NamePrefix? team, Zone defau
             Outstanding = time.Debt is { State: DebtState.Outstanding },
             Failures = last is { Status: RunStatus.Failed } ? last.Attempt : 0,
             Error = ResponseValue.OrNull(last?.Error ?? ""),
-            Host = last is { Status: RunStatus.Failed, IsUrlChanged: false } && open is not { IsUrlChanged: true }
-                && !task.Definition.IsAsync
-                && Uri.TryCreate(task.Definition.Url, UriKind.Absolute, out var url) ? url.Authority : null,
+            Host = last is { Status: RunStatus.Failed } ? HostOf(task, time) : null,
             Work = ResponseValue.OrNull(work.Name() ?? ""),
             WorkDetail = ResponseValue.OrNull(last?.WorkDetail ?? ""),
             Answer = ResponseValue.OrNull(last?.Answer ?? ""),
@@ -93,6 +96,13 @@ internal sealed class RunReports(ITaskReader tasks, NamePrefix? team, Zone defau
         var (action, command) = Decide(task, time, cause, CommandLines.TargetOf(run.Name, run.TaskId));
         return run with { Next = new() { Action = action, Command = command } };
     }
+
+    /// <summary>
+    /// Null if the error may not come from that host: the URL has changed, or a worker has reported it.
+    /// </summary>
+    private static string? HostOf(TaskRecord task, TimeAccount time) =>
+        !time.Result!.IsUrlChanged && time.Latest?.Open is not { IsUrlChanged: true } && !task.Definition.IsAsync
+        && Uri.TryCreate(task.Definition.Url, UriKind.Absolute, out var url) ? url.Authority : null;
 
     /// <summary>
     /// The first line that fits decides. A command names its run, so it means the same whenever it is typed.
@@ -112,7 +122,7 @@ internal sealed class RunReports(ITaskReader tasks, NamePrefix? team, Zone defau
             _ when repair is Repair.Retry retry =>
                 (NextActions.Retry, $"xcron retry {RunId.Format(task.Id, retry.Run.Sequence)}"),
             _ when isRepairable => (NextActions.Retry, CommandLines.MakeUp(target, time.ScheduledMs, ZoneOf(task))),
-            DebtCause.Running => (NextActions.CheckWorker, look),
+            DebtCause.Running or DebtCause.Cancelled => (NextActions.CheckWorker, look),
             _ when task.Queue is { Limits.IsPaused: true } queue =>
                 (NextActions.ResumeQueue, CommandLines.ResumeQueue(queue.Name)),
             DebtCause.Retrying => (NextActions.FixService, look),

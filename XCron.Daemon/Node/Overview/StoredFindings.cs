@@ -35,14 +35,17 @@ internal static class StoredFindings
     /// <summary>
     /// The subject of its incident. It is the same on every node, and for as long as the problem lasts.
     /// </summary>
-    public static ulong SubjectOf(Finding found) =>
-        BinaryPrimitives.ReadUInt64LittleEndian(SHA256.HashData(Encoding.UTF8.GetBytes(found.Kind switch
+    public static ulong SubjectOf(Finding found)
     {
-        FindingKinds.Outage => $"{found.Kind} {found.Until?.UnixMs}",
-        FindingKinds.CertificateExpiring => $"{found.Kind} {found.Name} {found.Detail}",
-        FindingKinds.DataLost => $"{found.Kind} {found.Name}",
-        _ => found.Kind,
-    })));
+        var subject = found.Kind switch
+        {
+            FindingKinds.Outage => $"{found.Kind} {found.Until?.UnixMs}",
+            FindingKinds.CertificateExpiring => $"{found.Kind} {found.Name} {found.Detail}",
+            FindingKinds.DataLost => $"{found.Kind} {found.Name}",
+            _ => found.Kind,
+        };
+        return BinaryPrimitives.ReadUInt64LittleEndian(SHA256.HashData(Encoding.UTF8.GetBytes(subject)));
+    }
 
     public static string DetailOf(Finding found) =>
         JsonSerializer.Serialize(

@@ -8,17 +8,19 @@ internal static class Causes
     /// <param name="problems">Those that need the tasks to know their cause have its kind already.</param>
     public static Finding[] Link(Finding[] problems)
     {
-        var causes = problems.Select(
-            (found, place) =>
-                Array.FindIndex(problems, other => !ReferenceEquals(other, found) && IsCause(other, found)) is var cause
-            && (cause < 0 || problems[cause].Kind != found.Kind || cause < place) ? cause : -1).ToArray();
+        int[] causes = [.. problems.Select(PlaceOfCause)];
         return [.. Below(-1)];
 
+        // Of two problems of one kind, the earlier one is the cause.
+        int PlaceOfCause(Finding found, int place) => Enumerable.Range(0, problems.Length).FirstOrDefault(
+            other => (other < place || problems[other].Kind != found.Kind) && IsCause(problems[other], found), -1);
+
         IEnumerable<Finding> Below(int cause) =>
-            Enumerable.Range(0, problems.Length).Where(place => causes[place] == cause)
-            .SelectMany(
-                place =>
-                    Below(place).Prepend(problems[place] with { CausedBy = cause < 0 ? null : problems[cause].Kind }));
+            from place in Enumerable.Range(0, problems.Length)
+            where causes[place] == cause
+            let own = problems[place] with { CausedBy = cause < 0 ? null : problems[cause].Kind }
+            from found in Below(place).Prepend(own)
+            select found;
     }
 
     /// <summary>No kind may be the cause of a kind that causes it, or both would leave the list.</summary>

@@ -27,15 +27,14 @@ internal sealed class TaskFindings(StateAccess state, IRecentRuns recentRuns, Zo
     public Finding[] FindProblems(Finding[] holdups)
     {
         var blockers = holdups.Select(static found => found.WaitsFor!).ToArray();
+        var hasPausedQueue =
+            state.Tasks.Queues.All.Any(one => one.Limits.IsPaused && state.Guard?.Prefix.Covers(one.Name) != false);
         return
         [
             .. FindUnwatched(),
             .. holdups.Select(found => found with { CausedBy = CauseOf(found.WaitsFor!) }),
             .. FindOutstanding(blockers),
-            .. state.Tasks.Queues.All.Any(
-                queue => queue.Limits.IsPaused && state.Guard?.Prefix.Covers(queue.Name) != false)
-                ? Findings.OfQueues(state.AllQueues().Select(QueuePresenter.Of))
-                : [],
+            .. hasPausedQueue ? Findings.OfQueues(state.AllQueues().Select(QueuePresenter.Of)) : [],
             .. Name(
                 FindingKinds.NeedsBroken, state.Tasks.Order.NewCheck().FindBlocked(),
                 static task => string.Join(", ", task.Definition.Needs)),
@@ -45,17 +44,11 @@ internal sealed class TaskFindings(StateAccess state, IRecentRuns recentRuns, Zo
     }
 
     /// <summary>The problems that are no incident by themselves.</summary>
-    public Finding[] FindUnwatched()
-    {
-        TaskId[] restored = [.. state.Tasks.Debts.FindPausedByRestore()];
-        var hasPeriodic = Find(restored).Any(static task => task.Definition.Type == TaskType.Periodic);
-        return
-        [
-            .. Name(FindingKinds.RestoreUnfinished, restored)
-            .Select(found => found with { Detail = hasPeriodic ? null : Findings.OnlyOneTime }),
-            .. Name(FindingKinds.AheadOfClock, recentRuns.FindAheadOfClock()),
-        ];
-    }
+    public Finding[] FindUnwatched() =>
+    [
+        .. Name(FindingKinds.RestoreUnfinished, [.. state.Tasks.Debts.FindPausedByRestore()]),
+        .. Name(FindingKinds.AheadOfClock, recentRuns.FindAheadOfClock()),
+    ];
 
     /// <summary>
     /// Each run that blocks tasks in order, by whether it is a problem. A month that waits for its last night to
