@@ -143,7 +143,7 @@ internal sealed class DebtChecker
         model.View ??= task with { Open = [], Rows = [], Debts = [] };
         foreach (var row in _rows.Follow(model, task, step))
         {
-            var paid = row.Status == RunStatus.Ok ? model.Succeed(row.ScheduledMs, step.ClockMs) : [];
+            var paid = row.Status == RunStatus.Ok ? model.Succeed(row.ScheduledMs, row.EndMs, step.ClockMs) : [];
             _verdict.Count("paid late", paid.Count(static debt => debt.Time.WasOutstanding));
             foreach (var follower in _models.Values.Where(other => other.Predecessor == model))
             {

@@ -14,6 +14,9 @@ internal sealed class DebtModel(ExpectedTimes expected, DebtModel? predecessor)
     /// <summary>A run is claimed a little before its time.</summary>
     private const long AheadMs = 2000;
 
+    /// <summary>A larger difference between two clocks is a jump.</summary>
+    private const long JumpMs = 10_000;
+
     private ExpectedSchedule? _schedule;
     private CalendarMessage? _calendar;
 
@@ -165,7 +168,7 @@ internal sealed class DebtModel(ExpectedTimes expected, DebtModel? predecessor)
         : Min(time.Owes, time.IsDue);
 
     /// <summary>Follows a success. Returns the debts that it has paid, each with how sure it is.</summary>
-    public List<(DueTime Time, Surety Owed)> Succeed(long scheduledMs, long clockMs)
+    public List<(DueTime Time, Surety Owed)> Succeed(long scheduledMs, long endMs, long clockMs)
     {
         var isForAll = WithinMs != 0 && OnlyLatest;
         List<(DueTime Time, Surety Owed)> paid =
@@ -184,7 +187,8 @@ internal sealed class DebtModel(ExpectedTimes expected, DebtModel? predecessor)
                 paid.Add((own, scheduledMs > Math.Max(_maySettledMs, _plannedMs) ? Surety.Yes : Surety.Maybe));
             }
 
-            _settledMs = Math.Max(_settledMs, scheduledMs);
+            // A run that a wrong clock has sent early stands for no time that comes after its end.
+            _settledMs = Math.Max(_settledMs, scheduledMs > endMs + JumpMs ? endMs : scheduledMs);
             if (paid.Exists(debt => debt.Time == Times.GetValueOrDefault(debt.Time.Ms)))
                 ForgetAllButNewest(clockMs);
         }
