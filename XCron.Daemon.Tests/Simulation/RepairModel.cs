@@ -84,6 +84,8 @@ internal sealed record RepairModel(DebtView Task, long AtMs)
             },
             RunStatus.Failed when Settled.GetValueOrDefault(timeMs)?.By != SettledBy.Dismissal => next with
             {
+                // A follower that has too many waiting runs fails a repetition without ever opening it.
+                Settled = row.Attempt == 0 && !Runs.ContainsKey(row.Sequence) ? Settled.Remove(timeMs) : Settled,
                 Failed = Failed.Add(timeMs),
                 FailingMs = isLatest && step.Version >= ClusterVersion.V05 && task.Owed.Contains(timeMs)
                     ? timeMs
