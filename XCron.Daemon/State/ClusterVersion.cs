@@ -31,6 +31,9 @@ internal static class ClusterVersions
     /// <summary>The version that this build knows.</summary>
     public const ClusterVersion Newest = ClusterVersion.V06;
 
+    /// <summary>Every log begins with the oldest version. A new cluster leaves it when all members are there.</summary>
+    public static bool IsInitial(this ClusterVersion version) => version is ClusterVersion.V02;
+
     public static bool Has(this ClusterVersion version, Rule rule) => version >= rule.Since;
 
     /// <summary>The number of the release, such as "0.3".</summary>

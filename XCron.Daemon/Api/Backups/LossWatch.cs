@@ -32,7 +32,7 @@ internal sealed class LossWatch(
     private Task _look = Task.CompletedTask;
 
     /// <summary>Whether this cluster may be new, and has not looked yet. Any thread can ask.</summary>
-    public bool IsUndecided => tasks.Version == ClusterVersion.V02 ? tasks.Counters.Tasks == 0 : !_hasTried && IsYoung;
+    public bool IsUndecided => tasks.Version.IsInitial() ? tasks.Counters.Tasks == 0 : !_hasTried && IsYoung;
 
     /// <summary>Null if nothing is lost. Any thread can ask.</summary>
     public LostBackup? Lost => (tasks.Start.IsRestored ? [] : _others ?? Reported)

@@ -82,9 +82,7 @@ internal sealed class StateTables(StateObservers observers, TaskIdSequence ids) 
         var (former, version) = (_version, ClusterVersions.Read(command.Version));
         if (version > former)
             _version = version;
-
-        // Every log begins with the oldest version, and a new cluster leaves it as soon as all members are there.
-        if (Begins(Rule.KnownStart) && former == ClusterVersion.V02)
+        if (Begins(Rule.KnownStart) && former.IsInitial())
             Start.Begin(command.NowMs);
         if (Begins(Rule.NotedForgetting))
             Failures.AssumeForgotten(Counters.Read().RunsFailed);
