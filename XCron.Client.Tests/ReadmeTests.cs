@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.IO.Compression;
 using System.Text.RegularExpressions;
+using System.Threading.Channels;
 using XCron.Daemon.Tests.EndToEnd;
 using XCron.Raft.Tests.EndToEnd;
 using XCron.Raft.Tests.Package;
@@ -35,6 +36,11 @@ internal sealed partial class ReadmeTests
         start.Environment["XCron__SigningSecrets__0"] = secret;
         start.Environment["PayWithin"] = "00:00:01";
         using var shop = Process.Start(start)!;
+
+        // Read all the time. With a full pipe, a request that prints a line would never end.
+        var output = Channel.CreateUnbounded<string?>();
+        shop.OutputDataReceived += (_, line) => output.Writer.TryWrite(line.Data);
+        shop.BeginOutputReadLine();
         try
         {
             using var limit = new CancellationTokenSource(Limit);
@@ -70,7 +76,7 @@ internal sealed partial class ReadmeTests
             {
                 while (!lines.Exists(line => line.Contains(expected)))
                 {
-                    var next = await shop.StandardOutput.ReadLineAsync(limit.Token);
+                    var next = await output.Reader.ReadAsync(limit.Token);
                     Assert.That(next, Is.Not.Null, $"The shop ended before it printed '{expected}'.");
                     lines.Add(next!);
                 }

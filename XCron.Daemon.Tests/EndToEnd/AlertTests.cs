@@ -64,7 +64,7 @@ internal sealed class AlertTests : DaemonFixture
         await AllAreToldAsync("settle succeeds again", alive);
 
         // Half a minute after the kill; a repetition of what was told before would have come by then.
-        await AllAreToldAsync("is gone", alive);
+        await AllAreToldAsync("is down", alive);
         owner.Start();
         await AllAreToldAsync("is back", alive);
         var test = await alive.PostAsync("/xcron/testAlert", "{}");
@@ -75,7 +75,7 @@ internal sealed class AlertTests : DaemonFixture
             {
                 Assert.That(CountOf(hook, "settle failed"), Is.EqualTo(1), hook);
                 Assert.That(CountOf(hook, "settle succeeds again"), Is.EqualTo(1), hook);
-                Assert.That(CountOf(hook, "is gone"), Is.EqualTo(1), hook);
+                Assert.That(CountOf(hook, "is down"), Is.EqualTo(1), hook);
                 Assert.That(CountOf(hook, "is back"), Is.EqualTo(1), hook);
                 Assert.That(CountOf(hook, "a test message"), Is.EqualTo(1), hook);
             }

@@ -127,7 +127,7 @@ internal sealed class SeatTests : DaemonFixture
         a.Start();
 
         foreach (var asked in (DaemonProcess[])[b, a])
-            await asked.UntilStatusSaysAsync($"{a.Address} is not ready: this node may hold changes", "To save them");
+            await asked.UntilStatusSaysAsync($"{a.Address} is not ready", "this node may hold changes", "To save them");
         Assert.That(a.Output, Does.Not.Contain("invariant").And.Not.Contain("   at XCron"));
         var drill = Daemons.Add();
         DaemonGroup.ReplaceFiles(drill.Directory, await SaveAsync(a));

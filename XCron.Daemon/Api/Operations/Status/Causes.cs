@@ -29,7 +29,7 @@ internal static class Causes
         (FindingKinds.ClockWrong or FindingKinds.DiskNearlyFull, FindingKinds.NodeNotReady) => cause.Name == found.Name,
         (FindingKinds.NodeDown, FindingKinds.RunsLate or FindingKinds.NodeCannotReach or FindingKinds.BackupFailing) =>
             cause.Name == found.Name,
-        (FindingKinds.Stranger, FindingKinds.NodeDown) => cause.Name == found.Name,
+        (FindingKinds.Stranger or FindingKinds.NodeNotReady, FindingKinds.NodeDown) => cause.Name == found.Name,
         (FindingKinds.WritesRefused, FindingKinds.DiskNearlyFull) => cause.Detail == Findings.OfDisk,
         (FindingKinds.WritesRefused, FindingKinds.MemoryNearlyFull) => cause.Detail == Findings.OfMemory,
         (FindingKinds.CertificateExpiring, FindingKinds.CertificateExpiring) => cause.Detail == found.Detail,
