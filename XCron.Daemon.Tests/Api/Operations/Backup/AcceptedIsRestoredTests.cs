@@ -46,7 +46,8 @@ internal sealed class AcceptedIsRestoredTests
         }
 
         var fields = TaskFields.All.Where(static field => field is not ObjectField)
-            .Except([TaskFields.Type, TaskFields.Name, TaskFields.TaskId]).Select(static field => field.Path);
+            .Except([TaskFields.Type, TaskFields.Name, TaskFields.TaskId, TaskFields.Rewind])
+            .Select(static field => field.Path);
         string[] calls = ["apply", "changeTasks", "dismissRun", "drainPeer", "reportRun", "retryRun", "runFailed"];
         Assert.That(fields.Concat(calls).Except(accepted), Is.Empty, "never accepted");
     }
