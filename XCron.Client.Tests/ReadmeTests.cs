@@ -38,7 +38,7 @@ internal sealed partial class ReadmeTests
         using var shop = Process.Start(start)!;
 
         // Read all the time. With a full pipe, a request that prints a line would never end.
-        var output = Channel.CreateUnbounded<string?>();
+        var output = Channel.CreateBounded<string?>(100_000);
         shop.OutputDataReceived += (_, line) => output.Writer.TryWrite(line.Data);
         shop.BeginOutputReadLine();
         try
