@@ -141,7 +141,4 @@ internal readonly record struct Rule(ClusterVersion Since)
 
     /// <summary>The cluster stores when it began, and whether the loss of an earlier one is settled.</summary>
     public static Rule KnownStart => new(ClusterVersion.V06);
-
-    /// <summary>An update can make a chain forget the runs that a wrong clock has sent early.</summary>
-    public static Rule Rewinds => new(ClusterVersion.V06);
 }

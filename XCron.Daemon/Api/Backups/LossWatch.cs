@@ -61,7 +61,7 @@ internal sealed class LossWatch(
         var token = deadline.Token;
         _look = BackupThread.RunAsync(() => LookAsync(token));
 
-        // The backups of this node report a location that does not work, with the cause.
+        // If the location does not work, BackupStation reports that.
         await _look.WaitAsync(token)
             .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
         _last = (time.GetTimestamp(), !_look.IsCompletedSuccessfully);

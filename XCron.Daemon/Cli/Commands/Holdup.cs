@@ -5,9 +5,7 @@ using XCron.Daemon.Cli.Output;
 namespace XCron.Daemon.Cli.Commands;
 
 /// <summary>The one run that blocks tasks in order. The node names it in next_repair.</summary>
-/// <param name="Root">That run.</param>
-/// <param name="Tasks">One task of each chain that is behind.</param>
-internal sealed record Holdup(TaskTime Root, IReadOnlyList<TaskResponse> Tasks)
+internal sealed record Holdup(TaskTime Root)
 {
     private const int MaxLookups = 30;
 
@@ -17,7 +15,7 @@ internal sealed record Holdup(TaskTime Root, IReadOnlyList<TaskResponse> Tasks)
 
     /// <summary>Null unless the task is in order and behind.</summary>
     public static Holdup? Of(TaskResponse? task) =>
-        task?.NextRepair is { Cause: not null } root ? new(root, [task]) : null;
+        task?.NextRepair is { Cause: not null } root ? new(root) : null;
 
     /// <summary>The same, as it is now.</summary>
     public static async Task<Holdup?> ReadAsync(ApiClient api, TaskResponse task) =>
@@ -45,7 +43,7 @@ internal sealed record Holdup(TaskTime Root, IReadOnlyList<TaskResponse> Tasks)
                where one is not null && Of(tasks.GetValueOrDefault(task.Predecessor ?? "")) is null
                orderby one.Root.NeedsPerson descending, one.Root.ScheduledTime.UnixMs
                group task by (one.Label, one.IsMissing ? default : one.Root.ScheduledTime) into same
-               select new Holdup(same.MaxBy(static task => task.NextRepair!.Waiting)!.NextRepair!, [.. same]),
+               select new Holdup(same.MaxBy(static task => task.NextRepair!.Waiting)!.NextRepair!),
         ];
 
         static string?[] RelatedTo(TaskResponse task) => Of(task) is { } one ? [task.Predecessor, one.Root.TaskId] : [];

@@ -82,7 +82,7 @@ internal static class RetryCommand
     {
         var holder = (await cli.Api.FindByIdAsync(next.TaskId ?? ""))?.Data;
         if (holder is null or { Paused: true })
-            throw new Holdup(next, [task]).Refuse(cli, $"{task.Label} waits for another task; nothing was sent");
+            throw new Holdup(next).Refuse(cli, $"{task.Label} waits for another task; nothing was sent");
         cli.Terminal.Note($"{task.Label} waits for {cli.NameOf(next)}.");
         return holder;
     }

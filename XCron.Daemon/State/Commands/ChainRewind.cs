@@ -7,26 +7,17 @@ namespace XCron.Daemon.State.Commands;
 
 /// <summary>
 /// Makes a chain forget the runs that a wrong clock has sent early, so that their times are sent when they come.
-/// <c>ClockRules</c> corrects only what repeats no work. This is the rest, which a person must ask for.
+/// <c>ClockRules</c> corrects only what repeats no work. A rewind can repeat work, so a person asks for it.
 /// </summary>
 internal static class ChainRewind
 {
-    /// <summary>The task and all that follow it, each after its predecessor.</summary>
-    public static List<TaskRecord> StepsOf(TaskRecord first, Func<TaskId, TaskRecord?> find)
-    {
-        List<TaskRecord> steps = [first];
-        for (var index = 0; index < steps.Count; index++)
-            steps.AddRange(steps[index].Followers.Select(find).OfType<TaskRecord>());
-        return steps;
-    }
-
     /// <summary>Whether a service has an early run now. Its result would come for a run that is forgotten.</summary>
-    public static bool IsBusy(TaskRecord first, Func<TaskId, TaskRecord?> find, long nowMs) =>
-        StepsOf(first, find).Exists(step => step.Runs.Any(run => run.ScheduledMs > nowMs && run.IsUnderWay));
+    public static bool IsBusy(StateTables tables, TaskRecord first, long nowMs) =>
+        tables.Order.Down(first).Exists(step => step.Runs.Any(run => run.ScheduledMs > nowMs && run.IsUnderWay));
 
     public static void Apply(StateTables tables, TaskId first, long nowMs)
     {
-        foreach (var id in StepsOf(tables.Find(first)!, tables.Find).Select(static step => step.Id))
+        foreach (var id in tables.Order.Down(tables.Find(first)!).Select(static step => step.Id))
         {
             foreach (var (_, sequence) in tables.Failures.Between(id, nowMs + 1, long.MaxValue))
             {

@@ -45,7 +45,7 @@ internal static class UpdateTaskHandler
             return new ApplyResult(linking);
         if (!isChecked && OrderCheck.Refuses(tables, record, definition))
             return new ApplyResult(ResultCode.BreaksOrder);
-        if (command.Rewinds && ChainRewind.IsBusy(record, tables.Find, command.CorrectedMs))
+        if (command.Rewinds && ChainRewind.IsBusy(tables, record, command.CorrectedMs))
             return new ApplyResult(ResultCode.RunGoingOn);
 
         var after = Update(record, command, queue, tables.Version) with { Plan = plan };

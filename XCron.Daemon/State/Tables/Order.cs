@@ -96,6 +96,9 @@ internal sealed class Order(ITaskLookup state)
             yield return task = earlier;
     }
 
+    /// <summary>The task and all that follow it, each after its predecessor.</summary>
+    public List<TaskRecord> Down(TaskRecord task) => Down(task, static _ => true);
+
     private static string NameOf(TaskRecord task) => task.Definition.Name;
 
     private static Hold? Oldest(IEnumerable<TaskRecord> tasks, long untilMs, bool isNeed)
