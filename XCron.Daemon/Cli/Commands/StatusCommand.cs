@@ -8,7 +8,7 @@ namespace XCron.Daemon.Cli.Commands;
 internal static class StatusCommand
 {
     private const int MaxShownProblems = 8;
-    private const int MaxShownTasks = 5;
+    private const int MaxShownTasks = 3;
 
     public static readonly CliCommand Command = new("status", "Say whether everything is all right", RunAsync)
     {
