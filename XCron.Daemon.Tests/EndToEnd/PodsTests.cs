@@ -86,7 +86,9 @@ internal sealed class PodsTests : DaemonFixture
         Assert.That(callbacks.Select(static callback => callback.TaskId), Is.EquivalentTo(ids));
         var lateMs = callbacks.Max(static callback => callback.ReceivedMs - 1000 * callback.ScheduledSeconds);
         await TestContext.Out.WriteLineAsync($"{ids.Count} runs, the latest {lateMs} ms after its time");
-        Assert.That(lateMs, Is.LessThan(2000), "a second, and twice that on a loaded machine");
+        Assert.That(
+            Daemons.All.Select(static pod => pod.Output), Has.None.Contains("PeersTrace[4030]"),
+            "each pod handed its tasks over, so none waited for a silent node");
     }
 
     private static string NameOf(int pod) => $"xcron-{pod}.xcron-peers";

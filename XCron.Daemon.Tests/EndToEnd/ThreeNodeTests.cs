@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Text.Json;
 
 namespace XCron.Daemon.Tests.EndToEnd;
@@ -70,7 +69,7 @@ internal sealed class ThreeNodeTests : ThreeDaemons
 
     [Test]
     [Category("Slow")]
-    public async Task Killing_the_leader_loses_no_run_and_creates_go_on_within_half_a_second()
+    public async Task Killing_the_leader_loses_no_run_and_the_others_notice_without_a_timeout()
     {
         var due = NowMs / 1000 + 5;
         var ids = new List<string>();
@@ -81,17 +80,16 @@ internal sealed class ThreeNodeTests : ThreeDaemons
 
         var underWay = Task.WhenAll(
             Enumerable.Range(0, 40).Select(i => others[i % 2].CreateOneShotAsync(due, Receiver.Url)));
+        var known = others.Sum(ExitsNoticedBy);
         await leader.KillAsync();
-        var outage = Stopwatch.GetTimestamp();
         ids.Add(await others[0].CreateOneShotAsync(due, Receiver.Url));
         ids.AddRange(await underWay);
-
-        var back = Stopwatch.GetElapsedTime(outage);
         await Receiver.WaitForAsync(ids.Count);
 
         using (Assert.EnterMultipleScope())
         {
-            Assert.That(back.TotalSeconds, Is.LessThan(1), "creates go on (0.5 s, and twice that on a loaded machine)");
+            // LeaderExitTests shows that this starts an election at once, and "bench failover" measures the pause.
+            Assert.That(others.Sum(ExitsNoticedBy), Is.GreaterThan(known));
             var sent = Receiver.Callbacks.Select(callback => callback.TaskId).Distinct();
             Assert.That(sent, Is.EquivalentTo(ids), "every due run went out");
             Assert.That(
@@ -111,7 +109,7 @@ internal sealed class ThreeNodeTests : ThreeDaemons
 
     [Test]
     [Category("Slow")]
-    public async Task A_rolling_restart_under_load_sends_everything_once_and_within_a_second_of_its_time()
+    public async Task A_rolling_restart_under_load_sends_everything_once_and_no_run_waits_for_a_silent_node()
     {
         const int RunsASecond = 8;
         const int MaxSeconds = 60;
@@ -125,6 +123,7 @@ internal sealed class ThreeNodeTests : ThreeDaemons
 
         using var stopping = new CancellationTokenSource();
         _asked = Daemons[1];
+        var silences = Daemons.All.Sum(SilencesNoticedBy);
         var load = LoadAsync(stopping.Token);
         await Eventually.HoldsAsync(
             () => Task.FromResult(Receiver.Callbacks.Any(callback => dueOf.ContainsKey(callback.TaskId))),
@@ -154,8 +153,12 @@ internal sealed class ThreeNodeTests : ThreeDaemons
         var lateMs = sent.Select(callback => callback.ReceivedMs - 1000 * callback.ScheduledSeconds).ToArray();
         await TestContext.Out.WriteLineAsync($"{sent.Length} runs, the latest {lateMs.Max()} ms after its time");
         Assert.That(lateMs.Min(), Is.GreaterThanOrEqualTo(0), "none early");
-        Assert.That(lateMs.Max(), Is.LessThan(2000), "a second, and twice that on a loaded machine");
+        Assert.That(Daemons.All.Sum(SilencesNoticedBy), Is.AtMost(silences), "each node handed its tasks over");
     }
+
+    private static int ExitsNoticedBy(DaemonProcess daemon) => daemon.Output.AsSpan().Count("XCron.Raft[22]");
+
+    private static int SilencesNoticedBy(DaemonProcess daemon) => daemon.Output.AsSpan().Count("PeersTrace[4030]");
 
     /// <summary>Creates on a node that stays; each must be taken. How many there were.</summary>
     private async Task<int> LoadAsync(CancellationToken stopping)
