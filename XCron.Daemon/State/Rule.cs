@@ -141,4 +141,7 @@ internal readonly record struct Rule(ClusterVersion Since)
 
     /// <summary>The cluster stores when it began, and whether the loss of an earlier one is settled.</summary>
     public static Rule KnownStart => new(ClusterVersion.V06);
+
+    /// <summary>A run that fails does not count as the repair of a failed run with a higher number.</summary>
+    public static Rule FailuresRepairNothing => new(ClusterVersion.V06);
 }

@@ -1,6 +1,8 @@
 using XCron.Daemon.Node.Overview;
 using XCron.Daemon.State;
+using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Machine;
+using XCron.Daemon.State.Rules;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
 using XCron.Daemon.State.Tables;
@@ -59,6 +61,19 @@ internal sealed class FailureLogTests
         runs.RunEnded(Task, Failure(Failures) with { Status = RunStatus.Ok });
 
         Assert.That(runs.ForgottenUntilMs(onlyFailed), Is.EqualTo(1000));
+    }
+
+    [TestCase(ClusterVersion.V06, true)]
+    [TestCase(ClusterVersion.V05, false)]
+    public void A_failed_retry_of_the_first_run_does_not_repair_its_failed_repetition(
+        ClusterVersion version, bool staysFailed)
+    {
+        var (log, first) = (new FailureLog(), Failure(1000));
+        log.RunEnded(Task, first with { Sequence = RunSequences.FirstRepetition + 2000 }, version);
+
+        log.RunEnded(Task, first, version);
+
+        Assert.That(new TaskAccount(Task, log).At(first.ScheduledMs).IsUnsettled, Is.EqualTo(staysFailed));
     }
 
     private static FailureLog Fill(ClusterVersion version)

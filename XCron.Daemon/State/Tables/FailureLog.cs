@@ -24,7 +24,7 @@ internal sealed class FailureLog : IFailedRuns
     private readonly RunQueue<FailedRun> _runs = new(static failed => (new TaskId(failed.TaskId), failed.Run.Sequence));
     private readonly SortedSet<(long Task, long ScheduledMs, long Sequence)> _byTime = [];
 
-    // The numbers of the kept runs after which no run for the same time has ended.
+    // For each time without a success since it failed, the number of the run that stands for it.
     private readonly Dictionary<(long Task, long ScheduledMs), long> _unrepeated = [];
 
     private readonly RepairedTimes _repaired = new();
@@ -147,7 +147,7 @@ internal sealed class FailureLog : IFailedRuns
         {
             if (_runs.Count == Kept)
                 NoteForgotten(_runs.Oldest.Run.EndMs, version);
-            Add(task, run);
+            Add(task, run, version);
         }
         else if (run.Status == RunStatus.Ok
             && (task.HasAnyFailure || _unrepeated.ContainsKey((task.Id.Value, run.ScheduledMs))))
@@ -207,7 +207,7 @@ internal sealed class FailureLog : IFailedRuns
 
     private bool IsUnrepeated(FailedRun failed) => _unrepeated.GetValueOrDefault(KeyOf(failed)) == failed.Run.Sequence;
 
-    private void Add(TaskRecord task, FinishedRun run)
+    private void Add(TaskRecord task, FinishedRun run, ClusterVersion version)
     {
         var shown = new TaskDefinition
         {
@@ -229,7 +229,10 @@ internal sealed class FailureLog : IFailedRuns
             if (_runs.Count == Kept)
                 Unlist(_runs.Dequeue());
             List(failed);
-            _unrepeated[KeyOf(failed)] = run.Sequence;
+
+            // Accounts ask about the run with the highest number, and would take its replacement for a success.
+            var earlier = version.Has(Rule.FailuresRepairNothing) ? _unrepeated.GetValueOrDefault(KeyOf(failed)) : 0;
+            _unrepeated[KeyOf(failed)] = Math.Max(earlier, run.Sequence);
         }
     }
 }
