@@ -9,7 +9,7 @@ namespace XCron.Daemon.Basics.Messages;
 internal static class StoredErrors
 {
     /// <summary>A * stands for any text, and a # for text that is translated too. The first match counts.</summary>
-    private static readonly (Regex English, bool[] IsOwn, string Chinese)[] Errors = Compile(
+    private static readonly (string Pattern, Regex English, bool[] IsOwn, string Chinese)[] Errors = Compile(
     [
         ("attempt *, at * %: #", "第 {0} 次尝试，进度 {1}%：{2}"),
         ("attempt *: #", "第 {0} 次尝试：{1}"),
@@ -84,6 +84,8 @@ internal static class StoredErrors
         ("a later time was due before it could start (misfire)", "开始之前，下一次执行已到期（misfire）"),
         ("the task was paused", "任务当时已暂停"),
         ("it was dismissed", "这次执行已被忽略"),
+        ("* was skipped", "{0} 已被跳过"),
+        ("* was cancelled", "{0} 已被取消"),
         ("the schedule was changed before it could start", "开始之前，计划已被修改"),
         ("the oldest is * s late", "最久的已迟到 {0} 秒"),
         ("* % are free", "剩余 {0}%"),
@@ -102,9 +104,12 @@ internal static class StoredErrors
         ("* is *; expected *", "{0} 是 {1}，应为 {2}"),
     ]);
 
+    /// <summary>The English patterns. A test looks for their words in the code that writes the errors.</summary>
+    public static IEnumerable<string> Patterns => Errors.Select(static error => error.Pattern);
+
     public static string InChinese(string error)
     {
-        foreach (var (english, isOwn, chinese) in Errors)
+        foreach (var (_, english, isOwn, chinese) in Errors)
         {
             if (english.Match(error) is not { Success: true } match)
                 continue;
@@ -117,9 +122,10 @@ internal static class StoredErrors
         static string Translate(string text, bool isOwn) => isOwn ? InChinese(text) : text;
     }
 
-    private static (Regex, bool[], string)[] Compile((string English, string Chinese)[] errors) =>
+    private static (string, Regex, bool[], string)[] Compile((string English, string Chinese)[] errors) =>
     [
         .. errors.Select(static error => (
+            error.English,
             new Regex(
                 $"^{string.Join("(.*?)", error.English.Split('*', '#').Select(Regex.Escape))}$",
                 RegexOptions.Singleline | RegexOptions.CultureInvariant),
