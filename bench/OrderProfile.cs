@@ -7,7 +7,9 @@ using System.Threading.Channels;
 
 namespace bench;
 
-/// <summary>Measures in_order and needs: how fast times catch up, and what waiting and retrying cost.</summary>
+/// <summary>
+/// Measures in_order and needs: how fast times catch up or are backfilled, and what waiting and retrying cost.
+/// </summary>
 internal sealed class OrderProfile(ServerProcess server, HttpClient client)
 {
     private const int TasksInCall = 500;
@@ -32,6 +34,7 @@ internal sealed class OrderProfile(ServerProcess server, HttpClient client)
         Console.WriteLine($"one node, {options.Server ?? "compiled at run time"}");
         var watch = TimeSpan.FromSeconds(options.Number("--seconds", 20));
         await OnNewNodeAsync(options.Server, part => part.CatchUpAsync(options.Number("--times", 2000)));
+        await OnNewNodeAsync(options.Server, static part => part.BackfillAsync());
         await OnNewNodeAsync(options.Server, part => part.WaitAsync(options.Number("--tasks", 10_000), watch));
         foreach (var attempts in (int[])[FewAttempts, options.Number("--attempts", 10_000)])
             await OnNewNodeAsync(options.Server, part => part.RetryAsync(attempts));
@@ -85,6 +88,49 @@ internal sealed class OrderProfile(ServerProcess server, HttpClient client)
 
         await WaitForOutstandingAsync(0);
         return [.. gaps.Order()];
+    }
+
+    /// <summary>The first round warms the node up.</summary>
+    private async Task BackfillAsync()
+    {
+        const int Steps = 3;
+        const long Day = 86_400;
+        foreach (var (round, days) in ((int[])[250, 250, 500, 1000]).Index())
+        {
+            for (var step = 0; step < Steps; step++)
+            {
+                var format = step == 0
+                    ? "\"0 1 * * *\",\"timezone\":\"UTC\",\"done_within\":60"
+                    : $"\"@after {round}/{step - 1}\"";
+                await PostAsync(
+                    "createTask",
+                    $$$"""
+                    {"type":1,"name":"{{{round}}}/{{{step}}}","format":{{{format}}},"in_order":true,
+                     "callback":{"url":"{{{_url}}}"}}
+                    """);
+            }
+
+            var (until, idle, began) =
+                (NowSeconds / Day * Day, await _figures.TaskBytesAsync(client), Stopwatch.GetTimestamp());
+            await PostAsync(
+                "backfill", $$"""{"name":"{{round}}/0","since":{{until - (days * Day)}},"until":{{until}} }""");
+            var counted = await _figures.TaskBytesAsync(client) - idle;
+            for (var index = 0; index < days * Steps; index++)
+            {
+                if (await NextCallAsync() is var call
+                    && call.ScheduledTime != $"{until - ((days - (index / Steps)) * Day) + 3600}")
+                    throw new InvalidOperationException($"Call {index} of the backfill was for {call.ScheduledTime}.");
+            }
+
+            if (round > 0)
+            {
+                Console.WriteLine(string.Create(
+                    CultureInfo.InvariantCulture,
+                    $"  a backfill of {days:N0} days through {Steps} steps: "
+                        + $"{Stopwatch.GetElapsedTime(began).TotalSeconds:0.00} s, "
+                    + $"{counted:N0} bytes counted at its start, process {_figures.ResidentMegabytes():0} MB"));
+            }
+        }
     }
 
     private async Task WaitAsync(int tasks, TimeSpan watch)

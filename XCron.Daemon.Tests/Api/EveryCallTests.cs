@@ -120,7 +120,7 @@ internal sealed class EveryCallTests
     {
         foreach (var field in call.Body!.Fields.Where(static field => !field.IsRefused))
         {
-            var value = Right(field);
+            var value = call == ApiCalls.Backfill && field.Name == "plan" ? "\"0-1\"" : Right(field);
             var answer = await _host.PostAsync(call.Path, $"{{\"{field.Name}\":{value},\"{field.Name}\":{value}}}");
             Assert.That((answer.Status, answer.Code), Is.EqualTo((400, 1000)), answer.Text);
             Assert.That(answer.Message, Does.Contain($"field \"{field.Name}\" is given twice"));
@@ -133,7 +133,7 @@ internal sealed class EveryCallTests
         var host = new ApiHost(state: ApiHost.NewState());
         var calls = Calls.Where(static call => Tables(call).Any(static table => table.Names.Contains("task_id"))
             && call != ApiCalls.Import && call != ApiCalls.ListChanges).ToArray();
-        Assert.That(calls, Has.Length.EqualTo(9));
+        Assert.That(calls, Has.Length.EqualTo(10));
 
         foreach (var call in calls)
         {
@@ -210,6 +210,8 @@ internal sealed class EveryCallTests
             json = json.Append("\"scheduled_time\":\"1700000000\"");
         if (call == ApiCalls.DismissRun)
             json = json.Append("\"until\":\"+1h\"");
+        if (call == ApiCalls.Backfill)
+            json = json.Append("\"cancel\":true");
         return host.PostAsync(call.Path, $"{{{string.Join(',', json)}}}");
     }
 
@@ -249,6 +251,8 @@ internal sealed class EveryCallTests
         "through" => "\"2040-12-31\"",
         "misfire" or "overlap" or "day_off" => "\"skip\"",
         "start_at" or "end_at" or "scheduled_time" => "\"1700000000\"",
+        "until" => "\"+1h\"",
+        "followers" => "\"run\"",
         "token" => $"\"1.{new string('0', 32)}\"",
         "status" => "\"ok\"",
         "action" => "\"pause\"",

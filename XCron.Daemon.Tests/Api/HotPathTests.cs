@@ -28,11 +28,11 @@ internal sealed class HotPathTests
         var json = Encoding.UTF8.GetBytes(body);
         var commandBytes = 0;
         for (var round = 0; round < Rounds; round++)
-            commandBytes = endpoint.Encode(json, out _, out _)!.Length;
+            commandBytes = endpoint.Encode(json, out _, out _, out _)!.Length;
 
         var before = GC.GetAllocatedBytesForCurrentThread();
         for (var round = 0; round < Rounds; round++)
-            endpoint.Encode(json, out _, out _);
+            endpoint.Encode(json, out _, out _, out _);
         var perRound = (GC.GetAllocatedBytesForCurrentThread() - before) / Rounds;
 
         Assert.That(perRound, Is.AtMost(commandBytes + ArrayOverheadBytes), $"for a command of {commandBytes} bytes");

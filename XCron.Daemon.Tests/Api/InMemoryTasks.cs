@@ -38,6 +38,10 @@ internal sealed class InMemoryTasks : ITaskReader
 
     public DebtTable Debts { get; } = new();
 
+    public TimeIndex Backfilling { get; } = TimeIndex.ByBackfillStart();
+
+    public TimeIndex PauseEnds { get; } = TimeIndex.ByPauseEnd();
+
     public FailureLog Failures { get; } = new();
 
     public Journal Journal { get; } = new(static () => ClusterVersions.Newest);

@@ -38,7 +38,7 @@ internal sealed class OpenApiTests
         + "after_run_id message hung_up work progress_millionths deciding_attempt missed missed_until url_changed"
         + Marks + " address worker log";
 
-    private const string Marks = " dismissed extra own_body had_failed";
+    private const string Marks = " dismissed extra own_body had_failed backfill";
 
     private const string DecidingAttempt =
         "run_sequence scheduled_time attempt status! http_status error response start_time end_time node message work "
@@ -54,31 +54,32 @@ internal sealed class OpenApiTests
         (
             "createTask",
             "post",
-            $"{Task} note",
+            $"{Task} note dry_run",
             [1001, 1002, 1003, 1005, 1010, 1011, 1020, 1040, 1041, 1050, 1051, 1052]),
         (
             "createTasks",
             "post",
-            "tasks! note " + string.Join(' ', Task.Split(' ').Select(field => $"tasks.{field}")),
+            "tasks! note tasks.dry_run " + string.Join(' ', Task.Split(' ').Select(field => $"tasks.{field}")),
             [1001, 1002, 1003, 1005, 1010, 1011, 1020, 1040, 1041, 1050, 1051, 1052]),
-        ("deleteTask", "post", "task_id name note", [1030, 1040, 1041, 1050, 1051, 1052]),
+        ("deleteTask", "post", "task_id name dry_run note", [1030, 1040, 1041, 1050, 1051, 1052]),
         (
             "updateTask",
             "post",
-            "task_id note rewind " + Task.Replace("!", "").Replace(" paused", "").Replace(" if_exists if_past", ""),
+            "task_id note rewind dry_run " + Task.Replace("!", "").Replace(" paused", "").Replace(" "
+                + "if_exists if_past", ""),
             [1001, 1002, 1003, 1005, 1010, 1011, 1020, 1030, 1040, 1041, 1050, 1051, 1052]),
-        ("pauseTask", "post", "task_id name note", [1030, 1040, 1041, 1050, 1051, 1052]),
+        ("pauseTask", "post", "task_id name until note", [1030, 1040, 1041, 1050, 1051, 1052]),
         ("resumeTask", "post", "task_id name note", [1030, 1040, 1041, 1050, 1051, 1052]),
         (
             "changeTasks",
             "post",
             "action! dry_run state type tag name_prefix url_prefix q last_run queue calendar set task_ids list_ids "
-                + "paused_by note",
+                + "paused_by until note",
             [1020, 1040, 1041, 1050, 1051, 1052]),
         (
             "apply",
             "post",
-            "set! tasks queues calendars prune adopt dry_run plan note "
+            "set! tasks queues calendars prune adopt dry_run plan note tasks.dry_run "
                 + Within("tasks", Task.Replace("type!", "type").Replace(" name ", " name! "))
                 + Within("queues", "name! max_concurrent max_per_second paused")
                 + Within("calendars", "name! weekdays off on through holiday_cn").TrimEnd(),
@@ -94,9 +95,12 @@ internal sealed class OpenApiTests
             "post",
             "since until ended_since url_prefix queue error run_ids set same_id note",
             [1040, 1041, 1050, 1051, 1052]),
-        ("dismissRun", "post", "task_id name scheduled_time until skip note", [1030, 1040, 1041, 1050, 1051, 1052]),
+        ("backfill", "post", "task_id name since until again dry_run plan cancel note",
+            [1030, 1040, 1041, 1050, 1051, 1052]),
+        ("dismissRun", "post", "task_id name scheduled_time until skip followers note",
+            [1030, 1040, 1041, 1050, 1051, 1052]),
         ("reportRun", "post", "token! status! progress message worker log retry", [1030, 1040, 1041, 1050, 1051, 1052]),
-        ("retryRun", "post", "run_id attempt task_id name scheduled_time unless_settled dry_run note",
+        ("retryRun", "post", "run_id attempt task_id name scheduled_time all unless_settled dry_run note",
             [1030, 1040, 1041, 1050, 1051, 1052]),
         ("cancelRun", "post", "run_id! note", [1030, 1040, 1041, 1050, 1051, 1052]),
         ("setQueue", "post", "name! max_concurrent max_per_second paused note", [1040, 1041, 1050, 1051, 1052]),
@@ -142,7 +146,15 @@ internal sealed class OpenApiTests
                 "change",
                 "order! time! action kind name former_name task_id run_sequence scheduled_time until by user note "
                     + "debts summary count task_ids names before after") +
-            "paused note pause " + Within("pause", "time by user note") + "open_runs.held " +
+            "paused note pause " + Within("pause", "time by user note until") + "open_runs.held " +
+            "task.dry_run backfill " + Within("backfill", "first_task_id stopped_run delayed_until all") +
+            Within("backfill.stopped_run", FinishedRun) + Within(
+                "backfill.stopped_run.deciding_attempt", DecidingAttempt) +
+            Within(
+                "backfill.all",
+                "plan since! until! first_sequence start_time end_time total done done_until times steps step "
+                    + "stopped_by") +
+            Within("backfill.all.steps", "task_id! depth left_out") +
             "has_followers " + Within("open_runs.job", Job) +
             Within("open_runs", OpenRun) + Within("open_runs.last_attempt", FinishedRun) +
             string.Concat(

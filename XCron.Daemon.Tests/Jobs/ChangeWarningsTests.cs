@@ -76,7 +76,7 @@ internal sealed class ChangeWarningsTests
     [TestCase("@every 7h", "@every 14h", "^$")]
     [TestCase("0 1 * * *", "0 1 * * 1-5", "^$")]
     [TestCase("0 1 1 * *", "0 1 1 */2 *", "^$")]
-    [TestCase("1 8 * * *", "0 9 * * *", "a second time today, for 2027-01-15 09:00:00")]
+    [TestCase("1 8 * * *", "0 9 * * *", "a second time on 2027-01-15, at 2027-01-15 09:00:00")]
     [TestCase("1 8 * * *", "0 7 * * *", "^$")]
     [TestCase("0 9 * * *", "0 10 * * *", "^$")]
     [TestCase("1 * * * *", "5 * * * *", "^$")]

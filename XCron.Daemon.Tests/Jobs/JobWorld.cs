@@ -4,6 +4,7 @@ using Google.Protobuf;
 using XCron.Daemon.Api.Http;
 using XCron.Daemon.Api.Operations;
 using XCron.Daemon.Api.Operations.Runs;
+using XCron.Daemon.Api.Operations.Tasks;
 using XCron.Daemon.Basics.Contract;
 using XCron.Daemon.Node.Alerts;
 using XCron.Daemon.Node.Callbacks;
@@ -31,6 +32,7 @@ internal sealed class JobWorld : IDisposable
     private readonly MemoryProposer _proposer;
     private readonly RecentRuns _runs;
     private readonly ApiEndpoints _api;
+    private readonly PauseEnd _pauses;
     private SteppedNode _node;
     private ulong _nodes;
 
@@ -45,7 +47,7 @@ internal sealed class JobWorld : IDisposable
         _replica.Observe(_runs);
         var parts = new ApiHost(maxRequestBytes).Parts;
         parts = adapt?.Invoke(parts) ?? parts;
-        _api = new ApiEndpoints(parts with
+        parts = parts with
         {
             State = parts.State with
             {
@@ -60,7 +62,8 @@ internal sealed class JobWorld : IDisposable
                 NoteOutage = () => _node!.Timing.Outage.EndsNow(),
                 ReportDefect = static (_, _, exception) => Assert.Fail(exception.ToString()),
             },
-        });
+        };
+        (_api, _pauses) = (new ApiEndpoints(parts), new PauseEnd(parts.State, parts.Settings, static () => true));
         _node = StartNode();
     }
 
@@ -151,6 +154,7 @@ internal sealed class JobWorld : IDisposable
 
     public async Task StepAsync()
     {
+        await _pauses.TurnAsync();
         await StepWithoutWatchAsync();
         await new DebtWatch(_replica.Tasks, _proposer, _node.Self, Clock).TurnAsync(CancellationToken.None);
         _replica.Follow();

@@ -28,6 +28,7 @@ internal sealed class JournalTests : IDisposable
         ["runTask"] = ("""{"name": "job"}""", "run job"),
         ["retryRun"] = ("""{"run_id": "RUN"}""", "retry job"),
         ["dismissRun"] = ($$"""{"name": "job", "scheduled_time": {{At(10)}} }""", "dismiss job"),
+        ["backfill"] = ($$"""{"name": "job", "since": {{At(-30)}}, "until": {{At(-10)}} }""", "backfill job"),
         ["runFailed"] = ("""{"run_ids": ["RUN"]}""", "run job"),
         ["cancelRun"] = ("""{"run_id": "OPEN"}""", "cancel paused"),
         ["setQueue"] = ("""{"name": "bank", "paused": true}""", "pause bank"),

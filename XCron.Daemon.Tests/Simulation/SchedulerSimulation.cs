@@ -18,10 +18,13 @@ internal sealed class SchedulerSimulation
     public SchedulerSimulation(int seed, WorkloadKind kind = WorkloadKind.General)
     {
         var random = new Random(seed);
-        Plan = kind == WorkloadKind.Ordered
-            ? SimulationPlan.DrawOrdered(seed, random)
-            : SimulationPlan.Draw(seed, random);
-        Plan = kind == WorkloadKind.Watched ? Plan.Watched() : Plan;
+        Plan = kind switch
+        {
+            WorkloadKind.Ordered => SimulationPlan.DrawOrdered(seed, random),
+            WorkloadKind.Backfills => SimulationPlan.DrawBackfills(seed, random),
+            WorkloadKind.Watched => SimulationPlan.Draw(seed, random).Watched(),
+            _ => SimulationPlan.Draw(seed, random),
+        };
         _world = new SimulationWorld(Plan, random);
         _turns = new SimulationTurns(_world);
         _nemesis = new Nemesis(Plan, _world);
@@ -46,7 +49,10 @@ internal sealed class SchedulerSimulation
         foreach (var machine in _world.Machines)
             machine.TryStart();
         var ordered = Plan.IsOrdered ? new OrderWorkload(Plan, _world) : null;
-        if (ordered is not null)
+        var backfills = Plan.HasBackfills ? new BackfillWorkload(Plan, _world) : null;
+        if (backfills is not null)
+            backfills.Begin();
+        else if (ordered is not null)
             ordered.Begin();
         else if (Plan.IsWatched)
             new DebtWorkload(Plan, _world).Begin();
@@ -61,10 +67,12 @@ internal sealed class SchedulerSimulation
         _turns.GoOn(_world.Timeouts.RecoveryMs * 2);
         RequireSettled();
         ordered?.CatchUp(_turns);
+        backfills?.CatchUp(_turns);
         History.EndMs = History.NowMs;
         new EqualStates(_world, _turns).Require();
         _upgrade.RequireDone();
-        var report = Plan.IsOrdered ? new OrderChecker(History, Plan, _world.Timeouts).Judge()
+        var report = backfills is not null ? new BackfillChecker(History, backfills).Judge()
+            : Plan.IsOrdered ? new OrderChecker(History, Plan, _world.Timeouts).Judge()
             : Plan.IsWatched ? new DebtChecker(History, Plan, _world.Timeouts, _alerts.Calls).Judge()
             : new HistoryChecker(History, Plan, _world.Timeouts, _alerts.Calls).Judge();
         return Report = report with { Faults = _nemesis.Counts, Outcomes = _world.Outcomes };
@@ -94,4 +102,5 @@ internal enum WorkloadKind
     General,
     Watched,
     Ordered,
+    Backfills,
 }

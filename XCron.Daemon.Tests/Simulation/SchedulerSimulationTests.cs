@@ -56,6 +56,10 @@ internal sealed class SchedulerSimulationTests
             Is.SupersetOf(["attempts in order", "beyond max_attempts", "starts with needs", "dismissed"]));
 
     [Test]
+    public void Backfills_end_and_give_a_step_another_id_only_with_again() => Assert.That(
+        Run(WorkloadKind.Backfills, firstSeed: 3, seeds: 2).Debts.Values, Has.All.GreaterThan(0));
+
+    [Test]
     [Category("Slow")]
     public async Task Until_the_version_is_raised_the_nodes_write_only_what_0_2_reads()
     {

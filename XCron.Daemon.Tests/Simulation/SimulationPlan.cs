@@ -47,6 +47,9 @@ internal sealed record SimulationPlan
     /// <summary>Whether the watched tasks are those of <see cref="OrderWorkload"/> instead.</summary>
     public bool IsOrdered { get; init; }
 
+    /// <summary>Whether <see cref="BackfillWorkload"/> replaces all other clients.</summary>
+    public bool HasBackfills { get; init; }
+
     /// <summary>For how long the members say that they run the old release. 0 if they never do.</summary>
     public long UpgradeMs { get; init; }
 
@@ -73,6 +76,16 @@ internal sealed record SimulationPlan
             UpgradeMs = seed % 4 == 0 ? MinuteMs / 2 : 0,
             OldRelease = ClusterVersion.V04,
             MaxTaskMemoryBytes = seed % 5 == 0 ? MemoryWorkload.LimitBytes : 1L << 32,
+        };
+
+    /// <summary>Three minutes, on one node or three. Every fourth seed starts at 0.5.</summary>
+    public static SimulationPlan DrawBackfills(int seed, Random random) =>
+        DrawDense(seed, random, nodes: seed % 2 == 0 ? 3 : 1) with
+        {
+            HasBackfills = true,
+            LengthMs = 3 * MinuteMs,
+            UpgradeMs = seed % 4 == 0 ? MinuteMs / 2 : 0,
+            OldRelease = ClusterVersion.V05,
         };
 
     /// <summary>The same faults and times, with watched tasks. Even seeds start at the version 0.3 or 0.4.</summary>

@@ -32,6 +32,7 @@ internal sealed class CommandUrgencyTests
                 [TaskCommand.KindOneofCase.Raise] = ProposalUrgency.Urgent,
                 [TaskCommand.KindOneofCase.Report] = ProposalUrgency.Urgent,
                 [TaskCommand.KindOneofCase.Cancel] = ProposalUrgency.Elevated,
+                [TaskCommand.KindOneofCase.CancelBackfill] = ProposalUrgency.Elevated,
                 [TaskCommand.KindOneofCase.Watch] = ProposalUrgency.Elevated,
                 [TaskCommand.KindOneofCase.Remind] = ProposalUrgency.Elevated,
                 [TaskCommand.KindOneofCase.Delete] = ProposalUrgency.Elevated,

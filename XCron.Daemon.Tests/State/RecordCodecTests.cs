@@ -62,6 +62,17 @@ internal sealed class RecordCodecTests
             run.ClaimedBy = run.Job.AcceptedMs != 0 ? null : run.ClaimedBy;
         }
 
+        // Only the last backfill has times, and its numbers fit them.
+        foreach (var backfill in message.Backfill?.Backfills ?? [])
+            backfill.Times.Clear();
+        if (message.Backfill?.Backfills is [.., { Steps.Count: > 0 } active])
+        {
+            active.Times.Add(random.NextInt64(1, long.MaxValue));
+            (active.Total, active.Done, active.Step) = (3, 2, 1);
+        }
+
+        if (message.Backfill?.CalculateSize() == 0)
+            message.Backfill = null;
         if (message.Ledger is { } ledger)
         {
             // Three numbers make a debt, and the last has its state, status and work.
@@ -98,7 +109,7 @@ internal sealed class RecordCodecTests
         FieldType.Double => random.NextDouble(),
         FieldType.Int64 or FieldType.SInt64 or FieldType.SFixed64 =>
             random.NextInt64(long.MinValue, long.MaxValue) >> random.Next(63),
-        FieldType.UInt64 => ((ulong)random.NextInt64() << 1) | 1,
+        FieldType.UInt64 or FieldType.Fixed64 => ((ulong)random.NextInt64() << 1) | 1,
         FieldType.Bool => true,
         FieldType.String => string.Concat(Enumerable.Repeat("a支😀", random.Next(30))),
         FieldType.Bytes => ByteString.CopyFrom(random.GetItems<byte>([0, 1, 0xff], random.Next(3) * random.Next(200))),

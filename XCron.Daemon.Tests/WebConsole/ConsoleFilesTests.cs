@@ -29,6 +29,7 @@ internal sealed partial class ConsoleFilesTests
         ["pages/door.js", "texts/door.js"],
         ["parts/form.js", "texts/fields.js"],
         ["parts/chain.js", "parts/grid.js", "parts/grid.css", "parts/steps.js", "texts/chain.js", "texts/grid.js"],
+        ["parts/backfill.js", "texts/backfill.js"],
         ["parts/holdups.js", "texts/holdups.js"],
         ["parts/repairs.js", "texts/repairs.js"],
         ["parts/changes.js", "parts/pause-note.js", "texts/changes.js"],

@@ -48,6 +48,43 @@ internal sealed class InOrderStoryTests
         await Expect(cells).ToHaveTextAsync(["✓", "–", "✓", "✓", "–", "✓", "✓"]);
     }
 
+    [Test]
+    public async Task The_grid_shows_a_day_without_a_run_and_can_run_a_range()
+    {
+        await using var receiver = await CallbackReceiver.StartAsync();
+        await using var daemons = new DaemonGroup();
+        var daemon = await daemons.StartOneAsync();
+        await using var page = await Browser.OpenAsync(daemon.HttpAddress);
+        var cells = page.Page.Locator("#grid a.cell");
+        var today = DateOnly.FromDateTime(TimeProvider.System.GetUtcNow().UtcDateTime);
+        using var http = new HttpClient();
+        using var line = new StringContent($$"""
+            {"task_id": "1", "due_time": "{{today.AddDays(2):O}}T01:00:00Z", "ledger": {"done_within": 60},
+            "task": {"type": 1, "name": "night", "format": "0 1 * * *", "timezone": "UTC", "done_within": 60,
+            "in_order": true, "callback": {"url": "{{receiver.Url}}"} } }
+            """.ReplaceLineEndings(" "));
+        using var response = await http.PostAsync(new Uri(daemon.HttpAddress, "/xcron/import"), line);
+        await page.GoToAsync("/tasks/1");
+
+        await RunAsync(-5, -5, again: false, "Send 1 run?");
+        await RunAsync(-3, -3, again: false, "Send 1 run?");
+        await Expect(cells).ToContainTextAsync(["✓", "∅", "✓", "∅"]);
+        Assert.That(await page.FindBarriersAsync(), Is.Empty);
+        await RunAsync(-5, -3, again: true, "Send 3 runs?");
+
+        await Expect(cells).ToContainTextAsync(["✓", "✓", "✓", "∅"]);
+
+        async Task RunAsync(int from, int to, bool again, string question)
+        {
+            await page.ClickAsync("Run a range…");
+            await page.FillAsync("First day", $"{today.AddDays(from):O}");
+            await page.FillAsync("Last day", $"{today.AddDays(to):O}");
+            await page.Page.GetByLabel("Also repeat").SetCheckedAsync(again);
+            await page.ClickAsync("Show the plan");
+            await page.ConfirmAsync(question);
+        }
+    }
+
     /// <summary>Three nights of January 2020 that wait, so that the test does not wait for the clock.</summary>
     private static async Task ImportAsync(string node, string service)
     {

@@ -2,6 +2,7 @@ using XCron.Daemon.Api.Backups;
 using XCron.Daemon.Api.Http;
 using XCron.Daemon.Api.Operations;
 using XCron.Daemon.Api.Operations.Status;
+using XCron.Daemon.Api.Operations.Tasks;
 using XCron.Daemon.Basics.Contract;
 using XCron.Daemon.Basics.Timing;
 using XCron.Daemon.Hosting.Configuration;
@@ -207,6 +208,8 @@ internal sealed class Scheduler : IAsyncDisposable
         var called = new CalledServices(_state, _handover.Suspects, _firingOptions, _time);
         var checks = new ReachChecks(_state, Session, _handover, _probes, called, _around.LookInterval, _time);
         var sweep = new EarlySweep(_state, _replica, Session, _firingOptions, _time);
+        var pauses = new PauseEnd(
+            ApiParts.State, ApiParts.Settings, () => _state.Ownership.Of(Notifier.Shard) == Session && _lease.MaySend);
         Task[] loops =
         [
             _lease.RunAsync(OwnCondition(), stopping),
@@ -221,6 +224,8 @@ internal sealed class Scheduler : IAsyncDisposable
             Api.Reports.RunAsync(stopping),
             new TurnGuard("Reporting outages", _time, _logger)
                 .RepeatAsync(_outages.TurnAsync, _around.LookInterval, stopping),
+            new TurnGuard("Ending pauses", _time, _logger)
+                .RepeatAsync(pauses.TurnAsync, _around.LookInterval, stopping),
             .. _backups is null ? [] : (Task[])
             [
                 _backups.RunAsync(_around.LookInterval, stopping),

@@ -113,6 +113,9 @@ internal static class ResultCode
     /// <summary>CreateTasks: the time is past, and a task with this name may have had it and been swept.</summary>
     public const int MayHaveRun = 53;
 
+    /// <summary>The command would get in the way of a backfill that has not ended.</summary>
+    public const int InBackfill = 54;
+
     /// <summary>Restore: another task that must be written together with this one was refused.</summary>
     public const int ChainRefused = 60;
 

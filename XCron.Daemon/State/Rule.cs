@@ -144,4 +144,16 @@ internal readonly record struct Rule(ClusterVersion Since)
 
     /// <summary>A run that fails does not count as the repair of a failed run with a higher number.</summary>
     public static Rule FailuresRepairNothing => new(ClusterVersion.V06);
+
+    /// <summary>A chain can have a backfill, a pause can have an end, and a dismissal can start followers.</summary>
+    public static Rule Backfills => new(ClusterVersion.V06);
+
+    /// <summary>An open run in order takes the task's current body when a person retries it.</summary>
+    public static Rule RetriesTakeNewBodies => new(ClusterVersion.V06);
+
+    /// <summary>A long job that nobody has confirmed expires while a pause holds its next attempt back.</summary>
+    public static Rule HeldJobsExpire => new(ClusterVersion.V06);
+
+    /// <summary>A batch refuses a new hour if the task has run since it was planned.</summary>
+    public static Rule KeptDays => new(ClusterVersion.V06);
 }

@@ -61,7 +61,15 @@ internal sealed class MessagePageTests
         With(Failed, "upgrade", "node list"),
         Blocking with { Cause = "missing", Next = new() { Action = "create_task" } },
         Blocking with { Cause = "failed", TaskId = null, Name = null, Next = new() { Action = "ask_owner" } },
+        With(Failed with { Blocks = true, FormerBody = true }, "retry", "retry 7-1798736400000"),
     ];
+
+    private static readonly BackfillProgress Backfill = new()
+    {
+        TaskId = "7", Name = "pay/transfer", State = "stopped", Since = new(NightMs - HourMs),
+        Until =
+            new(NightMs + (239 * HourMs)), Timezone = "Asia/Shanghai", Total = 10, Done = 3, StartTime = new(NightMs),
+    };
 
     private static readonly Finding[] All =
     [
@@ -87,6 +95,9 @@ internal sealed class MessagePageTests
         Of("tasks_failing") with { Run = Runs[1] }, Of("needs_broken"), Of("predecessor_missing"),
         Of("restore_unfinished"),
         Of("ahead_of_clock"), Of("tasks_paused"), Of("tasks_held_back"),
+        Of("backfill_stopped") with { Backfill = Backfill with { StoppedBy = "run", Run = Runs[1] } },
+        .. ((string[])["run", "pause", "http_410", "restore"]).Select(
+            static cause => Of("backfill_stopped") with { Backfill = Backfill with { StoppedBy = cause } }),
     ];
 
     [Test]

@@ -19,13 +19,16 @@ internal sealed class ConfigurationErrorsTests
         + "[backup], [auth], [tls], [log].")]
     [TestCase("[[peer]]", "1: [[peer]] must be written [peer].")]
     [TestCase("http_port = \"8000\"", "1: http_port is \"8000\"; " + Port)]
+    [TestCase("[backup]\nto = \"${DIR}\"", "2: the variable DIR is empty. Set it, or write $${ for a plain ${.")]
     [TestCase("http_port = 0", "1: http_port is 0; " + Port)]
     [TestCase("http_port = 65536", "1: http_port is 65536; " + Port)]
     [TestCase("http_port = 8000.5", "1: http_port is 8000.5; " + Port)]
     [TestCase("http_port = true", "1: http_port is true; " + Port)]
     [TestCase("http_port = [8000]", "1: http_port is [8000]; " + Port)]
-    [TestCase("request_timeout = 0", "1: request_timeout is 0; must be a number of seconds from 0.1 to 60.")]
-    [TestCase("request_timeout = nan", "1: request_timeout is NaN; must be a number of seconds from 0.1 to 60.")]
+    [TestCase("request_timeout = 0", "1: request_timeout is 0; must be a number of seconds from 0.1 to 60, or a "
+        + "duration such as \"5s\".")]
+    [TestCase("request_timeout = nan", "1: request_timeout is NaN; must be a number of seconds from 0.1 to 60, or a "
+        + "duration such as \"5s\".")]
     [TestCase("raft_dir = \"\"", "1: raft_dir is \"\"; must be text of 1 to 1024 printable characters.")]
     [TestCase("bind = \"10\"",
         "1: bind is \"10\"; must be an IP address, such as \"0.0.0.0\", \"::\" or \"127.0.0.1\".")]
@@ -58,6 +61,27 @@ internal sealed class ConfigurationErrorsTests
         using var configuration = new LoadedConfiguration().WithFile(file, "my.toml");
 
         Assert.That(configuration.Error("--conf", "my.toml"), Is.EqualTo("my.toml:" + error));
+    }
+
+    [Test]
+    public void Durations_and_variables_mean_what_they_mean_in_a_file_of_tasks()
+    {
+        using var configuration = new LoadedConfiguration().WithVariable("WHERE", "east").WithFile("""
+            env = "${WHERE}-$${x}"
+            peer.shared_secret = "a${WHERE}$${"
+            raft.election_timeout_ms = "1.5s"
+            backup.every = "1h30m"
+            """);
+
+        var options = configuration.Options("--drain_timeout", "2m");
+
+        using var _ = Assert.EnterMultipleScope();
+        Assert.That(options.Get(Settings.Env), Is.EqualTo("east-${x}"));
+        Assert.That(options.Get(Settings.SharedSecret), Is.EqualTo("a${WHERE}$${"), "a password stays as it is");
+        Assert.That(
+            new[] { Settings.ElectionTimeout, Settings.BackupEvery, Settings.DrainTimeout }
+                .Select(key => options.Get(key).TotalSeconds),
+            Is.EqualTo([1.5, 5400, 120]));
     }
 
     [TestCase("XCRON_HTTP_PORT", "eight", "http_port is \"eight\"; " + Port)]

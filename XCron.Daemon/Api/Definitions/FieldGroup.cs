@@ -52,7 +52,7 @@ internal sealed class FieldGroup
     public bool Read(ref StrictJson json, ref TaskDraft task)
     {
         var table = task.IsUpdate ? Update : Create;
-        var seen = 0u;
+        var seen = 0UL;
         int position;
         while ((position = json.NextField(table, ref seen)) != StrictJson.End)
         {

@@ -296,6 +296,11 @@ internal static class TaskFields
         NotInUpdate = IfExists.NotInUpdate,
     };
 
+    public static readonly FlagField DryRun = new("dry_run", TaskField.NotStored, byDefault: false)
+    {
+        Doc = "For createTask and updateTask: changes nothing, and returns the changes and warnings of the real call.",
+    };
+
     public static readonly FlagField Rewind = new("rewind", TaskField.NotStored, byDefault: false)
     {
         Doc = "After a clock was ahead: the chain forgets the runs that it has sent early, and plans from now.",
@@ -343,6 +348,7 @@ internal static class TaskFields
             Paused,
             IfExists,
             IfPast,
+            DryRun,
             Rewind,
             TaskId,
         ]);

@@ -11,6 +11,10 @@ internal static class TaskJson
     private static readonly TaskField[] Options =
         [.. TaskFields.Task.Fields.ToArray().Except([TaskFields.Type, TaskFields.Format, TaskFields.Paused])];
 
+    /// <summary>For a task among many. Ignoring the field would store what its author only wanted to see.</summary>
+    public static ApiError DryRunOfItem { get; } = ApiError.BadRequest(
+        "dry_run is given for one task; must be given for the whole request, if that call takes it");
+
     /// <summary>What <see cref="WriteOptions"/> writes.</summary>
     public static FieldTable ShownOptions { get; } = FieldGroup.ShownTable(Options);
 

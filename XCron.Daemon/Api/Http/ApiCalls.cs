@@ -88,7 +88,7 @@ internal static class ApiCalls
     public static readonly ApiCall DeleteTask = Declare(
         new("/xcron/deleteTask", ApiRole.Write, "Deletes a task. No callback of the task starts after the response.")
         {
-            Binding = Pipeline.Post(TaskKeyBody.Fields, static scope => new DeleteTaskOperation(scope.State)),
+            Binding = Pipeline.Post(DeleteTaskOperation.Fields, static scope => new DeleteTaskOperation(scope.State)),
             ServesPrefix = true,
             Codes = ChangeCodes,
         });
@@ -96,7 +96,8 @@ internal static class ApiCalls
     public static readonly ApiCall PauseTask = Declare(
         new("/xcron/pauseTask", ApiRole.Write, "Pauses a task: no new runs start until it is resumed.")
         {
-            Binding = Pipeline.Post(TaskKeyBody.Fields, static scope => new PauseTaskOperation(scope.State)),
+            Binding = Pipeline.Post(
+                PauseTaskOperation.Fields, static scope => new PauseTaskOperation(scope.State, scope.Budget)),
             ServesPrefix = true,
             Codes = ChangeCodes,
         });
@@ -105,7 +106,7 @@ internal static class ApiCalls
         new("/xcron/resumeTask", ApiRole.Write, "Ends a pause. Missed runs follow the misfire setting.")
         {
             Binding = Pipeline.Post(
-                TaskKeyBody.Fields, static scope => new ResumeTaskOperation(scope.State, scope.Settings)),
+                ResumeTaskOperation.Fields, static scope => new ResumeTaskOperation(scope.State, scope.Settings)),
             ServesPrefix = true,
             NeedsTime = true,
             Codes = ChangeCodes,
@@ -115,7 +116,8 @@ internal static class ApiCalls
         new("/xcron/changeTasks", ApiRole.Write, "Pauses, resumes or deletes all tasks that match the filters.")
         {
             Binding = Pipeline.Post(
-                ChangeTasksOperation.Fields, static scope => new ChangeTasksOperation(scope.State, scope.Settings)),
+                ChangeTasksOperation.Fields,
+                static scope => new ChangeTasksOperation(scope.State, scope.Settings, scope.Budget)),
             IsBulk = true,
             ServesPrefix = true,
             NeedsTime = true,
@@ -158,6 +160,17 @@ internal static class ApiCalls
         {
             Binding = Pipeline.Post(
                 DismissRunOperation.Fields, static scope => new DismissRunOperation(scope.State, scope.Settings)),
+            ServesPrefix = true,
+            NeedsTime = true,
+            Codes = ChangeCodes,
+        });
+
+    public static readonly ApiCall Backfill = Declare(
+        new("/xcron/backfill", ApiRole.Write, "Sends a range of past times through a task and its followers.")
+        {
+            Binding = Pipeline.Post(
+                BackfillOperation.Fields,
+                static scope => new BackfillOperation(scope.State, scope.Settings, scope.Budget)),
             ServesPrefix = true,
             NeedsTime = true,
             Codes = ChangeCodes,

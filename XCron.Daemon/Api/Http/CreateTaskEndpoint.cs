@@ -17,6 +17,7 @@ internal sealed class CreateTaskEndpoint(
 {
     private readonly RepeatedCreate _repeated = new(state, warningLog, validator);
     private readonly TaskReplacement _replacement = new(state, settings, budget, warningLog, validator);
+    private readonly CreateTrial _trial = new(state, settings, budget, validator);
 
     /// <remarks>
     /// Does not check whether the client has left. The wait is limited by request_timeout anyway, and RequestAborted
@@ -35,7 +36,10 @@ internal sealed class CreateTaskEndpoint(
             var (json, note) = (body.Json, "");
             error = body.Error ?? QueryParameters.ReadNone(context.Request.QueryString)
                 ?? ChangeNote.Take(ref json, out note);
-            command = error is null ? Encode(json, out error, out replacing) : null;
+            var isDryRun = false;
+            command = error is null ? Encode(json, out error, out replacing, out isDryRun) : null;
+            if (isDryRun)
+                return await RespondAsync(context, requestId, await _trial.RunAsync(json.ToArray()));
 
             // Most creates are of one-time tasks, which have no author and must not pay for one.
             if (replacing is not null || (command is not null && new CreateCommand(command).NeedsAuthor()))
@@ -73,11 +77,14 @@ internal sealed class CreateTaskEndpoint(
     /// <param name="body">The request.</param>
     /// <param name="error">The error, or null.</param>
     /// <param name="replacing">A copy of the request if it has if_exists = replace; otherwise null.</param>
-    internal byte[]? Encode(ReadOnlyMemory<byte> body, out ApiError? error, out byte[]? replacing)
+    /// <param name="isDryRun">Whether the request could be read, and has dry_run.</param>
+    internal byte[]? Encode(ReadOnlyMemory<byte> body, out ApiError? error, out byte[]? replacing, out bool isDryRun)
     {
         var task = new TaskDraft();
         var nowMs = state.NowMs;
-        error = TaskJson.Read(body, ref task) ?? validator.CompleteNew(ref task, nowMs);
+        error = TaskJson.Read(body, ref task);
+        isDryRun = error is null && task.IsSet(TaskFields.DryRun);
+        error ??= validator.CompleteNew(ref task, nowMs);
         replacing = TaskReplacement.IsAsked(in task) ? body.ToArray() : null;
         return error is null ? CreateCommandEncoder.EncodeOne(in task, nowMs) : null;
     }
@@ -92,12 +99,13 @@ internal sealed class CreateTaskEndpoint(
 
     private static Task RespondAsync(HttpContext context, Guid requestId, CreateOutcome created) => created.IsPlain
         ? ResponseWriter.CreatedAsync(context, requestId, created.Task)
-        : ResponseWriter.DataAsync(context, requestId, new CreateResponse
-        {
-            TaskId = created.Task.ToString(),
-            Existing = created.IsExisting,
-            State = created.State,
-            Replaced = created.IsReplaced,
-            Warnings = created.Warnings,
-        });
+        : ResponseWriter.DataAsync(context, requestId, created.ToResponse());
+
+    private static async Task<ApiError?> RespondAsync(
+        HttpContext context, Guid requestId, ApiResult<CreateResponse> tried)
+    {
+        if (tried.Error is null)
+            await ResponseWriter.DataAsync(context, requestId, tried.Response!);
+        return tried.Error;
+    }
 }

@@ -144,6 +144,9 @@ internal static class StateErrors
             "callback.method cannot become GET while a run with a body of its own is open; wait until that run has "
             + "ended, or cancel it",
             ApiReason.RunInProgress),
+        ResultCode.InBackfill => Conflict(
+            "a backfill of this chain has not ended; wait for it, or end it with \"cancel\": true. queryTask shows it",
+            ApiReason.BackfillInProgress),
         ResultCode.TooManyQueues => Conflict(
             $"there are already {QueueTable.Most} queues, which is the limit; delete one first",
             ApiReason.LimitReached),

@@ -48,23 +48,23 @@ internal readonly record struct TaskKey(TaskId Id, string? Name)
         ApiCode.NoSuchTask, Name is null ? $"there is no task {Id}" : $"there is no task named \"{Name}\"");
 }
 
-/// <summary>Reads a body that identifies a task.</summary>
+/// <summary>A body that identifies a task. Each call adds the other fields that it takes to its reader.</summary>
 internal sealed class TaskKeyBody
 {
-    private static readonly ObjectReader<TaskKeyBody> Reader = new ObjectReader<TaskKeyBody>()
-        .Text(TaskKey.IdField, static (body, id) => body._id = id)
-        .Text(TaskKey.NameField, static (body, name) => body._name = name);
+    /// <summary>The time from which a delay in the request counts.</summary>
+    public long NowMs;
+    public long UntilMs;
+    public bool IsDryRun;
+    public TaskKey Key;
 
     private string? _id;
     private string? _name;
 
-    public static FieldTable Fields => Reader.Fields;
+    public static ObjectReader<TaskKeyBody> NewReader() => new ObjectReader<TaskKeyBody>()
+        .Text(TaskKey.IdField, static (body, id) => body._id = id)
+        .Text(TaskKey.NameField, static (body, name) => body._name = name);
 
     /// <summary>Returns the error of the request, or null.</summary>
-    public static ApiError? Read(ReadOnlyMemory<byte> body, out TaskKey key)
-    {
-        key = default;
-        var read = new TaskKeyBody();
-        return Reader.ReadDocument(body, read) ?? TaskKey.Read(read._id, read._name, out key);
-    }
+    public ApiError? Read(ObjectReader<TaskKeyBody> reader, ReadOnlyMemory<byte> body) =>
+        reader.ReadDocument(body, this) ?? TaskKey.Read(_id, _name, out Key);
 }

@@ -28,6 +28,14 @@ internal static class UpgradeCheck
             var answer => throw new UnreachableException($"No answer: {answer}."),
         };
 
+    /// <summary>
+    /// For a dry run: the error that the command would get, because a member may not know it. Or null.
+    /// </summary>
+    public static async Task<ApiError?> RefuseUnknownAsync(this StateAccess state, byte[] command) =>
+        state.Tasks.Version.Knows(command)
+            ? null
+            : await state.RefuseUntilUpgradedAsync(new(ClusterVersions.Newest), "this request", CancellationToken.None);
+
     public static ApiError ErrorOf(string what, string obstacle) => new(
         ApiCode.Conflict,
         $"{what} needs xcron {ClusterVersions.Newest.Name()} on every node, but {obstacle}",

@@ -6,6 +6,9 @@ namespace XCron.Daemon.Api.Operations;
 /// <summary>Logs each warning about a task once, when the task gets it.</summary>
 internal sealed class WarningLog(Action<TaskId, string> log)
 {
+    /// <summary>For a dry run.</summary>
+    public static WarningLog Silent { get; } = new(static (_, _) => { });
+
     /// <summary>Returns the warnings of a definition that was just stored, and logs those that are new.</summary>
     /// <param name="task">The task.</param>
     /// <param name="definition">Its encoded definition.</param>

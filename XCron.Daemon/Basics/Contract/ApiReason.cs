@@ -24,6 +24,7 @@ internal static class ApiReason
     public const string EarlierTimeOpen = "earlier_time_open";
     public const string SkipRequired = "skip_required";
     public const string BodyForgotten = "body_forgotten";
+    public const string BackfillInProgress = "backfill_in_progress";
     public const string InUse = "in_use";
     public const string LimitReached = "limit_reached";
     public const string ConcurrentChange = "concurrent_change";
@@ -55,7 +56,7 @@ internal static class ApiReason
         [
             "conflict", NameTaken, IdTaken, UpgradePending, HasFollowers, RunInProgress, RunEnded, RunInDoubt,
             NotPaused, NotWatched, InUse, LimitReached, ConcurrentChange, TimeSettled, EarlierTimeOpen, SkipRequired,
-            BodyForgotten,
+            BodyForgotten, BackfillInProgress,
         ],
         [ApiCode.TooLarge] = ["too_large"],
         [ApiCode.NoLeader] = [OutcomeUnknown, NotWritten, PartlyWritten],

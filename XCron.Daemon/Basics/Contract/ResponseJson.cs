@@ -86,6 +86,7 @@ internal static class ResponseJson
 [JsonSerializable(typeof(AlertListResponse))]
 [JsonSerializable(typeof(AlertTestResponse))]
 [JsonSerializable(typeof(ApplyResponse))]
+[JsonSerializable(typeof(BackfillResponse))]
 [JsonSerializable(typeof(ClusterTestResponse))]
 [JsonSerializable(typeof(ChangeResponse))]
 [JsonSerializable(typeof(ChangeTasksResponse))]

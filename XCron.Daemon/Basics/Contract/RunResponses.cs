@@ -148,6 +148,7 @@ internal sealed record TaskRunResponse : RunResponse
 }
 
 /// <summary>A scheduled time of a task.</summary>
+[Schema("TaskTime")]
 internal sealed record TaskTime
 {
     [Description("The task's id, unless the task is missing or the key does not see it.")]
@@ -203,6 +204,9 @@ internal sealed record TaskTime
 
     [Description("Whether the run has a body of its own.")]
     public bool OwnBody { get; init; }
+
+    [Description("Whether its attempts still send the body from before an update. retryRun gives it the current one.")]
+    public bool FormerBody { get; init; }
 
     [Description("The queue of the task.")]
     public string? Queue { get; init; }
@@ -304,6 +308,24 @@ internal sealed record DismissResponse : ResponseWithWarnings
     public required long Dismissed { get; init; }
 
     [Description("How many due times of the task are still outstanding.")]
+    public required long Outstanding { get; init; }
+
+    [Description("With followers dismiss: the task and the later steps. dismissed is then their sum.")]
+    public IReadOnlyList<DismissedStep>? Steps { get; init; }
+}
+
+internal sealed record DismissedStep
+{
+    [Description("The task's id.")]
+    public required string TaskId { get; init; }
+
+    [Description("The task's name.")]
+    public string? Name { get; init; }
+
+    [Description("How many of its scheduled times this call has dismissed.")]
+    public required long Dismissed { get; init; }
+
+    [Description("How many of its due times are still outstanding.")]
     public required long Outstanding { get; init; }
 }
 

@@ -63,6 +63,9 @@ internal sealed record Finding
 
     [Description("For runs_outstanding and tasks_failing: the run to begin with.")]
     public TaskTime? Run { get; init; }
+
+    [Description("For backfill_stopped: that backfill.")]
+    public BackfillProgress? Backfill { get; init; }
 }
 
 /// <summary>What to do about a problem.</summary>
@@ -93,6 +96,7 @@ internal static class NextActions
     public const string Inspect = "inspect";
     public const string CreateTask = "create_task";
     public const string AskOwner = "ask_owner";
+    public const string ContinueBackfill = "continue_backfill";
     public const string Rewind = "rewind";
     public const string Restore = "restore";
     public const string Upgrade = "upgrade";
@@ -203,6 +207,9 @@ internal static class FindingKinds
 
     /// <summary>A notice with since, until and the count of runs.</summary>
     public const string Outage = "outage";
+
+    /// <summary>With backfill, its first task as tasks, and the count of times that are left.</summary>
+    public const string BackfillStopped = "backfill_stopped";
 
     // These are kinds of incidents too.
     public const string MemberGone = "member_gone";

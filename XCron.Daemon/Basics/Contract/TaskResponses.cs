@@ -3,10 +3,20 @@ using System.Text.Json.Serialization;
 
 namespace XCron.Daemon.Basics.Contract;
 
-/// <summary>The data of createTask.</summary>
-internal sealed record CreateResponse : ResponseWithWarnings
+/// <summary>The data of a call that takes dry_run, and then says what it would change.</summary>
+internal abstract record ResponseWithChanges : ResponseWithWarnings
 {
-    [Description("The task's id, a decimal number of up to 19 digits.")]
+    [Description("True for the dry run of a create, an update or a delete.")]
+    public bool DryRun { get; init; }
+
+    [Description("Only for such a dry run: what would change, as in apply.")]
+    public IReadOnlyList<ApplyChange>? Changes { get; init; }
+}
+
+/// <summary>The data of createTask.</summary>
+internal sealed record CreateResponse : ResponseWithChanges
+{
+    [Description("The task's id, a decimal number of up to 19 digits. Empty in the dry run of a new task.")]
     public required string TaskId { get; init; }
 
     [Description("True if the same task already existed under this name.")]
@@ -51,7 +61,7 @@ internal sealed record CreateResult : ResponseWithWarnings
 }
 
 /// <summary>The data of the calls that change a task. It tells whether the call came too late for a run.</summary>
-internal sealed record ChangeResponse : ResponseWithWarnings
+internal sealed record ChangeResponse : ResponseWithChanges
 {
     [Description("The task's id.")]
     public required string TaskId { get; init; }
@@ -71,7 +81,7 @@ internal sealed record ChangeResponse : ResponseWithWarnings
     [Description("For a resume: the scheduled time of the run that starts at once.")]
     public Moment? RunsNow { get; init; }
 
-    [Description("For retryRun: the exact scheduled time.")]
+    [Description("For retryRun: the exact scheduled time. With all: the first one that had no room.")]
     public Moment? ScheduledTime { get; init; }
 
     [Description("For retryRun: retry or make_up if it sends the time, otherwise wait or none.")]
@@ -82,6 +92,15 @@ internal sealed record ChangeResponse : ResponseWithWarnings
 
     [Description("For retryRun: true if the time was dismissed.")]
     public bool Dismissed { get; init; }
+
+    [Description("For retryRun with all: how many runs it has opened.")]
+    public int? Started { get; init; }
+
+    [Description("With all: how many had no room. Call again later, with the scheduled_time of this response.")]
+    public int? Remaining { get; init; }
+
+    [Description("With all: how many runs it has not retried, because they are in_doubt.")]
+    public int? LeftOut { get; init; }
 }
 
 /// <summary>The data of queryTask.</summary>
@@ -133,6 +152,12 @@ internal sealed record TaskResponse
 
     [Description("The note of that request.")]
     public string? PauseNote { get; init; }
+
+    [Description("When xcron resumes it.")]
+    public Moment? PausedUntil { get; init; }
+
+    [Description("The backfill of which it is a step, or else the last one that began at this task.")]
+    public BackfillProgress? Backfill { get; init; }
 
     [Description("The last run that has ended.")]
     public required RunResponse? LastRun { get; init; }

@@ -13,8 +13,26 @@ internal static partial class CommandLines
     /// <summary>The id if the command line, a shell or a chat could misread the name.</summary>
     public static string TargetOf(string? name, string taskId) => PlainName().IsMatch(name ?? "") ? name! : taskId;
 
-    public static string MakeUp(string target, long timeMs, Zone zone) => $"xcron retry {target} --at "
-        + zone.ToLocal(timeMs).ToString("yyyy-MM-ddTHH:mm:ss.FFFzzz", CultureInfo.InvariantCulture);
+    public static string MakeUp(string target, long timeMs, Zone zone) =>
+        $"xcron retry {target} --at {Exact(timeMs, zone)}";
+
+    /// <param name="target">The first step.</param>
+    /// <param name="sinceMs">The beginning of the range.</param>
+    /// <param name="untilMs">Its end, which is not included.</param>
+    /// <param name="again">Whether the runs get new ids.</param>
+    /// <param name="zone">That of the chain, in which the command reads a date.</param>
+    public static string Backfill(string target, long sinceMs, long untilMs, bool again, Zone zone)
+    {
+        var (first, last) = (zone.DateOf(sinceMs), zone.DateOf(untilMs - 1));
+        return $"xcron backfill {target} --from "
+            + $"{(zone.StartOf(first) == sinceMs ? $"{first:O}" : Exact(sinceMs, zone))} "
+            + $"--to {(zone.EndOf(last) == untilMs - 1 ? $"{last:O}" : Exact(untilMs - 1, zone))}"
+            + (again ? " --again" : "");
+    }
+
+    /// <summary>Repeats the whole days from one run to another, with all their steps.</summary>
+    public static string RepeatDays(string target, long firstMs, long lastMs, Zone zone) =>
+        Backfill(target, zone.StartOf(zone.DateOf(firstMs)), zone.EndOf(zone.DateOf(lastMs)) + 1, again: true, zone);
 
     public static string ResumeQueue(string name) => $"xcron queue resume {(name.StartsWith('-') ? "-- " : "")}{name}";
 
@@ -24,6 +42,9 @@ internal static partial class CommandLines
     /// <summary>Null for a backup in a bucket, which must be downloaded first.</summary>
     public static string? Restore(string path) => path.Contains("://", StringComparison.Ordinal) ? null
         : $"xcron restore {(PlainPath().IsMatch(path) ? path : $"'{path.Replace("'", "'\\''")}'")} --paused";
+
+    private static string Exact(long timeMs, Zone zone) =>
+        zone.ToLocal(timeMs).ToString("yyyy-MM-ddTHH:mm:ss.FFFzzz", CultureInfo.InvariantCulture);
 
     /// <summary>A chat reads an underscore at the edge of a word as markup, and links what begins with www.</summary>
     [GeneratedRegex(

@@ -186,6 +186,7 @@ internal static class FindingMessages
             FindingKinds.TasksFailing => WithRun(found, new(
                 $"{over.English}{Phrase.Count(count, "task is", "tasks are")} failing",
                 $"{over.Chinese}{count} 个任务正在失败")),
+            FindingKinds.BackfillStopped => BackfillMessages.Of(found.Backfill!),
             FindingKinds.NeedsBroken => Say(
                     "Tasks do not run, because their needs cannot be met", "有任务因依赖无法满足而不会执行",
                     Phrase.Sentences(

@@ -32,6 +32,7 @@ internal static class RunMessages
                     ? new($"Its last attempt failed: {last.English}.", $"上一次尝试失败：{last.Chinese}。")
                     : null,
             run.OwnBody ? new("It had its own body.", "这次执行自带请求体。") : null,
+            run.FormerBody ? new("It still sends the body from before the update.", "它发送的仍是修改之前的请求体。") : null,
             WorkOf(run),
             run.Answer?.Trim() is { Length: > 0 } answer && Cut(answer, MaxAnswerBytes) is var cut
                 ? new($"The service said: \"{cut}\".", $"服务的回应：“{cut}”。")
@@ -136,6 +137,8 @@ internal static class RunMessages
             NextActions.Resume => new(
                 "Resume the task. If the work was done by hand, dismiss the run first.", "请恢复任务。如果已经手工完成，请先忽略这次执行。"),
             NextActions.ResumeQueue => new("The queue is paused. Resume it.", "队列已暂停，请恢复队列。"),
+            NextActions.Retry when run.FormerBody =>
+                new("Retry the run to send the current body.", "请重试这次执行，以发送当前的请求体。"),
             NextActions.Retry when run.Cause != RunCauses.Failed =>
                 new("xcron will not send it. Retry it, or dismiss it.", "xcron 不会再发送，请重试或忽略。"),
             NextActions.Retry when run.Work is "unknown" or "in_doubt" =>

@@ -10,6 +10,8 @@ internal sealed class IntervalSchedule(long startUnixMs, long intervalMs) : ISch
     /// <summary>A hundred years of 365 days.</summary>
     public const long LongestMs = 100L * 365 * 86_400_000;
 
+    public long IntervalMs => intervalMs;
+
     public long NextAfter(long afterUnixMs)
     {
         if (afterUnixMs < startUnixMs)

@@ -81,6 +81,9 @@ internal sealed partial class Zone
 
     public DateOnly DateOf(long unixMs) => DateOnly.FromDateTime(ToLocal(unixMs).DateTime);
 
+    /// <summary>Returns the first millisecond of a local date.</summary>
+    public long StartOf(DateOnly date) => EndOf(date.AddDays(-1)) + 1;
+
     /// <summary>Returns the last millisecond of a local date.</summary>
     public long EndOf(DateOnly date)
     {

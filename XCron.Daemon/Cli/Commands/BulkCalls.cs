@@ -6,7 +6,8 @@ namespace XCron.Daemon.Cli.Commands;
 /// <summary>The calls of changeTasks. They list tasks before a question, and change only those after it.</summary>
 /// <param name="cli">The command.</param>
 /// <param name="action">pause, resume or delete.</param>
-internal sealed class BulkCalls(Invocation cli, string action)
+/// <param name="until">When a pause ends, or null.</param>
+internal sealed class BulkCalls(Invocation cli, string action, Moment? until = null)
 {
     /// <summary>As in one response.</summary>
     private const int MaxNamed = 20;
@@ -15,6 +16,8 @@ internal sealed class BulkCalls(Invocation cli, string action)
     {
         var body = filters.DeepClone().AsObject();
         (body["action"], body["dry_run"]) = (action, isDryRun);
+        if (until is not null)
+            body["until"] = until.ToApi();
         if (listsIds)
             body["list_ids"] = true;
 

@@ -35,7 +35,8 @@ internal sealed class BulkRepair(Invocation cli, TaskResponse task)
         if (wanted.Count > 0)
             await cli.ConfirmAsync(task, $"Repair {what}, oldest first?");
 
-        await StartAllAsync(wanted);
+        if (wanted.Count > 0)
+            await StartAllAsync(wanted);
         result["started"] = _started;
         var failed = 0;
         if (cli.Get(RunCommand.Wait))
@@ -86,13 +87,23 @@ internal sealed class BulkRepair(Invocation cli, TaskResponse task)
         }
     }
 
-    /// <summary>An error ends the command, so that no later time overtakes the one that was refused.</summary>
+    /// <summary>
+    /// The node opens what fits. This calls it again for the rest, up to the last run that was shown.
+    /// </summary>
     private async Task StartAllAsync(List<TaskRunResponse> rows)
     {
         try
         {
-            foreach (var row in rows)
-                _started += await StartAsync(row) ? 1 : 0;
+            var (next, lastMs) = ((Moment?)rows[0].ScheduledTime, rows[^1].ScheduledTime.UnixMs);
+            for (var began = cli.Time.GetTimestamp(); ;)
+            {
+                var response = await RepairRequest.SendAllAsync(cli.Api, task.TaskId, next);
+                _started += response.Started ?? 0;
+                if ((next = response.ScheduledTime) is not { } time || time.UnixMs > lastMs)
+                    return;
+                began = response.Started > 0 ? cli.Time.GetTimestamp() : began;
+                await WaitForRoomAsync(cli.Time.GetElapsedTime(began));
+            }
         }
         catch (Exception error) when (error is CommandException or OperationCanceledException)
         {
@@ -101,37 +112,17 @@ internal sealed class BulkRepair(Invocation cli, TaskResponse task)
         }
     }
 
-    private async Task<bool> StartAsync(TaskRunResponse row)
+    private async Task WaitForRoomAsync(TimeSpan waited)
     {
-        var request = new RepairRequest(row.TaskId, row.ScheduledTime)
-        {
-            RunId = row.Repair == RepairWords.MakeUp ? null : row.RunId,
-            Attempt = row.Attempt,
-            UnlessSettled = true,
-        };
-        var began = cli.Time.GetTimestamp();
-        while (true)
-        {
-            try
-            {
-                return !(await request.SendAsync(cli.Api)).Data.Existing;
-            }
-            catch (ApiException error) when (error.Envelope.Reason == ApiReason.TimeSettled)
-            {
-                return false;
-            }
-            catch (ApiException error) when (
-                error is { Code: ApiCode.Conflict, Envelope.Reason: ApiReason.LimitReached }
-                && (cli.Get(RunCommand.Wait) || cli.Time.GetElapsedTime(began) < MaxWaitForRoom))
-            {
-                if (await Holdup.ReadAsync(cli.Api, task) is { Root.NeedsPerson: true } holdup)
-                    throw holdup.Refuse(cli, "the task has no room for more open runs");
-                cli.Terminal.Warn("the task has no room for more open runs; waiting until some have ended");
+        const string NoRoom = "the task has no room for more open runs";
+        if (await Holdup.ReadAsync(cli.Api, task) is { Root.NeedsPerson: true } holdup)
+            throw holdup.Refuse(cli, NoRoom);
+        if (waited >= MaxWaitForRoom && !cli.Get(RunCommand.Wait))
+            throw new CommandException(ExitCode.Failed, NoRoom);
+        cli.Terminal.Warn($"{NoRoom}; waiting until some have ended");
 
-                // Each refusal is a write, so a long wait asks less and less often.
-                await Task.Delay(Pause + (cli.Time.GetElapsedTime(began) / 4), cli.Time, cli.Interrupt);
-            }
-        }
+        // Each call is in the journal, so a long wait asks less and less often.
+        await Task.Delay(Pause + (waited / 4), cli.Time, cli.Interrupt);
     }
 
     /// <summary>Waits for the times, not for their runs, because the history may be too short for all runs.</summary>

@@ -1,7 +1,9 @@
 using System.CommandLine;
+using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Basics.Formats.Times;
 using XCron.Daemon.Cli.Output;
 
 namespace XCron.Daemon.Cli.Commands;
@@ -13,10 +15,18 @@ internal sealed class ChangeCommand(string verb)
     private static readonly Argument<string[]> Tasks =
         new(TaskLookup.ArgumentName) { Description = "Names or ids. Or use filters, which ask first" };
 
+    private static readonly Option<string> Until =
+        Options.Text("--until", "TIME", "Resume by itself at this time. A date includes its day");
+
+    private static readonly Option<string> For =
+        Options.Text("--for", "DURATION", "Resume by itself after this, such as 2h");
+
     public static readonly CliCommand Pause = new ChangeCommand("pause").Define(
         "Stop tasks from starting new runs",
         "A run that has started goes on. To stop a whole queue, use \"xcron queue pause\".",
-        "--url-prefix http://billing.internal/");
+        "--url-prefix http://billing.internal/ --for 2h",
+        Until,
+        For);
 
     public static readonly CliCommand Resume = new ChangeCommand("resume").Define(
         "End the pause of tasks",
@@ -28,9 +38,10 @@ internal sealed class ChangeCommand(string verb)
 
     private string Verb => char.ToUpperInvariant(verb[0]) + verb[1..];
 
-    private CliCommand Define(string summary, string remarks, string filters) => new(verb, summary, RunAsync)
+    private CliCommand Define(string summary, string remarks, string filters, params Option[] own) =>
+        new(verb, summary, RunAsync)
     {
-        Takes = [Tasks, .. TaskFilters.All],
+        Takes = [Tasks, .. own, .. TaskFilters.All],
         Remarks = remarks,
         Examples = [$"xcron {verb} pay/settle", $"xcron {verb} {filters}"],
     };
@@ -41,7 +52,10 @@ internal sealed class ChangeCommand(string verb)
         if (names.Length > 0 == hasFilter)
             throw CommandException.Usage($"name the tasks to {verb}, or use a filter such as --prefix, but not both");
 
-        var outcome = hasFilter ? await ChangeMatchingAsync(cli) : await ChangeNamedAsync(cli, names);
+        var until = verb == "pause" ? EndOf(cli) : null;
+        var outcome = hasFilter ? await ChangeMatchingAsync(cli, until) : await ChangeNamedAsync(cli, names, until);
+        if (until is { } end && outcome.Changed > 0)
+            Say(cli, $"The pause ends at {cli.Times.Full(end)}.");
         if (cli.IsJson)
             cli.Terminal.Json(JsonSerializer.Serialize(outcome, ResponseJson.ContractOf(outcome.GetType())));
         foreach (var refused in outcome.Errors)
@@ -51,9 +65,27 @@ internal sealed class ChangeCommand(string verb)
         return outcome.Refused > 0 ? ExitCode.Failed : ExitCode.Ok;
     }
 
-    private async Task<ChangeTasksResponse> ChangeMatchingAsync(Invocation cli)
+    private static Moment? EndOf(Invocation cli)
     {
-        var (calls, filters) = (new BulkCalls(cli, verb), TaskFilters.Body(cli));
+        if (cli.Get(For) is not { } length)
+        {
+            var until = cli.GetEnd(Until);
+            return until?.UnixMs <= cli.Times.Now.UnixMs
+                ? throw CommandException.Usage(
+                    $"--until is {cli.Times.Full(until.Value)}; must be in the future. For a duration, use --for")
+                : until;
+        }
+
+        if (cli.Get(Until) is not null)
+            throw CommandException.Usage("use --until or --for, but not both");
+        return DurationParser.TryParse(Encoding.UTF8.GetBytes(length), out var ms) && ms is > 0 and < UnixTime.LastMs
+            ? new Moment(cli.Times.Now.UnixMs + (long)ms)
+            : throw CommandException.Usage($"--for is \"{length}\"; must be a duration such as 30m, 2h or 3d");
+    }
+
+    private async Task<ChangeTasksResponse> ChangeMatchingAsync(Invocation cli, Moment? until)
+    {
+        var (calls, filters) = (new BulkCalls(cli, verb, until), TaskFilters.Body(cli));
         var listed = cli.Asks && !cli.IsDryRun ? await calls.ListAsync(filters) : null;
 
         // A node of 0.3 lists no ids, so the command compares the tasks by itself.
@@ -85,7 +117,7 @@ internal sealed class ChangeCommand(string verb)
     }
 
     /// <summary>Finds all tasks first, so that a misspelt name changes nothing.</summary>
-    private async Task<ChangeTasksResponse> ChangeNamedAsync(Invocation cli, string[] names)
+    private async Task<ChangeTasksResponse> ChangeNamedAsync(Invocation cli, string[] names, Moment? until)
     {
         var tasks = new List<TaskResponse>();
         foreach (var name in names)
@@ -107,7 +139,7 @@ internal sealed class ChangeCommand(string verb)
             try
             {
                 var done = await (shown is null
-                    ? ChangeOneAsync(cli, task, match)
+                    ? ChangeOneAsync(cli, task, match, until)
                     : DeleteShownAsync(cli, task, match, shown));
                 if (done is not null)
                     changed.Add(done);
@@ -169,11 +201,16 @@ internal sealed class ChangeCommand(string verb)
     }
 
     /// <returns>The match with what the change causes, or null if the task needed no change.</returns>
-    private async Task<MatchedTask?> ChangeOneAsync(Invocation cli, TaskResponse task, MatchedTask match)
+    private async Task<MatchedTask?> ChangeOneAsync(
+        Invocation cli, TaskResponse task, MatchedTask match, Moment? until = null)
     {
-        if ((verb, task) is ("pause", { Paused: true, PausedBy: not TaskWords.PausedByRestore })
-            or ("resume", { Paused: false }))
+        // A further pause takes over from a restore, replaces an end, and stops a backfill.
+        var staysPaused = task is { Paused: true, PausedBy: not TaskWords.PausedByRestore, PausedUntil: null }
+            && task.Backfill?.State != BackfillWords.Running;
+        if ((verb == "pause" && staysPaused) || (verb == "resume" && !task.Paused))
         {
+            if (until is not null)
+                throw new CommandException(ExitCode.Failed, "it is already paused without an end, and that stays so");
             Say(cli, $"{task.Label} is {(task.Paused ? "already" : "not")} paused.");
             if (task.PausedBy is { } by && cli.Get(GlobalOptions.Note) is not null)
                 Say(cli, $"That pause is by {Words.Who(by, task.PauseUser)}, so your note was not saved.");
@@ -190,6 +227,8 @@ internal sealed class ChangeCommand(string verb)
         }
 
         var body = new JsonObject { ["task_id"] = task.TaskId };
+        if (until is not null)
+            body["until"] = until.ToApi();
         var reply = await cli.Api.SendAsync<ChangeResponse>(
             ApiRequest.Post($"{verb}Task", body, isRepeatable: verb == "pause"));
         match = match with { Missed = reply.Data.Missed, RunsNow = reply.Data.RunsNow };

@@ -15,7 +15,8 @@ internal static class ChangesCommand
 
     private static readonly Option<string> By = Options.Text("--by", "WHO", "Only changes by this key or address");
     private static readonly Option<string> Since = Options.Text("--since", "TIME", "Only changes from this time on");
-    private static readonly Option<string> Until = Options.Text("--until", "TIME", "Only changes before this time");
+    private static readonly Option<string> Until =
+        Options.Text("--until", "TIME", "Only changes before this time. A date includes its day");
 
     private static readonly Option<int?> Limit =
         Options.Count("--limit", $"At most this many. Default: {TerminalRows} on a terminal, otherwise all");
@@ -37,7 +38,7 @@ internal static class ChangesCommand
             ("name_prefix", cli.Get(TaskFilters.Prefix)),
             ("by", cli.Get(By)),
             ("since", cli.GetTime(Since).ToApi()),
-            ("until", cli.GetTime(Until).ToApi()));
+            ("until", cli.GetEnd(Until).ToApi()));
         var changes = new Listing<JournalChange>(cli.Api, request, "changes", limit);
         if (cli.IsJson)
         {

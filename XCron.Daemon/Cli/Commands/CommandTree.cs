@@ -25,6 +25,7 @@ internal static class CommandTree
             RunCommand.Command,
             RetryCommand.Command,
             DismissCommand.Command,
+            BackfillCommand.Command,
             CancelCommand.Command,
             ChangeCommand.Pause,
             ChangeCommand.Resume,

@@ -8,12 +8,12 @@ internal static class DismissCommand
     private const int MaxListed = 10;
     private const int MaxSteps = 200;
 
-    private static readonly Argument<string> Task = TaskLookup.Argument("A name or an id");
+    private static readonly Argument<string> Task = TaskLookup.Argument("A name or an id", isOptional: true);
 
     private static readonly Option<string> At = Options.Text("--at", "TIME", "Dismiss the run of this time");
 
     private static readonly Option<string> Until =
-        Options.Text("--until", "TIME", "Dismiss all runs up to this time, which can be in the future");
+        Options.Text("--until", "TIME", "Dismiss all runs up to this time or day, which can be in the future");
 
     private static readonly Option<bool> Skip =
         Options.Switch("--skip", "With in_order: also dismiss runs that have had no attempt");
@@ -21,9 +21,12 @@ internal static class DismissCommand
     private static readonly Option<bool> Chain =
         Options.Switch("--chain", "Dismiss the time in every step of the task's chain");
 
+    private static readonly Option<bool> Continue =
+        Options.Switch("--continue", "The work was done by hand, so start the next steps");
+
     public static readonly CliCommand Command = new("dismiss", "Say that a run is not needed", RunAsync)
     {
-        Takes = [Task, At, Until, Skip, Chain],
+        Takes = [Task, At, Until, Skip, Chain, Continue, TaskFilters.Prefix],
         Remarks = "It sends nothing. With in_order, a dismissed run is never sent, and the later runs go on. Without "
             + "--at and --until, it asks about the run that blocks the others, the task's only outstanding run, "
             + "or else its only failed one.",
@@ -32,14 +35,25 @@ internal static class DismissCommand
             "xcron dismiss pay/settle --at '2026-12-24 01:00' --note 'booked by hand'",
             "xcron dismiss pay/settle --until +3d --note 'planned pause'",
             "xcron dismiss pay/settle --at '2026-12-25 01:00' --skip --chain",
+            "xcron dismiss --prefix order/ --note 'cancelled by the sweep'",
         ],
     };
 
     private static async Task<int> RunAsync(Invocation cli)
     {
-        var (at, until) = (cli.GetTime(At), cli.GetTime(Until));
+        var (at, until) = (cli.GetTime(At), cli.GetEnd(Until, isIncluded: true));
         if (at is not null && until is not null)
             throw CommandException.Usage("use --at or --until, but not both");
+        if (cli.Get(Continue) && (cli.Get(Chain) || until is not null))
+            throw CommandException.Usage(
+                "--continue starts the next steps of one run, so it takes no --chain and no --until");
+        if (PrefixRepair.IsAsked(cli, Task))
+        {
+            return cli.Get(Chain) || cli.Get(Continue) || cli.Get(Skip) || at is not null
+                ? throw CommandException.Usage("--prefix takes only --until; name a task for the other options")
+                : await new PrefixRepair(cli).DismissAsync(until);
+        }
+
         var task = (await cli.Api.FindTaskAsync(cli.Get(Task)!)).Data;
         var steps = cli.Get(Chain) ? await FindStepsAsync(cli.Api, task) : [task];
         var isChosen = at is null && until is null;
@@ -47,17 +61,13 @@ internal static class DismissCommand
         if (!isChosen && await OlderServer.IsInUseAsync(cli.Api, task))
             time = await OlderServer.ExactTimeAsync(cli.Api, task, time);
 
-        var dismissal = new Dismissal(cli, time, isUntil: until is not null, cli.Get(Skip));
-        var what = dismissal.Describe(steps);
+        var followers = steps.Count > 1 ? "dismiss" : cli.Get(Continue) ? "run" : null;
+        var dismissal = new Dismissal(cli, steps, time, isUntil: until is not null, followers);
         if (cli.IsDryRun)
-        {
-            await dismissal.PreviewAsync(steps);
-            return cli.ReportDryRun($"Would dismiss {what}.", dismissal.BodyOf(task));
-        }
-
+            return await dismissal.PreviewAsync(cli.Get(Skip));
         if (isChosen)
-            await cli.ConfirmAsync(task, $"Dismiss {what}?");
-        return await (steps.Count > 1 ? dismissal.DismissChainAsync(steps) : dismissal.DismissAsync(task));
+            await cli.ConfirmAsync(task, $"Dismiss {dismissal.What}?");
+        return await dismissal.DismissAsync(cli.Get(Skip));
     }
 
     /// <summary>Each step comes after its predecessor.</summary>

@@ -1,52 +1,57 @@
-using System.Text.Json;
 using System.Text.Json.Nodes;
 using XCron.Daemon.Basics.Contract;
 
 namespace XCron.Daemon.Cli.Commands;
 
 /// <summary>Dismisses one time, or all up to it, in a task or a chain, and says which times will never run.</summary>
-internal sealed class Dismissal(Invocation cli, Moment time, bool isUntil, bool skips)
+/// <param name="cli">The command.</param>
+/// <param name="steps">The task that the call names, and then the later steps that it dismisses too.</param>
+/// <param name="time">The time, or the last one.</param>
+/// <param name="isUntil">Whether the earlier times are dismissed too.</param>
+/// <param name="followers">The field of dismissRun, or null.</param>
+internal sealed class Dismissal(Invocation cli, List<TaskResponse> steps, Moment time, bool isUntil, string? followers)
 {
     private const int MaxNamed = 10;
     private const int MaxCounted = 1000;
+
+    public string What => Describe(steps);
 
     private bool IsPlanned => isUntil && time.UnixMs > cli.Times.Now.UnixMs;
 
     /// <summary>Without it, a second command could choose the next time.</summary>
     private string Option => $"{(isUntil ? "--until" : "--at")} {cli.Times.Format(time, "yyyy-MM-ddTHH:mm:sszzz")}";
 
-    public string Describe(List<TaskResponse> steps) => $"{string.Join(", ", steps.Select(step => step.Label))} "
-        + $"{(isUntil ? "for all runs up to" : "for")} {cli.Times.WithOffset(time)}";
-
-    public JsonObject BodyOf(TaskResponse task, bool alsoSkips = false)
+    /// <returns>The exit code.</returns>
+    public async Task<int> PreviewAsync(bool skips)
     {
-        var body = new JsonObject { ["task_id"] = task.TaskId };
-        body[isUntil ? "until" : "scheduled_time"] = UnixTime.Format(time.UnixMs);
-        if (skips || alsoSkips)
-            body["skip"] = true;
-        return body;
-    }
-
-    public async Task PreviewAsync(List<TaskResponse> steps)
-    {
-        foreach (var step in steps)
-            SayLoss("would", step, await ListAsync(step));
+        foreach (var (step, lost) in await ListAllAsync())
+            SayLoss("would", step, lost);
+        return cli.ReportDryRun($"Would dismiss {What}.", BodyOf(skips));
     }
 
     /// <returns>The exit code.</returns>
-    public async Task<int> DismissAsync(TaskResponse task)
+    public async Task<int> DismissAsync(bool skips)
     {
-        var (reply, lost) = await SendAsync(task, alsoSkips: false);
-        Warn(reply.Data);
-        var isDone = HasChanged(task, reply.Data) || reply.Data.Warnings?.Any() != true;
-        var left = task.Watched ? $"Still outstanding: {Words.Number(reply.Data.Outstanding)}." : null;
-        cli.Report(
-            Words.Join(" ", isDone ? $"Dismissed {Describe([task])}." : "Nothing was dismissed.", left), reply.Json);
-        SayLoss("will", task, lost);
-        if (lost.Count > 0 && task.Followers is not null)
+        var (task, losses) = (steps[0], await ListAllAsync());
+        var reply = await SendAsync(skips, losses);
+        var response = reply.Data;
+        var changed = steps.FindAll(step => (step.Watched && IsPlanned)
+            || (response.Steps?.Any(one => one.TaskId == step.TaskId && one.Dismissed > 0) ?? response.Dismissed > 0));
+
+        // A time that was dismissed before gives no warning.
+        var isDone = changed.Count > 0 || response.Warnings?.Any() != true;
+        var left =
+            task.Watched && steps.Count == 1 ? $"Still outstanding: {Words.Number(response.Outstanding)}." : null;
+        var sentence = changed.Count > 0 ? $"Dismissed {Describe(changed)}."
+            : isDone && steps.Count == 1 ? $"Dismissed {What}."
+            : "Nothing was dismissed.";
+        cli.Report(Words.Join(" ", sentence, left), reply.Json);
+        losses.RemoveAll(loss => loss.Times.Count == 0 || !changed.Contains(loss.Step));
+        losses.ForEach(loss => SayLoss("will", loss.Step, loss.Times));
+        if (losses.Count > 0 && task.Followers is not null && followers is null)
         {
             // Without in_order, only a needed step owes the time, and the node warns of that.
-            var advice = task.IsInOrder || reply.Data.Warnings?.Any() == true
+            var advice = task.IsInOrder || response.Warnings?.Any() == true
                 ? $"To dismiss them too: xcron dismiss {task.Label} {Option} --chain"
                 : null;
             cli.Terminal.Note(Words.Join(" ", "No next step starts.", advice));
@@ -55,79 +60,33 @@ internal sealed class Dismissal(Invocation cli, Moment time, bool isUntil, bool 
         return isDone ? ExitCode.Ok : ExitCode.Failed;
     }
 
-    /// <summary>
-    /// The first step goes first. If the command ends halfway, the next step owes the time, and status says so. In the
-    /// other order, a first step that succeeds meanwhile would silently lose its followers.
-    /// </summary>
-    /// <returns>The exit code.</returns>
-    public async Task<int> DismissChainAsync(List<TaskResponse> steps)
+    private string Describe(List<TaskResponse> some) => $"{string.Join(", ", some.Select(step => step.Label))} "
+        + $"{(isUntil ? "for all runs up to" : "for")} {cli.Times.WithOffset(time)}"
+        + (followers == "run" ? ", so that the next steps start" : "");
+
+    private JsonObject BodyOf(bool skips)
     {
-        var (replies, changed) = (new List<ApiReply<DismissResponse>>(), new List<TaskResponse>());
-        var isSettled = true;
-        foreach (var step in steps.Where(step => step.Watched || step.FailCount > 0))
-        {
-            try
-            {
-                // A later step cannot have had an attempt for a time that the one before it has not done.
-                var (reply, lost) = await SendAsync(step, steps[0].IsInOrder && step.Predecessor is not null);
-                replies.Add(reply);
-                SayLoss("will", step, lost);
-                if (HasChanged(step, reply.Data))
-                    changed.Add(step);
-
-                // The other warnings say that the step had nothing to dismiss, or that the next one owes the time.
-                var isLeft = reply.Data.Dismissed == 0 && (await ListAsync(step)).Count > 0;
-                isSettled &= !isLeft;
-                if (isLeft || (!step.IsInOrder && reply.Data.Dismissed > 0))
-                    Warn(reply.Data);
-            }
-            catch (ApiException error) when (error.Envelope.Reason == ApiReason.NotWatched)
-            {
-                // The step has not failed for this time.
-            }
-            catch (Exception error) when (changed.Count > 0 && error is CommandException or OperationCanceledException)
-            {
-                cli.Terminal.Note($"Dismissed only {Describe(changed)}. To go on, repeat the command with {Option}");
-                throw;
-            }
-        }
-
-        var result = new JsonObject
-        {
-            ["dismissed"] = replies.Sum(static reply => reply.Data.Dismissed),
-            ["steps"] = new JsonArray([.. replies.Select(static reply => JsonObject.Create(reply.Json))]),
-        };
-        cli.Report(
-            changed.Count > 0 ? $"Dismissed {Describe(changed)}." : "Nothing was dismissed.",
-            JsonElement.Parse(result.ToJsonString()));
-
-        // With skip, the node refuses a time that the chain never had. Otherwise no change may mean a wrong time.
-        var isKnown = changed.Count > 0 || isUntil || (steps[0].IsInOrder && replies.Count > 1);
-        return isSettled && isKnown ? ExitCode.Ok : ExitCode.Failed;
-    }
-
-    private bool HasChanged(TaskResponse task, DismissResponse response) =>
-        response.Dismissed > 0 || (task.Watched && IsPlanned);
-
-    private void Warn(DismissResponse response)
-    {
-        foreach (var warning in response.Warnings ?? [])
-            cli.Terminal.Warn(warning);
+        var body = new JsonObject { ["task_id"] = steps[0].TaskId };
+        body[isUntil ? "until" : "scheduled_time"] = UnixTime.Format(time.UnixMs);
+        if (skips)
+            body["skip"] = true;
+        if (followers is not null)
+            body["followers"] = followers;
+        return body;
     }
 
     /// <summary>--yes does not stand for --skip, because the writer of a script may not have thought of it.</summary>
-    private async Task<(ApiReply<DismissResponse> Reply, List<Moment> Lost)> SendAsync(
-        TaskResponse task, bool alsoSkips)
+    private async Task<ApiReply<DismissResponse>> SendAsync(
+        bool skips, List<(TaskResponse Step, List<Moment> Times)> losses)
     {
-        var lost = await ListAsync(task);
         try
         {
-            var reply = await cli.Api.SendAsync<DismissResponse>(
-                ApiRequest.Post("dismissRun", BodyOf(task, alsoSkips), isRepeatable: true) with { IsQuiet = true });
-            return (reply, HasChanged(task, reply.Data) ? lost : []);
+            return await cli.Api.SendAsync<DismissResponse>(
+                ApiRequest.Post("dismissRun", BodyOf(skips), isRepeatable: true));
         }
-        catch (ApiException error) when (error.Envelope.Reason == ApiReason.SkipRequired && !alsoSkips)
+        catch (ApiException error) when (error.Envelope.Reason == ApiReason.SkipRequired && !skips)
         {
+            var (task, lost) = losses[0];
             var loss = lost.Count > 0 ? LossOf("would", task, lost) : $"{Describe([task])} would never run.";
             if (!cli.Asks || !cli.Terminal.CanAsk)
             {
@@ -139,8 +98,22 @@ internal sealed class Dismissal(Invocation cli, Moment time, bool isUntil, bool 
 
             cli.Terminal.Note(loss);
             await cli.ConfirmAsync(task, "Skip what has had no attempt?");
-            return await SendAsync(task, alsoSkips: true);
+            return await SendAsync(skips: true, losses);
         }
+        catch (Exception error) when (
+            steps.Count > 1 && error is CommandException { IsTemporary: true } or OperationCanceledException)
+        {
+            cli.Terminal.Note($"Some steps may be dismissed. To go on, repeat the command with {Option}");
+            throw;
+        }
+    }
+
+    private async Task<List<(TaskResponse Step, List<Moment> Times)>> ListAllAsync()
+    {
+        var losses = new List<(TaskResponse, List<Moment>)>();
+        foreach (var step in steps)
+            losses.Add((step, await ListAsync(step)));
+        return losses;
     }
 
     /// <summary>The times that the dismissal ends. Without in_order, open and coming ones are still sent.</summary>

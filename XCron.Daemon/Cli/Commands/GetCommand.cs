@@ -63,6 +63,7 @@ internal static class GetCommand
                     : task.State)),
                 ("paused by", Words.Who(task.PausedBy, task.PauseUser)),
                 ("paused at", Full(cli, task.PauseTime)),
+                ("paused until", Full(cli, task.PausedUntil)),
                 ("pause note", task.PauseNote),
                 ("schedule", Words.Join("  ", task.Type == 1 ? task.Format : "once", task.Text("timezone"))),
                 ("", Styled.Dim(task.Type == 1 ? task.Description : null)),
@@ -72,6 +73,9 @@ internal static class GetCommand
                     ? null
                     : $"{Words.Count(task.Outstanding, "run")}; see xcron runs {task.Label} --status outstanding")),
                 ("dismissed until", Full(cli, task.DismissedUntil)),
+                ("backfill", task.Backfill is not { } backfill ? null
+                    : backfill.Message is { } stopped ? Words.OnOneLine(stopped, backfill.Next?.Command)
+                    : BackfillCommand.Describe(cli, backfill)),
                 ("blocked", Styled.Yellow(Holdup.Of(task)?.Describe(cli.Times, task.TaskId))),
                 ("next repair", task.NextRepair is not { Cause: null } next ? null
                     : next.Message is { } message ? Words.OnOneLine(message, next.Next?.Command)

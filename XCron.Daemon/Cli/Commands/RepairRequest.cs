@@ -16,6 +16,15 @@ internal sealed record RepairRequest(string TaskId, Moment Time)
 
     public bool UnlessSettled { get; init; }
 
+    /// <summary>Retries all that a task has not done, from a time on, as far as it has room.</summary>
+    public static async Task<ChangeResponse> SendAllAsync(ApiClient api, string taskId, Moment? from)
+    {
+        var body = new JsonObject { ["task_id"] = taskId, ["all"] = true };
+        if (from is not null)
+            body["scheduled_time"] = from.ToApi();
+        return (await api.SendAsync<ChangeResponse>(ApiRequest.Post("retryRun", body, isRepeatable: false))).Data;
+    }
+
     public JsonObject ToBody()
     {
         var body = RunId is null

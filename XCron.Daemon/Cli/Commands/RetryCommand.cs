@@ -7,7 +7,8 @@ internal static class RetryCommand
 {
     public const string Advice = "To retry that run, give its id to xcron retry.";
 
-    private static readonly Argument<string> Task = TaskLookup.Argument("A name or an id, or the id of a run");
+    private static readonly Argument<string> Task =
+        TaskLookup.Argument("A name or an id, or the id of a run", isOptional: true);
 
     private static readonly Option<string> At =
         Options.Text("--at", "TIME", "Retry the run of this time, or send it if it was skipped");
@@ -17,7 +18,7 @@ internal static class RetryCommand
 
     public static readonly CliCommand Command = new("retry", "Try a failed run again, with the same run id", RunAsync)
     {
-        Takes = [Task, RunCommand.Wait, At, All],
+        Takes = [Task, RunCommand.Wait, At, All, TaskFilters.Prefix],
         Remarks = "By default, it retries the latest failed run that is neither done nor dismissed. A "
             + "service that uses the run id as its idempotency key does not repeat what it has done. With "
             + "in_order, it sends the run that blocks the others now, also if that is another task's.",
@@ -26,6 +27,7 @@ internal static class RetryCommand
             "xcron retry pay/settle --wait",
             "xcron retry pay/settle --at '2026-12-24 01:00'",
             "xcron retry pay/settle --all --dry-run",
+            "xcron retry --prefix order/",
         ],
     };
 
@@ -34,6 +36,13 @@ internal static class RetryCommand
         var at = cli.GetTime(At);
         if (at is not null && cli.Get(All))
             throw CommandException.Usage("use --at or --all, but not both");
+        if (PrefixRepair.IsAsked(cli, Task))
+        {
+            return at is not null || cli.Get(RunCommand.Wait)
+                ? throw CommandException.Usage("--prefix takes no --at and no --wait")
+                : await new PrefixRepair(cli).RetryAsync();
+        }
+
         var (found, named) = await cli.Api.FindTaskOrRunAsync(cli.Get(Task)!);
         var task = found.Data;
         if (named is not null && (at is not null || cli.Get(All)))
@@ -41,7 +50,7 @@ internal static class RetryCommand
         if (await OlderServer.IsInUseAsync(cli.Api, task))
         {
             return cli.Get(All)
-                ? throw new CommandException(ExitCode.Failed, "--all needs a node of 0.5 or later; use --at")
+                ? throw new CommandException(ExitCode.Failed, "--all needs a node of 0.6 or later; use --at")
                 : await OlderServer.RetryAsync(cli, task, named?.Data, at);
         }
 

@@ -17,7 +17,8 @@ internal static class RunsCommand
     private static readonly Option<string> Since =
         Options.Text("--since", "TIME", "Only runs scheduled for this time or later");
 
-    private static readonly Option<string> Until = Options.Text("--until", "TIME", "Only runs scheduled before this");
+    private static readonly Option<string> Until =
+        Options.Text("--until", "TIME", "Only runs scheduled before this. A date includes its day");
 
     private static readonly Option<int?> Limit =
         Options.Count("--limit", $"At most this many. Default: {TerminalRows} on a terminal, otherwise all");
@@ -68,7 +69,7 @@ internal static class RunsCommand
 
     private static async Task<int> RunAsync(Invocation cli)
     {
-        var (since, until) = (cli.GetTime(Since), cli.GetTime(Until));
+        var (since, until) = (cli.GetTime(Since), cli.GetEnd(Until));
         var task = cli.Get(Task) is { } text ? (await cli.Api.FindTaskAsync(text)).Data : null;
 
         // Future runs have no end.

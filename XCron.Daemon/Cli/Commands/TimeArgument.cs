@@ -12,14 +12,31 @@ internal static class TimeArgument
     private const string Expected = "a time such as \"2026-12-24 08:00\", 2026-12-24, 08:00 (today) or 2h (ago)";
 
     /// <summary>Null if the option was not given. A duration without a sign is in the past.</summary>
-    public static Moment? GetTime(this Invocation cli, Option<string> option)
-    {
-        if (cli.Get(option) is not { } given)
-            return null;
+    public static Moment? GetTime(this Invocation cli, Option<string> option) =>
+        cli.Get(option) is { } given ? Read(cli, option, given) : null;
 
+    /// <summary>The same for the end of a range. A date includes its whole day.</summary>
+    /// <param name="cli">The command.</param>
+    /// <param name="option">Such as --until.</param>
+    /// <param name="isIncluded">Whether the result is the last moment of the range, or the first after it.</param>
+    public static Moment? GetEnd(this Invocation cli, Option<string> option, bool isIncluded = false) =>
+        DateOf(cli.Get(option)) is { Year: < 9999 } date
+            ? new Moment(Read(cli, option, $"{date.AddDays(1):O}").UnixMs - (isIncluded ? 1 : 0))
+            : cli.GetTime(option);
+
+    /// <summary>Null unless the text is a date without a time.</summary>
+    public static DateOnly? DateOf(string? text) =>
+        DateOnly.TryParseExact(text, ["yyyy-M-d", "yyyy/M/d"], CultureInfo.InvariantCulture, default, out var date)
+            ? date
+            : null;
+
+    /// <summary>As the value of a parameter or field.</summary>
+    public static string? ToApi(this Moment? moment) => moment is { } time ? UnixTime.Format(time.UnixMs) : null;
+
+    private static Moment Read(Invocation cli, Option<string> option, string given)
+    {
         var now = cli.Times.Now;
-        var text = DateOnly.TryParseExact(given, "yyyy-MM-dd", CultureInfo.InvariantCulture, default, out _)
-                ? $"{given} 00:00"
+        var text = DateOf(given) is { } date ? $"{date:O} 00:00"
             : TimeOnly.TryParseExact(given, ["H:mm", "H:mm:ss"], CultureInfo.InvariantCulture, default, out var clock)
                 ? string.Create(CultureInfo.InvariantCulture, $"{cli.Times.Format(now, "yyyy-MM-dd")} {clock:HH:mm:ss}")
             : given;
@@ -39,7 +56,4 @@ internal static class TimeArgument
             _ => time.UnixMs,
         });
     }
-
-    /// <summary>As the value of a parameter or field.</summary>
-    public static string? ToApi(this Moment? moment) => moment is { } time ? UnixTime.Format(time.UnixMs) : null;
 }

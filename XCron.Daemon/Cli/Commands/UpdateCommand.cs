@@ -1,45 +1,149 @@
 using System.CommandLine;
+using System.Text;
 using System.Text.Json.Nodes;
 using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Cli.Files;
 
 namespace XCron.Daemon.Cli.Commands;
 
+/// <summary>Changes some fields of tasks, after it has shown what that does.</summary>
 internal static class UpdateCommand
 {
+    private const string Headers = "callback.headers";
+
     private static readonly Argument<string[]> Tasks =
         new(TaskLookup.ArgumentName) { Description = "Names or ids", Arity = ArgumentArity.OneOrMore };
+
+    private static readonly Option<string> Schedule =
+        Options.Text("--schedule", "SCHEDULE", "A cron expression in quotes, or one time such as +30m");
+
+    private static readonly Option<string> Url = Options.Text("--callback-url", "URL", "What xcron calls");
+
+    private static readonly Option<string[]> Unset = new("--unset")
+    {
+        HelpName = "FIELD", Description = "Remove a field, such as calendar or callback.headers.NAME",
+    };
 
     private static readonly Option<bool> Rewind =
         Options.Switch("--rewind", "Forget the runs that a wrong clock has sent early, and plan from now");
 
-    public static readonly CliCommand Command = new("update", "Change tasks", RunAsync)
+    public static readonly CliCommand Command = new("update", "Change some fields of tasks", RunAsync)
     {
-        Takes = [Tasks, Rewind],
-        Remarks = "After --rewind, the early runs are sent again at their times, with the same ids. The service must "
-            + "forget these ids first.",
-        Examples = ["xcron update pay/settle --rewind"],
+        Takes = [Tasks, Schedule, Url, .. TaskOptions.All, Unset, Rewind],
+        Remarks = "It shows the change and its effect, and asks. All other fields and headers stay. After --rewind, "
+            + "the early runs are sent again at their times, with the same ids. The service must forget these ids "
+            + "first.",
+        Examples =
+        [
+            "xcron update pay/settle --schedule '30 3 * * *'",
+            "xcron update pay/settle --body @settle.json --unset calendar",
+            "xcron update pay/settle --rewind",
+        ],
     };
 
-    private static async Task<int> RunAsync(Invocation cli)
-    {
-        if (!cli.Get(Rewind))
-            throw CommandException.Usage("there is nothing to change; use --rewind, or xcron apply for other changes");
-        foreach (var name in cli.Get(Tasks)!)
-        {
-            var task = (await cli.Api.FindTaskAsync(name)).Data;
-            var body = new JsonObject { ["task_id"] = task.TaskId, ["rewind"] = true };
-            if (cli.IsDryRun)
-            {
-                cli.ReportDryRun($"Would rewind {task.Label}.", body);
-                continue;
-            }
+    private static Task<int> RunAsync(Invocation cli) =>
+        TaskOptions.ExplainAsync(Schedule.Name, Url.Name, () => UpdateAllAsync(cli));
 
-            await cli.ConfirmAsync($"Has the service of {task.Label} forgotten the ids of the early runs?");
-            var reply =
-                await cli.Api.SendAsync<ChangeResponse>(ApiRequest.Post("updateTask", body, isRepeatable: true));
-            cli.Report($"{task.Label} is planned from now.", reply.Json);
+    private static async Task<int> UpdateAllAsync(Invocation cli)
+    {
+        var (fields, body) = (TaskOptions.FieldsOf(cli, cli.Get(Url)), await TaskOptions.ReadBodyAsync(cli));
+        if (cli.Get(Schedule) is { } schedule)
+            fields["format"] = TaskOptions.ReadSchedule(cli, Schedule.Name, schedule).Format;
+        var hasFields = fields.Count > 1 || fields["callback"]!.AsObject().Count > 0 || body is not null
+            || cli.Get(Unset) is [_, ..];
+        if (hasFields == cli.Get(Rewind))
+        {
+            throw CommandException.Usage(
+                hasFields
+                    ? "--rewind takes no other change"
+                    : "there is nothing to change; use an option such as --schedule");
+        }
+
+        // A misspelt name changes nothing.
+        var tasks = new List<TaskResponse>();
+        foreach (var name in cli.Get(Tasks)!)
+            tasks.Add((await cli.Api.FindTaskAsync(name)).Data);
+        foreach (var task in tasks.DistinctBy(static task => task.TaskId))
+        {
+            await (hasFields
+                ? UpdateAsync(cli, task, TaskOptions.ToRequest(FieldsFor(cli, task, fields), body))
+                : RewindAsync(cli, task));
         }
 
         return ExitCode.Ok;
     }
+
+    /// <summary>The API replaces all headers at once, so this adds those that stay.</summary>
+    private static JsonObject FieldsFor(Invocation cli, TaskResponse task, JsonObject given)
+    {
+        var fields = given.DeepClone().AsObject();
+        fields.Insert(0, "task_id", task.TaskId);
+        var unset = (cli.Get(Unset) ?? []).Select(TaskOptions.FieldOf)
+            .ToLookup(static path => path.StartsWith($"{Headers}.", StringComparison.Ordinal));
+        var callback = fields["callback"]!.AsObject();
+        if (!unset[false].Contains(Headers) && (callback["headers"] is not null || unset[true].Any()))
+        {
+            var old = JsonObject.Create(task.Options["callback"].Parse())!["headers"]?.AsObject() ?? [];
+            var headers = new JsonObject(new JsonNodeOptions { PropertyNameCaseInsensitive = true });
+            foreach (var (name, value) in old.Concat(callback["headers"]?.AsObject() ?? []))
+                headers[name] = value?.DeepClone();
+            foreach (var name in unset[true].Select(static path => path[(Headers.Length + 1)..]))
+            {
+                if (!headers.Remove(name))
+                    throw CommandException.Usage($"{task.Label} has no header \"{name}\"");
+            }
+
+            callback["headers"] = headers;
+        }
+
+        foreach (var path in unset[false].Where(path => path != Headers || callback["headers"] is null).Distinct())
+        {
+            var (parent, name) = path.Split('.', 2) is [var outer, var inner]
+                ? ((fields[outer] ??= new JsonObject()) as JsonObject, inner)
+                : (fields, path);
+            if (parent?.TryAdd(name, null) != true)
+                throw CommandException.Usage($"--unset is \"{path}\", but that field is required or also given");
+        }
+
+        return fields;
+    }
+
+    private static async Task UpdateAsync(Invocation cli, TaskResponse task, string request)
+    {
+        var plan = await SendAsync(cli, $"{request[..^1]},\"dry_run\":true}}", isDryRun: true);
+        foreach (var change in plan.Data.Changes ?? [])
+            new PlanView(cli).Show(change);
+        if (plan.Data.Changes is not [_, ..] || cli.IsDryRun)
+        {
+            cli.Report(
+                plan.Data.Changes is [_, ..] ? $"Would update {task.Label}." : $"{task.Label} needs no change.",
+                plan.Json);
+            return;
+        }
+
+        if (task.Text("set") is { } set)
+            cli.Terminal.Warn($"{task.Label} is in the set {set}. Change its file too, or the next apply undoes this");
+        await cli.ConfirmAsync(task, $"Update {task.Label}?");
+        cli.Report($"Updated {task.Label}.", (await SendAsync(cli, request, isDryRun: false)).Json);
+    }
+
+    private static async Task RewindAsync(Invocation cli, TaskResponse task)
+    {
+        var body = new JsonObject { ["task_id"] = task.TaskId, ["rewind"] = true };
+        if (cli.IsDryRun)
+        {
+            cli.ReportDryRun($"Would rewind {task.Label}.", body);
+            return;
+        }
+
+        await cli.ConfirmAsync($"Has the service of {task.Label} forgotten the ids of the early runs?");
+        cli.Report(
+            $"{task.Label} is planned from now.", (await SendAsync(cli, body.ToJsonString(), isDryRun: false)).Json);
+    }
+
+    /// <summary>A delay that is sent twice could start a one-time task twice, so only a dry run is repeated.</summary>
+    private static Task<ApiReply<ChangeResponse>> SendAsync(Invocation cli, string request, bool isDryRun) =>
+        cli.Api.SendAsync<ChangeResponse>(
+            ApiRequest.Post(
+                "updateTask", Encoding.UTF8.GetBytes(request), isRepeatable: isDryRun) with { IsDryRun = isDryRun });
 }

@@ -4,6 +4,7 @@ using System.Text;
 using System.Text.RegularExpressions;
 using XCron.Daemon.Api.Definitions;
 using XCron.Daemon.Basics.Formats.Json;
+using XCron.Daemon.Basics.Formats.Text;
 
 namespace XCron.Daemon.Cli.Files;
 

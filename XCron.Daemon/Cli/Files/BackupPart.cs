@@ -19,7 +19,7 @@ internal sealed class BackupPart
     private readonly HashSet<string> _tasks = new(StringComparer.Ordinal);
     private readonly HashSet<(string Key, string? Name)> _needed = [];
 
-    /// <summary>Those that were not asked for, and are taken because they are in the chain of one that was.</summary>
+    /// <summary>Those that were not asked for, and are taken because they are linked to one that was.</summary>
     public List<string> Relatives { get; } = [];
 
     /// <summary>The lines of the tasks that were asked for one by one.</summary>
@@ -31,10 +31,11 @@ internal sealed class BackupPart
     /// <param name="file">The whole file.</param>
     /// <param name="prefix">Takes the names that begin with this. Null for none.</param>
     /// <param name="names">Takes these names or ids too.</param>
+    /// <param name="followsNeeds">Whether the tasks that needs links are taken too, like those of a chain.</param>
     /// <param name="cancellationToken">Ends the search.</param>
     /// <exception cref="InvalidDataException">The file is damaged, or lacks a task.</exception>
     public static async Task<BackupPart> FindAsync(
-        FileStream file, string? prefix, string[] names, CancellationToken cancellationToken)
+        FileStream file, string? prefix, string[] names, bool followsNeeds, CancellationToken cancellationToken)
     {
         var (part, missing) = (new BackupPart(), names.ToHashSet(StringComparer.Ordinal));
         var (chained, taken) = (new List<TaskLine>(), new Queue<TaskLine>());
@@ -48,7 +49,8 @@ internal sealed class BackupPart
             }
 
             var task = TaskLine.Of(line);
-            if (task.IsInChain)
+            var mayHaveRelatives = task.IsInChain || (followsNeeds && task.IsPeriodic);
+            if (mayHaveRelatives)
                 chained.Add(task);
             if (missing.Remove(task.Name) | missing.Remove(task.Id))
                 part.Named.Add(line.Number);
@@ -56,7 +58,7 @@ internal sealed class BackupPart
                 continue;
             part.Asked.Add(line.Number);
             part.Add(task);
-            if (task.IsInChain)
+            if (mayHaveRelatives)
                 taken.Enqueue(task);
         }
 
@@ -67,10 +69,12 @@ internal sealed class BackupPart
                 : $"it has no task whose name begins with \"{prefix}\"");
         }
 
-        var (byName, byPredecessor) = (chained.ToLookup(task => task.Name), chained.ToLookup(task => task.After));
+        var byName = chained.ToLookup(static task => task.Name);
+        var byEarlier = chained.SelectMany(EarlierOf, static (task, name) => (task, name))
+            .ToLookup(static link => link.name, static link => link.task);
         while (taken.TryDequeue(out var task))
         {
-            foreach (var relative in byPredecessor[task.Name].Concat(task.After is null ? [] : byName[task.After]))
+            foreach (var relative in byEarlier[task.Name].Concat(EarlierOf(task).SelectMany(name => byName[name])))
             {
                 if (!part.Add(relative))
                     continue;
@@ -80,6 +84,9 @@ internal sealed class BackupPart
         }
 
         return part;
+
+        IEnumerable<string> EarlierOf(TaskLine task) =>
+            (followsNeeds ? task.Needs : []).Append(task.After).OfType<string>();
     }
 
     /// <summary>The file with only this part. Its last line counts what is left.</summary>
@@ -171,6 +178,10 @@ internal sealed class BackupPart
     {
         public bool IsInChain { get; private init; }
 
+        public bool IsPeriodic { get; private init; }
+
+        public string[] Needs { get; private init; } = [];
+
         public static TaskLine Of(LineReader.Line line)
         {
             using var json = BackupFile.Parse(line);
@@ -187,6 +198,10 @@ internal sealed class BackupPart
                 [TextAt(root, "task", "queue"), .. jobs])
             {
                 IsInChain = after is not null || TextAt(root, "has_followers") == bool.TrueString,
+                IsPeriodic = TextAt(root, "task", "type") != "2",
+                Needs = root.TryGetProperty("task", out var task) && TextAt(task, "needs") is ['[', ..]
+                    ? [.. task.GetProperty("needs").EnumerateArray().Select(static name => name.ToString())]
+                    : [],
             };
         }
     }

@@ -107,7 +107,7 @@ internal static class RestoreCommand
             yield return $"Skipped: {Words.Count(found.Finished, "finished task")}.";
         if (part?.Relatives is [_, ..] relatives)
         {
-            yield return $"In the same chains: {string.Join(", ", relatives.Take(MaxRelatives))}"
+            yield return $"Linked to them: {string.Join(", ", relatives.Take(MaxRelatives))}"
                 + (relatives.Count > MaxRelatives ? $" and {relatives.Count - MaxRelatives} more." : ".");
         }
 
@@ -194,7 +194,7 @@ internal static class RestoreCommand
         try
         {
             var isWhole = prefix is null && names.Length == 0;
-            return isWhole ? null : await BackupPart.FindAsync(file, prefix, names, cli.Interrupt);
+            return isWhole ? null : await BackupPart.FindAsync(file, prefix, names, cli.Get(Replace), cli.Interrupt);
         }
         catch (InvalidDataException error)
         {

@@ -53,7 +53,7 @@ internal static class ConfigurationLoader
         if (contradiction is not null)
             errors.Add(contradiction);
         var file = changed ?? ConfigurationFile.Read(environment, commandLine.ConfPath);
-        var toml = SettingsOf(file, errors);
+        var toml = SettingsOf(file, environment, errors);
         var values = new ConfigurationValues { QuotesValues = changed is null };
         Setting[] settings =
             [.. toml?.Settings ?? [], .. EnvironmentSettings.Read(environment.Environment), .. commandLine.Settings];
@@ -88,13 +88,13 @@ internal static class ConfigurationLoader
         _ => $"xcron {DaemonVersion.Full}\n",
     };
 
-    private static TomlSettings? SettingsOf(ConfigurationFile file, List<string> errors)
+    private static TomlSettings? SettingsOf(ConfigurationFile file, ProcessEnvironment environment, List<string> errors)
     {
         if (file.Error is not null)
             errors.Add(file.Error);
         if (file is not { Name: { } name, Error: null })
             return null;
-        var read = TomlSettings.Read(name, file.Text);
+        var read = TomlSettings.Read(name, file.Text, environment.Environment);
         errors.AddRange(read.Errors);
         return read;
     }

@@ -92,11 +92,16 @@ internal sealed class TomlSettings
 {
     private const int MaxErrors = 20;
 
+    /// <summary>"${" can be a part of these. Only a value that is nothing but a variable is replaced.</summary>
+    private static readonly string[] Verbatim = ["peer.shared_secret", "client_secret", "log_url"];
+
     private readonly string _fileName;
+    private readonly IReadOnlyDictionary<string, string> _variables;
     private readonly List<Setting> _settings = [];
     private readonly List<string> _errors = [];
 
-    private TomlSettings(string fileName) => _fileName = fileName;
+    private TomlSettings(string fileName, IReadOnlyDictionary<string, string> variables) =>
+        (_fileName, _variables) = (fileName, variables);
 
     public IReadOnlyList<Setting> Settings => _settings;
 
@@ -107,9 +112,10 @@ internal sealed class TomlSettings
 
     /// <param name="fileName">The name of the file in messages.</param>
     /// <param name="text">The content of the file.</param>
-    public static TomlSettings Read(string fileName, string text)
+    /// <param name="variables">The environment, for ${NAME} in strings.</param>
+    public static TomlSettings Read(string fileName, string text, IReadOnlyDictionary<string, string> variables)
     {
-        var read = new TomlSettings(fileName);
+        var read = new TomlSettings(fileName, variables);
         DocumentSyntax document;
         try
         {
@@ -145,7 +151,8 @@ internal sealed class TomlSettings
             if (table is not TableArraySyntax)
                 _errors.Add($"{At(table.Name!.Span)}: [{path}] must be written [[{path}]].");
             Credentials.Add((At(table.Name!.Span), [.. table.Items.Select(pair =>
-                new Setting(PathOf(pair.Key!), ValueOf(pair.Value!), SettingOrigin.File, At(pair.Span)))]));
+                new Setting(
+                    PathOf(pair.Key!), ValueOf(pair.Value!, PathOf(pair.Key!)), SettingOrigin.File, At(pair.Span)))]));
             return;
         }
 
@@ -173,7 +180,7 @@ internal sealed class TomlSettings
         var path = prefix + PathOf(pair.Key!);
         if (pair.Value is not InlineTableSyntax table)
         {
-            _settings.Add(new Setting(path, ValueOf(pair.Value!), SettingOrigin.File, At(pair.Span)));
+            _settings.Add(new Setting(path, ValueOf(pair.Value!, path), SettingOrigin.File, At(pair.Span)));
             return;
         }
 
@@ -184,13 +191,26 @@ internal sealed class TomlSettings
     private string At(SourceSpan span) =>
         string.Create(CultureInfo.InvariantCulture, $"{_fileName}:{span.Start.Line + 1}");
 
-    private static RawValue ValueOf(ValueSyntax value) => value switch
+    private string Expand(StringValueSyntax value, string path)
     {
-        StringValueSyntax text => RawValue.OfText(text.Value ?? ""),
+        var text = value.Value ?? "";
+        return Verbatim.Contains(path) && !Variables.IsOne(text) ? text : Variables.Replace(text, name =>
+        {
+            if (name is null)
+                return "${";
+            if (_variables.GetValueOrDefault(name) is null or "")
+                _errors.Add($"{At(value.Span)}: the variable {name} is empty. Set it, or write $${{ for a plain ${{.");
+            return _variables.GetValueOrDefault(name, "");
+        });
+    }
+
+    private RawValue ValueOf(ValueSyntax value, string path) => value switch
+    {
+        StringValueSyntax text => RawValue.OfText(Expand(text, path)),
         IntegerValueSyntax whole => RawValue.OfNumber(whole.Value.ToString(CultureInfo.InvariantCulture)),
         FloatValueSyntax number => RawValue.OfNumber(number.Value.ToString("R", CultureInfo.InvariantCulture)),
         BooleanValueSyntax boolean => RawValue.OfOther(boolean.Value ? "true" : "false"),
-        ArraySyntax array => RawValue.OfList([.. array.Items.Select(item => ValueOf(item.Value!))]),
+        ArraySyntax array => RawValue.OfList([.. array.Items.Select(item => ValueOf(item.Value!, path))]),
         InlineTableSyntax => RawValue.OfOther("a table"),
         _ => RawValue.OfOther(value.ToString().Trim()),
     };

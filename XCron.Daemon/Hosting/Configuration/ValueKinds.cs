@@ -1,9 +1,11 @@
 using System.Globalization;
 using System.Net;
 using System.Numerics;
+using System.Text;
 using System.Text.RegularExpressions;
 using XCron.Daemon.Api.Backups;
 using XCron.Daemon.Api.Http;
+using XCron.Daemon.Basics.Formats.Times;
 using XCron.Daemon.Basics.Schedules;
 using XCron.Daemon.Node.Alerts;
 using XCron.Daemon.Node.Callbacks;
@@ -22,6 +24,8 @@ internal static partial class ValueKinds
     private const int MaxAlertAddresses = 16;
 
     private const int MaxLogUrlCharacters = 2048;
+
+    private const string OrDuration = ", or a duration such as \"5s\"";
 
     private static readonly (string Name, LogLevel Level)[] Levels =
     [
@@ -48,17 +52,21 @@ internal static partial class ValueKinds
 
     public static ValueKind<TimeSpan> Seconds(decimal min, decimal max) =>
         OfStruct<TimeSpan>(
-            string.Create(CultureInfo.InvariantCulture, $"a number of seconds from {min} to {max}"),
-            raw => decimal.TryParse(raw.Number, NumberStyles.Float, CultureInfo.InvariantCulture, out var seconds)
-                && seconds >= min && seconds <= max ? new TimeSpan((long)(seconds * TimeSpan.TicksPerSecond)) : null,
+            string.Create(CultureInfo.InvariantCulture, $"a number of seconds from {min} to {max}{OrDuration}"),
+            raw => SecondsOf(raw) is { } seconds && seconds >= min && seconds <= max
+                ? new TimeSpan((long)(seconds * TimeSpan.TicksPerSecond))
+                : null,
             span => span.TotalSeconds.ToString(CultureInfo.InvariantCulture));
 
     public static ValueKind<TimeSpan> Milliseconds(int min, int max)
     {
         var whole = WholeNumber(min, max);
         return OfStruct<TimeSpan>(
-            string.Create(CultureInfo.InvariantCulture, $"a whole number of milliseconds from {min} to {max}"),
-            raw => whole.Read(raw) is { Requirement: null } reading ? TimeSpan.FromMilliseconds(reading.Value) : null,
+            string.Create(
+                CultureInfo.InvariantCulture, $"a whole number of milliseconds from {min} to {max}{OrDuration}"),
+            raw => whole.Read(raw) is { Requirement: null } reading ? TimeSpan.FromMilliseconds(reading.Value)
+                : DurationMs(raw) is { } ms && ms >= min && ms <= max ? TimeSpan.FromMilliseconds((int)ms)
+                : null,
             span => span.TotalMilliseconds.ToString(CultureInfo.InvariantCulture));
     }
 
@@ -171,6 +179,14 @@ internal static partial class ValueKinds
             $"empty, or {PathPrefix.Expectation}",
             raw => raw.Text is { } text && PathPrefix.TryParse(text, out var prefix) ? prefix : null,
             Quote);
+
+    private static decimal? SecondsOf(RawValue raw) =>
+        decimal.TryParse(raw.Number, NumberStyles.Float, CultureInfo.InvariantCulture, out var seconds)
+            ? seconds
+            : DurationMs(raw) / 1000;
+
+    private static decimal? DurationMs(RawValue raw) =>
+        DurationParser.TryParse(Encoding.UTF8.GetBytes(raw.Text ?? ""), out var milliseconds) ? milliseconds : null;
 
     private static bool TryReadAlertAddress(string text, out AlertAddress address)
     {

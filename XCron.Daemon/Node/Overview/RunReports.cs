@@ -4,9 +4,11 @@ using XCron.Daemon.Basics.Messages;
 using XCron.Daemon.Basics.Schedules;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Accounts;
+using XCron.Daemon.State.Rules;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
 using XCron.Daemon.State.Tables;
+using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Node.Overview;
 
@@ -59,6 +61,41 @@ internal sealed class RunReports(ITaskReader tasks, NamePrefix? team, Zone defau
         return Of(task, time, tasks.Order.CauseOf(task, debt));
     }
 
+    /// <summary>The last backfill that began at a task.</summary>
+    public BackfillProgress ProgressOf(TaskRecord first) => ProgressOf(first, first.Backfill!.All[^1]);
+
+    public BackfillProgress ProgressOf(TaskRecord first, Backfill backfill)
+    {
+        var isActive = backfill.Times.Count > 0;
+        var step =
+            isActive ? tasks.Order.Down(first).Find(one => one.Id.Value == backfill.Steps[backfill.Step].TaskId) : null;
+        var (stopped, isSeen) = (step?.Backfill?.StoppedRun, step is not null && team?.Covers(step) != false);
+        var stoppedBy = stopped is not null ? BackfillWords.Run : ResponseValue.OrNull(backfill.StoppedBy);
+        return new BackfillProgress
+        {
+            TaskId = first.Id.ToString(),
+            Name = ResponseValue.OrNull(first.Definition.Name),
+            State = stoppedBy is not null ? BackfillWords.Stopped
+                : isActive ? BackfillWords.Running
+                : backfill.Done == backfill.Total ? BackfillWords.Done
+                : BackfillWords.Cancelled,
+            Since = new Moment(backfill.SinceMs),
+            Until = new Moment(backfill.UntilMs),
+            Timezone = ZoneOf(first).Timezone,
+            Again = backfill.FirstSequence != 0,
+            Total = backfill.Total,
+            Done = backfill.Done,
+            ScheduledTime = isActive ? new Moment(backfill.Times[0]) : null,
+            Step = isSeen ? ResponseValue.OrNull(step!.Definition.Name) ?? step.Id.ToString() : null,
+            StoppedBy = stoppedBy,
+            Run = stopped is not null && isSeen
+                ? Of(step!, new TaskAccount(step!, tasks.Failures).At(stopped.ScheduledMs))
+                : null,
+            StartTime = new Moment(backfill.BeganMs),
+            EndTime = Moment.OrNull(backfill.EndedMs),
+        };
+    }
+
     /// <summary>The oldest outstanding run; null if there is none.</summary>
     public TaskTime? OfOutstanding(TaskAccount account) =>
         account.Outstanding.FirstOrDefault() is { ScheduledMs: not 0 } oldest
@@ -88,6 +125,7 @@ internal sealed class RunReports(ITaskReader tasks, NamePrefix? team, Zone defau
             WorkDetail = ResponseValue.OrNull(last?.WorkDetail ?? ""),
             Answer = ResponseValue.OrNull(last?.Answer ?? ""),
             OwnBody = time.HasOwnBody,
+            FormerBody = open is not null && OrderRules.HasFormerBody(task, open),
             Queue = task.Queue?.Name,
             RetryTime = Moment.OrNull(open is { State: RunState.AwaitingRetry } ? open.RetryAtMs : 0),
             HeardTime = Moment.OrNull(job?.SilentSinceMs ?? 0),
@@ -111,9 +149,12 @@ internal sealed class RunReports(ITaskReader tasks, NamePrefix? team, Zone defau
     {
         var (repair, look) = (Repair.For(time), $"xcron get {target}");
         var isRepairable = repair is Repair.Retry or Repair.MakeUp;
+        var isStopped = task.Backfill?.StoppedRun?.ScheduledMs == time.ScheduledMs;
         return cause switch
         {
-            DebtCause.Paused when !task.IsPausedOnPurpose && task.Definition.Type == Proto.Tasks.TaskType.Periodic =>
+            _ when isRepairable && !isStopped && Backfills.HasYetToDo(task, time.ScheduledMs, tasks) =>
+                (NextActions.Inspect, look),
+            DebtCause.Paused when !task.IsPausedOnPurpose && task.Definition.Type == TaskType.Periodic =>
                 (NextActions.Resume, CommandLines.ResumeRestored),
             DebtCause.Paused => (NextActions.Resume, $"xcron resume {target}"),
             _ when time.IsBodyForgotten && time.Latest is not { IsOpen: true } => (NextActions.Dismiss, look),
@@ -122,6 +163,9 @@ internal sealed class RunReports(ITaskReader tasks, NamePrefix? team, Zone defau
             _ when repair is Repair.Retry retry =>
                 (NextActions.Retry, $"xcron retry {RunId.Format(task.Id, retry.Run.Sequence)}"),
             _ when isRepairable => (NextActions.Retry, CommandLines.MakeUp(target, time.ScheduledMs, ZoneOf(task))),
+            _ when time.Latest?.Open is { } open && OrderRules.HasFormerBody(task, open)
+                && tasks.Version.Has(Rule.RetriesTakeNewBodies) =>
+                (NextActions.Retry, $"xcron retry {RunId.Format(task.Id, open.Sequence)}"),
             DebtCause.Running or DebtCause.Cancelled => (NextActions.CheckWorker, look),
             _ when task.Queue is { Limits.IsPaused: true } queue =>
                 (NextActions.ResumeQueue, CommandLines.ResumeQueue(queue.Name)),

@@ -42,6 +42,7 @@ internal static class StoredFindings
             FindingKinds.Outage => $"{found.Kind} {found.Until?.UnixMs}",
             FindingKinds.CertificateExpiring => $"{found.Kind} {found.Name} {found.Detail}",
             FindingKinds.DataLost => $"{found.Kind} {found.Name}",
+            FindingKinds.BackfillStopped => $"{found.Kind} {found.Backfill!.TaskId}",
             _ => found.Kind,
         };
         return BinaryPrimitives.ReadUInt64LittleEndian(SHA256.HashData(Encoding.UTF8.GetBytes(subject)));
@@ -67,6 +68,10 @@ internal static class StoredFindings
         FindingKinds.DataLost => new() { Kind = found.Kind },
         FindingKinds.WritesRefused => found with { Name = null },
         FindingKinds.Outage => found with { Count = 0 },
+        FindingKinds.BackfillStopped when found.Backfill is { Step: { } step } backfill && !team.Covers(step) =>
+            team.Covers(backfill.Name ?? "")
+                ? found with { Backfill = backfill with { Step = null, Run = null } }
+                : null,
         _ when found.Tasks?.Where(task => team.Covers(task.Name ?? "")).ToArray() is [_, ..] own =>
             found with { Tasks = own, Count = own.Length },
         _ => null,

@@ -128,7 +128,8 @@ internal sealed class TaskAccount(TaskRecord task, IFailedRuns? listed = null)
     public bool IsOneTime => task.Definition.Type == TaskType.OneShot;
 
     private IEnumerable<FinishedRun> KeptFailures =>
-        (task.OwnBodies?.Failures ?? []).Prepend(task.KeptFailure).OfType<FinishedRun>();
+        (task.OwnBodies?.Failures ?? []).Prepend(task.KeptFailure).Append(task.Backfill?.StoppedRun)
+            .OfType<FinishedRun>();
 
     private ILookup<long, RunAccount> ByTime => field ??= Runs.ToLookup(static run => run.ScheduledMs);
 
@@ -245,7 +246,9 @@ internal sealed class TaskAccount(TaskRecord task, IFailedRuns? listed = null)
         foreach (var run in task.Runs)
             runs.Add(new(run, null));
         runs.AddRange(from row in Rows where row.Status != RunStatus.Skipped select new RunAccount(null, row));
-        foreach (var failure in task.HasAnyFailure || task.KeptFailure is not null ? KeptFailures : [])
+        foreach (var failure in task is not { HasAnyFailure: false, KeptFailure: null, Backfill: null }
+            ? KeptFailures
+            : [])
         {
             if (!runs.Exists(run => run.Sequence == failure.Sequence))
                 runs.Add(new(null, failure));

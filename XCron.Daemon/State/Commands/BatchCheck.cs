@@ -67,6 +67,7 @@ internal sealed class BatchCheck(ITaskLookup state)
         return state.FindByName(name) switch
         {
             { Runs.IsEmpty: false } => ResultCode.RunGoingOn,
+            { } former when Backfills.FirstOf(former, state) is not null => ResultCode.InBackfill,
             null when SweptTimes.MayHaveRun(state, definition, task.FirstDueMs, task.CreateTimeMs) =>
                 ResultCode.MayHaveRun,
             _ => Define(name, definition),
@@ -79,6 +80,8 @@ internal sealed class BatchCheck(ITaskLookup state)
             return ResultCode.UnknownTask;
         if (UpdateTaskHandler.Refuse(task, update) is not ResultCode.Ok and var code)
             return code;
+        if (UpdateTaskHandler.RelinksStep(state, task, update.Definition.Span))
+            return ResultCode.InBackfill;
         _updates[update.TaskId] = update;
         var name = task.Definition.Name;
         return name == update.Definition.View.Name
@@ -111,6 +114,7 @@ internal sealed class BatchCheck(ITaskLookup state)
         Link(name, null);
         return CountFollowers(name) > 0 ? ResultCode.HasFollowers
             : task.FindJobAtWork(state.Version) is not null ? ResultCode.JobAtWork
+            : Backfills.FirstOf(task, state) is not null ? ResultCode.InBackfill
             : ResultCode.Ok;
     }
 

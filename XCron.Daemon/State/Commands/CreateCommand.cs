@@ -175,18 +175,10 @@ internal static class CreateTasksHandler
             return new(isSame ? ResultCode.Ok : ResultCode.NameTaken, holder, isSame);
         }
 
-        if (!isChecked && SweptTimes.MayHaveRun(tables, entry.Definition, entry.FirstDueMs, entry.CreateTimeMs))
-            return new(ResultCode.MayHaveRun, default, false);
-        if (!tables.Queues.TryFind(entry.Definition, out var queue))
-            return new(ResultCode.NoSuchQueue, default, false);
-        if (!tables.Calendars.TryPlan(entry.Definition, entry.Plan, out var plan))
-            return new(ResultCode.NoSuchCalendar, default, false);
-        var linking = tables.Chains.FindPredecessor(entry.Definition, default, out var predecessor);
-        if (linking != ResultCode.Ok)
-            return new(linking, default, false);
-        if (!isChecked && OrderCheck.Refuses(tables, null, entry.Definition))
-            return new(ResultCode.BreaksOrder, default, false);
+        if (Refuse(tables, entry, isChecked ? null : tables.Order, out var links) is not ResultCode.Ok and var code)
+            return new(code, default, false);
 
+        var (queue, plan, predecessor) = links;
         var hasFuture = entry.FirstDueMs != 0 || predecessor != default || entry.Definition.IsManual;
         var id = tables.NewId(entry.CreateTimeMs);
         var record = new TaskRecord
@@ -206,6 +198,25 @@ internal static class CreateTasksHandler
         tables.Create(record, name);
         tables.Changes.Note(ChangeAction.Create, record);
         return new(ResultCode.Ok, id, false);
+    }
+
+    /// <summary>Judges a task with a free name. Without an order, it was checked as part of a batch.</summary>
+    /// <returns>A <see cref="ResultCode"/>.</returns>
+    public static int Refuse(
+        ITaskLookup state, CreateEntry entry, Order? order,
+        out (TaskQueue? Queue, CalendarPlan? Plan, TaskId Predecessor) links)
+    {
+        links = default;
+        if (order is not null && SweptTimes.MayHaveRun(state, entry.Definition, entry.FirstDueMs, entry.CreateTimeMs))
+            return ResultCode.MayHaveRun;
+        if (!state.Queues.TryFind(entry.Definition, out links.Queue))
+            return ResultCode.NoSuchQueue;
+        if (!state.Calendars.TryPlan(entry.Definition, entry.Plan, out links.Plan))
+            return ResultCode.NoSuchCalendar;
+        var linking = new Linking(state).FindPredecessor(entry.Definition, default, out links.Predecessor);
+        return linking == ResultCode.Ok && order?.Refuses(null, entry.Definition) == true
+            ? ResultCode.BreaksOrder
+            : linking;
     }
 }
 

@@ -32,6 +32,7 @@ internal static class DismissHandler
             PassOn(tables, record.IsFollower ? record : before, after, command.NowMs);
         }
 
+        GoOn(tables, tables.Find(record.Id)!, command);
         var dismissed = before.Ledger is { Terms.OnlyLatest: true } ? Math.Min(debts + others, 1) : debts + others;
         if (dismissed > 0 || PlannedUntilMs(before) != PlannedUntilMs(after))
         {
@@ -67,6 +68,19 @@ internal static class DismissHandler
         return command.NextOwedMs != 0 && task.Ledger is { } ledger
             ? task with { Ledger = ledger with { NextOwedMs = command.NextOwedMs } }
             : task;
+    }
+
+    /// <summary>A backfill goes on with its next run. So do the followers, if the work was done by hand.</summary>
+    private static void GoOn(StateTables tables, TaskRecord task, DismissRun command)
+    {
+        var done = command.RunsFollowers
+            && new TaskAccount(task, tables.Failures).At(command.ScheduledMs) is { Standing: Standing.Dismissed } time
+                ? time
+                : null;
+        if (task.Backfill is not null)
+            tables.Backfills.Dismissed(task.Id, done?.ScheduledMs ?? 0, command.NowMs);
+        if (done is not null && !Backfills.HasYetToDo(task, done.ScheduledMs, tables))
+            tables.Chains.DoneByHand(task, done, command.NowMs);
     }
 
     /// <summary>In order, a time that is still to come is passed on when the schedule skips it.</summary>

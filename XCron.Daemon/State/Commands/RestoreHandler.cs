@@ -75,7 +75,7 @@ internal static class RestoreHandler
             return ResultCode.NoSuchCalendar;
 
         // Followers come before their predecessor, so that none of its runs can end without them.
-        var linking = tables.Chains.FindPredecessor(task.Definition.Span, id, out var predecessor);
+        var linking = new Linking(tables).FindPredecessor(task.Definition.Span, id, out var predecessor);
         var comesLater = linking == ResultCode.NoPredecessor && task.Predecessor > 0 && task.Predecessor != task.TaskId
             && tables.Tasks.Find(new TaskId(task.Predecessor)) is null;
         if (linking != ResultCode.Ok && !comesLater)
@@ -100,6 +100,7 @@ internal static class RestoreHandler
             ? ResultCode.Changed
         : expected.Replace && task.Runs.Any(static run => run is { IsUnderWay: true, IsUntouched: false })
             ? ResultCode.RunGoingOn
+        : expected.Replace && Backfills.FirstOf(task, tables) is not null ? ResultCode.InBackfill
         : ResultCode.Ok;
 
     /// <summary>Other followers of a replaced task wait for its name, and join the task that takes it.</summary>

@@ -1,3 +1,5 @@
+using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.State.Rules;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
 using XCron.Daemon.State.Tables;
@@ -35,11 +37,14 @@ internal static class RestoredTask
         task.MoreRuns.AddRange(runs.Skip(1));
     }
 
-    /// <summary>Keeps an unfinished task from sending anything until it is resumed. An earlier pause stays.</summary>
+    /// <summary>
+    /// Keeps an unfinished task from sending anything until it is resumed. An earlier pause stays, but loses its end.
+    /// </summary>
     public static void Hold(TaskRecordMessage task, PauseMessage pause)
     {
         if (task.Phase == (int)TaskPhase.Scheduled)
             (task.Phase, task.Pause) = ((int)TaskPhase.Paused, pause);
+        task.Pause?.UntilMs = 0;
         foreach (var run in OpenRunsOf(task))
             run.Held = true;
     }
@@ -60,6 +65,7 @@ internal static class RestoredTask
         if (task.TakenTimes.Count > 0 && !TakenTimes.AreValid(task.TakenTimes))
             return $"taken_times must be sorted, must not overlap, and must be at most {TakenTimes.MaxRanges}";
         return (task.Ledger is null ? null : RefuseDebts(task.Ledger)) ?? RefuseOwnBodies(task)
+            ?? (task.Backfill is null ? null : BackfillState.Refusal(task.Backfill))
             ?? (task.OpenRun is null ? null : RefuseRuns(task, OpenRunsOf(task)));
     }
 
@@ -78,7 +84,10 @@ internal static class RestoredTask
 
         // Somebody may have changed the state in the line.
         var pause = record.Phase == TaskPhase.Paused ? record.Pause : null;
-        return record with { Revision = 1, Runs = runs, Pause = pause };
+        record = record with { Revision = 1, Runs = runs, Pause = pause };
+
+        // The service may have had further runs of a backfill since the backup, so a person decides.
+        return BackfillRules.Withdraw(BackfillRules.Stop(record, TaskWords.PausedByRestore));
     }
 
     /// <summary>A run that waits for no time and for no worker had an attempt under way.</summary>
@@ -127,7 +136,10 @@ internal static class RestoredTask
     private static string? RefuseRuns(TaskRecordMessage task, OpenRunMessage[] runs)
     {
         var most = Array.Exists(runs, static run => run.AfterRun.Length > 0) ? OpenRuns.MostOfFollower : OpenRuns.Most;
-        if (runs.Length > most)
+        var ofBackfill = runs.Count(static run => ((RunMarks)run.Marks).HasFlag(RunMarks.Backfill));
+        if (ofBackfill > 1)
+            return $"open_runs has {ofBackfill} runs of a backfill; must be at most 1";
+        if (runs.Length - ofBackfill > most)
             return $"open_runs has {runs.Length} runs; must be at most {most}";
 
         var (known, byHand) = (new HashSet<long>(), 0);

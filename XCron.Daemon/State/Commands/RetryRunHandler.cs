@@ -32,11 +32,14 @@ internal static class RetryRunHandler
         var result = new ChangeResult(record.Id, latest.Sequence) { Running = latest.IsOpen, Existing = true };
         if (latest.Sequence != named.Sequence || (command.Attempt != 0 && command.Attempt != latest.Attempt)
             || latest.Ended?.Status == RunStatus.Ok || (latest.IsOnlyListed && time.Standing == Standing.Succeeded)
-            || (latest.IsOpen && !OrderRules.CanHasten(record, latest.Open!)))
+            || (latest.IsOpen && !OrderRules.CanHasten(record, latest.Open!, tables.Version)))
             return new ApplyResult(ResultCode.Ok, result.Encode());
 
         if (latest.Ended is { } ended)
         {
+            if (record.Backfill?.StoppedRun?.Sequence != ended.Sequence
+                && Backfills.HasYetToDo(record, ended.ScheduledMs, tables))
+                return new ApplyResult(ResultCode.InBackfill);
             if (record.Runs.Count >= OpenRuns.Most)
                 return new ApplyResult(ResultCode.TooManyRuns);
             tables.Reopen(record.Id, ended.Sequence);
@@ -44,7 +47,7 @@ internal static class RetryRunHandler
         }
         else
         {
-            tables.Change(record, OrderRules.Hasten(record, latest.Open!, command.NowMs));
+            tables.Change(record, OrderRules.Hasten(record, latest.Open!, command.NowMs, tables.Version));
         }
 
         tables.Changes.Note(

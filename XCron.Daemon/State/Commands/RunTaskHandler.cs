@@ -78,6 +78,8 @@ internal static class RunTaskHandler
     {
         // The repair of a debt waits for the earlier ones. A person who asks for a run is told of them.
         var (record, nowMs) = (account.Task, command.NowMs);
+        if (Backfills.HasYetToDo(record, scheduledMs, tables))
+            return new ApplyResult(ResultCode.InBackfill);
         if (IsBehind(tables, record, scheduledMs) && !(command.Waits && record.Ledger!.Owes(scheduledMs)))
             return new ApplyResult(ResultCode.EarlierTimeOpen);
 

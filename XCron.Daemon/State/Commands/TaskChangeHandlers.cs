@@ -1,3 +1,4 @@
+using XCron.Daemon.Basics.Contract;
 using XCron.Daemon.State.Rules;
 using XCron.Daemon.State.Store;
 using XCron.Daemon.State.Tables;
@@ -17,12 +18,8 @@ internal static class DeleteTaskHandler
         if (tables.Find(command.TaskId, command.Name) is not { } record)
             return new ApplyResult(ResultCode.UnknownTask);
 
-        if (!record.Followers.IsEmpty)
-            return new ApplyResult(ResultCode.HasFollowers);
-        if (!isChecked && OrderCheck.Refuses(tables, record, default))
-            return new ApplyResult(ResultCode.BreaksOrder);
-        if (record.FindJobAtWork(tables.Version) is not null)
-            return new ApplyResult(ResultCode.JobAtWork);
+        if (Refuse(tables, record, isChecked ? null : tables.Order) is not ResultCode.Ok and var code)
+            return new ApplyResult(code);
 
         tables.Delete(record);
         var isRunning = record.Runs.CountUnderWay() > 0;
@@ -31,6 +28,14 @@ internal static class DeleteTaskHandler
         var answer = record.ToChangeResult() with { Running = isRunning };
         return new ApplyResult(ResultCode.Ok, answer.Encode());
     }
+
+    /// <summary>Returns a <see cref="ResultCode"/>. Without an order, needs are not judged.</summary>
+    public static int Refuse(ITaskLookup state, TaskRecord record, Order? order) =>
+        !record.Followers.IsEmpty ? ResultCode.HasFollowers
+        : order?.Refuses(record, default) == true ? ResultCode.BreaksOrder
+        : record.FindJobAtWork(state.Version) is not null ? ResultCode.JobAtWork
+        : Backfills.FirstOf(record, state) is not null ? ResultCode.InBackfill
+        : ResultCode.Ok;
 }
 
 /// <summary>
@@ -43,16 +48,24 @@ internal static class PauseHandler
         if (tables.Find(command.TaskId, command.Name) is not { } record)
             return new ApplyResult(ResultCode.UnknownTask);
 
+        var stopsBackfill = StopsBackfill(record, tables);
+        if (stopsBackfill)
+            tables.Backfills.Paused(record.Id, BackfillWords.Pause);
+
         // This can be a repeated call of a client that got no response.
-        if (record.IsPausedOnPurpose)
-            return new ApplyResult(ResultCode.Ok, record.ToChangeResult().Encode());
-        if (!record.CanPause)
+        var changesTask = !record.IsPausedWithoutEnd && record.CanPause;
+        if (!changesTask && !stopsBackfill && !record.IsPausedOnPurpose)
             return new ApplyResult(ResultCode.NothingToPause);
 
-        tables.Change(
-            record,
-            record with { Revision = record.Revision + 1, Phase = TaskPhase.Paused, Pause = tables.Changes.Pause });
-        tables.Changes.Note(ChangeAction.Pause, record);
+        var pause = tables.Changes.Pause;
+        var untilMs = TakesEnd(record) ? command.UntilMs : 0;
+        if (untilMs != 0)
+            (pause ??= new()).UntilMs = untilMs;
+        if (changesTask)
+            tables.Change(
+                record, record with { Revision = record.Revision + 1, Phase = TaskPhase.Paused, Pause = pause });
+        if (changesTask || stopsBackfill)
+            tables.Changes.Note(ChangeAction.Pause, record, new() { UntilMs = untilMs });
         return new ApplyResult(ResultCode.Ok, record.ToChangeResult().Encode());
     }
 
@@ -71,6 +84,16 @@ internal static class PauseHandler
         tables.Changes.Note(ChangeAction.Resume, record);
         return new ApplyResult(ResultCode.Ok, record.ToChangeResult().Encode());
     }
+
+    /// <summary>
+    /// Nobody puts an end to a pause that another person, a restore or a service has begun without one.
+    /// </summary>
+    public static bool TakesEnd(TaskRecord record) =>
+        record is { Phase: not TaskPhase.Paused, CanPause: true } or { Pause.UntilMs: not 0 };
+
+    /// <summary>A backfill can begin on a paused task, so a pause of such a task stops it too.</summary>
+    public static bool StopsBackfill(TaskRecord record, ITaskLookup state) =>
+        Backfills.FirstOf(record, state) is { Backfill.Active.StoppedBy: "" };
 
     public static bool IsValid(ResumeTask command, TaskRecord record) =>
         DueChange.IsValid(command.NextDueMs, command.NextDelayMs, record.NextDueMs) && command.Missed >= 0;

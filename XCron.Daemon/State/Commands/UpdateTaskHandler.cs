@@ -26,25 +26,15 @@ internal static class UpdateTaskHandler
         if (record.Revision != command.Revision)
             return new ApplyResult(ResultCode.Changed);
 
-        if (Refuse(record, command) is not ResultCode.Ok and var code)
-            return code == ResultCode.TimeIsOver ? new(code, record.ToChangeResult().Encode()) : new ApplyResult(code);
+        if (Refuse(tables, record, command, isChecked ? null : tables.Order) is { } refusal)
+            return refusal;
 
         EncodedDefinition definition = command.Definition;
         var name = definition.Utf8Name;
-        if (name.Length > 0 && tables.Names.Find(name) is { } holder && holder != record.Id)
-            return new ApplyResult(ResultCode.NameTaken, new ChangeResult(holder, 0).Encode());
-        if (!tables.Queues.TryFind(definition, out var queue))
-            return new ApplyResult(ResultCode.NoSuchQueue);
         var proposed = command.ReplacesDue ? command.Plan ?? CalendarPlanner.Outdate(record.Plan) : record.Plan;
-        if (!tables.Calendars.TryPlan(definition, proposed, out var plan))
-            return new ApplyResult(ResultCode.NoSuchCalendar);
-        if (!record.Followers.IsEmpty && !name.SequenceEqual(record.Definition.Utf8Name))
-            return new ApplyResult(ResultCode.HasFollowers);
-        var linking = tables.Chains.FindPredecessor(definition, record.Id, out var predecessor, mayBeCycle: !isChecked);
-        if (linking != ResultCode.Ok)
-            return new ApplyResult(linking);
-        if (!isChecked && OrderCheck.Refuses(tables, record, definition))
-            return new ApplyResult(ResultCode.BreaksOrder);
+        tables.Queues.TryFind(definition, out var queue);
+        tables.Calendars.TryPlan(definition, proposed, out var plan);
+        new Linking(tables).FindPredecessor(definition, record.Id, out var predecessor, mayBeCycle: false);
         if (command.Rewinds && ChainRewind.IsBusy(tables, record, command.CorrectedMs))
             return new ApplyResult(ResultCode.RunGoingOn);
 
@@ -65,6 +55,30 @@ internal static class UpdateTaskHandler
             ChainRewind.Apply(tables, record.Id, command.CorrectedMs);
         return new ApplyResult(ResultCode.Ok, record.ToChangeResult().Encode());
     }
+
+    /// <summary>Null if the update is possible. Without an order, its links were checked as part of a batch.</summary>
+    public static ApplyResult? Refuse(ITaskLookup state, TaskRecord record, UpdateTask command, Order? order)
+    {
+        if (Refuse(record, command) is not ResultCode.Ok and var own)
+            return own == ResultCode.TimeIsOver ? new(own, record.ToChangeResult().Encode()) : new ApplyResult(own);
+
+        EncodedDefinition definition = command.Definition;
+        if (definition.Name is not "" and var name && state.FindByName(name) is { } holder && holder.Id != record.Id)
+            return new ApplyResult(ResultCode.NameTaken, new ChangeResult(holder.Id, 0).Encode());
+        var code = !state.Queues.TryFind(definition, out _) ? ResultCode.NoSuchQueue
+            : !state.Calendars.TryPlan(definition, null, out _) ? ResultCode.NoSuchCalendar
+            : !record.Followers.IsEmpty && definition.Name != record.Definition.Name ? ResultCode.HasFollowers
+            : new Linking(state).FindPredecessor(definition, record.Id, out _, mayBeCycle: order is not null);
+        if (code == ResultCode.Ok && order?.Refuses(record, definition) == true)
+            code = ResultCode.BreaksOrder;
+        if (code == ResultCode.Ok && RelinksStep(state, record, definition))
+            code = ResultCode.InBackfill;
+        return code == ResultCode.Ok ? null : new ApplyResult(code);
+    }
+
+    /// <summary>Whether a step of a backfill would get another place in its chain.</summary>
+    public static bool RelinksStep(ITaskLookup state, TaskRecord record, EncodedDefinition definition) =>
+        Backfills.FirstOf(record, state) is not null && definition.After != record.Definition.After;
 
     /// <summary>
     /// Checks what does not depend on other tasks, queues or calendars. Returns a <see cref="ResultCode"/>.

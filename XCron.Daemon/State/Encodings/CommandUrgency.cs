@@ -23,7 +23,8 @@ internal static class CommandUrgency
                 ProposalUrgency.Urgent,
             TaskCommand.DeleteFieldNumber or TaskCommand.PauseFieldNumber or TaskCommand.SetQueueFieldNumber
                 or TaskCommand.IncidentFieldNumber or TaskCommand.CancelFieldNumber or TaskCommand.NodeFieldNumber
-                or TaskCommand.WatchFieldNumber or TaskCommand.RemindFieldNumber => ProposalUrgency.Elevated,
+                or TaskCommand.WatchFieldNumber or TaskCommand.RemindFieldNumber
+                or TaskCommand.CancelBackfillFieldNumber => ProposalUrgency.Elevated,
             TaskCommand.BatchFieldNumber => OfBatch(command),
             _ => ProposalUrgency.Ordinary,
         };

@@ -77,6 +77,10 @@ internal sealed class SchedulerState : IStateMachine, ITaskReader
 
     public DebtTable Debts => _tables.Debts;
 
+    public TimeIndex Backfilling => _tables.Backfilling;
+
+    public TimeIndex PauseEnds => _tables.PauseEnds;
+
     public FailureLog Failures => _tables.Failures;
 
     public StartTable Start => _tables.Start;
@@ -102,6 +106,7 @@ internal sealed class SchedulerState : IStateMachine, ITaskReader
             try
             {
                 results[i] = Apply(tables, batch[i].Payload.Span, batch[i].Index);
+                tables.Backfills.MoveOn();
                 tables.Changes.End();
                 _invariants?.Check(tables);
                 Volatile.Write(ref _applied, batch[i].Index.Value);
@@ -197,6 +202,8 @@ internal sealed class SchedulerState : IStateMachine, ITaskReader
             TaskCommand.KindOneofCase.Remind => tables.Incidents.Apply(command.Remind),
             TaskCommand.KindOneofCase.Raise => tables.Apply(command.Raise),
             TaskCommand.KindOneofCase.Settle => tables.Start.Apply(command.Settle, tables.Changes),
+            TaskCommand.KindOneofCase.Backfill => BackfillHandler.Apply(tables, command.Backfill),
+            TaskCommand.KindOneofCase.CancelBackfill => BackfillHandler.Apply(tables, command.CancelBackfill),
 
             // An unknown command of a newer version must stop this node. If the node skipped it, its state would differ
             // from that of the others, and its next snapshot would spread the difference.

@@ -139,6 +139,11 @@ internal sealed class CalendarPlanner
         var due = DuePlanner.DueTimesOf(task, terms, Schedule);
         if (FirstUnused(plan) is not 0 and var firstMs)
             claim.NextDueMs = PassKnownRuns(task, claim, due, due.NextAfter(firstMs - 1));
+
+        // If a new hour has passed today, the day keeps its run at the old hour.
+        if (task.IsInOrder && claim.NextDueMs is not 0 and var newMs && newMs <= nowMs && newMs < task.NextDueMs
+            && IsSameDay(newMs, task.NextDueMs) && !IsSameDay(Schedule.NextAfter(newMs), newMs))
+            claim.NextDueMs = task.NextDueMs;
         claim.NextDelayMs = claim.NextDueMs == task.NextDueMs ? task.NextDelayMs : due.DelayMs(claim.NextDueMs);
         if (plan.StartMs != 0 && claim.NextDueMs != 0)
             plan.FirstMark = Earlier(plan.FirstMark, Schedule.MarkOf(claim.NextDueMs));

@@ -33,7 +33,7 @@ internal sealed class DuePlanner(TimeSpan misfireThreshold, Func<long, long> exp
         }
 
         var due = DueTimesOf(record, terms, schedule);
-        var sendsEveryTime = record.Ordering.SendsEveryTime;
+        var sendsEveryTime = IsSentHoweverLate(record, record.NextDueMs);
         var latestMs = sendsEveryTime ? record.NextDueMs : due.LatestBegun(record.NextDueMs, nowMs);
         if (IsPastEnd(terms, nowMs) && !sendsEveryTime)
             return SkipUpTo(claim, record, due, latestMs, SkipReason.End, nowMs);
@@ -67,7 +67,7 @@ internal sealed class DuePlanner(TimeSpan misfireThreshold, Func<long, long> exp
         }
 
         claim.DelayMs = DelayOf(claim.ScheduledMs, record, due);
-        if (IsPastDeadline(claim.ScheduledMs + claim.DelayMs, terms, nowMs))
+        if (!sendsEveryTime && IsPastDeadline(claim.ScheduledMs + claim.DelayMs, terms, nowMs))
         {
             // Later due times may still be in time. With fire_all, they follow after this one.
             var lostMs = terms.Misfire == Misfire.FireAll
@@ -106,7 +106,7 @@ internal sealed class DuePlanner(TimeSpan misfireThreshold, Func<long, long> exp
         var isPastDeadline = IsPastDeadline(runMs, terms, nowMs);
         var isMissed = IsMissed(runMs, record, terms, nowMs);
         var isPastEnd = IsPastEnd(terms, nowMs);
-        if (record.Ordering.SendsEveryTime || (!isPastDeadline && !isPastEnd && !isMissed))
+        if (IsSentHoweverLate(record, record.QueuedDueMs) || (!isPastDeadline && !isPastEnd && !isMissed))
             return claim;
 
         claim.Action = ClaimAction.SkipQueued;
@@ -165,6 +165,9 @@ internal sealed class DuePlanner(TimeSpan misfireThreshold, Func<long, long> exp
         if (terms.MaxRuns == 0 || record.CountedRuns + 1 < terms.MaxRuns)
             (claim.NextDueMs, claim.NextDelayMs) = NextRunAfter(record, due, claim.ScheduledMs);
     }
+
+    private static bool IsSentHoweverLate(TaskRecord record, long dueMs) =>
+        record.Ordering.SendsEveryTime || record.IsDelayedByBackfill(dueMs);
 
     private static bool IsPastDeadline(long runMs, in ScheduleTerms terms, long nowMs) =>
         terms.DeadlineMs != 0 && nowMs - runMs > terms.DeadlineMs;

@@ -132,10 +132,11 @@ internal static class DueRules
         };
     }
 
-    /// <summary>In order, the repair of a later time can be open, and waits for this one.</summary>
+    /// <summary>In order, the repair of a later time can be open, and waits for this one. So can a backfill.</summary>
     private static bool MayServeQueued(TaskRecord record) =>
         record is { QueuedDueMs: not 0, Phase: TaskPhase.Scheduled }
-        && (record.Runs.IsEmpty || (record.Ordering.WaitsForEarlierTimes && record.Runs.CountUnderWay() == 0));
+        && (record.Runs.IsEmpty || record.Runs.IdleBackfill is not null
+            || (record.Ordering.WaitsForEarlierTimes && record.Runs.CountUnderWay() == 0));
 
     /// <summary>The retries of a run end when the next one is due.</summary>
     private static TaskRecord? Consume(

@@ -82,8 +82,8 @@ internal static class FollowerRules
             : scheduledMs;
         var run = OpenRun.New(sequence, scheduledMs, nowMs - scheduledMs, nowMs, version);
         run = WorkRules.Begin(account, run) with { AfterRun = RunId.Format(follower.Predecessor, ended.Sequence) };
-        var hasRoom = follower.Runs.CountNotBegun() < OpenRuns.MaxWaiting
-            && follower.Runs.Count < OpenRuns.MostOfFollower;
+        var others = follower.Runs.Without(follower.Runs.OfBackfill?.Sequence ?? 0);
+        var hasRoom = others.CountNotBegun() < OpenRuns.MaxWaiting && others.Count < OpenRuns.MostOfFollower;
         var opened = DueRules.Open(follower, run, OwnerSession.None, nowMs) with { Revision = follower.Revision + 1 };
         if (hasRoom)
             return opened;

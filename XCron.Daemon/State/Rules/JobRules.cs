@@ -62,7 +62,8 @@ internal static class JobRules
     public static TaskRecord? Expire(
         TaskRecord record, OpenRun? run, long nowMs, long expireAtMs, ClusterVersion version)
     {
-        if (run is not { CanExpire: true, Job: { } job } || job.ExpiryMs(outageEndMs: 0) > nowMs)
+        if (run is not { Job: { } job } || !(run.CanExpire || (run.IsHeldInDoubt && version.Has(Rule.HeldJobsExpire)))
+            || job.ExpiryMs(outageEndMs: 0) > nowMs)
             return null;
 
         var isSilent = job.HeartbeatMs != 0 && job.SilentSinceMs + job.HeartbeatMs < job.AcceptedMs + job.TimeoutMs;

@@ -19,6 +19,9 @@ internal static class MarkRules
                 : run),
             History = task.History?.Map(run => IsMeant(run) ? Dismiss(run) : run),
             OwnBodies = task.OwnBodies?.MapFailures(run => IsMeant(run) ? null : run),
+            Backfill = task.Backfill is { StoppedRun: { } stopped } && IsMeant(stopped)
+                ? task.Backfill with { StoppedRun = Dismiss(stopped) }
+                : task.Backfill,
         };
         return task.ScheduledFailure?.Touches(firstMs, lastMs) == true ? FailureRules.ReplaceDismissed(after) : after;
 

@@ -36,12 +36,20 @@ internal static class OrderRules
             ? WorkRules.End(run, attempt)
             : null;
 
-    /// <summary>Whether retryRun can bring the next attempt of an open run forward.</summary>
-    public static bool CanHasten(TaskRecord task, OpenRun run) => task.Ordering.RetriesUntilDone(run)
-        && (run.IsHeldBy(task.Phase == TaskPhase.Paused) || run is { RetryAtMs: not 0, State: not RunState.NotBegun });
+    /// <summary>Whether a run would send a body for ever that an update has replaced. retryRun mends that.</summary>
+    public static bool HasFormerBody(TaskRecord task, OpenRun run) =>
+        run.Body is { } kept && task.Ordering.RetriesUntilDone(run) && !task.Definition.Body.SequenceEqual(kept);
 
-    public static TaskRecord Hasten(TaskRecord task, OpenRun run, long nowMs) => task.WithRun(run with
+    /// <summary>Whether retryRun can bring the next attempt of an open run forward, or give it a new body.</summary>
+    public static bool CanHasten(TaskRecord task, OpenRun run, ClusterVersion version) =>
+        task.Ordering.RetriesUntilDone(run)
+        && (run.IsHeldBy(task.Phase == TaskPhase.Paused) || run is { RetryAtMs: not 0, State: not RunState.NotBegun }
+            || (version.Has(Rule.RetriesTakeNewBodies) && HasFormerBody(task, run)));
+
+    public static TaskRecord Hasten(
+        TaskRecord task, OpenRun run, long nowMs, ClusterVersion version) => task.WithRun(run with
     {
+        Body = version.Has(Rule.RetriesTakeNewBodies) ? null : run.Body,
         IsHeld = false,
         RetryAtMs = Math.Min(run.RetryAtMs, nowMs),
 

@@ -13,6 +13,10 @@ internal static class ReopenRules
     public static TaskRecord Reopen(TaskRecord record, FinishedRun ended, long nowMs, ClusterVersion version)
     {
         var staysFailed = ended.IsFailure && version.Has(Rule.FailuresOutlastRetries);
+
+        // Unless a backfill waits for the run, its success starts the followers like that of any other.
+        var isAwaited = record.Backfill?.StoppedRun?.Sequence == ended.Sequence;
+        var marks = isAwaited ? ended.Marks | RunMarks.Backfill : ended.Marks & ~RunMarks.Backfill;
         var delayMs = Math.Max(0, nowMs - ended.ScheduledMs);
         var run = OpenRun.New(ended.Sequence, ended.ScheduledMs, delayMs, nowMs, version) with
         {
@@ -23,7 +27,7 @@ internal static class ReopenRules
             AfterRun = ended.AfterRun,
             LastAttempt = ended.Attempt == 0 ? null : LastAttemptOf(ended),
             Work = ended.Work,
-            Marks = ended.Marks | (staysFailed ? RunMarks.HadFailed : RunMarks.None),
+            Marks = marks | (staysFailed ? RunMarks.HadFailed : RunMarks.None),
             DecidingAttempt = ended.DecidingAttempt,
 
             // The earlier tokens still count for ok, and the next claim adds a new one.
@@ -36,6 +40,7 @@ internal static class ReopenRules
             ExpireAtMs = 0,
             Runs = record.Runs.With(run),
             History = record.History?.Without(ended),
+            Backfill = isAwaited ? record.Backfill! with { StoppedRun = null } : record.Backfill,
             KeptFailure = staysFailed && record.ScheduledFailure is { } open && open.Sequence == ended.Sequence ? open
                 : record.KeptFailure?.Sequence == ended.Sequence ? null
                 : record.KeptFailure,

@@ -25,7 +25,7 @@ internal static class ReportRules
         }
 
         var ended = record?.History is null ? null : new TaskAccount(record).Rows.Append(record.KeptFailure)
-            .Concat(record.OwnBodies?.Failures ?? [])
+            .Concat(record.OwnBodies?.Failures ?? []).Append(record.Backfill?.StoppedRun)
             .FirstOrDefault(run => run is not null && ReportToken.IsAmong(report.Secret.Span, run.Secrets.Span));
         return ended is null ? (ResultCode.UnknownRun, null) : OfEnded(record!, ended, report);
     }
@@ -89,7 +89,7 @@ internal static class ReportRules
             Answer = "",
             Message = ReportToken.Mask(report.Message, ended.Secrets.Span),
             EndMs = report.NowMs,
-            Marks = ended.Marks & RunMarks.OwnBody,
+            Marks = ended.Marks & StoredMarks.KeptBySuccess,
             Worker = report.HasWorker ? ReportToken.Mask(report.Worker, ended.Secrets.Span)
                 : isNewest ? ended.Worker : "",
             Log = ReportToken.Mask(report.Log, ended.Secrets.Span),

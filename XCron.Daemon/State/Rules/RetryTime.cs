@@ -35,8 +35,11 @@ internal static class RetryTime
         waitMs = Math.Max(leastMs + ((mostMs - leastMs) * chance), Math.Min(leastWaitMs, maxMs));
         var retryAtMs = endMs + Math.Max(1, (long)waitMs);
 
-        // The next due time of a paused task starts no run, and that of a task in order waits.
-        var nextRunMs = record.Phase == TaskPhase.Paused || record.Ordering.RetriesPastNextTime ? 0 : record.NextRunMs;
+        // The next due time of a paused task starts no run, and that of a task in order waits. A backfill goes on
+        // beside the schedule.
+        var nextRunMs = record.Phase == TaskPhase.Paused || record.Ordering.RetriesPastNextTime || run.IsOfBackfill
+            ? 0
+            : record.NextRunMs;
         return nextRunMs != 0 && retryAtMs >= nextRunMs ? 0 : retryAtMs;
     }
 }

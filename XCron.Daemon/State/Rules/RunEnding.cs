@@ -25,8 +25,8 @@ internal static class RunEnding
             run = run with { IsUrlChanged = true };
         if (open is { Marks: not RunMarks.None } && run.Status != RunStatus.Ok)
             run = WithMarks(run, open);
-        else if (open is { HasOwnBody: true })
-            run = run with { Marks = RunMarks.OwnBody };
+        else if (open is { HasOwnBody: true } or { IsOfBackfill: true })
+            run = run with { Marks = open.Marks & StoredMarks.KeptBySuccess };
         return record.WithEnded(run) with
         {
             Runs = record.Runs.Without(run.Sequence),
@@ -76,13 +76,14 @@ internal static class RunEnding
     }
 
     /// <summary>
-    /// The next run is due, so all runs that are waiting for a retry end. Manual runs that have not started stay open.
+    /// The next run is due, so all runs that are waiting for a retry end. Manual runs that have not started stay open,
+    /// and so does the run of a backfill.
     /// </summary>
     public static TaskRecord EndWaitingRetries(TaskRecord record, long nowMs, ulong node)
     {
         foreach (var run in record.Runs)
         {
-            if (run.State != RunState.AwaitingRetry)
+            if (run.State != RunState.AwaitingRetry || run.IsOfBackfill)
                 continue;
             record = Finish(record, run.LastAttempt ?? new FinishedRun
             {
@@ -104,7 +105,7 @@ internal static class RunEnding
     /// </summary>
     public static bool HasNextCome(TaskRecord record, OpenRun run, ClusterVersion version)
     {
-        if (record.Ordering.RetriesPastNextTime)
+        if (record.Ordering.RetriesPastNextTime || run.IsOfBackfill)
             return false;
         if (record.QueuedDueMs != 0 || run.IsOvertaken)
             return true;

@@ -15,6 +15,9 @@ internal static class TaskGrowth
     /// <summary>An entry in the timing wheel and its index.</summary>
     public const int Timer = 36;
 
+    /// <summary>An entry in the index of pauses that end.</summary>
+    public const int PauseEnd = 64;
+
     private const int FirstRun = 128;
     private const int EarlierRun = 37;
     private const int Token = 18;
@@ -53,7 +56,9 @@ internal static class TaskGrowth
         bytes += Math.Max(0, later - (record.IsFollower ? WaitingRun * record.Runs.Count : 0));
 
         // A pause works when memory is full. It lives on what is reserved for the runs that it holds back.
-        return record.Pause is { } pause ? Math.Max(Timer, bytes - pause.CalculateSize() - PauseTag) : bytes;
+        return record.Pause is { } pause
+            ? Math.Max(Timer, bytes - pause.CalculateSize() - PauseTag) + (pause.UntilMs == 0 ? 0 : PauseEnd)
+            : bytes;
     }
 
     /// <summary>For a task that <see cref="TaskRecord.IsNew"/>.</summary>

@@ -97,6 +97,8 @@ internal sealed record FinishedRun
 
     public bool HasOwnBody => Marks.HasFlag(RunMarks.OwnBody);
 
+    public bool IsOfBackfill => Marks.HasFlag(RunMarks.Backfill);
+
     /// <summary>Whether it has failed. Cancelling its retry does not undo that.</summary>
     public bool IsFailure => Status == RunStatus.Failed || Marks.HasFlag(RunMarks.HadFailed);
 

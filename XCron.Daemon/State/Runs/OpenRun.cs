@@ -97,6 +97,8 @@ internal sealed record OpenRun
 
     public bool HasOwnBody => Marks.HasFlag(RunMarks.OwnBody);
 
+    public bool IsOfBackfill => Marks.HasFlag(RunMarks.Backfill);
+
     /// <summary>Whether a due time opened the run, and neither a user nor the run of another task.</summary>
     public bool IsFromSchedule => !IsByHand && AfterRun.Length == 0;
 
@@ -132,6 +134,9 @@ internal sealed record OpenRun
 
     /// <summary>Whether the silence of its worker or its timeout can end the attempt.</summary>
     public bool CanExpire => IsWithWorker && RetryAtMs == 0;
+
+    /// <summary>Whether nobody has confirmed that a worker has it, and a pause keeps xcron from asking again.</summary>
+    public bool IsHeldInDoubt => IsWithWorker && IsHeld;
 
     /// <summary>Whether the run waits for its turn. Lists then show it as waiting instead of running.</summary>
     public bool IsWaiting => State switch

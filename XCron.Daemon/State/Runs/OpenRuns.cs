@@ -17,6 +17,9 @@ internal readonly struct OpenRuns : IReadOnlyList<OpenRun>, IEquatable<OpenRuns>
     /// <summary>A follower has room for its waiting runs in addition.</summary>
     public const int MostOfFollower = Most + MaxWaiting;
 
+    /// <summary>The run of a backfill takes no room from the others. A task has at most one.</summary>
+    public const int MostWithBackfill = MostOfFollower + 1;
+
     // Invariant: all sequences are different.
     private readonly OpenRun[]? _runs;
 
@@ -41,6 +44,11 @@ internal readonly struct OpenRuns : IReadOnlyList<OpenRun>, IEquatable<OpenRuns>
     public bool HasOwnBody => Array.Exists(All, static run => run.HasOwnBody);
 
     public bool HasFailure => Array.Exists(All, static run => run.Marks.HasFlag(RunMarks.HadFailed));
+
+    public OpenRun? OfBackfill => Array.Find(All, static run => run.IsOfBackfill);
+
+    /// <summary>The run of a backfill, if it is the only one and has no attempt under way. Otherwise null.</summary>
+    public OpenRun? IdleBackfill => All is [{ IsOfBackfill: true, IsUnderWay: false } run] ? run : null;
 
     private OpenRun[] All => _runs ?? [];
 
@@ -95,12 +103,14 @@ internal readonly struct OpenRuns : IReadOnlyList<OpenRun>, IEquatable<OpenRuns>
 
     /// <summary>The run whose worker must report first, or null if no worker has one.</summary>
     /// <param name="outageEndMs">See <see cref="LongJob.ExpiryMs"/>.</param>
-    public OpenRun? FindFirstToExpire(long outageEndMs)
+    /// <param name="alsoHeld">Whether <see cref="OpenRun.IsHeldInDoubt"/> counts.</param>
+    public OpenRun? FindFirstToExpire(long outageEndMs, bool alsoHeld = false)
     {
         OpenRun? first = null;
         foreach (var run in All)
         {
-            if (run.CanExpire && !(first?.Job!.ExpiryMs(outageEndMs) <= run.Job!.ExpiryMs(outageEndMs)))
+            if ((run.CanExpire || (alsoHeld && run.IsHeldInDoubt))
+                && !(first?.Job!.ExpiryMs(outageEndMs) <= run.Job!.ExpiryMs(outageEndMs)))
                 first = run;
         }
 

@@ -20,13 +20,19 @@ internal enum RunMarks
 
     /// <summary>The run is no work of the schedule. See <see cref="OwnBodies"/>. A success keeps this mark.</summary>
     OwnBody = 8,
+
+    /// <summary>A backfill has opened the run, and also opens the next steps. A success keeps this mark.</summary>
+    Backfill = 16,
 }
 
 internal static class StoredMarks
 {
+    /// <summary>Those that say what kind of run it is.</summary>
+    public const RunMarks KeptBySuccess = RunMarks.OwnBody | RunMarks.Backfill;
+
     /// <exception cref="InvalidDataException">The number is of a newer version.</exception>
     public static RunMarks Read(long stored) =>
-        stored is >= 0 and <= (int)(RunMarks.Dismissed | RunMarks.Extra | RunMarks.HadFailed | RunMarks.OwnBody)
+        stored is >= 0 and <= (int)(RunMarks.Dismissed | RunMarks.Extra | RunMarks.HadFailed | KeptBySuccess)
             ? (RunMarks)stored
             : throw new InvalidDataException($"This version does not know the marks {stored} of a run.");
 }

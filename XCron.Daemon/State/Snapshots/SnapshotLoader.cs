@@ -133,6 +133,7 @@ internal static class SnapshotLoader
                     throw new InvalidDataException($"The calendar of task {frame.Id} is not in the snapshot.");
                 calendars.TaskRedefined(null, record);
                 tables.Debts.TaskChanged(null, record);
+                tables.Index(null, record);
                 tables.Needs.Add(record);
                 result.BytesToCome += TaskGrowth.Of(record);
             }
@@ -175,7 +176,7 @@ internal static class SnapshotLoader
     {
         record.History?.Require();
         var runs = record.Runs;
-        if (runs.Count > OpenRuns.MostOfFollower)
+        if (runs.Count > OpenRuns.MostWithBackfill)
             throw new InvalidDataException($"Task {record.Id} has {runs.Count} open runs.");
         foreach (var run in runs)
         {

@@ -35,7 +35,9 @@ internal readonly struct Ordering(TaskRecord task)
     /// <summary>The ledger lists the oldest times that wait, and only counts the later ones.</summary>
     public bool ListsOldestDebts => task.IsInOrder;
 
-    /// <summary>True if the run is for a time that the task owes, and has no body of its own.</summary>
+    /// <summary>
+    /// True if the run is for a time that the task owes, and is not of a backfill or a body of its own.
+    /// </summary>
     public bool RetriesUntilDone(OpenRun run) =>
-        HasEndlessRetries && !run.HasOwnBody && task.Ledger!.Owes(run.ScheduledMs);
+        HasEndlessRetries && run is { HasOwnBody: false, IsOfBackfill: false } && task.Ledger!.Owes(run.ScheduledMs);
 }

@@ -65,6 +65,8 @@ internal static class RecordCodec
             fields.PresentBytes(TaskRecordMessage.TakenTimesFieldNumber, record.Taken.Ranges[index].ToByteArray());
         foreach (var own in record.OwnBodies is null ? [] : record.OwnBodies.All.AsSpan())
             Write(ref fields, TaskRecordMessage.OwnBodiesFieldNumber, own);
+        if (record.Backfill is { } backfill)
+            fields.PresentBytes(TaskRecordMessage.BackfillFieldNumber, backfill.ToMessage().ToByteArray());
         fields.End(start);
         return fields.Length;
     }
@@ -130,6 +132,10 @@ internal static class RecordCodec
             ForgottenMs = fields.Number(TaskRecordMessage.ForgottenMsFieldNumber),
             Taken = ReadTaken(ref fields),
             OwnBodies = ReadOwnBodies(ref fields),
+            Backfill = fields.Has(TaskRecordMessage.BackfillFieldNumber)
+                ? BackfillState.Of(
+                    BackfillStateMessage.Parser.ParseFrom(fields.Bytes(TaskRecordMessage.BackfillFieldNumber)))
+                : null,
         };
         fields.RequireEnd("a task");
         return record;

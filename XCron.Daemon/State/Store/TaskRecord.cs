@@ -89,14 +89,21 @@ internal sealed record TaskRecord
     public TakenTimes? Taken
     {
         get => _rare?.Taken;
-        init => _rare = RareFields.Of(Pause, value, OwnBodies);
+        init => _rare = RareFields.Of(Pause, value, OwnBodies, Backfill);
     }
 
     /// <summary>Null unless runTask has given a run a body of its own.</summary>
     public OwnBodies? OwnBodies
     {
         get => _rare?.OwnBodies;
-        init => _rare = RareFields.Of(Pause, Taken, value);
+        init => _rare = RareFields.Of(Pause, Taken, value, Backfill);
+    }
+
+    /// <summary>Null unless the task takes or took part in a backfill.</summary>
+    public BackfillState? Backfill
+    {
+        get => _rare?.Backfill;
+        init => _rare = RareFields.Of(Pause, Taken, OwnBodies, value?.OrNull);
     }
 
     /// <summary>Null unless the task is watched.</summary>
@@ -106,7 +113,7 @@ internal sealed record TaskRecord
     public PauseMessage? Pause
     {
         get => _rare?.Pause;
-        init => _rare = RareFields.Of(value, Taken, OwnBodies);
+        init => _rare = RareFields.Of(value, Taken, OwnBodies, Backfill);
     }
 
     /// <summary>
@@ -161,7 +168,7 @@ internal sealed record TaskRecord
     {
         Runs.IsEmpty: true, History: null, QueuedDueMs: 0, ExpireAtMs: 0, RunSequence: 0, RunCount: 0, FailCount: 0,
         MissedCount: 0, Links: null, Plan: null, KeptFailure: null, HasForgotten: false, Ledger: null, Pause: null,
-        ForgottenMs: 0, Taken: null, OwnBodies: null,
+        ForgottenMs: 0, Taken: null, OwnBodies: null, Backfill: null,
     };
 
     /// <summary>Whether the task is finished and will be removed.</summary>
@@ -215,6 +222,9 @@ internal sealed record TaskRecord
     /// <summary>Whether the task is paused, and not just by a restore, whose pause anybody can take over.</summary>
     public bool IsPausedOnPurpose => Phase == TaskPhase.Paused && Pause?.By != TaskWords.PausedByRestore;
 
+    /// <summary>Whether it stays paused until a person resumes it, so that another pause changes nothing.</summary>
+    public bool IsPausedWithoutEnd => IsPausedOnPurpose && Pause is not { UntilMs: not 0 };
+
     /// <summary>Whether a pause would hold back a run.</summary>
     public bool CanPause => HasFuture || Phase == TaskPhase.Paused || Runs.FindNotBegun() is { IsByHand: false }
         || (!Runs.IsEmpty && Ordering.HasEndlessRetries);
@@ -224,11 +234,12 @@ internal sealed record TaskRecord
 
     /// <summary>
     /// Whether it stays after it has finished. Followers need their predecessor, the next apply would start a task of a
-    /// set again, debts must be settled first, and a follower in order can still get times from before its end_at.
+    /// set again, debts must be settled first, a follower in order can still get times from before its end_at, and a
+    /// backfill needs its steps.
     /// </summary>
     public bool IsNeverSwept =>
         !Followers.IsEmpty || !Definition.Set.IsEmpty || Ledger is { HasDebts: true }
-        || (IsFollower && Ordering.SendsEveryTime);
+        || (IsFollower && Ordering.SendsEveryTime) || Backfill is { FirstTask.Value: not 0 };
 
     /// <summary>The failed run that makes the task a failing one, or null. See <c>FailureRules</c>.</summary>
     public FinishedRun? OpenFailure => ScheduledFailure ?? OwnBodies?.LatestFailure;
@@ -247,6 +258,9 @@ internal sealed record TaskRecord
     /// <summary>Whether the schedule has yet to use this time. A paused task does that after its resume.</summary>
     public bool IsStillDue(long timeMs) =>
         QueuedDueMs == timeMs || (NextDueMs != 0 && NextDueMs <= timeMs && !IsTaken(timeMs));
+
+    /// <summary>Whether a time is sent however late it is, because it has waited for the run of a backfill.</summary>
+    public bool IsDelayedByBackfill(long timeMs) => timeMs <= Backfill?.DelayedUntilMs;
 
     public bool IsTaken(long timeMs) => Taken?.Find(timeMs) is not null;
 
@@ -275,7 +289,7 @@ internal sealed record TaskRecord
         var isPaused = Phase == TaskPhase.Paused;
         if (Runs.IsEmpty)
             return isPaused ? 0 : QueuedDueMs != 0 ? AtOnce : NextDueMs != 0 ? NextRunMs : EndOrSweepMs();
-        if (Runs.HasForeign(owner))
+        if (Runs.HasForeign(owner) || (QueuedDueMs != 0 && !isPaused && Runs.IdleBackfill is not null))
             return AtOnce;
 
         // During a run, one due time can wait for its end. Later ones are skipped.
@@ -301,6 +315,7 @@ internal sealed record TaskRecord
             + BytesOf(KeptFailure) + (sizeof(long) * Followers.Length) + (Plan is null ? 0 : ObjectBytes)
             + (Ledger is null ? 0 : ObjectBytes + (Ledger.Debts.Length * Unsafe.SizeOf<Debt>()))
             + (Taken is null ? 0 : ObjectBytes + (Taken.Ranges.Count * ObjectBytes / 2))
+            + (Backfill is null ? 0 : ObjectBytes + (2 * Backfill.ToMessage().CalculateSize()))
             + (Pause is null ? 0 : ObjectBytes + (sizeof(char) * Pause.CalculateSize()));
         foreach (var run in Runs)
         {
@@ -328,10 +343,14 @@ internal sealed record TaskRecord
         : IsNeverSwept ? 0
         : ExpireAtMs;
 
-    private sealed record RareFields(PauseMessage? Pause, TakenTimes? Taken, OwnBodies? OwnBodies)
+    private sealed record RareFields(
+        PauseMessage? Pause, TakenTimes? Taken, OwnBodies? OwnBodies, BackfillState? Backfill)
     {
-        public static RareFields? Of(PauseMessage? pause, TakenTimes? taken, OwnBodies? ownBodies) =>
-            pause is null && taken is null && ownBodies is null ? null : new(pause, taken, ownBodies);
+        public static RareFields? Of(
+            PauseMessage? pause, TakenTimes? taken, OwnBodies? ownBodies, BackfillState? backfill) =>
+            pause is null && taken is null && ownBodies is null && backfill is null
+                ? null
+                : new(pause, taken, ownBodies, backfill);
     }
 }
 

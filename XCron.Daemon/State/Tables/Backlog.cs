@@ -22,7 +22,7 @@ internal sealed record Backlog(Hold Root, TimeAccount? Time, long Waiting)
         _ => Root.Task!.Queue is { Limits.IsPaused: true },
     };
 
-    /// <summary>Null if the task is not in order, or if nothing waits and nothing has gone wrong.</summary>
+    /// <summary>Null if the task is not in order, if nothing waits or has gone wrong, or behind a backfill.</summary>
     public static Backlog? Of(TaskRecord task, ITaskReader state, long nowMs)
     {
         var order = state.Order;
@@ -34,6 +34,8 @@ internal sealed record Backlog(Hold Root, TimeAccount? Time, long Waiting)
         while (root.Task is { } holder && seen.Add((holder.Id, root.ScheduledMs))
             && order.HoldOf(holder, root.ScheduledMs) is { } earlier)
             root = earlier;
+        if (root.IsBackfill)
+            return null;
 
         // The first unsettled time of the chain waits too, unless it is the root.
         var head = order.Up(task).Last();
@@ -51,7 +53,9 @@ internal sealed record Backlog(Hold Root, TimeAccount? Time, long Waiting)
         var afterMs = Math.Max(task.NextDueMs - 1, account.DismissedUntilMs);
         if (task.NextDueMs != 0 && afterMs < nowMs)
         {
-            count += (new ScheduleCache().FindDueTimes(task, state.Calendars)?.Count(afterMs, nowMs) ?? 1)
+            // After a change of the hour, the next due time can be none of the schedule's.
+            var due = new ScheduleCache().FindDueTimes(task, state.Calendars);
+            count += (afterMs < task.NextDueMs ? 1 : 0) + (due?.Count(Math.Max(afterMs, task.NextDueMs), nowMs) ?? 0)
                 - account.Debts.Count(debt => debt.State == DebtState.Dismissed
                     && afterMs < debt.ScheduledMs && debt.ScheduledMs <= nowMs);
         }

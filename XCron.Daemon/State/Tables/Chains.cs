@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
 using XCron.Daemon.Basics.Schedules;
 using XCron.Daemon.State.Accounts;
-using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Rules;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
@@ -22,36 +21,6 @@ internal sealed class Chains(StateTables tables)
 
     // During a batch: the tasks from which watches are inherited when it ends.
     private List<TaskId>? _toRewatch;
-
-    /// <summary>Finds the predecessor that a definition names. Returns a <see cref="ResultCode"/>.</summary>
-    /// <param name="definition">A new definition.</param>
-    /// <param name="task">The task that gets it; 0 if it has no id yet.</param>
-    /// <param name="predecessor">0 if the definition names none.</param>
-    /// <param name="mayBeCycle">False spares the walk along the chain, which can be thousands of tasks long.</param>
-    public int FindPredecessor(
-        EncodedDefinition definition, TaskId task, out TaskId predecessor, bool mayBeCycle = true)
-    {
-        predecessor = default;
-        if (definition.After is not { } after)
-            return ResultCode.Ok;
-        if (tables.Tasks.FindByName(after.Name) is not { } found)
-        {
-            // A follower that waits for its predecessor can be edited, and goes on waiting.
-            if (!tables.Version.Has(Rule.AdoptedFollowers) || !tables.Unlinked.Contains(after.Name, task))
-                return ResultCode.NoPredecessor;
-            predecessor = tables.Tasks.Find(task)!.Predecessor;
-            return definition.Name == after.Name ? ResultCode.Cycle : ResultCode.Ok;
-        }
-
-        predecessor = found.Id;
-        if (WouldFollowItsFollower(definition, found))
-            return ResultCode.Cycle;
-        if (found.HasFollower(task))
-            return ResultCode.Ok;
-        if (task != default && mayBeCycle && UpFrom(found).Contains(task))
-            return ResultCode.Cycle;
-        return found.Followers.Length < ChainLinks.MaxFollowers ? ResultCode.Ok : ResultCode.TooManyFollowers;
-    }
 
     /// <summary>
     /// Brings the links of other tasks up to date. A task that gets a name gets the followers of that name.
@@ -130,6 +99,23 @@ internal sealed class Chains(StateTables tables)
         PassOn();
     }
 
+    /// <summary>The work of a time was done by hand, so the followers of successes go on as after a success.</summary>
+    public void DoneByHand(TaskRecord task, TimeAccount time, long nowMs)
+    {
+        var done = new FinishedRun
+        {
+            Sequence = time.Latest?.Sequence ?? time.ScheduledMs,
+            ScheduledMs = time.ScheduledMs,
+            Attempt = 0,
+            Status = RunStatus.Ok,
+            EndMs = nowMs,
+        };
+
+        // Followers of every end have had their run, as after the late success of a failed run.
+        RunEnded(task.Id, done, hadFailed: true, deadlineMs: task.IsWatched ? nowMs : 0);
+        PassOn();
+    }
+
     /// <summary>The watched followers owe this time unless they know of it. Nothing is sent for it.</summary>
     public void SuccessWentUnheard(TaskId task, long timeMs, long nowMs)
     {
@@ -168,6 +154,12 @@ internal sealed class Chains(StateTables tables)
                 // A follower of every end has already had its run for this one.
                 if (ended.HadFailed && after.When == AfterWhen.Ends)
                     continue;
+                if (ended.Run.IsOfBackfill)
+                {
+                    OweBackfilled(follower, ended.Run, ended.DeadlineMs);
+                    continue;
+                }
+
                 var changed = FollowerRules.Follow(follower, after, ended.Run, tables.Version);
                 if (ended.DeadlineMs != 0 && follower.Ledger is not null)
                     changed = FollowerRules.Owe(follower, changed, ended.Run, ended.DeadlineMs);
@@ -185,6 +177,15 @@ internal sealed class Chains(StateTables tables)
         }
 
         _isPassingOn = false;
+    }
+
+    /// <summary>A backfill opens the run itself. The debt stays if the backfill is cancelled before that.</summary>
+    private void OweBackfilled(TaskRecord follower, FinishedRun run, long deadlineMs)
+    {
+        if (deadlineMs == 0 || !follower.IsWatched || !FollowerRules.Takes(follower, run.ScheduledMs))
+            return;
+        var ledger = DebtRules.PassOn(follower, run, deadlineMs);
+        tables.Change(follower, follower with { Revision = follower.Revision + 1, Ledger = ledger });
     }
 
     private void OweDismissed(TaskRecord follower, FinishedRun skip)
@@ -268,36 +269,10 @@ internal sealed class Chains(StateTables tables)
     {
         if (tables.Unlinked.Of(name) is not [_, ..] waiting || tables.Tasks.FindByName(name) is not { } task)
             return;
-        TaskId[] followers = [.. waiting.Except(UpFrom(task)).Take(ChainLinks.MaxFollowers - task.Followers.Length)];
+        var earlier = new Linking(tables).UpFrom(task);
+        TaskId[] followers = [.. waiting.Except(earlier).Take(ChainLinks.MaxFollowers - task.Followers.Length)];
         if (followers.Length > 0)
             HandOver(followers, task.Id);
-    }
-
-    /// <summary>Whether a task that takes a free name would run after one that waits for this name.</summary>
-    private bool WouldFollowItsFollower(EncodedDefinition definition, TaskRecord predecessor)
-    {
-        if (tables.Unlinked.Count == 0 || !tables.Version.Has(Rule.AdoptedFollowers))
-            return false;
-        var name = definition.Name;
-        return tables.Unlinked.CountOf(name) > 0 && tables.Tasks.FindByName(name) is null
-            && UpFrom(predecessor).Any(earlier => tables.Unlinked.Contains(name, earlier));
-    }
-
-    /// <summary>
-    /// The task and all before it in its chain. An unlinked follower still has the id of its former predecessor, which
-    /// another task can have by now. 0.3 follows that id too, so the way can be a circle.
-    /// </summary>
-    private IEnumerable<TaskId> UpFrom(TaskRecord task)
-    {
-        var seen = new HashSet<TaskId>();
-        for (var id = task.Id; id != default && seen.Add(id);)
-        {
-            yield return id;
-            id = tables.Tasks.Find(id) is { } found
-                && (!tables.Version.Has(Rule.AdoptedFollowers) || !tables.Unlinked.Contains(found))
-                    ? found.Predecessor
-                    : default;
-        }
     }
 
     private void SetFollowers(TaskRecord task, ImmutableArray<TaskId> sorted) => tables.Change(

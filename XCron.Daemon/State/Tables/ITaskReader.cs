@@ -44,6 +44,12 @@ internal interface ITaskReader : ITaskLookup
     /// <summary>The watched tasks.</summary>
     DebtTable Debts { get; }
 
+    /// <summary>The tasks that have a backfill, by its start.</summary>
+    TimeIndex Backfilling { get; }
+
+    /// <summary>The paused tasks that xcron resumes, by that time.</summary>
+    TimeIndex PauseEnds { get; }
+
     /// <summary>The latest failed runs of all tasks.</summary>
     FailureLog Failures { get; }
 

@@ -1,4 +1,5 @@
 using XCron.Daemon.State.Accounts;
+using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
 
@@ -19,7 +20,7 @@ internal sealed class Order(ITaskLookup state)
     public Hold? HoldOf(TaskRecord task, long timeMs)
     {
         var run = task.Runs.FindAt(timeMs);
-        if (!task.Ordering.WaitsForEarlierTimes || run is { IsUnderWay: true })
+        if (!task.Ordering.WaitsForEarlierTimes || run is { IsUnderWay: true } or { IsOfBackfill: true })
             return null;
 
         // An extra run that has been accepted goes first.
@@ -69,8 +70,20 @@ internal sealed class Order(ITaskLookup state)
             : cause;
     }
 
+    /// <inheritdoc cref="OrderCheck.Refuses"/>
+    public bool Refuses(TaskRecord? before, EncodedDefinition after) => OrderCheck.Refuses(state, before, after);
+
     /// <summary>Begins to judge a change against all tasks.</summary>
     public OrderCheck NewCheck() => new(state);
+
+    /// <summary>The task in the same chain that has a backfill, or still a run of one. Null for none.</summary>
+    public TaskRecord? FindBackfill(TaskRecord task) =>
+        Down(Up(task).Last()).Find(
+            static step => step.Backfill?.Active is not null || step.Runs.OfBackfill is not null);
+
+    /// <summary>The oldest time of a task for which later ones wait; the maximum for none.</summary>
+    public static long FirstOpenMs(TaskRecord task) =>
+        Math.Min(new TaskAccount(task).FirstUnsettledMs, task.Backfill?.Active?.Times[0] ?? long.MaxValue);
 
     /// <summary>Whether a task names it in needs.</summary>
     public bool IsNeeded(TaskRecord task) => task.IsWatched && state.Needs.Contains(NameOf(task));
@@ -106,7 +119,7 @@ internal sealed class Order(ITaskLookup state)
         Hold? oldest = null;
         foreach (var task in tasks)
         {
-            if (new TaskAccount(task).FirstUnsettledMs is var firstMs && firstMs <= untilMs)
+            if (FirstOpenMs(task) is var firstMs && firstMs <= untilMs)
                 (oldest, untilMs) = (new Hold(NameOf(task), task, firstMs, isNeed), firstMs - 1);
         }
 
@@ -150,4 +163,8 @@ internal sealed class Order(ITaskLookup state)
 /// <param name="Task">Null if no watched task has this name, which only an import can cause.</param>
 /// <param name="ScheduledMs">The time.</param>
 /// <param name="IsNeed">Whether the wait is due to needs.</param>
-internal sealed record Hold(string Name, TaskRecord? Task, long ScheduledMs, bool IsNeed);
+internal sealed record Hold(string Name, TaskRecord? Task, long ScheduledMs, bool IsNeed)
+{
+    /// <summary>Whether it is the current time of a backfill, which can be at any of its steps.</summary>
+    public bool IsBackfill => Task?.Backfill?.Active?.Times[0] == ScheduledMs;
+}

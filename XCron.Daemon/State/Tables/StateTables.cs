@@ -49,6 +49,12 @@ internal sealed class StateTables(StateObservers observers, TaskIdSequence ids) 
 
     public Chains Chains => field ??= new Chains(this);
 
+    public Backfills Backfills => field ??= new Backfills(this);
+
+    public TimeIndex Backfilling { get; } = TimeIndex.ByBackfillStart();
+
+    public TimeIndex PauseEnds { get; } = TimeIndex.ByPauseEnd();
+
     public QueueTable Queues => Tasks.Queues;
 
     public CalendarTable Calendars { get; } = new();
@@ -122,6 +128,7 @@ internal sealed class StateTables(StateObservers observers, TaskIdSequence ids) 
         ExpectBytes(TaskGrowth.Of(record));
         Counters.CountCreated(record);
         TellDebts(null, record);
+        Index(null, record);
         observers.TaskChanged(record.Id, record);
         Chains.Relink(null, record);
         TellRedefined(null, record);
@@ -136,7 +143,7 @@ internal sealed class StateTables(StateObservers observers, TaskIdSequence ids) 
             after = after with { Pause = null };
         if (Version.Has(Rule.StoredDismissals))
             after = MarkRules.Carry(before, KeepSettled(before, after));
-        after = OrderRules.Carry(before, after);
+        after = BackfillRules.Carry(before, OrderRules.Carry(before, after));
         var (owed, corrected) = (after.Ledger, after.JustCorrected);
         after = DebtRules.Carry(after, Version);
         var ended = after.JustEnded.AsSpan();
@@ -160,6 +167,9 @@ internal sealed class StateTables(StateObservers observers, TaskIdSequence ids) 
             Incidents.FailureChanged(before, after, Changes.TimeMs, Version);
         TellDebts(before, after);
         TellFailedAttempts(before, after);
+        Index(before, after);
+        if (after.Backfill is { FirstTask.Value: not 0 })
+            Backfills.StepChanged(before, after, ended);
         observers.TaskChanged(after.Id, after);
         Chains.PassOn();
         if (after.IsWatched && (!Needs.IsEmpty || after.Ordering.WaitsForEarlierTimes)
@@ -229,6 +239,13 @@ internal sealed class StateTables(StateObservers observers, TaskIdSequence ids) 
         Remove(record);
     }
 
+    /// <summary>Null means that the task is new, or gone.</summary>
+    public void Index(TaskRecord? before, TaskRecord? after)
+    {
+        PauseEnds.TaskChanged(before, after);
+        Backfilling.TaskChanged(before, after);
+    }
+
     /// <summary>Reserves the memory that tasks will need when they run.</summary>
     public void ExpectBytes(long bytes) => _bytesToCome += bytes;
 
@@ -281,7 +298,7 @@ internal sealed class StateTables(StateObservers observers, TaskIdSequence ids) 
 
     /// <summary>All that <see cref="Order"/> reads of another task, beside its definition.</summary>
     private static (bool, long, long?, TaskId, int) HoldingOf(TaskRecord task) => (
-        task.IsWatched, new TaskAccount(task).FirstUnsettledMs, task.Plan?.CalendarHash, task.Predecessor,
+        task.IsWatched, Order.FirstOpenMs(task), task.Plan?.CalendarHash, task.Predecessor,
         task.Followers.Length);
 
     /// <summary>Null means that the task is new, or gone. A finished task that it needed may now be removed.</summary>
@@ -334,6 +351,7 @@ internal sealed class StateTables(StateObservers observers, TaskIdSequence ids) 
         Calendars.TaskRedefined(record, null);
         Sets.Remove(record);
         Debts.TaskChanged(record, null);
+        Index(record, null);
         Incidents.TaskGone(record.Id);
         ExpectBytes(-TaskGrowth.Of(record));
         observers.TaskChanged(record.Id, null);

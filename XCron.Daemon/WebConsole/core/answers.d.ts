@@ -1,13 +1,27 @@
 // What the API answers: types for tsc, which no browser loads. AnswerTypesTests generates this file from
 // /openapi/v1.json, which describes each field. Times are strings of unix seconds.
 
+interface NextStep {
+  action: string; text?: string; command?: string;
+}
+
+interface TaskTime {
+  task_id?: string; name?: string; scheduled_time: string; repair?: string; cause?: string; waiting?: number;
+  needs_person?: boolean; blocks?: boolean; outstanding?: boolean; run_id?: string; timezone?: string;
+  failures?: number; error?: string; host?: string; work?: string; work_detail?: string; answer?: string;
+  own_body?: boolean; former_body?: boolean; queue?: string; retry_time?: string; heard_time?: string;
+  give_up_time?: string; message?: string; next?: NextStep;
+}
+
+interface Backfill {
+  task_id: string; name?: string; state: string; since: string; until: string; timezone: string; again?: boolean;
+  total: number; done: number; scheduled_time?: string; step?: string; stopped_by?: string; run?: TaskTime;
+  message?: string; next?: NextStep; start_time: string; end_time?: string;
+}
+
 interface Queue {
   name: string; max_concurrent: number | null; max_per_second: number | null; paused: boolean; tasks: number;
   waiting: number; running: number; failed: number;
-}
-
-interface NextStep {
-  action: string; text?: string; command?: string;
 }
 
 interface TaskCallback {
@@ -23,22 +37,13 @@ interface TaskAsync {
   timeout: number; heartbeat?: number; must_report?: boolean;
 }
 
-interface TaskLastRunWaitsFor {
-  task_id?: string; name?: string; scheduled_time: string; repair?: string; cause?: string; waiting?: number;
-  needs_person?: boolean; blocks?: boolean; outstanding?: boolean; run_id?: string; timezone?: string;
-  failures?: number; error?: string; host?: string; work?: string; work_detail?: string; answer?: string;
-  own_body?: boolean; queue?: string; retry_time?: string; heard_time?: string; give_up_time?: string; message?: string;
-  next?: NextStep;
-}
-
 interface TaskLastRun {
   run_id: string | null; scheduled_time: string; start_time?: string | null; end_time?: string | null; attempt?: number;
-  status: string; repair?: string; waits_for?: TaskLastRunWaitsFor; dismissed?: boolean; in_doubt?: boolean;
-  work?: string; work_detail?: string; missed?: number; missed_until?: string; outstanding_since?: string;
-  cause?: string; url_changed?: boolean; http_status?: number | null; error?: string | null; address?: string;
-  answer?: string; warning?: string; node?: string | null; accept_time?: string; heartbeat_time?: string;
-  progress?: number; message?: string; worker?: string; log?: string; log_url?: string; own_body?: boolean;
-  after_run_id?: string;
+  status: string; repair?: string; waits_for?: TaskTime; dismissed?: boolean; in_doubt?: boolean; work?: string;
+  work_detail?: string; missed?: number; missed_until?: string; outstanding_since?: string; cause?: string;
+  url_changed?: boolean; http_status?: number | null; error?: string | null; address?: string; answer?: string;
+  warning?: string; node?: string | null; accept_time?: string; heartbeat_time?: string; progress?: number;
+  message?: string; worker?: string; log?: string; log_url?: string; own_body?: boolean; after_run_id?: string;
 }
 
 interface Task {
@@ -49,20 +54,20 @@ interface Task {
   working_days?: number[]; done_within?: number; only_latest?: boolean; in_order?: boolean; needs?: string[];
   alert?: boolean; queue?: string; retry: TaskRetry; async?: TaskAsync; keep_runs?: number;
   tags?: Record<string, string>; paused?: boolean; paused_by?: string; pause_time?: string; pause_user?: string;
-  pause_note?: string; last_run: TaskLastRun | null; open_failure?: TaskLastRun; next_repair?: TaskLastRunWaitsFor;
-  waits_for?: TaskLastRunWaitsFor; watched?: boolean; outstanding?: number; dismissed_until?: string;
-  current_run?: TaskLastRun; predecessor?: string; predecessor_missing?: boolean; followers?: string[];
-  recent: string[]; owner: string | null;
+  pause_note?: string; paused_until?: string; backfill?: Backfill; last_run: TaskLastRun | null;
+  open_failure?: TaskLastRun; next_repair?: TaskTime; waits_for?: TaskTime; watched?: boolean; outstanding?: number;
+  dismissed_until?: string; current_run?: TaskLastRun; predecessor?: string; predecessor_missing?: boolean;
+  followers?: string[]; recent: string[]; owner: string | null;
 }
 
 interface Run {
   task_id: string; name?: string; title?: string; type: number; url: string; queue?: string; run_id: string | null;
   scheduled_time: string; start_time?: string | null; end_time?: string | null; attempt?: number; status: string;
-  repair?: string; waits_for?: TaskLastRunWaitsFor; dismissed?: boolean; in_doubt?: boolean; work?: string;
-  work_detail?: string; missed?: number; missed_until?: string; outstanding_since?: string; cause?: string;
-  url_changed?: boolean; http_status?: number | null; error?: string | null; address?: string; answer?: string;
-  warning?: string; node?: string | null; accept_time?: string; heartbeat_time?: string; progress?: number;
-  message?: string; worker?: string; log?: string; log_url?: string; own_body?: boolean; after_run_id?: string;
+  repair?: string; waits_for?: TaskTime; dismissed?: boolean; in_doubt?: boolean; work?: string; work_detail?: string;
+  missed?: number; missed_until?: string; outstanding_since?: string; cause?: string; url_changed?: boolean;
+  http_status?: number | null; error?: string | null; address?: string; answer?: string; warning?: string;
+  node?: string | null; accept_time?: string; heartbeat_time?: string; progress?: number; message?: string;
+  worker?: string; log?: string; log_url?: string; own_body?: boolean; after_run_id?: string;
   earlier_attempts?: TaskLastRun[];
 }
 
@@ -90,11 +95,31 @@ interface FindingTasks {
 interface Finding {
   kind: string; message?: string; next?: NextStep; caused_by?: string; name?: string; peer?: string; detail?: string;
   since?: string; until?: string; expired?: boolean; count?: number; more?: boolean; tasks?: FindingTasks[];
-  waits_for?: TaskLastRunWaitsFor; run?: TaskLastRunWaitsFor;
+  waits_for?: TaskTime; run?: TaskTime; backfill?: Backfill;
+}
+
+interface CreateTaskAnswerChangesEffectTasksChanges {
+  before?: string; after?: string; runs: number;
+}
+
+interface CreateTaskAnswerChangesEffectTasks {
+  task_id: string; name?: string; paused?: boolean; runs_now?: string;
+  changes: CreateTaskAnswerChangesEffectTasksChanges[]; more?: boolean;
+}
+
+interface CreateTaskAnswerChangesEffect {
+  affected: number; runs_now?: number; not_checked?: number; tasks: CreateTaskAnswerChangesEffectTasks[];
+}
+
+interface CreateTaskAnswerChanges {
+  kind: string; name: string; action: string; fields: string[]; before?: Record<string, unknown>;
+  after?: Record<string, unknown>; next_run_before?: string; next_run_after?: string;
+  effect?: CreateTaskAnswerChangesEffect;
 }
 
 interface CreateTaskAnswer {
-  task_id: string; existing?: boolean; state?: string; replaced?: boolean; warnings?: string[];
+  task_id: string; existing?: boolean; state?: string; replaced?: boolean; dry_run?: boolean;
+  changes?: CreateTaskAnswerChanges[]; warnings?: string[];
 }
 
 interface CreateTasksAnswerResults {
@@ -108,7 +133,8 @@ interface CreateTasksAnswer {
 
 interface UpdateTaskAnswer {
   task_id: string; running: boolean; run_id?: string; existing?: boolean; missed?: number; runs_now?: string;
-  scheduled_time?: string; repair?: string; settled?: boolean; dismissed?: boolean; warnings?: string[];
+  scheduled_time?: string; repair?: string; settled?: boolean; dismissed?: boolean; started?: number;
+  remaining?: number; left_out?: number; dry_run?: boolean; changes?: CreateTaskAnswerChanges[]; warnings?: string[];
 }
 
 interface ChangeTasksAnswerTasks {
@@ -120,36 +146,31 @@ interface ChangeTasksAnswer {
   tasks: ChangeTasksAnswerTasks[]; errors: ChangeTasksAnswerTasks[]; task_ids?: string[]; warnings?: string[];
 }
 
-interface ApplyAnswerChangesEffectTasksChanges {
-  before?: string; after?: string; runs: number;
-}
-
-interface ApplyAnswerChangesEffectTasks {
-  task_id: string; name?: string; paused?: boolean; runs_now?: string; changes: ApplyAnswerChangesEffectTasksChanges[];
-  more?: boolean;
-}
-
-interface ApplyAnswerChangesEffect {
-  affected: number; runs_now?: number; not_checked?: number; tasks: ApplyAnswerChangesEffectTasks[];
-}
-
-interface ApplyAnswerChanges {
-  kind: string; name: string; action: string; fields: string[]; before?: Record<string, unknown>;
-  after?: Record<string, unknown>; next_run_before?: string; next_run_after?: string; effect?: ApplyAnswerChangesEffect;
-}
-
 interface ApplyAnswerErrors {
   kind: string; index: number | null; name: string | null; field: string | null; code: number; reason?: string;
   message: string;
 }
 
 interface ApplyAnswer {
-  dry_run: boolean; changes: ApplyAnswerChanges[]; unchanged: number; plan?: string; errors?: ApplyAnswerErrors[];
+  dry_run: boolean; changes: CreateTaskAnswerChanges[]; unchanged: number; plan?: string; errors?: ApplyAnswerErrors[];
   warnings?: string[];
 }
 
+interface DismissRunAnswerSteps {
+  task_id: string; name?: string; dismissed: number; outstanding: number;
+}
+
 interface DismissRunAnswer {
-  task_id: string; dismissed: number; outstanding: number; warnings?: string[];
+  task_id: string; dismissed: number; outstanding: number; steps?: DismissRunAnswerSteps[]; warnings?: string[];
+}
+
+interface BackfillAnswerSteps {
+  task_id: string; name?: string; runs: number;
+}
+
+interface BackfillAnswer {
+  task_id: string; dry_run: boolean; existing?: boolean; plan?: string; times: string[]; steps: BackfillAnswerSteps[];
+  backfill?: Backfill; warnings?: string[];
 }
 
 interface RunFailedAnswerErrors {
@@ -179,7 +200,7 @@ interface SetCalendarAnswerUsedBy {
 
 interface SetCalendarAnswer {
   name: string; weekdays: string[]; off: string[]; on: string[]; through: string | null; tasks: number;
-  used_by: SetCalendarAnswerUsedBy[]; effect?: ApplyAnswerChangesEffect; warnings?: string[];
+  used_by: SetCalendarAnswerUsedBy[]; effect?: CreateTaskAnswerChangesEffect; warnings?: string[];
 }
 
 interface ListCalendarsAnswer {
@@ -351,12 +372,12 @@ interface Answers {
   createTask: CreateTaskAnswer; createTasks: CreateTasksAnswer; updateTask: UpdateTaskAnswer;
   deleteTask: UpdateTaskAnswer; pauseTask: UpdateTaskAnswer; resumeTask: UpdateTaskAnswer;
   changeTasks: ChangeTasksAnswer; apply: ApplyAnswer; runTask: UpdateTaskAnswer; retryRun: UpdateTaskAnswer;
-  dismissRun: DismissRunAnswer; runFailed: RunFailedAnswer; reportRun: ReportRunAnswer; cancelRun: UpdateTaskAnswer;
-  setQueue: Queue; deleteQueue: DeleteQueueAnswer; listQueues: ListQueuesAnswer; setCalendar: SetCalendarAnswer;
-  deleteCalendar: DeleteQueueAnswer; listCalendars: ListCalendarsAnswer; queryTask: Task; listTasks: ListTasksAnswer;
-  listRuns: ListRunsAnswer; listChanges: ListChangesAnswer; previewSchedule: PreviewScheduleAnswer;
-  import: ImportAnswer; cluster: ClusterAnswer; addPeer: AddPeerAnswer; removePeer: AddPeerAnswer;
-  drainPeer: AddPeerAnswer; acceptLoss: AcceptLossAnswer; transferLeader: AddPeerAnswer; stats: StatsAnswer;
-  status: StatusAnswer; timeline: TimelineAnswer; targets: TargetsAnswer; testCallback: TestCallbackAnswer;
-  listAlerts: ListAlertsAnswer; testAlert: TestAlertAnswer; whoami: WhoamiAnswer;
+  dismissRun: DismissRunAnswer; backfill: BackfillAnswer; runFailed: RunFailedAnswer; reportRun: ReportRunAnswer;
+  cancelRun: UpdateTaskAnswer; setQueue: Queue; deleteQueue: DeleteQueueAnswer; listQueues: ListQueuesAnswer;
+  setCalendar: SetCalendarAnswer; deleteCalendar: DeleteQueueAnswer; listCalendars: ListCalendarsAnswer;
+  queryTask: Task; listTasks: ListTasksAnswer; listRuns: ListRunsAnswer; listChanges: ListChangesAnswer;
+  previewSchedule: PreviewScheduleAnswer; import: ImportAnswer; cluster: ClusterAnswer; addPeer: AddPeerAnswer;
+  removePeer: AddPeerAnswer; drainPeer: AddPeerAnswer; acceptLoss: AcceptLossAnswer; transferLeader: AddPeerAnswer;
+  stats: StatsAnswer; status: StatusAnswer; timeline: TimelineAnswer; targets: TargetsAnswer;
+  testCallback: TestCallbackAnswer; listAlerts: ListAlertsAnswer; testAlert: TestAlertAnswer; whoami: WhoamiAnswer;
 }

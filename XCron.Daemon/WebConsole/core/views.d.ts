@@ -2,7 +2,6 @@
 
 /** A run within a task lacks the fields of its task. */
 type OwnRun = NonNullable<Task['last_run']>;
-type TaskTime = NonNullable<Task['waits_for']>;
 type Slot = Answers['timeline']['steps'][number];
 type Target = Answers['targets']['targets'][number];
 type Machine = NonNullable<Member['machine']>;
@@ -36,6 +35,8 @@ interface Holdup {
 
 /** A row of the grid. */
 interface GridRow {
+  /** Times on days without a run. Only the first task of a chain has any. */
+  gaps: string[];
   task: Task;
   /** The first task of its chain. */
   head: Task;

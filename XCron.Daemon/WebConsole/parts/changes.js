@@ -16,9 +16,10 @@ const whoOf = (by = '', user = '') => by && user ? `${user} (${by})` : by || use
 const drawNote = note => note && [' · ', h('bdi', {}, words.note(note))];
 
 /** Who has paused a task, when and why. A pause from before 0.4 has none of these. @param {Task} task */
-export const drawPause = ({ paused_by: by, pause_user: user, pause_time, pause_note }) => [
+export const drawPause = ({ paused_by: by, pause_user: user, pause_time, paused_until, pause_note }) => [
   by === 'restore' || by === 'http_410' ? words[by] : by || user ? words.pausedBy(whoOf(by, user)) : words.paused,
   pause_time && [' · ', time(pause_time)],
+  paused_until && [' · ', words.ends, time(paused_until)],
   drawNote(pause_note),
 ];
 
@@ -56,7 +57,7 @@ function drawChange(change, format) {
     (by || user) && words.by(whoOf(by, user)),
     count && words.among(number(count)),
     scheduled_time && [words.scheduled, time(scheduled_time, format)],
-    until && [words.until, time(until, format)],
+    until && [action === 'pause' ? words.ends : words.until, time(until, format)],
   ].filter(Boolean);
   return h('li', { key: `${change.time} ${action}`, class: 'change' },
     time(change.time, format),

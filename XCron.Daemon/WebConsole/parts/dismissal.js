@@ -1,12 +1,12 @@
 // Dismisses times of a task, or of its whole chain. The node says when that needs "skip"; this module then asks.
 
-import { ApiError, post } from '../core/api.js';
+import { ApiError, get, post } from '../core/api.js';
 import { number, text } from '../core/language.js';
 import { askFirst, confirmLoss, say, sayFailure } from '../core/notices.js';
 import { words } from '../texts/outstanding.js';
 import { timeOf, workOf } from './actions.js';
 import { nameOf } from './runs.js';
-import { stepsAround } from './steps.js';
+import { lineTo } from './steps.js';
 
 const MaxSteps = 200;
 
@@ -32,39 +32,18 @@ export async function dismiss(task, runs) {
   });
   if (choice !== 'yes') return;
   const request = { [isOne ? 'scheduled_time' : 'until']: unix, note: note || undefined };
-  await (isChecked ? dismissChain : dismissOne)(task, request, isOne ? when : words.upTo(when)).catch(sayFailure);
+  await dismissFrom(task, isChecked, request, isOne ? when : words.upTo(when)).catch(sayFailure);
 }
 
-/** @param {Known} task @param {object} request @param {string} when */
-async function dismissOne(task, request, when) {
-  const answer = await send(task, request, when);
+/** @param {Known} task @param {boolean} isChain @param {object} request @param {string} when */
+async function dismissFrom(task, isChain, request, when) {
+  const [first] = isChain ? await lineTo(await get('queryTask', { task_id: task.task_id }), MaxSteps) : [task];
+  const answer = await send(first, { ...request, followers: isChain ? 'dismiss' : undefined }, when);
   if (answer?.dismissed || answer && !answer.warnings) {
-    say(words.dismissed(number(answer.dismissed)) + (task.watched ? words.left(number(answer.outstanding)) : ''));
+    const left = task.watched && !isChain ? words.left(number(answer.outstanding)) : '';
+    say(words.dismissed(number(answer.dismissed)) + left);
   }
   if (answer?.warnings) say(answer.warnings.join(' '), { kind: 'warning' });
-}
-
-/**
- * The first step goes first. If the tab closes halfway, the next step owes the time, and the console shows that.
- * @param {Known} task @param {object} request @param {string} when
- */
-async function dismissChain(task, request, when) {
-  const { steps, isCut } = await stepsAround(task.task_id, MaxSteps);
-  if (isCut) return sayFailure(words.tooLong(MaxSteps));
-  let count = 0;
-  for (const step of steps.filter(one => one.watched)) {
-    const skip = step.predecessor && steps[0].in_order;
-    const answer = await send(step, { ...request, skip }, when).catch(sayFailure);
-    if (!answer) {
-      if (count > 0) say(words.partly(nameOf(step)), { kind: 'warning' });
-      return;
-    }
-
-    // The other warnings say that the step had nothing to dismiss, or that the next one owes the time.
-    if (answer.dismissed && answer.warnings && !step.in_order) say(answer.warnings.join(' '), { kind: 'warning' });
-    count += answer.dismissed;
-  }
-  say(words.dismissed(number(count)));
 }
 
 /**

@@ -1,28 +1,33 @@
 // A chain and the tasks that it needs, as a grid of steps by days.
 
-import { ApiError, get, Question } from '../core/api.js';
+import { ApiError, get, may, Question } from '../core/api.js';
 import { h } from '../core/elements.js';
-import { clock, clockWithSeconds, dateAndClock, day, now, text, zone } from '../core/language.js';
+import { clock, clockWithSeconds, dateAndClock, day, now, number, text, zone } from '../core/language.js';
+import { sayFailure } from '../core/notices.js';
 import { holdStill, release } from '../core/router.js';
 import { words as ofChain } from '../texts/chain.js';
 import { words } from '../texts/grid.js';
+import { drawAdvice } from './findings.js';
 import { covers } from './run-list.js';
 import { isBehind, linkTo, nameOf, statusOf } from './runs.js';
 import { lineTo, stepsAround } from './steps.js';
 
-/** Each row costs up to four calls with every refresh. */
+/** Each row costs up to five calls with every refresh. */
 const MaxRows = 20;
 const MaxColumns = 35;
 const ColumnsBeforeRoot = 3;
 const RunsRead = 100;
+const DaySeconds = 86_400;
 
 /** Each state has a sign, so that it does not depend on colour. */
 const Signs = {
   ok: '✓', failed: '✕', retrying: '↻', running: '▸', waiting: '…', dismissed: '–', skipped: '»', cancelled: '⊘',
-  forgotten: '?',
+  forgotten: '?', gap: '∅',
 };
 
-const Names = { ...text.state, ...text.outcome, retrying: words.retrying, forgotten: ofChain.forgotten };
+const Names = {
+  ...text.state, ...text.outcome, retrying: words.retrying, forgotten: ofChain.forgotten, gap: words.gap,
+};
 
 /** @typedef {keyof typeof Signs} State */
 /** @typedef {{ date: string, unix: string, times: Map<string, string> }} Column `times` is by the head of a chain. */
@@ -86,6 +91,7 @@ export class Grid extends Question {
     const { rows, unknown, isCut } = this.data;
     const timeZone = own.head.timezone ?? zone();
     const all = columnsOf(rows, timeZone);
+    const chosen = all.findLast(({ unix }) => +unix <= (view.chosen ? +view.chosen : now()));
     const columns = holdStill('grid', windowOf(all, task), column => column.unix);
 
     /** @type {Set<State>} */
@@ -104,10 +110,11 @@ export class Grid extends Question {
       }, Signs[state]);
     };
 
-    return columns.length > 0 && h('section', { key: 'grid', id: 'grid' },
+    return h('section', { key: 'grid', id: 'grid' },
       h('h2', {}, words.title, ' ', h('small', {}, timeZone)),
+      drawBackfill(task, view, part => part.askAndBackfill(task, timeZone, chosen?.date ?? '')),
       this.error && h('p', { class: 'error' }, this.error),
-      h('div', { class: 'scrolled' }, h('table', {},
+      columns.length > 0 && h('div', { class: 'scrolled' }, h('table', {},
         h('thead', {}, h('tr', {}, h('th', {}, words.step), drawHeadings(columns, timeZone))),
         h('tbody', {}, rows.map(row => h('tr', { key: row.task.task_id, class: row === own && 'own' },
           h('th', { scope: 'row' },
@@ -120,6 +127,25 @@ export class Grid extends Question {
         unknown.length > 0 && words.unknown(unknown.join(', ')),
       ].map(line => line && h('small', {}, line)));
   }
+}
+
+/** @typedef {(part: typeof import('./backfill.js')) => Promise<void>} BackfillAction */
+
+/** The progress of a backfill, or the button that starts one. @param {Task} task @param {View} view
+ * @param {BackfillAction} start */
+function drawBackfill({ backfill }, view, start) {
+  /** @param {string} label @param {BackfillAction} action */
+  const button = (label, action) => may.write && h('button', {
+    key: label, onclick: () => view.after(import('./backfill.js').then(action).catch(sayFailure)),
+  }, label);
+
+  if (!backfill || backfill.end_time) return h('div', { class: 'buttons' }, button(words.runRange, start));
+  return h('div', { class: backfill.stopped_by ? 'job stuck' : 'job' },
+    h('strong', {}, words.backfill(number(backfill.done), number(backfill.total))),
+    drawAdvice(backfill),
+    h('div', { class: 'buttons' },
+      backfill.next?.action === 'continue_backfill' && button(words.goOn, part => part.goOn(backfill)),
+      button(words.end, part => part.cancel(backfill))));
 }
 
 /** @param {{ task: Task, head: Task }} step @returns {Promise<GridRow>} */
@@ -135,14 +161,46 @@ async function rowOf({ task, head }) {
   ]);
   const { skipped = [], sent = [] } = Object.groupBy(history.runs, run => run.run_id ? 'sent' : 'skipped');
   const runs = [...sent, ...unsettled?.runs ?? [], ...skipped, ...due?.runs ?? []];
-  return { task, head, runs, isComplete: history.complete !== false && !history.next_cursor };
+  const isComplete = history.complete !== false && !history.next_cursor;
+  return { task, head, runs, isComplete, gaps: task === head ? await gapsOf(task, history.runs, runs) : [] };
+}
+
+/**
+ * The times that the present schedule has on past days without any run. An edit can leave such a day.
+ * @param {Task} task The first of its chain. @param {Run[]} history @param {Run[]} runs All that are known.
+ */
+async function gapsOf(task, history, runs) {
+  const { format, timezone, calendar, day_off, working_days, start_at, state, next_run_time } = task;
+  const times = history.map(run => Number(run.scheduled_time));
+  if (times.length === 0 || /^@(every|delay|manual|after)/i.test(format)) return [];
+  const after = Math.max(Math.min(...times), now() - RunsRead * DaySeconds, Number(start_at ?? 0));
+  const schedule = { format, timezone, calendar, day_off, working_days: working_days?.join() };
+  /** @type {Answers['previewSchedule']} */
+  const preview = await get('previewSchedule', { ...schedule, after: Math.floor(after), count: RunsRead });
+  const dateOf = datesIn(timezone);
+  const days = new Set(runs.map(run => dateOf(run.scheduled_time)));
+  const last = Math.max(...times);
+  const isAhead = state === 'scheduled' && Number(next_run_time) > now();
+
+  // With another weekday or day of the month, the earlier runs were on other days.
+  const isDaily = preview.times.length > 1 && +preview.times[preview.times.length - 1] - +preview.times[0]
+    < 2 * DaySeconds * preview.times.length;
+  const isPast = (unix = '') => +unix < last || isAhead && +unix < now() && dateOf(unix) < dateOf(`${next_run_time}`);
+  return !isDaily ? [] : preview.times.filter(unix =>
+    isPast(unix) && !days.has(dateOf(unix)) && !runs.some(run => covers(run, unix)) && days.add(dateOf(unix)));
+}
+
+/** Swedish dates are written as in ISO 8601. @param {string} [timeZone] */
+function datesIn(timeZone) {
+  const dates = new Intl.DateTimeFormat('sv', { timeZone });
+  return (/** @type {string} */ unix) => dates.format(Number(unix) * 1000);
 }
 
 /** Chains share the column of a day. A second time of one chain begins another. @param {GridRow[]} rows */
 function columnsOf(rows, timeZone = '') {
-  const dates = new Intl.DateTimeFormat('sv', { timeZone }); // Swedish dates are written as in ISO 8601.
-  const times = rows.flatMap(({ head, runs }) => runs
-    .flatMap(run => [run.scheduled_time, run.missed_until ?? []].flat())
+  const dateOf = datesIn(timeZone);
+  const times = rows.flatMap(({ head, runs, gaps }) => runs
+    .flatMap(run => [run.scheduled_time, run.missed_until ?? []].flat()).concat(gaps)
     .map(unix => ({ unix, chain: head.task_id })));
 
   /** @type {Column[]} */
@@ -151,7 +209,7 @@ function columnsOf(rows, timeZone = '') {
   for (const { unix, chain } of times.sort((one, other) => +one.unix - +other.unix)) {
     if (seen.has(`${chain} ${unix}`)) continue;
     seen.add(`${chain} ${unix}`);
-    const [date, last] = [dates.format(Number(unix) * 1000), columns.at(-1)];
+    const [date, last] = [dateOf(unix), columns.at(-1)];
     if (last?.date === date && !last.times.has(chain)) last.times.set(chain, unix);
     else columns.push({ date, unix, times: new Map([[chain, unix]]) });
   }
@@ -176,7 +234,8 @@ const drawHeadings = (columns, timeZone) => columns.map(({ date, unix }, place) 
 });
 
 /** @param {GridRow} row @param {string} unix @param {GridRow[]} rows @returns {State | undefined} */
-function stateAt({ task, runs, isComplete }, unix, rows) {
+function stateAt({ task, runs, isComplete, gaps }, unix, rows) {
+  if (gaps.includes(unix)) return 'gap';
   const run = runs.find(one => covers(one, unix));
   if (run) {
     const status = /** @type {State | 'due'} */ (statusOf(run));

@@ -99,8 +99,8 @@ export async function retryAll(rows, task) {
     title: words.againAllTitle(count), loss: words.againAll, lines, warning: words.twice, action: text.action.again,
   });
   if (!isWanted || task && (await unedited([task])).length === 0) return;
-  const { started, existing } = await (choice === 'yes' ? repairEach(runs) : repeatEach(runs));
-  say(words.repeated([started, existing, runs.length - started - existing].map(number)));
+  const { started, existing } = await (choice === 'yes' ? repairEach(runs, task) : repeatEach(runs));
+  say(words.repeated([started, existing, Math.max(0, runs.length - started - existing)].map(number)));
 }
 
 /** The times, under what their service may have done. @param {Run[]} runs @param {Known} [task] */
@@ -116,18 +116,45 @@ function linesOf(runs, task) {
   ]);
 }
 
-/** An error stops a task, so that no later time overtakes the one that was refused. @param {Run[]} runs */
-async function repairEach(runs) {
+/**
+ * A list of failures can be filtered, so only its runs are retried. For one task, the node finds them.
+ * @param {Run[]} runs @param {Known} [task]
+ */
+async function repairEach(runs, task) {
   const counts = { started: 0, existing: 0 };
   let hasWaited = false;
-  const onWait = () => {
-    if (!hasWaited) say(words.waiting, { kind: 'warning' });
-    hasWaited = true;
+
+  /** @param {() => Promise<boolean>} send Returns whether there was room for all. */
+  const untilAllFit = async send => {
+    for (const began = performance.now(); !await send();) {
+      const waitedMs = performance.now() - began;
+      if (waitedMs > MaxWaitForRoomMs) throw new Error(words.noRoom);
+      if (!hasWaited) say(words.waiting, { kind: 'warning' });
+      hasWaited = true;
+      await new Promise(resolve => setTimeout(resolve, PauseMs + waitedMs / 4));
+    }
   };
 
-  /** @param {Run[]} ofTask */
+  if (task) {
+    /** @type {string | undefined} */
+    let scheduled_time = runs[0].scheduled_time;
+    await untilAllFit(async () => {
+      const answer = await post('retryRun', { task_id: task.task_id, all: true, scheduled_time });
+      counts.started += answer.started ?? 0;
+      return !(scheduled_time = answer.scheduled_time);
+    });
+    return { ...counts, existing: Math.max(0, runs.length - counts.started) };
+  }
+
+  /** An error stops a task, so that no later time overtakes the one that was refused. @param {Run[]} ofTask */
   const repairInOrder = async ofTask => {
-    for (const run of ofTask) counts[await repairOne(run, onWait)]++;
+    for (const run of ofTask) {
+      await untilAllFit(async () => {
+        const outcome = await repairOne(run);
+        if (outcome) counts[outcome]++;
+        return Boolean(outcome);
+      });
+    }
   };
 
   // The loops share one iterator, so each task goes to one of them.
@@ -138,19 +165,14 @@ async function repairEach(runs) {
   return counts;
 }
 
-/** @param {Run} run @param {() => void} onWait */
-async function repairOne(run, onWait) {
-  for (const began = performance.now(); ;) {
-    try {
-      return (await post('retryRun', { ...requestOf(run), unless_settled: true })).existing ? 'existing' : 'started';
-    } catch (failure) {
-      const reason = failure instanceof ApiError && failure.reason;
-      const waitedMs = performance.now() - began;
-      if (reason === 'time_settled') return 'existing';
-      if (reason !== 'limit_reached' || waitedMs > MaxWaitForRoomMs) throw failure;
-      onWait();
-      await new Promise(resolve => setTimeout(resolve, PauseMs + waitedMs / 4));
-    }
+/** Returns nothing if the task has no room. @param {Run} run */
+async function repairOne(run) {
+  try {
+    return (await post('retryRun', { ...requestOf(run), unless_settled: true })).existing ? 'existing' : 'started';
+  } catch (failure) {
+    const reason = failure instanceof ApiError && failure.reason;
+    if (reason !== 'time_settled' && reason !== 'limit_reached') throw failure;
+    return reason === 'time_settled' ? 'existing' : undefined;
   }
 }
 

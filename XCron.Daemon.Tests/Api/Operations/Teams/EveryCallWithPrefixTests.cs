@@ -98,6 +98,12 @@ internal sealed class EveryCallWithPrefixTests
         [
             """{"name":"pay/paused","until":"+1h"}""", .. Others.Select(static key => $$"""{{{key}},"until":"+1h"}"""),
         ],
+        [ApiCalls.Backfill] =
+        [
+            """{"name":"pay/paused","since":1799000000,"until":1799100000}""",
+            .. Others.Select(static key => $$"""{{{key}},"since":1799000000,"until":1799100000}"""),
+            .. Others.Select(static key => $$"""{{{key}},"cancel":true}"""),
+        ],
         [ApiCalls.CancelRun] =
         [
             """{"run_id":"1022-1800003600000"}""", $$"""{"run_id":"{{Foreign}}-1800007200000"}""",

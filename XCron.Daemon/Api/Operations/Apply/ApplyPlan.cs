@@ -3,6 +3,7 @@ using System.Text;
 using Google.Protobuf;
 using XCron.Daemon.Api.Definitions;
 using XCron.Daemon.Api.Operations.Calendars;
+using XCron.Daemon.Api.Operations.Effects;
 using XCron.Daemon.Basics.Contract;
 using XCron.Daemon.Basics.Formats.Text;
 using XCron.Daemon.State;

@@ -1,5 +1,6 @@
 using System.Text.RegularExpressions;
 using XCron.Daemon.Api.Definitions;
+using XCron.Daemon.Api.Operations.Effects;
 using XCron.Daemon.Basics.Contract;
 
 namespace XCron.Daemon.Api.Operations.Apply;

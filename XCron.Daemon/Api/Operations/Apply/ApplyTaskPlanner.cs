@@ -1,6 +1,6 @@
 using System.Text;
-using Google.Protobuf;
 using XCron.Daemon.Api.Definitions;
+using XCron.Daemon.Api.Operations.Effects;
 using XCron.Daemon.Api.Operations.Tasks;
 using XCron.Daemon.Basics.Contract;
 using XCron.Daemon.Basics.Formats.Text;
@@ -61,7 +61,7 @@ internal sealed class ApplyTaskPlanner
         if (_request.Prunes)
             PlanPrune();
 
-        var warnings = new ChangeWarnings(
+        var warnings = new ChangeEffects(
             _plan.State,
             _plan.Calendars,
             name => _tasks.GetValueOrDefault(name).Task is { Steps.Count: > 0 } task ? task : null);
@@ -79,7 +79,7 @@ internal sealed class ApplyTaskPlanner
             }
 
             bytes += growth.Add(task.Before, task.Definition.Span);
-            _plan.Report.Add(ChangeOf(item, task));
+            _plan.Report.Add(TaskDifference.Of(task, _plan.Values, _set));
             _plan.Report.WarnOfEffects(item, warnings.Of(task));
         }
 
@@ -178,8 +178,7 @@ internal sealed class ApplyTaskPlanner
             var name = record.Definition.Name;
             if (_plan.Lists(ApplyItem.Task, name) || !record.Definition.Set.SequenceEqual(_set))
                 continue;
-            var delete = new TaskCommand { Delete = new DeleteTask { TaskId = record.Id.Value } };
-            _tasks[name] = (new ApplyItem(ApplyItem.Task, null, name), new(record, ByteString.Empty, [delete]));
+            _tasks[name] = (new ApplyItem(ApplyItem.Task, null, name), PlannedTask.OfDelete(record));
             _plan.Batch.Expected.Add(Expectations.OfTask(name, record));
         }
     }
@@ -237,43 +236,5 @@ internal sealed class ApplyTaskPlanner
         var listed = _tasks.Where(one => one.Value.Task.Definition.View.After?.Name == name);
         var names = listed.Select(static one => one.Key).Concat(others).Take(MaxNamed);
         return string.Join(", ", names.DefaultIfEmpty(StateErrors.UnseenTasks));
-    }
-
-    private ApplyChange ChangeOf(ApplyItem item, PlannedTask task)
-    {
-        var nextRunBefore = Moment.OrNull(task.Before is null ? 0 : TaskStates.NextRunMs(task.Before));
-        if (task.Definition.IsEmpty)
-        {
-            return new ApplyChange
-            {
-                Kind = item.Kind, Name = item.Name!, Action = "delete", Fields = [], NextRunBefore = nextRunBefore,
-            };
-        }
-
-        var after = TaskDraft.Decode(task.Definition.Memory);
-        ApplyChange change;
-        if (task.Before is { } record)
-        {
-            // The stored paused is what was last asked for. Show whether the task is paused, unless nothing else
-            // differs.
-            var before = TaskDraft.Decode(record.DefinitionBytes);
-            var wasPaused = record.Phase == TaskPhase.Paused;
-            if (wasPaused != task.IsPaused)
-                before.Set(TaskFields.Paused, wasPaused ? 1 : 0);
-            else if (!before.IsSame(TaskFields.Set, in after))
-                before.Set(TaskFields.Paused, after.Number(TaskFields.Paused));
-            change = FieldValues.Update(
-                item, _plan.Values.Of(in before, in after), _plan.Values.Of(in after, in before));
-        }
-        else
-        {
-            var plain = new TaskDraft();
-            plain.Set(TaskFields.Set, _set);
-            change = FieldValues.Creation(item, _plan.Values.Of(in after, in plain));
-        }
-
-        return task.MovesRuns
-            ? change with { NextRunBefore = nextRunBefore, NextRunAfter = Moment.OrNull(task.NextRunMs) }
-            : change;
     }
 }

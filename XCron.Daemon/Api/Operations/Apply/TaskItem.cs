@@ -28,6 +28,8 @@ internal static class TaskItem
         task.MarkGiven(TaskFields.Type);
         TaskValidator.CompleteType(ref task);
         List<ApiError> errors = task.IsOneShot ? [NotPeriodic] : [];
+        if (task.IsSet(TaskFields.DryRun))
+            errors.Add(TaskJson.DryRunOfItem);
         if (!task.Has(TaskFields.Name))
             errors.Add(TaskFields.Name.Missing());
         if (task.Has(TaskFields.Set) && !task.Bytes(TaskFields.Set).SequenceEqual(set))

@@ -13,8 +13,8 @@ using XCron.Proto.Tasks;
 namespace XCron.Daemon.Api.Operations.Backup;
 
 /// <summary>
-/// Writes the tasks whose state depends on tasks of the cluster: a chain that replaces some, and a follower that joins
-/// one. Each is one log entry, which names the revisions that it was computed from. So a crash leaves a whole chain or
+/// Writes the tasks whose state depends on tasks of the cluster: a unit that replaces some, and a follower that joins
+/// one. Each is one log entry, which names the revisions that it was computed from. So a crash leaves a whole unit or
 /// none of it, and a run that ends meanwhile makes the log refuse the entry, which is then computed again.
 /// </summary>
 internal sealed class ChainImport(StateAccess state, IImportTarget target, ImportBatch batch, ImportReport report)
@@ -29,7 +29,6 @@ internal sealed class ChainImport(StateAccess state, IImportTarget target, Impor
 
     // The periodic tasks of the file. None of them is replaced, whatever name it has by now.
     private readonly HashSet<long> _read = [];
-    private readonly HashSet<string> _refused = new(StringComparer.Ordinal);
 
     /// <summary>The pause for chains that replace tasks. Null if the import replaces none.</summary>
     public PauseMessage? Pause { get; init; }
@@ -47,10 +46,6 @@ internal sealed class ChainImport(StateAccess state, IImportTarget target, Impor
     public TaskRecord? FindReplaced(TaskRecordMessage task) =>
         Pause is not null && target.FindNamesake(task) is { } other && !_read.Contains(other.Id.Value) ? other : null;
 
-    /// <summary>Whether it would take the task that was not replaced for the one that it needs.</summary>
-    public bool NeedsRefused(TaskRecordMessage task) =>
-        _refused.Count > 0 && task.Definition.View.Needs.Any(_refused.Contains);
-
     /// <summary>The watched task of the cluster whose successes this one follows, or null.</summary>
     public TaskRecord? FindJoined(EncodedDefinition definition) =>
         definition.After is { When: AfterWhen.Succeeds } after
@@ -63,9 +58,11 @@ internal sealed class ChainImport(StateAccess state, IImportTarget target, Impor
         await batch.WriteAsync();
         for (var tries = 1; !report.HasStopped; tries++)
         {
-            var (command, replaced) = (new Restore(), new List<ReplacedTask>());
-            var error = chain.Select(held => Add(command, held.Item.Task, replaces, replaced)).ToList()
+            var (command, replaced, effects) =
+                (new Restore(), new List<ReplacedTask>(), new RestoreEffects(state, target.Calendars));
+            var error = chain.Select(held => Add(command, held.Item.Task, replaces ? effects : null, replaced)).ToList()
                 .Find(static error => error is not null) ?? ImportBatch.RefuseSize(command);
+            var warnings = effects.Warnings();
             var codes = error is null ? await batch.SendAsync(command, chain[0].Line) : [];
             if (codes is [ResultCode.Changed, ..] && tries < MaxTries)
                 continue;
@@ -80,9 +77,11 @@ internal sealed class ChainImport(StateAccess state, IImportTarget target, Impor
             }
 
             if (isWritten)
+            {
                 replaced.ForEach(report.CountReplaced);
-            else if (replaces)
-                _refused.UnionWith(chain.Select(static held => NameOf(held.Item.Task)));
+                warnings.ForEach(report.Warn);
+            }
+
             return;
         }
     }
@@ -90,7 +89,7 @@ internal sealed class ChainImport(StateAccess state, IImportTarget target, Impor
     private static string NameOf(TaskRecordMessage task) => task.Definition.View.Name;
 
     private static ApiError CannotReplace(TaskRecordMessage task, string why) => new(
-        ApiCode.Conflict, $"\"{NameOf(task)}\" cannot be replaced, and its chain stays as it is: {why}",
+        ApiCode.Conflict, $"\"{NameOf(task)}\" cannot be replaced, and the tasks linked to it stay as they are: {why}",
         ApiReason.LimitReached);
 
     private static ReplacedTask Describe(TaskRecord task, TaskRecord replaced, Succession succession) => new()
@@ -107,13 +106,14 @@ internal sealed class ChainImport(StateAccess state, IImportTarget target, Impor
     private static Moment TimeOf(TimeAccount time) => new(time.ScheduledMs);
 
     /// <summary>Adds a task to the command. Returns why it cannot be written, or null.</summary>
-    private ApiError? Add(Restore command, TaskRecordMessage line, bool replaces, List<ReplacedTask> shown)
+    private ApiError? Add(Restore command, TaskRecordMessage line, RestoreEffects? unit, List<ReplacedTask> shown)
     {
         var (task, nowMs) = (RestoredTask.RecordOf(line, null, target.Queues), state.NowMs);
         var joined = task.IsFollower ? FindJoined(task.Definition) : null;
         if (!task.IsFollower || (joined is not null && !task.IsWatched))
             task = DebtRules.Watch(task, joined?.Ledger!.Terms ?? task.Definition.Watch, 0);
-        if (replaces && FindReplaced(line) is { } replaced)
+        var replaced = unit is null ? null : FindReplaced(line);
+        if (replaced is not null)
         {
             if (replaced.Ledger is { OlderCount: > 0 })
                 return CannotReplace(line, "it has more outstanding runs than it can list; dismiss the oldest first");
@@ -139,8 +139,9 @@ internal sealed class ChainImport(StateAccess state, IImportTarget target, Impor
         var message = SnapshotFormat.MessageOf(task with { Links = null });
         message.Predecessor = line.Predecessor;
         message.Followers.Add(line.Followers);
-        if (replaces)
+        if (unit is not null)
             RestoredTask.Hold(message, Pause!);
+        unit?.Add(replaced, task);
         command.Items.Add(new RestoreItem { Task = message });
         return RestoredTask.Refusal(message) is { } why ? CannotReplace(line, $"with the runs of both, {why}") : null;
     }

@@ -29,9 +29,6 @@ internal sealed class FileImport(
     private static readonly ApiError LacksJob = ApiError.BadRequest(
         "the task was not imported, because the line of a job that holds a slot of its queue was refused");
 
-    private static readonly ApiError NeedsRefused = new(
-        ApiCode.Conflict, "the task was not imported, because a task that it needs could not be replaced");
-
     private readonly int _maxLineBytes = TaskLineKind.MaxLineBytes(settings.MaxRequestBytes);
     private readonly ImportBatch _batch = new(settings, budget, target, report)
     {
@@ -247,7 +244,6 @@ internal sealed class FileImport(
         var startsAtOnce = RestoredTask.StartsAtOnce(task, state.NowMs);
         var error = _isCutOff && (held.IsInChain || startsAtOnce) ? MayLackOthers
             : startsAtOnce && _batch.HasRefusedJobOf(task) ? LacksJob
-            : Chains.NeedsRefused(task) ? NeedsRefused
             : held.Error;
         if (error is null && Chains.FindJoined(task.Definition.Span) is not null)
             await Chains.WriteAsync([held], replaces: false);

@@ -15,8 +15,8 @@ namespace XCron.Daemon.Api.Operations.Backup;
 /// <summary>
 /// Keeps the tasks that must not start before others are there, until the file has ended. A task of a chain is written
 /// after its followers, so that no run ends without them. A task that needs a slot of its queue is written after the
-/// long jobs that hold one. Chains that replace tasks come first, so that no task takes a replaced one for the one
-/// that it needs. All this holds wherever the import is interrupted.
+/// long jobs that hold one. Units that replace tasks come first, each in one piece, so that no task takes a
+/// replaced one for the one that it needs. All this holds wherever the import is interrupted.
 /// </summary>
 /// <remarks>The tasks are about to be stored, so they count as task memory, and what fits there fits here.</remarks>
 internal sealed partial class HeldTasks(
@@ -46,7 +46,7 @@ internal sealed partial class HeldTasks(
     /// <summary>In the order in which tasks are written, as far as chains allow.</summary>
     private enum Rank
     {
-        /// <summary>It is in a chain that replaces tasks, and so is paused.</summary>
+        /// <summary>It is in a unit that replaces tasks, and so is paused.</summary>
         Replacing,
 
         /// <summary>A task whose job holds a slot, and the tasks after it that need none.</summary>
@@ -71,8 +71,9 @@ internal sealed partial class HeldTasks(
             && target.Queues.Of(task.Definition.Span) is { Limits.MaxConcurrent: > 0 };
         var isExpiring = task is { Ledger: not null, ExpireAtMs: not 0 };
         var replaces = chains.FindReplaced(task) is not null;
-        var mayNeedReplaced = chains.Pause is not null && task.Definition.View.Needs.Length > 0;
-        if (!isInChain && !needsSlot && !isExpiring && !replaces && !mayNeedReplaced)
+        var mayBeInUnit =
+            chains.Pause is not null && (task.Ledger is not null || task.Definition.View.Needs.Length > 0);
+        if (!isInChain && !needsSlot && !isExpiring && !replaces && !mayBeInUnit)
             return false;
 
         // A line whose id is taken changes nothing, so it need not wait. But its chain goes through it.
@@ -87,6 +88,8 @@ internal sealed partial class HeldTasks(
             HasFollowers = content.HasFollowers,
             IsExpiring = isExpiring,
             Replaces = replaces && isNew,
+            Linked =
+                mayBeInUnit || (isInChain && chains.Pause is not null) ? [definition.Name, .. definition.Needs] : [],
 
             // Somebody may have taken the task out of its chain since the file was written.
             After = (IsSameTask(existing, task) ? existing.Definition : definition).After?.Name,
@@ -116,7 +119,7 @@ internal sealed partial class HeldTasks(
     public IEnumerable<HeldTask> InOrder()
     {
         var ids = FindPredecessors();
-        var replacing = FindReplacingChains();
+        var replacing = FindReplacingUnits();
         var ranks = RankAll(replacing);
 
         // Kahn's algorithm: a task is ready when all its followers are written. Those of a cycle never are.
@@ -179,30 +182,33 @@ internal sealed partial class HeldTasks(
         return ids;
     }
 
-    /// <summary>For each task in a chain that replaces any: the index of the first task of that chain.</summary>
-    private Dictionary<int, int> FindReplacingChains()
+    /// <summary>
+    /// A unit is the tasks that chains and needs link. For each task in a unit that replaces any, this has the index of
+    /// one task of that unit.
+    /// </summary>
+    private Dictionary<int, int> FindReplacingUnits()
     {
-        var firsts = new Dictionary<int, int>();
-        if (!_entries.Exists(static entry => entry.Replaces))
-            return firsts;
-
-        var followers = _entries.SelectMany(FollowersOf).ToHashSet();
-        var names = new HashSet<string>(StringComparer.Ordinal);
-        foreach (var first in Enumerable.Range(0, _entries.Count).Where(index => !followers.Contains(index)))
+        var units = new Dictionary<int, int>();
+        var inFile = _entries.Where(static entry => entry.Linked is [not "", ..])
+            .Select(static entry => entry.Linked[0]).ToHashSet();
+        var byName = Enumerable.Range(0, _entries.Count).SelectMany(NamesOf, static (index, name) => (index, name))
+            .ToLookup(static link => link.name, static link => link.index);
+        var seen = new HashSet<string>(StringComparer.Ordinal);
+        foreach (var first in Enumerable.Range(0, _entries.Count).Where(index => _entries[index].Replaces))
         {
-            // A name can be in the file twice.
-            List<int> chain = [first];
-            for (var step = 0; step < chain.Count; step++)
+            for (var next = new Stack<int>([first]); next.TryPop(out var index);)
             {
-                if (_entries[chain[step]] is { Name: { } name } entry && names.Add(name))
-                    chain.AddRange(FollowersOf(entry));
+                if (!units.TryAdd(index, first))
+                    continue;
+                foreach (var other in NamesOf(index).Where(seen.Add).SelectMany(name => byName[name]))
+                    next.Push(other);
             }
-
-            if (chain.Exists(index => _entries[index].Replaces))
-                chain.ForEach(index => firsts[index] = first);
         }
 
-        return firsts;
+        return units;
+
+        IEnumerable<string> NamesOf(int index) =>
+            _entries[index].Linked.Append(_entries[index].After ?? "").Where(inFile.Contains);
     }
 
     private Rank[] RankAll(Dictionary<int, int> replacing)
@@ -260,6 +266,9 @@ internal sealed partial class HeldTasks(
         /// <summary>The name of its predecessor, or null.</summary>
         public string? After { get; init; }
 
+        /// <summary>If the import replaces tasks: its own name, and then those that it needs.</summary>
+        public string[] Linked { get; init; } = [];
+
         public int Bytes => (Record?.Length ?? 0) + EntryBytes;
     }
 }
@@ -270,7 +279,7 @@ internal readonly record struct HeldTask(RestoreItem Item, long Line, bool IsInC
     /// <summary>Whether it is the first of a later rank, and should begin a log entry.</summary>
     public bool BeginsGroup { get; init; }
 
-    /// <summary>The same for all tasks of a chain that replaces tasks, which come in a row. Otherwise null.</summary>
+    /// <summary>The same for all tasks of a unit that replaces tasks, which come in a row. Otherwise null.</summary>
     public int? Chain { get; init; }
 
     /// <summary>Whether its line says that it has followers, but neither the file nor the cluster has any.</summary>

@@ -198,6 +198,11 @@ internal sealed class ImportBatch(ApiSettings settings, MemoryBudget budget, IIm
             $"\"{item.Task.Definition.View.Name}\" was not imported, because a task that its "
             + "chain replaces is running; pause that task, and wait for its run or cancel it",
             ApiReason.RunInProgress),
+        ResultCode.InBackfill => new(
+            ApiCode.Conflict,
+            $"\"{item.Task.Definition.View.Name}\" was not imported, because a task that its "
+            + "chain replaces is in a backfill; wait for that backfill, or cancel it",
+            ApiReason.BackfillInProgress),
         ResultCode.Changed => new(
             ApiCode.Conflict,
             $"\"{item.Task.Definition.View.Name}\" was not imported, because its chain keeps "

@@ -81,6 +81,8 @@ internal static class LineDefinition
             return LineContent.Of(wrong);
         if (fields.IsSet(TaskFields.IfExists))
             return LineContent.Of(ApiError.BadRequest("task.if_exists is given, but an import replaces no tasks"));
+        if (fields.IsSet(TaskFields.DryRun))
+            return LineContent.Of(TaskJson.DryRunOfItem);
         var isReformatted = LineBody.HasLineBreaks(fields.Bytes(TaskFields.Body));
         if (isReformatted)
             fields.Set(TaskFields.Body, CompactJson.Of(fields.Bytes(TaskFields.Body)));

@@ -117,6 +117,7 @@ internal static class RunTables
         table = Add("dismissed", RunMarks.Dismissed).Doc("Whether its scheduled time was dismissed.");
         table = Add("extra", RunMarks.Extra).Doc("Whether it is a run of a watched task that pays no debt.");
         table = Add("own_body", RunMarks.OwnBody).Doc("Whether runTask has given it a body of its own.");
+        table = Add("backfill", RunMarks.Backfill).Doc("Whether a backfill has opened it.");
         return Add("had_failed", RunMarks.HadFailed).Doc("Whether it had failed before it was opened again.");
 
         LineTable<T> Add(string name, RunMarks mark) => table.Flag(

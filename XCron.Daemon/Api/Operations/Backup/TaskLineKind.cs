@@ -24,7 +24,7 @@ internal sealed class TaskLineKind : ILineKind
         + (6 * 2 * ReportRules.MaxWorkerBytes);
 
     /// <summary>An open run has two logs. The last run, the open failure and one of the own bodies have one.</summary>
-    private const int MaxLogsBytes = ((2 * OpenRuns.MostOfFollower) + 3) * 6 * ReportRules.MaxLogBytes;
+    private const int MaxLogsBytes = ((2 * OpenRuns.MostWithBackfill) + 3) * 6 * ReportRules.MaxLogBytes;
 
     private const int MaxOwnBodiesBytes = OwnBodies.MaxKept * ((6 * OwnBodies.MaxBodyBytes) + MaxFinishedRunBytes);
 
@@ -32,6 +32,7 @@ internal sealed class TaskLineKind : ILineKind
 
     private static readonly LineTable<PauseMessage> Pause = new LineTable<PauseMessage>("pause.")
         .Time("time", one => one.TimeMs, (one, value) => one.TimeMs = value)
+        .Time("until", one => one.UntilMs, (one, value) => one.UntilMs = value)
         .Person(one => (one.By, one.User, one.Note), (one, to) => (one.By, one.User, one.Note) = to);
 
     private static readonly LineTable<TimeRange> Range = new LineTable<TimeRange>("taken_times.")
@@ -65,7 +66,7 @@ internal sealed class TaskLineKind : ILineKind
         .Count("fail_count", line => line.Record.FailCount, (line, value) => line.Record.FailCount = value).Always()
         .Count("missed_count", line => line.Record.MissedCount, (line, value) => line.Record.MissedCount = value)
             .OnlyInBackups().Doc("How many due times were skipped.")
-        .List("open_runs", OpenRuns.MostOfFollower, RunTables.Open("open_runs."), line => line.OpenRuns)
+        .List("open_runs", OpenRuns.MostWithBackfill, RunTables.Open("open_runs."), line => line.OpenRuns)
             .Doc("The runs that have not ended. Each continues with its run id.")
         .List("history", RunHistory.MaxKept, RunTables.Finished("history."), line => line.History)
             .OnlyInBackups().Doc("The finished runs, newest first.")
@@ -87,6 +88,8 @@ internal sealed class TaskLineKind : ILineKind
             .Doc("The times that a task had run before a restore replaced it by this one. They are not sent again.")
         .List("own_bodies", OwnBodies.MaxKept, RunTables.OwnBody("own_bodies."), line => line.Record.OwnBodies)
             .Doc("The bodies that runTask has given to extra runs, oldest first.")
+        .Object("backfill", BackfillTables.State, line => line.Record.Backfill, (line, to) => line.Record.Backfill = to)
+            .Doc("What the task remembers about backfills. A backfill is stopped after an import.")
         .Flag("has_followers", line => line.HasFollowers, (line, value) => line.HasFollowers = value)
             .Doc("Whether other tasks run after this one. It is then imported after them, even if it is finished.")
         .Body("body_text", line => line.BodyText, (line, value) => line.BodyText = value)
@@ -111,7 +114,7 @@ internal sealed class TaskLineKind : ILineKind
     /// <summary>No task that max_request_bytes allows has a longer line.</summary>
     public static int MaxLineBytes(int maxRequestBytes) =>
         TaskSize.MostLineBytes(maxRequestBytes) + MaxLedgerBytes + MaxLogsBytes + MaxOwnBodiesBytes
-        + ((RunHistory.MaxKept + OpenRuns.MostOfFollower + 1) * MaxFinishedRunBytes);
+        + BackfillTables.MaxBytes + ((RunHistory.MaxKept + OpenRuns.MostWithBackfill + 2) * MaxFinishedRunBytes);
 
     public IEnumerable<RestoreItem> ItemsOf(StateView state) =>
         state.Records().Select(static task => new RestoreItem { Task = SnapshotFormat.MessageOf(task) });
@@ -123,7 +126,7 @@ internal sealed class TaskLineKind : ILineKind
         if (Line.ReadLine(line, out var read) is { } error)
             return LineContent.Of(error);
         if (read is not { IsFinished: true, HasFollowers: false, Debts: [] } || context.IsBackup
-            || LineDefinition.IsKeptWhenFinished(read))
+            || read.Record.Backfill is { FirstTask: not 0 } || LineDefinition.IsKeptWhenFinished(read))
             return Complete(read, context);
         return read.Record.Ledger is not null && Complete(read, context) is { Item: not null } watched
             ? watched with { IsOnlyIfNeeded = true }

@@ -1,3 +1,4 @@
+using XCron.Daemon.Api.Operations.Effects;
 using XCron.Daemon.Basics.Contract;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Accounts;
@@ -23,7 +24,6 @@ internal sealed class CalendarForecast(StateAccess state, ApiSettings settings)
     private readonly long _nowMs = state.NowMs;
     private readonly DuePlanner _due = new(settings.MisfireThreshold, settings.ExpireAtMs);
     private readonly ScheduleCache _schedules = new();
-    private readonly ScheduleWarnings _frequencies = new(state.NowMs);
 
     /// <param name="before">The stored calendar.</param>
     /// <param name="after">The calendar that replaces it.</param>
@@ -36,6 +36,7 @@ internal sealed class CalendarForecast(StateAccess state, ApiSettings settings)
         TaskId[] ids = before.Hash == after.Hash ? [] : [.. state.Tasks.Calendars.TasksOf(after.Name).Except(leftOut)];
         Array.Sort(ids);
         var (oldTable, newTable, days) = (TableOf(before), TableOf(after), new ChangedDays(before, after, _nowMs));
+        var effects = new ChangeEffects(state, newTable, static _ => null);
         List<AffectedTask> starting = [], others = [];
         var (affected, runsNow, notChecked) = (0, 0, ids.Length);
         foreach (var id in ids.TakeWhile(_ => state.Time.GetElapsedTime(_start) < MaxTime))
@@ -54,7 +55,7 @@ internal sealed class CalendarForecast(StateAccess state, ApiSettings settings)
 
             notChecked--;
             if (task.IsWatched)
-                found.Add(WarningsOf(task, terms, oldPlanner, planner));
+                found.Add(effects.OfRuns(task, task, isWatched: true).Concat(OfDebts(task, terms, planner)));
             if (task.Ordering.SendsEveryTime)
                 found.Add(BacklogWarnings.OfNewDays(state, task, task, newTable));
             var old = new ComingTimes(task, oldPlanner, _nowMs);
@@ -102,11 +103,8 @@ internal sealed class CalendarForecast(StateAccess state, ApiSettings settings)
         };
     }
 
-    private IEnumerable<string> WarningsOf(
-        TaskRecord task, ScheduleTerms terms, CalendarPlanner oldPlanner, CalendarPlanner planner)
+    private IEnumerable<string> OfDebts(TaskRecord task, ScheduleTerms terms, CalendarPlanner planner)
     {
-        if (_frequencies.OfRarer(task, oldPlanner.Schedule, planner.Schedule) is { } rarer)
-            yield return rarer;
         var account = new TaskAccount(task);
         if (account.DebtCount == 0 || task.Ordering.SendsEveryTime)
             yield break;

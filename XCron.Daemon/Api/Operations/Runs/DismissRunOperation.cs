@@ -15,6 +15,10 @@ internal sealed class DismissRunOperation(StateAccess state, ApiSettings setting
     /// <summary>How often the command is computed again because the task has changed in the meantime.</summary>
     private const int MaxAttempts = 8;
 
+    private const int MaxSteps = 200;
+    private const string Dismiss = "dismiss";
+    private const string Run = "run";
+
     private static readonly ObjectReader<Request> Reader = new ObjectReader<Request>()
         .Text(TaskKey.IdField, static (request, id) => request.Id = id)
         .Text(TaskKey.NameField, static (request, name) => request.Name = name)
@@ -31,7 +35,14 @@ internal sealed class DismissRunOperation(StateAccess state, ApiSettings setting
                 && (request.UntilMs != 0 || json.Refuse(table, field)))
         .Flag(
             "skip", "With in_order: also dismisses times that have had no attempt. They will never be sent.",
-            static (request, value) => request.Skips = value);
+            static (request, value) => request.Skips = value)
+        .CheckedText(
+            new("followers", FieldType.Text, $"\"{Dismiss}\" or \"{Run}\"")
+            {
+                Doc = "dismiss also dismisses the time in all later steps. run starts the followers of successes, for "
+                    + "work that was done by hand.",
+            },
+            static (request, word) => (request.Followers = word) is Dismiss or Run);
 
     private readonly OptimisticChange _change = new(state.Replica, MaxAttempts, StateErrors.Restless);
 
@@ -47,6 +58,8 @@ internal sealed class DismissRunOperation(StateAccess state, ApiSettings setting
         {
             (0, 0) => ApiError.BadRequest("scheduled_time and until are both missing; one of them is required"),
             (not 0, not 0) => ApiError.BadRequest("scheduled_time and until are both given; use only one of them"),
+            var (timeMs, _) when request.Followers == Run && (timeMs == 0 || timeMs > request.NowMs) =>
+                ApiError.BadRequest("followers is \"run\", so scheduled_time must be given, and must have passed"),
             _ => null,
         };
     }
@@ -56,7 +69,71 @@ internal sealed class DismissRunOperation(StateAccess state, ApiSettings setting
         caller.Audit?.AddTask(request.Key, state.Tasks);
         caller.Audit?.Purpose = (request.UntilMs != 0 ? "until " : "scheduled_time ")
             + UnixTime.Format(Math.Max(request.UntilMs, request.ScheduledMs));
-        return await _change.RunAsync(() => TryAsync(request, caller.Aborted), caller.Aborted);
+        return await (request.Followers == Dismiss
+            ? DismissStepsAsync(request, caller.Aborted)
+            : _change.RunAsync(() => TryAsync(request, caller.Aborted), caller.Aborted));
+    }
+
+    /// <summary>
+    /// The first step goes first. If the call ends halfway, the next step owes the time, and status says so. In the
+    /// other order, a first step that succeeds meanwhile would silently lose its followers.
+    /// </summary>
+    private async Task<ApiResult<DismissResponse>> DismissStepsAsync(Request request, CancellationToken aborted)
+    {
+        if (!await state.Replica.ReadBarrierAsync(aborted))
+            return WriteOutcome.OfBarrier;
+        if (request.Key.FindIn(state.Tasks) is not { } first)
+            return request.Key.NotFound();
+        var steps = state.Tasks.Order.Down(first).FindAll(step =>
+            state.Shows(step.Id) && (step.Id == first.Id || step.IsWatched || step.HasAnyFailure));
+        if (steps.Count > MaxSteps)
+        {
+            return new ApiError(
+                ApiCode.Conflict, $"the chain has more than {MaxSteps} steps, which is the limit of followers",
+                ApiReason.LimitReached);
+        }
+
+        var (done, warnings) = (new List<DismissedStep>(), new List<string>());
+        foreach (var step in steps)
+        {
+            // A later step cannot have had an attempt for a time that the one before it has not done.
+            var own = request with
+            {
+                Key = new TaskKey(step.Id, null), Skips = request.Skips || (first.IsInOrder && step.IsFollower),
+            };
+            var (response, error) = await _change.RunAsync(() => TryAsync(own, aborted), aborted);
+            if (error?.Reason == ApiReason.NotWatched && steps.Count > 1)
+                continue;
+            if (error is not null)
+            {
+                return done.TrueForAll(static one => one.Dismissed == 0) ? error : error.AfterEarlierWrites() with
+                {
+                    Message = $"the steps before {DebtWarnings.NameOf(step)} are dismissed; repeat the call for the "
+                        + $"others. It stopped at: {error.Message}",
+                };
+            }
+
+            warnings.AddRange((response!.Warnings ?? []).Select(text => $"{DebtWarnings.NameOf(step)}: {text}"));
+            done.Add(new DismissedStep
+            {
+                TaskId = response.TaskId,
+                Name = ResponseValue.OrNull(step.Definition.Name),
+                Dismissed = response.Dismissed,
+                Outstanding = response.Outstanding,
+            });
+        }
+
+        var dismissed = done.Sum(static step => step.Dismissed);
+        if (dismissed == 0 && request.UntilMs == 0)
+            warnings.Add(DismissalCheck.NothingDismissed);
+        return new DismissResponse
+        {
+            TaskId = first.Id.ToString(),
+            Dismissed = dismissed,
+            Outstanding = done.Find(step => step.TaskId == first.Id.ToString())?.Outstanding ?? 0,
+            Steps = done,
+            Warnings = warnings,
+        };
     }
 
     /// <summary>Returns null if the task has changed before the command was applied.</summary>
@@ -102,6 +179,7 @@ internal sealed class DismissRunOperation(StateAccess state, ApiSettings setting
             UntilMs = request.UntilMs == 0 ? 0 : timeMs,
             NowMs = nowMs,
             Owed = DebtPlanner.Name(task, due, nowMs),
+            RunsFollowers = request.Followers == Run,
         };
         var check = new DismissalCheck(state, account, command);
         if (state.Tasks.Version.Has(Rule.TimesInOrder))
@@ -133,11 +211,13 @@ internal sealed class DismissRunOperation(StateAccess state, ApiSettings setting
             TaskId = task.Id.ToString(),
             Dismissed = result.Dismissed - left,
             Outstanding = result.Outstanding + left,
-            Warnings = check.WarningsOf(result.Dismissed) is [_, ..] warnings ? warnings : null,
+            Warnings = request.Followers.Length == 0
+                ? check.WarningsOf(result.Dismissed)
+                : check.WarningsOfStep(result.Dismissed),
         };
     }
 
-    internal sealed class Request
+    internal sealed record Request
     {
         /// <summary>The time from which a delay in the request counts.</summary>
         public long NowMs;
@@ -147,5 +227,6 @@ internal sealed class DismissRunOperation(StateAccess state, ApiSettings setting
         public long ScheduledMs;
         public long UntilMs;
         public bool Skips;
+        public string Followers = "";
     }
 }

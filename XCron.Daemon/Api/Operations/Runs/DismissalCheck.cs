@@ -11,6 +11,9 @@ namespace XCron.Daemon.Api.Operations.Runs;
 /// </summary>
 internal sealed class DismissalCheck(StateAccess state, TaskAccount account, DismissRun command)
 {
+    public const string NothingDismissed =
+        "Nothing was dismissed: this run is done or was already dismissed, or the task has no run at this time.";
+
     private const int MaxNamed = 10;
 
     private readonly TaskRecord _task = account.Task;
@@ -67,6 +70,13 @@ internal sealed class DismissalCheck(StateAccess state, TaskAccount account, Dis
         return [.. warnings.OfType<string>()];
     }
 
+    /// <summary>For a call that says what the followers do. One step of many can have nothing to dismiss.</summary>
+    public string[] WarningsOfStep(long dismissed) => OfTask(dismissed) is { } warning
+        && (warning != NothingDismissed
+            || (command.RunsFollowers && account.At(_lastMs).Standing != Standing.Dismissed))
+            ? [warning]
+            : [];
+
     private bool Covers(long timeMs) => timeMs != 0 && command.ScheduledMs <= timeMs && timeMs <= _lastMs;
 
     private bool IsAtWork(OpenRun run) =>
@@ -79,7 +89,7 @@ internal sealed class DismissalCheck(StateAccess state, TaskAccount account, Dis
                 && (IsComing || new TaskAccount(task).FirstUnsettledMs <= _lastMs))
             .Take(MaxNamed).Select(DebtWarnings.NameOf).ToList();
         return owing.Count == 0 ? null : "The next step must still do each dismissed run, and others wait for it: "
-            + $"{string.Join(", ", owing)}. Retry the run there, or dismiss it there too.";
+            + $"{string.Join(", ", owing)}. To start it or to dismiss it there too, repeat the call with followers.";
     }
 
     /// <summary>A repeated call is no error, but a wrong time must not look like a success.</summary>
@@ -93,10 +103,7 @@ internal sealed class DismissalCheck(StateAccess state, TaskAccount account, Dis
         }
 
         if (dismissed == 0 && command.ScheduledMs != 0)
-        {
-            return "Nothing was dismissed: this run is done or was already dismissed, or the task has no run at "
-                + "this time.";
-        }
+            return NothingDismissed;
 
         if (task.Ordering.DismissalStopsSending)
             return null;

@@ -5,6 +5,7 @@ using XCron.Daemon.State;
 using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Rules;
 using XCron.Daemon.State.Runs;
+using XCron.Daemon.State.Tables;
 using XCron.Raft;
 
 namespace XCron.Daemon.Api.Operations.Runs;
@@ -35,6 +36,9 @@ internal sealed class RetryRunOperation(StateAccess state, MemoryBudget budget)
         .Flag(
             "unless_settled", "Refuses a time that has succeeded, was dismissed or is no longer owed.",
             static (request, value) => request.UnlessSettled = value)
+        .Flag(
+            "all", "With task_id or name: retries all runs that are not done, oldest first, from scheduled_time on.",
+            static (request, value) => request.IsAll = value)
         .Flag("dry_run", "Says what the call would do.", static (request, value) => request.IsDryRun = value);
 
     public static FieldTable Fields => Reader.Fields;
@@ -46,13 +50,15 @@ internal sealed class RetryRunOperation(StateAccess state, MemoryBudget budget)
         if (request.Run is { } run)
         {
             request.Key = new TaskKey(run.Task, null);
-            return request is { Id: null, Name: null, TimeMs: 0 }
+            return request is { Id: null, Name: null, TimeMs: 0, IsAll: false }
                 ? null
-                : ApiError.BadRequest("run_id is given, so task_id, name and scheduled_time must be left out");
+                : ApiError.BadRequest("run_id is given, so task_id, name, scheduled_time and all must be left out");
         }
 
-        return request.TimeMs == 0
-            ? ApiError.BadRequest("run_id is missing; give it, or task_id or name with a scheduled_time")
+        if (request is { IsAll: true, Attempt: not 0 })
+            return ApiError.BadRequest("all is true, so attempt must be left out");
+        return request is { TimeMs: 0, IsAll: false }
+            ? ApiError.BadRequest("run_id is missing; give it, or task_id or name with a scheduled_time or all")
             : TaskKey.Read(request.Id, request.Name, out request.Key);
     }
 
@@ -67,6 +73,8 @@ internal sealed class RetryRunOperation(StateAccess state, MemoryBudget budget)
             return request.Key.NotFound();
 
         var account = state.AccountOf(task);
+        if (request.IsAll)
+            return await new RetryAll(state, budget, account).RunAsync(request.TimeMs, request.IsDryRun);
         if (request.Run is { } run)
         {
             if (account.FindRun(run.Sequence) is { HasOwnBody: true } own && !account.At(own.ScheduledMs).HasOwnBody)
@@ -96,12 +104,15 @@ internal sealed class RetryRunOperation(StateAccess state, MemoryBudget budget)
             return state.ErrorOf(isHeld ? ResultCode.EarlierTimeOpen : ResultCode.StillDue, request.Key)!;
         }
 
+        if (time.Latest is null && RunTaskOperation.RefuseEarly(state, task, time.ScheduledMs) is { } tooEarly)
+            return tooEarly;
+
         var (repair, commands) = (Repair.ForNamed(time), new RepairCommands(state, request.UnlessSettled));
         var command = repair switch
         {
             Repair.MakeUp => commands.MakeUp(account, time.ScheduledMs),
             Repair.Retry or Repair.Wait when time.Latest is { } run && request.Means(run)
-                && (!run.IsOpen || OrderRules.CanHasten(task, run.Open!)) =>
+                && (!run.IsOpen || OrderRules.CanHasten(task, run.Open!, state.Tasks.Version)) =>
                 commands.Retry(account, run.Sequence, run.Attempt),
             _ => null,
         };
@@ -110,6 +121,11 @@ internal sealed class RetryRunOperation(StateAccess state, MemoryBudget budget)
             Running = repair is Repair.Wait,
             Existing = command is null,
         };
+
+        if (command is not null && repair is not Repair.Wait
+            && task.Backfill?.StoppedRun?.ScheduledMs != time.ScheduledMs
+            && Backfills.HasYetToDo(task, time.ScheduledMs, state.Tasks))
+            return state.ErrorOf(ResultCode.InBackfill, request.Key)!;
 
         // The memory that is counted for a task includes only its first open run.
         if (command is not null && repair is not Repair.Wait && !task.Runs.IsEmpty
@@ -160,6 +176,7 @@ internal sealed class RetryRunOperation(StateAccess state, MemoryBudget budget)
         public long TimeMs;
         public bool UnlessSettled;
         public bool IsDryRun;
+        public bool IsAll;
 
         /// <summary>False if the caller has seen an earlier run or attempt than this one.</summary>
         public bool Means(RunAccount latest) =>

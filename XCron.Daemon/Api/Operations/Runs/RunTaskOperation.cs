@@ -3,8 +3,10 @@ using XCron.Daemon.Api.Definitions;
 using XCron.Daemon.Basics.Contract;
 using XCron.Daemon.Basics.Formats.Json;
 using XCron.Daemon.Basics.Formats.Text;
+using XCron.Daemon.Basics.Messages;
 using XCron.Daemon.Basics.Schedules;
 using XCron.Daemon.State;
+using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Commands;
 using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Rules;
@@ -82,10 +84,14 @@ internal sealed class RunTaskOperation(StateAccess state, MemoryBudget budget)
             return noRoom;
         caller.Audit?.AddTask(key, state.Tasks);
 
+        if (task is { IsInOrder: true, IsFollower: true } && request is not { ScheduledMs: 0, Again: "" }
+            && await RefuseEarlyAsync(request, caller.Aborted) is { } tooEarly)
+            return tooEarly;
+
         // A run with its own body leaves each due time to the schedule, also one that a pause holds back.
         var isDue = !body.IsEmpty && task is { NextDueMs: not 0 } && request.NowMs > task.NextDueMs
             && !IsOffSchedule(task, request.NowMs);
-        return await state.ChangeAsync(key, TaskCommands.EncodeRun(new RunTask
+        var outcome = await state.Replica.ProposeAsync(TaskCommands.EncodeRun(new RunTask
         {
             TaskId = key.Id.Value,
             Name = key.Name ?? "",
@@ -95,6 +101,53 @@ internal sealed class RunTaskOperation(StateAccess state, MemoryBudget budget)
             OffSchedule = task is not null && IsOffSchedule(task, request.ScheduledMs),
             Body = body,
         }));
+        return state.ResultOf(key, outcome, task is null ? null : WarningsOf(task, request));
+    }
+
+    /// <summary>The error if the step before a task in order is still to do this time, or null.</summary>
+    public static ApiError? RefuseEarly(StateAccess state, TaskRecord task, long timeMs) =>
+        task.IsInOrder && state.Tasks.Order.Up(task).Skip(1).Any(step => step.NextDueMs == timeMs
+            || step.Runs.FindAt(timeMs) is { HasOwnBody: false } || step.Ledger?.Owes(timeMs) == true)
+            ? new ApiError(
+                ApiCode.Conflict,
+                "the task is in order, and an earlier step is not done for this time; its success starts this one. "
+                + "If you did that step by hand, dismiss it with \"followers\": \"run\"",
+                ApiReason.EarlierTimeOpen)
+            : null;
+
+    /// <summary>A run that the step has had is not refused, so that the call can be repeated.</summary>
+    private async Task<ApiError?> RefuseEarlyAsync(Request request, CancellationToken aborted)
+    {
+        if (!await state.Replica.ReadBarrierAsync(aborted))
+            return WriteOutcome.OfBarrier;
+        if (request.Key.FindIn(state.Tasks) is not { } task)
+            return null;
+        return RepeatedIn(task, request) is { } repeated ? RefuseEarly(state, task, repeated.ScheduledMs)
+            : new TaskAccount(task).Remembers(request.ScheduledMs) ? null
+            : RefuseEarly(state, task, request.ScheduledMs);
+    }
+
+    private static RunAccount? RepeatedIn(TaskRecord task, Request request) =>
+        RunId.Parse(request.Again) is { } run && run.Task == task.Id
+            ? new TaskAccount(task).FindRun(run.Sequence)
+            : null;
+
+    /// <summary>A follower of successes runs once for each time, however often the step before it does.</summary>
+    private string[]? WarningsOf(TaskRecord task, Request request)
+    {
+        const int MaxNamed = 10;
+        if (task.Followers.IsEmpty || RepeatedIn(task, request) is not { HasOwnBody: false, ScheduledMs: var timeMs })
+            return null;
+        var done = task.Followers.Select(state.Tasks.Find).OfType<TaskRecord>()
+            .Where(one => one.Definition.After!.When == AfterWhen.Succeeds && new TaskAccount(one).Remembers(timeMs))
+            .Take(MaxNamed).Select(DebtWarnings.NameOf).ToList();
+        var command = CommandLines.RepeatDays(
+            CommandLines.TargetOf(task.Definition.Name, task.Id.ToString()), timeMs, timeMs,
+            DebtCauses.ZoneOf(task, state.Tasks.Find) ?? Zone.Utc);
+        return done.Count == 0
+            ? null
+            : [$"Its followers keep their old results: {string.Join(", ", done)}. To repeat a day with all its steps: "
+                + $"{command}"];
     }
 
     private static bool TrySetBody(ref StrictJson json, Request request, string name, ReadOnlyMemory<byte> stored)

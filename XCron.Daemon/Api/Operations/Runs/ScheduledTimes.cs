@@ -86,7 +86,9 @@ internal sealed class ScheduledTimes(StateAccess state, TaskAccount account)
         if (FindSchedule() is not { } due)
             return account.Task.NextDueMs == 0 ? [] : [account.Task.NextDueMs];
 
-        return ((long[])[due.Latest(1, timeMs - 1), due.NextAfter(timeMs - 1)]).Where(static dueMs => dueMs > 1);
+        // After a change of the hour, the next due time can be none of the schedule's.
+        var nextMs = (Predecessors.LastOrDefault() ?? account.Task).NextDueMs;
+        return ((long[])[due.Latest(1, timeMs - 1), due.NextAfter(timeMs - 1), nextMs]).Where(static ms => ms > 1);
     }
 
     /// <summary>Null if the first task of the chain has no fixed times, or an interval whose phase is lost.</summary>

@@ -30,7 +30,8 @@ internal sealed class UnsettledRuns(StateAccess state, RunPresenter presenter)
                 continue;
 
             var account = state.AccountOf(task);
-            foreach (var timeMs in isOutstanding ? account.Outstanding.Select(TimeOf) : UnsettledOf(account, isWaiting))
+            var times = isOutstanding ? account.Outstanding.Select(TimeOf) : UnsettledOf(state, account, isWaiting);
+            foreach (var timeMs in times)
             {
                 var place = RunPlace.OfDue(timeMs, id);
                 if (request.Covers(timeMs, Math.Max(timeMs, isOutstanding ? account.OlderDebts.UntilMs : 0), place))
@@ -68,7 +69,8 @@ internal sealed class UnsettledRuns(StateAccess state, RunPresenter presenter)
         return true;
     }
 
-    private IEnumerable<long> UnsettledOf(TaskAccount account, bool onlyWaiting)
+    /// <summary>The times of a task that are not done, in no order.</summary>
+    public static IEnumerable<long> UnsettledOf(StateAccess state, TaskAccount account, bool onlyWaiting = false)
     {
         var times = new ScheduledTimes(state, account);
         return (account.Task.Ordering.WaitsForEarlierTimes ? times.Waiting() : [])

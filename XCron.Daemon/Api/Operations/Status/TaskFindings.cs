@@ -27,28 +27,33 @@ internal sealed class TaskFindings(StateAccess state, IRecentRuns recentRuns, Zo
     public Finding[] FindProblems(Finding[] holdups)
     {
         var blockers = holdups.Select(static found => found.WaitsFor!).ToArray();
+        var backfills = FindStoppedBackfills();
         var hasPausedQueue =
             state.Tasks.Queues.All.Any(one => one.Limits.IsPaused && state.Guard?.Prefix.Covers(one.Name) != false);
         return
         [
-            .. FindUnwatched(),
+            .. FindOfTasks(),
+            .. backfills,
             .. holdups.Select(found => found with { CausedBy = CauseOf(found.WaitsFor!) }),
-            .. FindOutstanding(blockers),
+            .. FindOutstanding(blockers, backfills.Length > 0),
             .. hasPausedQueue ? Findings.OfQueues(state.AllQueues().Select(QueuePresenter.Of)) : [],
             .. Name(
                 FindingKinds.NeedsBroken, state.Tasks.Order.NewCheck().FindBlocked(),
                 static task => string.Join(", ", task.Definition.Needs)),
             .. Name(FindingKinds.PredecessorMissing, state.Tasks.Unlinked.All(), static task => task.Definition.Format),
-            .. FindFailing(blockers),
+            .. FindFailing(blockers, [.. backfills.Select(static one => one.Backfill!.Run).OfType<TaskTime>()]),
         ];
     }
 
-    /// <summary>The problems that are no incident by themselves.</summary>
-    public Finding[] FindUnwatched() =>
-    [
-        .. Name(FindingKinds.RestoreUnfinished, [.. state.Tasks.Debts.FindPausedByRestore()]),
-        .. Name(FindingKinds.AheadOfClock, recentRuns.FindAheadOfClock()),
-    ];
+    /// <summary>
+    /// The problems that are no incident by themselves. The failure that stops a backfill can be one.
+    /// </summary>
+    public Finding[] FindUnwatched()
+    {
+        var failing = FailingIncidents().Select(static id => id.ToString()).ToHashSet();
+        var backfills = FindStoppedBackfills().Where(one => !failing.Contains(one.Backfill!.Run?.TaskId ?? ""));
+        return [.. FindOfTasks(), .. backfills];
+    }
 
     /// <summary>
     /// Each run that blocks tasks in order, by whether it is a problem. A month that waits for its last night to
@@ -107,6 +112,31 @@ internal sealed class TaskFindings(StateAccess state, IRecentRuns recentRuns, Zo
         return Findings.Of(FindingKinds.TasksPaused, [.. paused.Values], hasMore);
     }
 
+    private Finding[] FindOfTasks() =>
+    [
+        .. Name(FindingKinds.RestoreUnfinished, [.. state.Tasks.Debts.FindPausedByRestore()]),
+        .. Name(FindingKinds.AheadOfClock, recentRuns.FindAheadOfClock()),
+    ];
+
+    private Finding[] FindStoppedBackfills() =>
+    [
+        .. (from task in Find(state.Tasks.Backfilling.Until(long.MaxValue, int.MaxValue))
+            where task.Backfill?.Active is not null
+            let backfill = Reports.ProgressOf(task)
+            where backfill.StoppedBy is not null
+            select new Finding
+            {
+                Kind = FindingKinds.BackfillStopped,
+                Tasks = [FoundOf(task)],
+                Count = backfill.Total - backfill.Done,
+                Backfill = backfill,
+            }).Take(MaxHoldups),
+    ];
+
+    private bool WaitsForBackfill(TaskRecord task, TaskTime late) =>
+        state.Tasks.Order.HoldOf(task, late.ScheduledTime.UnixMs) is { IsBackfill: true }
+        || Backfills.HasYetToDo(task, late.ScheduledTime.UnixMs, state.Tasks);
+
     /// <summary>The kind of the problem that keeps a run waiting; null if it is a problem of its own.</summary>
     private static string? CauseOf(TaskTime run) => run.Next switch
     {
@@ -117,7 +147,7 @@ internal sealed class TaskFindings(StateAccess state, IRecentRuns recentRuns, Zo
     };
 
     /// <summary>It is a consequence only if every task that it counts has another problem as its cause.</summary>
-    private Finding[] FindOutstanding(TaskTime[] blockers)
+    private Finding[] FindOutstanding(TaskTime[] blockers, bool isBackfillStopped)
     {
         var late = Find(state.Tasks.Debts.FindOutstanding().Select(static one => one.Task)).Select(state.AccountOf);
         var count =
@@ -126,7 +156,9 @@ internal sealed class TaskFindings(StateAccess state, IRecentRuns recentRuns, Zo
         foreach (var account in count == 0 ? [] : late)
         {
             var run = Reports.OfOutstanding(account);
-            var own = run is null || ++looks > MaxTasks ? null : CauseOf(account.Task, run, blockers);
+            var own = run is null || ++looks > MaxTasks ? null
+                : isBackfillStopped && WaitsForBackfill(account.Task, run) ? FindingKinds.BackfillStopped
+                : CauseOf(account.Task, run, blockers);
             if (own is null)
                 return [new() { Kind = FindingKinds.RunsOutstanding, Count = count, Run = run }];
             cause ??= own;
@@ -142,7 +174,7 @@ internal sealed class TaskFindings(StateAccess state, IRecentRuns recentRuns, Zo
             ? FindingKinds.TasksFailing
             : null);
 
-    private Finding[] FindFailing(TaskTime[] blockers)
+    private Finding[] FindFailing(TaskTime[] blockers, TaskTime[] ofBackfills)
     {
         // A run in order that keeps failing has an incident, although it has not ended. And a failed run that was made
         // by hand for a task with done_within is never outstanding, and a later success does not do its work.
@@ -159,7 +191,7 @@ internal sealed class TaskFindings(StateAccess state, IRecentRuns recentRuns, Zo
             return [];
 
         // A settlement comes before the orders. One more than there are blockers is enough to find another task.
-        var ids = blockers.Select(static run => run.TaskId).ToHashSet();
+        var ids = blockers.Concat(ofBackfills).Select(static run => run.TaskId).ToHashSet();
         var first = watched.Where(static task => task.HasFailed).Concat(further).Concat(LatestFailing(ids.Count + 1))
             .FirstOrDefault(task => !ids.Contains(task.Id.ToString()));
         return
@@ -169,7 +201,9 @@ internal sealed class TaskFindings(StateAccess state, IRecentRuns recentRuns, Zo
                 Kind = FindingKinds.TasksFailing,
                 Count = count,
                 Since = state.Guard is null ? Moment.OrNull(recentRuns.ReadFailing().SinceMs) : null,
-                CausedBy = first is null ? FindingKinds.TimesWaiting : null,
+                CausedBy = first is not null ? null
+                    : blockers.Length > 0 ? FindingKinds.TimesWaiting
+                    : FindingKinds.BackfillStopped,
                 Run =
                     first is not null && state.AccountOf(first).NextRepair is { } time ? Reports.Of(first, time) : null,
             },

@@ -3,6 +3,7 @@ using XCron.Daemon.Basics.Formats.Input;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Commands;
+using XCron.Daemon.State.Rules;
 using XCron.Daemon.State.Store;
 using XCron.Daemon.State.Tables;
 using XCron.Proto.Tasks;
@@ -55,6 +56,11 @@ internal sealed class BulkChange(
 
     /// <summary>Whether a dry run lists all tasks that would change, in an order in which they can.</summary>
     public bool ListsIds { get; init; }
+
+    /// <summary>When the pauses end, or 0.</summary>
+    public long UntilMs { get; init; }
+
+    public required MemoryBudget Budget { get; init; }
 
     /// <summary>Returns the error at which it stopped, or null.</summary>
     /// <param name="audit">Gets the action and the tasks that change, or null.</param>
@@ -156,6 +162,8 @@ internal sealed class BulkChange(
         if (code == ResultCode.Ok && ListsIds && _listed.Count < MaxListed)
             _listed.Add(ListedTask.Of(task));
 
+        if (UntilMs != 0 && task.Phase == TaskPhase.Paused && !PauseHandler.TakesEnd(task))
+            _warnings.Add(DebtWarnings.NameOf(task), [PauseEnd.NotTaken]);
         if (code == ResultCode.Ok && action == BulkAction.Resume)
             _resumes[task.Id] = TaskResume.Make(task, state, settings);
         if (action == BulkAction.Delete && task.IsWatched)
@@ -176,24 +184,28 @@ internal sealed class BulkChange(
     /// <summary>The <see cref="ResultCode"/> that the step for this task would have.</summary>
     private int Predict(TaskRecord task, bool isFree) => action switch
     {
-        BulkAction.Pause when task.IsPausedOnPurpose || !task.CanPause => ResultCode.Unchanged,
+        BulkAction.Pause when (task.IsPausedWithoutEnd || !task.CanPause)
+            && !PauseHandler.StopsBackfill(task, state.Tasks) => ResultCode.Unchanged,
         BulkAction.Resume when task.Phase != TaskPhase.Paused => ResultCode.Unchanged,
         _ when IsEdited(task) => ResultCode.Changed,
         BulkAction.Delete when !isFree =>
             task.Followers.IsEmpty ? ResultCode.BreaksOrder : ResultCode.HasFollowers,
         BulkAction.Delete when task.FindJobAtWork(state.Tasks.Version) is not null => ResultCode.JobAtWork,
+        BulkAction.Delete when Backfills.FirstOf(task, state.Tasks) is not null => ResultCode.InBackfill,
         _ => ResultCode.Ok,
     };
 
     private TaskCommand CommandFor(TaskRecord task) => action switch
     {
-        BulkAction.Pause => new() { Pause = new PauseTask { TaskId = task.Id.Value } },
+        BulkAction.Pause => new() { Pause = new PauseTask { TaskId = task.Id.Value, UntilMs = UntilMs } },
         BulkAction.Resume => new() { Resume = _resumes[task.Id].Command },
         BulkAction.Delete => new() { Delete = new DeleteTask { TaskId = task.Id.Value } },
     };
 
     private async Task<ApiError?> WriteAsync()
     {
+        if (UntilMs != 0 && _steps.Count > 0 && Budget.RefuseGrowth(_steps.Count * TaskGrowth.PauseEnd) is { } noMemory)
+            return noMemory;
         var writer = new BulkWriter(state.Replica, (step, code) =>
             Count(step.Id, step.Name, code == ResultCode.Changed ? Explain(step.Id) : code));
         var error = await writer.WriteAsync(_steps);
@@ -221,7 +233,7 @@ internal sealed class BulkChange(
                 _changedTasks.Add(Shown() with { Missed = resume?.Missed ?? 0, RunsNow = runsNow });
         }
         else if (code is ResultCode.HasFollowers or ResultCode.BreaksOrder or ResultCode.JobAtWork
-            or ResultCode.Changed)
+            or ResultCode.InBackfill or ResultCode.Changed)
         {
             if (++_refused > MaxShown)
                 return;

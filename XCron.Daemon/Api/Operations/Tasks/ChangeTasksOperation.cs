@@ -6,7 +6,7 @@ using XCron.Daemon.State;
 namespace XCron.Daemon.Api.Operations.Tasks;
 
 /// <summary>POST /xcron/changeTasks: pauses, resumes or deletes all tasks that match a filter.</summary>
-internal sealed class ChangeTasksOperation(StateAccess state, ApiSettings settings)
+internal sealed class ChangeTasksOperation(StateAccess state, ApiSettings settings, MemoryBudget budget)
     : IBodyOperation<BulkChange, ChangeTasksResponse>
 {
     private const int MaxTags = 16;
@@ -33,7 +33,11 @@ internal sealed class ChangeTasksOperation(StateAccess state, ApiSettings settin
             ReadTaskIds)
         .Flag(
             "list_ids", "With dry_run: returns task_ids, which names every task that would change, as it is now.",
-            static (body, value) => body.ListsIds = value);
+            static (body, value) => body.ListsIds = value)
+        .Add(
+            PauseEnd.Field,
+            static (ref json, table, field, body) =>
+                PauseEnd.Read(ref json, table, field, body.NowMs, out body.UntilMs));
 
     private static readonly ApiError NoFilter = ApiError.BadRequest(
         "the request has no filter; must have at least one of "
@@ -41,28 +45,34 @@ internal sealed class ChangeTasksOperation(StateAccess state, ApiSettings settin
 
     private static readonly ApiError NoDryRun = ApiError.BadRequest("list_ids is true, so dry_run must be true too");
 
+    private static readonly ApiError NoPause = ApiError.BadRequest("until is given, so action must be \"pause\"");
+
     public static FieldTable Fields => Reader.Fields;
 
     public BodyRules Rules => new() { MaxBytes = Math.Max(settings.MaxRequestBytes, MaxTaskIdsBytes) };
 
     public ApiError? Read(ReadOnlyMemory<byte> body, out BulkChange? request)
     {
-        var read = new Body();
+        var read = new Body { NowMs = state.NowMs };
         TaskFilter? filter = null;
         var error = Reader.ReadDocument(body, read) ?? TaskFilter.Read(read.Filters, state.Time, out filter)
             ?? (read.Only is null && TaskFilter.Fields.All(each => read.Filters[each.Name] is null) ? NoFilter : null)
-            ?? (read is { ListsIds: true, IsDryRun: false } ? NoDryRun : null);
+            ?? (read is { ListsIds: true, IsDryRun: false } ? NoDryRun : null)
+            ?? (read is { UntilMs: not 0, Action: not BulkAction.Pause } ? NoPause : null);
         request = error is not null ? null : new BulkChange(state, settings, filter!, read.Action, read.IsDryRun)
         {
             Only = read.Only,
             ListsIds = read.ListsIds,
+            UntilMs = read.UntilMs,
+            Budget = budget,
         };
         return error;
     }
 
     public async ValueTask<ApiResult<ChangeTasksResponse>> RunAsync(BulkChange request, ICaller caller)
     {
-        if (await state.RefuseUntilUpgradedAsync(Rule.Batches, "changeTasks", caller.Aborted) is { } tooOld)
+        var (rule, what) = request.UntilMs == 0 ? (Rule.Batches, "changeTasks") : (Rule.Backfills, "until");
+        if (await state.RefuseUntilUpgradedAsync(rule, what, caller.Aborted) is { } tooOld)
             return tooOld;
         if (!await state.Replica.ReadBarrierAsync(caller.Aborted))
             return WriteOutcome.OfBarrier;
@@ -126,6 +136,10 @@ internal sealed class ChangeTasksOperation(StateAccess state, ApiSettings settin
 
     private sealed class Body
     {
+        public long UntilMs;
+
+        public required long NowMs { get; init; }
+
         public QueryValues Filters { get; } = new(Fields);
 
         public BulkAction Action { get; set; }

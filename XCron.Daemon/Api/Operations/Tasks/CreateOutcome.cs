@@ -1,3 +1,4 @@
+using XCron.Daemon.Api.Operations.Effects;
 using XCron.Daemon.Basics.Contract;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Commands;
@@ -33,6 +34,15 @@ internal readonly record struct CreateOutcome(TaskId Task, bool IsExisting, ApiE
     /// <summary>The code of a refusal whose error needs the definition of the task, or 0.</summary>
     public int Unexplained { get; private init; }
 
+    public CreateResponse ToResponse() => new()
+    {
+        TaskId = Task == default ? "" : Task.ToString(),
+        Existing = IsExisting,
+        State = State,
+        Replaced = IsReplaced,
+        Warnings = Warnings,
+    };
+
     public static CreateOutcome Of(ApiError error) => new(default, false, error);
 
     public static CreateOutcome OfExisting(TaskId task) => new(task, true, null);
@@ -57,15 +67,10 @@ internal readonly record struct CreateOutcome(TaskId Task, bool IsExisting, ApiE
             return this;
         if (!IsExisting)
         {
-            var own = warningLog.Report(Task, definition);
-            var check = definition.IsInOrder
-                ? state.Tasks.Order.NewCheck().Add(Task, definition)
-                : null;
-            return this with
-            {
-                Warnings = check is null ? own : [.. own, .. OrderFaults.WarningsOf(check, state.Guard)],
-            };
+            var (own, effects) = (warningLog.Report(Task, definition), ChangeEffects.OfCreate(state, Task, definition));
+            return this with { Warnings = effects.Length == 0 ? own : [.. own, .. effects] };
         }
+
         var task = state.Tasks.Find(Task);
         var warnings = TaskWarnings.Of(definition);
         return this with

@@ -125,7 +125,9 @@ internal sealed class CreateTasksOperation(
             var atStart = json;
             var task = new TaskDraft();
             var isRead = json.Object(Elements, 0) && TaskJson.Read(ref json, ref task);
-            var error = isRead ? validator.CompleteNew(ref task, nowMs) ?? batch.Memory.Refusal() : json.Error;
+            var error = !isRead ? json.Error
+                : task.IsSet(TaskFields.DryRun) ? TaskJson.DryRunOfItem
+                : validator.CompleteNew(ref task, nowMs) ?? batch.Memory.Refusal();
             if (isRead && TaskReplacement.IsAsked(in task))
                 batch.Replacing.Add(new(place, task.Text(TaskFields.Name), atStart.SkipValue().ToArray()));
             else if (error is { MayBeRepeatedCreate: true })

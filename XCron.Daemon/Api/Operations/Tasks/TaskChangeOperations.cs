@@ -1,40 +1,88 @@
+using Google.Protobuf;
+using XCron.Daemon.Api.Operations.Effects;
 using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Basics.Formats.Json;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Commands;
+using XCron.Daemon.State.Rules;
 using XCron.Daemon.State.Store;
+using XCron.Proto.Tasks;
 using XCron.Raft;
 
 namespace XCron.Daemon.Api.Operations.Tasks;
 
 /// <summary>POST /xcron/deleteTask.</summary>
-internal sealed class DeleteTaskOperation(StateAccess state) : IBodyOperation<TaskKey, ChangeResponse>
+internal sealed class DeleteTaskOperation(StateAccess state) : IBodyOperation<TaskKeyBody, ChangeResponse>
 {
-    public ApiError? Read(ReadOnlyMemory<byte> body, out TaskKey request) => TaskKeyBody.Read(body, out request);
+    private static readonly ObjectReader<TaskKeyBody> Reader = TaskKeyBody.NewReader().Flag(
+        "dry_run", "Deletes nothing, and returns the changes and warnings of the real call.",
+        static (request, value) => request.IsDryRun = value);
 
-    public async ValueTask<ApiResult<ChangeResponse>> RunAsync(TaskKey request, ICaller caller)
+    public static FieldTable Fields => Reader.Fields;
+
+    public ApiError? Read(ReadOnlyMemory<byte> body, out TaskKeyBody request) => (request = new()).Read(Reader, body);
+
+    public async ValueTask<ApiResult<ChangeResponse>> RunAsync(TaskKeyBody request, ICaller caller)
     {
-        caller.Audit?.AddTask(request, state.Tasks);
-        var warnings = DebtWarnings.OfDelete(request.FindIn(state.Tasks));
+        var key = request.Key;
+        if (request.IsDryRun)
+            return await state.Replica.ReadBarrierAsync(caller.Aborted) ? Preview(key) : WriteOutcome.OfBarrier;
+
+        caller.Audit?.AddTask(key, state.Tasks);
+        var warnings = key.FindIn(state.Tasks) is { } task && task.Definition.Type == TaskType.Periodic
+            ? ChangeEffects.OfOnly(state, PlannedTask.OfDelete(task))
+            : null;
         var outcome = await state.Replica.ProposeAsync(
-            request.Name is null ? TaskCommands.EncodeDelete(request.Id) : TaskCommands.EncodeDelete(request.Name));
+            key.Name is null ? TaskCommands.EncodeDelete(key.Id) : TaskCommands.EncodeDelete(key.Name));
         if (outcome is not ProposeOutcome.Applied)
             return WriteOutcome.Of(outcome)!;
 
         // Wait even if the task does not exist: an earlier request may have just deleted it, and its response was lost.
         await state.AwaitRecalls(caller.Aborted);
-        return state.ResultOf(request, outcome, warnings);
+        return state.ResultOf(key, outcome, warnings);
+    }
+
+    private ApiResult<ChangeResponse> Preview(TaskKey key)
+    {
+        if (key.FindIn(state.Tasks) is not { } task)
+            return key.NotFound();
+        if (state.ErrorOf(DeleteTaskHandler.Refuse(state.Tasks, task, state.Tasks.Order), key) is { } error)
+            return error;
+        var planned = PlannedTask.OfDelete(task);
+        var result = task.ToChangeResult() with { Running = task.Runs.CountUnderWay() > 0 };
+        return ChangePresenter.ResponseOf(result, ChangeEffects.OfOnly(state, planned)) with
+        {
+            DryRun = true, Changes = TaskDifference.OfOnly(planned),
+        };
     }
 }
 
 /// <summary>POST /xcron/pauseTask.</summary>
-internal sealed class PauseTaskOperation(StateAccess state) : IBodyOperation<TaskKey, ChangeResponse>
+internal sealed class PauseTaskOperation(StateAccess state, MemoryBudget budget)
+    : IBodyOperation<TaskKeyBody, ChangeResponse>
 {
-    public ApiError? Read(ReadOnlyMemory<byte> body, out TaskKey request) => TaskKeyBody.Read(body, out request);
+    private static readonly ObjectReader<TaskKeyBody> Reader = TaskKeyBody.NewReader().Add(
+        PauseEnd.Field,
+        static (ref json, table, field, request) =>
+            PauseEnd.Read(ref json, table, field, request.NowMs, out request.UntilMs));
 
-    public async ValueTask<ApiResult<ChangeResponse>> RunAsync(TaskKey request, ICaller caller)
+    public static FieldTable Fields => Reader.Fields;
+
+    public ApiError? Read(ReadOnlyMemory<byte> body, out TaskKeyBody request) =>
+        (request = new() { NowMs = state.NowMs }).Read(Reader, body);
+
+    public async ValueTask<ApiResult<ChangeResponse>> RunAsync(TaskKeyBody request, ICaller caller)
     {
-        caller.Audit?.AddTask(request, state.Tasks);
-        return await state.ChangeAsync(request, TaskCommands.EncodePause(request.Id, request.Name));
+        var key = request.Key;
+        caller.Audit?.AddTask(key, state.Tasks);
+        if (request.UntilMs != 0 && budget.RefuseGrowth(TaskGrowth.PauseEnd) is { } noMemory)
+            return noMemory;
+
+        var pause = new PauseTask { TaskId = key.Id.Value, Name = key.Name ?? "", UntilMs = request.UntilMs };
+        var outcome = await state.Replica.ProposeAsync(new TaskCommand { Pause = pause }.ToByteArray());
+        var isEndless = request.UntilMs != 0
+            && key.FindIn(state.Tasks) is { Phase: TaskPhase.Paused } and not { Pause.UntilMs: not 0 };
+        return state.ResultOf(key, outcome, isEndless ? [PauseEnd.NotTaken] : null);
     }
 }
 
@@ -45,9 +93,19 @@ internal sealed class ResumeTaskOperation(StateAccess state, ApiSettings setting
     /// <summary>How often the command is computed again because the task has changed in the meantime.</summary>
     private const int MaxAttempts = 8;
 
+    private static readonly ObjectReader<TaskKeyBody> Reader = TaskKeyBody.NewReader();
+
     private readonly OptimisticChange _change = new(state.Replica, MaxAttempts, StateErrors.Restless);
 
-    public ApiError? Read(ReadOnlyMemory<byte> body, out TaskKey request) => TaskKeyBody.Read(body, out request);
+    public static FieldTable Fields => Reader.Fields;
+
+    public ApiError? Read(ReadOnlyMemory<byte> body, out TaskKey request)
+    {
+        var read = new TaskKeyBody();
+        var error = read.Read(Reader, body);
+        request = read.Key;
+        return error;
+    }
 
     public async ValueTask<ApiResult<ChangeResponse>> RunAsync(TaskKey request, ICaller caller)
     {

@@ -1,5 +1,6 @@
 using Google.Protobuf;
 using XCron.Daemon.Api.Definitions;
+using XCron.Daemon.Api.Operations.Effects;
 using XCron.Daemon.Basics.Contract;
 using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Commands;
@@ -30,13 +31,17 @@ internal sealed class TaskPlanner(StateAccess state, ApiSettings settings, TaskV
             MostDelayMs = task.MostDelayMs,
             Plan = task.Plan,
         };
-        var isPaused = task.IsSet(TaskFields.Paused);
-        var step = new TaskCommand { Create = new CreateTasks { Tasks = { create } } };
-        planned = new PlannedTask(former, create.Definition, [step])
+        var after = new TaskRecord
         {
-            MovesRuns = true, NextRunMs = isPaused ? 0 : task.FirstDueMs, IsPaused = isPaused,
+            Id = default,
+            CreateTimeMs = nowMs,
+            DefinitionBytes = create.Definition.ToByteArray(),
+            Revision = 1,
+            Phase = task.IsSet(TaskFields.Paused) ? TaskPhase.Paused : TaskPhase.Scheduled,
             NextDueMs = task.FirstDueMs,
+            Plan = task.Plan,
         };
+        planned = new PlannedTask(former, after, [new() { Create = new CreateTasks { Tasks = { create } } }]);
         return null;
     }
 
@@ -83,7 +88,7 @@ internal sealed class TaskPlanner(StateAccess state, ApiSettings settings, TaskV
             after = UpdateTaskHandler.Preview(record, update);
         }
 
-        if (task.IsSet(TaskFields.Paused) && after is { IsFinished: false, IsPausedOnPurpose: false, HasFuture: true })
+        if (task.IsSet(TaskFields.Paused) && after is { IsFinished: false, IsPausedWithoutEnd: false, HasFuture: true })
         {
             steps.Add(new TaskCommand { Pause = new PauseTask { TaskId = record.Id.Value } });
             after = after with { Phase = TaskPhase.Paused };
@@ -98,31 +103,7 @@ internal sealed class TaskPlanner(StateAccess state, ApiSettings settings, TaskV
                 after = after with { NextDueMs = resume.NextDueMs, NextDelayMs = (int)resume.NextDelayMs };
         }
 
-        planned = new PlannedTask(record, UnsafeByteOperations.UnsafeWrap(after.DefinitionBytes), steps)
-        {
-            MovesRuns = update is { ReplacesDue: true } || after.Phase != record.Phase,
-            NextRunMs = TaskStates.NextRunMs(after),
-            NextDueMs = after.NextDueMs,
-            IsPaused = after.Phase == TaskPhase.Paused,
-        };
+        planned = new PlannedTask(record, after, steps);
         return null;
     }
-}
-
-/// <summary>The steps for one task in an atomic batch.</summary>
-/// <param name="Before">The task that has the name now, or null.</param>
-/// <param name="Definition">Its encoded definition afterwards; empty if it is deleted.</param>
-/// <param name="Steps">Empty if nothing changes.</param>
-internal sealed record PlannedTask(TaskRecord? Before, ByteString Definition, List<TaskCommand> Steps)
-{
-    /// <summary>Whether the steps decide when the task runs next.</summary>
-    public bool MovesRuns { get; init; }
-
-    /// <summary>The next run afterwards, or 0.</summary>
-    public long NextRunMs { get; init; }
-
-    /// <summary>The next due time afterwards, also in a pause; or 0.</summary>
-    public long NextDueMs { get; init; }
-
-    public bool IsPaused { get; init; }
 }

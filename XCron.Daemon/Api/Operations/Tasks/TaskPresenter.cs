@@ -1,9 +1,12 @@
 using XCron.Daemon.Api.Definitions;
 using XCron.Daemon.Api.Operations.Runs;
 using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Basics.Messages;
+using XCron.Daemon.Node.Overview;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Store;
+using XCron.Daemon.State.Tables;
 
 namespace XCron.Daemon.Api.Operations.Tasks;
 
@@ -36,6 +39,11 @@ internal sealed class TaskPresenter(StateAccess state, IClusterView clusterView,
             PauseTime = Moment.OrNull(record.Pause?.TimeMs ?? 0),
             PauseUser = ResponseValue.OrNull(record.Pause?.User ?? ""),
             PauseNote = ResponseValue.OrNull(record.Pause?.Note ?? ""),
+            PausedUntil = Moment.OrNull(record.Pause?.UntilMs ?? 0),
+            Backfill = (Backfills.FirstOf(record, state.Tasks) ?? record) is { Backfill.All: [_, ..] } first
+                ? new RunReports(state.Tasks, state.Guard?.Prefix, settings.DefaultZone).ProgressOf(first)
+                    .WithWords(audience.Language)
+                : null,
             LastRun = record.LastRun is { } last ? _runs.Of(record.Id, name, last, only) : null,
             OpenFailure = record.OpenFailure is { } failure ? _runs.Of(record.Id, name, failure, only) : null,
             NextRepair = _repairs.NextRepairOf(account, audience.Language, settings.DefaultZone),

@@ -1,5 +1,5 @@
-using Google.Protobuf;
 using XCron.Daemon.Api.Definitions;
+using XCron.Daemon.Api.Operations.Effects;
 using XCron.Daemon.Basics.Contract;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Commands;
@@ -25,7 +25,8 @@ internal sealed class TaskReplacement(
     private readonly OptimisticChange _change = new(state.Replica, MaxAttempts, StateErrors.Restless);
     private readonly TaskPlanner _planner = new(state, settings, validator);
 
-    public static bool IsAsked(in TaskDraft task) => task.IsSet(TaskFields.IfExists) && task.IsSet(TaskFields.Name);
+    public static bool IsAsked(in TaskDraft task) =>
+        task.IsSet(TaskFields.IfExists) && task.IsSet(TaskFields.Name) && !task.IsSet(TaskFields.DryRun);
 
     /// <summary>Whether the outcome of the plain create may be due to a task with the name.</summary>
     public static bool IsNeeded(CreateOutcome outcome) =>
@@ -53,38 +54,71 @@ internal sealed class TaskReplacement(
         return error is null ? outcome : CreateOutcome.Of(error);
     }
 
+    /// <summary>The response of a dry run.</summary>
+    public async Task<ApiResult<CreateResponse>> PreviewAsync(byte[] json)
+    {
+        using var memory = new MemoryReservation(budget);
+        var (planned, batch, error) = await PrepareAsync(json, memory);
+        error ??= batch is null ? null : await state.RefuseUnknownAsync(TaskCommands.EncodeBatch(batch));
+        if (error is not null)
+            return error;
+        var outcome = batch is null
+            ? OfUnchanged(planned!)
+            : OfChanged(planned!, default, ChangeEffects.OfOnly(state, planned!));
+        return outcome.ToResponse() with { DryRun = true, Changes = TaskDifference.OfOnly(planned!) };
+    }
+
     /// <summary>Returns null if the task has changed before the command was applied.</summary>
     private async Task<ApiResult<CreateOutcome>?> TryAsync(byte[] json, AuditNotes? audit)
     {
-        if (Plan(json, out var name, out var planned) is { } error)
-            return error;
-        var (before, definition, steps) = planned!;
-        if (steps.Count == 0)
-            return CreateOutcome.OfExisting(before!.Id).WithWarnings(state, warningLog, definition.Span);
-
         using var memory = new MemoryReservation(budget);
-        if (memory.AddAll(GrowthEstimate.OfOnly(state.Tasks, before, definition.Span)) is { } noMemory)
-            return noMemory;
+        var (planned, batch, error) = await PrepareAsync(json, memory);
+        if (error is not null)
+            return error;
+        if (batch is null)
+            return OfUnchanged(planned!);
 
-        // Other tasks of a createTasks are written by now, so this must be the error of one task.
-        if (await state.RefuseUntilUpgradedAsync(Rule.Batches, "if_exists", CancellationToken.None) is { } old)
-            return old;
-        var effects = ChangeWarnings.OfOnly(state, planned);
-        var outcome = await state.Replica.ProposeAsync(TaskCommands.EncodeBatch(
-            new Batch { Atomic = true, Steps = { steps }, Expected = { Expectations.OfTask(name, before) } }));
-        if (before is not null
+        var effects = ChangeEffects.OfOnly(state, planned!);
+        var outcome = await state.Replica.ProposeAsync(TaskCommands.EncodeBatch(batch));
+        if (planned!.Before is { } before
             && outcome is ProposeOutcome.Applied { Result.Code: ResultCode.Ok } or ProposeOutcome.Unknown)
-            audit?.AddUpdate(before, definition.Memory);
+            audit?.AddUpdate(before, planned.Definition.Memory);
         if (outcome is not ProposeOutcome.Applied { Result: var result })
             return WriteOutcome.Of(outcome)!;
-        if (result.Code != ResultCode.Ok)
-            return null;
+        return result.Code != ResultCode.Ok
+            ? null
+            : OfChanged(planned, planned.IsNew ? StepResults.DecodeSingle(result.Data.Span).Id : default, effects);
+    }
 
-        var id = steps[0].Create is null ? before!.Id : StepResults.DecodeSingle(result.Data.Span).Id;
+    /// <summary>The batch is null if nothing changes.</summary>
+    private async Task<(PlannedTask?, Batch?, ApiError?)> PrepareAsync(byte[] json, MemoryReservation memory)
+    {
+        if (Plan(json, out var name, out var planned) is { } error)
+            return (null, null, error);
+        planned = planned! with { IsReplacement = true };
+        if (planned.Steps.Count == 0)
+            return (planned, null, null);
+
+        // Other tasks of a createTasks are written by now, so an upgrade must be the error of one task.
+        var refusal = memory.AddAll(GrowthEstimate.OfOnly(state.Tasks, planned.Before, planned.Definition.Span))
+            ?? await state.RefuseUntilUpgradedAsync(Rule.Batches, "if_exists", CancellationToken.None);
+        var batch = new Batch
+        {
+            Atomic = true, Steps = { planned.Steps }, Expected = { Expectations.OfTask(name, planned.Before) },
+        };
+        return (planned, batch, refusal);
+    }
+
+    private CreateOutcome OfUnchanged(PlannedTask planned) =>
+        CreateOutcome.OfExisting(planned.Before!.Id).WithWarnings(state, warningLog, planned.Definition.Span);
+
+    private CreateOutcome OfChanged(PlannedTask planned, TaskId newId, string[] effects)
+    {
+        var id = planned.IsNew ? newId : planned.Before!.Id;
         return new CreateOutcome(id, false, null)
         {
-            IsReplaced = before is not null,
-            Warnings = [.. effects, .. warningLog.Report(id, definition.Span, before?.DefinitionBytes)],
+            IsReplaced = planned.Before is not null,
+            Warnings = [.. effects, .. warningLog.Report(id, planned.Definition.Span, planned.Before?.DefinitionBytes)],
         };
     }
 
@@ -112,7 +146,7 @@ internal sealed class TaskReplacement(
             task.Set(TaskFields.Set, before.Bytes(TaskFields.Set).ToArray());
         if (IsRepeated(task, record))
         {
-            planned = new PlannedTask(record, ByteString.CopyFrom(record.DefinitionBytes), []);
+            planned = new PlannedTask(record, record, []);
             return null;
         }
 

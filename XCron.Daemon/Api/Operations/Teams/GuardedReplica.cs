@@ -64,6 +64,8 @@ internal sealed class GuardedReplica(IReplica replica, GuardedTasks tasks, Prefi
         Kind.Cancel => CheckTask(command.Cancel.TaskId),
         Kind.Retry => CheckTask(command.Retry.TaskId),
         Kind.Dismiss => CheckTask(command.Dismiss.TaskId),
+        Kind.Backfill => CheckTask(command.Backfill.TaskId),
+        Kind.CancelBackfill => CheckTask(command.CancelBackfill.TaskId),
         Kind.SetQueue => Require(guard.RefuseName("name", command.SetQueue.Name)),
         Kind.DeleteQueue => guard.Prefix.Covers(command.DeleteQueue.Name) ? ResultCode.Ok : ResultCode.NoSuchQueue,
         _ => Require(guard.WholeCluster),

@@ -35,6 +35,12 @@ internal sealed class GuardedTasks(ITaskReader all, PrefixGuard guard) : ITaskRe
     /// <inheritdoc cref="Sets"/>
     public TaskIndex Needs => all.Needs;
 
+    /// <inheritdoc cref="Sets"/>
+    public TimeIndex Backfilling => all.Backfilling;
+
+    /// <inheritdoc cref="Sets"/>
+    public TimeIndex PauseEnds => all.PauseEnds;
+
     /// <summary>Whoever shows a hold asks whether the key sees its task.</summary>
     public Order Order => all.Order;
 

@@ -58,11 +58,11 @@ internal sealed class FieldTable
         ApiError.BadRequest($"field \"{Path(field)}\" is missing; must be {Expected(field)}");
 
     /// <summary>The error for the first required field whose bit is not in <paramref name="seen"/>, or null.</summary>
-    public ApiError? FirstMissing(uint seen)
+    public ApiError? FirstMissing(ulong seen)
     {
         for (var field = 0; field < _fields.Length; field++)
         {
-            if (_fields[field].IsRequired && (seen & (1u << field)) == 0)
+            if (_fields[field].IsRequired && (seen & (1UL << field)) == 0)
                 return Missing(field);
         }
 

@@ -47,6 +47,26 @@ internal sealed class LineTable<T>(string prefix)
         (line, target) => line.Json.WriteString(name, UnixTime.Format(get(target))),
         (ref json, table, field, target) => json.Time(table, field, out var value) && Set(set, target, value));
 
+    /// <summary>Times in Unix milliseconds.</summary>
+    public LineTable<T> Times(string name, int most, Func<T, IList<long>> times) => Add(
+        new(name, FieldType.Array, $"an array of at most {most} times in unix seconds") { ValueType = FieldType.Text },
+        target => times(target).Count > 0,
+        (line, target) =>
+        {
+            line.Json.WriteStartArray(name);
+            foreach (var timeMs in times(target))
+                line.Json.WriteStringValue(UnixTime.Format(timeMs));
+            line.Json.WriteEndArray();
+        },
+        (ref json, table, field, target) =>
+        {
+            json.Array(table, field);
+            while (json.NextElement() && (times(target).Count < most || json.Refuse(table, field))
+                && json.Time(table, field, out var timeMs))
+                times(target).Add(timeMs);
+            return json.Error is null;
+        });
+
     /// <summary>A duration in milliseconds.</summary>
     public LineTable<T> Seconds(string name, long mostMs, Func<T, long> get, Action<T, long> set) => Add(
         new(name, FieldType.Number, $"a number of seconds, from 0 to {mostMs / 1000}"),

@@ -70,7 +70,7 @@ internal sealed class ObjectReader<T>(string prefix = "")
     /// <param name="document">One object.</param>
     /// <param name="target">Gets the values.</param>
     /// <param name="seen">One bit for each field that was read.</param>
-    public ApiError? ReadGivenFields(ReadOnlyMemory<byte> document, T target, out uint seen)
+    public ApiError? ReadGivenFields(ReadOnlyMemory<byte> document, T target, out ulong seen)
     {
         var json = new StrictJson(document);
         json.OpenDocument();
@@ -92,13 +92,13 @@ internal sealed class ObjectReader<T>(string prefix = "")
         return true;
     }
 
-    private static int NextKnownField(ref StrictJson json, FieldTable table, ref uint seen)
+    private static int NextKnownField(ref StrictJson json, FieldTable table, ref ulong seen)
     {
         while (json.NextEntry(out var name))
         {
             if (table.Find(name) is >= 0 and var field)
             {
-                seen |= 1u << field;
+                seen |= 1UL << field;
                 return field;
             }
 
@@ -108,9 +108,9 @@ internal sealed class ObjectReader<T>(string prefix = "")
         return StrictJson.End;
     }
 
-    private uint ReadFields(ref StrictJson json, T target)
+    private ulong ReadFields(ref StrictJson json, T target)
     {
-        var (table, seen) = (Fields, 0u);
+        var (table, seen) = (Fields, 0UL);
         while (true)
         {
             var field = IsLenient ? NextKnownField(ref json, table, ref seen) : json.NextField(table, ref seen);

@@ -29,7 +29,7 @@ internal ref struct StrictJson
     private const decimal MsPerSecond = 1000;
 
     /// <summary>The bits in which <see cref="NextField"/> remembers fields.</summary>
-    private const int MaxFields = 32;
+    private const int MaxFields = 64;
 
     private readonly ReadOnlyMemory<byte> _json;
     private Utf8JsonReader _reader;
@@ -67,19 +67,19 @@ internal ref struct StrictJson
     /// </summary>
     /// <param name="table">The fields of this object.</param>
     /// <param name="seen">One bit for each field that was read. Starts with 0.</param>
-    public int NextField(FieldTable table, ref uint seen)
+    public int NextField(FieldTable table, ref ulong seen)
     {
         while (NextName(out var name))
         {
             var field = table.Find(name);
             ArgumentOutOfRangeException.ThrowIfGreaterThanOrEqual(field, MaxFields);
-            if (field < 0 || (seen & (1u << field)) != 0)
+            if (field < 0 || (seen & (1UL << field)) != 0)
                 Fail(field < 0 ? table.Unknown(name) : table.Duplicate(field));
             if (!Advance())
                 break;
             if (IsNull && table.Fields[field] is { IsNullable: false, RefusesNull: false })
                 continue;
-            seen |= 1u << field;
+            seen |= 1UL << field;
             return field;
         }
 

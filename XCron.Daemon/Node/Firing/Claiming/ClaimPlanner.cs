@@ -42,7 +42,8 @@ internal sealed class ClaimPlanner(OwnerSession self, FiringOptions options)
         TaskRecord record, OpenRuns runs, in ScheduleTerms terms, ISchedule? schedule, long nowMs, Ownership? owners,
         long outageEndMs, ClusterVersion version)
     {
-        if (runs.FindFirstToExpire(outageEndMs) is { } job && job.Job!.ExpiryMs(outageEndMs) <= nowMs)
+        if (runs.FindFirstToExpire(outageEndMs, alsoHeld: version.Has(Rule.HeldJobsExpire)) is { } job
+            && job.Job!.ExpiryMs(outageEndMs) <= nowMs)
             return Ending(record, ClaimAction.Expire, job.Sequence, nowMs);
         if (FindLost(runs, owners, nowMs) is { } lost)
         {
@@ -65,6 +66,9 @@ internal sealed class ClaimPlanner(OwnerSession self, FiringOptions options)
             skip.Reason = SkipReason.End;
             return skip;
         }
+
+        if (!isPaused && runs.IdleBackfill is { } backfill && GoesBefore(backfill, record, terms, nowMs))
+            return PlanIdle(record, terms, schedule, nowMs);
 
         // A manual run is not dropped for the next due time, so it starts before that.
         var hasSlot = runs.CountUnderWay() < (terms.Overlap == Overlap.Allow ? OpenRuns.Most : 1);
@@ -140,6 +144,10 @@ internal sealed class ClaimPlanner(OwnerSession self, FiringOptions options)
     private ClaimRun? PlanDue(
         TaskRecord record, OpenRuns runs, in ScheduleTerms terms, ISchedule? schedule, long nowMs)
     {
+        // No time is skipped because of a backfill. It stays due until the attempt has ended.
+        if (terms.Overlap != Overlap.Allow && runs.OfBackfill is { IsUnderWay: true })
+            return null;
+
         // Times that were due before the current run started were missed, and are not skipped because of overlap. With
         // fire_all, they wait for their turn. With fire_once, the latest one runs after the queued one.
         var claimed = runs.CountUnderWay();
@@ -181,6 +189,15 @@ internal sealed class ClaimPlanner(OwnerSession self, FiringOptions options)
         claim.ExpireAtMs = options.ExpireAtMs(nowMs);
         return claim;
     }
+
+    /// <summary>
+    /// Whether the schedule goes before the next attempt of a backfill. A schedule that always has a time waiting
+    /// takes turns with it.
+    /// </summary>
+    private static bool GoesBefore(OpenRun backfill, TaskRecord record, in ScheduleTerms terms, long nowMs) =>
+        record.QueuedDueMs != 0
+            ? record.QueuedDueMs <= backfill.RetryAtMs
+            : IsDue(record, nowMs) && (terms.Misfire != Misfire.FireAll || record.NextRunMs <= backfill.RetryAtMs);
 
     private static bool IsDue(TaskRecord record, long nowMs) =>
         record.NextDueMs != 0 && record.NextRunMs <= nowMs && record.Phase == TaskPhase.Scheduled;

@@ -20,6 +20,6 @@ internal sealed class ReportOutage(TimeProvider time)
     public long ExpiryOf(TaskRecord task)
     {
         var endMs = EndMs;
-        return task.Runs.FindFirstToExpire(endMs)?.Job!.ExpiryMs(endMs) ?? long.MaxValue;
+        return task.Runs.FindFirstToExpire(endMs, alsoHeld: true)?.Job!.ExpiryMs(endMs) ?? long.MaxValue;
     }
 }

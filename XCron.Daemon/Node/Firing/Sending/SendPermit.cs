@@ -112,6 +112,7 @@ internal sealed class SendPermit(AttemptTicket ticket, SendCheck check, TimeProv
     {
         var run = Record.Run!;
         var isPast = Definition.DeadlineMs != 0 && !run.IsReopened && (run.Attempt == 1 || run.IsUnsent)
+            && !run.IsOfBackfill && !Record.IsDelayedByBackfill(run.ScheduledMs)
             && time.GetUtcNow().ToUnixTimeMilliseconds() - run.ScheduledMs - run.DelayMs > Definition.DeadlineMs;
         return isPast ? new SendOutcome.PastDeadline() : null;
     }

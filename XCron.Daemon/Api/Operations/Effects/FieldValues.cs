@@ -8,7 +8,7 @@ using XCron.Daemon.State.Store;
 using XCron.Proto.Tasks;
 using Values = System.Collections.Generic.OrderedDictionary<string, XCron.Daemon.Basics.Contract.RawJson>;
 
-namespace XCron.Daemon.Api.Operations.Apply;
+namespace XCron.Daemon.Api.Operations.Effects;
 
 /// <summary>Shows tasks, queues and calendars as values by the paths of their fields, and compares them.</summary>
 internal sealed class FieldValues : IDisposable

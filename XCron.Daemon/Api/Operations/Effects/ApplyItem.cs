@@ -2,7 +2,7 @@ using System.Text;
 using XCron.Daemon.Basics.Contract;
 using XCron.Daemon.Basics.Formats.Json;
 
-namespace XCron.Daemon.Api.Operations.Apply;
+namespace XCron.Daemon.Api.Operations.Effects;
 
 /// <summary>Names an item of apply in changes and errors.</summary>
 /// <param name="Kind">One of <see cref="Task"/>, <see cref="Queue"/> and <see cref="Calendar"/>.</param>

@@ -1,0 +1,84 @@
+using System.Globalization;
+using System.Text.Json;
+
+namespace XCron.Daemon.Tests.Simulation;
+
+/// <summary>
+/// Judges <see cref="BackfillWorkload"/> only by what the operator was told and the services have got.
+/// </summary>
+internal sealed class BackfillChecker(History history, BackfillWorkload workload)
+{
+    private readonly ILookup<(int Step, long TimeMs), TargetCall> _successes =
+        history.Calls.Where(static call => call.IsOk).ToLookup(static call => (call.Story, call.ScheduledMs));
+
+    public SimulationReport Judge() => new()
+    {
+        Wrongs =
+        [
+            .. workload.Stuck,
+            .. history.Operations.Where(static call => call.Code is 1099).Select(static call => $"a defect: {call}"),
+            .. history.Calls.Where(call => call.Run != call.ScheduledMs && !IsAskedFor(call))
+                .Select(static call => $"another id, which nobody has asked for: {call}"),
+            .. history.Calls.Where(IsEarly).Select(static call => $"before its predecessor has succeeded: {call}"),
+            .. workload.Started.Where(MustEnd).SelectMany(Missing),
+        ],
+        Sent = history.Calls.Count,
+        Operations = history.Operations.Count,
+        Debts = new Dictionary<string, int>
+        {
+            ["backfills checked"] = workload.Started.Count(MustEnd),
+            ["runs of the past"] = history.Calls.Count(call => call.ScheduledMs < history.StartMs),
+            ["repeated"] = history.Calls.Count(static call => call.Run != call.ScheduledMs),
+            ["cancelled"] = history.Operations.Count(
+                static call => call.Has("cancel") && call is { IsAcknowledged: true, IsExisting: false }),
+            ["pauses with an end"] =
+                history.Operations.Count(static call => call is { Call: "pauseTask", IsAcknowledged: true }),
+            ["restores"] = workload.Lost.ToMs == 0 ? 0 : 1,
+        },
+    };
+
+    private static long MsOf(JsonElement time) =>
+        (long)(decimal.Parse(time.GetString()!, CultureInfo.InvariantCulture) * 1000);
+
+    /// <summary>
+    /// The plan begins with the number of its first run, or with 0 if the runs have the ids of their times.
+    /// </summary>
+    private static IEnumerable<(long TimeMs, long Run)> RunsOf(JsonElement plan)
+    {
+        var first = long.Parse(
+            plan.GetProperty("plan").GetString()!.Split('-')[0], NumberStyles.HexNumber, CultureInfo.InvariantCulture);
+        var done = plan.TryGetProperty("backfill", out var progress) ? progress.GetProperty("done").GetInt32() : 0;
+        return plan.GetProperty("times").EnumerateArray().Select(MsOf)
+            .Select((timeMs, index) => (timeMs, first == 0 ? timeMs : first + done + index));
+    }
+
+    private bool IsAskedFor(TargetCall sent) => workload.Started.Exists(one =>
+        one.Chain == sent.Story / BackfillWorkload.Steps && (one.Call.IsAcknowledged || one.Call.IsInDoubt)
+        && one.Call.InvokedMs <= sent.StartMs && RunsOf(one.Plan).Contains((sent.ScheduledMs, sent.Run)));
+
+    private bool IsEarly(TargetCall call) => call.Story % BackfillWorkload.Steps > 0
+        && !_successes[(call.Story - 1, call.ScheduledMs)].Any(before =>
+            before.AnsweredMs <= call.StartMs && (before.Run == call.Run || call.Run == call.ScheduledMs));
+
+    private bool MustEnd((int Chain, JsonElement Plan, ClientOperation Call) started)
+    {
+        var (call, plan) = (started.Call, started.Plan.GetProperty("plan").GetString());
+        return call is { IsAcknowledged: true, IsExisting: false } && !IsLost(call)
+            && !history.Operations.Exists(cancel =>
+            cancel.Has("cancel") && cancel.Story == started.Chain
+            && (cancel.IsInDoubt || (cancel.IsAcknowledged && !cancel.IsExisting
+                && cancel.Data.GetProperty("plan").GetString() == plan)));
+    }
+
+    private bool IsLost(ClientOperation call) =>
+        call.EndedMs >= workload.Lost.FromMs && call.InvokedMs <= workload.Lost.ToMs;
+
+    private IEnumerable<string> Missing((int Chain, JsonElement Plan, ClientOperation Call) started) =>
+        from run in RunsOf(started.Plan)
+        where !history.Operations.Exists(
+            call => call.Call == "dismissRun" && call.Body.Contains($"days/{started.Chain}/")
+            && MsOf(JsonElement.Parse(call.Body).GetProperty("scheduled_time")) == run.TimeMs)
+        from step in Enumerable.Range(started.Chain * BackfillWorkload.Steps, BackfillWorkload.Steps)
+        where !_successes[(step, run.TimeMs)].Any(call => call.Run == run.Run || run.Run == run.TimeMs)
+        select $"step {step} never did {run} of {started.Call.Body}";
+}

@@ -1,0 +1,32 @@
+using Google.Protobuf;
+using XCron.Daemon.State.Store;
+using XCron.Proto.Tasks;
+
+namespace XCron.Daemon.Api.Operations.Effects;
+
+/// <summary>What a request does to one task.</summary>
+/// <param name="Before">The task as it is, or null if its name is free.</param>
+/// <param name="After">A preview, whose links are not to be trusted. Null if the task is deleted.</param>
+/// <param name="Steps">The commands, if they are known. Empty if nothing changes.</param>
+internal sealed record PlannedTask(TaskRecord? Before, TaskRecord? After, List<TaskCommand> Steps)
+{
+    /// <summary>Empty if the task is deleted.</summary>
+    public ByteString Definition => UnsafeByteOperations.UnsafeWrap(After?.DefinitionBytes);
+
+    /// <summary>Whether a new task takes the place of the former one, and has none of its runs.</summary>
+    public bool IsNew => Steps is [{ Create: not null }, ..];
+
+    /// <summary>
+    /// Whether the request gives a whole definition, although its author may not have seen the old one.
+    /// </summary>
+    public bool IsReplacement { get; init; }
+
+    /// <summary>Whether the steps decide when the task runs next.</summary>
+    public bool MovesRuns => IsNew || Steps is [{ Update.ReplacesDue: true }, ..]
+        || (After is not null && After.Phase != Before?.Phase);
+
+    public bool IsPaused => After?.Phase == TaskPhase.Paused;
+
+    public static PlannedTask OfDelete(TaskRecord task) =>
+        new(task, null, [new TaskCommand { Delete = new DeleteTask { TaskId = task.Id.Value } }]);
+}

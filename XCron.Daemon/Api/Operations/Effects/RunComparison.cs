@@ -1,0 +1,161 @@
+using System.Collections.Immutable;
+using System.Globalization;
+using XCron.Daemon.Basics.Schedules;
+using XCron.Daemon.State.Accounts;
+using XCron.Daemon.State.Runs;
+using XCron.Daemon.State.Store;
+using XCron.Daemon.State.Tables;
+using XCron.Proto.Tasks;
+
+namespace XCron.Daemon.Api.Operations.Effects;
+
+/// <summary>Counts the runs of a task in each day, week, month or year, before and after a change.</summary>
+/// <param name="task">As it is.</param>
+/// <param name="changed">As the change leaves it.</param>
+/// <param name="old">Its timetable.</param>
+/// <param name="next">Its new one.</param>
+/// <param name="schedules">Counts.</param>
+/// <param name="journal">Tells of former zones.</param>
+internal sealed class RunComparison(
+    TaskRecord task, TaskRecord changed, Timetable old, Timetable next, Timetables.Shared schedules,
+    ImmutableList<JournalEntry> journal)
+{
+    private const long MaxZoneDifferenceMs = 26 * 3_600_000L;
+
+    /// <summary>
+    /// The longest comes first. A task is judged by the first in which it has about one run, or fewer.
+    /// </summary>
+    private static readonly Period[] Periods =
+    [
+        new(1, static day => new(day.Year, 1, 1), static day => day.AddYears(1), "'in' yyyy"),
+        new(12, static day => new(day.Year, day.Month, 1), static day => day.AddMonths(1), "'in' yyyy-MM"),
+        new(
+            53, static day => day.AddDays(-(((int)day.DayOfWeek + 6) % 7)), static day => day.AddDays(7),
+            "'in the week of' yyyy-MM-dd"),
+        new(366, static day => day, static day => day.AddDays(1), "'on' yyyy-MM-dd"),
+    ];
+
+    private string Name => DebtWarnings.NameOf(task);
+
+    /// <param name="isWatched">Whether the task has done_within before and after the change.</param>
+    public IEnumerable<string> Warnings(bool isWatched)
+    {
+        if (ReferenceEquals(old.Schedule, next.Schedule))
+            return [];
+        var (before, after) = (schedules.Count(old.Schedule), schedules.Count(next.Schedule));
+        var period = Array.Find(
+            Periods, one => Math.Max(before, after) <= (one.MaxRunsInYear * Timetables.Shared.CountedYears) + 1);
+        IEnumerable<string?> all =
+        [
+            isWatched ? OfRarer(before, after) : null,
+            .. period is null ? [] : Around(period).Select(first => Of(period, first, isWatched)),
+            OfDismissals(),
+        ];
+        return all.OfType<string>();
+    }
+
+    private static string Format(long timeMs, Timetable table) => DebtCauses.Format(timeMs, table.Zone);
+
+    /// <summary>In another zone, it can be yesterday or tomorrow.</summary>
+    private IEnumerable<DateOnly> Around(Period period)
+    {
+        DateOnly[] todays = [old.Zone.DateOf(schedules.NowMs), next.Zone.DateOf(schedules.NowMs)];
+        for (var first = period.FirstDayOf(todays.Min()); first <= todays.Max(); first = period.After(first))
+            yield return first;
+    }
+
+    private string? Of(Period period, DateOnly first, bool isWatched)
+    {
+        var (oldStartMs, oldEndMs) = (old.Zone.StartOf(first), old.Zone.StartOf(period.After(first)) - 1);
+        var (startMs, endMs) = (next.Zone.StartOf(first), next.Zone.StartOf(period.After(first)) - 1);
+        var (had, coming) = (Used(changed, next, first, period), next.CountComing(startMs, endMs));
+        var before = Used(task, old, first, period).Count + old.CountComing(oldStartMs, oldEndMs);
+        var usual = next.Schedule.Count(startMs - 1, endMs);
+        var when = first.ToString(period.Words, CultureInfo.InvariantCulture);
+        if (had.Count + coming == 0 && isWatched && (usual > 0 || period != Periods[^1]))
+        {
+            var gap = $"After this change, {Name} has no run {when}, and done_within will not report that.";
+            if (before > 0)
+                return $"{gap} It would have run at {Format(old.ComingAfter(oldStartMs - 1), old)}.";
+
+            // For example, a day off has become a working day after its hour.
+            if (next.Schedule.NextAfter(startMs - 1) is var passedMs && usual > 0 && passedMs <= schedules.NowMs
+                && old.Schedule.Count(oldStartMs - 1, oldEndMs) == 0
+                && Math.Max(task.CreateTimeMs, changed.Definition.Terms.StartAtMs) < passedMs)
+                return $"{gap} Its time, {Format(passedMs, next)}, has passed.";
+        }
+
+        return had.Count == 0 || coming == 0 || had.Count + coming <= Math.Max(before, usual)
+            ? null
+            : $"After this change, {Name} runs a second time {when}, at "
+                + $"{Format(next.ComingAfter(startMs - 1), next)} and with another run id. It has had its run of "
+                + $"{Format(had[^1], old)}. To avoid that, set start_at to \"{period.After(first):O} 00:00\".";
+    }
+
+    /// <summary>
+    /// The times that have had a run or were skipped. A run by hand for the present has milliseconds.
+    /// </summary>
+    private List<long> Used(TaskRecord record, Timetable table, DateOnly first, Period period)
+    {
+        var account = new TaskAccount(record);
+        var (startMs, end) = (old.Zone.StartOf(first), period.After(first));
+        var usedMs = table.First.NextDueMs == 0 ? long.MaxValue : table.First.NextDueMs - 1;
+        var untilMs = Math.Min(old.Zone.StartOf(end) - 1, usedMs);
+        var zones = FormerZones(startMs - MaxZoneDifferenceMs);
+        List<long> times =
+        [
+            .. from timeMs in account.Times
+               where startMs - MaxZoneDifferenceMs <= timeMs && timeMs <= Math.Min(usedMs, schedules.NowMs)
+                   && (timeMs % 1000 == 0 || old.Due.NextAfter(timeMs - 1) == timeMs)
+               let day = (zones.FindLast(one => one.UntilMs >= timeMs).Zone ?? old.Zone).DateOf(timeMs)
+               where first <= day && day < end
+               select timeMs,
+        ];
+
+        // What the task has forgotten was due by its old schedule.
+        var forgottenMs = old.Due.NextAfter(Math.Max(startMs - 1, record.CreateTimeMs));
+        return times.Count == 0 && forgottenMs != 0 && forgottenMs <= Math.Min(untilMs, account.ForgottenUntilMs)
+            ? [forgottenMs]
+            : times;
+    }
+
+    /// <summary>A run belongs to its day in the zone that the chain had then. The latest change comes first.</summary>
+    private List<(long UntilMs, Zone Zone)> FormerZones(long sinceMs)
+    {
+        List<(long, Zone)> zones = [];
+        for (var index = journal.Count - 1; index >= 0 && journal[index].Order >= sinceMs * 1000; index--)
+        {
+            if (journal[index].TaskId == old.First.Id.Value
+                && journal[index].Decode() is { Action: ChangeAction.Update, IsJson: false } change
+                && TaskDefinition.Parser.ParseFrom(change.Before).Timezone is not "" and var name
+                && ZoneCatalog.TryFind(name, out var zone))
+                zones.Add((change.TimeMs, zone));
+        }
+
+        return zones;
+    }
+
+    private string? OfRarer(long before, long after)
+    {
+        // Rounding and daylight saving time must not make exactly half look like less.
+        const double Tolerance = 0.99;
+        const int Years = Timetables.Shared.CountedYears;
+        return (2 * after) + 1 >= before * Tolerance
+            ? null
+            : $"After this change, {Name} runs less than half as often. Its runs in a year fall from about "
+                + $"{before / Years} to {after / Years}, and done_within reports only times that are due.";
+    }
+
+    /// <summary>A dismissal names one time, and does not move with the schedule.</summary>
+    private string? OfDismissals() => new TaskAccount(changed).Debts.FirstOrDefault(debt =>
+            debt.State == DebtState.Dismissed && debt.ScheduledMs > schedules.NowMs
+            && old.ComingAfter(debt.ScheduledMs - 1) == debt.ScheduledMs
+            && next.ComingAfter(debt.ScheduledMs - 1) is not 0 and var dueMs && dueMs != debt.ScheduledMs)
+        is { ScheduledMs: not 0 and var dismissedMs }
+        ? $"The run of {Format(dismissedMs, old)} is dismissed, and {Name} no longer has that time. The new times "
+            + "are not dismissed."
+        : null;
+
+    private sealed record Period(
+        int MaxRunsInYear, Func<DateOnly, DateOnly> FirstDayOf, Func<DateOnly, DateOnly> After, string Words);
+}

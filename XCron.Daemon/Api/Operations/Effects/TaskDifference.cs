@@ -1,0 +1,61 @@
+using XCron.Daemon.Api.Definitions;
+using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.State.Store;
+
+namespace XCron.Daemon.Api.Operations.Effects;
+
+/// <summary>Shows the fields that a change gives other values, for apply and for dry runs.</summary>
+internal static class TaskDifference
+{
+    /// <summary>For a request about one task. Empty if nothing changes.</summary>
+    public static ApplyChange[] OfOnly(PlannedTask task)
+    {
+        using var values = new FieldValues();
+        return task.Steps.Count == 0 ? [] : [Of(task, values, [])];
+    }
+
+    /// <param name="task">The change.</param>
+    /// <param name="values">Writes the values.</param>
+    /// <param name="set">The set of the request, which a new task does not show.</param>
+    public static ApplyChange Of(PlannedTask task, FieldValues values, byte[] set)
+    {
+        var item = new ApplyItem(ApplyItem.Task, null, (task.Before ?? task.After)!.Definition.Name);
+        var nextRunBefore = Moment.OrNull(task.Before is null ? 0 : TaskStates.NextRunMs(task.Before));
+        if (task.After is null)
+        {
+            return new ApplyChange
+            {
+                Kind = item.Kind, Name = item.Name!, Action = "delete", Fields = [], NextRunBefore = nextRunBefore,
+            };
+        }
+
+        var after = TaskDraft.Decode(task.After.DefinitionBytes);
+        var plain = new TaskDraft();
+        plain.Set(TaskFields.Set, set);
+        var change = task.Before is { } record
+            ? OfUpdate(item, record, task.IsPaused, in after, values)
+            : FieldValues.Creation(item, values.Of(in after, in plain));
+        var nextRunAfter = Moment.OrNull(TaskStates.NextRunMs(task.After));
+        return task.MovesRuns ? change with { NextRunBefore = nextRunBefore, NextRunAfter = nextRunAfter } : change;
+    }
+
+    private static ApplyChange OfUpdate(
+        ApplyItem item, TaskRecord record, bool isPaused, in TaskDraft after, FieldValues values)
+    {
+        // The stored paused is what was last asked for. Show whether the task is paused, unless nothing else differs.
+        var before = TaskDraft.Decode(record.DefinitionBytes);
+        var wasPaused = record.Phase == TaskPhase.Paused;
+        if (wasPaused != isPaused)
+            before.Set(TaskFields.Paused, wasPaused ? 1 : 0);
+        else if (!before.IsSame(TaskFields.Set, in after))
+            before.Set(TaskFields.Paused, after.Number(TaskFields.Paused));
+        var (old, next) = (values.Of(in before, in after), values.Of(in after, in before));
+        if (!before.IsSame(TaskFields.Name, in after))
+        {
+            old[TaskFields.Name.Path] = values.ValueOf(before.Text(TaskFields.Name));
+            next[TaskFields.Name.Path] = values.ValueOf(after.Text(TaskFields.Name));
+        }
+
+        return FieldValues.Update(item, old, next);
+    }
+}

@@ -1,0 +1,92 @@
+using XCron.Daemon.Basics.Schedules;
+using XCron.Daemon.State.Encodings;
+using XCron.Daemon.State.Rules;
+using XCron.Daemon.State.Store;
+using XCron.Proto.Tasks;
+
+namespace XCron.Daemon.Api.Operations.Effects;
+
+/// <summary>The chains and their timetables, either as they are or as a request leaves them. Not thread-safe.</summary>
+/// <param name="find">Finds a task by its name.</param>
+/// <param name="calendars">The calendars.</param>
+/// <param name="schedules">Shared by both sides, so that equal schedules are one object.</param>
+internal sealed class Timetables(Func<string, TaskRecord?> find, CalendarTable calendars, Timetables.Shared schedules)
+{
+    private readonly Dictionary<string, ChainStart?> _starts = new(StringComparer.Ordinal);
+
+    public TaskRecord? Find(string name) => find(name);
+
+    /// <summary>Walks up a chain. Returns null if a predecessor is missing, or in a cycle.</summary>
+    public ChainStart? StartOf(TaskRecord task)
+    {
+        var (start, links) = ((ChainStart?)new(task, task.Definition.Watch), new Stack<AfterSchedule>());
+        while (start?.Task.Definition.After is { } after)
+        {
+            links.Push(after);
+            start = !_starts.TryAdd(after.Name, null) ? _starts[after.Name]
+                : find(after.Name) is { } earlier ? new(earlier, earlier.Definition.Watch)
+                : null;
+        }
+
+        while (start is not null && links.TryPop(out var link))
+        {
+            _starts[link.Name] = start;
+            start = link.When == AfterWhen.Succeeds ? start : start with { Watch = default };
+        }
+
+        return start;
+    }
+
+    /// <summary>Null if the times of the task's chain are not known in advance.</summary>
+    public Timetable? Of(TaskRecord? task)
+    {
+        if (task is null || StartOf(task)?.Task is not { } first || first.Definition.Type != TaskType.Periodic
+            || schedules.Parse(first, calendars) is not { } parsed)
+            return null;
+        first = CalendarPlanner.AsReplanned(first, calendars, schedules.NowMs);
+        return schedules.Cache.FindDueTimes(first, calendars) is { } due
+            ? new Timetable(first, parsed.Schedule, due, parsed.Zone)
+            : null;
+    }
+
+    /// <summary>Many tasks share few schedules, and counting their runs is expensive.</summary>
+    internal sealed class Shared(long nowMs)
+    {
+        public const int CountedYears = 4;
+
+        private const long CountedMs = ((CountedYears * 365) + 1) * 86_400_000L;
+
+        private readonly Dictionary<(string, string, CalendarTerms?, long?), ScheduleParse.Parsed?> _parsed = [];
+        private readonly Dictionary<ISchedule, long> _counts = [];
+
+        public long NowMs => nowMs;
+
+        public ScheduleCache Cache { get; } = new();
+
+        /// <summary>The runs of the next <see cref="CountedYears"/> years.</summary>
+        public long Count(ISchedule schedule) => _counts.TryGetValue(schedule, out var count)
+            ? count
+            : _counts[schedule] = schedule.Count(nowMs, nowMs + CountedMs);
+
+        public ScheduleParse.Parsed? Parse(TaskRecord task, CalendarTable calendars)
+        {
+            var (terms, work) = (task.Definition.Terms, task.Definition.Calendar);
+            var calendar = work is null ? null : calendars.Find(work.Value.Name);
+            var key = (terms.Format, terms.Timezone, work, calendar?.Hash);
+            if (_parsed.TryGetValue(key, out var known))
+                return known;
+            return _parsed[key] = ScheduleParser.Parse(terms.Format, terms.Timezone, nowMs) switch
+            {
+                ScheduleParse.Parsed { Schedule: DelaySchedule } => null,
+                ScheduleParse.Parsed parsed when calendar is not null =>
+                    parsed with { Schedule = new CalendarPlanner(parsed, work!.Value, calendar).Schedule },
+                ScheduleParse.Parsed { Schedule: IntervalSchedule every } parsed =>
+                    parsed with { Schedule = every.Backdate() },
+                var other => other as ScheduleParse.Parsed,
+            };
+        }
+    }
+}
+
+/// <summary>The task whose schedule decides when a task runs, and the watch that the task gets from it.</summary>
+internal sealed record ChainStart(TaskRecord Task, WatchTerms Watch);

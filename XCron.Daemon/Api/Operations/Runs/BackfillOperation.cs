@@ -1,0 +1,231 @@
+using Google.Protobuf;
+using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Basics.Formats.Json;
+using XCron.Daemon.Basics.Messages;
+using XCron.Daemon.Basics.Schedules;
+using XCron.Daemon.Node.Overview;
+using XCron.Daemon.State;
+using XCron.Daemon.State.Store;
+using XCron.Daemon.State.Tables;
+using XCron.Proto.Tasks;
+using XCron.Raft;
+
+namespace XCron.Daemon.Api.Operations.Runs;
+
+/// <summary>POST /xcron/backfill: plans, begins, continues or cancels the backfill of a chain.</summary>
+internal sealed class BackfillOperation(StateAccess state, ApiSettings settings, MemoryBudget budget)
+    : IBodyOperation<BackfillOperation.Request, BackfillResponse>
+{
+    /// <summary>How often the backfill is planned again because its chain has changed in the meantime.</summary>
+    private const int MaxAttempts = 8;
+
+    /// <summary>About the memory of the run that a step gets.</summary>
+    private const int StepBytes = 256;
+
+    private static readonly ObjectReader<Request> Reader = new ObjectReader<Request>()
+        .Text(TaskKey.IdField, static (request, id) => request.Id = id)
+        .Text(TaskKey.NameField, static (request, name) => request.Name = name)
+        .Add(
+            Field.OfTime("since", "The beginning of the range."),
+            static (ref json, table, field, request) => json.Time(table, field, request.NowMs, out request.SinceMs)
+                && (request.SinceMs != 0 || json.Refuse(table, field)))
+        .Add(
+            Field.OfTime("until", "The end of the range, which is not included."),
+            static (ref json, table, field, request) => json.Time(table, field, request.NowMs, out request.UntilMs)
+                && (request.UntilMs != 0 || json.Refuse(table, field)))
+        .Flag(
+            "again", "Repeats each time with new run ids. Without it, only times before the task began are sent.",
+            static (request, value) => request.Again = value)
+        .Flag("dry_run", "Says what the call would do.", static (request, value) => request.IsDryRun = value)
+        .CheckedText(
+            new("plan", FieldType.Text, "the plan of a dry run") { Doc = "Required with again." },
+            static (request, text) => (request.Plan = BackfillPlan.Parse(text)) is not null)
+        .Flag(
+            "cancel", "Ends the backfill of which the task is a step. It needs no range.",
+            static (request, value) => request.Cancels = value);
+
+    private static readonly ApiError OtherPlan = new(
+        ApiCode.Conflict,
+        "plan is not that of this request, or the chain has changed since its dry run; nothing was started. Make a "
+        + "new dry run, with exact times as since and until",
+        ApiReason.ConcurrentChange);
+
+    private readonly OptimisticChange _change = new(state.Replica, MaxAttempts, StateErrors.Restless);
+    private readonly RunReports _reports = new(state.Tasks, state.Guard?.Prefix, settings.DefaultZone);
+
+    public static FieldTable Fields => Reader.Fields;
+
+    public ApiError? Read(ReadOnlyMemory<byte> body, out Request request) =>
+        Reader.ReadDocument(body, request = new Request { NowMs = state.NowMs })
+        ?? TaskKey.Read(request.Id, request.Name, out request.Key) ?? request switch
+        {
+            { Cancels: true } => null,
+            { SinceMs: 0 } or { UntilMs: 0 } => ApiError.BadRequest(
+                $"{(request.SinceMs == 0 ? "since" : "until")} is missing; give since and until, or cancel"),
+            _ when request.SinceMs >= request.UntilMs => ApiError.BadRequest(
+                $"until is {UnixTime.Format(request.UntilMs)}; must be later than since, because it is not included"),
+            { Again: true, IsDryRun: false, Plan: null } => ApiError.BadRequest(
+                "plan is missing; again does the work a second time, so first make a dry run, and send its plan"),
+            _ => null,
+        };
+
+    public async ValueTask<ApiResult<BackfillResponse>> RunAsync(Request request, ICaller caller)
+    {
+        if (!request.IsDryRun)
+            caller.Audit?.AddTask(request.Key, state.Tasks);
+        if (await state.RefuseUntilUpgradedAsync(Rule.Backfills, "backfill", caller.Aborted) is { } tooOld)
+            return tooOld;
+        request.Language = caller.Audience.Language;
+        return await _change.RunAsync(() => TryAsync(request), caller.Aborted);
+    }
+
+    /// <summary>Returns null if the chain has changed before the command was applied.</summary>
+    private async Task<ApiResult<BackfillResponse>?> TryAsync(Request request)
+    {
+        if (request.Key.FindIn(state.Tasks) is not { } task)
+            return request.Key.NotFound();
+        if (request.Cancels)
+            return await CancelAsync(request, task);
+
+        // Without a plan, only a backfill that has not ended is known to be the same.
+        var known = task.Backfill?.All.LastOrDefault(one =>
+            (one.SinceMs, one.UntilMs, one.FirstSequence != 0) == (request.SinceMs, request.UntilMs, request.Again)
+            && (request.Plan is { } plan ? plan == BackfillPlan.Of(one) : one.Times.Count > 0));
+        return await (known is null ? StartAsync(request, task) : ContinueAsync(request, task, known));
+    }
+
+    private async Task<ApiResult<BackfillResponse>?> StartAsync(Request request, TaskRecord task)
+    {
+        var planner = new BackfillPlanner(state, task, request.SinceMs, request.UntilMs, request.Again);
+        if (planner.Plan(request.Plan?.FirstSequence, out var backfill) is { } error)
+            return error;
+        var response = ResponseOf(request, task, backfill) with { Warnings = planner.Warnings };
+        if (backfill.Times.Count == 0)
+            return response with { Existing = true, Plan = null };
+        if (request.Plan is { } plan && plan != BackfillPlan.Of(backfill))
+            return OtherPlan;
+
+        using var memory = new MemoryReservation(budget);
+        if (memory.AddAll(backfill.CalculateSize() + (StepBytes * backfill.Steps.Count)) is { } noMemory)
+            return noMemory;
+        var start = new StartBackfill
+        {
+            TaskId = task.Id.Value, NowMs = state.NowMs, Backfill = backfill, Expected = { planner.Expected },
+        };
+        return request.IsDryRun ? response : await ProposeAsync(request, new() { Backfill = start }, response);
+    }
+
+    private async Task<ApiResult<BackfillResponse>?> ContinueAsync(Request request, TaskRecord task, Backfill known)
+    {
+        var response = ResponseOf(request, task, known) with
+        {
+            Existing = true, Backfill = _reports.ProgressOf(task, known).WithWords(request.Language),
+        };
+        if (known.StoppedBy.Length == 0)
+            return response;
+        if (known.Steps.Any(step => state.Tasks.Find(new TaskId(step.TaskId)) is null))
+        {
+            return new ApiError(
+                ApiCode.Conflict, "a step of this backfill is missing; restore it, or cancel the backfill");
+        }
+
+        var start =
+            new StartBackfill { TaskId = task.Id.Value, NowMs = state.NowMs, Backfill = new() { Plan = known.Plan } };
+        return request.IsDryRun ? response : await ProposeAsync(request, new() { Backfill = start }, response);
+    }
+
+    private async Task<ApiResult<BackfillResponse>?> ProposeAsync(
+        Request request, TaskCommand command, BackfillResponse response)
+    {
+        var outcome = await state.Replica.ProposeAsync(command.ToByteArray());
+        if (outcome is ProposeOutcome.Applied { Result.Code: ResultCode.Changed })
+            return null;
+        return state.ErrorOf(outcome, request.Key) is { } error
+            ? error
+            : response with { Backfill = ProgressOf(new TaskId(command.Backfill.TaskId), request) };
+    }
+
+    private async Task<ApiResult<BackfillResponse>?> CancelAsync(Request request, TaskRecord task)
+    {
+        if ((task.Backfill?.Active is null ? Backfills.FirstOf(task, state.Tasks) : task) is not { } first)
+        {
+            return task.Backfill is { All: [.., var last] }
+                ? ResponseOf(request, task, last) with { Existing = true, Backfill = ProgressOf(task.Id, request) }
+                : new ApiError(ApiCode.Conflict, "the task is no step of a backfill, so there is nothing to cancel");
+        }
+
+        var active = first.Backfill!.Active!;
+        if (request.Plan is { } plan && plan != BackfillPlan.Of(active))
+            return OtherPlan;
+        if (!request.IsDryRun)
+        {
+            var cancel = new CancelBackfill { TaskId = first.Id.Value, NowMs = state.NowMs, Plan = active.Plan };
+            var outcome = await state.Replica.ProposeAsync(new TaskCommand { CancelBackfill = cancel }.ToByteArray());
+            if (outcome is ProposeOutcome.Applied { Result.Code: ResultCode.Changed })
+                return null;
+            if (state.ErrorOf(outcome, request.Key) is { } error)
+                return error;
+            active = Backfill.Parser.ParseFrom(((ProposeOutcome.Applied)outcome).Result.Data.Span);
+        }
+
+        return ResponseOf(request, first, active) with
+        {
+            Backfill = ProgressOf(first.Id, request), Warnings = WarningsOfCancel(first, active),
+        };
+    }
+
+    private string[] WarningsOfCancel(TaskRecord first, Backfill active)
+    {
+        var step = state.Tasks.Find(new TaskId(active.Steps[active.Step].TaskId));
+        var name = step is null ? "a later step" : DebtWarnings.NameOf(step);
+        return
+        [
+            $"The backfill leaves {WaitingTimes.Name([.. active.Times], first, state.Tasks)} undone."
+            + (active.Step == 0 ? "" : $" The first of them has passed the steps before {name}."),
+            .. step?.Runs.OfBackfill is { IsUnderWay: true }
+                ? (string[])[$"An attempt of {name} is in progress. It goes on, but starts no further step."]
+                : [],
+        ];
+    }
+
+    private BackfillProgress? ProgressOf(TaskId id, Request request) =>
+        state.Tasks.Find(id) is { Backfill.All: [_, ..] } task
+            ? _reports.ProgressOf(task).WithWords(request.Language)
+            : null;
+
+    private BackfillResponse ResponseOf(Request request, TaskRecord task, Backfill backfill) => new()
+    {
+        TaskId = task.Id.ToString(),
+        DryRun = request.IsDryRun,
+        Plan = BackfillPlan.Of(backfill).ToString(),
+        Times = [.. backfill.Times.Select(static timeMs => new Moment(timeMs))],
+        Steps =
+        [
+            .. from one in backfill.Steps.Index()
+               let step = state.Tasks.Find(new TaskId(one.Item.TaskId))
+               where step is not null
+               select new BackfillStepResponse
+               {
+                   TaskId = step.Id.ToString(),
+                   Name = ResponseValue.OrNull(step.Definition.Name),
+                   Runs = backfill.Times.Skip(one.Index < backfill.Step ? 1 : 0).Except(one.Item.LeftOut).Count(),
+               },
+        ],
+    };
+
+    internal sealed class Request
+    {
+        /// <summary>The time from which a delay in the request counts.</summary>
+        public long NowMs;
+        public string? Id;
+        public string? Name;
+        public TaskKey Key;
+        public long SinceMs;
+        public long UntilMs;
+        public bool Again;
+        public bool IsDryRun;
+        public bool Cancels;
+        public BackfillPlan? Plan;
+        public Language Language;
+    }
+}

@@ -1,0 +1,300 @@
+using System.Buffers.Binary;
+using System.Security.Cryptography;
+using Google.Protobuf;
+using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Basics.Messages;
+using XCron.Daemon.Basics.Schedules;
+using XCron.Daemon.State;
+using XCron.Daemon.State.Accounts;
+using XCron.Daemon.State.Rules;
+using XCron.Daemon.State.Runs;
+using XCron.Daemon.State.Store;
+using XCron.Proto.Tasks;
+
+namespace XCron.Daemon.Api.Operations.Runs;
+
+/// <summary>Finds the times and steps of a new backfill, and what a person should know about it. Use it once.</summary>
+/// <param name="state">The tasks.</param>
+/// <param name="task">Its first step.</param>
+/// <param name="sinceMs">The beginning of the range.</param>
+/// <param name="untilMs">The end of the range, which is not included.</param>
+/// <param name="again">Whether the runs get new ids.</param>
+internal sealed class BackfillPlanner(StateAccess state, TaskRecord task, long sinceMs, long untilMs, bool again)
+{
+    private const int MaxNamed = 10;
+
+    private readonly long _nowMs = state.NowMs;
+    private readonly List<TaskRecord> _earlier = [.. state.Tasks.Order.Up(task).Skip(1)];
+    private readonly List<Step> _steps = [];
+    private readonly List<string> _warnings = [];
+
+    public IReadOnlyList<string> Warnings => _warnings;
+
+    /// <summary>The tasks from which it is planned.</summary>
+    public IEnumerable<ExpectedTask> Expected =>
+        Tasks.Select(static one => new ExpectedTask { TaskId = one.Id.Value, Revision = one.Revision });
+
+    private IEnumerable<TaskRecord> Tasks => _earlier.Concat(_steps.Select(static step => step.Task));
+
+    private TaskRecord Head => _earlier.LastOrDefault(task);
+
+    private Zone Zone => DebtCauses.ZoneOf(Head, state.Tasks.Find) ?? Zone.Utc;
+
+    /// <summary>Returns the error, or null. The backfill has no times if all its runs are done or dismissed.</summary>
+    /// <param name="plannedSequence">The number of the first run by an earlier dry run, or null.</param>
+    /// <param name="backfill">The plan.</param>
+    public ApiError? Plan(long? plannedSequence, out Backfill backfill)
+    {
+        backfill = new Backfill { SinceMs = sinceMs, UntilMs = untilMs };
+        List<long> times = [];
+        if ((FindSteps() ?? RefuseChain() ?? FindTimes(times) ?? RefuseOpenRuns(times) ?? LeaveOut(times)) is { } error)
+            return error;
+
+        backfill.Times.Add(times);
+        backfill.Total = times.Count;
+        backfill.Steps.Add(_steps.Select(step => new BackfillStep
+        {
+            TaskId = step.Task.Id.Value, Depth = step.Depth, LeftOut = { times.Where(step.LeftOut.Contains) },
+        }));
+        if (backfill.Steps.Sum(static step => step.LeftOut.Count) > BackfillState.MaxLeftOut)
+            return Limit(
+                $"the range has more than {BackfillState.MaxLeftOut} runs that are left out; use a shorter one");
+
+        // A number that a step has reached since the dry run gives another plan.
+        var leastSequence = _steps.Max(static step => step.Task.RunSequence) + 1;
+        backfill.FirstSequence = !again ? 0 : Math.Max(
+            leastSequence, plannedSequence is > RunSequences.FirstRepetition and { } planned
+                ? planned
+                : RunSequences.FirstRepetition + _nowMs);
+        backfill.Plan = HashOf(backfill);
+        backfill.BeganMs = _nowMs;
+        if (times.Count > 0)
+            WarnOfChain(times);
+        return null;
+    }
+
+    private static ApiError Limit(string message) => new(ApiCode.Conflict, message, ApiReason.LimitReached);
+
+    private static string NameOf(TaskRecord task) => DebtWarnings.NameOf(task);
+
+    private static string Names(IEnumerable<TaskRecord> tasks) =>
+        string.Join(", ", tasks.Take(MaxNamed).Select(NameOf));
+
+    /// <summary>Each step is followed by the steps after it.</summary>
+    private ApiError? FindSteps()
+    {
+        for (var next = new Stack<Step>([new(state.AccountOf(task), null, 0)]); next.TryPop(out var step);)
+        {
+            if (_steps.Count == BackfillState.MaxSteps)
+                return Limit(
+                    $"the chain has more than {BackfillState.MaxSteps} steps, which is the limit of a backfill");
+            _steps.Add(step);
+            foreach (var id in step.Task.Followers.Reverse())
+            {
+                if (state.Tasks.Find(id) is not { } follower)
+                    return state.Guard is null ? StateErrors.Restless : Unseen();
+                if (follower.Definition.After?.When == AfterWhen.Succeeds)
+                    next.Push(new(state.AccountOf(follower), step, step.Depth + 1));
+            }
+        }
+
+        return _earlier.TrueForAll(step => state.Shows(step.Id)) ? null : Unseen();
+
+        static ApiError Unseen() =>
+            new(ApiCode.NotAllowed, $"the chain has {StateErrors.UnseenTasks}; use a key that sees all its steps");
+    }
+
+    private ApiError? RefuseChain()
+    {
+        var head = Head;
+        var skipping = _steps.Find(static step => step.Task.Definition.Overlap == Overlap.Skip);
+        var why = head.Definition.Type != TaskType.Periodic ? "is a one-time task; use retryRun or runTask"
+            : head.Definition.After is not null ? "follows a task that is missing; restore that task first"
+            : head.Definition.IsManual || head.Definition.DelayMs != 0
+                || ScheduleParser.CountsFromStart(head.Definition.Format)
+                ? "has no cron expression, so its past times are not known; use runTask with scheduled_time"
+            : head.Definition.Watch.OnlyLatest ? "has only_latest, so one run makes up for all; use runTask"
+            : skipping is not null ? "has overlap \"skip\", so a backfill would make it skip runs; set \"queue\""
+            : null;
+        return why is not null
+            ? ApiError.BadRequest($"backfill is not possible, because {NameOf(skipping?.Task ?? head)} {why}")
+            : state.Tasks.Order.FindBackfill(task) is null ? null
+            : state.ErrorOf(ResultCode.InBackfill, default(Subject));
+    }
+
+    private ApiError? FindTimes(List<long> times)
+    {
+        var head = CalendarPlanner.AsReplanned(Head, state.Tasks.Calendars, _nowMs);
+        var (terms, cache) = (head.Definition.Terms, new ScheduleCache());
+        var schedule = head.Plan is null
+            ? cache.Find(terms, _nowMs)
+            : cache.FindPlanner(head, terms, state.Tasks.Calendars)?.Schedule;
+        if (schedule is null)
+            return new ApiError(ApiCode.Conflict, $"this node does not have the time zone {terms.Timezone}");
+
+        // After a change of the hour, today's run can be still to come at the old one.
+        var due = new DueTimes(schedule, 0, 0, terms.EndAtMs, 0);
+        var comingMs = head.QueuedDueMs != 0 ? head.QueuedDueMs
+            : head.NextDueMs == 0 ? long.MaxValue
+            : due.NextAfter(head.NextDueMs - 1) == head.NextDueMs ? head.NextDueMs
+            : Zone.StartOf(Zone.DateOf(head.NextDueMs));
+        var beganMs =
+            _earlier.Append(task).Max(static one => Math.Max(one.CreateTimeMs, one.Definition.Terms.StartAtMs - 1));
+        var pastMs = Math.Min(untilMs - 1, _nowMs);
+        var usedMs = Math.Min(pastMs, comingMs - 1);
+        var lastMs = again ? usedMs : Math.Min(usedMs, beganMs);
+        if (CountAfter(sinceMs - 1, lastMs) is > BackfillState.MaxTimes and var count)
+            return Limit($"the range has {count} times; must have at most {BackfillState.MaxTimes}, so split it");
+        for (var timeMs = due.NextAfter(sinceMs - 1); timeMs != 0 && timeMs <= lastMs; timeMs = due.NextAfter(timeMs))
+            times.Add(timeMs);
+
+        if (CountAfter(lastMs, usedMs) is > 0 and var later)
+        {
+            _warnings.Add(
+                $"Left out: {Phrase.Count(later, "run", "runs")} from after the task began. xcron retry --all sends "
+                + "those that are not done, and again repeats all.");
+        }
+
+        if (CountAfter(usedMs, pastMs) is > 0 and var coming)
+            _warnings.Add($"Left out: {Phrase.Count(coming, "run", "runs")} that the schedule has yet to send.");
+        return times.Count > 0 ? null : new ApiError(
+            ApiCode.NoSuchTask,
+            $"the range has no past time that a backfill can send; nothing was started. {string.Join(' ', _warnings)}"
+                .TrimEnd(' ', '.'),
+            ApiReason.NoSuchTime);
+
+        long CountAfter(long afterMs, long upToMs) =>
+            Math.Max(afterMs, sinceMs - 1) is var fromMs && fromMs < upToMs ? due.Count(fromMs, upToMs) : 0;
+    }
+
+    private ApiError? RefuseOpenRuns(List<long> times)
+    {
+        var open =
+            Tasks.FirstOrDefault(one => one.Runs.Any(run => sinceMs <= run.ScheduledMs && run.ScheduledMs < untilMs));
+        if (!task.IsInOrder)
+        {
+            return open is null ? null : new ApiError(
+                ApiCode.Conflict,
+                $"{NameOf(open)} has an open run in this range; wait until it has ended, or cancel it",
+                ApiReason.RunInProgress);
+        }
+
+        var earlier = state.Tasks.Order.EarlierThan(task, sinceMs)?.Task
+            ?? _earlier.Find(step => new TaskAccount(step).FirstUnsettledMs <= times[^1]);
+        return (earlier ?? open) is not { } cause ? null : new ApiError(
+            ApiCode.Conflict,
+            $"the chain is in order, and {NameOf(cause)} has "
+            + $"{(earlier is null ? "an open run in this range" : "an earlier run that is not done")}; wait for it, or "
+            + "retry or dismiss it",
+            ApiReason.EarlierTimeOpen);
+    }
+
+    /// <summary>Notes the steps that get no run, and removes the times for which none does.</summary>
+    private ApiError? LeaveOut(List<long> times)
+    {
+        var before = _earlier.ConvertAll(state.AccountOf);
+        Warn(
+            times.FindAll(timeMs => before.Exists(step => step.At(timeMs).IsUnsettled)), "an earlier step is not done");
+        var (dismissed, done) = (new SortedSet<long>(), new SortedSet<long>());
+        foreach (var step in _steps)
+        {
+            List<Backfill> former =
+            [
+                .. state.Tasks.Order.Up(step.Task).SelectMany(static one => one.Backfill?.All ?? [])
+                    .Where(one => one.BeganMs >= step.Task.CreateTimeMs),
+            ];
+            var endMs = step.Task.Definition.Terms.EndAtMs;
+            foreach (var time in times.Select(step.Account.At))
+            {
+                var timeMs = time.ScheduledMs;
+
+                // "dismiss --until" also covers the times before the task, which nobody has meant.
+                var isDismissed = time.Standing == Standing.Dismissed
+                    && (time.Result is not null || step.Task.Ledger?.Find(timeMs) is not null);
+                var isDone = time.Standing == Standing.Succeeded || (!time.IsUnsettled && !isDismissed
+                    && (step.Task.IsTaken(timeMs)
+                        || former.Exists(one => one.SinceMs <= timeMs && timeMs <= one.DoneUntilMs)));
+                if (isDismissed || (endMs != 0 && timeMs > endMs)
+                    || (time.Standing != Standing.Succeeded && step.Before?.Blocked.Contains(timeMs) == true))
+                    step.Blocked.Add(timeMs);
+                if (step.Blocked.Contains(timeMs) || (isDone && !again))
+                    step.LeftOut.Add(timeMs);
+                else if (!again && time.IsUnsettled && Repair.IsInDoubt(step.Task, time, keepsId: true))
+                    return InDoubt(step.Task, timeMs);
+                (isDismissed ? dismissed : isDone && !again ? done : null)?.Add(timeMs);
+            }
+        }
+
+        if (dismissed.Count > 0)
+            _warnings.Add($"Dismissed steps and those after them are left out, in {Name([.. dismissed])}.");
+        if (done.Count > 0)
+            _warnings.Add($"Steps that are done are left out, in {Name([.. done])}.");
+        times.RemoveAll(timeMs => _steps.TrueForAll(step => step.LeftOut.Contains(timeMs)));
+        return null;
+
+        void Warn(List<long> leftOut, string why)
+        {
+            if (times.RemoveAll(leftOut.Contains) > 0)
+                _warnings.Add($"Left out: {Name(leftOut)} for which {why}.");
+        }
+    }
+
+    private ApiError InDoubt(TaskRecord step, long timeMs) => new(
+        ApiCode.Conflict,
+        $"{NameOf(step)} may have done the run of {DebtCauses.Format(timeMs, Zone)}, and has max_attempts 1; ask the "
+        + "service, and then retry or dismiss that run",
+        ApiReason.RunInDoubt);
+
+    private string Name(List<long> times) => WaitingTimes.Name(times, task, state.Tasks);
+
+    private void WarnOfChain(List<long> times)
+    {
+        var tasks = _steps.ConvertAll(static step => step.Task);
+        if (tasks.FindAll(one => one.Definition is { Needs: [_, ..] } or { Terms.DeadlineMs: not 0 }
+            || one.Definition.Terms.StartAtMs > times[0]) is [_, ..] limited)
+            _warnings.Add($"A backfill ignores start_at, deadline and needs. This concerns {Names(limited)}.");
+        if (tasks.FindAll(static one => one.Phase == TaskPhase.Paused) is [_, ..] paused)
+            _warnings.Add($"The backfill also sends the runs of paused tasks: {Names(paused)}.");
+        if (_steps.Exists(step => times.Exists(timeMs => timeMs > step.Task.CreateTimeMs
+            && timeMs <= step.Account.ForgottenUntilMs && step.Account.At(timeMs) is { Result: null, Debt: null })))
+            _warnings.Add("The chain has forgotten runs of this range (keep_runs). Some may have been dismissed.");
+        if (again && task.Backfill?.All.LastOrDefault(one =>
+            one.FirstSequence != 0 && one.SinceMs <= times[^1] && times[0] <= one.DoneUntilMs) is { } former)
+            _warnings.Add(
+                $"A backfill has already repeated runs of this range, at {DebtCauses.Format(former.BeganMs, Zone)}.");
+
+        var needers = tasks.SelectMany(one => state.Tasks.Needs.Of(one.Definition.Name)).Distinct()
+            .Select(state.Tasks.Find).OfType<TaskRecord>().ExceptBy(tasks.Select(static one => one.Id), one => one.Id);
+        _warnings.AddRange(needers.Select(needer => WarningOf(needer, times[0])).OfType<string>().Take(MaxNamed));
+    }
+
+    private string? WarningOf(TaskRecord needer, long firstMs)
+    {
+        List<long> ran =
+        [
+            .. new TaskAccount(needer).Rows.Where(row => row.Status == RunStatus.Ok && row.ScheduledMs >= firstMs)
+                .Select(static row => row.ScheduledMs).Distinct().Order(),
+        ];
+        return ran.Count == 0 ? null : $"{NameOf(needer)} needs this chain, and has already done "
+            + $"{WaitingTimes.Name(ran, needer, state.Tasks)}. The backfill does not repeat it.";
+    }
+
+    /// <summary>Scheduled runs outside the range do not change it. An edit of a step does.</summary>
+    private ulong HashOf(Backfill backfill)
+    {
+        using var hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
+        hash.AppendData(backfill.ToByteArray());
+        _steps.ForEach(step => hash.AppendData(step.Task.DefinitionBytes));
+        return BinaryPrimitives.ReadUInt64LittleEndian(hash.GetHashAndReset());
+    }
+
+    private sealed record Step(TaskAccount Account, Step? Before, int Depth)
+    {
+        public TaskRecord Task => Account.Task;
+
+        public HashSet<long> LeftOut { get; } = [];
+
+        /// <summary>The left-out times for which the steps after it get no run either.</summary>
+        public HashSet<long> Blocked { get; } = [];
+    }
+}

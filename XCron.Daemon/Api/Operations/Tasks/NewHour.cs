@@ -1,0 +1,128 @@
+using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Basics.Schedules;
+using XCron.Daemon.State;
+using XCron.Daemon.State.Accounts;
+using XCron.Daemon.State.Commands;
+using XCron.Daemon.State.Rules;
+using XCron.Daemon.State.Runs;
+using XCron.Daemon.State.Store;
+using XCron.Daemon.State.Tables;
+using XCron.Proto.Tasks;
+
+namespace XCron.Daemon.Api.Operations.Tasks;
+
+/// <summary>
+/// Keeps the days of a task in order that runs at most once a day, when only its time of day changes. The day of its
+/// next due time keeps its one run: at the new hour if that is still to come, and otherwise at the old one. Nothing is
+/// stored for this, because the next due time already says which day has the turn.
+/// </summary>
+/// <param name="state">All tasks.</param>
+/// <param name="calendars">Those that will exist with the update.</param>
+/// <param name="record">The task as it is. No time waits for it.</param>
+/// <param name="nowMs">The time of the update.</param>
+internal sealed class NewHour(ITaskReader state, CalendarTable calendars, TaskRecord record, long nowMs)
+{
+    /// <summary>Two expressions with the same days for so many runs are taken to have them for ever.</summary>
+    private const int ComparedRuns = 400;
+
+    private const int SecondsPerDay = 86_400;
+
+    private static readonly ApiError HasNoDayLeft = new(
+        ApiCode.BadExpression,
+        "format: today has had its run, and the expression does not fire between tomorrow and end_at; use a later "
+        + "end_at");
+
+    /// <summary>Corrects an update that replaces the next due time. Returns the error, or null.</summary>
+    public ApiError? KeepDay(UpdateTask update)
+    {
+        if (record is not { IsInOrder: true, IsFollower: false, NextDueMs: not 0 } || update.NextDueMs == 0)
+            return null;
+        var after = UpdateTaskHandler.Preview(record, update);
+        var (old, terms) = (record.Definition.Terms, after.Definition.Terms);
+        if (!after.Definition.IsInOrder || terms.Timezone != old.Timezone
+            || after.Definition.Calendar != record.Definition.Calendar
+            || ScheduleParser.Parse(old.Format, old.Timezone, nowMs) is not ScheduleParse.Parsed before
+            || ScheduleParser.Parse(terms.Format, terms.Timezone, nowMs) is not ScheduleParse.Parsed parsed
+            || !HaveSameDays(before, parsed))
+            return null;
+
+        var isNewHour = before.Schedule.NextAfter(nowMs) != parsed.Schedule.NextAfter(nowMs);
+        if (isNewHour && RefuseDismissed(parsed.Zone) is { } refusal)
+            return refusal;
+        update.KeepsDay = isNewHour && state.Version.Has(Rule.KeptDays);
+        if (record.Plan is null)
+            return Move(update, after, parsed.Zone);
+        if (terms.Format != old.Format && terms.StartAtMs == old.StartAtMs)
+            Replan(update, after, parsed.Zone);
+        return null;
+    }
+
+    private bool HaveSameDays(ScheduleParse.Parsed one, ScheduleParse.Parsed other)
+    {
+        if (one.Schedule is not CrontabSchedule || other.Schedule is not CrontabSchedule)
+            return false;
+        var (zone, last) = (one.Zone, DateOnly.MinValue);
+        var oneMs = zone.StartOf(zone.DateOf(nowMs)) - 1;
+        var otherMs = oneMs;
+        for (var runs = 0; runs < ComparedRuns; runs++)
+        {
+            (oneMs, otherMs) = (one.Schedule.NextAfter(oneMs), other.Schedule.NextAfter(otherMs));
+            if (oneMs == 0 || otherMs == 0 || oneMs > UnixTime.LastDueMs)
+                return runs > 0 && (oneMs == 0) == (otherMs == 0);
+            if (zone.DateOf(oneMs) is var day && (day == last || day != zone.DateOf(otherMs)))
+                return false;
+            last = day;
+        }
+
+        return true;
+    }
+
+    /// <summary>A dismissal names a time, so its day would be sent at the new hour.</summary>
+    private ApiError? RefuseDismissed(Zone zone)
+    {
+        var ledgers = state.Order.Down(record).Select(static step => new TaskAccount(step)).ToList();
+        var lastMs = ledgers.SelectMany(static step => step.Debts)
+            .Where(static debt => debt.State == DebtState.Dismissed).Select(static debt => debt.ScheduledMs)
+            .Concat(ledgers.Select(static step => step.DismissedUntilMs)).Max();
+        return lastMs < record.NextDueMs ? null : new ApiError(
+            ApiCode.Conflict,
+            $"format cannot get another hour now, because runs up to {DebtCauses.Format(lastMs, zone)} are dismissed, "
+            + "and would be sent at the new hour; change it after that time",
+            ApiReason.TimeSettled);
+    }
+
+    private ApiError? Move(UpdateTask update, TaskRecord after, Zone zone)
+    {
+        var (day, newDay, terms) =
+            (zone.DateOf(record.NextDueMs), zone.DateOf(update.NextDueMs), after.Definition.Terms);
+        if (newDay > day && terms.StartAtMs <= record.NextDueMs)
+            (update.NextDueMs, update.NextDelayMs) = (record.NextDueMs, record.NextDelayMs);
+
+        // A start_at in the future is another reason for a later day.
+        if (newDay < day && record.Definition.Terms.StartAtMs <= nowMs)
+        {
+            (update.NextDueMs, update.NextDelayMs) =
+                new ScheduleCache().FindDueTimes(after, calendars)!.NextRunAfter(zone.StartOf(day) - 1);
+        }
+
+        return update.NextDueMs == 0 ? HasNoDayLeft : null;
+    }
+
+    /// <summary>The plan goes on. Each of its marks now stands for its whole day, whatever the hour is.</summary>
+    private void Replan(UpdateTask update, TaskRecord after, Zone zone)
+    {
+        var planned = CalendarPlanner.AsReplanned(record, state.Calendars, nowMs);
+        var plan = update.Plan = CalendarPlanner.Outdate(planned.Plan)!;
+        plan.FirstMark -= plan.FirstMark % SecondsPerDay;
+        if (plan.StartMs != 0)
+            plan.StartMs = zone.EndOf(zone.DateOf(plan.StartMs));
+        if (plan.UsedMark != 0)
+            plan.UsedMark += SecondsPerDay - 1 - (plan.UsedMark % SecondsPerDay);
+        if (plan.UsedMs != 0)
+            plan.UsedMs = zone.EndOf(zone.DateOf(plan.UsedMs));
+
+        after = after with { NextDueMs = planned.NextDueMs, NextDelayMs = planned.NextDelayMs, Plan = plan };
+        if (CalendarPlanner.Of(after, calendars)?.Replan(after, nowMs) is { NextDueMs: not 0, Missed: 0 } claim)
+            (update.NextDueMs, update.NextDelayMs, update.Plan) = (claim.NextDueMs, claim.NextDelayMs, claim.Plan);
+    }
+}

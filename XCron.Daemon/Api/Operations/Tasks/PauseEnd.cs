@@ -1,0 +1,66 @@
+using Google.Protobuf;
+using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Basics.Formats.Json;
+using XCron.Daemon.State.Store;
+using XCron.Proto.Tasks;
+using XCron.Raft;
+
+namespace XCron.Daemon.Api.Operations.Tasks;
+
+/// <summary>
+/// Ends the pauses that have an until, each with an ordinary resume. One node does this for all tasks. It keeps nothing
+/// in memory, and the log refuses the resume of a task that was paused anew. So any node can take over at any time.
+/// </summary>
+/// <param name="state">Of a key without a prefix.</param>
+/// <param name="settings">For the resume.</param>
+/// <param name="hasTurn">Whether this node does it.</param>
+internal sealed class PauseEnd(StateAccess state, ApiSettings settings, Func<bool> hasTurn)
+{
+    public const string NotTaken =
+        "The task was paused already, without an end, so until does not apply. It stays paused until you resume it.";
+
+    /// <summary>One small command follows another, so that claims and results pass between them.</summary>
+    private const int MaxTasks = 500;
+
+    public static Field Field { get; } = Field.OfTime(
+        "until",
+        "For a pause: when xcron resumes the task. It does not apply to a task that is paused without an end.");
+
+    public static bool Read(ref StrictJson json, FieldTable table, int field, long nowMs, out long untilMs) =>
+        json.Time(table, field, nowMs, out untilMs) && (untilMs > nowMs || json.Fail(ApiError.BadRequest(
+            $"until is {UnixTime.Format(untilMs)}, which has passed; must be later than now, such as \"+2h\"")));
+
+    /// <summary>Call this about once a second. A command that fails is repeated by the next call.</summary>
+    /// <exception cref="InvalidDataException">This machine does not have the time zone of a task.</exception>
+    public async Task TurnAsync()
+    {
+        var nowMs = state.NowMs;
+        var author =
+            new Author { TimeMs = nowMs, By = "xcron", Note = "end of the pause", Call = nowMs, IsBulk = true };
+        InvalidDataException? failure = null;
+        foreach (var ids in (hasTurn() ? state.Tasks.PauseEnds.Until(nowMs, int.MaxValue) : []).Chunk(MaxTasks))
+        {
+            var batch = new Batch();
+            foreach (var task in ids.Select(state.Tasks.Find).OfType<TaskRecord>())
+            {
+                try
+                {
+                    if (task.Pause?.UntilMs is > 0 and var untilMs && untilMs <= nowMs)
+                        batch.Steps.Add(new TaskCommand { Resume = TaskResume.Make(task, state, settings).Command });
+                }
+                catch (InvalidDataException unplannable)
+                {
+                    failure = unplannable;
+                }
+            }
+
+            var command = new TaskCommand { Batch = batch, Author = author };
+            if (batch.Steps.Count > 0
+                && await state.Replica.ProposeAsync(command.ToByteArray()) is not ProposeOutcome.Applied)
+                return;
+        }
+
+        if (failure is not null)
+            throw failure;
+    }
+}

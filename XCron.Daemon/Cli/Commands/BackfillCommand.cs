@@ -1,0 +1,189 @@
+using System.CommandLine;
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Cli.Output;
+
+namespace XCron.Daemon.Cli.Commands;
+
+/// <summary>Plans, starts, follows or cancels a backfill. The cluster moves it on, so the command may end.</summary>
+internal static class BackfillCommand
+{
+    private const int MaxDepth = 200;
+
+    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(300);
+
+    private static readonly Argument<string> Task = TaskLookup.Argument("The first step to run, by name or id");
+
+    private static readonly Option<string> From =
+        Options.Text("--from", "DATE", "The first day, in the task's time zone. Or a time");
+
+    private static readonly Option<string> To =
+        Options.Text("--to", "DATE", "The last day, which is included. Or a time");
+
+    private static readonly Option<bool> Again =
+        Options.Switch("--again", "Also repeat what is done, with new run ids");
+
+    private static readonly Option<bool> Cancel = Options.Switch("--cancel", "End the backfill of this task");
+    private static readonly Option<bool> Wait = Options.Switch("--wait", "Show the progress until it ends or stops");
+
+    public static readonly CliCommand Command =
+        new("backfill", "Run a range of past days, with all their steps", RunAsync)
+    {
+        Takes = [Task, From, To, Again, Cancel, Wait],
+        Remarks = "It shows its plan, and asks. Without --again, it sends only the days before the task began. The "
+            + "cluster sends one day after another, and stops at a failure. After a pause or a restore, the same "
+            + "command continues it.",
+        Examples =
+        [
+            "xcron backfill pay/settle --from 2026-12-01 --to 2026-12-10 --wait",
+            "xcron backfill pay/settle --from 2026-12-24 --to 2026-12-24 --again",
+            "xcron backfill pay/settle --cancel",
+        ],
+    };
+
+    /// <summary>Such as "running, 3 of 10 done, at pay/export of 2026-12-04 01:00:00".</summary>
+    public static string Describe(Invocation cli, BackfillProgress progress) => Words.Join(
+        ", ", progress.State, $"{Words.Number(progress.Done)} of {Words.Number(progress.Total)} done",
+        progress.ScheduledTime is { } time ? $"at {progress.Step} of {cli.Times.Exact(time)}" : null);
+
+    private static async Task<int> RunAsync(Invocation cli)
+    {
+        if (!cli.Get(Cancel) && (cli.Get(From) is null || cli.Get(To) is null))
+            throw CommandException.Usage("give --from and --to; for one day, both are the same date");
+        var task = (await cli.Api.FindTaskAsync(cli.Get(Task)!)).Data;
+        var body = new JsonObject { ["task_id"] = task.TaskId };
+        if (cli.Get(Cancel))
+            return await CancelAsync(cli, task, body);
+
+        if (TimeArgument.DateOf(cli.Get(From)) > TimeArgument.DateOf(cli.Get(To)))
+            throw CommandException.Usage($"--to is {cli.Get(To)}; must not be before --from");
+        var zone = await FindZoneAsync(cli.Api, task);
+        (body["since"], body["until"]) = (EdgeOf(cli, From, zone), EdgeOf(cli, To, zone));
+        body["again"] = cli.Get(Again);
+        var reply = await SendAsync(cli, body, isDryRun: true);
+        var plan = reply.Data;
+        if (plan is { Existing: true, Backfill: null })
+        {
+            cli.Report("There is nothing to send.", reply.Json);
+            return ExitCode.Ok;
+        }
+
+        var isNew = plan.Backfill is null;
+        var starts = isNew || plan.Backfill is { StoppedBy: not (null or BackfillWords.Run) };
+        var what = $"{Words.Count(plan.Steps.Sum(static step => step.Runs), "run")}"
+            + (cli.Get(Again) ? " again, with new run ids" : "");
+        if (starts)
+            Show(cli, plan);
+        if (cli.IsDryRun)
+        {
+            cli.Report(
+                starts ? $"Would send {what}." : $"This backfill exists: {Describe(cli, plan.Backfill!)}.", reply.Json);
+            return ExitCode.Ok;
+        }
+
+        if (starts)
+        {
+            await cli.ConfirmAsync(isNew ? $"Send {what}?" : $"Continue the backfill, and send {what}?");
+            body["plan"] = plan.Plan;
+            reply = await SendAsync(cli, body, isDryRun: false);
+        }
+
+        var progress = reply.Data.Backfill;
+        if (cli.Get(Wait))
+            progress = await FollowAsync(cli, task, progress);
+        var data = JsonObject.Create(reply.Json)!;
+        data["backfill"] =
+            progress is null ? null : JsonSerializer.SerializeToNode(progress, ResponseJson.TypeOf<BackfillProgress>());
+        cli.Report(SentenceOf(cli, task, progress), JsonElement.Parse(data.ToJsonString()));
+        return progress?.State is BackfillWords.Running or BackfillWords.Done ? ExitCode.Ok : ExitCode.Failed;
+    }
+
+    private static string SentenceOf(Invocation cli, TaskResponse task, BackfillProgress? progress) => progress switch
+    {
+        null => $"{task.Label} no longer has this backfill.",
+        { Message: { } message } => Words.OnOneLine(message, progress.Next?.Command),
+        { State: BackfillWords.Running } => $"The backfill is running. To see how far it is: xcron get {task.Label}",
+        _ => $"The backfill is {progress.State}: {Words.Number(progress.Done)} of "
+            + $"{Words.Count(progress.Total, "time")}.",
+    };
+
+    /// <summary>The zone of the first task in the chain.</summary>
+    private static async Task<string> FindZoneAsync(ApiClient api, TaskResponse task)
+    {
+        for (var depth = 0; depth < MaxDepth && await api.FindByIdAsync(task.Predecessor ?? "") is { } up; depth++)
+            task = up.Data;
+        return task.Text("timezone") ?? "UTC";
+    }
+
+    /// <summary>The node reads a date, because this machine may not know the zone.</summary>
+    private static string EdgeOf(Invocation cli, Option<string> option, string zone)
+    {
+        var after = option == To ? 1 : 0;
+        return TimeArgument.DateOf(cli.Get(option)) is { Year: < 9999 } date
+            ? $"{date.AddDays(after):O} 00:00 {zone}"
+            : UnixTime.Format(cli.GetTime(option)!.Value.UnixMs + after);
+    }
+
+    private static void Show(Invocation cli, BackfillResponse plan)
+    {
+        var (first, last) = (cli.Times.WithOffset(plan.Times[0]), cli.Times.WithOffset(plan.Times[^1]));
+        List<Styled[]> lines =
+        [
+            [plan.Times.Count == 1 ? $"1 time: {first}" : $"{Words.Count(plan.Times.Count, "time")}: {first} "
+                + $"to {last}"],
+            .. plan.Steps.Select(
+                static step => (Styled[])[$"  {step.Name ?? step.TaskId}: {Words.Count(step.Runs, "run")}"]),
+        ];
+        if (cli.IsJson)
+            cli.Terminal.Notes(lines);
+        else
+            cli.Terminal.Lines(lines);
+    }
+
+    private static async Task<BackfillProgress?> FollowAsync(
+        Invocation cli, TaskResponse task, BackfillProgress? progress)
+    {
+        for (var began = progress?.StartTime; progress?.State == BackfillWords.Running;)
+        {
+            cli.Terminal.ShowProgress((double)progress.Done / progress.Total, Describe(cli, progress));
+            await System.Threading.Tasks.Task.Delay(Pause, cli.Time, cli.Interrupt);
+            try
+            {
+                progress = (await cli.Api.FindByIdAsync(task.TaskId))?.Data.Backfill is { } now
+                    && now.StartTime == began ? now : null;
+            }
+            catch (CommandException error) when (error.IsTemporary)
+            {
+                cli.Terminal.Warn($"{error.Message}; the backfill goes on, and so does the wait");
+            }
+        }
+
+        return progress;
+    }
+
+    private static async Task<int> CancelAsync(Invocation cli, TaskResponse task, JsonObject body)
+    {
+        body["cancel"] = true;
+        var reply = await SendAsync(cli, body, isDryRun: true);
+        if (reply.Data.Existing || cli.IsDryRun)
+        {
+            cli.Report(
+                reply.Data.Existing ? "The backfill has already ended." : "Would cancel the backfill.", reply.Json);
+            return ExitCode.Ok;
+        }
+
+        await cli.ConfirmAsync($"Cancel the backfill of {task.Label}?");
+        body["plan"] = reply.Data.Plan;
+        reply = await SendAsync(cli, body, isDryRun: false);
+        cli.Report(SentenceOf(cli, task, reply.Data.Backfill), reply.Json);
+        return ExitCode.Ok;
+    }
+
+    /// <summary>The plan makes the call safe to repeat.</summary>
+    private static Task<ApiReply<BackfillResponse>> SendAsync(Invocation cli, JsonObject body, bool isDryRun)
+    {
+        body["dry_run"] = isDryRun;
+        return cli.Api.SendAsync<BackfillResponse>(ApiRequest.Post("backfill", body, isRepeatable: true));
+    }
+}

@@ -1,0 +1,83 @@
+using XCron.Daemon.State.Accounts;
+using XCron.Daemon.State.Runs;
+using XCron.Daemon.State.Store;
+using XCron.Proto.Tasks;
+
+namespace XCron.Daemon.State.Rules;
+
+/// <summary>
+/// What a backfill changes within one task. <c>Backfills</c> moves it from step to step. Pure functions.
+/// </summary>
+internal static class BackfillRules
+{
+    /// <summary>The number of the runs for its current time. Without again, that is the time itself.</summary>
+    public static long SequenceOf(Backfill backfill) =>
+        backfill.FirstSequence == 0 ? backfill.Times[0] : backfill.FirstSequence + backfill.Done;
+
+    /// <summary>The run of a step that does the work of the current time, or null if it has none yet.</summary>
+    public static RunAccount? FindRun(TaskAccount step, Backfill backfill) => backfill.FirstSequence != 0
+        ? step.FindRun(SequenceOf(backfill))
+        : step.RunsAt(backfill.Times[0]).Where(static run => !run.HasOwnBody)
+            .OrderByDescending(static run => run.IsOpen).FirstOrDefault();
+
+    /// <summary>Gives a step its run for the current time. It waits for its turn like a manual run.</summary>
+    public static TaskRecord Open(TaskAccount step, Backfill backfill, long nowMs, ClusterVersion version)
+    {
+        var (task, timeMs) = (step.Task, backfill.Times[0]);
+        var run = OpenRun.New(SequenceOf(backfill), timeMs, Math.Max(0, nowMs - timeMs), Math.Max(1, nowMs), version);
+        run = WorkRules.Begin(step, run) with { IsByHand = true, Marks = RunMarks.Backfill };
+        return DueRules.Open(task, run, OwnerSession.None, nowMs) with
+        {
+            Revision = task.Revision + 1,
+            Phase = task.IsFinished ? TaskPhase.Scheduled : task.Phase,
+            ExpireAtMs = 0,
+            History = RunHistory.AddByHand(task.History, 1),
+        };
+    }
+
+    /// <summary>
+    /// Takes back the run of a backfill if it has not begun. It can be opened again, with the same id.
+    /// </summary>
+    public static TaskRecord Withdraw(TaskRecord task) =>
+        task.Runs.OfBackfill is not { State: RunState.NotBegun, IsReopened: false } run
+            ? task
+            : RunEnding.Settle(
+                task with
+                {
+                    Runs = task.Runs.Without(run.Sequence), History = RunHistory.AddByHand(task.History, -1),
+                },
+                RunEnding.PhaseAfterSkip(task),
+                expireAtMs: 0);
+
+    /// <summary>After a cancel, a run that waits for another attempt gets none. An attempt under way goes on.</summary>
+    public static TaskRecord EndWaiting(TaskRecord task, long nowMs) =>
+        (task = Withdraw(task)).Runs.OfBackfill is { IsUnderWay: false } run
+            ? RunEnding.End(task, run.LastAttempt ?? run.EndedAs(RunStatus.Cancelled, nowMs), expireAtMs: 0)
+            : task;
+
+    /// <summary>Returns the task with its active backfill stopped. An earlier cause stays.</summary>
+    public static TaskRecord Stop(TaskRecord task, string cause) => task.Backfill is { Active.StoppedBy: "" } state
+        ? task with { Backfill = state.WithLast(backfill => backfill.StoppedBy = cause) }
+        : task;
+
+    /// <summary>
+    /// When an attempt of a backfill ends, this notes that the times which came meanwhile had to wait.
+    /// </summary>
+    public static TaskRecord Carry(TaskRecord before, TaskRecord after)
+    {
+        if (before.Runs.OfBackfill is not { IsUnderWay: true } attempt
+            || after.Runs.OfBackfill is { IsUnderWay: true } || after.Phase != TaskPhase.Scheduled)
+            return after;
+
+        // A time that was late before the attempt began is late for another reason, such as an outage.
+        var endMs = (after.Runs.OfBackfill?.LastAttempt ?? after.JustEnded.LastOrDefault())?.EndMs ?? 0;
+        var dueMs = after.NextDueMs;
+        var hasWaited = dueMs != 0 && dueMs <= endMs
+            ? after.NextRunMs >= attempt.ClaimedMs || after.IsDelayedByBackfill(dueMs)
+            : after.QueuedDueMs != 0 || after.Runs.FindWaitingOfChain() is not null;
+        var state = after.Backfill ?? BackfillState.None;
+        return hasWaited
+            ? after with { Backfill = state with { DelayedUntilMs = Math.Max(state.DelayedUntilMs, endMs) } }
+            : after;
+    }
+}
