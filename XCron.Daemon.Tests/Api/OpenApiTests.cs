@@ -59,7 +59,7 @@ internal sealed class OpenApiTests
         (
             "createTasks",
             "post",
-            "tasks! note tasks.dry_run " + string.Join(' ', Task.Split(' ').Select(field => $"tasks.{field}")),
+            "tasks! note " + string.Join(' ', Task.Split(' ').Select(field => $"tasks.{field}")),
             [1001, 1002, 1003, 1005, 1010, 1011, 1020, 1040, 1041, 1050, 1051, 1052]),
         ("deleteTask", "post", "task_id name dry_run note", [1030, 1040, 1041, 1050, 1051, 1052]),
         (
@@ -79,7 +79,7 @@ internal sealed class OpenApiTests
         (
             "apply",
             "post",
-            "set! tasks queues calendars prune adopt dry_run plan note tasks.dry_run "
+            "set! tasks queues calendars prune adopt dry_run plan note "
                 + Within("tasks", Task.Replace("type!", "type").Replace(" name ", " name! "))
                 + Within("queues", "name! max_concurrent max_per_second paused")
                 + Within("calendars", "name! weekdays off on through holiday_cn").TrimEnd(),
@@ -147,7 +147,7 @@ internal sealed class OpenApiTests
                 "order! time! action kind name former_name task_id run_sequence scheduled_time until by user note "
                     + "debts summary count task_ids names before after") +
             "paused note pause " + Within("pause", "time by user note until") + "open_runs.held " +
-            "task.dry_run backfill " + Within("backfill", "first_task_id stopped_run delayed_until all") +
+            "backfill " + Within("backfill", "first_task_id stopped_run delayed_until all") +
             Within("backfill.stopped_run", FinishedRun) + Within(
                 "backfill.stopped_run.deciding_attempt", DecidingAttempt) +
             Within(

@@ -93,6 +93,23 @@ internal sealed class BackfillTests : IDisposable
     }
 
     [Test]
+    public async Task Again_repeats_no_step_after_one_that_it_leaves_out()
+    {
+        await CreateChainAsync(InOrder);
+        await _world.PassAsync(62);
+        var again = $"{Range(60, 61)}, \"again\": true";
+        var plan = (await _world.OnJobAsync("backfill", $"{again}, \"dry_run\": true")).GetProperty("plan");
+        _world.Respond = JobWorld.Always(HttpStatusCode.BadGateway);
+        await _world.OnJobAsync("backfill", $"{again}, \"plan\": \"{plan}\"");
+        await _world.PassAsync(5);
+        await _world.OnJobAsync("dismissRun", $"\"scheduled_time\": {At(60)}");
+
+        var next = await _world.OnJobAsync("backfill", $"{again}, \"dry_run\": true");
+
+        Assert.That(next.GetProperty("times").GetArrayLength(), Is.Zero, $"{next}");
+    }
+
+    [Test]
     public async Task While_it_lasts_the_chain_cannot_change_and_a_cancel_frees_it()
     {
         await CreateChainAsync(InOrder);

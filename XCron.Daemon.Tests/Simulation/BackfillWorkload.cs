@@ -18,6 +18,7 @@ internal sealed class BackfillWorkload(SimulationPlan plan, SimulationWorld worl
     /// <summary>A retry on a single node whose clock is an hour ahead waits for that hour.</summary>
     private const long MaxCatchUpMs = 4_500_000;
 
+    private static readonly string[] Hosts = ["ok", "ok", "flaky", "flaky", "gone"];
     private static readonly string[] Options = ["\"done_within\":30,\"in_order\":true,", "\"done_within\":30,", ""];
 
     private readonly SimulatedClient _client = new(world);
@@ -92,8 +93,7 @@ internal sealed class BackfillWorkload(SimulationPlan plan, SimulationWorld worl
         {"name":"{{{NameOf(chain, step)}}}",{{{(step == 0 ? Options[chain] : chain == 0 ? "\"in_order\":true," : "")}}}
          "format":"{{{(step == 0 ? "*/10 * * * * *" : $"@after {NameOf(chain, step - 1)}")}}}",
          "keep_runs":{{{Any([1, 5, 100])}}},"retry":{"max_attempts":2,"min_backoff":1,"max_backoff":2},
-         "callback":{"url":"http://{{{Any(["ok", "ok", "flaky", "flaky", "gone"])}}}1.test/{{{(chain * Steps) "
-             + "+ step}}}"}}
+         "callback":{"url":"http://{{{Any(Hosts)}}}1.test/{{{(chain * Steps) + step}}}"}}
         """;
 
     private void Meddle()

@@ -63,7 +63,7 @@ internal sealed class InOrderStoryTests
             "task": {"type": 1, "name": "night", "format": "0 1 * * *", "timezone": "UTC", "done_within": 60,
             "in_order": true, "callback": {"url": "{{receiver.Url}}"} } }
             """.ReplaceLineEndings(" "));
-        using var response = await http.PostAsync(new Uri(daemon.HttpAddress, "/xcron/import"), line);
+        using var response = await http.PostAsync(new Uri($"{daemon.HttpAddress}/xcron/import"), line);
         await page.GoToAsync("/tasks/1");
 
         await RunAsync(-5, -5, again: false, "Send 1 run?");

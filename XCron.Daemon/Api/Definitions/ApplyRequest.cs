@@ -13,7 +13,7 @@ internal sealed class ApplyRequest
     private static readonly FieldTable TaskItemFields = new(
         "",
         [
-            .. TaskFields.Task.Create.Fields.Select(static field => field with
+            .. TaskJson.ItemFields.Fields.Select(static field => field with
             {
                 IsRequired = field.Name == TaskFields.Name.Name
                     || (field.IsRequired && field.Name != TaskFields.Type.Name),

@@ -11,6 +11,10 @@ internal static class TaskJson
     private static readonly TaskField[] Options =
         [.. TaskFields.Task.Fields.ToArray().Except([TaskFields.Type, TaskFields.Format, TaskFields.Paused])];
 
+    /// <summary>The fields of a task among many, for the OpenAPI document.</summary>
+    public static FieldTable ItemFields => field ??=
+        new("", [.. TaskFields.Task.Create.Fields.Where(static one => one.Name != TaskFields.DryRun.Name)]);
+
     /// <summary>For a task among many. Ignoring the field would store what its author only wanted to see.</summary>
     public static ApiError DryRunOfItem { get; } = ApiError.BadRequest(
         "dry_run is given for one task; must be given for the whole request, if that call takes it");

@@ -142,6 +142,8 @@ internal sealed class TaskAccount(TaskRecord task, IFailedRuns? listed = null)
     /// <summary>Whether the task remembers a run of its own work with exactly this time.</summary>
     public bool Remembers(long timeMs) => Runs.Exists(run => run.ScheduledMs == timeMs && !run.HasOwnBody);
 
+    public bool Owes(long timeMs) => task.Ledger?.Owes(timeMs) == true;
+
     public RunAccount? FindRun(long sequence) => Runs.Find(run => run.Sequence == sequence) ?? FindListed(sequence);
 
     /// <summary>The runs that do the work of a time. The highest number comes first.</summary>

@@ -18,7 +18,7 @@ internal static class LineDefinition
         BackupLines.TaskKey, FieldType.Object, "an object with the fields of createTask")
     {
         IsRequired = true,
-        Fields = static () => TaskFields.Task.Create,
+        Fields = static () => TaskJson.ItemFields,
     };
 
     private const string Reformatted =

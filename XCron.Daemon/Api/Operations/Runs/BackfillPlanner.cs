@@ -210,12 +210,12 @@ internal sealed class BackfillPlanner(StateAccess state, TaskRecord task, long s
 
                 // "dismiss --until" also covers the times before the task, which nobody has meant.
                 var isDismissed = time.Standing == Standing.Dismissed
-                    && (time.Result is not null || step.Task.Ledger?.Find(timeMs) is not null);
+                    && (time.Result is not null || step.Account.Debts.Any(debt => debt.ScheduledMs == timeMs));
                 var isDone = time.Standing == Standing.Succeeded || (!time.IsUnsettled && !isDismissed
                     && (step.Task.IsTaken(timeMs)
                         || former.Exists(one => one.SinceMs <= timeMs && timeMs <= one.DoneUntilMs)));
                 if (isDismissed || (endMs != 0 && timeMs > endMs)
-                    || (time.Standing != Standing.Succeeded && step.Before?.Blocked.Contains(timeMs) == true))
+                    || ((again || time.Standing != Standing.Succeeded) && step.Before?.Blocked.Contains(timeMs) == true))
                     step.Blocked.Add(timeMs);
                 if (step.Blocked.Contains(timeMs) || (isDone && !again))
                     step.LeftOut.Add(timeMs);

@@ -107,7 +107,7 @@ internal sealed class RunTaskOperation(StateAccess state, MemoryBudget budget)
     /// <summary>The error if the step before a task in order is still to do this time, or null.</summary>
     public static ApiError? RefuseEarly(StateAccess state, TaskRecord task, long timeMs) =>
         task.IsInOrder && state.Tasks.Order.Up(task).Skip(1).Any(step => step.NextDueMs == timeMs
-            || step.Runs.FindAt(timeMs) is { HasOwnBody: false } || step.Ledger?.Owes(timeMs) == true)
+            || step.Runs.FindAt(timeMs) is { HasOwnBody: false } || new TaskAccount(step).Owes(timeMs))
             ? new ApiError(
                 ApiCode.Conflict,
                 "the task is in order, and an earlier step is not done for this time; its success starts this one. "

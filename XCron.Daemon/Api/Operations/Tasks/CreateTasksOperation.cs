@@ -20,7 +20,7 @@ internal sealed class CreateTasksOperation(
         new("tasks", FieldType.Array, ExpectedTasks)
         {
             IsRequired = true,
-            Fields = static () => TaskFields.Task.Create,
+            Fields = static () => TaskJson.ItemFields,
         },
         static (ref json, table, field, target) =>
             json.Array(table, field) && target.Operation.EncodeEach(ref json, target.Tasks, target.Batch));
