@@ -226,5 +226,5 @@ internal sealed class BackfillWorkload(SimulationPlan plan, SimulationWorld worl
 
     private void Later(long atMostMs, Action action) => world.Agenda.After(Random.NextInt64(atMostMs), action);
 
-    private T Any<T>(IReadOnlyList<T> items) => items[Random.Next(items.Count)];
+    private T Any<T>(T[] items) => items[Random.Next(items.Length)];
 }

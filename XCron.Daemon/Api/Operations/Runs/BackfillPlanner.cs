@@ -214,8 +214,9 @@ internal sealed class BackfillPlanner(StateAccess state, TaskRecord task, long s
                 var isDone = time.Standing == Standing.Succeeded || (!time.IsUnsettled && !isDismissed
                     && (step.Task.IsTaken(timeMs)
                         || former.Exists(one => one.SinceMs <= timeMs && timeMs <= one.DoneUntilMs)));
+                var needsBefore = again || time.Standing != Standing.Succeeded;
                 if (isDismissed || (endMs != 0 && timeMs > endMs)
-                    || ((again || time.Standing != Standing.Succeeded) && step.Before?.Blocked.Contains(timeMs) == true))
+                    || (needsBefore && step.Before?.Blocked.Contains(timeMs) == true))
                     step.Blocked.Add(timeMs);
                 if (step.Blocked.Contains(timeMs) || (isDone && !again))
                     step.LeftOut.Add(timeMs);
