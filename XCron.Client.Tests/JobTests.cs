@@ -1,6 +1,8 @@
 using System.Collections.Concurrent;
+using System.Diagnostics;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
+using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
@@ -188,6 +190,79 @@ internal sealed class JobTests
 
         await shop.UntilAsync(HealthStatus.Healthy, "declared");
         Assert.That(await shop.Client.QueryAsync("held/old"), Is.Null);
+    }
+
+    [TestCase("login", "answered by something else (HTTP 200)")]
+    [TestCase("secret", "the same secret in [callback] signing_secrets")]
+    [TestCase("base", "must have the application's base path")]
+    public async Task A_callback_that_would_not_arrive_is_named_and_runs_no_job(string mistake, string mend)
+    {
+        await using var shop = new Shop(_server, $"check/{mistake}", options =>
+        {
+            options.SigningSecrets = mistake == "secret" ? [CallbackSignatureTests.NewSecret(12)] : [Secret];
+            options.CallbackUrl += mistake == "base" ? "/shop" : "";
+        });
+        var isLocked = mistake == "login";
+        shop.Application.Use((context, next) => isLocked ? context.Response.WriteAsync("Sign in") : next(context));
+        shop.Jobs.MapPost("/{**all}", shop.Receive);
+        shop.Application.MapXCron("/jobs").MapPost("/a", shop.Receive).AsJob($"check/{mistake}", Yearly);
+
+        await shop.StartAsync(HealthStatus.Degraded, mend);
+        isLocked = false;
+        if (mistake == "login")
+            await shop.UntilAsync(HealthStatus.Healthy, "declared");
+
+        Assert.That(shop.Log.Warnings, Has.Some.Contains(mend));
+        Assert.That(shop.Received, Is.Empty);
+    }
+
+    [Test]
+    public async Task Tasks_move_to_another_address_only_if_a_callback_arrives_there()
+    {
+        await using var real = new Shop(_server, "move");
+        await using var laptop = new Shop(
+            _server, "move", static options => options.CallbackUrl = $"http://127.0.0.1:{FreePorts.Take(1)[0]}");
+        await using var next = new Shop(_server, "move");
+        foreach (var shop in (Shop[])[real, laptop, next])
+            shop.Jobs.MapPost("/a", shop.Receive).AsJob("move/a", Yearly);
+        await real.StartAsync(HealthStatus.Healthy, "declared");
+
+        await laptop.StartAsync(HealthStatus.Degraded, "is not declared. move/a calls another address");
+        Assert.That((await real.Client.QueryAsync("move/a"))!.Url, Does.StartWith(real.Application.Urls.Single()));
+        await next.StartAsync(HealthStatus.Healthy, "declared");
+
+        await real.UntilAsync(HealthStatus.Degraded, "This instance gets no runs");
+    }
+
+    [Test]
+    public async Task Another_process_names_a_job_which_has_a_log_scope_and_a_span()
+    {
+        var spans = new ConcurrentQueue<Activity>();
+        using var listener = new ActivityListener
+        {
+            ShouldListenTo = static source => source.Name == "XCron.Client",
+            Sample = static (ref _) => ActivitySamplingResult.AllData,
+            ActivityStopped = spans.Enqueue,
+        };
+        ActivitySource.AddActivityListener(listener);
+        await using var worker = new Shop(_server, "far");
+        await using var checkout = new Shop(_server, set: null, static options => options.CallbackUrl = null);
+        var traceParent = "";
+        worker.Jobs.MapPut("/a", string (HttpRequest request) =>
+        {
+            traceParent = request.Headers.TraceParent!;
+            throw new IOException($"no bank for {worker.Log.Scopes}");
+        }).AsJob("far/job", options: new() { MaxAttempts = 1 });
+        await worker.StartAsync(HealthStatus.Healthy, "declared");
+
+        await checkout.Client.ScheduleAfterAsync("far/1", TimeSpan.Zero, "far/job");
+        var run = await worker.RunOfAsync("far/1", XCronRunStatus.Failed);
+
+        var span = spans.Single(span => Equals(span.GetTagItem("xcron.run.id"), run.Id));
+        using var _ = Assert.EnterMultipleScope();
+        Assert.That(run.Message, Does.EndWith($"Run {run.Id} of far/1"));
+        Assert.That((span.Status, span.Events.Single().Name), Is.EqualTo((ActivityStatusCode.Error, "exception")));
+        Assert.That(traceParent, Does.Contain($"{span.TraceId}"));
     }
 
     [TestCase("/b", "a", true, "/jobs/a and /jobs/b are both named a")]

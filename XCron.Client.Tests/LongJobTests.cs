@@ -11,6 +11,7 @@ using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using StandardWebhooks;
 
@@ -51,6 +52,7 @@ internal sealed class LongJobTests
         builder.Logging.ClearProviders();
         builder.WebHost.UseUrls("http://127.0.0.1:0");
         builder.Services.AddHttpContextAccessor().AddScoped<Ledger>();
+        builder.Services.Configure<HostOptions>(static host => host.ShutdownTimeout = TimeSpan.FromSeconds(6));
         builder.Services.AddXCron(options =>
         {
             options.Servers = ["http://one.test", "http://two.test"];
@@ -240,6 +242,8 @@ internal sealed class LongJobTests
         var work = new Work(bank, order, run, ledger, stop);
         _started.Writer.TryWrite(work);
         var (how, text) = await work.End.Task;
+        if (how == "quietly")
+            return Results.Empty;
         if (!how.EndsWith("anyway", StringComparison.Ordinal))
             stop.ThrowIfCancellationRequested();
         return how switch

@@ -72,7 +72,7 @@ internal sealed class TestingTests : IDisposable
         {
             await _stop.CancelAsync();
             await Task.Delay(Hour, TimeProvider.System, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            return Enumerable.Range(0, count).ToArray();
+            return count == 0 ? XCronOutcome.Done : Results.Ok(Enumerable.Range(0, count).ToArray());
         }).AsLongJob();
         jobs.MapPost("/pay", static (Order order) => order.Id).AsJob("pay", options: new() { MaxAttempts = 7 });
         await _application.StartAsync();
@@ -177,13 +177,13 @@ internal sealed class TestingTests : IDisposable
     }
 
     [Test]
-    public async Task A_job_that_finishes_in_spite_of_a_stop_has_succeeded([Values(0, 100_000)] int items)
+    public async Task A_job_that_returns_after_a_stop_succeeds_only_if_it_says_so([Values(0, 100_000)] int items)
     {
         var task = XCronTask.Cron("count", "0 1 * * *", $"/jobs/count/{items}", options: new() { JobTimeout = Hour });
 
         var result = await Caller.CallAsync(_http, task, new() { Stop = _stop.Token });
 
-        Assert.That(result.IsOk);
+        Assert.That(result.IsOk, Is.EqualTo(items == 0));
     }
 
     [Test]

@@ -1,3 +1,4 @@
+using Microsoft.AspNetCore.Hosting.Server;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
@@ -12,11 +13,16 @@ namespace XCron.Client;
 /// <remarks>
 /// A set that was accepted is not applied again. Otherwise the two versions of a rolling deployment would undo each
 /// other's schedules for as long as both run, and no change by an operator would last. Differences are only shown.
+///
+/// A test callback that fails makes it degraded, and never unhealthy. Many load balancers ask all health checks, and
+/// would never send the callback to an instance that is waiting for it.
 /// </remarks>
 internal sealed class Declaration(
     IServiceProvider services, IOptions<XCronOptions> options, TimeProvider time, ILogger<Declaration> log)
     : IHostedLifecycleService, IHealthCheck, IDisposable
 {
+    private const string TestServer = "Microsoft.AspNetCore.TestHost.TestServer";
+
     private static readonly TimeSpan MinBackoff = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan MaxBackoff = TimeSpan.FromSeconds(30);
     private static readonly TimeSpan RefusalPause = TimeSpan.FromMinutes(1);
@@ -31,10 +37,14 @@ internal sealed class Declaration(
     // Only the loop uses these. What was accepted is the set, or its form for older servers.
     private XCronTaskSet? _accepted;
     private bool _owesPrune;
+    private CallbackCheck? _check;
+
+    /// <summary>Empty if the application declares nothing.</summary>
+    public string SetName { get; private set; } = "";
 
     public Task<HealthCheckResult> CheckHealthAsync(HealthCheckContext context, CancellationToken cancellationToken)
     {
-        var (status, text) = _state;
+        var (status, text, _) = _state;
         return Task.FromResult(new HealthCheckResult(status, text));
     }
 
@@ -45,13 +55,22 @@ internal sealed class Declaration(
     /// <summary>The application listens by now, so a task that is due at once finds its handler.</summary>
     public Task StartedAsync(CancellationToken cancellationToken)
     {
-        if (ReadSet() is { } set)
+        if (ReadSet() is not { } set)
+            return Task.CompletedTask;
+
+        var client = services.GetRequiredService<IXCronClient>();
+        if (client is XCronClient && services.GetService<IServer>()?.GetType().FullName == TestServer)
         {
-            _state = new State(HealthStatus.Degraded, $"The set {set.Name} is pending.");
-            _owesPrune = set.Prune;
-            _loop = LoopAsync(services.GetRequiredService<IXCronClient>(), set with { Prune = false }, _stopping.Token);
+            Show(new(HealthStatus.Healthy, $"The set {set.Name} is not declared, because no web server listens."));
+            return Task.CompletedTask;
         }
 
+        (SetName, _owesPrune) = (set.Name, set.Prune);
+        _state = new State(HealthStatus.Degraded, $"The set {set.Name} is pending.");
+        if (client is XCronClient && options.Value.CallbackUrl is { } url)
+            _check =
+                new(services.GetRequiredService<Servers>(), url, services.GetRequiredService<JobCatalog>().Prefixes);
+        _loop = LoopAsync(client, set with { Prune = false }, _stopping.Token);
         return Task.CompletedTask;
     }
 
@@ -80,6 +99,13 @@ internal sealed class Declaration(
     {
         IsPassing: false, Code: not null, Reason: not ("concurrent_change" or "internal_error"),
     };
+
+    private static TimeSpan Doubled(TimeSpan backoff) => backoff < MaxBackoff / 2 ? backoff * 2 : MaxBackoff;
+
+    private static string Describe(List<XCronStoredTask> elsewhere) =>
+        $"{ApiValues.ListOf(elsewhere.Select(static task => task.Name!), ", ")} "
+        + $"{(elsewhere.Count == 1 ? "calls" : "call")} another address, such as "
+        + $"{new Uri(elsewhere[0].Url).Authority}.";
 
     private static XCronTaskSet ForOlderServers(XCronTaskSet set) => set with
     {
@@ -132,7 +158,7 @@ internal sealed class Declaration(
             try
             {
                 Show(await LookAsync(client, set, stop));
-                (pause, backoff) = (ComparisonPause, MinBackoff);
+                (pause, backoff) = _state.AwaitsCallback ? (backoff, Doubled(backoff)) : (ComparisonPause, MinBackoff);
             }
             catch (Exception failure)
             {
@@ -146,7 +172,7 @@ internal sealed class Declaration(
                     : (HealthStatus.Degraded, "is pending");
                 Show(new State(status, $"The set {set.Name} {what}: {failure.Message}"));
                 pause = isRefusal ? RefusalPause : backoff;
-                backoff = backoff < MaxBackoff / 2 ? backoff * 2 : MaxBackoff;
+                backoff = Doubled(backoff);
             }
 
             await Task.Delay(pause, time, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
@@ -185,6 +211,15 @@ internal sealed class Declaration(
     private async Task<State> LookAsync(IXCronClient client, XCronTaskSet set, CancellationToken stop)
     {
         List<string> notes = [];
+        if (_accepted is null && _check is not null
+            && _check.FindElsewhere(set, await ListAsync(client, set, stop)) is [_, ..] moved
+            && await _check.FindFaultAsync(set, stop) is { } why)
+        {
+            var text = $"The set {set.Name} is not declared. {Describe(moved)} The tasks move here only when callbacks "
+                + $"arrive. {why}";
+            return new State(HealthStatus.Degraded, text, AwaitsCallback: true);
+        }
+
         if (await DeclareAsync(client, set, stop) is { Count: > 0 } changes)
         {
             var items = changes.Select(static change =>
@@ -204,6 +239,12 @@ internal sealed class Declaration(
             notes.Add("Until all servers have 0.5, it is declared without must_report and without its manual tasks.");
 
         var stored = await client.ListAsync(new() { Set = set.Name }, stop).ToListAsync(stop);
+        if (_check?.FindElsewhere(set, stored) is [_, ..] elsewhere)
+            notes.Add($"This instance gets no runs for some tasks: {Describe(elsewhere)}");
+        var fault = _check is null ? null : await _check.FindFaultAsync(set, stop);
+        if (fault is not null)
+            notes.Add($"Its jobs cannot run. {fault}");
+
         var names = stored.Select(static task => task.Name ?? task.Id);
         if (names.Except(_accepted!.Tasks.Select(static task => task.Name)).ToArray() is [_, ..] leftovers)
         {
@@ -214,7 +255,23 @@ internal sealed class Declaration(
 
         return new State(
             notes.Count == 0 ? HealthStatus.Healthy : HealthStatus.Degraded,
-            string.Join(' ', notes.Prepend($"The set {set.Name} is declared.")));
+            string.Join(' ', notes.Prepend($"The set {set.Name} is declared.")),
+            AwaitsCallback: fault is not null);
+    }
+
+    /// <summary>The stored tasks that a declaration would change. With adopt, they can belong to no set.</summary>
+    private static async Task<List<XCronStoredTask>> ListAsync(
+        IXCronClient client, XCronTaskSet set, CancellationToken stop)
+    {
+        var stored = await client.ListAsync(new() { Set = set.Name }, stop).ToListAsync(stop);
+        var others = set.Tasks.Select(static task => task.Name).Except(stored.Select(static task => task.Name!));
+        foreach (var name in set.Adopt ? others.ToList() : [])
+        {
+            if (await client.QueryAsync(name, stop) is { } task)
+                stored.Add(task);
+        }
+
+        return stored;
     }
 
     private void Show(State state)
@@ -233,5 +290,5 @@ internal sealed class Declaration(
     /// <summary>The set from <see cref="XCronServices.DeclareXCron"/>.</summary>
     public sealed record OwnSet(XCronTaskSet Set);
 
-    private sealed record State(HealthStatus Status, string Text);
+    private sealed record State(HealthStatus Status, string Text, bool AwaitsCallback = false);
 }

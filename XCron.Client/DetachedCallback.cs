@@ -1,6 +1,6 @@
+using System.Diagnostics;
 using System.Globalization;
 using System.Text;
-using System.Text.Json;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 using Microsoft.AspNetCore.Routing;
@@ -24,6 +24,8 @@ internal sealed class DetachedCallback : IHttpRequestBodyDetectionFeature
     {
         _handler = handler;
         Run = original.Features.GetRequiredFeature<XCronRun>();
+        _ = ActivityContext.TryParse(original.Request.Headers.TraceParent, null, isRemote: true, out var sent);
+        Trace = Activity.Current?.Context ?? sent;
         CanHaveBody = original.Request.Body.Length > 0;
 
         var (from, to) = (original.Request, _context.Request);
@@ -47,6 +49,8 @@ internal sealed class DetachedCallback : IHttpRequestBodyDetectionFeature
     }
 
     public XCronRun Run { get; }
+
+    public ActivityContext Trace { get; }
 
     public bool CanHaveBody { get; }
 
@@ -72,12 +76,13 @@ internal sealed class DetachedCallback : IHttpRequestBodyDetectionFeature
         await _handler(_context);
         await response.CompleteAsync();
 
-        // A result with an IAsyncEnumerable still works while ASP.NET writes it, and ASP.NET swallows a cancellation.
-        if (stop.IsCancellationRequested && response.ContentType?.Contains("json") == true && !body.IsJson())
-            throw new OperationCanceledException(stop);
-
-        return JobOutcome.Of(
+        var outcome = JobOutcome.Of(
             response.StatusCode, response.Headers["X-Xcron-No-Retry"], Encoding.UTF8.GetString(body.ToArray()));
+
+        // A loop that catches each exception also catches its cancellation, and returns with its work half done.
+        return outcome.IsOk && stop.IsCancellationRequested && !Run.HasOutcome
+            ? throw new OperationCanceledException(stop)
+            : outcome;
     }
 
     /// <summary>Ignores cancellations, so a result ends early only if the handler's own code does.</summary>
@@ -87,19 +92,5 @@ internal sealed class DetachedCallback : IHttpRequestBodyDetectionFeature
             base.WriteAsync(buffer, CancellationToken.None);
 
         public override Task FlushAsync(CancellationToken cancellationToken) => Task.CompletedTask;
-
-        public bool IsJson()
-        {
-            var options = new JsonReaderOptions { MaxDepth = int.MaxValue };
-            var reader = new Utf8JsonReader(GetBuffer().AsSpan(0, (int)Length), options);
-            try
-            {
-                return reader.Read() && reader.TrySkip();
-            }
-            catch (JsonException)
-            {
-                return false;
-            }
-        }
     }
 }

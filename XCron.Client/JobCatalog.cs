@@ -27,6 +27,12 @@ internal sealed class JobCatalog : IStartupFilter
     /// <summary>Written once by the start, and read by all calls.</summary>
     private volatile Dictionary<string, XCronTask>? _started;
 
+    private volatile string[] _prefixes = [];
+    private int _groups;
+
+    /// <summary>The paths of the groups that receive callbacks. Empty before the start.</summary>
+    public IReadOnlyList<string> Prefixes => _prefixes;
+
     /// <summary>The task of each job.</summary>
     public IEnumerable<XCronTask> Tasks => Jobs.Values.Select(static job => job.With(job.Path, Complete(job.Options)));
 
@@ -39,14 +45,30 @@ internal sealed class JobCatalog : IStartupFilter
         select endpoint);
 
     /// <summary>Notes where callbacks are mapped. The endpoints of other applications are never read.</summary>
-    public void Watch(IEndpointRouteBuilder routes) => _routes.Add(routes);
+    /// <returns>The number of the group. Two groups can have the same prefix.</returns>
+    public int Watch(IEndpointRouteBuilder routes)
+    {
+        _routes.Add(routes);
+        return _groups++;
+    }
 
     public Action<IApplicationBuilder> Configure(Action<IApplicationBuilder> next) => application =>
     {
         next(application);
         var all = _routes.Count == 0 ? null : application.ApplicationServices.GetService<EndpointDataSource>();
         _started = Read(all?.Endpoints ?? []);
+        _prefixes =
+        [
+            .. (all?.Endpoints ?? []).OfType<RouteEndpoint>().Select(static endpoint => endpoint.RoutePattern)
+                .Where(static route => route.Parameters.Count == 0).Select(PathOf)
+                .Where(static path => path.EndsWith(CallbackCheck.Path, StringComparison.Ordinal))
+                .Select(static path => path[..^CallbackCheck.Path.Length]).Distinct(),
+        ];
     };
+
+    /// <summary>Whether the task names a job that this application does not have.</summary>
+    public bool IsForeign(XCronTask task) =>
+        !XCronTask.IsPathOrUrl(task.Path) && XCronTask.IsName(task.Path) && !Jobs.ContainsKey(task.Path);
 
     /// <summary>A task that names a job gets its path and its options. Any other is returned as it is.</summary>
     public XCronTask Resolve(XCronTask task)
@@ -82,13 +104,13 @@ internal sealed class JobCatalog : IStartupFilter
                 + "Pass values in the body.");
         }
 
-        var segments = route.PathSegments.Select(
-            static segment => Uri.EscapeDataString(((RoutePatternLiteralPart)segment.Parts[0]).Content));
         var methods = endpoint.Metadata.GetMetadata<IHttpMethodMetadata>()?.HttpMethods ?? [];
         var method = methods.Count == 0 || methods.Any(HttpMethods.IsPost) ? null : HttpMethod.Parse(methods[0]);
-        return XCronTask.Cron(
-            job.Name, job.Schedule, $"/{string.Join('/', segments)}", null, job.Options.Or(new() { Method = method }));
+        return XCronTask.Cron(job.Name, job.Schedule, PathOf(route), null, job.Options.Or(new() { Method = method }));
     }
+
+    private static string PathOf(RoutePattern route) => "/" + string.Join('/', route.PathSegments.Select(
+        static segment => Uri.EscapeDataString(((RoutePatternLiteralPart)segment.Parts[0]).Content)));
 
     private static Dictionary<string, XCronTask> Read(IEnumerable<Endpoint> endpoints)
     {

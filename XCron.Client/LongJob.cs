@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.Text.Json.Nodes;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
@@ -20,8 +21,7 @@ internal sealed class LongJob(
     IServiceScopeFactory scopes,
     TimeProvider time,
     ILogger log,
-    CancellationToken stopping,
-    CancellationToken stopped)
+    Shutdown shutdown)
 {
     public const string ApplicationStops = "the application is stopping";
 
@@ -83,10 +83,14 @@ internal sealed class LongJob(
         {
             if (callback is not null)
             {
-                _outcome = await WorkAsync(callback);
+                using var scope = callback.Run.BeginScope(log);
+                using var span = JobSpans.Start(callback.Run, callback.Trace);
+                _outcome = await WorkAsync(callback, span);
+                span?.SetStatus(
+                    _outcome.IsOk ? ActivityStatusCode.Unset : ActivityStatusCode.Error, _outcome.Message);
                 (_endedAt, _mayStart) = (time.GetTimestamp(), _outcome.MayRetry);
             }
-            else if (await TryReportAsync(reports.Of(_outcome!), reports, stopped) is { } wasIgnored)
+            else if (await TryReportAsync(reports.Of(_outcome!), reports, shutdown.Ended) is { } wasIgnored)
             {
                 _mayStart |= !_outcome!.IsOk && !wasIgnored;
 
@@ -97,7 +101,7 @@ internal sealed class LongJob(
             {
                 lock (_gate)
                     _owesOutcome = true;
-                await PauseAsync(reports.Pause, stopped);
+                await PauseAsync(reports.Pause, shutdown.Ended);
             }
         }
     }
@@ -108,16 +112,18 @@ internal sealed class LongJob(
         lock (_gate)
         {
             var callback = _mayStart ? _waiting : null;
-            _isLooping = _owesOutcome && !stopped.IsCancellationRequested;
+            _isLooping = _owesOutcome && !shutdown.Ended.IsCancellationRequested;
             (_waiting, _owesOutcome) = (null, callback is not null);
             return _isLooping ? (callback, _reports) : null;
         }
     }
 
-    private async Task<JobOutcome> WorkAsync(DetachedCallback callback)
+    private async Task<JobOutcome> WorkAsync(DetachedCallback callback, Activity? span)
     {
-        using var stop = CancellationTokenSource.CreateLinkedTokenSource(stopping);
-        using var ended = CancellationTokenSource.CreateLinkedTokenSource(stopped);
+        // The first attempt was accepted before the stop. Another instance has more time for a further one.
+        using var stop = CancellationTokenSource.CreateLinkedTokenSource(
+            _outcome is not null && shutdown.Begun.IsCancellationRequested ? shutdown.Begun : shutdown.Late);
+        using var ended = CancellationTokenSource.CreateLinkedTokenSource(shutdown.Ended);
         var (run, asked) = (callback.Run, new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously));
         var heartbeats = Task.Run(() => SendHeartbeatsAsync(run, asked, stop, ended.Token), CancellationToken.None);
         try
@@ -129,20 +135,22 @@ internal sealed class LongJob(
             if (outcome.MayRetry && callback.RetryAfter > TimeSpan.Zero)
             {
                 run.ReportProgress(null, outcome.Message);
-                await PauseAsync(callback.RetryAfter, stop.Token);
+                using var either = CancellationTokenSource.CreateLinkedTokenSource(stop.Token, shutdown.Begun);
+                await PauseAsync(callback.RetryAfter, either.Token);
             }
 
             return outcome with { Log = run.Lines.Tail() };
         }
         catch (OperationCanceledException) when (stop.IsCancellationRequested)
         {
-            var why = stopping.IsCancellationRequested ? ApplicationStops : "xcron told it to stop";
+            var why = shutdown.Begun.IsCancellationRequested ? ApplicationStops : "xcron told it to stop";
             log.Stopped(runId, why);
             return new JobOutcome(IsOk: false, MayRetry: true, why) { Log = run.Lines.Tail() };
         }
         catch (Exception failure)
         {
             log.HandlerFailed(failure, runId);
+            span?.AddException(failure);
             return new JobOutcome(IsOk: false, MayRetry: true, JobReports.Cut(FailureText.CauseOf(failure)))
             {
                 Log = FailureText.LogOf(failure, run.Lines),
@@ -165,6 +173,9 @@ internal sealed class LongJob(
     {
         (JobReports? Reports, JobProgress? Progress, string? Log, long At) heard = default;
         Task? cancelling = null;
+
+        // The reports would bury the job's own calls in its trace.
+        Activity.Current = null;
         while (!ended.IsCancellationRequested)
         {
             JobReports reports;

@@ -8,28 +8,33 @@ using Microsoft.Extensions.Options;
 namespace XCron.Client;
 
 /// <summary>
-/// The long jobs of this process, and the latest ones that have ended. When the application stops, it cancels their
-/// handlers and waits for their last reports, for as long as the host allows. Thread-safe.
+/// The long jobs of this process, and the latest ones that have ended. When the application stops, it takes no new
+/// runs and lets the others finish. It cancels them shortly before the host's deadline, so that they can still report.
+/// Thread-safe.
 /// </summary>
 internal sealed class LongJobs(
     IReportTarget servers,
     IServiceScopeFactory scopes,
     IOptions<XCronOptions> options,
+    IOptions<HostOptions> host,
     TimeProvider time,
     ILogger<LongJobs> log)
     : IHostedLifecycleService, IDisposable
 {
     private const int MaxRemembered = 10_000;
 
+    /// <summary>The time for a cancelled handler to end and report. It is at most a third of the host's.</summary>
+    private static readonly TimeSpan MaxTimeToReport = TimeSpan.FromSeconds(5);
+
+    // Cancelled in this order: no handler starts, the handlers must end, no report is sent.
     private readonly CancellationTokenSource _stopping = new();
+    private readonly CancellationTokenSource _late = new();
     private readonly CancellationTokenSource _stopped = new();
     private readonly Lock _gate = new();
 
     // Guarded by _gate. Invariant: both have the same jobs.
     private readonly Dictionary<string, LongJob> _jobs = new(StringComparer.Ordinal);
     private readonly Queue<LongJob> _oldestFirst = new();
-
-    private Task _cancelling = Task.CompletedTask;
 
     public Task ReceiveAsync(HttpContext context, RequestDelegate handler)
     {
@@ -74,8 +79,9 @@ internal sealed class LongJobs(
 
     public Task StoppingAsync(CancellationToken cancellationToken)
     {
-        if (!_stopping.IsCancellationRequested)
-            _cancelling = _stopping.CancelAsync();
+        if (!_stopping.IsCancellationRequested && host.Value.ShutdownTimeout is var limit && limit >= TimeSpan.Zero)
+            _late.CancelAfter(limit - (limit / 3 < MaxTimeToReport ? limit / 3 : MaxTimeToReport));
+        Cancel(_stopping);
         return Task.CompletedTask;
     }
 
@@ -84,10 +90,13 @@ internal sealed class LongJobs(
         LongJob[] jobs;
         lock (_gate)
             jobs = [.. _oldestFirst];
-        await Task.WhenAll(jobs.Select(static job => job.Loop).Append(_cancelling)).WaitAsync(cancellationToken)
+        if (jobs.Count(static job => !job.Loop.IsCompleted) is > 0 and var working)
+            log.WaitsForJobs(working);
+        await Task.WhenAll(jobs.Select(static job => job.Loop)).WaitAsync(cancellationToken)
             .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         foreach (var job in jobs.Where(static job => !job.Loop.IsCompleted))
             log.Abandoned(job.RunId);
+        _late.CancelAfter(TimeSpan.Zero);
         Cancel(_stopped);
     }
 
@@ -97,7 +106,9 @@ internal sealed class LongJobs(
     {
         Cancel(_stopped);
         Cancel(_stopping);
+        Cancel(_late);
         _stopped.Dispose();
+        _late.Dispose();
         _stopping.Dispose();
     }
 
@@ -117,7 +128,8 @@ internal sealed class LongJobs(
                 if (_stopping.IsCancellationRequested)
                     return false;
                 ForgetOldest();
-                job = new LongJob(callback.Run.Id, servers, scopes, time, log, _stopping.Token, _stopped.Token);
+                job = new LongJob(
+                    callback.Run.Id, servers, scopes, time, log, new(_stopping.Token, _late.Token, _stopped.Token));
                 _jobs.Add(job.RunId, job);
                 _oldestFirst.Enqueue(job);
             }
@@ -140,3 +152,9 @@ internal sealed class LongJobs(
         }
     }
 }
+
+/// <summary>The steps of the application's stop.</summary>
+/// <param name="Begun">No further handler starts.</param>
+/// <param name="Late">The handlers that still work must end.</param>
+/// <param name="Ended">No further report is sent.</param>
+internal readonly record struct Shutdown(CancellationToken Begun, CancellationToken Late, CancellationToken Ended);

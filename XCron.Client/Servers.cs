@@ -31,6 +31,8 @@ internal sealed class Servers(IHttpClientFactory clients, XCronOptions options, 
 
     public ILogger Log => log;
 
+    public ForeignJobs Jobs => field ??= new(this, time);
+
     public static byte[] BytesOf(JsonObject body)
     {
         using var buffer = new MemoryStream();

@@ -31,7 +31,7 @@ internal sealed class TaskCreation(Servers servers, TaskFields fields)
     public async Task<XCronScheduled> CreateAsync(
         XCronTask task, string[] kept, string? note, CancellationToken cancellationToken)
     {
-        task = fields.Resolve(task);
+        task = await ResolveAsync(task, cancellationToken);
         try
         {
             return await CreateOrUpdateAsync(task, kept, note, cancellationToken);
@@ -48,8 +48,9 @@ internal sealed class TaskCreation(Servers servers, TaskFields fields)
         List<XCronScheduled> results = [];
         List<(XCronTask Task, JsonObject Fields)> batch = [];
         var batchBytes = 0;
-        foreach (var task in tasks.Select(fields.Resolve))
+        foreach (var given in tasks)
         {
+            var task = await ResolveAsync(given, cancellationToken);
             var request = fields.ToCreate(task);
             var bytes = Servers.BytesOf(request).Length + 1;
             if (batch.Count == MaxBatchTasks || batchBytes + bytes > MaxBatchBytes)
@@ -82,6 +83,9 @@ internal sealed class TaskCreation(Servers servers, TaskFields fields)
         IsReplaced = data.Is("replaced"),
         Warnings = data.Texts("warnings"),
     };
+
+    private async Task<XCronTask> ResolveAsync(XCronTask task, CancellationToken cancellationToken) =>
+        fields.Resolve(fields.IsForeign(task) ? await servers.Jobs.ResolveAsync(task, cancellationToken) : task);
 
     private async Task<XCronScheduled> CreateOrUpdateAsync(
         XCronTask task, string[] kept, string? note, CancellationToken cancellationToken)

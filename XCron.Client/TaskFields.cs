@@ -28,11 +28,15 @@ internal sealed class TaskFields(string? callbackUrl, JsonSerializerOptions json
     /// <inheritdoc cref="JobCatalog.Resolve"/>
     public XCronTask Resolve(XCronTask task) => jobs?.Resolve(task) ?? task;
 
+    /// <inheritdoc cref="JobCatalog.IsForeign"/>
+    public bool IsForeign(XCronTask task) => jobs?.IsForeign(task) == true;
+
     /// <summary>A string needs no entry in the application's JSON context.</summary>
     public JsonNode? JsonOf(object? value) => value switch
     {
         null => null,
         string text => text,
+        JsonElement element => JsonNode.Parse(element.GetRawText()),
         _ => JsonSerializer.SerializeToNode(value, json.GetTypeInfo(value.GetType())),
     };
 

@@ -4,6 +4,7 @@ using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
 
 namespace XCron.Client;
@@ -32,17 +33,12 @@ public static class XCronCallbacks
         var signature = new CallbackSignature(
             options.SigningSecrets, endpoints.ServiceProvider.GetRequiredService<TimeProvider>());
 
-        endpoints.ServiceProvider.GetRequiredService<JobCatalog>().Watch(endpoints);
+        var order = endpoints.ServiceProvider.GetRequiredService<JobCatalog>().Watch(endpoints);
 
-        // The signature authenticates the caller, so the application's authorization policies for users do not apply.
-        var group = endpoints.MapGroup(prefix).AllowAnonymous();
-        ((IEndpointConventionBuilder)group).Add(endpoint =>
-        {
-            var handler = endpoint.RequestDelegate!;
-            endpoint.Metadata.Add(new SignedMetadata());
-            endpoint.RequestDelegate = context => ReceiveAsync(context, signature, handler);
-        });
-        return group;
+        // A group of its own keeps it from the filters and jobs that the application adds to all its handlers.
+        MapSigned(endpoints, prefix, signature).MapPost(CallbackCheck.Path, CallbackCheck.AnswerAsync)
+            .WithOrder(order).ExcludeFromDescription();
+        return MapSigned(endpoints, prefix, signature);
     }
 
     /// <summary>
@@ -52,8 +48,9 @@ public static class XCronCallbacks
     /// <see cref="XCronTaskOptions.JobTimeout"/>. Otherwise the handler runs within the request, like any other.
     /// </summary>
     /// <remarks>
-    /// The handler's <see cref="CancellationToken"/> is cancelled when xcron says stop, and when the application stops.
-    /// Throw if the work is not done then, because a handler that returns has succeeded.
+    /// The handler's <see cref="CancellationToken"/> is cancelled when xcron says stop, and shortly before a stopping
+    /// application's deadline. After that, the attempt succeeds only if the handler returns
+    /// <see cref="XCronOutcome.Done"/>.
     /// </remarks>
     /// <param name="builder">A handler, or a group of them.</param>
     public static TBuilder AsLongJob<TBuilder>(this TBuilder builder)
@@ -98,6 +95,20 @@ public static class XCronCallbacks
         return builder.AsLongJob();
     }
 
+    private static RouteGroupBuilder MapSigned(
+        IEndpointRouteBuilder endpoints, string prefix, CallbackSignature signature)
+    {
+        // The signature authenticates the caller, so the application's authorization policies for users do not apply.
+        var group = endpoints.MapGroup(prefix).AllowAnonymous();
+        ((IEndpointConventionBuilder)group).Add(endpoint =>
+        {
+            var handler = endpoint.RequestDelegate!;
+            endpoint.Metadata.Add(new SignedMetadata());
+            endpoint.RequestDelegate = context => ReceiveAsync(context, signature, handler);
+        });
+        return group;
+    }
+
     private static async Task ReceiveAsync(HttpContext context, CallbackSignature signature, RequestDelegate handler)
     {
         if (await signature.FindFaultAsync(context.Request) is { } fault)
@@ -107,10 +118,16 @@ public static class XCronCallbacks
             return;
         }
 
-        context.Features.Set(XCronRun.Of(context.Request.Headers));
-        await (context.GetEndpoint()?.Metadata.GetMetadata<LongJobMetadata>() is null
-            ? handler(context)
-            : context.RequestServices.GetRequiredService<LongJobs>().ReceiveAsync(context, handler));
+        var run = XCronRun.Of(context.Request.Headers);
+        context.Features.Set(run);
+        if (context.GetEndpoint()?.Metadata.GetMetadata<LongJobMetadata>() is not null)
+        {
+            await context.RequestServices.GetRequiredService<LongJobs>().ReceiveAsync(context, handler);
+            return;
+        }
+
+        using (run.BeginScope(context.RequestServices.GetRequiredService<ILogger<XCronRun>>()))
+            await handler(context);
     }
 
     private sealed class SignedMetadata;
@@ -123,6 +140,9 @@ public static class XCronCallbacks
 /// </summary>
 public sealed class XCronRun : IBindableFromHttpContext<XCronRun>
 {
+    private static readonly Func<ILogger, string, string, IDisposable?> Scope =
+        LoggerMessage.DefineScope<string, string>("Run {XCronRunId} of {XCronTask}");
+
     private JobProgress? _progress;
 
     /// <summary>The id of the run. It is the same for each attempt, so use it as the idempotency key.</summary>
@@ -148,6 +168,9 @@ public sealed class XCronRun : IBindableFromHttpContext<XCronRun>
 
     internal RunLog Lines { get; } = new();
 
+    /// <summary>Whether the handler has returned an <see cref="XCronOutcome"/>.</summary>
+    internal bool HasOutcome { get; set; }
+
     /// <summary>
     /// Adds a line to the log that xcron shows with the run, to all its readers. It returns at once. A long job sends
     /// its last 8 KiB about once a second. Another handler sends its last lines only with an exception. Thread-safe.
@@ -172,6 +195,9 @@ public sealed class XCronRun : IBindableFromHttpContext<XCronRun>
         ValueTask.FromResult<XCronRun?>(context.Features.Get<XCronRun>() ?? throw new InvalidOperationException(
             $"{context.Request.Path} takes an XCronRun but is not mapped on the group that MapXCron returns. Map it "
             + "there."));
+
+    /// <summary>All log lines have the run and its task, until the result is disposed.</summary>
+    internal IDisposable? BeginScope(ILogger log) => Scope(log, Id, TaskName);
 
     /// <summary>The id is protected by the signature.</summary>
     internal static XCronRun Of(IHeaderDictionary headers)
@@ -206,7 +232,8 @@ public sealed class XCronOutcome : IResult
         _header = header;
     }
 
-    /// <summary>The run succeeded. This is also the result of a handler that returns nothing.</summary>
+    /// <summary>The run succeeded. This is also the result of a handler that returns nothing, unless it was
+    /// cancelled.</summary>
     public static XCronOutcome Done { get; } = new(StatusCodes.Status200OK);
 
     /// <summary>
@@ -233,6 +260,7 @@ public sealed class XCronOutcome : IResult
 
     Task IResult.ExecuteAsync(HttpContext httpContext)
     {
+        httpContext.Features.Get<XCronRun>()?.HasOutcome = true;
         var response = httpContext.Response;
         response.StatusCode = _status;
         if (_header is var (name, value))

@@ -113,7 +113,8 @@ public static class XCronServices
 
     /// <summary>
     /// Adds the health check <c>xcron</c>. It is unhealthy only if the servers have refused the set of this
-    /// application. It is degraded while the set is pending, has leftovers, or differs from the code.
+    /// application. It is degraded while the set is pending, has leftovers or differs from the code, and while a test
+    /// callback does not arrive.
     /// </summary>
     public static IHealthChecksBuilder AddXCronCheck(this IHealthChecksBuilder checks)
     {

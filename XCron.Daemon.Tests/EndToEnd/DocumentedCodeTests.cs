@@ -11,7 +11,7 @@ namespace XCron.Daemon.Tests.EndToEnd;
 internal sealed partial class DocumentedCodeTests : DaemonFixture
 {
     private const string LongJobs = "docs/guides/long-jobs.md";
-    private const string Secret = "whsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSwMfKQ9r8GKYo=";
+    internal const string Secret = "whsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSwMfKQ9r8GKYo=";
 
     private static readonly TimeSpan StartLimit = TimeSpan.FromMinutes(3);
 
@@ -109,6 +109,8 @@ internal sealed partial class DocumentedCodeTests : DaemonFixture
         Assert.That(Blocks("docs/zh/guides/long-jobs.md", "bash"), Is.EqualTo(Blocks(LongJobs, "bash")));
 
     [TestCase("worker.py", "python3", "worker.py")]
+    [TestCase("worker.mjs", "node", "worker.mjs")]
+    [TestCase("worker.go", "go", "run", "worker.go")]
     [TestCase("worker.sh", "socat", "TCP-LISTEN:9003,bind=127.0.0.1,fork,reuseaddr", "EXEC:bash worker.sh,nofork")]
     [Category("Slow")]
     public async Task A_worker_reports_through_a_restart_and_stops_when_told(
@@ -116,7 +118,7 @@ internal sealed partial class DocumentedCodeTests : DaemonFixture
     {
         var port = $"{FreePorts.Take(1)[0]}";
         var url = $"http://127.0.0.1:{port}/settle?batches=";
-        var daemon = await Daemons.StartOneAsync();
+        var daemon = await Daemons.StartOneAsync(["--callback.signing_secrets", Secret]);
         string Here(string text) => text.Replace("9003", port, StringComparison.Ordinal)
             .Replace("http://localhost:8000", daemon.HttpAddress, StringComparison.Ordinal);
         await File.WriteAllTextAsync(Path.Combine(_folder, file), Here(Example(file)));
@@ -124,7 +126,9 @@ internal sealed partial class DocumentedCodeTests : DaemonFixture
         try
         {
             using var client = new HttpClient();
-            Assert.That(await UntilAnsweredAsync(client, url + 1, worker), Is.EqualTo(HttpStatusCode.BadRequest));
+            Assert.That(
+                await UntilAnsweredAsync(client, url + 1, worker),
+                Is.EqualTo(file == "worker.sh" ? HttpStatusCode.BadRequest : HttpStatusCode.Unauthorized));
             await daemon.PostAsync("/xcron/createTask", $$"""
                 {"type":2,"format":"+0s","name":"endless","callback":{"url":"{{url}}100"},"async":{"timeout":600} }
                 """);
@@ -141,6 +145,49 @@ internal sealed partial class DocumentedCodeTests : DaemonFixture
             var stopped = await UntilRunAsync(daemon, "endless", "end_time", static _ => true);
             Assert.That($"{settled.GetProperty("message")}", Is.EqualTo("settled"));
             Assert.That($"{stopped.GetProperty("status")}", Is.EqualTo("cancelled"));
+        }
+        finally
+        {
+            worker.Kill(entireProcessTree: true);
+            await worker.WaitForExitAsync();
+        }
+    }
+
+    [TestCase("worker.py", "exec python3 worker.py")]
+    [TestCase("worker.mjs", "exec node worker.mjs")]
+    [TestCase("worker.go", "go build worker.go && exec ./worker")]
+    [Category("Slow")]
+    public async Task A_worker_gives_up_and_lets_its_jobs_finish_when_it_stops(string file, string command)
+    {
+        // Skips the test on a machine without this language.
+        Start(command.Replace("exec ", "").Split(' ')[0], file == "worker.go" ? "version" : "--version").Dispose();
+        var port = $"{FreePorts.Take(1)[0]}";
+        var url = $"http://127.0.0.1:{port}/settle?batches=";
+        var daemon = await Daemons.StartOneAsync(["--callback.signing_secrets", Secret]);
+        var source = Example(file).Replace("9003", port).Replace("http://localhost:8000", daemon.HttpAddress)
+            .Replace(" = 25\n", " = 6\n");
+        await File.WriteAllTextAsync(Path.Combine(_folder, file), source);
+        using var worker = Start("bash", "-c", command);
+        try
+        {
+            using var client = new HttpClient();
+            await UntilAnsweredAsync(client, url + 1, worker);
+            foreach (var (name, batches) in new[] { ("wrong", 0), ("endless", 100), ("short", 3) })
+            {
+                await daemon.PostAsync("/xcron/createTask", $$"""
+                    {"type":2,"format":"+0s","name":"{{name}}","callback":{"url":"{{url}}{{batches}}"},
+                     "async":{"timeout":600},"retry":{"min_backoff":600,"max_backoff":600} }
+                    """);
+                await UntilRunAsync(daemon, name, batches == 0 ? "end_time" : "accept_time", static _ => true);
+            }
+
+            using var signal = Start("bash", "-c", $"kill {worker.Id}");
+            await worker.WaitForExitAsync().WaitAsync(Eventually.Limit, TimeProvider.System);
+
+            await UntilRunAsync(daemon, "wrong", "status", static status => status == "failed");
+            await UntilRunAsync(daemon, "short", "status", static status => status == "ok");
+            var cancelled = await UntilRunAsync(daemon, "endless", "error", static _ => true);
+            Assert.That((worker.ExitCode, cancelled.TryGetProperty("end_time", out _)), Is.EqualTo((0, false)));
         }
         finally
         {

@@ -17,6 +17,8 @@ internal sealed class SettlementMonthTests : ThreeDaemons
     private static readonly TimeSpan Day = TimeSpan.FromSeconds(1);
     private static readonly string[] Steps = ["nightly", "reconcile"];
 
+    protected override string[] Options => ["--callback.signing_secrets", DocumentedCodeTests.Secret];
+
     [Test]
     public async Task Each_day_is_booked_and_reconciled_once_and_in_order_without_a_command()
     {

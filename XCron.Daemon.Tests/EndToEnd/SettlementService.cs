@@ -61,6 +61,7 @@ internal sealed class SettlementService : IAsyncDisposable
             var work = $"urlopen('{service.Url}/bank?worker={index}&run=' + run).close()";
             worker.Program = ["python3", "-c", Regex.Replace(source, @"print\(.*\s+time.sleep\(1\)", work)];
             worker.Environment["XCRON_NODES"] = addresses;
+            worker.Environment["WEBHOOK_SECRET"] = DocumentedCodeTests.Secret;
         }
 
         await service.DeployAsync();
@@ -137,7 +138,9 @@ internal sealed class SettlementService : IAsyncDisposable
         }
 
         using var request = new HttpRequestMessage(HttpMethod.Post, $"{worker.HttpAddress}/?batches=1");
-        foreach (var header in (string[])["X-Xcron-Run-Id", "X-Xcron-Report-Token"])
+        request.Content = new StringContent("{}");
+        string[] headers = ["webhook-id", "webhook-timestamp", "webhook-signature", "X-Xcron-Report-Token"];
+        foreach (var header in headers)
             request.Headers.Add(header, $"{callback.Headers[header]}");
         try
         {

@@ -1,11 +1,17 @@
-import json, os, threading, time
+"""A worker for long jobs. It needs WEBHOOK_SECRET, and XCRON_NODES unless xcron is on this machine."""
+import base64, hashlib, hmac, json, os, signal, threading, time
 from http.client import HTTPException
-from http.server import BaseHTTPRequestHandler, HTTPServer
+from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from urllib.error import HTTPError
 from urllib.request import urlopen
 
+# After SIGTERM, jobs have this many seconds to finish, and then 5 more to end and report.
+FINISH_WITHIN = 25
+
 nodes = os.environ.get("XCRON_NODES", "http://localhost:8000").split()
-tokens, done, locks = set(), set(), {}
+secret = base64.b64decode(os.environ["WEBHOOK_SECRET"].removeprefix("whsec_"))
+tokens, done, locks, jobs = set(), set(), {}, {}
+gate, stopping = threading.Lock(), threading.Event()
 
 class GiveUp(Exception):
     """Fails the run for good. Any other exception is retried."""
@@ -13,6 +19,8 @@ class GiveUp(Exception):
 def settle(run, path, scheduled, state, stop):
     """Replace this with your work. Compute the business date from the scheduled time (Unix seconds)."""
     batches = int(path.partition("?batches=")[2] or 3)
+    if batches < 1:
+        raise GiveUp("there is no batch")
     for batch in range(1, batches + 1):
         if stop.is_set():
             raise RuntimeError("stopped")
@@ -20,8 +28,8 @@ def settle(run, path, scheduled, state, stop):
         time.sleep(1)
         state["progress"] = batch / batches
 
-def work(run, token, path, scheduled):
-    state, stop, ended = {"progress": 0}, threading.Event(), threading.Event()
+def work(run, token, path, scheduled, stop):
+    state, ended = {"progress": 0}, threading.Event()
 
     def send_heartbeats():
         while not ended.is_set():
@@ -29,7 +37,7 @@ def work(run, token, path, scheduled):
                 stop.set()
             ended.wait(1)
 
-    threading.Thread(target=send_heartbeats).start()
+    threading.Thread(target=send_heartbeats, daemon=True).start()
     try:
         with locks.setdefault(run, threading.Lock()):  # a retry waits for the attempt before it
             if run not in done:
@@ -40,6 +48,8 @@ def work(run, token, path, scheduled):
         report(token, "failed", message=repr(error)[:250], retry=not isinstance(error, GiveUp))
     finally:
         ended.set()
+        with gate:
+            del jobs[token]
 
 def report(token, status, **fields):
     """Tries until a node has judged the report. Returns whether to stop."""
@@ -62,15 +72,45 @@ def post(url, body):
     with response:
         return json.load(response)
 
+def is_genuine(headers, body: bytes) -> bool:
+    run, sent = headers.get("webhook-id", ""), headers.get("webhook-timestamp", "")
+    if not sent.isdecimal() or len(sent) > 18 or abs(time.time() - int(sent)) > 300:
+        return False
+    expected = b"v1," + base64.b64encode(hmac.digest(secret, f"{run}.{sent}.".encode() + body, hashlib.sha256))
+    return any(hmac.compare_digest(expected, one.encode()) for one in headers.get("webhook-signature", "").split())
+
+def accept(headers, path: str) -> int:
+    """Returns the status of the response. A token that comes again starts nothing."""
+    token, scheduled = headers["X-Xcron-Report-Token"], float(headers.get("X-Xcron-Scheduled-Time", 0))
+    with gate:
+        if token and token not in tokens:
+            if stopping.is_set():
+                return 503
+            tokens.add(token)
+            jobs[token] = threading.Event()
+            arguments = (headers["webhook-id"], token, path, scheduled, jobs[token])
+            threading.Thread(target=work, args=arguments, daemon=True).start()
+    return 202 if token else 400
+
 class Worker(BaseHTTPRequestHandler):
     def do_POST(self):
-        self.rfile.read(int(self.headers["Content-Length"]))
-        run, token = self.headers["X-Xcron-Run-Id"], self.headers["X-Xcron-Report-Token"]
-        scheduled = float(self.headers.get("X-Xcron-Scheduled-Time", 0))
-        if token and token not in tokens:
-            tokens.add(token)
-            threading.Thread(target=work, args=(run, token, self.path, scheduled)).start()
-        self.send_response(202 if token else 400)
+        body = self.rfile.read(min(int(self.headers.get("Content-Length", 0)), 8 << 20))
+        self.send_response(accept(self.headers, self.path) if is_genuine(self.headers, body) else 401)
         self.end_headers()
 
-HTTPServer(("127.0.0.1", 9003), Worker).serve_forever()
+def wait_for_jobs(seconds: float) -> None:
+    end = time.monotonic() + seconds
+    while jobs and time.monotonic() < end:
+        time.sleep(0.1)
+
+signal.signal(signal.SIGTERM, lambda *_: stopping.set())
+signal.signal(signal.SIGINT, lambda *_: stopping.set())
+threading.Thread(target=ThreadingHTTPServer(("127.0.0.1", 9003), Worker).serve_forever, daemon=True).start()
+while not stopping.is_set():
+    time.sleep(0.1)
+with gate:  # from here on, no job is added
+    unfinished = list(jobs.values())
+wait_for_jobs(FINISH_WITHIN)
+for stop in unfinished:
+    stop.set()
+wait_for_jobs(5)

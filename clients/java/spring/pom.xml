@@ -38,6 +38,13 @@
       <version>${spring.version}</version>
       <scope>provided</scope>
     </dependency>
+    <!-- Only for an application that has it. -->
+    <dependency>
+      <groupId>org.springframework</groupId>
+      <artifactId>spring-tx</artifactId>
+      <version>${spring.version}</version>
+      <scope>provided</scope>
+    </dependency>
     <dependency>
       <groupId>xcron</groupId>
       <artifactId>xcron-client</artifactId>

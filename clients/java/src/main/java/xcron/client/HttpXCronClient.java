@@ -200,6 +200,11 @@ final class HttpXCronClient implements XCronClient {
         ifFound(() -> post("deleteCalendar", named(name), true));
     }
 
+    /** Returns null if this application has no URL. */
+    CallbackCheck checkOf(XCronTaskSet set) {
+        return options.callbackUrl == null ? null : new CallbackCheck(servers, options.callbackUrl, set);
+    }
+
     private static ObjectNode named(String name) {
         return ApiValues.object().put("name", Objects.requireNonNull(name, "name"));
     }

@@ -43,6 +43,7 @@ final class LongJob {
     private XCronHandler waitingHandler;
     private XCronRun working;
     private boolean owesOutcome;
+    private boolean pausing;
     private boolean stopping;
     private Thread loop;
 
@@ -94,9 +95,15 @@ final class LongJob {
         return loop == null;
     }
 
-    /** Cancels the handler that works, and all that would start. */
-    synchronized void stop() {
+    /** Lets the handler that works finish. Another instance has more time for a further attempt. */
+    synchronized void drain() {
         stopping = true;
+        if (pausing) {
+            cancel();
+        }
+    }
+
+    synchronized void cancel() {
         if (working != null) {
             working.cancel(APPLICATION_STOPS);
         }
@@ -126,7 +133,8 @@ final class LongJob {
                 }
                 owesOutcome = run != null;
                 working = run;
-                if (run != null && stopping) {
+                pausing = false;
+                if (run != null && stopping && outcome != null) {
                     run.cancel(APPLICATION_STOPS);
                 }
             }
@@ -166,7 +174,7 @@ final class LongJob {
                 same.throwIfCancelled();
                 return handler.handle(same);
             });
-            result.getRetryAfter()
+            result.getRetryAfter().filter(delay -> mayPause())
                 .ifPresent(delay -> run.pauseUnlessCancelled(delay.compareTo(MAX_TIMEOUT) < 0 ? delay : MAX_TIMEOUT));
             return result;
         } catch (Error failure) {
@@ -204,6 +212,12 @@ final class LongJob {
             }
             Threads.pause(ended, current.pause.minusNanos(System.nanoTime() - now));
         }
+    }
+
+    /** The wait before a retry is no work, so it holds up no stop. */
+    private synchronized boolean mayPause() {
+        pausing = true;
+        return !stopping;
     }
 
     private synchronized JobReports currentReports() {

@@ -13,13 +13,15 @@ import java.util.logging.Logger;
 
 /** Makes the calls of the API, on the next server if one does not respond. Thread-safe. */
 final class Servers {
-    static final Logger LOG = Logger.getLogger("xcron.client");
+    static final Logger LOG = new Log("xcron.client");
 
     /** Longer than a server needs to report that there is no majority. */
     static final Duration ATTEMPT_LIMIT = Duration.ofSeconds(5);
 
     /** The wait after each server was tried once. The last attempt gets at least this much time. */
     private static final Duration PAUSE = Duration.ofMillis(500);
+
+    final ForeignJobs jobs = new ForeignJobs(this);
 
     private final XCronOptions options;
 

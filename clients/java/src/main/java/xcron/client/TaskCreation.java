@@ -23,8 +23,9 @@ final class TaskCreation {
     }
 
     XCronScheduled create(XCronTask task) {
+        ObjectNode request = fieldsOf(task);
         try {
-            return XCronScheduled.of(task, post("createTask", fieldsOf(task), task.isRepeatable()));
+            return XCronScheduled.of(task, post("createTask", request, task.isRepeatable()));
         } catch (XCronException refusal) {
             return update(task, refusal);
         }
@@ -68,7 +69,7 @@ final class TaskCreation {
     }
 
     private ObjectNode fieldsOf(XCronTask task) {
-        return task.toCreate(options.callbackUrl, options.mapper);
+        return servers.jobs.resolve(task.toCreate(options.callbackUrl, options.mapper));
     }
 
     private JsonNode post(String call, ObjectNode request, boolean repeatable) {

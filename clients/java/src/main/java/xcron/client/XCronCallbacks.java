@@ -1,6 +1,7 @@
 package xcron.client;
 
 import java.net.HttpURLConnection;
+import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -18,6 +19,9 @@ import java.util.function.Function;
  */
 public final class XCronCallbacks implements AutoCloseable {
     private static final int MAX_REMEMBERED = 10_000;
+
+    /** The time for a cancelled handler to end and report. It is at most a third of the shutdownTimeout. */
+    private static final Duration MAX_TIME_TO_REPORT = Duration.ofSeconds(5);
 
     private final XCronOptions options;
     private final Servers servers;
@@ -88,8 +92,9 @@ public final class XCronCallbacks implements AutoCloseable {
     }
 
     /**
-     * Refuses new long jobs with 503, cancels those that work, and waits for their reports for at most the
-     * {@link XCronOptions.Builder#shutdownTimeout}. A cancelled handler is a failed attempt, so xcron retries the run.
+     * Refuses new long jobs with 503, and waits until the others have ended and reported, for at most the
+     * {@link XCronOptions.Builder#shutdownTimeout}. Shortly before that, it cancels those that still work. A cancelled
+     * handler is a failed attempt, so xcron retries the run.
      */
     @Override
     public void close() {
@@ -98,8 +103,23 @@ public final class XCronCallbacks implements AutoCloseable {
             stopping = true;
             known = stopped.getCount() == 0 ? Collections.emptyList() : new ArrayList<>(jobs.values());
         }
-        known.forEach(LongJob::stop);
-        long untilNanos = System.nanoTime() + options.shutdownTimeout.toNanos();
+        known.forEach(LongJob::drain);
+        long working = known.stream().filter(job -> !job.isIdle()).count();
+        if (working > 0) {
+            Servers.LOG.info("The application stops when its jobs have ended. At work: " + working + ".");
+        }
+        long limitNanos = options.shutdownTimeout.toNanos();
+        long untilNanos = System.nanoTime() + limitNanos;
+        awaitIdle(known, untilNanos - Math.min(limitNanos / 3, MAX_TIME_TO_REPORT.toNanos()));
+        known.forEach(LongJob::cancel);
+        awaitIdle(known, untilNanos);
+        known.stream().filter(job -> !job.isIdle()).forEach(job -> Servers.LOG.severe(
+            "The application stops before the outcome of run " + job.runId
+                + " was reported. xcron will treat its worker as silent."));
+        stopped.countDown();
+    }
+
+    private static void awaitIdle(List<LongJob> known, long untilNanos) {
         try {
             for (LongJob job : known) {
                 job.awaitIdle(untilNanos);
@@ -107,10 +127,6 @@ public final class XCronCallbacks implements AutoCloseable {
         } catch (InterruptedException interrupted) {
             Thread.currentThread().interrupt();
         }
-        known.stream().filter(job -> !job.isIdle()).forEach(job -> Servers.LOG.severe(
-            "The application stops before the outcome of run " + job.runId
-                + " was reported. xcron will treat its worker as silent."));
-        stopped.countDown();
     }
 
     private XCronResponse receive(Map<String, ?> headers, byte[] body, Function<XCronRun, XCronResponse> respond) {

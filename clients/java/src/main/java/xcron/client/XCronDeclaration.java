@@ -7,6 +7,7 @@ import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
+import java.util.concurrent.CompletionStage;
 import java.util.concurrent.CountDownLatch;
 import java.util.logging.Level;
 import java.util.stream.Collectors;
@@ -18,6 +19,8 @@ import java.util.stream.Collectors;
  * <p>After that it looks at the set every 5 minutes, and warns about leftovers and about tasks that somebody has
  * changed or deleted. It does not undo such changes, and it {@link XCronTaskSet.Builder#prune prunes} only once.
  * Otherwise the old and the new instances of a rolling deployment would keep overwriting each other's tasks.
+ *
+ * <p>With a {@link XCronTaskSet.Builder#checkPath}, it also has xcron send a test callback at each look.
  *
  * <p>Servers before 0.5 get the tasks without {@link XCronTask.Builder#mustReport}, and no manual tasks, until they are
  * upgraded.
@@ -33,17 +36,18 @@ public final class XCronDeclaration implements AutoCloseable {
     private final XCronClient client;
     private final XCronTaskSet set;
     private final Duration firstWait;
+    private final CallbackCheck check;
     private final CountDownLatch closed = new CountDownLatch(1);
     private final Thread thread;
 
     // Only the thread writes it. Health checks read it.
-    private volatile Status status = new Status(State.PENDING, null, Collections.emptyList());
+    private volatile Status status = new Status(State.PENDING, Health.UP, null, Collections.emptyList());
 
     // Only the thread uses these. The tasks are those that xcron has accepted, or null before that.
     private List<XCronTask> declared;
     private boolean owesPrune;
 
-    /** How far the declaration is. Only {@link #REFUSED} should make an application unhealthy. */
+    /** How far the declaration is. */
     public enum State {
         /** No server has taken the tasks yet. Those of an earlier start go on. */
         PENDING,
@@ -51,6 +55,16 @@ public final class XCronDeclaration implements AutoCloseable {
         DECLARED,
         /** A task or a setting is wrong, so nothing was changed. It is tried again each minute. */
         REFUSED
+    }
+
+    /** Whether the jobs of this application can run. Do not make its readiness depend on it. */
+    public enum Health {
+        /** Nothing is known to be wrong. An outage of xcron leaves it so. */
+        UP,
+        /** A test callback has not arrived, as is usual while a new instance starts behind a load balancer. */
+        UNKNOWN,
+        /** The set or a test callback was refused, or the tasks call another address. */
+        DOWN
     }
 
     private XCronDeclaration(XCronClient client, XCronTaskSet set, Duration firstWait) {
@@ -61,12 +75,20 @@ public final class XCronDeclaration implements AutoCloseable {
             throw new IllegalArgumentException("set " + set.name + " is a dry run; give it to XCronClient.apply");
         }
         owesPrune = set.prune;
+        check = client instanceof HttpXCronClient ? ((HttpXCronClient) client).checkOf(set) : null;
         thread = Threads.daemon("xcron-declaration-" + set.name, this::runLoop);
     }
 
     /** Returns at once. The set must not be a dry run. */
     public static XCronDeclaration start(XCronClient client, XCronTaskSet set) {
         return start(client, set, Duration.ofSeconds(1));
+    }
+
+    /** Like the other method, but it stays pending until the stage completes, such as when the web server listens. */
+    public static XCronDeclaration start(XCronClient client, XCronTaskSet set, CompletionStage<?> listening) {
+        XCronDeclaration declaration = new XCronDeclaration(client, set, Duration.ofSeconds(1));
+        listening.thenRun(declaration.thread::start);
+        return declaration;
     }
 
     static XCronDeclaration start(XCronClient client, XCronTaskSet set, Duration firstWait) {
@@ -78,6 +100,11 @@ public final class XCronDeclaration implements AutoCloseable {
     /** Once it is {@link State#DECLARED}, it stays so. */
     public State getState() {
         return status.state;
+    }
+
+    /** For a health check. {@link #getProblem} has the cause. */
+    public Health getHealth() {
+        return status.health;
     }
 
     /**
@@ -121,8 +148,9 @@ public final class XCronDeclaration implements AutoCloseable {
         while (closed.getCount() > 0) {
             int wait = DECLARED_WAIT;
             try {
-                look();
-                backoff = 1;
+                boolean awaitsCallback = look();
+                wait = awaitsCallback ? backoff : wait;
+                backoff = awaitsCallback ? Math.min(2 * backoff, MAX_PENDING_WAIT) : 1;
             } catch (RuntimeException | Error failure) {
                 fail(failure);
                 wait = isRefusal(failure) ? REFUSED_WAIT : backoff;
@@ -132,7 +160,17 @@ public final class XCronDeclaration implements AutoCloseable {
         }
     }
 
-    private void look() {
+    /** Returns whether a test callback has failed. */
+    private boolean look() {
+        boolean mayMove = declared == null && check != null && set.checkPath != null;
+        Optional<String> moved = mayMove ? check.findElsewhere(findStored()) : Optional.empty();
+        Optional<CallbackCheck.Fault> obstacle = moved.flatMap(text -> check.findFault());
+        if (obstacle.isPresent()) {
+            String why = moved.get() + " The tasks move here only when callbacks arrive. " + obstacle.get().text;
+            publish(new Status(State.PENDING, healthOf(obstacle), why, status.leftovers));
+            return true;
+        }
+
         List<String> problems = new ArrayList<>();
         List<String> changed = declared == null ? Collections.emptyList() : findChanged();
         if (!changed.isEmpty()) {
@@ -145,13 +183,35 @@ public final class XCronDeclaration implements AutoCloseable {
             problems.add("The servers are older than 0.5, so the tasks are declared without must_report: any 2xx"
                 + " response counts as a success. Manual tasks are left out.");
         }
-        String problem = problems.isEmpty() ? null : String.join(" ", problems);
         List<String> leftovers = status.leftovers;
+        Health health = status.state == State.DECLARED ? status.health : Health.UP;
         try {
-            leftovers = findLeftovers();
+            List<XCronStoredTask> stored = listSet();
+            leftovers = leftoversIn(stored);
+            Optional<String> elsewhere = check == null ? Optional.empty() : check.findElsewhere(stored);
+            Optional<CallbackCheck.Fault> fault = check == null ? Optional.empty() : check.findFault();
+            elsewhere.ifPresent(problems::add);
+            fault.ifPresent(found -> problems.add("Its jobs cannot run. " + found.text));
+            health = elsewhere.isPresent() ? Health.DOWN : healthOf(fault);
+            return fault.isPresent();
         } finally {
-            publish(new Status(State.DECLARED, problem, leftovers));
+            String problem = problems.isEmpty() ? null : String.join(" ", problems);
+            publish(new Status(State.DECLARED, health, problem, leftovers));
         }
+    }
+
+    private static Health healthOf(Optional<CallbackCheck.Fault> fault) {
+        return fault.map(found -> found.mayPass ? Health.UNKNOWN : Health.DOWN).orElse(Health.UP);
+    }
+
+    private List<XCronStoredTask> listSet() {
+        return client.list(XCronTaskFilter.builder().set(set.name).build()).collect(Collectors.toList());
+    }
+
+    /** The stored tasks that a declaration would change. With adopt, they can belong to no set. */
+    private List<XCronStoredTask> findStored() {
+        return !set.adopt ? listSet() : set.tasks.stream().map(task -> client.query(task.getName()))
+            .filter(Optional::isPresent).map(Optional::get).collect(Collectors.toList());
     }
 
     private List<String> findChanged() {
@@ -175,9 +235,9 @@ public final class XCronDeclaration implements AutoCloseable {
             .map(XCronChange::getName).collect(Collectors.toList());
     }
 
-    private List<String> findLeftovers() {
+    private List<String> leftoversIn(List<XCronStoredTask> stored) {
         Set<String> names = set.tasks.stream().map(XCronTask::getName).collect(Collectors.toSet());
-        return Collections.unmodifiableList(client.list(XCronTaskFilter.builder().set(set.name).build())
+        return Collections.unmodifiableList(stored.stream()
             .map(task -> Objects.toString(task.getName(), task.getId())).filter(name -> !names.contains(name))
             .sorted().collect(Collectors.toList()));
     }
@@ -236,9 +296,11 @@ public final class XCronDeclaration implements AutoCloseable {
         if (declared != null) {
             // An outage is no news about the tasks.
             String problem = isRefusal(failure) ? "The set cannot be checked: " + why : status.problem;
-            publish(new Status(State.DECLARED, problem, status.leftovers));
+            publish(new Status(State.DECLARED, status.health, problem, status.leftovers));
         } else if (closed.getCount() > 0) {
-            publish(new Status(isRefusal(failure) ? State.REFUSED : State.PENDING, why, status.leftovers));
+            publish(isRefusal(failure)
+                ? new Status(State.REFUSED, Health.DOWN, why, status.leftovers)
+                : new Status(State.PENDING, Health.UP, why, status.leftovers));
         }
     }
 
@@ -246,8 +308,8 @@ public final class XCronDeclaration implements AutoCloseable {
     private void publish(Status next) {
         Status last = status;
         boolean news = next.state != last.state || !Objects.equals(next.problem, last.problem);
-        if (news && (next.state != State.PENDING || last.problem == null)) {
-            Level trouble = next.state == State.REFUSED ? Level.SEVERE : Level.WARNING;
+        if (news && (next.state != State.PENDING || next.health != Health.UP || last.problem == null)) {
+            Level trouble = next.health == Health.DOWN ? Level.SEVERE : Level.WARNING;
             Level level = next.problem == null ? Level.INFO : trouble;
             Servers.LOG.log(level, "The tasks of set " + set.name + " are " + ApiValues.wordOf(next.state) + "."
                 + (next.problem == null ? "" : " " + next.problem));
@@ -263,11 +325,13 @@ public final class XCronDeclaration implements AutoCloseable {
 
     private static final class Status {
         private final State state;
+        private final Health health;
         private final String problem;
         private final List<String> leftovers;
 
-        Status(State state, String problem, List<String> leftovers) {
+        Status(State state, Health health, String problem, List<String> leftovers) {
             this.state = state;
+            this.health = health;
             this.problem = problem;
             this.leftovers = leftovers;
         }

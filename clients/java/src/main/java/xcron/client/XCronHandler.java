@@ -4,7 +4,7 @@ package xcron.client;
 @FunctionalInterface
 public interface XCronHandler {
     /**
-     * Returns how the attempt has ended. Null means {@link XCronOutcome#done()}.
+     * Returns how the attempt has ended. Null means {@link XCronOutcome#done()}, unless the run was cancelled.
      *
      * @throws Exception to fail the attempt. xcron tries again, and shows the message to all its readers
      */

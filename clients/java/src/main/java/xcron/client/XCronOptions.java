@@ -50,7 +50,8 @@ public final class XCronOptions {
         return new Builder(Arrays.stream(servers).map(url -> baseOf("servers", url)).collect(Collectors.toList()));
     }
 
-    static ObjectMapper defaultMapper() {
+    /** Returns a new mapper like the one that is used without {@link Builder#objectMapper}. */
+    public static ObjectMapper defaultMapper() {
         return new ObjectMapper().registerModule(IsoTimes.module()).findAndRegisterModules()
             .disable(DeserializationFeature.FAIL_ON_UNKNOWN_PROPERTIES)
             .enable(DeserializationFeature.USE_BIG_DECIMAL_FOR_FLOATS)
@@ -120,7 +121,10 @@ public final class XCronOptions {
             return this;
         }
 
-        /** How long {@link XCronCallbacks#close} waits for long jobs to end and report. The default is 30 seconds. */
+        /**
+         * How long {@link XCronCallbacks#close} waits for long jobs to end and report. The default is 30 seconds. It
+         * cancels them 5 seconds before the end, or after two thirds of a time below 15 seconds.
+         */
         public Builder shutdownTimeout(Duration limit) {
             shutdownTimeout = ApiValues.notNegative("shutdownTimeout", limit);
             return this;

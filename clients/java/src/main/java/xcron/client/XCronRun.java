@@ -19,7 +19,7 @@ import java.util.logging.Logger;
 
 /** The run that a callback belongs to. Thread-safe. */
 public final class XCronRun {
-    private static final Logger LINES = Logger.getLogger("xcron.client.run");
+    private static final Logger LINES = new Log("xcron.client.run");
 
     private final Map<String, String> headers = new TreeMap<>(String.CASE_INSENSITIVE_ORDER);
     private final byte[] body;
@@ -123,8 +123,8 @@ public final class XCronRun {
     }
 
     /**
-     * Whether a long job must stop, because xcron says so or the application stops. Its thread is then interrupted too.
-     * A handler that returns has succeeded, so it must throw if its work is not done.
+     * Whether a long job must stop, because xcron says so or the application's time to stop is running out. Its thread
+     * is then interrupted too. After that, the attempt succeeds only if the handler returns {@link XCronOutcome#done}.
      */
     public boolean isCancelled() {
         return cancelled.getCount() == 0;
@@ -168,14 +168,20 @@ public final class XCronRun {
 
     /** Calls the handler on this thread. Only during the call can a cancellation interrupt the thread. */
     XCronOutcome call(XCronHandler handler) {
+        Runnable endLogContext = LogContext.begin(this);
         try {
             setWorker(Thread.currentThread());
             XCronOutcome outcome = handler.handle(this);
+            if (outcome == null) {
+                // A loop that catches each exception also catches its interrupt, and returns with its work half done.
+                throwIfCancelled();
+            }
             return outcome == null ? XCronOutcome.done() : outcome;
         } catch (Exception failure) {
             return outcomeOf(failure);
         } finally {
             setWorker(null);
+            endLogContext.run();
         }
     }
 

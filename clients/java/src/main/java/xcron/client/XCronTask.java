@@ -95,7 +95,8 @@ public final class XCronTask {
      * @param name a unique name, such as {@code order/1001/cancel}, with 1 to 128 characters of {@code A-Za-z0-9._:/-}
      * @param time rounded up to a full second. It can be at most 5 seconds in the past, unless you call {@link
      *     Builder#runIfPast}
-     * @param path added to {@link XCronOptions.Builder#callbackUrl}; or an absolute URL
+     * @param path added to {@link XCronOptions.Builder#callbackUrl}; or an absolute URL; or the name of a job that
+     *     another application has declared, whose callback, queue, time limits and retries the task then gets
      */
     public static Builder at(String name, Instant time, String path) {
         long seconds = ApiValues.wholeSecondsOf(Duration.between(Instant.EPOCH, time));

@@ -13,6 +13,7 @@ public final class XCronTaskSet {
     final boolean prune;
     final boolean adopt;
     final boolean dryRun;
+    final String checkPath;
 
     private XCronTaskSet(Builder builder) {
         name = builder.name;
@@ -22,6 +23,7 @@ public final class XCronTaskSet {
         prune = builder.prune;
         adopt = builder.adopt;
         dryRun = builder.dryRun;
+        checkPath = builder.checkPath;
     }
 
     /** Returns a builder that has all of this set, but other tasks. */
@@ -47,6 +49,7 @@ public final class XCronTaskSet {
         private boolean prune;
         private boolean adopt;
         private boolean dryRun;
+        private String checkPath;
 
         private Builder(String name) {
             this.name = name;
@@ -88,6 +91,19 @@ public final class XCronTaskSet {
         /** Whether to return the changes and write nothing. */
         public Builder dryRun(boolean value) {
             dryRun = value;
+            return this;
+        }
+
+        /**
+         * A path of this application at which {@link XCronCallbacks#handle} answers with {@code XCronOutcome.done} and
+         * the name of the set. An {@link XCronDeclaration} then has xcron send test callbacks there. It reports when
+         * they do not arrive, and moves no task to this application's address before they do.
+         */
+        public Builder checkPath(String path) {
+            if (path != null && !path.startsWith("/")) {
+                throw new IllegalArgumentException("checkPath is '" + path + "'; must begin with /");
+            }
+            checkPath = path;
             return this;
         }
 

@@ -72,7 +72,8 @@ public class LongJobScenariosTest {
         try (PlayedServer one = new PlayedServer(report -> respond("one", report));
             PlayedServer two = new PlayedServer(report -> respond("two", report))) {
             callbacks = new XCronCallbacks(
-                XCronOptions.servers(one.url(), two.url()).signingSecrets(Nodes.SECRET).build());
+                XCronOptions.servers(one.url(), two.url()).signingSecrets(Nodes.SECRET)
+                    .shutdownTimeout(Duration.ofSeconds(6)).build());
             for (String step : steps) {
                 System.out.println(step);
                 perform(step.split(" "));
@@ -201,6 +202,9 @@ public class LongJobScenariosTest {
         Work own = new Work(run);
         started.add(own);
         String[] step = own.awaitEnd();
+        if ("quietly".equals(step[1])) {
+            return null;
+        }
         if (!step[1].endsWith("anyway")) {
             run.throwIfCancelled();
         }

@@ -1,5 +1,6 @@
 package xcron.spring;
 
+import java.util.concurrent.CompletableFuture;
 import org.springframework.beans.factory.BeanFactoryUtils;
 import org.springframework.beans.factory.BeanNameAware;
 import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
@@ -9,10 +10,12 @@ import org.springframework.beans.factory.support.BeanDefinitionRegistryPostProce
 import org.springframework.context.ApplicationContext;
 import org.springframework.context.ApplicationContextAware;
 import org.springframework.util.ClassUtils;
+import xcron.client.FakeXCronClient;
 import xcron.client.XCronCallbacks;
 import xcron.client.XCronClient;
 import xcron.client.XCronDeclaration;
 import xcron.client.XCronOptions;
+import xcron.client.XCronTaskSet;
 
 /**
  * Adds the beans that the application lacks, after all its configuration classes were read. Each comes from the method
@@ -21,6 +24,7 @@ import xcron.client.XCronOptions;
 final class Beans implements BeanDefinitionRegistryPostProcessor, ApplicationContextAware, BeanNameAware {
     static final String ENDPOINT = "xcronEndpoint";
 
+    private final CompletableFuture<Void> listening = new CompletableFuture<>();
     private String ownName;
     private ApplicationContext context;
     private ConfigurableListableBeanFactory beans;
@@ -73,7 +77,9 @@ final class Beans implements BeanDefinitionRegistryPostProcessor, ApplicationCon
     }
 
     XCronOptions xcronOptions() {
-        return settings.options();
+        XCronOptions.Builder options = settings.options();
+        ApplicationMapper.find(beans).ifPresent(options::objectMapper);
+        return options.build();
     }
 
     XCronClient xcronClient() {
@@ -89,12 +95,15 @@ final class Beans implements BeanDefinitionRegistryPostProcessor, ApplicationCon
     }
 
     XCronDeclaration xcronDeclaration() {
-        return XCronDeclaration.start(
-            beans.getBean(XCronClient.class), beans.getBean(XCronJobs.class).taskSet().build());
+        XCronClient client = beans.getBean(XCronClient.class);
+        XCronTaskSet set = beans.getBean(XCronJobs.class).taskSet().build();
+        return client instanceof FakeXCronClient
+            ? XCronDeclaration.start(client, set)
+            : XCronDeclaration.start(client, set, listening);
     }
 
     Worker xcronWorker() {
-        return new Worker(context, beans, settings, beans.getBean(XCronJobs.class));
+        return new Worker(context, beans, settings, beans.getBean(XCronJobs.class), listening);
     }
 
     private boolean addIfMissing(BeanDefinitionRegistry registry, Class<?> type, String name) {

@@ -25,6 +25,9 @@ import xcron.client.XCronResponse;
 final class Endpoint implements InvocationHandler {
     static final String PATH = "/xcron/jobs/";
 
+    /** Takes the place of a job's name in a test callback. No job can have it. */
+    static final String CHECK = "~check";
+
     /** A task is never larger. The body is read before its signature is known. */
     private static final int MAX_BODY_BYTES = 8 << 20;
 

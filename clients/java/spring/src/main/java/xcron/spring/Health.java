@@ -11,7 +11,7 @@ import java.util.stream.Stream;
 import org.springframework.util.ClassUtils;
 import xcron.client.XCronDeclaration;
 
-/** The health indicator of Spring Boot's Actuator. Only a refusal is unhealthy: an outage of xcron stops no shop. */
+/** The health indicator of Spring Boot's Actuator. It does not change the application's readiness. */
 final class Health implements InvocationHandler {
     private static final String OF_BOOT_4 = "org.springframework.boot.health.contributor.HealthIndicator";
     private static final String OF_BOOT_2_AND_3 = "org.springframework.boot.actuate.health.HealthIndicator";
@@ -32,15 +32,14 @@ final class Health implements InvocationHandler {
     @Override
     public Object invoke(Object proxy, Method method, Object[] arguments) throws ReflectiveOperationException {
         XCronDeclaration current = declaration.get();
-        XCronDeclaration.State state = current.getState();
         Map<String, Object> details = new LinkedHashMap<>();
         if (arguments == null || Boolean.TRUE.equals(arguments[0])) {
-            details.put("state", state.name().toLowerCase(Locale.ROOT));
+            details.put("state", current.getState().name().toLowerCase(Locale.ROOT));
             current.getProblem().ifPresent(problem -> details.put("problem", problem));
             details.put("leftovers", current.getLeftovers());
         }
-        Object builder =
-            method.getReturnType().getMethod(state == XCronDeclaration.State.REFUSED ? "down" : "up").invoke(null);
+        String status = current.getHealth().name().toLowerCase(Locale.ROOT);
+        Object builder = method.getReturnType().getMethod(status).invoke(null);
         Method withDetail = builder.getClass().getMethod("withDetail", String.class, Object.class);
         for (Map.Entry<String, Object> detail : details.entrySet()) {
             withDetail.invoke(builder, detail.getKey(), detail.getValue());

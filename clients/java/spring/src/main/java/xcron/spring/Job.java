@@ -13,6 +13,9 @@ import xcron.client.XCronTask;
 
 /** One {@link XCronJob} on a method, and the tasks that it stands for. Immutable. */
 final class Job {
+    /** As in Spring's own annotation. The task stays, without its schedule and the options of one. */
+    private static final String SWITCHED_OFF = "-";
+
     private static final ObjectMapper JSON = new ObjectMapper().enable(DeserializationFeature.FAIL_ON_TRAILING_TOKENS);
 
     final JobMethod method;
@@ -76,6 +79,10 @@ final class Job {
 
     /** Defaults are left out, because the server refuses some options for some schedules. */
     private XCronTask periodicTask() {
+        if (settings.resolve(options.cron()).filter(SWITCHED_OFF::equals).isPresent()) {
+            XCronTask.Builder manual = withRunOptions(XCronTask.manual(name, path()));
+            return (options.keepRuns() == 0 ? manual : manual.keepRuns(options.keepRuns())).build();
+        }
         XCronTask.Builder builder = withRunOptions(settings.resolve(options.cron())
             .map(cron -> XCronTask.cron(name, cron, path())).orElseGet(() -> XCronTask.manual(name, path())));
         settings.resolve(options.zone()).map(ZoneId::of).ifPresent(builder::timeZone);

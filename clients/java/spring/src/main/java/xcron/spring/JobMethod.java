@@ -55,6 +55,7 @@ final class JobMethod {
             throw refusal("is in no interface of the bean's proxy; add it to one, or set proxyTargetClass", hidden);
         }
         invocable.setAccessible(true);
+        CancelledCalls.addTo(bean);
         return run -> call(bean, invocable, run);
     }
 
@@ -94,7 +95,7 @@ final class JobMethod {
             return XCronOutcome.giveUp("the body does not fit " + this + ": " + wrong.getCause().getMessage());
         }
         try {
-            Object result = invocable.invoke(bean, arguments);
+            Object result = CancelledCalls.call(run, invocable, bean, arguments);
             return result instanceof XCronOutcome ? (XCronOutcome) result : XCronOutcome.done((String) result);
         } catch (InvocationTargetException wrapped) {
             Throwable thrown = wrapped.getCause();

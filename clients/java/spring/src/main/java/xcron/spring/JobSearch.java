@@ -1,6 +1,7 @@
 package xcron.spring;
 
 import java.lang.reflect.Method;
+import java.lang.reflect.Modifier;
 import java.util.Collections;
 import java.util.Map;
 import java.util.Set;
@@ -10,8 +11,13 @@ import java.util.logging.Logger;
 import org.springframework.aop.SpringProxy;
 import org.springframework.aop.framework.AopProxyUtils;
 import org.springframework.beans.factory.ListableBeanFactory;
+import org.springframework.beans.factory.annotation.AnnotatedBeanDefinition;
+import org.springframework.beans.factory.config.BeanDefinition;
+import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
+import org.springframework.context.annotation.Lazy;
 import org.springframework.core.MethodIntrospector;
 import org.springframework.core.annotation.AnnotatedElementUtils;
+import org.springframework.core.type.MethodMetadata;
 import org.springframework.util.ClassUtils;
 
 /** Finds the methods with {@link XCronJob}. It goes by the types of beans, so lazy beans without jobs stay lazy. */
@@ -37,6 +43,27 @@ final class JobSearch {
             }));
         }
         return jobs;
+    }
+
+    /**
+     * Creates the beans whose class nobody knows before, because their {@code @Bean} method returns an interface or an
+     * abstract class. Lazy initialization would hide their jobs. Spring's own beans and {@code @Lazy} ones stay lazy.
+     */
+    static void createHidden(ConfigurableListableBeanFactory beans) {
+        for (String name : beans.getBeanDefinitionNames()) {
+            BeanDefinition definition = beans.getBeanDefinition(name);
+            MethodMetadata factory = definition instanceof AnnotatedBeanDefinition
+                ? ((AnnotatedBeanDefinition) definition).getFactoryMethodMetadata()
+                : null;
+            if (factory == null || !definition.isSingleton() || factory.isAnnotated(Lazy.class.getName())
+                || factory.getDeclaringClassName().startsWith("org.springframework.")) {
+                continue;
+            }
+            Class<?> type = beans.getType(name);
+            if (type == Object.class || type != null && Modifier.isAbstract(type.getModifiers())) {
+                beans.getBean(name);
+            }
+        }
     }
 
     private static Class<?> classOf(ListableBeanFactory beans, String beanName) {

@@ -23,7 +23,10 @@ public @interface XCronJob {
     /** The name of the task, such as {@code pay/settle}. Another name is another task. */
     String name();
 
-    /** A cron expression, {@code @every 1h} or {@code @after pay/settle}. Without it, the job runs only on request. */
+    /**
+     * A cron expression, {@code @every 1h} or {@code @after pay/settle}. Without it, or with "-", the job runs only on
+     * request.
+     */
     String cron() default "";
 
     /** The zone of the cron expression, such as {@code Asia/Shanghai}. The default is the server's. */

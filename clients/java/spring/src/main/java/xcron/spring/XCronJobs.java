@@ -4,23 +4,30 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.Collection;
 import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.Function;
+import java.util.stream.Stream;
 import org.springframework.beans.factory.BeanFactoryUtils;
-import org.springframework.beans.factory.ListableBeanFactory;
+import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
 import xcron.client.XCronCalendar;
+import xcron.client.XCronClient;
 import xcron.client.XCronQueue;
+import xcron.client.XCronScheduled;
 import xcron.client.XCronTask;
 import xcron.client.XCronTaskSet;
 
-/** The bean that knows the {@link XCronJob} methods, and makes tasks for them. It calls no server. Thread-safe. */
+/** The bean that knows the {@link XCronJob} methods, and makes tasks for them. Thread-safe. */
 public final class XCronJobs {
-    private final ListableBeanFactory beans;
+    final BackgroundCalls background = new BackgroundCalls();
+
+    private final ConfigurableListableBeanFactory beans;
     private final Settings settings;
 
     // No lock, because a search can wait for Spring's. Two threads that search at once find the same.
     private volatile Map<String, Job> found;
     private volatile boolean setTaken;
 
-    XCronJobs(ListableBeanFactory beans, Settings settings) {
+    XCronJobs(ConfigurableListableBeanFactory beans, Settings settings) {
         this.beans = beans;
         this.settings = settings;
     }
@@ -29,27 +36,53 @@ public final class XCronJobs {
      * Begins a one-time task that calls a job's method, with the job's body, queue, time limits and retries.
      *
      * @param name that of the new task, such as {@code order/1001/cancel}
-     * @param job the name in the {@link XCronJob}
+     * @param job the name in the {@link XCronJob}. A program without jobs can name that of another program
      */
     public XCronTask.Builder at(String name, Instant time, String job) {
-        return get(job).withRunOptions(XCronTask.at(name, time, get(job).path()));
+        return taskOf(job, path -> XCronTask.at(name, time, path));
     }
 
     /** Like {@link #at}, with a delay. Zero means now. */
     public XCronTask.Builder after(String name, Duration delay, String job) {
-        return get(job).withRunOptions(XCronTask.after(name, delay, get(job).path()));
+        return taskOf(job, path -> XCronTask.after(name, delay, path));
+    }
+
+    /**
+     * Schedules a task in the background when the current transaction has committed, or at once if there is none. The
+     * caller never waits for xcron. A failure is logged, and so is a call that finds 10,000 others waiting. The task is
+     * lost if the process dies first, so let a periodic job look for work that is left.
+     *
+     * @return the result of the call. After a rollback, it is cancelled
+     */
+    public CompletableFuture<XCronScheduled> scheduleAfterCommit(XCronTask task) {
+        XCronClient client = beans.getBean(XCronClient.class);
+        CompletableFuture<XCronScheduled> result = new CompletableFuture<>();
+        Transactions.afterEnd(mayHaveCommitted -> {
+            if (mayHaveCommitted) {
+                background.schedule(client, task, result);
+            } else {
+                result.cancel(false);
+            }
+        });
+        return result;
     }
 
     /** The jobs, and all beans that are tasks, queues or calendars. An application's own declaration starts with it. */
     public XCronTaskSet.Builder taskSet() {
         XCronTaskSet.Builder set = XCronTaskSet.named(settings.setName())
-            .prune(settings.isOn("xcron.prune", false)).adopt(settings.isOn("xcron.adopt", false));
+            .prune(settings.isOn("xcron.prune", false)).adopt(settings.isOn("xcron.adopt", false))
+            .checkPath(all().isEmpty() ? null : Endpoint.PATH + Endpoint.CHECK);
         all().values().forEach(job -> set.task(job.task));
         beansOf(XCronTask.class).forEach(set::task);
         beansOf(XCronQueue.class).forEach(set::queue);
         beansOf(XCronCalendar.class).forEach(set::calendar);
         setTaken = true;
         return set;
+    }
+
+    boolean hasOtherItems() {
+        return Stream.of(XCronTask.class, XCronQueue.class, XCronCalendar.class)
+            .anyMatch(type -> !beansOf(type).isEmpty());
     }
 
     boolean isSetTaken() {
@@ -66,6 +99,7 @@ public final class XCronJobs {
     /** Call it when all beans exist. Before that, Spring knows only the declared type of a bean from a method. */
     Map<String, Job> complete() {
         Map<String, Job> earlier = found;
+        JobSearch.createHidden(beans);
         found = search();
         for (Job job : found.values()) {
             if (setTaken && !earlier.containsKey(job.name)) {
@@ -81,12 +115,13 @@ public final class XCronJobs {
         return JobSearch.find(beans, names, settings);
     }
 
-    private Job get(String name) {
+    private XCronTask.Builder taskOf(String name, Function<String, XCronTask.Builder> withPath) {
         Job job = all().get(name);
-        if (job == null) {
-            throw new IllegalArgumentException("job is '" + name + "'; must be one of " + all().keySet());
+        if (job == null && !all().isEmpty()) {
+            throw new IllegalArgumentException("job is '" + name + "'; must be one of " + all().keySet()
+                + ". For the job of another program, give its name as the path of an XCronTask");
         }
-        return job;
+        return job == null ? withPath.apply(name) : job.withRunOptions(withPath.apply(job.path()));
     }
 
     private <T> Collection<T> beansOf(Class<T> type) {

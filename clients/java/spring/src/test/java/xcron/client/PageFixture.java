@@ -136,6 +136,9 @@ public abstract class PageFixture {
             .replace("http://localhost:8000", String.join(",", nodes)).replace("http://localhost:8080", service));
         Map<String, String> environment = environmentOf(nodes);
         environment.put("DATABASE_URL", databaseUrl());
+
+        // A stop then cancels a job after 2 seconds.
+        environment.put("XCRON_SHUTDOWN_TIMEOUT", "7s");
         Process process = java(environment,
             Stream.concat(Stream.of(Host.class.getName(), port), Stream.of(classes)).toArray(String[]::new));
         Await.until("the application", () -> Nodes.statusOf("GET", service) != 0 || !process.isAlive());

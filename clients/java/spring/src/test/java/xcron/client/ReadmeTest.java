@@ -81,6 +81,7 @@ public class ReadmeTest extends PageFixture {
             Await.until("the settlement", () -> output().contains("settling"));
             nodes.kill(0);
             assertEquals(200, Nodes.statusOf("POST", service + "/orders/1002"));
+            awaitTask(xcron, "order/1002/cancel");
             xcron.run("order/1002/cancel", Instant.now().minusSeconds(1));
             Await.until("the cancellation", () -> output().contains("cancelling 1002"));
             assertTrue(busy.delete());

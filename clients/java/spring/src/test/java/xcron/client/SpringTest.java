@@ -6,6 +6,8 @@ import static org.junit.Assert.assertThrows;
 import static org.junit.Assert.assertTrue;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.ObjectMapper;
+import com.fasterxml.jackson.databind.PropertyNamingStrategies;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.io.IOException;
 import java.io.InputStream;
@@ -23,6 +25,7 @@ import java.util.Arrays;
 import java.util.Collections;
 import java.util.Comparator;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -50,7 +53,9 @@ import org.springframework.core.io.support.SpringFactoriesLoader;
 import org.springframework.jdbc.core.JdbcTemplate;
 import org.springframework.scheduling.annotation.Async;
 import org.springframework.scheduling.annotation.Scheduled;
+import org.springframework.transaction.PlatformTransactionManager;
 import org.springframework.transaction.annotation.Transactional;
+import org.springframework.transaction.support.TransactionTemplate;
 import org.springframework.util.StreamUtils;
 import org.springframework.web.bind.annotation.RequestMapping;
 import org.springframework.web.bind.annotation.RestController;
@@ -69,7 +74,7 @@ public class SpringTest {
     private final Map<String, Object> properties = new HashMap<>();
     private final List<AnnotationConfigApplicationContext> contexts = new ArrayList<>();
     private final int port = Nodes.freePort();
-    private Server server;
+    private final List<Server> servers = new ArrayList<>();
 
     @Before
     public void setProperties() {
@@ -82,7 +87,7 @@ public class SpringTest {
 
     @After
     public void stop() throws Exception {
-        if (server != null) {
+        for (Server server : servers) {
             server.stop();
         }
         contexts.forEach(AnnotationConfigApplicationContext::close);
@@ -174,8 +179,8 @@ public class SpringTest {
             assertRefused(name.replace("[0]", "") + " is not set", Configured.class);
             properties.put(name, value);
         }
-        properties.put("xcron.prune", "yes");
-        assertRefused("xcron.prune is 'yes'", Configured.class);
+        properties.put("xcron.prune", "maybe");
+        assertRefused("xcron.prune is 'maybe'", Configured.class);
         properties.remove("spring.application.name");
         assertRefused("xcron.set is not set", Configured.class);
     }
@@ -235,6 +240,102 @@ public class SpringTest {
         root.close();
 
         assertEquals(Arrays.asList("job ended", "pool closed"), job.pool.events);
+    }
+
+    @Test
+    public void theFirstSourceOfAListDecidesInEitherForm() throws Exception {
+        try (PlayedServer prod = new PlayedServer(request -> "{\"code\":0,\"data\":{\"task_id\":\"7\"}}")) {
+            properties.put("xcron.servers[0]", prod.url());
+            properties.put("xcron.timeout", "5000");
+            AnnotationConfigApplicationContext context = start(Enabled.class);
+            context.getEnvironment().getPropertySources().addLast(
+                new MapPropertySource("dev", Collections.singletonMap("xcron.servers", "http://127.0.0.1:1")));
+            context.getDefaultListableBeanFactory().destroySingleton("xcronOptions");
+            XCronClient client = XCronClient.create(context.getBean(XCronOptions.class));
+
+            assertEquals("7", client.schedule(XCronTask.manual("a", "/a").build()).getTaskId());
+        }
+    }
+
+    @Test
+    public void aBodyIsReadWithTheMapperOfTheApplicationOrWithTheOneThatWroteIt() throws Exception {
+        serve(SnakeCase.class);
+
+        assertEquals("200 7", call("order", "{\"order_id\": 7}"));
+        assertEquals("200 8", call("order", "{\"orderId\": 8}"));
+        assertEquals("200 9", call("order", "{\"order_id\": 9, \"more\": 1}"));
+    }
+
+    @Test
+    public void aTaskIsScheduledAfterTheCommitAndNotAfterARollback() {
+        AnnotationConfigApplicationContext context = start(Enabled.class, Fake.class, Host.Database.class);
+        XCronJobs jobs = context.getBean(XCronJobs.class);
+        FakeXCronClient fake = context.getBean(FakeXCronClient.class);
+
+        for (String name : Arrays.asList("kept", "undone")) {
+            new TransactionTemplate(context.getBean(PlatformTransactionManager.class)).execute(transaction -> {
+                jobs.scheduleAfterCommit(jobs.after(name, Duration.ZERO, "other/job").build());
+                assertFalse(fake.getTasks().containsKey(name));
+                if ("undone".equals(name)) {
+                    transaction.setRollbackOnly();
+                }
+                return null;
+            });
+        }
+        jobs.scheduleAfterCommit(jobs.after("plain", Duration.ZERO, "other/job").build());
+
+        assertEquals(new HashSet<>(Arrays.asList("kept", "plain")), fake.getTasks().keySet());
+    }
+
+    @Test
+    public void aCancelledJobThatReturnsCommitsNothing() throws Exception {
+        properties.put("xcron.shutdown-timeout", "1500ms");
+        AnnotationConfigApplicationContext root = serve(Host.Database.class, Swallowing.class);
+        JdbcTemplate db = root.getBean(JdbcTemplate.class);
+        db.execute("CREATE TABLE ledger (cents INT)");
+        Map<String, String> headers = callOf("{}").getHeaders(Nodes.SECRET);
+        headers.put("X-Xcron-Report-Token", "token");
+        send("swallowing", headers, "{}".getBytes(StandardCharsets.UTF_8));
+        CountDownLatch[] steps = root.getBean(Swallowing.class).steps();
+        steps[0].await();
+
+        root.close();
+        steps[1].await();
+
+        // The write waits until the job's transaction has ended.
+        assertEquals(0, db.update("DELETE FROM ledger"));
+    }
+
+    @Test
+    public void aLazyBeanBehindAnInterfaceHasItsJobAndADashSwitchesAJobOff() throws Exception {
+        Map<String, XCronTask> tasks = declared(start(Enabled.class, Fake.class, LazyFactory.class)).getTasks();
+
+        assertEquals(Optional.of("@manual"), tasks.get("off").getSchedule());
+        assertFalse(tasks.get("off").getOptions().has("done_within"));
+    }
+
+    @Test
+    public void onlyAnApplicationThatGetsItsTestCallbackIsHealthyOrMovesTasks() throws Exception {
+        try (Nodes nodes = new Nodes("XCRON_TEST_SERVER", folder.newFolder(), 1)) {
+            properties.put("xcron.servers[0]", nodes.urls.get(0));
+            XCronDeclaration withoutServer = start(Enabled.class, Configured.class).getBean(XCronDeclaration.class);
+            XCronClient client = XCronClient.create(nodes.options().build());
+            XCronDeclaration real = serveAt(port, "/shop");
+            Await.until("the declaration", () -> real.getState() == XCronDeclaration.State.DECLARED);
+            assertEquals("UP Optional.empty", real.getHealth() + " " + real.getProblem());
+            assertEquals(XCronDeclaration.State.PENDING, withoutServer.getState());
+
+            int other = Nodes.freePort();
+            properties.put("xcron.callback-url", "http://127.0.0.1:" + other);
+            XCronDeclaration wrongPath = serveAt(other, "/shop");
+            Await.until("the cause", () -> wrongPath.getProblem().orElse("").contains("context path"));
+
+            assertEquals("PENDING DOWN", wrongPath.getState() + " " + wrongPath.getHealth());
+            client.schedule(XCronTask.after("foreign", Duration.ofHours(1), "class").maxAttempts(3).build());
+            JsonNode foreign = client.query("foreign").get().getJson();
+            assertEquals("http://127.0.0.1:" + port + "/shop/xcron/jobs/class", foreign.at("/callback/url").asText());
+            assertEquals("3 true", foreign.at("/retry/max_attempts") + " " + foreign.at("/async/must_report"));
+        }
     }
 
     @Test
@@ -362,8 +463,16 @@ public class SpringTest {
         AnnotationConfigWebApplicationContext web = new AnnotationConfigWebApplicationContext();
         web.setParent(root);
         web.register(AllPaths.class);
-        server = Host.serve(web, port, "/shop");
+        servers.add(Host.serve(web, port, "/shop"));
         return root;
+    }
+
+    private XCronDeclaration serveAt(int ownPort, String contextPath) throws Exception {
+        AnnotationConfigWebApplicationContext web = new AnnotationConfigWebApplicationContext();
+        web.setParent(start(Enabled.class, Configured.class));
+        web.register(AllPaths.class);
+        servers.add(Host.serve(web, ownPort, contextPath));
+        return web.getBean(XCronDeclaration.class);
     }
 
     private String call(String job, String body) throws IOException {
@@ -524,6 +633,62 @@ public class SpringTest {
             } finally {
                 pool.events.add("job ended");
             }
+        }
+    }
+
+    static class Order {
+        public long orderId;
+    }
+
+    static class SnakeCase {
+        @Bean
+        static ObjectMapper mapper() {
+            return new ObjectMapper().setPropertyNamingStrategy(PropertyNamingStrategies.SNAKE_CASE);
+        }
+
+        @XCronJob(name = "order")
+        public String run(Order order) {
+            return Long.toString(order.orderId);
+        }
+    }
+
+    static class Swallowing {
+        final CountDownLatch[] steps = {new CountDownLatch(1), new CountDownLatch(1)};
+
+        @Autowired
+        JdbcTemplate db;
+
+        /** The job has booked, and it has returned. */
+        public CountDownLatch[] steps() {
+            return steps;
+        }
+
+        @XCronJob(name = "swallowing")
+        @Transactional
+        public void run() {
+            db.update("INSERT INTO ledger VALUES (1)");
+            try {
+                steps[0].countDown();
+                new CountDownLatch(1).await();
+            } catch (InterruptedException swallowed) {
+                steps[1].countDown();
+            }
+        }
+    }
+
+    static class SwitchedOff implements Runnable {
+        @Override
+        @XCronJob(name = "off", cron = "${off.cron:-}", doneWithin = "5h", inOrder = true)
+        public void run() {
+        }
+    }
+
+    /** Its beans are lazy without an annotation of their own, as under Spring Boot's lazy initialization. */
+    @Lazy
+    static class LazyFactory {
+        @Bean
+        Runnable hidden() {
+            return new SwitchedOff();
         }
     }
 
