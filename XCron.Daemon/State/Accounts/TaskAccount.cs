@@ -186,12 +186,16 @@ internal sealed class TaskAccount(TaskRecord task, IFailedRuns? listed = null)
         return time with { Standing = HasSucceeded(latest, runs) ? Standing.Succeeded : StandingOf(time) };
     }
 
-    /// <summary>Whoever repeats a success asks for the work again, so only a success since then counts.</summary>
+    /// <summary>
+    /// Whoever repeats a success asks for the work again, so only a success since then counts. A backfill goes on when
+    /// its time has succeeded, so it trusts no clock: after one was set back, an old success would look new.
+    /// </summary>
     private bool HasSucceeded(RunAccount? latest, List<RunAccount> runs) => latest?.Ended is { } last
         && (last.Status == RunStatus.Ok
             || (latest.IsOnlyListed && !listed!.IsUnrepeated(task.Id.Value, last.ScheduledMs, last.Sequence))
-            || runs.Exists(run => run.Ended is { Status: RunStatus.Ok } success
-                && success.EndMs > (last.StartMs != 0 ? last.StartMs : last.EndMs)));
+            || (!last.Marks.HasFlag(RunMarks.Backfill)
+                && runs.Exists(run => run.Ended is { Status: RunStatus.Ok } success
+                    && success.EndMs > (last.StartMs != 0 ? last.StartMs : last.EndMs))));
 
     /// <summary>For a time without a known success. The first line that fits decides.</summary>
     private Standing StandingOf(TimeAccount time) => time switch
