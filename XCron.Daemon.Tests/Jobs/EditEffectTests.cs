@@ -22,6 +22,18 @@ internal sealed class EditEffectTests : IDisposable
 
     public void Dispose() => _world.Dispose();
 
+    [TestCase(""" "working_days": [15] """)]
+    [TestCase(""" "day_off": "next" """)]
+    public async Task An_interval_takes_no_rule_of_a_calendar_without_one(string field)
+    {
+        using var world = new JobWorld();
+        await world.CreateAsync("job", "@every 24h");
+
+        var answer = await world.PostAsync("updateTask", $$"""{"name": "job", {{field}} }""");
+
+        Assert.That(answer.Message, Does.Contain("is set, but calendar is not"));
+    }
+
     [TestCase(0, "0 7 * * *", "15 09:30, 16 07:00")]
     [TestCase(0, "0 11 * * *", "15 11:00, 16 11:00")]
     [TestCase(2, "0 11 * * *", "15 09:30, 16 11:00")]

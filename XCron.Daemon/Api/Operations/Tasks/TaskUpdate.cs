@@ -58,7 +58,7 @@ internal sealed class TaskUpdate(TaskValidator validator, ITaskReader tasks)
         error = null;
         var isSameInterval = IsSameInterval(in task, in before);
         var isSameGrid = IsSameGrid(in task, in before)
-            || (isSameInterval && !task.IsSet(TaskFields.Calendar) && !before.IsSet(TaskFields.Calendar));
+            || (isSameInterval && !task.IsSet(TaskFields.Calendar) && TaskCalendar.IsSameRule(in task, in before));
         var isChanged = !isSameGrid || IsMoved(in task, in before, record);
         if ((isSameGrid || isSameInterval) && task.IsSame(TaskFields.StartAt, in before))
             task.KeptDueMs = record.NextDueMs;
