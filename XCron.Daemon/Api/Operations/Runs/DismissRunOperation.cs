@@ -1,6 +1,7 @@
 using XCron.Daemon.Basics.Contract;
 using XCron.Daemon.Basics.Formats.Json;
 using XCron.Daemon.State;
+using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Commands;
 using XCron.Daemon.State.Rules;
 using XCron.Proto.Tasks;
@@ -124,7 +125,8 @@ internal sealed class DismissRunOperation(StateAccess state, ApiSettings setting
         }
 
         var dismissed = done.Sum(static step => step.Dismissed);
-        if (dismissed == 0 && request.UntilMs == 0)
+        if (dismissed == 0 && request.UntilMs == 0
+            && state.AccountOf(first).At(request.ScheduledMs).Standing != Standing.Dismissed)
             warnings.Add(DismissalCheck.NothingDismissed);
         return new DismissResponse
         {
