@@ -1,4 +1,5 @@
 using System.Text.Json;
+using XCron.Daemon.Basics.Contract;
 
 namespace XCron.Daemon.Tests.Api;
 
@@ -19,7 +20,7 @@ internal sealed record ApiAnswer(int Status, IReadOnlyDictionary<string, string>
 
     private static JsonElement Parse(string text)
     {
-        using var document = JsonDocument.Parse(text);
+        using var document = JsonDocument.Parse(text, new() { MaxDepth = ResponseJson.MaxDepth });
         return document.RootElement.Clone();
     }
 }

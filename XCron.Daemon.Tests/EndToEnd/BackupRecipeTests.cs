@@ -65,7 +65,7 @@ internal sealed class BackupRecipeTests : DaemonFixture
 
         var output = await TypeAsync(Recipe("--only"), _old);
 
-        Assert.That(output, Does.Contain("To create: 2 tasks, 1 queue.").And.Contain("same chains: pay/report"));
+        Assert.That(output, Does.Contain("To create: 2 tasks, 1 queue.").And.Contain("Linked to them: pay/report"));
         Assert.That(await NamesAsync(_old, "state=scheduled"), Is.EqualTo(["pay/report", "pay/settle"]));
         Assert.That(await NamesAsync(_old, "type=2"), Is.Empty);
     }

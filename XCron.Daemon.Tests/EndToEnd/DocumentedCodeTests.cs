@@ -178,7 +178,7 @@ internal sealed partial class DocumentedCodeTests : DaemonFixture
                     {"type":2,"format":"+0s","name":"{{name}}","callback":{"url":"{{url}}{{batches}}"},
                      "async":{"timeout":600},"retry":{"min_backoff":600,"max_backoff":600} }
                     """);
-                await UntilRunAsync(daemon, name, batches == 0 ? "end_time" : "accept_time", static _ => true);
+                await UntilRunAsync(daemon, name, batches == 0 ? "end_time" : "accept_time", static at => at != "");
             }
 
             using var signal = Start("bash", "-c", $"kill {worker.Id}");
@@ -186,8 +186,8 @@ internal sealed partial class DocumentedCodeTests : DaemonFixture
 
             await UntilRunAsync(daemon, "wrong", "status", static status => status == "failed");
             await UntilRunAsync(daemon, "short", "status", static status => status == "ok");
-            var cancelled = await UntilRunAsync(daemon, "endless", "error", static _ => true);
-            Assert.That((worker.ExitCode, cancelled.TryGetProperty("end_time", out _)), Is.EqualTo((0, false)));
+            var cancelled = await UntilRunAsync(daemon, "endless", "error", static error => error != "");
+            Assert.That((worker.ExitCode, $"{cancelled.GetProperty("status")}"), Is.EqualTo((0, "running")));
         }
         finally
         {

@@ -61,6 +61,11 @@ internal sealed class SchedulerSimulationTests
 
     [Test]
     [Category("Slow")]
+    public void A_backfill_waits_for_its_failed_repetition_after_the_clock_was_set_back() => Assert.That(
+        Run(WorkloadKind.Backfills, firstSeed: 157, seeds: 1).Debts["repeated"], Is.GreaterThan(0));
+
+    [Test]
+    [Category("Slow")]
     public async Task Until_the_version_is_raised_the_nodes_write_only_what_0_2_reads()
     {
         // If a loop proposes something new, the guard ends the simulation.

@@ -11,7 +11,8 @@ internal static partial class PublicNames
     public static async Task<SortedSet<string>> OfAsync(DaemonProcess daemon)
     {
         var names = new SortedSet<string>(StringComparer.Ordinal);
-        Collect(await daemon.GetAsync("/openapi/v1.json"), "api", names);
+        var document = await daemon.GetAsync("/openapi/v1.json");
+        Collect(document, "api", names, document.GetProperty("components").GetProperty("schemas"));
         var help = await PrintAsync([.. daemon.Program, "--help"]);
         names.UnionWith(Flag().Matches(help).Select(static flag => $"server {flag}"));
         await CollectAsync(daemon.Program, [], names);
@@ -19,10 +20,10 @@ internal static partial class PublicNames
     }
 
     /// <summary>Adds each name in the OpenAPI document, with the names above it.</summary>
-    private static void Collect(JsonElement value, string path, SortedSet<string> names)
+    private static void Collect(JsonElement value, string path, SortedSet<string> names, JsonElement schemas)
     {
         foreach (var item in value.ValueKind == JsonValueKind.Array ? value.EnumerateArray().ToArray() : [])
-            Collect(item, path, names);
+            Collect(item, path, names, schemas);
         foreach (var field in value.ValueKind == JsonValueKind.Object ? value.EnumerateObject().ToArray() : [])
         {
             switch (field.Name)
@@ -31,9 +32,13 @@ internal static partial class PublicNames
                     foreach (var named in field.Value.EnumerateObject())
                     {
                         names.Add($"{path} {named.Name}");
-                        Collect(named.Value, $"{path} {named.Name}", names);
+                        Collect(named.Value, $"{path} {named.Name}", names, schemas);
                     }
 
+                    break;
+                case "$ref" when field.Value.GetString() == "#/components/schemas/TaskTime":
+                    // 0.5 wrote these fields out at each place.
+                    Collect(schemas.GetProperty("TaskTime"), path, names, schemas);
                     break;
                 case "enum":
                     names.UnionWith(field.Value.EnumerateArray().Select(word => $"{path} = {word.GetRawText()}"));
@@ -42,7 +47,7 @@ internal static partial class PublicNames
                     names.Add($"{path} {field.Value} {value.GetProperty("name")}");
                     break;
                 default:
-                    Collect(field.Value, field.Name == "responses" ? $"{path} response" : path, names);
+                    Collect(field.Value, field.Name == "responses" ? $"{path} response" : path, names, schemas);
                     break;
             }
         }
