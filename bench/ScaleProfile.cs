@@ -86,6 +86,7 @@ internal static class ScaleProfile
 
         Say($"{DueAtOnce:N0} due in one second: {await BurstAsync(load, sink)}");
         await ListAsync(client);
+        await OverviewAsync(client);
         await SnapshotAsync(figures, client);
         Say($"memory after a snapshot: {figures.ResidentMegabytes():0} MB");
         foreach (var signal in new[] { "TERM", "KILL" })
@@ -142,6 +143,29 @@ internal static class ScaleProfile
             Say($"{processor * 1e6 / tasks:0} µs of processor time per run");
             probe.RequireSuccess();
             Say($"creates in the meantime: {Percentiles(probe.Samples)}; memory: {figures.ResidentMegabytes():0} MB");
+        }
+    }
+
+    /// <summary>What the page Now asks for. It shows each answer as it comes, and the families last.</summary>
+    private static async Task OverviewAsync(HttpClient client)
+    {
+        const int Rounds = 9;
+        string[] calls =
+        [
+            "stats", "status", "listTasks?order=next_run&limit=12", "listTasks?last_run=failed&type=1",
+            "listFamilies?last_run=failed", "listTasks?order=next_run&type=1&limit=6", "listFamilies",
+        ];
+        foreach (var call in calls)
+        {
+            var milliseconds = new double[Rounds];
+            for (var round = 0; round < Rounds; round++)
+            {
+                var start = TimeProvider.System.GetTimestamp();
+                await client.GetStringAsync(new Uri($"/xcron/{call}", UriKind.Relative));
+                milliseconds[round] = TimeProvider.System.GetElapsedTime(start).TotalMilliseconds;
+            }
+
+            Say($"{call}: p50 {milliseconds.Order().ElementAt(Rounds / 2):0.0} ms, max {milliseconds.Max():0.0} ms");
         }
     }
 

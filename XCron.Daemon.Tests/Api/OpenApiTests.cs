@@ -74,7 +74,7 @@ internal sealed class OpenApiTests
             "changeTasks",
             "post",
             "action! dry_run state type tag name_prefix url_prefix q last_run queue calendar set task_ids list_ids "
-                + "paused_by until note",
+                + "paused_by family until note",
             [1020, 1040, 1041, 1050, 1051, 1052]),
         (
             "apply",
@@ -88,12 +88,19 @@ internal sealed class OpenApiTests
         (
             "listRuns",
             "get",
-            "task_id name status url_prefix since until ended_since name_prefix queue limit cursor consistency",
-            [1030, 1050]),
+            "task_id name status url_prefix since until ended_since name_prefix queue limit cursor consistency "
+                + "type family run_id",
+            [1020, 1030, 1050]),
+        (
+            "listFamilies",
+            "get",
+            "state type tag name_prefix url_prefix q last_run queue calendar set paused_by family since until "
+                + "consistency",
+            [1020, 1050]),
         (
             "runFailed",
             "post",
-            "since until ended_since url_prefix queue error run_ids set same_id note",
+            "since until ended_since url_prefix queue error run_ids set family same_id note",
             [1040, 1041, 1050, 1051, 1052]),
         ("backfill", "post", "task_id name since until again dry_run plan cancel note",
             [1030, 1040, 1041, 1050, 1051, 1052]),
@@ -119,7 +126,7 @@ internal sealed class OpenApiTests
             "listTasks",
             "get",
             "state type tag name_prefix url_prefix q last_run queue calendar set order limit cursor partial "
-                + "predecessor needs paused_by consistency",
+                + "predecessor needs paused_by family consistency",
             [1020, 1050]),
         ("previewSchedule", "get", "format! timezone count after calendar day_off working_days", [1010, 1011, 1050]),
         ("export", "get", "consistency", [1050, 1051]),
@@ -171,7 +178,7 @@ internal sealed class OpenApiTests
         (
             "events",
             "get",
-            "state type tag name_prefix url_prefix q last_run queue calendar set paused_by",
+            "state type tag name_prefix url_prefix q last_run queue calendar set paused_by family",
             [1020, 1051]),
         ("whoami", "get", "", []),
         ("listAlerts", "get", "consistency", [1050]),

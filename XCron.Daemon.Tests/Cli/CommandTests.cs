@@ -42,7 +42,7 @@ internal sealed class CommandTests : CommandFixture
         }
 
         var json = await Pipe.RunAsync("list", "--prefix", "many/", "--json");
-        var screen = await Terminal.RunAsync("list", "--prefix", "many/");
+        var screen = await Terminal.RunAsync("list", "--family", "many/*");
 
         using var _ = Assert.EnterMultipleScope();
         Assert.That(NamesOf(json), Has.Length.EqualTo(Count).And.Unique);

@@ -32,7 +32,9 @@ internal sealed partial class ConsoleFilesTests
         ["parts/backfill.js", "texts/backfill.js"],
         ["parts/holdups.js", "texts/holdups.js"],
         ["parts/repairs.js", "texts/repairs.js"],
-        ["parts/changes.js", "parts/pause-note.js", "texts/changes.js"],
+        ["pages/run.js", "texts/run.js"],
+        ["pages/named.js"],
+        ["pages/changes.js", "parts/changes.js", "parts/pause-note.js", "texts/changes.js"],
         ["parts/days.js", "parts/dismissal.js", "parts/outstanding.js", "texts/outstanding.js"],
     ];
 
@@ -42,7 +44,7 @@ internal sealed partial class ConsoleFilesTests
     public async Task Every_address_of_a_page_is_the_same_guarded_html(
         [Values(
             "/", "/tasks", "/tasks/912541519840377088", "/new", "/queues", "/failures", "/calendar", "/alerts",
-            "/cluster", "/calendars")]
+            "/cluster", "/calendars", "/tasks/pay/nightly", "/runs/1-1", "/changes")]
         string path)
     {
         var answer = await GetAsync(path);

@@ -88,8 +88,7 @@ internal sealed class ManualRunStoryTests
             $$"""{"token": "{{token}}", "status": "failed", "worker": "pay-2", "log": "<b>boom</b>\n\tat A.b"}""");
 
         await Expect(page.Page.Locator("#runs")).ToContainTextAsync("Worker pay-2");
-        await Expect(page.Page.Locator(".log pre")).ToBeHiddenAsync();
-        await page.Page.Locator(".log summary").ClickAsync();
+        await Expect(page.Page.Locator(".log pre")).ToBeVisibleAsync();
         await page.SeesAsync("<b>boom</b>");
         await Expect(page.Page.Locator("#runs .worker a"))
             .ToHaveAttributeAsync("href", $"https://logs.example/?q={runId}");

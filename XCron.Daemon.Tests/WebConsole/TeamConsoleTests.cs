@@ -40,7 +40,7 @@ internal sealed class TeamConsoleTests
         await Expect(page.Page.Locator(".headline")).ToContainTextAsync("1 run is outstanding");
         await Expect(page.Page.Locator("#outstanding .name")).ToHaveTextAsync(["每日结算 pay/settle"]);
         await Expect(page.Page.Locator("nav .links a"))
-            .ToHaveTextAsync(["Now", "Tasks", "Failures", "Queues", "Calendars"]);
+            .ToHaveTextAsync(["Now", "Tasks", "Failures", "Changes", "Queues", "Calendars"]);
         (string, string)[] pages = [("Failures", "HTTP 503"), ("Queues", "pay/bank"), ("Tasks", "pay/settle")];
         foreach (var (link, text) in pages)
         {

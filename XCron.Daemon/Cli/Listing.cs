@@ -63,6 +63,21 @@ internal sealed class Listing<TItem>(ApiClient api, ApiRequest request, string f
 
 internal static class Listings
 {
+    /// <summary>An older server lacks calls and filters, and a key with a prefix may not ask about nodes.</summary>
+    public static async Task<TData?> TryReadAsync<TData>(
+        this ApiClient api, string call, params (string, string?)[] query)
+        where TData : class
+    {
+        try
+        {
+            return (await api.SendAsync<TData>(ApiRequest.Get(call, query))).Data;
+        }
+        catch (ApiException error) when (error.Code is ApiCode.BadRequest or ApiCode.NoSuchPath or ApiCode.NotAllowed)
+        {
+            return null;
+        }
+    }
+
     public static Listing<TaskResponse> ListTasks(
         this ApiClient api, IReadOnlyList<(string Name, string? Value)> query, int limit = int.MaxValue) =>
         new(api, ApiRequest.Get("listTasks", query), "tasks", limit);

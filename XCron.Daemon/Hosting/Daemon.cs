@@ -134,7 +134,7 @@ internal static class Daemon
         await app.StartAsync(stopping);
         logger.Listening(
             options.Get(Settings.Bind).ToString(), options.Get(Settings.HttpPort),
-            options.Get(Settings.MonitorPort), options.Get(Settings.PeerPort));
+            options.Get(Settings.MonitorPort), options.Get(Settings.PeerPort), ConsoleUrlOf(options));
         int? exitCode = 0;
         LogDamagedException? found = null;
         try
@@ -235,6 +235,10 @@ internal static class Daemon
             return damage;
         }
     }
+
+    private static string ConsoleUrlOf(XCronOptions options) =>
+        $"{(options.Get(Settings.HttpCert).Length == 0 ? "http" : "https")}://"
+        + $"{new IPEndPoint(HealthOf(options).Address, options.Get(Settings.HttpPort))}/";
 
     private static IPEndPoint HealthOf(XCronOptions options)
     {

@@ -91,10 +91,12 @@ internal sealed partial class ConsoleFiles
     private static string? PageOf(string path) => path.TrimEnd('/').Split('/') switch
     {
         [""] => "now",
-        ["", "new"] or ["", "tasks", _, "edit"] => "edit",
-        ["", "tasks", _] => "task",
-        ["", var page and ("tasks" or "queues" or "failures" or "calendar" or "calendars" or "alerts" or "cluster")] =>
-            page,
+        ["", "new"] => "edit",
+        ["", "tasks", var id, "edit"] when id.All(char.IsAsciiDigit) => "edit",
+        ["", "tasks", _, ..] when !path.Contains("/xcron/", StringComparison.Ordinal) => "task",
+        ["", "runs", _] => "run",
+        ["", var page and ("tasks" or "queues" or "failures" or "changes" or "calendar" or "calendars" or "alerts"
+            or "cluster")] => page,
         _ => null,
     };
 

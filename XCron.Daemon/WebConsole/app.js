@@ -10,8 +10,11 @@ import { navigate, start } from './core/router.js';
 
 const Routes = [
   { path: /^\/tasks$/, load: () => import('./pages/tasks.js') },
-  { path: /^\/tasks\/([^/]+)$/, load: () => import('./pages/task.js') },
-  { path: /^\/tasks\/([^/]+)\/edit$/, load: () => import('./pages/edit.js'), isOnDemand: true },
+  { path: /^\/tasks\/(\d+)$/, load: () => import('./pages/task.js') },
+  { path: /^\/tasks\/(\d+)\/edit$/, load: () => import('./pages/edit.js'), isOnDemand: true },
+  { path: /^\/tasks\/(.+)$/, load: () => import('./pages/named.js'), isOnDemand: true },
+  { path: /^\/runs\/([^/]+)$/, load: () => import('./pages/run.js'), isOnDemand: true },
+  { path: /^\/changes$/, load: () => import('./pages/changes.js'), isOnDemand: true },
   { path: /^\/new$/, load: () => import('./pages/edit.js'), isOnDemand: true },
   { path: /^\/queues$/, load: () => import('./pages/queues.js'), isOnDemand: true },
   { path: /^\/failures$/, load: () => import('./pages/failures.js') },
@@ -23,7 +26,7 @@ const Routes = [
 ];
 
 const Links = /** @type {const} */ ([
-  'now', 'tasks', 'failures', 'calendar', 'queues', 'calendars', 'alerts', 'cluster',
+  'now', 'tasks', 'failures', 'calendar', 'changes', 'queues', 'calendars', 'alerts', 'cluster',
 ]);
 
 /** @param {string} path */

@@ -11,19 +11,17 @@ namespace bench.Demo;
 internal sealed class DemoProfile
 {
     private const int PastMinutes = 15;
-    private const int UnpaidSeconds = 90;
     private const string Usage = "usage: demo [--api http://127.0.0.1:8000] [--key API-KEY] [--port 9101]";
 
-    private static readonly TimeSpan BetweenOrders = TimeSpan.FromSeconds(3);
     private static readonly TimeSpan WhileRunning = TimeSpan.FromMilliseconds(50);
 
     private readonly DemoApi _api;
     private readonly NightSettlement _night;
     private readonly int _firstPort;
-    private readonly List<string> _orders = [];
+    private readonly OneTimeTasks _orders;
 
     private DemoProfile(DemoApi api, int firstPort) =>
-        (_api, _night, _firstPort) = (api, new NightSettlement(api), firstPort);
+        (_api, _night, _firstPort, _orders) = (api, new NightSettlement(api), firstPort, new(api, firstPort));
 
     public static async Task<int> RunAsync(string[] arguments)
     {
@@ -86,7 +84,8 @@ internal sealed class DemoProfile
         try
         {
             await Task.WhenAll(
-                [TakeOrdersAsync(stop), _night.RunAsync(stop), .. ShopTasks.All.Select(one => MakeUpAsync(one, stop))]);
+                ShopTasks.All.Select(one => MakeUpAsync(one, stop))
+                    .Append(_orders.RunAsync(stop)).Append(_night.RunAsync(stop)));
         }
         catch (OperationCanceledException) when (stop.IsCancellationRequested)
         {
@@ -125,33 +124,11 @@ internal sealed class DemoProfile
         }
     }
 
-    /// <summary>
-    /// Creates orders. For each order, a task cancels it after a while, unless it is paid before that.
-    /// </summary>
-    private async Task TakeOrdersAsync(CancellationToken stop)
-    {
-        var url = ShopServices.UrlOf(ShopService.Orders, _firstPort);
-        for (var number = 240_817; ; number++)
-        {
-            var name = $"orders/{number}/cancel-if-unpaid";
-            _orders.Add(name);
-            await _api.PostAsync("createTask", $$"""
-                {"type":2,"format":"+{{UnpaidSeconds}}s","name":"{{name}}","tags":{"team":"orders"},
-                 "callback":{"url":"{{url}}/{{number}}/cancel","body":{"reason":"unpaid","notify":true} } }
-                """);
-
-            // Two of three orders are paid, each after some more orders.
-            const int Later = 8;
-            if (_orders.Count > Later && number % 3 != 0)
-                await _api.PostAsync("deleteTask", $$"""{"name":"{{_orders[^Later]}}"}""");
-            await Task.Delay(BetweenOrders, TimeProvider.System, stop);
-        }
-    }
-
     private async Task DeleteAsync()
     {
         await _night.DeleteAsync();
-        foreach (var name in ShopTasks.All.Select(static task => task.Name).Concat(_orders))
+        await _orders.DeleteAsync();
+        foreach (var name in ShopTasks.All.Select(static task => task.Name))
             await _api.PostAsync("deleteTask", $$"""{"name":"{{name}}"}""");
         foreach (var (name, _) in ShopTasks.Queues)
             await _api.PostAsync("deleteQueue", $$"""{"name":"{{name}}"}""");

@@ -4,14 +4,14 @@ using System.Threading.Channels;
 namespace bench.Demo;
 
 /// <summary>
-/// The shop's nightly settlement: a chain of three long jobs, and their worker. The demo plays the nights of the last
-/// week, one after another. In some nights the second step fails, and an operator repeats it a little later.
+/// The shop's nightly settlement: a chain of three long jobs, and their worker. The demo plays the last ten
+/// nights, one after another. In some nights the second step fails, and an operator repeats it a little later.
 /// </summary>
 internal sealed class NightSettlement(DemoApi api)
 {
     public const string Path = "/night";
 
-    private const int Nights = 7;
+    private const int Nights = 10;
     private const int Hour = 2;
     private const int Batches = 20;
     private const int BadBatch = 13;

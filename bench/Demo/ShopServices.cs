@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Net;
 
 namespace bench.Demo;
@@ -5,6 +6,8 @@ namespace bench.Demo;
 /// <summary>The services of the shop. Most work, some are slow, and some fail.</summary>
 internal sealed class ShopServices : IAsyncDisposable
 {
+    private const string Cancel = "/cancel/";
+
     /// <summary>Used by all requests, guarded by its own lock.</summary>
     private static readonly Random Chance = new(1);
 
@@ -48,6 +51,9 @@ internal sealed class ShopServices : IAsyncDisposable
             "/prices/competitors" => (900, 4200, 200, """{"checked":412,"changed":9}"""),
             "/campaigns/abandoned-carts" when chance < 0.35 => (10, 30, 429, """{"error":"daily quota reached"}"""),
             "/captures" when chance < 0.03 => (10, 40, 409, """{"error":"authorization 88-20417 has expired"}"""),
+            { } path when path.StartsWith(Cancel, StringComparison.Ordinal)
+                && int.Parse(path[Cancel.Length..], CultureInfo.InvariantCulture) % OneTimeTasks.FailsEvery == 0 =>
+                (10, 40, 500, """{"error":"the stock of this order is locked"}"""),
             "/sync/hangzhou" => (150, 600, 200, """{"moved":37}"""),
             _ => (8, 90, 200, """{"ok":true}"""),
         };

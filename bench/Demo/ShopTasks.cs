@@ -51,6 +51,13 @@ internal static class ShopTasks
     public static readonly (string Name, string Limit)[] Queues =
         [("payments", "\"max_per_second\":50"), ("mail", "\"max_concurrent\":2")];
 
+    private static readonly string[] Cities =
+    [
+        "amsterdam", "beijing", "berlin", "chengdu", "chongqing", "dalian", "fuzhou", "guangzhou", "hamburg",
+        "hangzhou", "harbin", "hefei", "jinan", "kunming", "lisbon", "london", "lyon", "madrid", "milan", "nanjing",
+        "ningbo", "paris", "qingdao", "shanghai", "shenzhen", "suzhou", "tianjin", "vienna", "wuhan", "xiamen", "xian",
+    ];
+
     public static readonly ShopTask[] All =
     [
         new("payments/capture-authorized", "@every 10s", "payments", ShopService.Payments, "/captures",
@@ -98,5 +105,7 @@ internal static class ShopTasks
         new("search/reindex-changed", "* * * * *", "catalog", ShopService.Search, "/reindex",
             """{"changed_within_minutes":2}""") { PastSeconds = 180 },
         new("search/rebuild", "0 1 * * 0", "catalog", ShopService.Search, "/rebuild"),
+        .. Cities.Select(static (city, place) => new ShopTask(
+            $"stores/{city}/report", $"30 {8 + (place % 12)} * * *", "analytics", ShopService.Reports, $"/{city}")),
     ];
 }

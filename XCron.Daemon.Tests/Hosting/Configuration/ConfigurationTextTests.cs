@@ -44,6 +44,7 @@ internal sealed class ConfigurationTextTests
         {
             foreach (var key in Settings.All)
                 Assert.That(help, Does.Contain($"\n  {key.Option} "), key.Path);
+            Assert.That(help.Split('\n').Take(6), Has.One.StartWith("  status "));
             Assert.That(help, Does.Contain("\n  --http_port 8000\n"));
             Assert.That(help, Does.Contain("\n  --peer.peer_hosts \"\"\n"));
             Assert.That(help, Does.Contain("\n  --callback.deny 169.254.0.0/16,fe80::/10,"));

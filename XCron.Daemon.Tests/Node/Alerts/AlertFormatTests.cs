@@ -43,7 +43,7 @@ internal sealed class AlertFormatTests
                 {"kind":"task_failing","over":false,"since":"1577262000","name":"settle","detail":"HTTP 500",
                 "message":"settle failed: HTTP 500\nThe run of Wed 25 Dec 16:19:59 (Asia/Shanghai) has failed 5 times.",
                 "task_id":"7","run_id":"7-3","scheduled_time":"1577261999","attempts":5,"http_status":500,
-                "failed_runs":1,"url":"https://xcron.example.com/tasks/7?at=1577261999"}
+                "failed_runs":1,"url":"https://xcron.example.com/runs/7-3"}
                 """.ReplaceLineEndings("")));
         }
     }
@@ -64,7 +64,7 @@ internal sealed class AlertFormatTests
             Assert.That(block.GetProperty("type").GetString(), Is.EqualTo("section"));
             Assert.That(block.GetProperty("text").GetProperty("type").GetString(), Is.EqualTo("mrkdwn"));
             Assert.That(block.GetProperty("text").GetProperty("text").GetString(), Is.EqualTo(
-                "*xcron (pay): settle failed*\n• <https://xcron.example.com/tasks/7?at=1577261999|settle failed: "
+                "*xcron (pay): settle failed*\n• <https://xcron.example.com/runs/7-3|settle failed: "
                 + $"(!channel) &amp; more.> {FailedRun}"));
         }
     }
@@ -77,7 +77,7 @@ internal sealed class AlertFormatTests
         var notice = Write("slack+https://chat.example.com/hooks/abcdefghijkl", message);
 
         Assert.That(Json(notice).GetProperty("text").GetString(), Is.EqualTo(
-            "xcron (pay): settle failed\n• <https://xcron.example.com/tasks/7?at=1577261999|settle failed: "
+            "xcron (pay): settle failed\n• <https://xcron.example.com/runs/7-3|settle failed: "
             + $"@\u200Ball (!here) (a)(b).> {FailedRun}"));
     }
 
@@ -129,7 +129,7 @@ internal sealed class AlertFormatTests
             Assert.That(markdown.GetProperty("title").GetString(), Is.EqualTo("xcron (pay): settle failed"));
             Assert.That(markdown.GetProperty("text").GetString(), Is.EqualTo(
                 "**xcron (pay): settle failed**\n\n- [settle failed: HTTP 500.]"
-                + $"(https://xcron.example.com/tasks/7?at=1577261999) {FailedRun}"));
+                + $"(https://xcron.example.com/runs/7-3) {FailedRun}"));
         }
     }
 
@@ -154,7 +154,7 @@ internal sealed class AlertFormatTests
             Assert.That(post.GetProperty("title").GetString(), Is.EqualTo("xcron (pay): settle failed"));
             Assert.That(post.GetProperty("content")[0].GetRawText(), Is.EqualTo(
                 """[{"tag":"a","text":"settle failed: HTTP 500.","href":"""
-                + "\"https://xcron.example.com/tasks/7?at=1577261999\"},"
+                + "\"https://xcron.example.com/runs/7-3\"},"
                 + """{"tag":"text","text":"""
                 + $"\" {FailedRun}\"}}]"));
             Assert.That(Json(Write(Feishu, Message)).TryGetProperty("sign", out _), Is.False, "without a secret");

@@ -55,6 +55,48 @@ internal sealed class NotifierTests
         Assert.That(_heard, Is.EqualTo(new[] { "task-1 and task-2 failed", "task-1 succeeds again" }));
     }
 
+    [TestCase("wecom+https://ops.test/robot", 3)]
+    [TestCase("https://ops.test/hook", 60)]
+    public async Task Only_a_chat_gets_the_failures_of_a_family_at_growing_intervals(string address, int messages)
+    {
+        var node = Node(First, address);
+        await TurnAsync(node, 1);
+
+        for (var order = 1; order <= 60; order++)
+        {
+            FailOrder(order);
+            await TurnAsync(node, 20);
+        }
+
+        Assert.That(_offered, Has.Count.EqualTo(messages));
+    }
+
+    [Test]
+    public async Task Other_news_is_not_delayed_by_a_family_and_takes_its_count_along()
+    {
+        var node = Node(First, "wecom+https://ops.test/robot");
+        await TurnAsync(node, 1);
+        for (var order = 1; order <= 4; order++)
+        {
+            FailOrder(order);
+            await TurnAsync(node, 20);
+        }
+
+        End(100, ok: false, "HTTP 504");
+        await TurnAsync(node, 12);
+        FailOrder(5, "connection refused");
+        await TurnAsync(node, 12);
+
+        Assert.That(
+            _offered.Select(static message => string.Join(' ', message.Lines.Select(static line => line.Subject))),
+            Is.EqualTo(
+            [
+                "order/1/cancel failed: no order 1 at x.",
+                "task-100 failed: HTTP 504 from x. 3 tasks of order/*/cancel failed.",
+                "order/5/cancel failed: connection refused at x.",
+            ]));
+    }
+
     [Test]
     public async Task A_robot_that_is_listed_five_times_gets_no_more_messages_than_if_it_were_listed_once()
     {
@@ -340,6 +382,13 @@ internal sealed class NotifierTests
         return Task.FromResult(_answer());
     }
 
+    private void FailOrder(long id, string? error = null)
+    {
+        _log.Create(
+            id, 1000, new TaskDefinition { Type = TaskType.OneShot, Name = $"order/{id}/cancel", Url = "http://x/" });
+        End(id, ok: false, error ?? $"no order {id}");
+    }
+
     /// <summary>A run of the task, which is created with its first.</summary>
     private void End(long id, bool ok, string error = "")
     {
@@ -358,7 +407,7 @@ internal sealed class NotifierTests
             Revision = record.Revision,
             Action = ClaimAction.Start,
             ScheduledMs = record.NextDueMs,
-            NextDueMs = record.NextDueMs + 1000,
+            NextDueMs = record.Definition.Type == TaskType.Periodic ? record.NextDueMs + 1000 : 0,
         }]));
         var run = _log.Tasks.Find(task)!.Run!;
         _log.Apply(TaskCommands.EncodeFinish(owner, [new FinishAttempt

@@ -279,6 +279,16 @@ internal static class ApiCalls
             Codes = [ApiCode.BadType, ApiCode.NoLeader],
         });
 
+    public static readonly ApiCall ListFamilies = Declare(
+        new("/xcron/listFamilies", ApiRole.Read, "Counts one-time tasks whose names differ only in their ids.")
+        {
+            Binding = Pipeline.Get(
+                ListFamiliesOperation.Parameters,
+                static scope => new ListFamiliesOperation(scope.State, scope.Parts.Runs)),
+            ServesPrefix = true,
+            Codes = [ApiCode.BadType, ApiCode.NoLeader],
+        });
+
     public static readonly ApiCall ListRuns = Declare(
         new("/xcron/listRuns", ApiRole.Read, "Lists the runs of one task, or the latest runs of all tasks.")
         {
@@ -287,7 +297,7 @@ internal static class ApiCalls
                 static scope => new ListRunsOperation(
                     scope.State, scope.Parts.Runs, scope.Coming, scope.Parts.Cluster, scope.Settings)),
             ServesPrefix = true,
-            Codes = [ApiCode.NoSuchTask, ApiCode.NoLeader],
+            Codes = [ApiCode.BadType, ApiCode.NoSuchTask, ApiCode.NoLeader],
         });
 
     public static readonly ApiCall ListChanges = Declare(

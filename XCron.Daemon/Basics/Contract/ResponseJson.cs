@@ -111,6 +111,7 @@ internal static class ResponseJson
 [JsonSerializable(typeof(StatsResponse))]
 [JsonSerializable(typeof(StatusResponse))]
 [JsonSerializable(typeof(AcceptLossResponse))]
+[JsonSerializable(typeof(FamilyListResponse))]
 [JsonSerializable(typeof(TargetListResponse))]
 [JsonSerializable(typeof(TaskEvent))]
 [JsonSerializable(typeof(TaskListResponse))]

@@ -196,6 +196,9 @@ internal sealed record TaskResponse
     [Description("The outcomes of the last 20 runs: ok, failed, skipped or cancelled.")]
     public required IEnumerable<string> Recent { get; init; }
 
+    [Description("Only if its latest success took at least half as long again as usual, and a second more.")]
+    public SlowdownResponse? Slowdown { get; init; }
+
     [Description("The address of the node that will run it.")]
     public required string? Owner { get; init; }
 }
@@ -246,4 +249,13 @@ internal sealed record ReadingResponse
 
     [Description("The meaning in words.")]
     public required string Description { get; init; }
+}
+
+internal sealed record SlowdownResponse
+{
+    [Description("How long the last attempt of the latest success took, in seconds.")]
+    public required double Duration { get; init; }
+
+    [Description("The median of the other successes among the last 20 runs, in seconds.")]
+    public required double Usual { get; init; }
 }

@@ -42,6 +42,17 @@ internal static class AlertMessages
                 $"{tasks[0].English}, {tasks[1].English} and {tasks.Length - 2} more",
                 $"{tasks[0].Chinese}、{tasks[1].Chinese} 等 {tasks.Length} 个任务"),
         };
+        return Of(news, names, isOne: tasks.Length == 1);
+    }
+
+    /// <summary>Such as "37 tasks of order/*/cancel failed".</summary>
+    public static Phrase OfFamily(TaskNews news, string family, int tasks) =>
+        Of(news, new($"{tasks} tasks of {family}", $"{family} 的 {tasks} 个任务"), isOne: false);
+
+    public static Phrase Latest(Phrase example) => new($"The latest: {example.English}", $"最近一个：{example.Chinese}");
+
+    private static Phrase Of(TaskNews news, Phrase names, bool isOne)
+    {
         var (single, several, chinese) = news switch
         {
             TaskNews.Outstanding => ("is outstanding", "are outstanding", "已逾期"),
@@ -52,7 +63,7 @@ internal static class AlertMessages
             TaskNews.CaughtUp => ("has caught up", "have caught up", "已追上进度"),
             TaskNews.NothingOutstanding => ("is no longer outstanding", "are no longer outstanding", "已不再逾期"),
         };
-        return new($"{names.English} {(tasks.Length == 1 ? single : several)}", $"{names.Chinese} {chinese}");
+        return new($"{names.English} {(isOne ? single : several)}", $"{names.Chinese} {chinese}");
     }
 
     /// <summary>The parts of a summary. They continue a line, so a title loses its capital.</summary>

@@ -39,6 +39,7 @@ internal static class CommandTree
             RestoreCommand.Command,
             AcceptLossCommand.Command,
             WhoAmICommand.Command,
+            VersionCommand.Command,
             CompletionCommand.Command,
             CompletionCommand.Complete,
             HelpCommand.Command,

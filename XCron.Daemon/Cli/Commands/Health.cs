@@ -33,7 +33,7 @@ internal sealed record Health
         }
         catch (ApiException error) when (error.Code == ApiCode.NoLeader)
         {
-            return new Health { Cluster = await TryReadAsync<ClusterResponse>(api, "cluster") };
+            return new Health { Cluster = await api.TryReadAsync<ClusterResponse>("cluster") };
         }
 
         var failing =
@@ -43,15 +43,15 @@ internal sealed record Health
             Queues = queues,
             Failing = (await api.SendAsync<TaskListResponse>(failing)).Data,
             Outstanding =
-                await TryReadAsync<RunListResponse>(api, "listRuns", ("status", "outstanding"), ("limit", MaxListed)),
-            Cluster = await TryReadAsync<ClusterResponse>(api, "cluster"),
-            Stats = await TryReadAsync<StatsResponse>(api, "stats"),
+                await api.TryReadAsync<RunListResponse>("listRuns", ("status", "outstanding"), ("limit", MaxListed)),
+            Cluster = await api.TryReadAsync<ClusterResponse>("cluster"),
+            Stats = await api.TryReadAsync<StatsResponse>("stats"),
         };
     }
 
     /// <summary>If no leader has answered, the node need not wait for one again.</summary>
     public async Task<StatusResponse> ReadVerdictAsync(ApiClient api) =>
-        await TryReadAsync<StatusResponse>(api, "status", ("consistency", HasLeader ? "linearizable" : "stale"))
+        await api.TryReadAsync<StatusResponse>("status", ("consistency", HasLeader ? "linearizable" : "stale"))
         ?? await JudgeOlderServerAsync(api);
 
     /// <summary>A node before 0.5 has no verdict.</summary>
@@ -64,10 +64,10 @@ internal sealed record Health
             return new() { Ok = false, Problems = Worded(found), Notices = [] };
         }
 
-        var alerts = await TryReadAsync<AlertListResponse>(api, "listAlerts");
-        var unlinked = await TryReadAsync<TaskListResponse>(api, "listTasks", ("predecessor", "missing"));
-        var paused = await TryReadAsync<TaskListResponse>(
-            api, "listTasks", ("state", "paused"), ("type", "1"), ("partial", "true"));
+        var alerts = await api.TryReadAsync<AlertListResponse>("listAlerts");
+        var unlinked = await api.TryReadAsync<TaskListResponse>("listTasks", ("predecessor", "missing"));
+        var paused = await api.TryReadAsync<TaskListResponse>(
+            "listTasks", ("state", "paused"), ("type", "1"), ("partial", "true"));
         var problems = Findings.Join(
             nodes,
             from one in alerts?.Incidents ?? []
@@ -94,19 +94,5 @@ internal sealed record Health
             all.Select(static found => found.WithWords(Language.English, Zone.Utc));
 
         static FoundTask FoundOf(TaskResponse task) => new() { TaskId = task.TaskId, Name = task.Text("name") };
-    }
-
-    /// <summary>An older server lacks calls and filters, and a key with a prefix may not ask about nodes.</summary>
-    private static async Task<TData?> TryReadAsync<TData>(ApiClient api, string call, params (string, string?)[] query)
-        where TData : class
-    {
-        try
-        {
-            return (await api.SendAsync<TData>(ApiRequest.Get(call, query))).Data;
-        }
-        catch (ApiException error) when (error.Code is ApiCode.BadRequest or ApiCode.NoSuchPath or ApiCode.NotAllowed)
-        {
-            return null;
-        }
     }
 }

@@ -7,9 +7,10 @@ namespace XCron.Daemon.Cli.Commands;
 internal static class ListCommand
 {
     private const int TerminalRows = 100;
+    private const int FamilyRows = 20;
 
     private static readonly Option<string> Order =
-        Options.OneOf("--order", "ORDER", "Sort by", "name", "next_run", "last_failure", "id");
+        Options.OneOf("--order", "ORDER", "Sort by", "name", "next_run", "last_failure", "slowdown", "id");
 
     private static readonly Option<int?> Limit =
         Options.Count("--limit", $"At most this many. Default: {TerminalRows} on a terminal, otherwise all");
@@ -22,10 +23,13 @@ internal static class ListCommand
     public static readonly CliCommand Command = new("list", "List tasks", RunAsync)
     {
         Takes = [.. TaskFilters.All, Order, Limit, Toml, Secrets],
+        Remarks = "On a terminal, it shows the periodic tasks and then one row for each family of one-time tasks. With "
+            + "--family, --search, --type, --order or --limit, it lists the tasks themselves.",
         Examples =
         [
             "xcron list --prefix pay/",
             "xcron list --failing",
+            "xcron list --family 'order/*/cancel' --failing",
             "xcron list --order next_run -n 10",
             "xcron list --state paused --json | jq -r '.tasks[].name'",
             "xcron list --prefix pay/ --toml > pay.toml",
@@ -44,6 +48,11 @@ internal static class ListCommand
         }
 
         var limit = cli.Get(Limit) ?? (cli.Terminal.Width is null || cli.IsJson ? int.MaxValue : TerminalRows);
+        var isOverview = limit == TerminalRows && cli.Get(Limit) is null && cli.Get(Order) is null
+            && !filters.Exists(static filter => filter.Name is "family" or "q" or "type");
+        var families = isOverview ? await FamilyTable.ReadAsync(cli.Api, [.. filters]) : null;
+        if (families is not null)
+            filters.Add(("type", "1"));
         var tasks = cli.Api.ListTasks([.. filters, ("order", cli.Get(Order) ?? "name")], limit);
         if (cli.IsJson)
         {
@@ -52,7 +61,7 @@ internal static class ListCommand
         }
 
         var table = new Table(
-            new("NAME", MinCells: Words.NameCells), "STATE", "NEXT RUN", "LAST",
+            new("NAME", MinCells: Words.NameCells), "STATE", "NEXT RUN", "LAST", "TOOK",
             new("SCHEDULE", MinCells: 11, IsOptional: true), new("TITLE", MinCells: 10, IsOptional: true));
         await foreach (var (task, _) in tasks.ReadAsync())
         {
@@ -61,15 +70,23 @@ internal static class ListCommand
                 Words.Status(task.State),
                 cli.Cell(task.NextRunTime),
                 task.LastRun?.Outcome ?? Words.Nothing,
+                cli.Get(Order) != "slowdown" ? null
+                    : task.Slowdown is { } slow ? $"{slow.Duration:0.#} s, usually {slow.Usual:0.#} s"
+                    : "as usual",
                 task.Type == 1 ? task.Format : "once",
                 task.Text("title"));
         }
 
         table.WriteTo(cli.Terminal);
-        if (table.IsEmpty)
+        if (table.IsEmpty && families is null)
             cli.Terminal.Note(filters.Count > 0 ? "No task matches." : "There are no tasks.");
         if (tasks.HasMore && cli.Get(Limit) is null)
             cli.Terminal.Note(Styled.Dim($"These are the first {limit}. Use a filter, --limit or a pipe."));
+        if (families is null)
+            return ExitCode.Ok;
+        if (!table.IsEmpty)
+            cli.Terminal.Line();
+        FamilyTable.Show(cli, families, FamilyRows);
         return ExitCode.Ok;
     }
 }

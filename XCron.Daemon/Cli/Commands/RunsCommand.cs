@@ -25,12 +25,17 @@ internal static class RunsCommand
 
     public static readonly CliCommand Command = new("runs", "List the latest runs, of one task or of all", RunAsync)
     {
-        Takes = [Task, Status, Since, Until, TaskFilters.Prefix, TaskFilters.Queue, TaskFilters.UrlPrefix, Limit],
+        Takes =
+        [
+            Task, Status, Since, Until, TaskFilters.Prefix, TaskFilters.Type, TaskFilters.Family, TaskFilters.Queue,
+            TaskFilters.UrlPrefix, Limit,
+        ],
         Remarks = "The ids of runs are shown if there is room, and always in a pipe.",
         Examples =
         [
             "xcron runs pay/settle",
             "xcron runs --status failed --since 2h",
+            "xcron runs --type periodic --status failed --since 3d",
             "xcron runs --status outstanding --prefix pay/",
             "xcron runs pay/settle --since 2026-12-24 --until 2026-12-25",
         ],
@@ -83,6 +88,8 @@ internal static class RunsCommand
                 ("since", since.ToApi()),
                 ("until", until.ToApi()),
                 ("name_prefix", cli.Get(TaskFilters.Prefix)),
+                ("type", TaskFilters.TypeOf(cli)),
+                ("family", cli.Get(TaskFilters.Family)),
                 ("queue", cli.Get(TaskFilters.Queue)),
                 ("url_prefix", cli.Get(TaskFilters.UrlPrefix)),
             ],

@@ -26,7 +26,7 @@ internal static class StatusCommand
         if (cli.IsJson)
             cli.Terminal.Json(JsonOf(health, problems, notices).ToJsonString());
         else
-            Show(cli, health, problems, notices);
+            await ShowAsync(cli, health, problems, notices);
         return problems switch
         {
             [] => ExitCode.Ok,
@@ -35,7 +35,7 @@ internal static class StatusCommand
         };
     }
 
-    private static void Show(Invocation cli, Health health, List<Finding> problems, List<Finding> notices)
+    private static async Task ShowAsync(Invocation cli, Health health, List<Finding> problems, List<Finding> notices)
     {
         var terminal = cli.Terminal;
         var causes =
@@ -51,7 +51,8 @@ internal static class StatusCommand
 
         terminal.Pairs([.. notices.SelectMany(notice => LinesOf(cli, notice, Styled.Yellow("-")))]);
         ShowOutstanding(cli, [.. health.Outstanding?.Runs.Where(run => !IsCounted(run)) ?? []]);
-        ShowFailing(cli, [.. health.Failing?.Tasks ?? []]);
+        if (health.Failing is { } failing && failing.Tasks.Any())
+            await ShowFailingAsync(cli, failing);
         terminal.Line();
         terminal.Pairs([.. FactsOf(cli, health).Select(fact => (Styled.Dim(fact.Label), (Styled)fact.Text))]);
 
@@ -86,6 +87,23 @@ internal static class StatusCommand
         table.WriteTo(cli.Terminal);
         if (runs.Length > MaxShownTasks)
             cli.Terminal.Line(Styled.Dim("\"xcron runs --status outstanding\" shows all."));
+    }
+
+    /// <summary>Periodic tasks come first, however many orders have failed since.</summary>
+    private static async Task ShowFailingAsync(Invocation cli, TaskListResponse latest)
+    {
+        var periodic = await cli.Api.ListTasks(
+            [("last_run", "failed"), ("type", "1"), ("order", "last_failure")], MaxShownTasks + 1)
+            .ReadAsync().Select(static task => task.Data).ToArrayAsync(cli.Interrupt);
+        if (await FamilyTable.ReadAsync(cli.Api, ("last_run", "failed")) is not { } families)
+        {
+            ShowFailing(cli, [.. periodic, .. latest.Tasks.Where(static task => task.Type != 1)]);
+            return;
+        }
+
+        ShowFailing(cli, periodic);
+        cli.Terminal.Line();
+        FamilyTable.Show(cli, families, MaxShownTasks);
     }
 
     private static void ShowFailing(Invocation cli, TaskResponse[] failing)

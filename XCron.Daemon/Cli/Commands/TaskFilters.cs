@@ -13,6 +13,11 @@ internal static class TaskFilters
     public static readonly Option<string> UrlPrefix =
         Options.Text("--url-prefix", "URL", "Only callback URLs that begin with this");
 
+    public static readonly Option<string> Family =
+        Options.Text("--family", "NAME", "Only one-time tasks of this family, such as 'order/*/cancel'");
+
+    public static readonly Option<string> Type = Options.OneOf("--type", "TYPE", "Only", "periodic", "once");
+
     private static readonly Option<string> Search =
         Options.Text("--search", "TEXT", "Only tasks with this in their name, title, URL or tags");
 
@@ -20,7 +25,6 @@ internal static class TaskFilters
     private static readonly Option<string> Calendar =
         Options.Text("--calendar", "NAME", "Only tasks with this calendar");
     private static readonly Option<string> State = Options.OneOf("--state", "STATE", "Only", [.. TaskWords.States]);
-    private static readonly Option<string> Type = Options.OneOf("--type", "TYPE", "Only", "periodic", "once");
     private static readonly Option<bool> Failing = Options.Switch("--failing", "Only tasks whose last run failed");
 
     private static readonly Option<string> PausedBy =
@@ -30,7 +34,10 @@ internal static class TaskFilters
         new("--tag") { HelpName = "NAME:VALUE", Description = "Only tasks with this tag. Can be repeated" };
 
     public static Option[] All =>
-        [Prefix, Search, Tag, Set, State, PausedBy, Failing, Type, Queue, Calendar, UrlPrefix];
+        [Prefix, Family, Search, Tag, Set, State, PausedBy, Failing, Type, Queue, Calendar, UrlPrefix];
+
+    public static string? TypeOf(Invocation cli) =>
+        cli.Get(Type) switch { "periodic" => "1", "once" => "2", _ => null };
 
     /// <summary>The filters that were given, by their names in the API.</summary>
     public static List<(string Name, string? Value)> Query(Invocation cli)
@@ -44,7 +51,8 @@ internal static class TaskFilters
             ("state", cli.Get(State)),
             ("paused_by", cli.Get(PausedBy)),
             ("last_run", cli.Get(Failing) ? "failed" : null),
-            ("type", cli.Get(Type) switch { "periodic" => "1", "once" => "2", _ => null }),
+            ("type", TypeOf(cli)),
+            ("family", cli.Get(Family)),
             ("queue", cli.Get(Queue)),
             ("calendar", cli.Get(Calendar)),
             ("url_prefix", cli.Get(UrlPrefix)),

@@ -100,10 +100,19 @@ internal static partial class TaskLookup
         }
     }
 
-    /// <summary>The text may be a title, a part of a name, or a misspelt name.</summary>
+    /// <summary>The text may be a deleted task, a title, a part of a name, or a misspelt name.</summary>
     private static async Task<CommandException> NotFoundAsync(ApiClient api, string text)
     {
         var message = $"there is no task \"{text}\"";
+        var key = text.All(char.IsAsciiDigit) ? "task_id" : "name";
+        var journal = IsName(text) ? await api.TryReadAsync<JournalResponse>("listChanges", (key, text)) : null;
+        if (journal?.Changes.FirstOrDefault(static one => one.Kind == "task") is { Action: "delete" } deletion)
+        {
+            return new CommandException(
+                ExitCode.Failed,
+                $"{message}; {Words.Who(deletion.By, deletion.User)} deleted it. See xcron changes {text}");
+        }
+
         if (text.Length is > 0 and <= MaxSearchChars && await api.NamesAsync("q", text) is [var only])
             return new CommandException(ExitCode.Failed, $"{message}; did you mean \"{only}\"?");
         var names = IsName(text) ? await api.NamesAsync("name_prefix", text[..1]) : [];

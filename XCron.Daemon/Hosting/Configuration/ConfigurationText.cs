@@ -1,4 +1,5 @@
 using System.Text;
+using XCron.Daemon.Cli.Commands;
 using XCron.Daemon.Node.Diagnostics;
 
 namespace XCron.Daemon.Hosting.Configuration;
@@ -11,11 +12,18 @@ internal static class ConfigurationText
 
     public static string Help()
     {
+        var commands = CommandTree.Root.Subcommands.Where(static command => !command.Hidden)
+            .Select(static command => $"  {command.Name,-12} {command.Description}");
         var text = new StringBuilder(
             $"""
              xcron {DaemonVersion.Number}: a distributed, durable task scheduler
 
-             xcron_server COMMAND ...  controls a running cluster; "xcron_server help" lists the commands
+             xcron_server COMMAND ... controls a running cluster. "xcron_server help COMMAND" explains a command.
+
+             {string.Join('\n', commands)}
+
+             Without a command, it starts a server:
+
              xcron_server [--conf FILE] [--KEY VALUE | --KEY=VALUE]...
              xcron_server recover [--show | --cut-damage | --force-new-cluster | --rejoin | --moved] [--yes] [OPTION]...
 

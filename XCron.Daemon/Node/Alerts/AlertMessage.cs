@@ -4,6 +4,7 @@ using XCron.Daemon.Basics.Schedules;
 using XCron.Daemon.Node.Overview;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Encodings;
+using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
 using XCron.Daemon.State.Tables;
 using XCron.Proto.Tasks;
@@ -33,7 +34,8 @@ internal sealed class AlertMessage
         (_nowMs, _team) = (nowMs, team);
         (_options, _tasks, _told, Incidents, Count, UpTo) = (options, tasks, told, incidents, incidents.Count, upTo);
         Lines = [.. incidents.Index().GroupBy(one => CauseOf(one.Item, one.Index), static one => one.Item)
-            .Select(same => LineOf([.. same]))];
+            .Select(same =>
+                same.Key is FamilyNews news && same.Count() > 1 ? LineOf(news, [.. same]) : LineOf([.. same]))];
         Summary = SummaryOf(incidents, told);
     }
 
@@ -77,11 +79,11 @@ internal sealed class AlertMessage
         AlertState state, long? told, AlertOptions options, ITaskReader? tasks = null, long nowMs = 0,
         NamePrefix? team = null)
     {
-        // Long lists are cut, so nodes come first, then outstanding times, and then failures.
+        // Long lists are cut, so nodes come first, then outstanding times, and then failures, those of orders last.
         var news = state.Incidents
             .Where(incident => told is null ? incident.Closed == 0 : incident.LastNews() > told)
             .OrderBy(static incident =>
-                (IsOver(incident), incident.IsOfTask(), incident.Kind == IncidentKind.TaskFailing))
+                (IsOver(incident), incident.IsOfTask(), incident.Kind == IncidentKind.TaskFailing, incident.Final))
             .ToArray();
         return news.Length == 0 ? null : new AlertMessage(options, tasks, news, told ?? 0, state.News, nowMs, team);
     }
@@ -92,6 +94,8 @@ internal sealed class AlertMessage
     /// <summary>The page of the console about an incident. Null without a console_url.</summary>
     public string? LinkOf(Incident incident) => LinkTo(incident.Kind switch
     {
+        IncidentKind.TaskFailing when incident.RunSequence != 0 =>
+            $"runs/{RunId.Format(new TaskId((long)incident.Subject), incident.RunSequence)}",
         _ when incident.IsOfTask() => $"tasks/{incident.Subject}?at={UnixTime.Format(incident.ScheduledMs)}",
         IncidentKind.MoreFailing => "failures",
         IncidentKind.CalendarEnding => "calendars",
@@ -185,10 +189,26 @@ internal sealed class AlertMessage
                 .Concat(others.Length > MaxNamedOthers ? [AlertMessages.More(others.Length - MaxNamedOthers)] : [])));
     }
 
-    /// <summary>The same for all open incidents that one run causes.</summary>
-    private string CauseOf(Incident incident, int place) => !IsOver(incident) && DetailsOf(incident)?.Run is { } run
-        ? $"{run.TaskId} {run.Name} {run.ScheduledTime.UnixMs}"
-        : $"{place}";
+    /// <summary>The same for all open incidents that one run causes, and for the same news of one family.</summary>
+    private object CauseOf(Incident incident, int place) => (object?)FamilyNews.Of(incident, _tasks)
+        ?? (!IsOver(incident) && DetailsOf(incident)?.Run is { } run
+            ? $"{run.TaskId} {run.Name} {run.ScheduledTime.UnixMs}"
+            : $"{place}");
+
+    private AlertLine LineOf(FamilyNews news, Incident[] same)
+    {
+        var latest = same.MaxBy(static one => one.LastNews())!;
+        var what = !news.IsOver ? TaskNews.Failed : latest.Dismissed ? TaskNews.Dismissed : TaskNews.Recovered;
+        var example = MessageOf(latest);
+        return new(
+            Say(AlertMessages.OfFamily(what, news.Name, same.Length).WithFullStop()),
+            Say(Phrase.Sentences(AlertMessages.Latest(example.Title).WithFullStop(), example.Body)),
+            LinkTo($"tasks?family={Uri.EscapeDataString(news.Name)}&order=last_failure"))
+        {
+            Advice = news.IsOver ? "" : Say(AlertMessages.Next("xcron list --failing")),
+            Incidents = same.Length,
+        };
+    }
 
     private AlertLine LineOf(Incident[] same)
     {

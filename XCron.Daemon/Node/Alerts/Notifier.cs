@@ -40,6 +40,7 @@ internal sealed class Notifier(
 
     private static readonly TimeSpan LongestWait = TimeSpan.FromMinutes(5);
 
+    private readonly FamilyPauses _families = new(tasks, time);
     private long? _newsSince;
     private long? _waitsSince;
     private TimeSpan _wait;
@@ -102,7 +103,7 @@ internal sealed class Notifier(
             ? TimeSpan.FromMilliseconds(failure.WaitMs)
             : Together;
         var isTime = time.GetElapsedTime(_newsSince.Value) >= pause || WaitedByLog(state, waiting, told ?? 0) > pause;
-        if (!isTime || IsWaiting() || IsFeishuBusy() || IsRobotBusy())
+        if (!isTime || IsWaiting() || IsFeishuBusy() || IsRobotBusy() || _families.Delays(waiting))
             return;
 
         // Another node may have taken over and sent the message. Only the log shows this.
@@ -200,6 +201,8 @@ internal sealed class Notifier(
         if (answer.IsOk)
         {
             (_newsSince, _waitsSince, _refused, _wait) = (null, null, null, TimeSpan.Zero);
+            if (to.Product != AlertProduct.Webhook)
+                _families.NoteSent(message);
         }
         else
         {

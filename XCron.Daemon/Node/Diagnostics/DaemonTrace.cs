@@ -19,9 +19,9 @@ internal static partial class DaemonTrace
         this ILogger logger, string version, string env, NodeId node, string self, string raftDir);
 
     [LoggerMessage(101, LogLevel.Information,
-        "Listening on {Bind}: http {HttpPort}, monitor {MonitorPort}, peers {PeerPort}")]
+        "Listening on {Bind}: http {HttpPort}, monitor {MonitorPort}, peers {PeerPort}. Console: {ConsoleUrl}")]
     public static partial void Listening(
-        this ILogger logger, string bind, int httpPort, int monitorPort, int peerPort);
+        this ILogger logger, string bind, int httpPort, int monitorPort, int peerPort, string consoleUrl);
 
     [LoggerMessage(102, LogLevel.Information, "Ready")]
     public static partial void Ready(this ILogger logger);

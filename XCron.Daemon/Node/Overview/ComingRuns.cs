@@ -42,6 +42,7 @@ internal sealed class ComingRuns(ITaskReader tasks, TimeProvider time) : IDispos
             var task = new TaskFrame(scan.Frame);
             if (task.NextDueMs == 0 || task.NextDueMs >= query.UntilMs ||
                 (task.Phase == TaskPhase.Paused && !query.MissesNothing) ||
+                (query.Type is { } type && task.Definition.Type != type) ||
                 !Offer(found, query, task, task.NextDueMs) ||
                 ScheduleKey.Of(task, terms, tasks.Calendars) is not { } key)
             {
@@ -80,7 +81,7 @@ internal sealed class ComingRuns(ITaskReader tasks, TimeProvider time) : IDispos
             return false;
         var run = TaskRun.Due(task, dueMs);
         if (!run.Url.StartsWith(query.UrlPrefix, StringComparison.Ordinal) || (query.Queue ?? run.Queue) != run.Queue
-            || !run.Name.StartsWith(query.NamePrefix, StringComparison.Ordinal)
+            || !run.Name.StartsWith(query.NamePrefix, StringComparison.Ordinal) || !run.IsOf(null, query.Family)
             || (query.OnlyWaiting && run.Queue == TaskQueue.Default && !task.Definition.IsInOrder))
             return false;
         found.Add(run, place);
@@ -106,6 +107,10 @@ internal sealed record DueQuery
     public required string UrlPrefix { get; init; }
 
     public string NamePrefix { get; init; } = "";
+
+    public TaskType? Type { get; init; }
+
+    public string? Family { get; init; }
 
     /// <summary>Only runs of this queue; null for all queues.</summary>
     public string? Queue { get; init; }

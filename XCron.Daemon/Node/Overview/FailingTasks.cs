@@ -1,5 +1,7 @@
 using System.Runtime.InteropServices;
 using XCron.Daemon.State;
+using XCron.Daemon.State.Store;
+using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Node.Overview;
 
@@ -8,7 +10,7 @@ namespace XCron.Daemon.Node.Overview;
 /// </summary>
 internal sealed class FailingTasks
 {
-    private readonly Dictionary<TaskId, (long SinceMs, long LastMs)> _failures = [];
+    private readonly Dictionary<TaskId, (long SinceMs, FailingTask Last)> _failures = [];
 
     // The task that has been failing longest, and since when. The default value means that it must be determined again.
     private (TaskId Task, long SinceMs) _first;
@@ -30,14 +32,14 @@ internal sealed class FailingTasks
         }
     }
 
-    /// <summary>Each task with the time of its last failure, in any order.</summary>
-    public (TaskId Task, long LastMs)[] ToArray() => [.. _failures.Select(static one => (one.Key, one.Value.LastMs))];
+    /// <summary>In any order.</summary>
+    public FailingTask[] ToArray() => [.. _failures.Values.Select(static one => one.Last)];
 
     /// <summary>The task failed at these times. They are the same for a run that has just ended.</summary>
-    public void Add(TaskId task, long sinceMs, long lastMs)
+    public void Add(TaskRecord task, long sinceMs, long lastMs)
     {
-        ref var known = ref CollectionsMarshal.GetValueRefOrAddDefault(_failures, task, out var isKnown);
-        known = (isKnown ? Math.Min(known.SinceMs, sinceMs) : sinceMs, lastMs);
+        ref var known = ref CollectionsMarshal.GetValueRefOrAddDefault(_failures, task.Id, out var isKnown);
+        known = (isKnown ? Math.Min(known.SinceMs, sinceMs) : sinceMs, new(task.Id, task.Definition.Type, lastMs));
         if (sinceMs < _first.SinceMs)
             _first = default;
     }
@@ -54,3 +56,6 @@ internal sealed class FailingTasks
         _first = default;
     }
 }
+
+/// <summary>A failing task with the time of its last failure.</summary>
+internal readonly record struct FailingTask(TaskId Task, TaskType Type, long LastMs);

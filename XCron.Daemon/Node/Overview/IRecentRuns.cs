@@ -12,7 +12,7 @@ internal interface IRecentRuns
 
     (int Tasks, long SinceMs) ReadFailing();
 
-    (TaskId Task, long LastMs)[]? ReadFailingTasks();
+    FailingTask[]? ReadFailingTasks();
 
     TaskId[] FindAheadOfClock();
 

@@ -69,7 +69,7 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver, IRecentRun
             if (!run.IsFailure)
                 return;
             Keep(_failed, ended, ref _failedForgottenUntilMs);
-            _failing.Add(before.Id, run.EndMs, run.EndMs);
+            _failing.Add(before, run.EndMs, run.EndMs);
         }
     }
 
@@ -102,7 +102,7 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver, IRecentRun
             if (record is not { HasFailed: true })
                 _failing.Remove(id);
             else if (record.Runs.HasFailure)
-                _failing.Add(id, record.OpenFailure!.EndMs, record.OpenFailure.EndMs);
+                _failing.Add(record, record.OpenFailure!.EndMs, record.OpenFailure.EndMs);
         }
     }
 
@@ -147,7 +147,7 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver, IRecentRun
     /// <summary>
     /// Returns the tasks whose last run failed; null while the histories of a loaded state are being read.
     /// </summary>
-    public (TaskId Task, long LastMs)[]? ReadFailingTasks()
+    public FailingTask[]? ReadFailingTasks()
     {
         lock (_lock)
             return Seeded.IsCompletedSuccessfully ? _failing.ToArray() : null;
@@ -352,7 +352,7 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver, IRecentRun
             if (record is { OpenFailure: { } open })
             {
                 var sinceMs = Math.Min((firstFailure ?? open).EndMs, open.EndMs);
-                _failing.Add(seen.Id, sinceMs, new TaskAccount(record).LastFailureMs);
+                _failing.Add(record, sinceMs, new TaskAccount(record).LastFailureMs);
             }
         }
     }

@@ -1,5 +1,6 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Text;
+using XCron.Daemon.Basics.Contract;
 using XCron.Daemon.Basics.Formats.Text;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Accounts;
@@ -16,7 +17,7 @@ namespace XCron.Daemon.Node.Overview;
 internal sealed record TaskRun
 {
     /// <summary>However little memory a node has, its lists of runs keep this much of a URL.</summary>
-    public const int ShortestCut = 128;
+    public const int ShortestCut = Family.MaxBytes;
 
     // The runs of a burst mostly have the same URL. If each had its own string, the garbage collector of every node
     // would have to move all of them.
@@ -91,6 +92,10 @@ internal sealed record TaskRun
         { Ended: { } ended } => new RunPlace(ended.EndMs, ended.ScheduledMs, Task, ended.Sequence),
         _ => RunPlace.OfDue(DueMs, Task),
     };
+
+    /// <summary>Whether its task has this type and this family. Null means any.</summary>
+    public bool IsOf(TaskType? type, string? family) =>
+        (type ?? Type) == Type && (family is null || (Type == TaskType.OneShot && Family.Of(Name, Url) == family));
 
     public static TaskRun Of(TaskRecord record, OpenRun run) => new(record, run.IsUrlChanged) { Open = run };
 

@@ -1,6 +1,7 @@
 using System.Text;
 using System.Text.Unicode;
 using Google.Protobuf;
+using XCron.Daemon.Basics.Contract;
 using XCron.Daemon.Basics.Schedules;
 using XCron.Proto.Tasks;
 
@@ -177,6 +178,10 @@ internal readonly ref struct EncodedDefinition(ReadOnlySpan<byte> bytes)
     public string Url => Encoding.UTF8.GetString(Utf8Url);
 
     public ReadOnlySpan<byte> Utf8Url => BytesAt(DefinitionTag.Url);
+
+    /// <summary>For a one-time task. See <see cref="Family"/>.</summary>
+    public ReadOnlySpan<byte> WriteFamily(Span<byte> buffer) =>
+        Utf8Name is [_, ..] name ? Family.Of(name, [], buffer) : Family.Of([], Utf8Url, buffer);
 
     public static implicit operator EncodedDefinition(ReadOnlySpan<byte> bytes) => new(bytes);
 

@@ -46,6 +46,10 @@ interface TaskLastRun {
   message?: string; worker?: string; log?: string; log_url?: string; own_body?: boolean; after_run_id?: string;
 }
 
+interface TaskSlowdown {
+  duration: number; usual: number;
+}
+
 interface Task {
   task_id: string; create_time: string; type: number; format: string; description: string; state: string;
   run_count: number; fail_count: number; next_run_time: string | null; callback: TaskCallback; name?: string;
@@ -57,7 +61,7 @@ interface Task {
   pause_note?: string; paused_until?: string; backfill?: Backfill; last_run: TaskLastRun | null;
   open_failure?: TaskLastRun; next_repair?: TaskTime; waits_for?: TaskTime; watched?: boolean; outstanding?: number;
   dismissed_until?: string; current_run?: TaskLastRun; predecessor?: string; predecessor_missing?: boolean;
-  followers?: string[]; recent: string[]; owner: string | null;
+  followers?: string[]; recent: string[]; slowdown?: TaskSlowdown; owner: string | null;
 }
 
 interface Run {
@@ -209,6 +213,15 @@ interface ListCalendarsAnswer {
 
 interface ListTasksAnswer {
   tasks: Task[]; next_cursor: string | null; complete?: boolean;
+}
+
+interface ListFamiliesAnswerFamilies {
+  family: string; tasks: number; states: Record<string, number>; failing: number; next_run_time: string | null;
+  error?: string; task_id?: string; name?: string;
+}
+
+interface ListFamiliesAnswer {
+  families: ListFamiliesAnswerFamilies[]; other_tasks: number;
 }
 
 interface ListRunsAnswer {
@@ -375,9 +388,10 @@ interface Answers {
   dismissRun: DismissRunAnswer; backfill: BackfillAnswer; runFailed: RunFailedAnswer; reportRun: ReportRunAnswer;
   cancelRun: UpdateTaskAnswer; setQueue: Queue; deleteQueue: DeleteQueueAnswer; listQueues: ListQueuesAnswer;
   setCalendar: SetCalendarAnswer; deleteCalendar: DeleteQueueAnswer; listCalendars: ListCalendarsAnswer;
-  queryTask: Task; listTasks: ListTasksAnswer; listRuns: ListRunsAnswer; listChanges: ListChangesAnswer;
-  previewSchedule: PreviewScheduleAnswer; import: ImportAnswer; cluster: ClusterAnswer; addPeer: AddPeerAnswer;
-  removePeer: AddPeerAnswer; drainPeer: AddPeerAnswer; acceptLoss: AcceptLossAnswer; transferLeader: AddPeerAnswer;
-  stats: StatsAnswer; status: StatusAnswer; timeline: TimelineAnswer; targets: TargetsAnswer;
-  testCallback: TestCallbackAnswer; listAlerts: ListAlertsAnswer; testAlert: TestAlertAnswer; whoami: WhoamiAnswer;
+  queryTask: Task; listTasks: ListTasksAnswer; listFamilies: ListFamiliesAnswer; listRuns: ListRunsAnswer;
+  listChanges: ListChangesAnswer; previewSchedule: PreviewScheduleAnswer; import: ImportAnswer; cluster: ClusterAnswer;
+  addPeer: AddPeerAnswer; removePeer: AddPeerAnswer; drainPeer: AddPeerAnswer; acceptLoss: AcceptLossAnswer;
+  transferLeader: AddPeerAnswer; stats: StatsAnswer; status: StatusAnswer; timeline: TimelineAnswer;
+  targets: TargetsAnswer; testCallback: TestCallbackAnswer; listAlerts: ListAlertsAnswer; testAlert: TestAlertAnswer;
+  whoami: WhoamiAnswer;
 }

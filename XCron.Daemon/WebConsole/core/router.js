@@ -61,9 +61,9 @@ export async function start(all, drawFrame) {
   setTimeout(() => Promise.allSettled(all.map(route => route.isOnDemand || route.load())), 400);
 }
 
-/** @param {string} address */
-export async function navigate(address) {
-  history.pushState(null, '', prefix + address);
+/** @param {string} address @param {'pushState' | 'replaceState'} [how] */
+export async function navigate(address, how = 'pushState') {
+  history[how](null, '', prefix + address);
   await open().catch(() => location.reload()); // A failed import is not tried again.
   scrollTo(0, 0);
   document.getElementById('main')?.focus();

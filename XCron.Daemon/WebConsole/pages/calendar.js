@@ -4,27 +4,34 @@ import { Question } from '../core/api.js';
 import { h } from '../core/elements.js';
 import { clock, date, exact, now, number, text } from '../core/language.js';
 import { holdStill, redraw } from '../core/router.js';
+import { areMany, drawFamilies } from '../parts/families.js';
 import { drawRunList } from '../parts/runs.js';
 
 const Hour = 3600;
 const Days = 7;
 const Shades = 5;
 const MostRuns = 200;
+const MostFamilies = 20;
+const Repeating = 1;
 
 /** @returns {import('../core/router.js').Page} */
 export function open() {
   const words = text.calendar;
   const week = new Question('timeline', 1000);
   const runs = new Question('listRuns');
+  const families = new Question('listFamilies');
   let chosen = 0;
 
   /** @param {number} hour */
   const choose = async hour => {
     chosen = hour;
-    runs.data = null;
+    runs.data = families.data = null;
     redraw();
     const since = Math.max(hour, Math.floor(now())); // A run that was due before is stuck, not upcoming.
-    await runs.ask({ status: 'due', since, until: hour + Hour, limit: MostRuns });
+    const span = { since, until: hour + Hour };
+    await families.ask(span);
+    if (chosen !== hour) return;
+    await runs.ask({ ...span, status: 'due', type: areMany(families.data) ? Repeating : null, limit: MostRuns });
   };
 
   return {
@@ -47,9 +54,11 @@ export function open() {
         chosen > 0 && h('section', { class: 'chosen-runs' },
           h('h2', {}, `${date(chosen)} ${clock(chosen)} – ${clock(chosen + Hour)}`),
           runs.error && h('p', { class: 'error' }, runs.error),
-          runs.data?.runs.length === 0 && h('p', { class: 'quiet' }, words.free),
+          runs.data?.runs.length === 0 && !areMany(families.data) && h('p', { class: 'quiet' }, words.free),
           h('div', { id: 'hour' }, drawRunList(coming)),
-          runs.data?.next_cursor && h('p', { class: 'quiet' }, words.first(number(MostRuns)))),
+          runs.data?.next_cursor && h('p', { class: 'quiet' }, words.first(number(MostRuns))),
+          runs.data && areMany(families.data)
+            && h('ul', { class: 'lines' }, drawFamilies(families.data, MostFamilies, '&order=next_run'))),
       ];
     },
   };

@@ -15,11 +15,23 @@ import { fields } from '../texts/fields.js';
 const Once = 2;
 const FirstSchedule = '*/5 * * * *';
 
-/** An error of the node begins with the field, which the reader knows by its label. @param {string} error */
-const withLabel = error => error.replace(/^(?:\w+\.)?(\w+)(?= (?:is|has) )/, (path, name) => {
-  const field = fields[path === 'async.timeout' ? 'job_timeout' : name];
-  return field ? `“${field.label}”` : path;
-});
+/**
+ * An error of the node begins with the field, which the reader knows by its label.
+ * @param {string} error @returns {{ field?: string, message: string }}
+ */
+function errorOf(error) {
+  const [path = '', last = ''] = error.match(/^(?:\w+\.)?(\w+)(?= (?:is|has) )/) ?? [];
+  const name = path === 'async.timeout' ? 'job_timeout' : last;
+  if (!fields[name]) return { message: error };
+  const message = `“${fields[name].label}”${error.slice(path.length)}`;
+  const control = document.getElementById(name);
+  control?.closest('details')?.setAttribute('open', '');
+  control?.focus();
+  return control ? { field: name, message } : { message };
+}
+
+/** A deadline that suits most jobs, until the reader types another. */
+const UsualDeadline = '1h';
 
 /** Milliseconds. What is only half typed is not yet wrong. */
 const TypingPause = 200;
@@ -43,7 +55,6 @@ function formValuesOf(task) {
 export function open(id) {
   const queues = new Question('listQueues');
   const template = id ?? new URLSearchParams(location.search).get('from');
-  let problem = '';
   let isLoaded = false;
   let explaining = 0;
   /** @type {any} What came back of the test call. */
@@ -57,7 +68,7 @@ export function open(id) {
     set(name, value) {
       const kind = name === 'format' ? partsOf(value).kind : 'repeating';
       form.values = { ...form.values, ...kind === 'repeating' ? { [name]: value } : partsOf(value) };
-      problem = '';
+      form.error = null;
       redraw();
       if (kind === 'after') setTimeout(() => document.getElementById('after')?.focus());
       if (!Explained.includes(name)) return;
@@ -97,7 +108,7 @@ export function open(id) {
       if (answer.warnings) say(answer.warnings.join(' '), { kind: 'warning' });
       navigate(`/tasks/${id ?? answer.task_id}`);
     } catch (failure) {
-      problem = withLabel(/** @type {Error} */ (failure).message);
+      form.error = errorOf(/** @type {Error} */ (failure).message);
       redraw();
     }
   };
@@ -144,7 +155,8 @@ export function open(id) {
           input(form, 'name', { placeholder: 'settlement', required: Boolean(may.names) },
             may.names && text.limited(may.names)),
           input(form, 'title')),
-        applies('done_within', withFormat(form.values)) && drawWatch(form, Boolean(saved.done_within)),
+        applies('done_within', withFormat(form.values))
+          && [drawPromise(form), drawWatch(form, Boolean(saved.done_within || form.values.promise))],
         applies('in_order', withFormat(form.values)) && drawOrder(form, saved.in_order === 'true'),
         drawSuccess(form, Boolean(saved.expect || saved.ok_status || saved.job_timeout)),
         drawOptions(form, queues.data?.queues ?? [], !id),
@@ -154,7 +166,7 @@ export function open(id) {
             type: 'button', disabled: !form.values.url || tried?.status === 'running', onclick: test,
           }, words.test),
           h('a', { class: 'button plain', href: id ? `/tasks/${id}` : '/tasks' }, text.cancel)),
-        problem && h('p', { class: 'error', role: 'alert' }, problem),
+        form.error && !form.error.field && h('p', { class: 'error', role: 'alert' }, form.error.message),
         h('div', { 'aria-live': 'polite' }, tried && drawTest(tried))),
       h('aside', {}, drawRequest())),
   };
@@ -169,6 +181,24 @@ const drawTest = tried => [
 ];
 
 const Seconds = { type: 'number', min: 0, step: 'any' };
+
+/** One question in place of three options. The answer follows from the options, and sets them. @param {Form} form */
+function drawPromise(form) {
+  const { done_within, only_latest } = form.values;
+  const promise = !done_within ? 'none' : only_latest === 'true' ? 'latest' : 'each';
+  /** @type {Form['set']} */
+  const set = (name, answer) => {
+    form.set(name, answer);
+    form.set('done_within', answer === 'none' ? '' : done_within || UsualDeadline);
+    form.set('only_latest', String(answer === 'latest'));
+    form.set('misfire', answer === 'each' ? 'fire_all' : 'fire_once');
+    if (answer !== 'each') form.set('in_order', 'false');
+  };
+  return h('div', { key: 'promise', class: 'field' },
+    h('span', { 'aria-hidden': 'true' }, words.promise),
+    choice({ values: { promise }, set }, 'promise', words.promise, words.promises),
+    h('small', {}, words.promiseEffects[promise]));
+}
 
 /** @param {Form} form @param {boolean} isInUse */
 const drawWatch = (form, isInUse) => h('details', { key: 'watch', open: isInUse },

@@ -1,10 +1,12 @@
-// Failures: the runs that failed in the last day, by target, error and response, so that one cause is one entry.
+// Failures: the runs that failed in a chosen time, and older ones that still need a repair. They are grouped by target,
+// error and response, so that one cause is one entry.
 
 import { get, may, Question } from '../core/api.js';
 import { h } from '../core/elements.js';
 import { now, number, text, time } from '../core/language.js';
 import { holdStill, release } from '../core/router.js';
 import { repair } from '../parts/on-demand.js';
+import { drawFamilies } from '../parts/families.js';
 import { holdupsOf } from '../parts/findings.js';
 import { failureOf, linkTo, needsRepair } from '../parts/runs.js';
 
@@ -17,6 +19,9 @@ import { failureOf, linkTo, needsRepair } from '../parts/runs.js';
  */
 
 const Day = 86400;
+const Spans = [1, 3, 7, 30];
+const Repeating = 1;
+const MostPeriodic = 1000;
 const MostRuns = 10_000;
 const NamesShown = 6;
 const GroupsShown = 100;
@@ -53,7 +58,38 @@ class Failed extends Question {
 export function open() {
   const words = text.failures;
   const question = new Failed('listRuns', 800);
-  const filter = () => ({ status: 'failed', ended_since: Math.floor(now() - Day) });
+  let days = Spans.find(span => `?days=${span}` === location.search) ?? Spans[0];
+  const filter = () => ({ status: 'failed', ended_since: Math.floor(now() - days * Day) });
+
+  // Periodic tasks are asked for apart, so that no number of failed orders hides them.
+  const recent = new Question('listRuns', 2000);
+  const older = new Question('listRuns', 5000);
+  const families = new Question('listFamilies', 5000);
+
+  /** @param {'ask' | 'refresh'} how */
+  const loadOthers = how => {
+    const periodic = { status: 'failed', type: Repeating, limit: MostPeriodic };
+    return Promise.all([
+      question.data?.complete === false && recent[how]({ ...filter(), ...periodic }),
+      older[how]({ ...periodic, until: filter().ended_since }),
+      families[how]({ last_run: 'failed' }),
+    ]);
+  };
+
+  const askAll = async () => {
+    question.readAllAt = 0;
+    await question.ask(filter(), () => release('failures'));
+    recent.data = null;
+    await loadOthers('ask');
+    release('failures');
+  };
+
+  /** @param {any} event */
+  const chooseSpan = event => {
+    days = Number(event.target.value);
+    history.replaceState(null, '', `?days=${days}`);
+    askAll();
+  };
 
   const status = new Question('status', 800);
   /** @type {import('../parts/holdups.js').Holdups | undefined} */
@@ -72,32 +108,45 @@ export function open() {
   const retry = async runs => {
     await repair(async part => runs.length > 1 ? part.retryAll(runs)
       : part.retry(await get('queryTask', { task_id: runs[0].task_id }), runs[0]));
-    question.readAllAt = 0;
-    await question.ask(filter(), () => release('failures'));
+    await askAll();
   };
 
   return {
     title: () => words.title,
-    refresh: () => Promise.all([question.refresh(filter()), loadHoldups('refresh')]),
+    refresh: () => Promise.all([question.refresh(filter()).then(() => loadOthers('refresh')), loadHoldups('refresh')]),
     draw() {
-      const found = groupsOf(question.data?.runs ?? []);
+      const all = [question.data?.runs, recent.data?.runs, older.data?.runs.filter(needsRepair)]
+        .flatMap(some => some ?? []);
+      const found = groupsOf([...Map.groupBy(all, run => run.run_id).values()].map(([run]) => run));
+
+      // Some of their failures are in no group.
+      const failing = families.data?.families.reduce((sum, family) => sum + family.failing, 0) ?? 0;
+      const hasOlder = question.data && failing > all.filter(run => run.type !== Repeating).length;
       const groups = holdStill('failures', found.slice(0, GroupsShown), ({ key, runs }) => `${key} ${runs.length}`);
       return [
         h('header', { class: 'title' }, h('div', {},
           h('h1', {}, words.title),
           question.data && h('p', { class: 'quiet' }, groups.length === 0 ? !holdups?.data?.length && words.none
-            : question.data.runs.length === MostRuns ? words.latest(number(MostRuns)) : words.lastDay))),
+            : question.data.runs.length === MostRuns ? words.latest(number(MostRuns)) : words.scope)),
+        h('select', { class: 'span', 'aria-label': words.span, onchange: chooseSpan },
+          Spans.map(span => h('option', { value: span, selected: span === days }, text.time.days(span))))),
         question.error && h('p', { class: 'error', role: 'alert' }, question.error),
         holdups?.draw(action => action.then(() => loadHoldups('ask'))),
         h('div', { id: 'failures' }, groups.map(group => drawGroup(group, retry))),
         found.length > GroupsShown && h('p', { class: 'quiet' }, text.others(number(found.length - GroupsShown))),
+        hasOlder && h('section', { key: 'older', class: 'group' },
+          h('h2', {}, words.older),
+          h('ul', { class: 'lines' }, drawFamilies(families.data, NamesShown, '&state=last_run_failed'))),
         question.data?.complete === false && h('p', { class: 'quiet' }, text.runs.forgotten),
       ];
     },
   };
 }
 
-/** What concerns most tasks comes first. @param {Run[]} runs Newest first. */
+/**
+ * Periodic tasks that need a repair come first, and then what concerns most tasks.
+ * @param {Run[]} runs Newest first.
+ */
 function groupsOf(runs) {
   /** @type {Map<string, Group>} */
   const groups = new Map();
@@ -110,8 +159,10 @@ function groupsOf(runs) {
     group.runs.push(run);
     if (!group.latest.has(run.task_id ?? '')) group.latest.set(run.task_id ?? '', run);
   }
-  return [...groups.values()]
-    .sort((one, other) => other.latest.size - one.latest.size || one.key.localeCompare(other.key));
+  const urgent = new Set([...groups.values()]
+    .filter(group => group.runs.some(run => run.type === Repeating && needsRepair(run))));
+  return [...groups.values()].sort((one, other) => Number(urgent.has(other)) - Number(urgent.has(one))
+    || other.latest.size - one.latest.size || one.key.localeCompare(other.key));
 }
 
 /** @param {Group} group @param {(runs: Run[]) => void} retry */

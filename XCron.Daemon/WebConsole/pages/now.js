@@ -8,13 +8,16 @@ import { holdStill, redraw, release } from '../core/router.js';
 import { resume } from '../parts/actions.js';
 import { retry } from '../parts/on-demand.js';
 import { drawFirstTask } from '../parts/curl.js';
+import { areMany, drawFamilies } from '../parts/families.js';
 import { describe, drawFindings, findingsOf, holdupsOf } from '../parts/findings.js';
 import { drawHistory, drawRunList, holderOf, isBehind, isHeld, linkTo, needsRepair } from '../parts/runs.js';
-import { axisSpan, drawTimeAxis, Step } from '../parts/time-axis.js';
+import { axisSpan, drawTimeAxis, showsDay, switchZoom, zoom } from '../parts/time-axis.js';
 
 const Rows = 6;
 const Hour = 3600;
 const Repeating = 1;
+const Once = 2;
+const TimelineStep = 10;
 
 /** A list of which only a part is shown, or which is counted, has up to this many rows. */
 const RowsRead = 50;
@@ -32,6 +35,10 @@ export function open() {
   const axis = new Question('timeline');
   const chosenRuns = new Question('listRuns');
   const failing = new Question('listTasks', 800);
+  const failingOnce = new Question('listTasks', 800);
+  const failingFamilies = new Question('listFamilies', 800);
+  const comingFamilies = new Question('listFamilies', 2000);
+  const periodic = new Question('listTasks', 800);
   const next = new Question('listTasks', 800);
   const scheduled = new Question('listTasks', 800);
   const outstanding = new Question('listRuns', 800);
@@ -60,7 +67,8 @@ export function open() {
       chosenRuns.data = null;
       redraw();
       if (time === null) return;
-      await chosenRuns.ask({ since: time, until: time + Step, limit: 20, status: time > now() ? 'due' : null });
+      const status = time > now() ? 'due' : null;
+      await chosenRuns.ask({ since: time, until: time + zoom.step, limit: 20, status });
     },
     point(time) {
       if (time !== view.pointed) redraw();
@@ -76,6 +84,13 @@ export function open() {
     await holdups?.[how]({ status: status.data });
   };
 
+  /** @param {'ask' | 'refresh'} how */
+  const loadFailing = how => Promise.all([
+    failing[how]({ last_run: 'failed', type: Repeating, order: 'last_failure', limit: 2 * Rows }),
+    failingOnce[how]({ last_run: 'failed', type: Once, order: 'last_failure', limit: Rows }),
+    failingFamilies[how]({ last_run: 'failed' }),
+  ]);
+
   /** Searching costs time, so a list is read only if stats says that it has rows. @param {'ask' | 'refresh'} how */
   const loadProblems = async how => {
     const before = stats.data;
@@ -87,8 +102,8 @@ export function open() {
       && counts?.outstanding?.runs === before?.outstanding?.runs;
     await Promise.all([
       loadStatus(isSame ? how : 'ask'),
-      (may.names || counts?.failing.tasks || failing.data?.tasks.length)
-        && failing[how]({ last_run: 'failed', order: 'last_failure', limit: Rows }),
+      (may.names || counts?.failing.tasks || failing.data?.tasks.length || failingOnce.data?.tasks.length)
+        && loadFailing(how),
       (may.names || counts?.tasks.paused || paused.data?.tasks.length)
         && paused[how]({ state: 'paused', type: Repeating, limit: RowsRead }),
       (may.names || counts?.outstanding?.runs || outstanding.data?.runs.length)
@@ -107,10 +122,25 @@ export function open() {
   const loadNext = async () => {
     await next.refresh({ order: 'next_run', limit: 2 * Rows });
     if (isCrowded()) await scheduled.refresh({ order: 'next_run', state: 'scheduled', limit: Rows });
+    if (!(isCrowded() ? scheduled : next).data?.tasks.some(task => task.type === Once)) {
+      comingFamilies.data = null;
+      return;
+    }
+    await Promise.all([
+      periodic.refresh({ order: 'next_run', state: 'scheduled', type: Repeating, limit: Rows }),
+      comingFamilies.refresh({ state: 'scheduled', until: Math.floor(now() + 24 * Hour) }),
+    ]);
+  };
+
+  const changeZoom = async () => {
+    switchZoom();
+    axis.data = null;
+    view.choose(null);
+    await axis.ask(axisSpan());
   };
 
   const loadCluster = async () => {
-    const hourAgo = Math.ceil(now() / Step) * Step - Hour;
+    const hourAgo = Math.ceil(now() / TimelineStep) * TimelineStep - Hour;
     await Promise.all([
       axis.refresh(axisSpan()),
       lastHour.refresh({ from: hourAgo, to: hourAgo + Hour, step: Hour }),
@@ -147,7 +177,9 @@ export function open() {
       }
       const times = outstanding.data?.runs ?? [];
       const timeCount = counts ? counts.outstanding?.runs ?? 0 : times.reduce((sum, run) => sum + (run.missed ?? 1), 0);
-      const failingTasks = failing.data?.tasks ?? [];
+      const failed = areMany(failingFamilies.data) ? failingFamilies.data : null;
+      const failedLists = (failed ? [failing] : [failing, failingOnce]).map(list => list.data);
+      const coming = areMany(comingFamilies.data, Rows) ? comingFamilies.data : null;
       return [
         headline,
         drawFindings(status.data, findingsOf(status.data).filter(hasNoOtherPlace).slice(0, Rows)),
@@ -156,13 +188,15 @@ export function open() {
         outstandingPart?.drawAllOutstanding(times.filter(run => !holdups?.covers(run)), timeCount, after),
         counts && h('section', { key: 'axis', 'aria-label': text.axis.label },
           drawTimeAxis(axis.data?.steps ?? [], now() - counts.uptime, view),
+          h('button', { key: 'zoom', class: 'plain zoom', onclick: changeZoom },
+            showsDay() ? text.axis.minutes : text.axis.day),
           axis.error && h('p', { class: 'error' }, axis.error),
           view.chosen !== null && drawChosen(view.chosen, chosenRuns)),
         areProblemsKnown && h('div', { id: 'columns', class: 'columns' },
-          drawFailing(failingTasks, Boolean(failing.data?.next_cursor), counts?.failing.tasks, after),
+          drawFailing(failedLists, failed, counts?.failing.tasks, after),
           drawHeld(paused.data, alerts.data?.held_back ?? [], next.data?.tasks ?? [], after, changesPart?.drawPause),
           drawJobs(running.data?.runs.filter(run => run.accept_time) ?? []),
-          drawNext(isCrowded() ? scheduled : next),
+          drawNext(coming ? periodic : isCrowded() ? scheduled : next, coming),
           counts && [drawTargets(targets), drawNodes(cluster.data?.members ?? [])]),
       ];
     },
@@ -212,7 +246,7 @@ const drawHeadline = ([[kind, first], ...others]) => h('header', { class: 'headl
 /** @param {number} from @param {Question<'listRuns'>} runs */
 function drawChosen(from, runs) {
   return h('div', { class: 'chosen-runs' },
-    h('h2', {}, time(from), ' – ', time(from + Step)),
+    h('h2', {}, time(from), ' – ', time(from + zoom.step)),
     runs.error && h('p', { class: 'error' }, runs.error),
     drawRunList(runs.data?.runs ?? []),
     runs.data?.complete === false ? h('p', { class: 'quiet' }, text.runs.forgotten)
@@ -220,12 +254,13 @@ function drawChosen(from, runs) {
 }
 
 /**
- * @param {Task[]} tasks The last ones. @param {boolean} hasMore
+ * @param {(Answers['listTasks'] | null)[]} lists The last ones. @param {Answers['listFamilies'] | null} families
  * @param {number | undefined} count Of all, if it is known. @param {After} after
  */
-function drawFailing(tasks, hasMore, count, after) {
-  const rows = holdStill('failing', tasks, task => task.task_id, 'columns');
-  return rows.length > 0 && h('section', { key: 'failing', id: 'failing' },
+function drawFailing(lists, families, count, after) {
+  const rows = holdStill('failing', lists.flatMap(list => list?.tasks ?? []), task => task.task_id, 'columns');
+  const hasMore = lists.some(list => list?.next_cursor);
+  return (rows.length > 0 || families) && h('section', { key: 'failing', id: 'failing' },
     h('h2', {}, text.now.failingTitle,
       hasMore && h('a', { href: '/tasks?state=last_run_failed' }, count ? text.now.all(number(count)) : text.more)),
     h('ul', { class: 'lines' }, rows.map(task => h('li', { key: task.task_id },
@@ -234,7 +269,8 @@ function drawFailing(tasks, hasMore, count, after) {
       h('span', { class: 'end' },
         h('span', { class: 'wide-only' }, drawHistory(task.recent ?? [])),
         h('small', { class: 'wide-only' }, time(task.open_failure?.scheduled_time)),
-        drawRetry(task, after))))));
+        drawRetry(task, after)))),
+    drawFamilies(families, Rows, '&state=last_run_failed')));
 }
 
 /** @param {Task} task @param {After} after */
@@ -279,8 +315,8 @@ function drawJobs(runs) {
     drawRunList(rows));
 }
 
-/** @param {Question<'listTasks'>} next */
-function drawNext(next) {
+/** @param {Question<'listTasks'>} next @param {Answers['listFamilies'] | null} families */
+function drawNext(next, families) {
   const coming = (next.data?.tasks ?? []).filter(task => task.next_run_time && !isHeld(task)).slice(0, Rows);
   const tasks = holdStill('next', coming, task => task.task_id, 'columns');
   return h('section', { id: 'next', class: !next.isAnswered && 'awaited' },
@@ -288,7 +324,8 @@ function drawNext(next) {
     next.error && h('p', { class: 'error' }, next.error),
     h('ul', { class: 'lines' }, tasks.map(task => h('li', { key: task.task_id },
       linkTo(task),
-      h('span', { class: 'end' }, time(task.next_run_time), h('small', {}, ahead(task.next_run_time ?? 0)))))));
+      h('span', { class: 'end' }, time(task.next_run_time), h('small', {}, ahead(task.next_run_time ?? 0))))),
+    drawFamilies(families, Rows / 2, '&order=next_run')));
 }
 
 /** @param {Question<'targets'>} targets */

@@ -149,7 +149,10 @@ export function open(id) {
 
     draw() {
       const task = question.data && { ...question.data, chainZone: chain?.timeZone() };
-      if (question.error) return h('p', { class: 'nothing' }, question.error);
+      if (question.error) {
+        return h('div', { class: 'nothing' }, h('p', {}, question.error),
+          h('a', { class: 'link', href: `/changes?task_id=${id}` }, text.changes.ofIt));
+      }
       if (!task || !runs.isAnswered || !times.isAnswered) return [];
       const known = runs.data?.runs ?? [];
 
@@ -157,6 +160,7 @@ export function open(id) {
       const timeZone = task.watched && zoneOf(task) !== zone() ? zoneOf(task) : undefined;
       const format = timeZone ? (/** @type {number} */ unix) => dateAndClock(unix, timeZone) : undefined;
       const actions = {
+        offered: view.chosen ?? (task.outstanding || isBehind(task) ? null : task.next_repair?.scheduled_time),
         retry: act((/** @type {Run} */ run) => retry(task, run)),
         again: act((/** @type {Run} */ run) => runAgain(task, run)),
         cancel: act((/** @type {Run} */ run) => cancel(task, run)),

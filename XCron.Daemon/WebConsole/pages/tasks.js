@@ -2,18 +2,24 @@
 
 import { get, may, Question } from '../core/api.js';
 import { h } from '../core/elements.js';
-import { ahead, number, text, time } from '../core/language.js';
+import { ahead, duration, number, text, time } from '../core/language.js';
 import { say, sayFailure } from '../core/notices.js';
-import { holdStill, redraw, release } from '../core/router.js';
+import { holdStill, navigate, redraw, release } from '../core/router.js';
 import { pause, remove, resume } from '../parts/actions.js';
 import { pauseWithNote, runNow } from '../parts/on-demand.js';
 import { drawFirstTask } from '../parts/curl.js';
+import { areMany, drawFamilies } from '../parts/families.js';
 import { drawHistory, drawProgress, drawSchedule, drawState, linkTo, nameOf } from '../parts/runs.js';
 
 const PageSize = 50;
 const MostInOneCall = 1000;
 const MaxSelected = 2000;
 const BodyShown = 120;
+const FamiliesShown = 20;
+const Repeating = 1;
+
+/** The id of a task, or of one of its runs. */
+const Id = /^\s*(\d{15,19})(-\d+)?\s*$/;
 
 /** A choice among the states that is none of the task itself. */
 const LastRunFailed = 'last_run_failed';
@@ -27,6 +33,11 @@ class Search extends Question {
   async *answers({ limit, ...filter }) {
     /** @type {Task[]} */
     const tasks = [];
+    const owner = Id.test(filter.q ?? '') && await findTask({ task_id: filter.q.match(Id)[1] });
+    if (owner) {
+      yield { tasks: [owner], next_cursor: null };
+      return;
+    }
     const find = (/** @type {object} */ how) =>
       get('listTasks', { ...filter, limit: Math.min(limit - tasks.length, MostInOneCall), ...how });
     let page = await find({ partial: 'true' });
@@ -42,6 +53,9 @@ class Search extends Question {
   }
 }
 
+/** @param {Record<string, string>} key @returns {Promise<Task | null>} */
+const findTask = key => get('queryTask', key).catch(() => null);
+
 /** Tasks without a name often differ only in what they send. @param {Task} task */
 function drawBody({ callback }) {
   const body = String(callback.text ?? callback.body ?? '').slice(0, BodyShown);
@@ -53,6 +67,7 @@ export function open() {
   const words = text.tasks;
   const list = new Search('listTasks', 800);
   const queues = new Question('listQueues');
+  const families = new Question('listFamilies', 2000);
   let size = PageSize;
 
   /** The search. It is also in the address, so that it can be shared. */
@@ -65,11 +80,38 @@ export function open() {
   let shown = [];
   let lastToggled = '';
 
-  const filter = () => ({
-    q: wanted.q, tag: wanted.tag, type: wanted.type, queue: wanted.queue, calendar: wanted.calendar,
-    set: wanted.set, order: wanted.order, limit: size,
+  const common = () => ({
+    tag: wanted.tag, queue: wanted.queue, calendar: wanted.calendar, set: wanted.set,
     ...wanted.state === LastRunFailed ? { last_run: 'failed' } : { state: wanted.state },
   });
+
+  // A family that would fill the page is one row, unless the reader looks for certain tasks.
+  const isOverview = () => !wanted.q && !wanted.type && !wanted.family;
+  const isFolded = () => isOverview() && areMany(families.data, PageSize);
+  const filter = () => ({
+    ...common(), q: wanted.q, type: isFolded() ? Repeating : wanted.type, family: wanted.family,
+    order: wanted.order, limit: size,
+  });
+
+  /** @param {'ask' | 'refresh'} how */
+  const loadFamilies = async how => {
+    const wasFolded = isFolded();
+    if (isOverview()) await families[how](common());
+    if (isFolded() !== wasFolded) await search();
+  };
+
+  /** Opens the run or the task that the text names, or else the only result. */
+  const openResult = async () => {
+    const typed = wanted.q?.trim();
+    if (!typed) return;
+    await search();
+    const tasks = list.data?.tasks ?? [];
+    const found = tasks.length === 1 ? tasks[0] : tasks.find(task => task.name === typed);
+    const [, taskId, runNumber] = typed.match(Id) ?? [];
+    if (wanted.q.trim() !== typed) return;
+    if (runNumber && (found ? found.task_id === taskId : tasks.length === 0)) await navigate(`/runs/${typed}`);
+    else if (found) await navigate(`/tasks/${found.task_id}`);
+  };
 
   const search = () => list.ask(filter(), () => {
     release('tasks');
@@ -84,6 +126,7 @@ export function open() {
     const given = Object.entries(wanted).filter(([, value]) => value);
     history.replaceState(null, '', `?${new URLSearchParams(given)}`);
     search();
+    loadFamilies('ask');
   };
 
   /** @param {'state' | 'type' | 'queue' | 'order'} name @param {Record<string, string>} choices */
@@ -141,6 +184,8 @@ export function open() {
       Object.entries(task.tags ?? {}).map(tag => tag.join(':')).map(tag =>
         h('button', { class: 'tag wide-only', onclick: () => want('tag', tag) }, tag)),
       !task.name && !task.title && drawBody(task),
+      task.slowdown
+        && h('p', { class: 'warning' }, words.slower(duration(task.slowdown.duration), duration(task.slowdown.usual))),
       task.open_failure
         && h('p', { class: 'error narrow-only' }, words.states[LastRunFailed], ' · ', task.open_failure.error)),
     h('td', { class: 'wide-only quiet', title: task.description }, drawSchedule(task)),
@@ -151,11 +196,15 @@ export function open() {
 
   return {
     title: () => words.title,
-    refresh: () => Promise.all([queues.data || queues.ask(), list.data ? list.refresh(filter()) : search()]),
+    refresh: () => Promise.all([
+      queues.data || queues.ask(),
+      (list.data ? list.refresh(filter()) : search()).then(() => loadFamilies('refresh')),
+    ]),
     draw() {
       const known = (queues.data?.queues ?? []).map(({ name }) => [name, name]);
       const tasks = shown = holdStill('tasks', list.data?.tasks ?? [], task => task.task_id);
-      if (list.data && tasks.length === 0 && Object.values(wanted).every(value => !value)) return drawFirstTask();
+      const isEmpty = list.data && tasks.length === 0 && !isFolded();
+      if (isEmpty && Object.values(wanted).every(value => !value)) return drawFirstTask();
       return [
         h('h1', { class: 'hidden' }, words.title),
         h('search', { class: 'toolbar' },
@@ -163,8 +212,11 @@ export function open() {
             id: 'search', type: 'search', placeholder: words.search, 'aria-label': words.search, autocomplete: 'off',
             'aria-keyshortcuts': '/', value: wanted.q ?? '',
             oninput: (/** @type {any} */ event) => want('q', event.target.value),
+            onkeydown: (/** @type {KeyboardEvent} */ event) => {
+              if (event.key === 'Enter' && !event.isComposing) openResult();
+            },
           }),
-          ['tag', 'calendar', 'set'].map(name => wanted[name] && h('button', {
+          ['family', 'tag', 'calendar', 'set'].map(name => wanted[name] && h('button', {
             'aria-label': words.without(wanted[name]), onclick: () => want(name, ''),
           }, wanted[name], ' ×')),
           drawChoice('state', words.states),
@@ -173,8 +225,7 @@ export function open() {
             && drawChoice('queue', { '': words.anyQueue, ...Object.fromEntries(known) }),
           drawChoice('order', words.orders)),
         list.error && h('p', { class: 'error', role: 'alert' }, list.error),
-        list.data && tasks.length === 0
-          && h('p', { class: 'nothing' }, list.data.complete === false ? words.searching : words.noneFits),
+        isEmpty && h('p', { class: 'nothing' }, list.data?.complete === false ? words.searching : words.noneFits),
         tasks.length > 0 && h('table', { id: 'tasks' },
           h('thead', {}, h('tr', {},
             may.write && h('td', {}, h('input', {
@@ -188,6 +239,9 @@ export function open() {
             h('th', { class: 'next' }, words.nextRun))),
           h('tbody', {}, tasks.map(drawRow))),
         list.data?.next_cursor && h('button', { class: 'more', onclick: showMore }, text.more),
+        isFolded() && h('section', { key: 'families', id: 'families', class: 'chosen-runs' },
+          h('h2', {}, text.families.title),
+          h('ul', { class: 'lines' }, drawFamilies(families.data, FamiliesShown, location.search.replace('?', '&')))),
         selected.size > 0 && h('div', { class: 'selection', role: 'toolbar', 'aria-label': words.selection },
           h('span', {}, words.selected(number(selected.size))),
           list.data?.next_cursor && h('button', { class: 'plain', onclick: selectMatching }, words.selectMatching),

@@ -50,16 +50,20 @@ export function openChanges(id) {
   };
 }
 
-/** @param {Change} change @param {import('./run-list.js').Format} [format] */
-function drawChange(change, format) {
+/**
+ * @param {Change} change @param {import('./run-list.js').Format} [format]
+ * @param {import('../core/elements.js').Content} [subject] What was changed, in a list that has several.
+ */
+export function drawChange(change, format, subject) {
   const { action, by, user, note, count, scheduled_time, until, fields = [] } = change;
   const facts = [
+    subject,
     (by || user) && words.by(whoOf(by, user)),
-    count && words.among(number(count)),
+    !subject && count && words.among(number(count)),
     scheduled_time && [words.scheduled, time(scheduled_time, format)],
     until && [action === 'pause' ? words.ends : words.until, time(until, format)],
   ].filter(Boolean);
-  return h('li', { key: `${change.time} ${action}`, class: 'change' },
+  return h('li', { key: `${change.time} ${action} ${change.name}`, class: 'change' },
     time(change.time, format),
     h('span', {}, words.actions[action] ?? action),
     h('div', { class: 'result' },

@@ -27,7 +27,8 @@ export function drawCode(title, code) {
     h('pre', { tabindex: 0 }, code));
 }
 
-const Example = { type: 2, format: '+10s', callback: { url: 'http://127.0.0.1:9001/hello' } };
+/** It calls this node, so it needs no other service. */
+const Example = { type: 2, format: '+10s', callback: { url: `${location.origin}${prefix}/`, method: 'GET' } };
 
 /** What a newcomer sees while there is no task: what to do, and the line that does it. */
 export const drawFirstTask = () => h('section', { class: 'empty' },

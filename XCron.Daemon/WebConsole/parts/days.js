@@ -162,6 +162,6 @@ function drawChosen(task, { unix, run, isForgotten }, owed, timeZone, view) {
       && h('p', { class: 'quiet' }, words.among, drawMissed(run, format)),
     workOf(debt ? { work: debt.work } : run ?? {}).map(line => h('p', {}, line)),
     run?.message && h('p', { class: 'quiet' }, run.message),
-    run && [drawOwnBody(run), drawWorker(run), run.answer && h('pre', { tabindex: 0 }, run.answer), drawLog(run)],
+    run && [drawOwnBody(run), drawWorker(run), run.answer && h('pre', { tabindex: 0 }, run.answer), drawLog(run, true)],
     may.write && buttons && h('div', { class: 'buttons' }, buttons));
 }

@@ -5,7 +5,7 @@ import { h } from '../core/elements.js';
 import { duration, exact, now, text, time } from '../core/language.js';
 import { holdStill } from '../core/router.js';
 import {
-  drawLength, drawMissed, drawProgress, drawStatus, failureOf, isBodyForgotten, isRetriable, statusOf,
+  drawLength, drawMissed, drawProgress, drawStatus, failureOf, isBodyForgotten, isRetriable, needsRepair, statusOf,
 } from './runs.js';
 
 const Columns = 20;
@@ -15,7 +15,10 @@ const MaxInOneCall = 1000;
 /** A periodic task numbers repetitions and runs with their own body above this, and other runs by their time. */
 const FirstRepetition = 1e15;
 
-/** @typedef {Record<'retry' | 'again' | 'cancel', (run: Run) => void>} Actions */
+/**
+ * `offered` is the scheduled time whose Retry stands above the list.
+ * @typedef {Record<'retry' | 'again' | 'cancel', (run: Run) => void> & { offered?: string | null }} Actions
+ */
 /** @typedef {(unix: number) => string} Format Writes times in another zone than the reader's. */
 /** @typedef {Run & { firstAttempt?: number }} Folded Stands for the equal attempts from that one on. */
 
@@ -71,9 +74,9 @@ export function drawWorker({ worker, log_url: href = '' }) {
     hasLink && h('a', { href, target: '_blank', rel: 'noopener noreferrer' }, text.runs.logLink));
 }
 
-/** @param {Run} run */
-export const drawLog = ({ log }) =>
-  log && h('details', { key: 'log', class: 'log' }, h('summary', {}, text.runs.log), h('pre', { tabindex: 0 }, log));
+/** @param {Run} run @param {boolean} [open] */
+export const drawLog = ({ log }, open) => log && h('details', { key: 'log', class: 'log', open },
+  h('summary', {}, text.runs.log), h('pre', { tabindex: 0 }, log));
 
 /** @param {Run[]} runs @param {Actions} actions @param {Format} [format] */
 export const drawJobs = (runs, actions, format) => runs.filter(run => run.accept_time && !run.end_time).map(run => {
@@ -103,6 +106,7 @@ export function drawRuns(all, actions, chosen, format, changes = []) {
   const runs = holdStill('runs', all, run => `${keyOf(run)} ${run.status} ${run.attempt}`);
   const lastOf = new Map(runs.toReversed().map(run => [run.scheduled_time, run.run_id]));
   const isLast = (/** @type {Run} */ run) => lastOf.get(run.scheduled_time) === run.run_id;
+  const latestFailure = runs.find(run => run.error && run.log && !run.dismissed);
   let lastAnswer = '';
 
   /** @param {Folded} run @param {import('../core/elements.js').Content} [button] @param {boolean} [isEarlier] */
@@ -114,7 +118,8 @@ export function drawRuns(all, actions, chosen, format, changes = []) {
       key: `${keyOf(run)} ${run.attempt}`, class: isEarlier ? 'earlier' : statusOf(run),
       'aria-current': !isEarlier && chosen && covers(run, chosen) ? 'time' : null,
     },
-      time(isEarlier ? run.start_time : run.scheduled_time, format),
+      isEarlier || !run.run_id ? time(isEarlier ? run.start_time : run.scheduled_time, format)
+        : h('a', { class: 'link', href: `/runs/${run.run_id}` }, time(run.scheduled_time, format)),
       drawStatus(statusOf(run)),
       h('span', { class: 'result' },
         !isEarlier && isRepetition(run)
@@ -132,11 +137,10 @@ export function drawRuns(all, actions, chosen, format, changes = []) {
       h('span', { class: 'quiet wide-only' },
         range || (Number(run.attempt) > 1 || isEarlier) && text.task.attempt(run.attempt)),
       h('span', { class: 'quiet wide-only' }, drawLength(run)),
-      h('small', { class: 'wide-only', title: text.task.owner }, run.node && `xcron ${run.node}`),
       button,
       drawWorker(isEarlier ? { worker: run.worker } : run),
       isNewAnswer && h('pre', { tabindex: 0 }, run.answer),
-      drawLog(run));
+      drawLog(run, !isEarlier && run.run_id === latestFailure?.run_id));
   };
 
   /** Only the last run of a scheduled time can be retried or repeated. @param {Run} run */
@@ -145,6 +149,7 @@ export function drawRuns(all, actions, chosen, format, changes = []) {
     if (run.run_id && !run.end_time) {
       return !run.accept_time && h('button', { class: 'plain', onclick: () => actions.cancel(run) }, text.job.cancel);
     }
+    if (needsRepair(run) && run.scheduled_time === actions.offered) return null;
     const action = isRetriable(run) ? 'retry' : 'again';
     const label = text.action[run.dismissed ? 'sendAnyway' : action];
     return isLast(run) && h('button', { class: 'plain', onclick: () => actions[action](run) }, label);

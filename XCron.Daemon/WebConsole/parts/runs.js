@@ -48,7 +48,7 @@ export const drawProgress = run => run?.progress !== undefined && h('span', { cl
   h('progress', { value: run.progress, 'aria-label': text.job.progress }),
   `${Math.floor(run.progress * 100 + 1e-9)}%`);
 
-/** How long a run took. @param {Run} run */
+/** How long a run took. @param {OwnRun} run */
 export const drawLength = run =>
   run.start_time && run.end_time && duration(Number(run.end_time) - Number(run.start_time));
 

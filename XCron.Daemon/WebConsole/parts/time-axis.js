@@ -3,10 +3,14 @@
 import { h } from '../core/elements.js';
 import { clock, clockWithSeconds, now, number, text } from '../core/language.js';
 
-export const Step = 10;
-const LongestSide = 900;
-const LabelEvery = 300;
+/** Seconds: of a column, between two labels, and on each side of now. */
+const Minutes = { step: 10, label: 300, side: 900 };
+const Day = { step: 900, label: 6 * 3600, side: 24 * 3600 };
 const SmallestColumn = 3;
+
+export let zoom = Minutes;
+export const showsDay = () => zoom === Day;
+export const switchZoom = () => { zoom = showsDay() ? Minutes : Day; };
 
 const Top = 32;
 const Ground = 180;
@@ -18,17 +22,18 @@ const Outcomes = /** @type {const} */ (['failed', 'late', 'running', 'ok', 'skip
 /** How wide the axis is, and how much time that is. A narrow one shows less time, not smaller columns. */
 function scale() {
   const width = document.getElementById('axis')?.clientWidth || Math.min(innerWidth - 32, 1120);
-  const column = Math.max(SmallestColumn, Math.round(width / (2 * LongestSide / Step)));
-  return { width, column, middle: Math.round(width / 2), side: width / 2 / column * Step };
+  const fit = showsDay() ? Math.floor : Math.round;
+  const column = Math.max(SmallestColumn, fit(width / (2 * zoom.side / zoom.step)));
+  return { width, column, middle: Math.round(width / 2), side: width / 2 / column * zoom.step };
 }
 
 /** @param {number} unix @returns {number} When the column begins that this moment is in. */
-const slotOf = unix => Math.floor(unix / Step) * Step;
+const slotOf = unix => Math.floor(unix / zoom.step) * zoom.step;
 
 /** What to ask /xcron/timeline for. */
 export function axisSpan() {
   const { side } = scale();
-  return { from: slotOf(now() - side), to: slotOf(now() + side) + Step, step: Step };
+  return { from: slotOf(now() - side), to: slotOf(now() + side) + zoom.step, step: zoom.step };
 }
 
 /**
@@ -49,17 +54,17 @@ export function drawTimeAxis(slots, started, { chosen, pointed, choose, point })
   const present = now();
   const most = Math.max(9, ...slots.map(total));
   const firstRun = slots.find(slot => total(slot) > 0);
-  const isYoung = started > present - side && Number(firstRun?.time ?? present) > started - Step;
+  const isYoung = started > present - side && Number(firstRun?.time ?? present) > started - zoom.step;
   const begin = isYoung ? started : present - side;
-  const place = (/** @type {number} */ unix) => middle + Math.round((unix - present) / Step * column);
+  const place = (/** @type {number} */ unix) => middle + Math.round((unix - present) / zoom.step * column);
 
   const timeAt = (/** @type {MouseEvent} */ event) => {
     const x = event.clientX - /** @type {Element} */ (event.currentTarget).getBoundingClientRect().left;
-    return slotOf(present + (x - middle) / column * Step);
+    return slotOf(present + (x - middle) / column * zoom.step);
   };
   const onkeydown = (/** @type {KeyboardEvent} */ event) => {
     const steps = { ArrowLeft: -1, ArrowRight: 1, PageDown: -6, PageUp: 6 }[event.key];
-    if (steps) choose((chosen ?? slotOf(present)) + steps * Step);
+    if (steps) choose((chosen ?? slotOf(present)) + steps * zoom.step);
     else if (event.key === 'Escape') choose(null);
     else return;
     event.preventDefault();
@@ -80,7 +85,7 @@ export function drawTimeAxis(slots, started, { chosen, pointed, choose, point })
       looked !== null && h('rect', {
         key: 'looked', class: 'looked', x: place(looked) - 1, y: Top - 8, width: column + 1, height: Ground - Top + 8,
       }),
-      drawLabels(begin + 20, present + side - 20, place),
+      drawLabels(begin + 2 * zoom.step, present + side - 2 * zoom.step, place),
       slots.filter(total).map(slot => h('g', { key: slot.time, transform: `translate(${place(Number(slot.time))} 0)` },
         drawColumn(slot, column - (column > 4 ? 2 : 1), most))),
       h('line', { key: 'ground', class: 'ground', x1: place(begin), x2: width, y1: Ground + .5, y2: Ground + .5 }),
@@ -96,9 +101,9 @@ export function drawTimeAxis(slots, started, { chosen, pointed, choose, point })
 
 /** @param {number} from @param {number} to @param {(unix: number) => number} place */
 function drawLabels(from, to, place) {
-  const first = Math.ceil(from / LabelEvery);
-  const last = Math.floor(to / LabelEvery);
-  return Array.from({ length: last - first + 1 }, (_, number) => (first + number) * LabelEvery).map(unix =>
+  const first = Math.ceil(from / zoom.label);
+  const last = Math.floor(to / zoom.label);
+  return Array.from({ length: last - first + 1 }, (_, number) => (first + number) * zoom.label).map(unix =>
     h('g', { key: `label ${unix}`, class: 'label', transform: `translate(${place(unix)} 0)` },
       h('line', { x1: .5, x2: .5, y1: Ground, y2: Ground + 5 }),
       h('text', { y: Height - 4 }, clock(unix))));

@@ -43,6 +43,8 @@ export const chinese = {
 
   axis: {
     label: '当前前后的执行',
+    day: '显示 24 小时',
+    minutes: '显示 15 分钟',
     nothing: '无',
     started: time => `此节点于 ${time} 启动`,
   },
@@ -184,7 +186,7 @@ export const chinese = {
   tasks: {
     title: '任务',
     count: count => `${count} 个任务`,
-    search: '按名称、标题、URL 或标签搜索',
+    search: '按名称、标题、URL、标签、任务 ID 或执行 ID 搜索',
     name: '名称',
     schedule: '调度',
     nextRun: '下次执行',
@@ -206,7 +208,8 @@ export const chinese = {
       expired: '已过期',
     },
     types: { '': '全部类型', 1: '周期任务', 2: '一次性任务' },
-    orders: { '': '最早创建在前', name: '按名称', next_run: '按下次执行', last_failure: '按最近失败' },
+    orders: { '': '最早创建在前', name: '按名称', next_run: '按下次执行', last_failure: '按最近失败', slowdown: '按变慢程度' },
+    slower: (took, usual) => `耗时 ${took}，通常 ${usual}`,
     searching: '正在搜索…',
     noneFits: '没有符合条件的任务。',
     without: filter => `去掉筛选条件 ${filter}`,
@@ -261,15 +264,28 @@ export const chinese = {
     managed: set => `由 apply 管理，属于任务集 ${set}。在这里做的编辑会被下一次 apply 覆盖。`,
   },
 
+  families: {
+    title: '一次性任务，按族归类',
+    failing: count => `${count} 个失败：`,
+    rest: count => `其他族还有 ${count} 个任务`,
+  },
+
+  changes: {
+    title: '变更',
+    ofIt: '谁修改或删除了它？',
+  },
+
   queues: {
     title: '队列',
   },
 
   failures: {
     title: '失败',
-    lastDay: '过去 24 小时，按原因归类',
+    scope: '按原因归类。周期任务更早的失败会一直显示，直到修复或忽略。',
+    span: '失败时间范围',
+    older: '一次性任务更早的失败',
     latest: count => `最近 ${count} 次，按原因归类`,
-    none: '过去 24 小时没有失败的执行。',
+    none: '这段时间没有失败的执行。',
     extent: (runs, tasks) => `${tasks} 个任务，共 ${runs} 次`,
     since: '，始于 ',
     last: '，最近一次 ',

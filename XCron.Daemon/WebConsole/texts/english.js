@@ -48,6 +48,8 @@ export const english = {
   axis: {
     label: 'Runs around now',
     nothing: 'nothing',
+    day: 'Show 24 hours',
+    minutes: 'Show 15 minutes',
     started: (time = '') => `This node started at ${time}`,
   },
 
@@ -189,7 +191,7 @@ export const english = {
   tasks: {
     title: 'Tasks',
     count: (count = '') => `${count} tasks`,
-    search: 'Search by name, title, URL or tag',
+    search: 'Search by name, title, URL, tag, task id or run id',
     name: 'Name',
     schedule: 'Schedule',
     nextRun: 'Next run',
@@ -211,7 +213,11 @@ export const english = {
       expired: 'Expired',
     },
     types: { '': 'Repeating and once', 1: 'Repeating', 2: 'Once' },
-    orders: { '': 'Oldest first', name: 'By name', next_run: 'By next run', last_failure: 'By last failure' },
+    orders: {
+      '': 'Oldest first', name: 'By name', next_run: 'By next run', last_failure: 'By last failure',
+      slowdown: 'By slowdown',
+    },
+    slower: (took = '', usual = '') => `Took ${took}, usually ${usual}`,
     searching: 'Searching…',
     noneFits: 'No matching tasks.',
     without: (filter = '') => `Remove the filter ${filter}`,
@@ -267,15 +273,28 @@ export const english = {
     managed: (set = '') => `Managed by apply, in the set ${set}. The next apply undoes edits that are made here.`,
   },
 
+  families: {
+    title: 'One-time tasks, by family',
+    failing: (count = '') => `${count} failing: `,
+    rest: (count = '') => `${count} tasks in other families`,
+  },
+
+  changes: {
+    title: 'Changes',
+    ofIt: 'Who changed or deleted it?',
+  },
+
   queues: {
     title: 'Queues',
   },
 
   failures: {
     title: 'Failures',
-    lastDay: 'Last 24 hours, by cause',
+    scope: 'By cause. Older failures of periodic tasks stay until they are repaired or dismissed.',
+    span: 'Failed within',
+    older: 'Older failures of one-time tasks',
     latest: (count = '') => `The latest ${count}, by cause`,
-    none: 'No failed runs in the last 24 hours.',
+    none: 'No failed runs in this time.',
     extent: (runs = '', tasks = '') =>
       `${runs} ${runs === '1' ? 'run' : 'runs'} of ${tasks} ${tasks === '1' ? 'task' : 'tasks'}`,
     since: ', since ',

@@ -113,6 +113,7 @@ internal sealed class EveryCallWithPrefixTests
             ["""{"name":"pay/q","paused":true}""", """{"name":"shop/q","paused":true}""", """{"name":"shop/new"}"""],
         [ApiCalls.DeleteQueue] = ["""{"name":"pay/empty"}""", """{"name":"shop/q"}""", """{"name":"pay/q"}"""],
         [ApiCalls.ListQueues] = [""],
+        [ApiCalls.ListFamilies] = ["", "last_run=failed", "name_prefix=shop/"],
         [ApiCalls.ListCalendars] = [""],
         [ApiCalls.QueryTask] = ["name=pay/report", .. ByQuery],
         [ApiCalls.ListTasks] =

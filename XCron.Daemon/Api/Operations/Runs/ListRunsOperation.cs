@@ -1,12 +1,16 @@
 using System.Buffers;
 using System.Buffers.Binary;
 using System.Buffers.Text;
+using XCron.Daemon.Api.Operations.Tasks;
 using XCron.Daemon.Basics.Contract;
 using XCron.Daemon.Basics.Formats.Json;
 using XCron.Daemon.Node.Overview;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Accounts;
+using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
+using XCron.Daemon.State.Tables;
+using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Api.Operations.Runs;
 
@@ -29,6 +33,7 @@ internal sealed class ListRunsOperation(
     private const string EndedSince = "ended_since";
     private const string NamePrefix = "name_prefix";
     private const string Queue = "queue";
+    private const string OneRun = "run_id";
     private const string Cursor = "cursor";
     private const string Statuses = "ok, failed, skipped, cancelled, running, waiting, due, outstanding, unsettled";
 
@@ -49,6 +54,12 @@ internal sealed class ListRunsOperation(
             Field.OfTime(EndedSince, "Only runs that ended at this time or later."),
             new(NamePrefix, FieldType.Text, "the beginning of the task's name"),
             new(Queue, FieldType.Text, Names.Expected) { Doc = "Only runs of tasks in this queue." },
+            TaskFilter.TypeField,
+            TaskFilter.FamilyField,
+            new(OneRun, FieldType.Text, "the id of a run, such as 289057701458138645-1")
+            {
+                Doc = "Only this run, in place of task_id and name. A recent run is found even if its task is gone.",
+            },
             PageLimit.Field,
             new(Cursor, FieldType.Text, "the data.next_cursor of the previous page"),
             ReadConsistency.Parameter,
@@ -64,6 +75,13 @@ internal sealed class ListRunsOperation(
         var isOfOneTask = id is not null || name is not null;
         if (isOfOneTask && TaskKey.Read(id, name, out key) is { } badKey)
             return badKey;
+        var run = query[OneRun] is { } runId ? RunId.Parse(runId) : null;
+        if (run is null && query[OneRun] is { } badRun)
+            return query.Refuse(OneRun, badRun);
+        if (run is not null && (isOfOneTask || query[Status] is not null))
+            return ApiError.BadRequest("run_id is given, so leave out task_id, name and status");
+        if (TaskFilter.ReadKind(query, out var type, out var family) is { } badKind)
+            return badKind;
         if (query[Status] is { } status and not ("ok" or "failed" or "skipped" or "cancelled"
             or RunPresenter.Running or RunPresenter.Waiting or Due or Outstanding or Unsettled))
             return query.Refuse(Status, status);
@@ -88,6 +106,9 @@ internal sealed class ListRunsOperation(
         request = new Request
         {
             Task = isOfOneTask ? key : null,
+            Run = run,
+            Type = type,
+            Family = family,
             Status = query[Status],
             UrlPrefix = query[UrlPrefix] ?? "",
             Queue = query[Queue],
@@ -108,6 +129,8 @@ internal sealed class ListRunsOperation(
             return error;
         if (request.Task is { } key && (request.Record = key.FindIn(state.Tasks)) is null)
             return key.NotFound();
+        if (request.Run is var (task, _))
+            request.Record = state.Tasks.Find(task);
         return Find(request);
     }
 
@@ -142,20 +165,40 @@ internal sealed class ListRunsOperation(
     private static IEnumerable<TaskRun> RowsOf(TaskAccount account, Request request) =>
     [
         .. from run in account.Runs where run.IsOpen select TaskRun.Of(account.Task, run.Open!),
-        .. from row in account.Rows.Concat(request.Status == Failed ? account.OlderFailures : [])
+        .. from row in account.Rows.Concat(request.WantsOlderFailures ? account.OlderFailures : [])
            select TaskRun.Of(account.Task, row),
     ];
 
     private List<TaskRun> Known(Request request, TaskAccount? account, int most)
     {
         var found = new FirstFew<TaskRun, RunPlace>(most);
-        foreach (var run in account is null ? recentRuns.Read() : RowsOf(account, request))
+        foreach (var run in account is null ? OfAllTasks(request) : RowsOf(account, request))
         {
             if (request.Matches(run))
                 found.Add(run, run.Place);
         }
 
         return found.Take();
+    }
+
+    /// <summary>Failed orders can push a settlement out of the recent runs, but its task still has it.</summary>
+    private IEnumerable<TaskRun> OfAllTasks(Request request)
+    {
+        var runs = recentRuns.Read();
+        if (request is not { Status: Failed, Type: TaskType.Periodic } || IsComplete(request, account: null))
+            return runs;
+        using var scan = new TaskScan(state.Tasks);
+        var older = new FirstFew<TaskRun, RunPlace>(request.Limit + 1);
+        while (scan.MoveNext())
+        {
+            var task = new TaskFrame(scan.Frame);
+            if (task.FailCount == 0 || task.Definition.Type != TaskType.Periodic)
+                continue;
+            foreach (var run in RowsOf(state.AccountOf(task.ToRecord(queue: null)), request).Where(request.Matches))
+                older.Add(run, run.Place);
+        }
+
+        return runs.UnionBy(older.Take(), static run => run.Place);
     }
 
     private RunListResponse Find(Request request)
@@ -226,6 +269,12 @@ internal sealed class ListRunsOperation(
 
         public TaskRecord? Record { get; set; }
 
+        public required (TaskId Task, long Sequence)? Run { get; init; }
+
+        public required TaskType? Type { get; init; }
+
+        public required string? Family { get; init; }
+
         public required string? Status { get; init; }
 
         public required string UrlPrefix { get; init; }
@@ -246,14 +295,17 @@ internal sealed class ListRunsOperation(
 
         public required ReadConsistency Consistency { get; init; }
 
+        public bool WantsOlderFailures => Status == Failed || Run is not null;
+
         public bool Matches(TaskRun run) =>
             Covers(run.ScheduledMs, run.LastScheduledMs, run.Place)
+            && (Run is null || Run == (run.Task, run.Place.Sequence))
             && (Status is null || Status == StatusOf(run) || (Status == Failed && run.Ended is { IsFailure: true }))
             && (run.Ended?.EndMs ?? 0) >= EndedSinceMs && MatchesTask(run);
 
         public bool MatchesTask(TaskRun run) =>
             run.Url.StartsWith(UrlPrefix, StringComparison.Ordinal) && (Queue ?? run.Queue) == run.Queue
-            && run.Name.StartsWith(NamePrefix, StringComparison.Ordinal);
+            && run.Name.StartsWith(NamePrefix, StringComparison.Ordinal) && run.IsOf(Type, Family);
 
         /// <summary>Whether a row for these scheduled times is within since and until, and after the cursor.</summary>
         public bool Covers(long firstMs, long lastMs, RunPlace place) =>
@@ -268,6 +320,8 @@ internal sealed class ListRunsOperation(
             After = After,
             UrlPrefix = UrlPrefix,
             NamePrefix = NamePrefix,
+            Type = Type,
+            Family = Family,
             Queue = Queue,
             OnlyWaiting = Status == RunPresenter.Waiting,
             Most = Limit + 1,

@@ -1,4 +1,5 @@
 using System.Text;
+using XCron.Daemon.Api.Operations.Tasks;
 using XCron.Daemon.Basics.Contract;
 using XCron.Daemon.Basics.Formats.Json;
 using XCron.Daemon.Node.Overview;
@@ -53,6 +54,7 @@ internal sealed class RunFilter
                 TakesNumber = true,
             },
             static (filter, name) => filter.Set = Encoding.UTF8.GetBytes(name))
+        .CheckedText(TaskFilter.FamilyField, static (filter, text) => Family.IsValid(filter.InFamily = text))
         .Flag(
             SameId,
             "Retries each run with its own run id, as retryRun does. This is no filter.",
@@ -69,6 +71,7 @@ internal sealed class RunFilter
     public bool KeepsIds;
     public string UrlPrefix = "";
     public string? Queue;
+    public string? InFamily;
     public byte[]? Set;
     public string? Error;
     public HashSet<(TaskId Task, long Sequence)>? Runs;
@@ -90,7 +93,8 @@ internal sealed class RunFilter
     public bool MatchesSet(EncodedDefinition definition) =>
         Set is null || definition.Set.SequenceEqual(Set);
 
-    public bool MatchesTarget(TaskRun run) => HasPrefix(run.Url) && (Queue is null || run.Queue == Queue);
+    public bool MatchesTarget(TaskRun run) =>
+        HasPrefix(run.Url) && (Queue is null || run.Queue == Queue) && run.IsOf(type: null, InFamily);
 
     /// <summary>"http://shop/" selects "http://shop" too, and neither "http://shop2" nor its other ports.</summary>
     private bool HasPrefix(string url) =>

@@ -212,7 +212,8 @@ internal sealed class TaskFindings(StateAccess state, IRecentRuns recentRuns, Zo
 
     private IEnumerable<TaskRecord> LatestFailing(int count) =>
         Find(
-            (recentRuns.ReadFailingTasks() ?? []).OrderByDescending(static one => one.LastMs).Take(count)
+            (recentRuns.ReadFailingTasks() ?? [])
+                .OrderByDescending(static one => (one.Type == TaskType.Periodic, one.LastMs)).Take(count)
                 .Select(static one => one.Task));
 
     private IEnumerable<TaskId> FailingIncidents() =>

@@ -9,6 +9,7 @@ using XCron.Daemon.State;
 using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Store;
 using XCron.Daemon.State.Tables;
+using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Api.Operations.Tasks;
 
@@ -30,7 +31,7 @@ internal sealed class ListTasksOperation(
         "",
         [
             .. TaskFilter.Fields,
-            new(Order, FieldType.Text, "one of id (the default), next_run, name, last_failure"),
+            new(Order, FieldType.Text, "one of id (the default), next_run, name, last_failure, slowdown"),
             PageLimit.Field,
             new(Cursor, FieldType.Text, "the data.next_cursor of the previous page, with the same order"),
             new(Partial, FieldType.Text, "\"true\"")
@@ -128,6 +129,7 @@ internal sealed class ListTasksOperation(
             "next_run" => TaskOrder.NextRun,
             "name" => TaskOrder.Name,
             "last_failure" => TaskOrder.LastFailure,
+            "slowdown" => TaskOrder.Slowdown,
             _ => default,
         };
         if (order == default)
@@ -165,6 +167,9 @@ internal enum TaskOrder : byte
 
     /// <summary>By the last failure, newest first. Tasks that have never failed come last.</summary>
     LastFailure = 4,
+
+    /// <summary>The tasks that have slowed down most come first. The others follow by id.</summary>
+    Slowdown = 5,
 }
 
 /// <summary>
@@ -202,6 +207,8 @@ internal readonly record struct TaskPlace(TaskOrder Order, long Key, ReadOnlyMem
             TaskOrder.Name => 1,
             TaskOrder.LastFailure =>
                 task.MayHaveFailed ? -new TaskAccount(task.ToRecord(queue: null)).LastFailureMs : 0,
+            TaskOrder.Slowdown when !task.IsNew && task.Definition.Type == TaskType.Periodic =>
+                -Slowdown.Of(new TaskAccount(task.ToRecord(queue: null)))?.Percent ?? 0,
             _ => 0,
         };
         return new TaskPlace(order, key, default, task.Id);
@@ -314,8 +321,9 @@ internal sealed class TaskSearch(ITaskReader tasks, TaskFilter filter, TaskOrder
     /// Checks only the failing tasks. If a service is down, they can be many. Sorting their ids is much cheaper than
     /// reading all of them.
     /// </summary>
-    public TaskPage ReadFailing((TaskId Task, long LastMs)[] failing, Func<bool>? hasTime)
+    public TaskPage ReadFailing(FailingTask[] failing, Func<bool>? hasTime)
     {
+        failing = Array.FindAll(failing, one => (filter.Type ?? one.Type) == one.Type);
         var isSorted = order is TaskOrder.Id or TaskOrder.LastFailure;
         var places = Array.ConvertAll(failing, one => (Key: order == TaskOrder.Id ? 0 : -one.LastMs, one.Task.Value));
         if (isSorted && after is { } cursor)

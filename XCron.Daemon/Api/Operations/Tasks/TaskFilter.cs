@@ -41,11 +41,16 @@ internal sealed class TaskFilter
     // The part has no colon, so it cannot match across the name and the value of a tag.
     private readonly bool _isPlainPart;
 
+    public static readonly Field FamilyField =
+        new("family", FieldType.Text, Family.Expected) { Doc = "Only one-time tasks of this family." };
+
+    public static readonly Field TypeField = new(TypeIs, FieldType.Integer, TaskFields.Type.Expected);
+
     /// <summary>The query parameters of a filter.</summary>
     public static readonly IReadOnlyList<Field> Fields =
     [
         new(StateIs, FieldType.Text, $"one of {string.Join(", ", TaskWords.States)}"),
-        new(TypeIs, FieldType.Integer, TaskFields.Type.Expected),
+        TypeField,
         new(TagIs, FieldType.Text, "a tag's name and value such as team:payments")
         {
             IsRepeated = true,
@@ -65,6 +70,7 @@ internal sealed class TaskFilter
         {
             Doc = "Only tasks that are paused by this key or address, by restore, or by http_410.",
         },
+        FamilyField,
     ];
 
     /// <summary>Null means any. The same applies to the other properties.</summary>
@@ -102,11 +108,24 @@ internal sealed class TaskFilter
 
     public string? PausedBy { get; init; }
 
+    public byte[]? InFamily { get; init; }
+
     /// <summary>Shows which tasks are waiting for their queue. Required to filter by state.</summary>
     public TimeProvider? Time { get; init; }
 
     private bool NeedsDefinition => Type is not null || Queue is not null || NamePrefix is not null ||
-        UrlPrefix is not null || Part is not null || Tags.Count > 0 || Calendar is not null || Set is not null;
+        UrlPrefix is not null || Part is not null || Tags.Count > 0 || Calendar is not null || Set is not null ||
+        InFamily is not null;
+
+    /// <summary>Reads the two parameters that lists of runs have too. Returns the error, or null.</summary>
+    public static ApiError? ReadKind(QueryValues values, out TaskType? type, out string? family)
+    {
+        type = values[TypeIs] switch { "1" => TaskType.Periodic, "2" => TaskType.OneShot, _ => null };
+        family = values[FamilyField.Name];
+        if (type is null && values[TypeIs] is { } given)
+            return values.Refuse(TypeIs, given) with { Code = ApiCode.BadType };
+        return family is null || Family.IsValid(family) ? null : values.Refuse(FamilyField.Name, family);
+    }
 
     /// <summary>Reads the parameters. Returns the error, or null.</summary>
     public static ApiError? Read(QueryValues values, TimeProvider time, out TaskFilter? filter)
@@ -114,8 +133,8 @@ internal sealed class TaskFilter
         filter = null;
         if (values[StateIs] is { } state && !TaskWords.States.Contains(state))
             return values.Refuse(StateIs, state);
-        if (values[TypeIs] is { } type and not ("1" or "2"))
-            return values.Refuse(TypeIs, type) with { Code = ApiCode.BadType };
+        if (ReadKind(values, out var type, out var family) is { } error)
+            return error;
         if (values[Contains] is { Length: 0 or > MaxPartChars } part)
             return values.Refuse(Contains, part);
         if (values[LastRun] is { } lastRun and not "failed")
@@ -139,7 +158,8 @@ internal sealed class TaskFilter
         filter = new TaskFilter
         {
             State = values[StateIs],
-            Type = values[TypeIs] switch { null => null, "1" => TaskType.Periodic, _ => TaskType.OneShot },
+            Type = type,
+            InFamily = family is null ? null : Encoding.UTF8.GetBytes(family),
             NamePrefix = values[NameBegins] is { } name ? Encoding.UTF8.GetBytes(name) : null,
             UrlPrefix = values[UrlBegins] is { } url ? Encoding.UTF8.GetBytes(url) : null,
             Part = values[Contains] is { } text ? Encoding.UTF8.GetBytes(text) : null,
@@ -179,6 +199,8 @@ internal sealed class TaskFilter
         if (Calendar is not null && definition.Calendar?.Name != Calendar)
             return false;
         if (Set is not null && !definition.Set.SequenceEqual(Set))
+            return false;
+        if (InFamily is not null && !IsInFamily(definition))
             return false;
         var type = TaskType.Unspecified;
         ReadOnlySpan<byte> name = default;
@@ -220,6 +242,12 @@ internal sealed class TaskFilter
         return (Type is null || Type == type) && (Queue is null || queue.SequenceEqual(Queue)) &&
             (NamePrefix is null || name.StartsWith(NamePrefix)) && (UrlPrefix is null || url.StartsWith(UrlPrefix)) &&
             tagsFound == Tags.Count && (hasPart || TextPart.Has(name, Part) || TextPart.Has(url, Part));
+    }
+
+    private bool IsInFamily(EncodedDefinition definition)
+    {
+        Span<byte> family = stackalloc byte[Family.MaxBytes];
+        return definition.Type == TaskType.OneShot && definition.WriteFamily(family).SequenceEqual(InFamily);
     }
 
     private bool IsAsked(ReadOnlySpan<byte> tag)

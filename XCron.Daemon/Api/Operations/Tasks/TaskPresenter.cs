@@ -61,6 +61,9 @@ internal sealed class TaskPresenter(StateAccess state, IClusterView clusterView,
             Followers = followers.Length == 0 ? null : followers.Select(static id => id.ToString()),
             Recent = account.NewestRows(EncodedDefinition.DefaultKeptRuns)
                 .Select(static run => RunPresenter.StatusName(run.Status)),
+            Slowdown = Slowdown.Of(account) is var (durationMs, usualMs)
+                ? new() { Duration = ResponseValue.Seconds(durationMs), Usual = ResponseValue.Seconds(usualMs) }
+                : null,
             Owner = OwnerOf(record),
         }.WithOptions(record.DefinitionBytes, audience.SeesSecrets);
     }

@@ -19,7 +19,7 @@ internal sealed class GuardedRuns(IRecentRuns all, GuardedTasks tasks, PrefixGua
 
     public long ForgottenUntilMs(bool onlyFailed) => all.ForgottenUntilMs(onlyFailed);
 
-    public (TaskId Task, long LastMs)[]? ReadFailingTasks() =>
+    public FailingTask[]? ReadFailingTasks() =>
         all.ReadFailingTasks()?.Where(failing => tasks.Find(failing.Task) is not null).ToArray();
 
     public List<TaskRun> Read() => all.Read().FindAll(IsVisible);

@@ -1,0 +1,134 @@
+using System.Runtime.InteropServices;
+using System.Text;
+using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Basics.Formats.Json;
+using XCron.Daemon.Node.Overview;
+using XCron.Daemon.State;
+using XCron.Daemon.State.Store;
+using XCron.Daemon.State.Tables;
+using XCron.Proto.Tasks;
+
+namespace XCron.Daemon.Api.Operations.Tasks;
+
+/// <summary>
+/// GET /xcron/listFamilies: counts the matching one-time tasks by family. It reads the tasks for each call, so that
+/// families cost nothing while nobody asks.
+/// </summary>
+internal sealed class ListFamiliesOperation(StateAccess state, IRecentRuns recentRuns)
+    : IQueryOperation<ListFamiliesOperation.Query, FamilyListResponse>
+{
+    private const int MaxListed = 1000;
+
+    /// <summary>More than are listed, so that many small families do not take the place of a large one.</summary>
+    private const int MaxCounted = 10 * MaxListed;
+
+    /// <summary>With more failing tasks, reading all tasks is faster than finding each.</summary>
+    private const int MaxFoundById = 50_000;
+
+    private const string Since = "since";
+    private const string Until = "until";
+
+    public static readonly FieldTable Parameters = new(
+        "",
+        [
+            .. TaskFilter.Fields,
+            Field.OfTime(Since, "Only tasks that run next at this time or later."),
+            Field.OfTime(Until, "Only tasks that run next before this time."),
+            ReadConsistency.Parameter,
+        ]);
+
+    public ApiError? Read(QueryValues query, out Query? request)
+    {
+        var (sinceMs, untilMs, consistency) = (0L, long.MaxValue, default(ReadConsistency));
+        var error = TaskFilter.Read(query, state.Time, out var filter)
+            ?? query.ReadTime(Since, state.NowMs, ref sinceMs)
+            ?? query.ReadTime(Until, state.NowMs, ref untilMs)
+            ?? ReadConsistency.Read(query, out consistency);
+
+        // A task without a next run has the time 0.
+        sinceMs = untilMs == long.MaxValue ? sinceMs : Math.Max(1, sinceMs);
+        request = error is null ? new Query(filter!, sinceMs, untilMs, consistency) : null;
+        return error;
+    }
+
+    public async ValueTask<ApiResult<FamilyListResponse>> RunAsync(Query request, ICaller caller)
+    {
+        if (await request.Consistency.AwaitAsync(state, caller.Aborted) is { } error)
+            return error;
+        var (families, tasks) = Count(request, caller.Aborted);
+        FamilyResponse[] listed =
+        [
+            .. families.Select(static one => one.Value.ToResponse(one.Key))
+                .OrderByDescending(static one => one.Failing).ThenByDescending(static one => one.Tasks)
+                .ThenBy(static one => one.Family, StringComparer.Ordinal).Take(MaxListed),
+        ];
+        return new FamilyListResponse { Families = listed, OtherTasks = tasks - listed.Sum(static one => one.Tasks) };
+    }
+
+    private (Dictionary<string, Tally> Families, long Tasks) Count(Query query, CancellationToken aborted)
+    {
+        var (families, tasks) = (new Dictionary<string, Tally>(StringComparer.Ordinal), 0L);
+        var byText = families.GetAlternateLookup<ReadOnlySpan<char>>();
+        Span<byte> bytes = stackalloc byte[Family.MaxBytes];
+        Span<char> text = stackalloc char[Family.MaxBytes];
+        using var scan = query.Filter.HasFailed && recentRuns.ReadFailingTasks() is { Length: <= MaxFoundById } failing
+            ? new TaskScan(state.Tasks, Array.ConvertAll(failing, static one => one.Task))
+            : new TaskScan(state.Tasks) { DueByMs = query.UntilMs };
+        while (scan.MoveNext())
+        {
+            aborted.ThrowIfCancellationRequested();
+            var task = new TaskFrame(scan.Frame);
+            var nextMs = TaskStates.NextRunMs(task);
+            if (nextMs < query.SinceMs || nextMs >= query.UntilMs || task.Definition.Type != TaskType.OneShot
+                || !query.Filter.Matches(task))
+                continue;
+
+            tasks++;
+            var family = text[..Encoding.UTF8.GetChars(task.Definition.WriteFamily(bytes), text)];
+            if (!byText.TryGetValue(family, out var tally) && families.Count < MaxCounted)
+                byText[family] = tally = new Tally(task.Id, task.Definition.Name);
+            tally?.Add(task, TaskStates.Of(task, state.Time), nextMs);
+        }
+
+        return (families, tasks);
+    }
+
+    internal sealed record Query(TaskFilter Filter, long SinceMs, long UntilMs, ReadConsistency Consistency);
+
+    private sealed class Tally(TaskId first, string firstName)
+    {
+        private const int MaxErrors = 20;
+
+        private readonly Dictionary<string, long> _states = new(StringComparer.Ordinal);
+        private readonly Dictionary<string, long> _errors = new(StringComparer.Ordinal);
+        private long _tasks;
+        private long _failing;
+        private long _nextMs;
+
+        public void Add(in TaskFrame task, string state, long nextMs)
+        {
+            _tasks++;
+            CollectionsMarshal.GetValueRefOrAddDefault(_states, state, out _)++;
+            if (nextMs != 0 && (_nextMs == 0 || nextMs < _nextMs))
+                _nextMs = nextMs;
+            if (!task.MayHaveFailed || task.ToRecord(queue: null).OpenFailure is not { } failure)
+                return;
+
+            _failing++;
+            if (_errors.Count < MaxErrors || _errors.ContainsKey(failure.Error))
+                CollectionsMarshal.GetValueRefOrAddDefault(_errors, failure.Error, out _)++;
+        }
+
+        public FamilyResponse ToResponse(string family) => new()
+        {
+            Family = family,
+            Tasks = _tasks,
+            States = _states,
+            Failing = _failing,
+            NextRunTime = Moment.OrNull(_nextMs),
+            Error = _failing == 0 ? null : _errors.MaxBy(static error => error.Value).Key,
+            TaskId = _tasks == 1 ? first.ToString() : null,
+            Name = _tasks == 1 ? ResponseValue.OrNull(firstName) : null,
+        };
+    }
+}

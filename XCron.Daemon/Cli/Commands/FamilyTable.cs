@@ -1,0 +1,37 @@
+using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Cli.Output;
+
+namespace XCron.Daemon.Cli.Commands;
+
+/// <summary>Shows one-time tasks as one row for each family, so that they do not hide the periodic tasks.</summary>
+internal static class FamilyTable
+{
+    /// <summary>Null if no family has several tasks, so that a list of the tasks is as short.</summary>
+    public static async Task<FamilyListResponse?> ReadAsync(ApiClient api, params (string, string?)[] filters) =>
+        await api.TryReadAsync<FamilyListResponse>("listFamilies", filters) is { } found
+        && (found.OtherTasks > 0 || found.Families.Any(static family => family.Tasks > 1))
+            ? found
+            : null;
+
+    public static void Show(Invocation cli, FamilyListResponse list, int rows)
+    {
+        var table = new Table(
+            new("FAMILY", MinCells: Words.NameCells), "TASKS", "FAILING", "NEXT RUN", new("ERROR", MinCells: 12));
+        foreach (var family in list.Families.Take(rows))
+        {
+            table.Add(
+                family.Name ?? family.Family,
+                Words.Number(family.Tasks),
+                family.Failing == 0 ? Words.Nothing : Styled.Red(Words.Number(family.Failing)),
+                cli.Cell(family.NextRunTime),
+                family.Error);
+        }
+
+        table.WriteTo(cli.Terminal);
+        var rest = list.OtherTasks + list.Families.Skip(rows).Sum(static family => family.Tasks);
+        cli.Terminal.Line(Styled.Dim(Words.Join(
+            " ",
+            rest == 0 ? null : $"Other families have {Words.Count(rest, "task")}.",
+            "For the tasks of a family: xcron list --family 'NAME'")));
+    }
+}

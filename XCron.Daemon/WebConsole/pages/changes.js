@@ -1,0 +1,69 @@
+// Changes: who changed which task, queue, calendar or node, and why.
+
+import { Question } from '../core/api.js';
+import { h } from '../core/elements.js';
+import { dateAndClock, number, text } from '../core/language.js';
+import { holdStill, release } from '../core/router.js';
+import { drawChange } from '../parts/changes.js';
+import { words } from '../texts/changes.js';
+
+const PageSize = 50;
+const MaxInOneCall = 1000;
+
+/** @returns {import('../core/router.js').Page} */
+export function open() {
+  const journal = new Question('listChanges', 2000);
+  let wanted = Object.fromEntries(new URLSearchParams(location.search));
+  let limit = PageSize;
+  const filter = () => ({ task_id: wanted.task_id, name: wanted.name, name_prefix: wanted.prefix, limit });
+  const ask = () => journal.ask(filter(), () => release('journal'));
+  release('journal');
+
+  /** @param {any} event */
+  const search = event => {
+    wanted = { prefix: event.target.value.trim() };
+    limit = PageSize;
+    history.replaceState(null, '', wanted.prefix ? `?${new URLSearchParams(wanted)}` : location.pathname);
+    ask();
+  };
+
+  const showMore = () => {
+    limit = Math.min(4 * limit, MaxInOneCall);
+    ask();
+  };
+
+  return {
+    title: () => text.changes.title,
+    refresh: () => journal.refresh(filter()),
+    draw() {
+      const changes = holdStill('journal', journal.data?.changes ?? [], change => JSON.stringify(change));
+      return [
+        h('header', { class: 'title' }, h('div', {},
+          h('h1', {}, text.changes.title),
+          h('p', { class: 'quiet' }, words.scope))),
+        h('search', { class: 'toolbar' }, h('input', {
+          type: 'search', placeholder: words.search, 'aria-label': words.search, autocomplete: 'off',
+          value: wanted.prefix ?? wanted.name ?? wanted.task_id ?? '', oninput: search,
+        })),
+        journal.error ? h('p', { class: 'error', role: 'alert' }, journal.error) : [
+          journal.data?.changes.length === 0 && h('p', { class: 'nothing' }, words.nothing),
+          h('ol', { id: 'journal', class: 'runs' },
+            changes.map(change => drawChange(change, dateAndClock, drawSubject(change)))),
+          journal.data?.next_cursor && limit < MaxInOneCall
+            ? h('button', { class: 'more', onclick: showMore }, words.more)
+            : (journal.data?.next_cursor || journal.data?.complete === false)
+              && h('p', { class: 'quiet forgotten' }, words.older),
+        ],
+      ];
+    },
+  };
+}
+
+/** @param {Change} change */
+function drawSubject({ kind, action, name, task_id, count, name_prefix }) {
+  if (count) return h('strong', {}, text.tasks.count(number(count)), name_prefix && ` ${name_prefix}…`);
+  if (kind !== 'task') return h('strong', {}, `${words.kinds[kind] ?? kind} ${name ?? ''}`);
+  return task_id && action !== 'delete'
+    ? h('a', { class: 'name', href: `/tasks/${task_id}` }, name ?? task_id)
+    : h('strong', {}, name ?? task_id);
+}

@@ -1,0 +1,27 @@
+// One-time tasks as one row for each family, so that orders do not hide the periodic tasks.
+
+import { h } from '../core/elements.js';
+import { number, text, time } from '../core/language.js';
+import { linkTo } from './runs.js';
+
+/** @typedef {Answers['listFamilies'] | null} Families */
+
+/** Whether rows of families are shorter than rows of tasks. @param {Families} list @param {number} [few] */
+export const areMany = (list, few = 1) => Boolean(list?.other_tasks || list?.families.some(one => one.tasks > few));
+
+/** @param {Families} list @param {number} rows @param {string} [search] What else the links ask for. */
+export function drawFamilies(list, rows, search = '') {
+  const families = list?.families ?? [];
+  const rest = families.slice(rows).reduce((sum, family) => sum + family.tasks, list?.other_tasks ?? 0);
+  return [
+    families.slice(0, rows).map(({ family, tasks, failing, error, next_run_time, task_id, name }) =>
+      h('li', { key: family, class: 'family' },
+        task_id ? linkTo({ task_id, name, url: family }) : h('a', {
+          class: 'name', title: family, href: `/tasks?family=${encodeURIComponent(family)}${search}`,
+        }, family),
+        failing > 0 && h('span', { class: 'error' }, failing < tasks && text.families.failing(number(failing)), error),
+        h('span', { class: 'end' }, time(next_run_time), !task_id && h('small', {}, text.tasks.count(number(tasks)))))),
+    rest > 0 && h('li', {},
+      h('a', { class: 'quiet', href: `/tasks?type=2${search}` }, text.families.rest(number(rest)))),
+  ];
+}
