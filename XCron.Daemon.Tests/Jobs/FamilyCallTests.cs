@@ -123,8 +123,10 @@ internal sealed class FamilyCallTests : IDisposable
         {
             var tasks = numbers.Select(static number => JobWorld.TaskOf($"order/{number}/cancel", "+1s", Once));
             await _world.DoAsync("createTasks", $$"""{"tasks": [{{string.Join(',', tasks)}}]}""");
-            await _world.PassAsync(2);
         }
+
+        for (var second = 0; second < 600 && _world.State.Counters.RunsFailed < FailureLog.Kept + 3; second++)
+            await _world.PassAsync(1);
 
         using var _ = Assert.EnterMultipleScope();
         Assert.That(await RowsAsync("listRuns?status=failed&name_prefix=order/0/", "runs"), Is.Empty);

@@ -1,7 +1,6 @@
 using System.Buffers;
 using System.Buffers.Binary;
 using System.Buffers.Text;
-using XCron.Daemon.Api.Operations.Tasks;
 using XCron.Daemon.Basics.Contract;
 using XCron.Daemon.Basics.Formats.Json;
 using XCron.Daemon.Node.Overview;
@@ -54,8 +53,8 @@ internal sealed class ListRunsOperation(
             Field.OfTime(EndedSince, "Only runs that ended at this time or later."),
             new(NamePrefix, FieldType.Text, "the beginning of the task's name"),
             new(Queue, FieldType.Text, Names.Expected) { Doc = "Only runs of tasks in this queue." },
-            TaskFilter.TypeField,
-            TaskFilter.FamilyField,
+            KindFilter.TypeField,
+            KindFilter.FamilyField,
             new(OneRun, FieldType.Text, "the id of a run, such as 289057701458138645-1")
             {
                 Doc = "Only this run, in place of task_id and name. A recent run is found even if its task is gone.",
@@ -80,7 +79,7 @@ internal sealed class ListRunsOperation(
             return query.Refuse(OneRun, badRun);
         if (run is not null && (isOfOneTask || query[Status] is not null))
             return ApiError.BadRequest("run_id is given, so leave out task_id, name and status");
-        if (TaskFilter.ReadKind(query, out var type, out var family) is { } badKind)
+        if (KindFilter.Read(query, out var type, out var family) is { } badKind)
             return badKind;
         if (query[Status] is { } status and not ("ok" or "failed" or "skipped" or "cancelled"
             or RunPresenter.Running or RunPresenter.Waiting or Due or Outstanding or Unsettled))

@@ -1,5 +1,4 @@
 using System.Text;
-using XCron.Daemon.Api.Operations.Tasks;
 using XCron.Daemon.Basics.Contract;
 using XCron.Daemon.Basics.Formats.Json;
 using XCron.Daemon.Node.Overview;
@@ -54,7 +53,7 @@ internal sealed class RunFilter
                 TakesNumber = true,
             },
             static (filter, name) => filter.Set = Encoding.UTF8.GetBytes(name))
-        .CheckedText(TaskFilter.FamilyField, static (filter, text) => Family.IsValid(filter.InFamily = text))
+        .CheckedText(KindFilter.FamilyField, static (filter, text) => Family.IsValid(filter.InFamily = text))
         .Flag(
             SameId,
             "Retries each run with its own run id, as retryRun does. This is no filter.",

@@ -1,5 +1,4 @@
 using System.Text;
-using XCron.Daemon.Api.Definitions;
 using XCron.Daemon.Basics.Contract;
 using XCron.Daemon.Basics.Formats.Json;
 using XCron.Daemon.Basics.Formats.Text;
@@ -17,7 +16,6 @@ internal sealed class TaskFilter
     private const int MaxPartChars = 256;
 
     private const string StateIs = "state";
-    private const string TypeIs = "type";
     private const string TagIs = "tag";
     private const string NameBegins = "name_prefix";
     private const string UrlBegins = "url_prefix";
@@ -41,16 +39,11 @@ internal sealed class TaskFilter
     // The part has no colon, so it cannot match across the name and the value of a tag.
     private readonly bool _isPlainPart;
 
-    public static readonly Field FamilyField =
-        new("family", FieldType.Text, Family.Expected) { Doc = "Only one-time tasks of this family." };
-
-    public static readonly Field TypeField = new(TypeIs, FieldType.Integer, TaskFields.Type.Expected);
-
     /// <summary>The query parameters of a filter.</summary>
     public static readonly IReadOnlyList<Field> Fields =
     [
         new(StateIs, FieldType.Text, $"one of {string.Join(", ", TaskWords.States)}"),
-        TypeField,
+        KindFilter.TypeField,
         new(TagIs, FieldType.Text, "a tag's name and value such as team:payments")
         {
             IsRepeated = true,
@@ -70,7 +63,7 @@ internal sealed class TaskFilter
         {
             Doc = "Only tasks that are paused by this key or address, by restore, or by http_410.",
         },
-        FamilyField,
+        KindFilter.FamilyField,
     ];
 
     /// <summary>Null means any. The same applies to the other properties.</summary>
@@ -117,23 +110,13 @@ internal sealed class TaskFilter
         UrlPrefix is not null || Part is not null || Tags.Count > 0 || Calendar is not null || Set is not null ||
         InFamily is not null;
 
-    /// <summary>Reads the two parameters that lists of runs have too. Returns the error, or null.</summary>
-    public static ApiError? ReadKind(QueryValues values, out TaskType? type, out string? family)
-    {
-        type = values[TypeIs] switch { "1" => TaskType.Periodic, "2" => TaskType.OneShot, _ => null };
-        family = values[FamilyField.Name];
-        if (type is null && values[TypeIs] is { } given)
-            return values.Refuse(TypeIs, given) with { Code = ApiCode.BadType };
-        return family is null || Family.IsValid(family) ? null : values.Refuse(FamilyField.Name, family);
-    }
-
     /// <summary>Reads the parameters. Returns the error, or null.</summary>
     public static ApiError? Read(QueryValues values, TimeProvider time, out TaskFilter? filter)
     {
         filter = null;
         if (values[StateIs] is { } state && !TaskWords.States.Contains(state))
             return values.Refuse(StateIs, state);
-        if (ReadKind(values, out var type, out var family) is { } error)
+        if (KindFilter.Read(values, out var type, out var family) is { } error)
             return error;
         if (values[Contains] is { Length: 0 or > MaxPartChars } part)
             return values.Refuse(Contains, part);

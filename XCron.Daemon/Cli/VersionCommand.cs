@@ -1,7 +1,7 @@
 using System.Text.Json.Nodes;
 using XCron.Daemon.Node.Diagnostics;
 
-namespace XCron.Daemon.Cli.Commands;
+namespace XCron.Daemon.Cli;
 
 internal static class VersionCommand
 {
