@@ -54,8 +54,7 @@ internal sealed class CallbackCheck(Servers servers, string callbackUrl, IReadOn
                 + "right clock.",
         (401 or 403 or (>= 300 and < 400) or (>= 200 and < 300), _) =>
             $"was answered by something else (HTTP {test.Count("http_status")}), such as a login, a redirect or "
-                + "another "
-            + "application. Let this path pass your middleware, and check XCron:CallbackUrl.",
+                + "another application. Let this path pass your middleware, and check XCron:CallbackUrl.",
         (404 or 405, _) => "was not found. XCron:CallbackUrl must have the application's base path. During a "
             + "deployment, an instance with an older XCron.Client can cause this.",
         var (status, _) => $"got HTTP {status}. Check the proxy in front of this application.",

@@ -1,5 +1,3 @@
-using XCron.Daemon.State.Accounts;
-using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Runs;
 
 namespace XCron.Daemon.Node.Overview;
@@ -14,11 +12,12 @@ internal readonly record struct Slowdown(long DurationMs, long UsualMs)
     public long Percent => DurationMs * 100 / Math.Max(1, UsualMs);
 
     /// <summary>Null if the task is not slower, or has too few successes to tell.</summary>
-    public static Slowdown? Of(TaskAccount account)
+    /// <param name="recent">Its latest runs, newest first.</param>
+    public static Slowdown? Of(List<FinishedRun> recent)
     {
         long[] durations =
         [
-            .. from run in account.NewestRows(EncodedDefinition.DefaultKeptRuns)
+            .. from run in recent
                where run is { Status: RunStatus.Ok, StartMs: > 0, HasOwnBody: false }
                select Math.Max(0, run.EndMs - run.StartMs),
         ];

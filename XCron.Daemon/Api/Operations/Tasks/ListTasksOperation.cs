@@ -7,6 +7,7 @@ using XCron.Daemon.Basics.Formats.Json;
 using XCron.Daemon.Node.Overview;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Accounts;
+using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Store;
 using XCron.Daemon.State.Tables;
 using XCron.Proto.Tasks;
@@ -208,7 +209,8 @@ internal readonly record struct TaskPlace(TaskOrder Order, long Key, ReadOnlyMem
             TaskOrder.LastFailure =>
                 task.MayHaveFailed ? -new TaskAccount(task.ToRecord(queue: null)).LastFailureMs : 0,
             TaskOrder.Slowdown when !task.IsNew && task.Definition.Type == TaskType.Periodic =>
-                -Slowdown.Of(new TaskAccount(task.ToRecord(queue: null)))?.Percent ?? 0,
+                -Slowdown.Of(new TaskAccount(task.ToRecord(queue: null)).NewestRows(EncodedDefinition.DefaultKeptRuns))
+                    ?.Percent ?? 0,
             _ => 0,
         };
         return new TaskPlace(order, key, default, task.Id);

@@ -23,6 +23,7 @@ internal sealed class TaskPresenter(StateAccess state, IClusterView clusterView,
         var account = state.AccountOf(record);
         var (name, only) = (definition.Name, showsLogs ? account : null);
         var isUnlinked = state.Tasks.Unlinked.Contains(record);
+        var recent = account.NewestRows(EncodedDefinition.DefaultKeptRuns);
         return new TaskResponse
         {
             TaskId = record.Id.ToString(),
@@ -59,9 +60,8 @@ internal sealed class TaskPresenter(StateAccess state, IClusterView clusterView,
                 : null,
             PredecessorMissing = isUnlinked,
             Followers = followers.Length == 0 ? null : followers.Select(static id => id.ToString()),
-            Recent = account.NewestRows(EncodedDefinition.DefaultKeptRuns)
-                .Select(static run => RunPresenter.StatusName(run.Status)),
-            Slowdown = Slowdown.Of(account) is var (durationMs, usualMs)
+            Recent = recent.Select(static run => RunPresenter.StatusName(run.Status)),
+            Slowdown = Slowdown.Of(recent) is var (durationMs, usualMs)
                 ? new() { Duration = ResponseValue.Seconds(durationMs), Usual = ResponseValue.Seconds(usualMs) }
                 : null,
             Owner = OwnerOf(record),
