@@ -29,6 +29,26 @@ internal sealed class WaitingRunTests : IDisposable
     }
 
     [Test]
+    public async Task The_retry_of_a_follower_has_its_turn_although_new_runs_keep_coming()
+    {
+        using var world = new JobWorld();
+        await world.CreateAsync("first", "* * * * * *");
+        await world.CreateAsync("next", "@after first", $$"""{{Job}}, "retry": {"min_backoff": 2, "max_backoff": 2}""");
+
+        // Each run takes two seconds, so the follower falls behind.
+        await world.PassAsync(1);
+        for (var turn = 0; turn < 8; turn++)
+        {
+            await world.PassAsync(2);
+            await world.StopsAsync(world.CallsOf("next")[^1], turn == 0 ? "failed" : "ok");
+        }
+
+        var times = world.CallsOf("next").ConvertAll(static call => call.Time);
+        Assert.That(times.LastIndexOf(times[0]), Is.InRange(3, 5), "after the runs that came before it was due");
+        Assert.That(times.Distinct(), Is.Ordered);
+    }
+
+    [Test]
     public async Task The_waiting_run_of_a_paused_follower_sends_the_corrected_body()
     {
         await WaitInPausedFollowerAsync();

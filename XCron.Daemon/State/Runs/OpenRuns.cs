@@ -92,6 +92,11 @@ internal readonly struct OpenRuns : IReadOnlyList<OpenRun>, IEquatable<OpenRuns>
         return null;
     }
 
+    /// <summary>The run whose retry has been due for the longest time, or null.</summary>
+    public OpenRun? FindDueRetry(long nowMs, bool isPaused) => All
+        .Where(run => run.State == RunState.AwaitingRetry && run.RetryAtMs <= nowMs && !run.IsHeldBy(isPaused))
+        .MinBy(static run => run.RetryAtMs);
+
     /// <summary>The oldest run that has not begun and that a predecessor has opened, or null.</summary>
     public OpenRun? FindWaitingOfChain() =>
         Array.FindLast(All, static run => run is { State: RunState.NotBegun, IsByHand: false });

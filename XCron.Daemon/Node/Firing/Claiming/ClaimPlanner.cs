@@ -73,18 +73,17 @@ internal sealed class ClaimPlanner(OwnerSession self, FiringOptions options)
         // A manual run is not dropped for the next due time, so it starts before that.
         var hasSlot = runs.CountUnderWay() < (terms.Overlap == Overlap.Allow ? OpenRuns.Most : 1);
         if (hasSlot && runs.FindNotBegun(isPaused) is { } asked)
-            return Claim(record, ClaimAction.Retry, asked.Sequence);
-        if (IsDue(record, nowMs) && PlanDue(record, runs, terms, schedule, nowMs) is { } claim)
-            return claim;
-        if (!hasSlot)
-            return null;
-        foreach (var run in runs)
         {
-            if (run.RetryAtMs != 0 && run.RetryAtMs <= nowMs && !run.IsHeldBy(isPaused))
-                return Claim(record, ClaimAction.Retry, run.Sequence);
+            // A busy follower always has a new run, so a retry that was due before it must go first.
+            var retry = asked.IsByHand ? null : runs.FindDueRetry(Math.Min(nowMs, asked.RetryAtMs - 1), isPaused);
+            return Claim(record, ClaimAction.Retry, (retry ?? asked).Sequence);
         }
 
-        return null;
+        if (IsDue(record, nowMs) && PlanDue(record, runs, terms, schedule, nowMs) is { } claim)
+            return claim;
+        return hasSlot && runs.FindDueRetry(nowMs, isPaused) is { } due
+            ? Claim(record, ClaimAction.Retry, due.Sequence)
+            : null;
     }
 
     /// <summary>
