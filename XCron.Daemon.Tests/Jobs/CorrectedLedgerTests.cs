@@ -101,6 +101,28 @@ internal sealed class CorrectedLedgerTests : IDisposable
         Assert.That(_world.Tasks.FindByName("job")!.NextDueMs, Is.EqualTo(JobWorld.StartMs + 1_200_000));
     }
 
+    [Test]
+    public async Task A_calendar_that_drops_a_waiting_time_counts_from_the_right_time()
+    {
+        const string Days = """ "name": "days", "weekdays": ["mon", "tue", "wed", "thu", "fri", "sat", "sun"] """;
+        await _world.DoAsync("setCalendar", $"{{{Days}}}");
+        await _world.CreateAsync("job", Every10, """ "calendar": "days", "async": {"timeout": 500} """);
+        await JumpAsync();
+        await _world.StopsAsync(_world.Calls[0], "ok");
+        await CorrectAsync();
+        _world.Respond = JobWorld.Always(HttpStatusCode.Accepted);
+        await _world.PassAsync(20);
+        Assert.That(_world.Tasks.FindByName("job")!.QueuedDueMs, Is.EqualTo(JobWorld.StartMs + 20_000));
+
+        await _world.DoAsync("setCalendar", $$"""{{{Days}}, "off": ["2027-01-15"]}""");
+        await _world.PassAsync(1);
+        Assert.That(_world.Tasks.FindByName("job")!.QueuedDueMs, Is.Zero);
+        await _world.DoAsync("setCalendar", $$"""{{{Days}}, "off": []}""");
+        await _world.PassAsync(1);
+
+        Assert.That(_world.Tasks.FindByName("job")!.NextDueMs, Is.EqualTo(JobWorld.StartMs + 30_000));
+    }
+
     private Task JumpAsync()
     {
         _world.Clock.Set(JobWorld.StartMs + 600_000);

@@ -128,7 +128,7 @@ internal sealed class CalendarPlanner
             claim.DropsQueued = true;
             var beforeMs = task.QueuedDueMs - 1;
             task = task with { QueuedDueMs = 0 };
-            var usedMs = Math.Max(beforeMs, new TaskAccount(task).LastDueMs);
+            var usedMs = Math.Max(beforeMs, new TaskAccount(task).PassedDueMs);
             if (plan.QueuedMark != 0)
                 (plan.UsedMark, plan.UsedMs) = (plan.QueuedMark - 1, usedMs);
         }
