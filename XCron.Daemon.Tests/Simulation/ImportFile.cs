@@ -122,7 +122,7 @@ internal sealed class ImportFile
         return JsonNode.Parse(Invariant($$"""
             {"task_id":"{{NewId()}}",{{state}},"task":{"type":1,"format":"{{SetTask.Seldom}}",
             "name":"{{Prefix}}job-{{number}}","queue":"{{JobQueue}}","async":{ {{limits}} },"retry":{"max_attempts":2},
-            "alert":false,"callback":{"url":"http://{{SimulatedWorkers.Host}}.test/{{SetTask.Story}}",
+            "alert":false,"callback":{"url":"http://{{SimulatedWorkers.Host}}.test/{{SetTask.Story}}","timeout":5,
             "body":["{{new string('x', 6000)}}"]} } }
             """))!;
     }
