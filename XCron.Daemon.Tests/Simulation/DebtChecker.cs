@@ -20,12 +20,13 @@ internal sealed class DebtChecker
     private readonly Dictionary<TaskId, DebtModel> _models = [];
     private readonly Dictionary<string, CalendarMessage> _calendars = [];
     private readonly long _recoveryMs;
+    private readonly bool _isAlone;
     private ClusterVersion _version;
 
     public DebtChecker(
         History history, SimulationPlan plan, SimulatedTimeouts timeouts, IReadOnlyList<AlertCall> alerts)
     {
-        (_history, _alerts, _recoveryMs) = (history, alerts, timeouts.RecoveryMs);
+        (_history, _alerts, _recoveryMs, _isAlone) = (history, alerts, timeouts.RecoveryMs, plan.Nodes == 1);
         var slackMs = plan.IsLong ? 20 * 86_400_000L : 2 * 3_600_000L;
         _expected = new ExpectedTimes(history.StartMs - slackMs, history.EndMs + slackMs);
 
@@ -139,7 +140,10 @@ internal sealed class DebtChecker
         if (model.Predecessor is null && !task.Definition.Equals(model.Definition))
             Define(model, task, step);
         if (step.Command.Update is { CorrectedMs: not 0 and var correctedMs })
-            model.CorrectClock(correctedMs);
+            model.CorrectClock(correctedMs, step.AtMs);
+        if (_isAlone && _history.HadClockFaults && step.Command is { Author: null, Update: { ReplacesDue: true } back }
+            && back.TaskId == task.Id.Value && back.NextDueMs + DebtModel.JumpMs < step.AtMs)
+            model.FollowWrongClock(back.NextDueMs, step.AtMs);
         model.View ??= task with { Open = [], Rows = [], Debts = [] };
         foreach (var row in _rows.Follow(model, task, step))
         {

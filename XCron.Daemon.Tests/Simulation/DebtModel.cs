@@ -11,11 +11,11 @@ namespace XCron.Daemon.Tests.Simulation;
 /// <param name="predecessor">Null for a task with a schedule.</param>
 internal sealed class DebtModel(ExpectedTimes expected, DebtModel? predecessor)
 {
+    /// <summary>A larger difference between two clocks is a jump.</summary>
+    public const long JumpMs = 10_000;
+
     /// <summary>A run is claimed a little before its time.</summary>
     private const long AheadMs = 2000;
-
-    /// <summary>A larger difference between two clocks is a jump.</summary>
-    private const long JumpMs = 10_000;
 
     private ExpectedSchedule? _schedule;
     private CalendarMessage? _calendar;
@@ -264,7 +264,30 @@ internal sealed class DebtModel(ExpectedTimes expected, DebtModel? predecessor)
     }
 
     /// <summary>The times that only a wrong clock had reached become debts again when they come.</summary>
-    public void CorrectClock(long nowMs) => Between(nowMs + 1, long.MaxValue).ToList().ForEach(ForgetState);
+    public void CorrectClock(long nowMs, long atMs)
+    {
+        foreach (var time in Between(nowMs + 1, long.MaxValue))
+        {
+            ForgetState(time);
+            time.KnownMs = Math.Max(time.KnownMs, atMs);
+        }
+    }
+
+    /// <summary>
+    /// The product has moved the schedule to the past, because its only clock was set back. It cannot tell that from a
+    /// correction, so it may use the times in between.
+    /// </summary>
+    public void FollowWrongClock(long nextDueMs, long atMs)
+    {
+        foreach (var (dueMs, _) in _schedule!.By(_calendar).Where(time => time.DueMs >= nextDueMs && time.DueMs < atMs))
+        {
+            Times.TryAdd(dueMs, new DueTime(dueMs));
+            if (Times[dueMs] is not { IsDue: Surety.No } time)
+                continue;
+            (time.IsDue, time.Owes) = (Surety.Maybe, WithinMs == 0 ? Surety.No : Surety.Maybe);
+            (time.Deadline, time.KnownMs) = ((dueMs + WithinMs, dueMs + WithinMs), atMs);
+        }
+    }
 
     /// <summary>The earlier release kept no rows for missed times.</summary>
     public void Raise(long clockMs)

@@ -74,7 +74,8 @@ internal sealed record RepairModel(DebtView Task, long AtMs)
         var isLatest = timeMs >= FailingMs || FailingMs > row.EndMs;
 
         // A follower that has too many waiting runs fails a repetition without ever opening it.
-        var wasNeverOpen = row is { Attempt: 0, IsDismissed: false } && !Runs.ContainsKey(row.Sequence);
+        var wasNeverOpen = row is { Attempt: 0, IsDismissed: false }
+            && !Array.Exists(Task.Open, run => run.Sequence == row.Sequence);
         var isDismissed = Settled.GetValueOrDefault(timeMs)?.By == SettledBy.Dismissal;
         return row.Status switch
         {

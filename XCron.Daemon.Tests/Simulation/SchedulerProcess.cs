@@ -38,6 +38,7 @@ internal sealed class SchedulerProcess : IDisposable
     private readonly SimulatedDialer _dialer;
     private readonly ProcessStations _stations;
     private readonly List<Task> _loops = [];
+    private readonly long _gainedAtStartMs;
 
     // The exceptions that it has logged as errors. Each is a bug, and ends the simulation.
     private readonly List<Exception> _defects = [];
@@ -46,6 +47,7 @@ internal sealed class SchedulerProcess : IDisposable
     public SchedulerProcess(SimulatedMachine machine, SimulationWorld world, Random random)
     {
         (_machine, _world, _clock) = (machine, world, new ProcessClock(machine.Clock));
+        _gainedAtStartMs = machine.Clock.GainedMs;
         Raft = new ProcessRaft(machine.Id, _clock, world.Timeouts);
         _dialer = new SimulatedDialer(machine.Id, world);
         Context.Do(() => Scheduler = new Scheduler(OptionsOf(machine, world), SurroundingsOf(random)));
@@ -83,10 +85,12 @@ internal sealed class SchedulerProcess : IDisposable
 
     /// <summary>
     /// How early it may send: by the error of its own clock. If it is overruled, by an error that two clocks have had.
+    /// It carries their last readings forward by its monotonic clock, so what that has gained is added.
     /// </summary>
     public long MayBeAheadMs => Scheduler.ApiParts.State.Time.GetUtcNow() <= _clock.GetUtcNow()
         ? _machine.Clock.AheadMs
-        : _world.Machines.Select(static machine => machine.Clock.MostAheadMs).OrderDescending().ElementAt(1);
+        : _world.Machines.Select(static machine => machine.Clock.MostAheadMs).OrderDescending().ElementAt(1)
+            + _machine.Clock.GainedMs - _gainedAtStartMs;
 
     /// <summary>In true time, when something of it is due next.</summary>
     public long NextDueMs

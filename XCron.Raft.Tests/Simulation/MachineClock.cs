@@ -11,6 +11,7 @@ internal sealed class MachineClock(VirtualTime time)
     private long _baseTrueMs;
     private double _baseMs;
     private long _offsetMs;
+    private long _gainedMs;
 
     public long MonotonicMs => (long)(_baseMs + ((time.NowMs - _baseTrueMs) * _rate));
 
@@ -28,6 +29,9 @@ internal sealed class MachineClock(VirtualTime time)
         private set;
     }
 
+    /// <summary>How much the monotonic clock has gained in all the times in which it ran fast.</summary>
+    public long GainedMs => _gainedMs + (long)Math.Ceiling((time.NowMs - _baseTrueMs) * Math.Max(0, _rate - 1));
+
     /// <summary>In true time, when the monotonic clock will show this at the earliest.</summary>
     public long TrueMsOf(long monotonicMs) =>
         _baseTrueMs + (long)Math.Ceiling((monotonicMs - _baseMs) / _rate);
@@ -42,6 +46,7 @@ internal sealed class MachineClock(VirtualTime time)
     /// <summary>From now on it runs so much faster than the truth: 0.01 is one in a hundred.</summary>
     public void Drift(double share)
     {
+        (MostAheadMs, _gainedMs) = (Math.Max(MostAheadMs, AheadMs), GainedMs);
         (_baseMs, _baseTrueMs) = (_baseMs + ((time.NowMs - _baseTrueMs) * _rate), time.NowMs);
         _rate = 1 + share;
     }
