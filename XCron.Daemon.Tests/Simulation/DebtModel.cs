@@ -275,7 +275,7 @@ internal sealed class DebtModel(ExpectedTimes expected, DebtModel? predecessor)
 
     /// <summary>
     /// The product has moved the schedule to the past, because its only clock was set back. It cannot tell that from a
-    /// correction, so it may use the times in between.
+    /// correction, so it may use and owe the times in between.
     /// </summary>
     public void FollowWrongClock(long nextDueMs, long atMs)
     {
@@ -287,6 +287,11 @@ internal sealed class DebtModel(ExpectedTimes expected, DebtModel? predecessor)
             (time.IsDue, time.Owes) = (Surety.Maybe, WithinMs == 0 ? Surety.No : Surety.Maybe);
             (time.Deadline, time.KnownMs) = ((dueMs + WithinMs, dueMs + WithinMs), atMs);
         }
+
+        // A dismissal that was meant for the future stays.
+        _plannedMs = _plannedMs > atMs ? _plannedMs : 0;
+        Doubt(Between(nextDueMs, atMs));
+        (_maySettledMs, _settledMs) = (Math.Max(_maySettledMs, atMs), Math.Min(_settledMs, nextDueMs - 1));
     }
 
     /// <summary>The earlier release kept no rows for missed times.</summary>
