@@ -194,6 +194,31 @@ internal sealed class ClockFaultTests
             Assert.That(again.Select(static calls => calls.Count()), Is.All.EqualTo(1));
     }
 
+    [Test]
+    public void A_worker_is_not_silent_because_it_reports_to_a_node_whose_clock_is_behind()
+    {
+        // Of two nodes, neither can overrule the other.
+        var cluster = SimulatedCluster.Form(3, nodes: 2);
+        var options = ""","async":{"timeout":24,"heartbeat":8},"retry":{"max_attempts":1}""";
+        for (var i = 0; i < 60; i++)
+            cluster.Create("+20s", 2, options, SimulatedWorkers.Host);
+        cluster.GoOn(2000);
+
+        Set(cluster, cluster.Followers[0], -HourMs);
+        cluster.GoOn(60_000);
+
+        var steady = cluster.History.Workers.FindAll(static worker => worker.Kind == WorkerKind.Steady);
+        var expired = cluster.History.Log.Where(static happened => happened.Kind == LogKind.Claim
+            && happened.After?.LastRun?.Error.Contains("(async.", StringComparison.Ordinal) == true)
+            .Select(static happened => happened.Task).ToList();
+        using (Assert.EnterMultipleScope())
+        {
+            Assert.That(steady, Has.Count.GreaterThan(10));
+            Assert.That(steady.Select(static worker => worker.Call.Task).Intersect(expired), Is.Empty);
+            Assert.That(expired, Is.Not.Empty, "a worker that is silent is still noticed");
+        }
+    }
+
     private static void RequireGrid(IEnumerable<long> served, long everyMs)
     {
         var times = served.ToArray();

@@ -56,7 +56,7 @@ internal sealed class ReportRunOperation(
     private async ValueTask<(int Code, ApiError? Error)> ReportAsync(
         ReportRun report, CancellationToken cancellationToken)
     {
-        report.NowMs = state.NowMs;
+        report.NowMs = report.Status == ReportStatus.Running ? LatestClockMs() : state.NowMs;
         report.ExpireAtMs = settings.ExpireAtMs(report.NowMs);
         throttle.AddWaitingDetails(report);
 
@@ -93,6 +93,18 @@ internal sealed class ReportRunOperation(
 
         noteOutage();
         return (0, WriteOutcome.Of(outcome));
+    }
+
+    /// <summary>
+    /// The owner of a task judges silence by its own clock. A report with the time of a clock that is behind would make
+    /// a worker seem silent, and its job would be sent again. Two nodes cannot tell which clock is right.
+    /// </summary>
+    private long LatestClockMs()
+    {
+        var latestMs = state.NowMs;
+        foreach (var live in state.Tasks.Ownership.Live)
+            latestMs = live.LastRenewal.Unfit ? latestMs : Math.Max(latestMs, live.LastRenewal.NowMs);
+        return latestMs;
     }
 
     private (int Code, TaskRecord? After) Judge(ReportRun report) =>
