@@ -131,6 +131,28 @@ internal sealed class OrderUnderFaultsTests : IDisposable
     }
 
     [Test]
+    public async Task A_step_that_waits_for_the_run_of_a_dismissed_time_names_what_holds_that_run()
+    {
+        await _world.CreateAsync("rates", Every10, """ "done_within": 5, "retry": {"max_attempts": 1} """);
+        await _world.CreateAsync("job", Every10, $"{Nightly}, \"needs\": [\"rates\"]");
+        await _world.CreateAsync("check", "@after job", Step);
+        Answer(HttpStatusCode.BadGateway);
+        await _world.PassAsync(11);
+        Answer(HttpStatusCode.OK);
+        await DismissAsync("job", 10);
+        await _world.PassAsync(1);
+
+        await OnTimeAsync("runTask", "job", 10);
+        await _world.PassAsync(10);
+
+        var next = (await _world.GetAsync("queryTask?name=check")).GetProperty("next_repair");
+        Assert.That($"{next.GetProperty("name")} {SecondsOf(next)}", Is.EqualTo("rates 10"));
+        await OnTimeAsync("retryRun", "rates", 10);
+        await _world.PassAsync(2);
+        Assert.That(_world.CallsOf("check").Select(static call => call.Time), Is.EqualTo([At(10), At(20)]));
+    }
+
+    [Test]
     public async Task A_needed_step_owes_a_dismissed_time_that_waited_when_the_option_was_switched_off()
     {
         await CreateNeededChainAsync(Nightly);

@@ -32,7 +32,7 @@ internal sealed record Backlog(Hold Root, TimeAccount? Time, long Waiting)
         // Only an import can have made a cycle.
         var (root, seen) = (first, new HashSet<(TaskId, long)>());
         while (root.Task is { } holder && seen.Add((holder.Id, root.ScheduledMs))
-            && order.HoldOf(holder, root.ScheduledMs) is { } earlier)
+            && (order.HoldOf(holder, root.ScheduledMs) ?? RunBefore(holder, root.ScheduledMs, order)) is { } earlier)
             root = earlier;
         if (root.IsBackfill)
             return null;
@@ -63,4 +63,14 @@ internal sealed record Backlog(Hold Root, TimeAccount? Time, long Waiting)
         var maxRuns = task.Definition.Terms.MaxRuns;
         return Math.Max(0, maxRuns == 0 ? count : Math.Min(count, maxRuns - task.CountedRuns));
     }
+
+    /// <summary>
+    /// The open run of an earlier step whose success starts this time, or null. Such a run holds no other time back if
+    /// its time was dismissed, but it is still what this step waits for.
+    /// </summary>
+    private static Hold? RunBefore(TaskRecord task, long timeMs, Order order) =>
+        task is { IsInOrder: true, IsFollower: true } && new TaskAccount(task).At(timeMs).Latest is null
+        && order.Up(task).FirstOrDefault(step => step.Runs.FindAt(timeMs) is { HasOwnBody: false }) is { } before
+            ? new Hold(before.Definition.Name, before, timeMs, IsNeed: false)
+            : null;
 }
