@@ -93,9 +93,18 @@ internal readonly struct OpenRuns : IReadOnlyList<OpenRun>, IEquatable<OpenRuns>
     }
 
     /// <summary>The run whose retry has been due for the longest time, or null.</summary>
-    public OpenRun? FindDueRetry(long nowMs, bool isPaused) => All
-        .Where(run => run.State == RunState.AwaitingRetry && run.RetryAtMs <= nowMs && !run.IsHeldBy(isPaused))
-        .MinBy(static run => run.RetryAtMs);
+    public OpenRun? FindDueRetry(long nowMs, bool isPaused)
+    {
+        OpenRun? first = null;
+        foreach (var run in All)
+        {
+            if (run.State == RunState.AwaitingRetry && run.RetryAtMs <= nowMs && !run.IsHeldBy(isPaused)
+                && (first is null || run.RetryAtMs < first.RetryAtMs))
+                first = run;
+        }
+
+        return first;
+    }
 
     /// <summary>The oldest run that has not begun and that a predecessor has opened, or null.</summary>
     public OpenRun? FindWaitingOfChain() =>
