@@ -85,7 +85,7 @@ internal sealed class SchedulerProcess : IDisposable
 
     /// <summary>
     /// How early it may send: by the error of its own clock. If it is overruled, by an error that two clocks have had.
-    /// It carries their last readings forward by its monotonic clock, so what that has gained is added.
+    /// Add what its monotonic clock has gained, because it uses that clock to advance the readings of the others.
     /// </summary>
     public long MayBeAheadMs => Scheduler.ApiParts.State.Time.GetUtcNow() <= _clock.GetUtcNow()
         ? _machine.Clock.AheadMs

@@ -65,8 +65,8 @@ internal sealed record Backlog(Hold Root, TimeAccount? Time, long Waiting)
     }
 
     /// <summary>
-    /// The open run of an earlier step whose success starts this time, or null. Such a run holds no other time back if
-    /// its time was dismissed, but it is still what this step waits for.
+    /// The open run of an earlier step that this step waits for, or null. <see cref="Order.HoldOf"/> does not find it,
+    /// because it belongs to the same time.
     /// </summary>
     private static Hold? RunBefore(TaskRecord task, long timeMs, Order order) =>
         task is { IsInOrder: true, IsFollower: true } && new TaskAccount(task).At(timeMs).Latest is null

@@ -96,8 +96,9 @@ internal sealed class ReportRunOperation(
     }
 
     /// <summary>
-    /// The owner of a task judges silence by its own clock. A report with the time of a clock that is behind would make
-    /// a worker seem silent, and its job would be sent again. Two nodes cannot tell which clock is right.
+    /// The latest time on the clock of any fit node. The owner of a task measures silence by its own clock. If a report
+    /// carried the time of a clock that is behind, the owner would take the worker for silent and send its job again.
+    /// This matters with two nodes, because neither can correct the clock of the other.
     /// </summary>
     private long LatestClockMs()
     {
