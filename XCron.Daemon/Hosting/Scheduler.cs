@@ -99,7 +99,10 @@ internal sealed class Scheduler : IAsyncDisposable
         _recalls = new Recalls(_state, Session, _time);
         _firing = new FiringStation(
             _state, _replica, () => _lease.MaySend && _time.Settled.IsCompleted, Session, _firingOptions, _time,
-            around.FiringMetrics, _logger, around.Random.Next(), around.Targets, around.Start, around.LongestSleepMs);
+            around.FiringMetrics, _logger, around.Random.Next(), around.Targets, around.Start, around.LongestSleepMs)
+        {
+            IsTimeDisputed = () => _time.IsDisputed,
+        };
         _probes = new Probes(
             Session.Node, LiveOthers, around.Dialer, around.Peer.Secrets, _firing.ProbeAsync, around.LookInterval,
             _time);

@@ -44,6 +44,21 @@ internal sealed class ClusterTimeTests
         Assert.That(ErrorSeconds, Is.EqualTo(error));
     }
 
+    [TestCase(new int[0], -Hour, false)]
+    [TestCase(new[] { 0 }, -Hour, true)]
+    [TestCase(new[] { 0 }, -5, false)]
+    [TestCase(new[] { -Hour }, -Hour, false)]
+    [TestCase(new[] { 0, -Hour }, -Hour, false)]
+    [TestCase(new[] { 0, 0 }, -Hour, false)]
+    public void A_jump_is_disputed_at_once_if_nobody_shares_or_overrules_it(int[] others, int jump, bool isDisputed)
+    {
+        Hear(others);
+
+        _own.Step = TimeSpan.FromSeconds(jump);
+
+        Assert.That(_time.IsDisputed, Is.EqualTo(isDisputed));
+    }
+
     [Test]
     public void One_delayed_renewal_of_each_node_changes_nothing()
     {

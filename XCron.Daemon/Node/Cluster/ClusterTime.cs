@@ -1,3 +1,4 @@
+using XCron.Daemon.Basics.Timing;
 using XCron.Raft;
 
 namespace XCron.Daemon.Node.Cluster;
@@ -24,6 +25,7 @@ internal sealed class ClusterTime(TimeProvider own) : TimeProvider
 
     // Written by the applier's thread. Null while the other nodes that were heard are not a majority.
     private volatile Agreement? _agreed;
+    private volatile Bounds[] _heard = [];
 
     /// <summary>
     /// Completes when this time can be used for tasks. A machine often starts with a wrong clock, so it must first be
@@ -33,6 +35,19 @@ internal sealed class ClusterTime(TimeProvider own) : TimeProvider
 
     /// <summary>Whether enough members were heard to overrule this node.</summary>
     public bool HasMajority => _agreed is not null;
+
+    /// <summary>
+    /// Whether every other member that was heard is far from this time. Too few were heard to say who is right.
+    /// </summary>
+    public bool IsDisputed
+    {
+        get
+        {
+            var (start, far) = (GetUtcNow() - own.GetElapsedTime(_start), SteadyTime.LeastStep);
+            return _heard is [_, ..] heard
+                && Array.TrueForAll(heard, bounds => start < bounds.Earliest - far || start > bounds.Latest + far);
+        }
+    }
 
     public override long TimestampFrequency => own.TimestampFrequency;
 
@@ -78,7 +93,7 @@ internal sealed class ClusterTime(TimeProvider own) : TimeProvider
     public void Agree(Membership membership)
     {
         var majority = (membership.Members.Length / 2) + 1;
-        var heard = _others.Where(other => membership.Find(other.Key) is not null)
+        var heard = _heard = _others.Where(other => membership.Find(other.Key) is not null)
             .Select(static other => other.Value.Current).ToArray();
         _agreed = heard.Length < majority ? null : new Agreement(
             heard.Select(static bounds => bounds.Earliest).OrderDescending().ElementAt(majority - 1),

@@ -77,7 +77,7 @@ internal sealed class FiringStation : IStateObserver, IDisposable, IAsyncDisposa
         var seeds = new Random(seed);
         _timingInbox = new TimingInbox(self);
         _attempts = new AttemptInbox(time) { TargetHasRoom = _timingInbox.Nudge, Accounts = options.Sender.Accounts };
-        _rewind = new DueRewind(tasks, replica, maySend, self, time, logger);
+        _rewind = new DueRewind(tasks, replica, () => maySend() && !IsTimeDisputed(), self, time, logger);
         Timing = new TimingLoop(tasks, self, options, _timingInbox, _due, _attempts, time, logger)
         {
             LongestSleepMs = longestSleepMs,
@@ -103,6 +103,9 @@ internal sealed class FiringStation : IStateObserver, IDisposable, IAsyncDisposa
         Maker = new AttemptMaker(check, _attempts, _sender, results, Results, time, metrics);
         Dispatcher = new AttemptDispatcher(tasks, check, _attempts, Maker, options, time, logger, _start);
     }
+
+    /// <summary>While this is true, no schedule is moved back: the clock may have been set back by mistake.</summary>
+    public Func<bool> IsTimeDisputed { get; init; } = static () => false;
 
     public AttemptMaker Maker { get; }
 
