@@ -31,6 +31,9 @@ internal sealed class MemoryWorkload(
             var atMs = (plan.LengthMs * (round + 1) / (Rounds + 2)) + Random.NextInt64(plan.LengthMs / 10);
             world.Agenda.After(atMs, () => Fill(prefix, Requests));
         }
+
+        // An import that the client has given up on can still write tasks after their round was deleted.
+        world.Agenda.After(plan.LengthMs, () => Fill("fill-", 0));
     }
 
     private void Fill(string prefix, int requests)

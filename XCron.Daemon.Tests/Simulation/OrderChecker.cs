@@ -117,6 +117,10 @@ internal sealed class OrderChecker(History history, SimulationPlan plan, Simulat
             _verdict.Count("dismissed", model.IsInOrder ? (int)step.Dismissed : 0);
         }
 
+        // A failure that was dismissed after the backup stays dismissed.
+        foreach (var row in task.Rows.Where(row => command.Restore is not null && WasDismissed(task, row, step.AtMs)))
+            model.Dismiss(new DismissRun { ScheduledMs = row.ScheduledMs }, 1);
+
         foreach (var run in task.Open)
         {
             model.WithRun.Add(run.ScheduledMs);
@@ -136,6 +140,12 @@ internal sealed class OrderChecker(History history, SimulationPlan plan, Simulat
         static (long, int, RunStatus, long) KeyOf(FinishedRun row) =>
             (row.ScheduledMs, row.Attempt, row.Status, row.EndMs);
     }
+
+    private bool WasDismissed(DebtView task, FinishedRun row, long beforeMs) =>
+        row is { IsFailure: true, IsDismissed: true } && history.Steps.Exists(step =>
+            step is { Dismissed: > 0, Command.Dismiss: { } dismissal } && dismissal.TaskId == task.Id.Value
+            && history.BackupOf(task.Name)!.TakenMs < step.AtMs && step.AtMs < beforeMs
+            && (dismissal.ScheduledMs == row.ScheduledMs || row.ScheduledMs <= dismissal.UntilMs));
 
     private void FollowEnd(OrderModel model, FinishedRun row, DebtStep step)
     {

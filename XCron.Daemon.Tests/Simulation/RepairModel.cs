@@ -35,6 +35,8 @@ internal sealed record RepairModel(DebtView Task, long AtMs)
         next = Enumerable.Reverse(task.Rows).Where(static row => row.Status != RunStatus.Skipped)
             .ExceptBy(Task.Rows.Select(RowChecks.KeyOf), RowChecks.KeyOf)
             .Aggregate(next, (model, row) => model.End(row, task, step));
+        next = task.Rows.Where(static row => row is { Status: RunStatus.Skipped, Sequence: not 0 })
+            .Aggregate(next, (model, row) => model.Skip(row.ScheduledMs, task));
         if (step.Command.Dismiss is { } dismissal && dismissal.TaskId == task.Id.Value)
             next = next.Dismiss(dismissal, step);
 
@@ -98,6 +100,14 @@ internal sealed record RepairModel(DebtView Task, long AtMs)
             _ => next,
         };
     }
+
+    /// <summary>If the only run of a dismissed time is skipped, that time has no run again.</summary>
+    private RepairModel Skip(long timeMs, DebtView task) =>
+        Settled.GetValueOrDefault(timeMs) is { By: SettledBy.Dismissal } how
+        && !Array.Exists(task.Open, run => run.ScheduledMs == timeMs)
+        && !task.Rows.Any(row => row.Status != RunStatus.Skipped && row.ScheduledMs == timeMs)
+            ? this with { Settled = Settled.SetItem(timeMs, how with { By = SettledBy.Ledger }) }
+            : this;
 
     private RepairModel Dismiss(DismissRun dismissal, DebtStep step)
     {
