@@ -67,6 +67,42 @@ internal sealed class OrderUnderFaultsTests : IDisposable
     }
 
     [Test]
+    public async Task A_dismissal_outlasts_a_day_off_that_has_ended_the_schedule()
+    {
+        const int Monday = 3 * 86_400;
+        await SetDaysOffAsync("\"2027-01-15\"");
+        await _world.CreateAsync(
+            "job",
+            "10 0 8 * * *",
+            $"{Nightly}, \"calendar\": \"bank\", \"timezone\": \"UTC\", \"end_at\": \"{At(Monday + 60)}\"");
+        await DismissAsync("job", Monday + 10);
+
+        await SetDaysOffAsync("\"2027-01-18\"");
+        await _world.PassAsync(11);
+        await SetDaysOffAsync("");
+        await _world.RestartAsync(Monday);
+        await _world.PassAsync(5);
+
+        Assert.That(Sent("job"), Is.EqualTo("10"));
+    }
+
+    [TestCase("scheduled_time", 10)]
+    [TestCase("until", 15)]
+    public async Task The_next_step_owes_a_dismissed_time_that_a_new_schedule_skips(string field, int seconds)
+    {
+        await _world.CreateAsync("job", Every10, Nightly);
+        await _world.CreateAsync("check", "@after job", Step);
+        await _world.OnJobAsync("dismissRun", $"\"{field}\": \"{At(seconds)}\", \"skip\": true");
+        _world.Clock.Advance(11_000);
+
+        await _world.OnJobAsync("updateTask", "\"format\": \"30 * * * * *\"");
+        await _world.PassAsync(25);
+
+        Assert.That(await _world.OutstandingAsync("&name=check"), Is.EqualTo("check 10 skipped"));
+        Assert.That(Sent("job"), Is.Empty);
+    }
+
+    [Test]
     public async Task A_late_success_does_not_send_a_time_that_the_next_step_has_dismissed()
     {
         Answer(HttpStatusCode.Accepted);

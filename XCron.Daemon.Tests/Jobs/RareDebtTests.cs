@@ -45,6 +45,24 @@ internal sealed class RareDebtTests
     }
 
     [Test]
+    public async Task A_switch_to_only_latest_does_not_bring_back_a_skipped_time_that_was_dismissed()
+    {
+        using var world = Failing();
+        await world.CreateAsync("job", Every10, $"{Watched}, \"misfire\": \"skip\"");
+        await world.OnJobAsync("pauseTask");
+        await world.PassAsync(16);
+        await world.OnJobAsync("resumeTask");
+        await world.PassAsync(5);
+        await world.OnJobAsync("dismissRun", $"\"scheduled_time\": \"{At(10)}\"");
+        Assert.That(await world.RowsAsync(), Does.StartWith("10 skipped"));
+
+        await world.OnJobAsync("updateTask", "\"only_latest\": true");
+
+        var unsettled = new TaskAccount(world.Tasks.FindByName("job")!).Unsettled;
+        Assert.That(unsettled.Select(static time => time.ScheduledMs), Is.EqualTo([Ms(20)]));
+    }
+
+    [Test]
     public async Task An_interval_keeps_its_rhythm_and_its_waiting_time_after_its_calendar_had_no_working_day_left()
     {
         using var world = new JobWorld();

@@ -162,4 +162,7 @@ internal readonly record struct Rule(ClusterVersion Since)
 
     /// <summary>A run that repeats a success has a mark that says so.</summary>
     public static Rule MarkedRepetitions => new(ClusterVersion.V06);
+
+    /// <summary>A dismissal outlasts the end of a schedule, a new schedule, and a switch to only_latest.</summary>
+    public static Rule LastingDismissals => new(ClusterVersion.V06);
 }

@@ -78,7 +78,7 @@ internal static class ClaimHandler
         if (claim.Plan is not null && record.Plan is not null)
             after = after with { Plan = claim.Plan };
         if (record.Ledger is not null)
-            after = Owe(record, after, claim, nowMs);
+            after = Owe(record, after, claim, nowMs, tables.Version);
         after = tables.Change(record, after);
         if (hasAttempt)
             tables.Observers.AttemptGranted(session, after);
@@ -87,7 +87,8 @@ internal static class ClaimHandler
         return true;
     }
 
-    private static TaskRecord Owe(TaskRecord before, TaskRecord after, ClaimRun claim, long nowMs)
+    private static TaskRecord Owe(
+        TaskRecord before, TaskRecord after, ClaimRun claim, long nowMs, ClusterVersion version)
     {
         if (claim.Action == ClaimAction.Replan)
             return DebtRules.Replan(after, claim.Owed, nowMs);
@@ -95,7 +96,7 @@ internal static class ClaimHandler
         var ledger = DebtRules.Name(before, claim.Owed).Ledger!;
         after = after with { Ledger = before.Ordering.ListsOldestDebts ? DebtRules.Mark(ledger, nowMs) : ledger };
         return before.NextDueMs != 0 && after.NextDueMs == 0
-            ? DebtRules.EndSchedule(after, Math.Max(claim.ScheduledMs, claim.MissedUntilMs), nowMs)
+            ? DebtRules.EndSchedule(after, Math.Max(claim.ScheduledMs, claim.MissedUntilMs), nowMs, version)
             : after;
     }
 }

@@ -41,10 +41,16 @@ internal static class UpdateTaskHandler
         var after = Update(record, command, queue, tables.Version) with { Plan = plan };
         after = after with { Links = ChainLinks.OfSorted(predecessor, record.Followers) };
 
+        var keepsDismissals = tables.Version.Has(Rule.LastingDismissals);
+        if (definition.Watch.OnlyLatest && keepsDismissals)
+            after = DebtRules.FreeDismissed(after, tables.Failures);
+
         // A follower has no option of its own. Its chain decides whether it stays watched.
         if (!after.IsFollower || (!record.IsFollower && !tables.Version.Has(Rule.FollowersKeepDebts)))
             after = DebtRules.Watch(after, definition.Watch, command.NowMs);
         tables.Redefine(record, OrderRules.Switch(record, WaitForEnds(after)), name);
+        if (command is { ReplacesDue: true, Skipped: { } skipped } && keepsDismissals)
+            tables.Chains.TimesDropped(record, skipped, command.NowMs);
         if (command.CorrectedMs != 0)
         {
             foreach (var (ahead, right) in ClockRules.Rewind(tables.Find(record.Id)!, tables.Find, command.CorrectedMs))

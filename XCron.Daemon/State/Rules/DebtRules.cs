@@ -88,19 +88,35 @@ internal static class DebtRules
         return task with { Ledger = Mark(task.Ledger!, nowMs) };
     }
 
-    /// <summary>After the last of max_runs, later times that were named in a pause will never be due.</summary>
-    public static TaskRecord EndSchedule(TaskRecord task, long lastMs, long nowMs) => task.Ledger is not { } ledger
-        ? task
-        : task with
-        {
-            Ledger = ledger with
-            {
-                Debts = ledger.Debts.RemoveAll(debt => debt.ScheduledMs > lastMs && IsUnused(task, debt)),
-                NextOwedMs = 0,
-                LaterCount = 0,
-                ChangedMs = nowMs,
-            },
-        };
+    /// <summary>
+    /// After the last of max_runs, later times that were named in a pause will never be due. Dismissals are left to
+    /// <see cref="Carry"/>, because a calendar can bring their times back.
+    /// </summary>
+    public static TaskRecord EndSchedule(TaskRecord task, long lastMs, long nowMs, ClusterVersion version)
+    {
+        if (task.Ledger is not { } ledger)
+            return task;
+        var debts = ledger.Debts.RemoveAll(debt => debt.ScheduledMs > lastMs && IsUnused(task, debt)
+            && (debt.State != DebtState.Dismissed || !version.Has(Rule.LastingDismissals)));
+        return task with { Ledger = ledger with { Debts = debts, NextOwedMs = 0, LaterCount = 0, ChangedMs = nowMs } };
+    }
+
+    /// <summary>
+    /// Prepares a switch to only_latest, which owes every skipped time that is not free. So the dismissed ones before
+    /// the oldest unsettled time become free.
+    /// </summary>
+    public static TaskRecord FreeDismissed(TaskRecord task, IFailedRuns failures)
+    {
+        if (task is not { IsFollower: false, Ledger: { Terms.OnlyLatest: false } ledger })
+            return task;
+        var account = new TaskAccount(task, failures);
+        var firstMs = account.FirstUnsettledMs;
+        var last = account.Times.Select(account.At).TakeWhile(time => time.IsSettled && time.ScheduledMs < firstMs)
+            .LastOrDefault(static time => time is { Standing: Standing.Dismissed, Skip: not null });
+        return last?.ScheduledMs > ledger.FreeUntilMs
+            ? task with { Ledger = ledger with { FreeUntilMs = last.ScheduledMs } }
+            : task;
+    }
 
     /// <summary>Makes the debts outstanding whose deadline has come.</summary>
     public static Ledger Mark(Ledger ledger, long nowMs)
@@ -143,7 +159,6 @@ internal static class DebtRules
             if (!run.HasOwnBody)
                 ledger = run.Status == RunStatus.Ok ? Pay(ledger, run, version) : NoteEnd(ledger, run);
         }
-
 
         var debts = ledger.Debts.RemoveAll(debt => debt.State == DebtState.Dismissed && IsPassed(task, debt, version));
         return ReferenceEquals(ledger, task.Ledger) && debts.Length == ledger.Debts.Length

@@ -129,13 +129,16 @@ internal sealed class Chains(StateTables tables)
     }
 
     /// <summary>After in_order is switched off, a dismissed time that waited can be missed along with others.</summary>
-    public void TimesMissed(TaskRecord before, FinishedRun skip)
+    public void TimesMissed(TaskRecord before, FinishedRun skip) =>
+        NoteDismissed(before, ListedTimes(before).Where(timeMs => skip.Touches(timeMs, timeMs)), skip.EndMs);
+
+    /// <summary>A new schedule drops the times that wait. Some may be dismissed, and not yet passed on.</summary>
+    public void TimesDropped(TaskRecord before, SkippedTimes times, long nowMs)
     {
-        foreach (var timeMs in new TaskAccount(before).Debts.Select(static debt => debt.ScheduledMs))
-        {
-            if (skip.Touches(timeMs, timeMs) && before.IsStillDue(timeMs) && before.Skips(timeMs))
-                _dismissed.Enqueue((before.Id, RunEnding.Skipped(timeMs, SkipReason.Dismissed, 1, skip.EndMs, 0)));
-        }
+        // The ledger does not list the times that an until has dismissed.
+        var known = ListedTimes(before).Where(timeMs => times.FirstMs < timeMs && timeMs < times.LastMs);
+        NoteDismissed(before, known.Prepend(times.FirstMs).Append(times.LastMs).Distinct(), nowMs);
+        PassOn();
     }
 
     public void PassOn()
@@ -177,6 +180,15 @@ internal sealed class Chains(StateTables tables)
         }
 
         _isPassingOn = false;
+    }
+
+    private static IEnumerable<long> ListedTimes(TaskRecord task) =>
+        new TaskAccount(task).Debts.Select(static debt => debt.ScheduledMs);
+
+    private void NoteDismissed(TaskRecord before, IEnumerable<long> times, long nowMs)
+    {
+        foreach (var timeMs in times.Where(timeMs => before.IsStillDue(timeMs) && before.Skips(timeMs)))
+            _dismissed.Enqueue((before.Id, RunEnding.Skipped(timeMs, SkipReason.Dismissed, 1, nowMs, 0)));
     }
 
     /// <summary>A backfill opens the run itself. The debt stays if the backfill is cancelled before that.</summary>

@@ -69,7 +69,7 @@ internal sealed class Succession
         task = TakeRuns(task, times);
         var maxRuns = task.Definition.Terms.MaxRuns;
         return maxRuns == 0 || task.CountedRuns < maxRuns ? task : DebtRules.EndSchedule(
-            task with { NextDueMs = 0, NextDelayMs = 0, QueuedDueMs = 0 }, lastMs: 0, _nowMs);
+            task with { NextDueMs = 0, NextDelayMs = 0, QueuedDueMs = 0 }, lastMs: 0, _nowMs, ClusterVersions.Newest);
     }
 
     private static bool IsDue(DueTimes? due, long timeMs) => due?.NextAfter(timeMs - 1) == timeMs;
