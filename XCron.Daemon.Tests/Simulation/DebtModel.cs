@@ -271,6 +271,10 @@ internal sealed class DebtModel(ExpectedTimes expected, DebtModel? predecessor)
             ForgetState(time);
             time.KnownMs = Math.Max(time.KnownMs, atMs);
         }
+
+        // An until that the wrong clock had passed counts only up to the right time.
+        Doubt(Between(nowMs + 1, _settledMs));
+        _settledMs = Math.Min(_settledMs, nowMs);
     }
 
     /// <summary>
