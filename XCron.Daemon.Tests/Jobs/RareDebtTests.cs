@@ -1,8 +1,10 @@
 using System.Net;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Accounts;
+using XCron.Daemon.State.Commands;
 using XCron.Daemon.State.Rules;
 using XCron.Proto.Tasks;
+using XCron.Raft;
 using static XCron.Daemon.Tests.Jobs.DebtWorld;
 
 namespace XCron.Daemon.Tests.Jobs;
@@ -109,6 +111,22 @@ internal sealed class RareDebtTests
 
         // No node could load a snapshot with an open run above that number.
         Assert.That(task.RunSequence, Is.EqualTo(task.Run!.Sequence).And.Not.Zero);
+    }
+
+    [Test]
+    public async Task A_run_by_hand_does_not_take_a_time_that_an_update_has_just_made_due()
+    {
+        using var world = Failing();
+        await world.CreateAsync("job", Every10, Watched);
+        world.Clock.Advance(10_050);
+
+        // The proposer has seen an earlier schedule, which did not have this time.
+        var run = new RunTask { Name = "job", NowMs = world.Clock.NowMs, ScheduledMs = Ms(10), OffSchedule = true };
+        var outcome = await world.Proposer.ProposeAsync(TaskCommands.EncodeRun(run));
+        await world.PassAsync(2);
+
+        Assert.That(((ProposeOutcome.Applied)outcome).Result.Code, Is.EqualTo(ResultCode.StillDue));
+        Assert.That(world.CallsOf("job"), Has.Count.EqualTo(1));
     }
 
     private static long Ms(int seconds) => JobWorld.StartMs + (seconds * 1000L);

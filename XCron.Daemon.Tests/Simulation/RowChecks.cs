@@ -162,11 +162,19 @@ internal sealed class RowChecks(History history, DebtVerdict verdict)
             verdict.Wrong(task, $"has lost the open run {open.Sequence} without a row", step.AtMs);
     }
 
+    /// <summary>Older releases let a run by hand take the next due time if an update had just made it so.</summary>
+    private bool WasTakenBefore06(DebtView task, long timeMs) => history.Steps.Exists(step =>
+        step is { Version: < ClusterVersion.V06, Command.Run: { OffSchedule: true } run } && run.ScheduledMs == timeMs
+        && Array.Exists(step.Tasks, one => one.Id == task.Id && one.NextDueMs == timeMs));
+
     private void CheckIds(DebtView before, DebtView task, DebtStep step)
     {
         var runs = RunsOf(task).ToList();
-        foreach (var (id, _) in runs.CountBy(static run => run.Sequence).Where(static run => run.Value > 1))
-            verdict.Wrong(task, $"has the run {id} twice", step.AtMs);
+        foreach (var (id, count) in runs.CountBy(static run => run.Sequence))
+        {
+            if (count > 1 && !WasTakenBefore06(task, id))
+                verdict.Wrong(task, $"has the run {id} twice", step.AtMs);
+        }
 
         // Only "again" and the followers of failures give a time a second id.
         var known = RunsOf(before).ToList();

@@ -165,4 +165,7 @@ internal readonly record struct Rule(ClusterVersion Since)
 
     /// <summary>A dismissal outlasts the end of a schedule, a new schedule, and a switch to only_latest.</summary>
     public static Rule LastingDismissals => new(ClusterVersion.V06);
+
+    /// <summary>A run by hand never takes the next or the queued due time, whatever its proposer has seen.</summary>
+    public static Rule ReservedDueTimes => new(ClusterVersion.V06);
 }

@@ -65,7 +65,11 @@ internal static class RunTaskHandler
         // The id of a run with its own body does not follow from its time, so a receiver would take this for new work.
         if (hasOwnBody && command.Again.Length == 0 && time.Skip is null)
             return new ApplyResult(ResultCode.BodyForgotten);
-        return !hasOwnBody && !command.OffSchedule && record.IsStillDue(scheduledMs)
+
+        // An update can have made it a due time since the proposer looked.
+        var isOffSchedule = command.OffSchedule && !(tables.Version.Has(Rule.ReservedDueTimes)
+            && (scheduledMs == record.NextDueMs || scheduledMs == record.QueuedDueMs));
+        return !hasOwnBody && !isOffSchedule && record.IsStillDue(scheduledMs)
             ? new ApplyResult(IsBehind(tables, record, scheduledMs) ? ResultCode.EarlierTimeOpen : ResultCode.StillDue)
             : Open(tables, account, scheduledMs, former?.AfterRun ?? "", body ?? ByteString.Empty, command);
     }
@@ -96,7 +100,6 @@ internal static class RunTaskHandler
             return new ApplyResult(ResultCode.RunGoingOn);
         if (record.Runs.Count >= OpenRuns.Most)
             return new ApplyResult(ResultCode.TooManyRuns);
-
 
         // With the id of its time, a run with its own body could come back with the task's body once it is forgotten.
         var sequence = command.Again.Length > 0 || !body.IsEmpty
