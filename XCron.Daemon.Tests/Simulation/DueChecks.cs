@@ -97,9 +97,10 @@ internal sealed class DueChecks(
             untilMs = Math.Min(untilMs, fromMs + RoomMs(definition));
         var isPassedOver = definition.Misfire == Misfire.Skip && !free.Calm.IsFree(dueMs, fromMs);
 
-        // Jitter says when in this time it is looked at; a run that goes on then passes it over.
+        // Jitter says when in this time it is looked at; a run that goes on then passes it over. So can one that
+        // ends in the very millisecond.
         isPassedOver |= definition is { Type: TaskType.Periodic, Overlap: Overlap.Skip }
-            && !free.Free.IsFree(dueMs, fromMs);
+            && !free.Free.IsFree(dueMs - 1, fromMs);
         isPassedOver |= IsPassedOverAsOneWaits(task, dueMs);
         var mustRun = !isPassedOver && free.Free.HasRoom(fromMs, untilMs, RoomMs(definition));
         if (mustRun && !served.Contains(dueMs))

@@ -14,7 +14,7 @@ internal sealed class SetChecks(History history, Action<string> wrong)
         foreach (var (apply, file) in history.Applies)
         {
             Count(apply.IsAcknowledged ? "applied" : apply.IsInDoubt ? "applies in doubt" : "applies refused");
-            if (apply.IsAcknowledged && !history.CensusesDuring(apply).Any(census => Matches(census, file)))
+            if (apply.IsAcknowledged && !history.CensusesDuring(apply).Any(census => Matches(census, apply, file)))
                 wrong($"acknowledged, and the set {file.Set} was never as asked: {apply}");
         }
 
@@ -22,8 +22,8 @@ internal sealed class SetChecks(History history, Action<string> wrong)
         foreach (var (before, census) in history.Censuses.Zip(history.Censuses.Skip(1)))
         {
             if (census.Cause == Cause.Apply && !history.Applies.Exists(apply =>
-                MayHaveWritten(apply.Operation, census.AtMs) && Matches(census, apply.File)
-                && KeepsOthers(before, census, apply.File)))
+                MayHaveWritten(apply.Operation, census.AtMs) && Matches(census, apply.Operation, apply.File)
+                && KeepsOthers(before, census, apply.Operation, apply.File)))
                 wrong($"no apply that was accepted or is in doubt asked for the result of {census}");
         }
 
@@ -37,27 +37,34 @@ internal sealed class SetChecks(History history, Action<string> wrong)
     private static bool MayHaveWritten(ClientOperation asked, long atMs) =>
         asked.InvokedMs <= atMs && (asked.IsInDoubt || (asked.IsAcknowledged && atMs <= asked.EndedMs));
 
-    private static bool Matches(Census census, SetFile file) =>
+    private bool Matches(Census census, ClientOperation apply, SetFile file) =>
         census.Queues.GetValueOrDefault(file.Queue) == file.MaxConcurrent
         && file.Tasks.All(asked => census.Find(asked.Name) is { Definition: var stored } task
             && (stored.Set, stored.Format, stored.Queue, stored.Title, stored.Url, stored.Paused)
                 == (file.Set, asked.Format, asked.Queue, asked.Title, asked.Url, asked.IsPaused)
-            && stored.Body.ToStringUtf8() == asked.CallbackBody && (task.IsPaused || !asked.IsPaused))
+            && stored.Body.ToStringUtf8() == asked.CallbackBody
+            && (task.IsPaused || !asked.IsPaused || WasResumedSince(apply, task, census)))
         && (!file.Prunes || census.Tasks.Count(task => task.Definition.Set == file.Set) == file.Tasks.Count);
 
     /// <summary>
     /// A task keeps its id, and a pause by an operator stays. Tasks that the file lacks stay as they are, unless they
     /// are pruned.
     /// </summary>
-    private static bool KeepsOthers(Census before, Census census, SetFile file) =>
+    private bool KeepsOthers(Census before, Census census, ClientOperation apply, SetFile file) =>
         before.Tasks.Where(static task => task.Definition.Set.Length > 0).All(task =>
             (file.Tasks.FirstOrDefault(asked => asked.Name == task.Name), census.Find(task.Name)) switch
             {
                 (_, null) => file.Prunes && task.Definition.Set == file.Set,
                 (null, var after) => after.Definition.Equals(task.Definition),
                 var (asked, after) => after.Id == task.Id
-                    && after.IsPaused == (asked.IsPaused || (task.IsPaused && !task.Definition.Paused)),
+                    && (after.IsPaused == (asked.IsPaused || (task.IsPaused && !task.Definition.Paused))
+                        || (!after.IsPaused && WasResumedSince(apply, task, census))),
             });
+
+    /// <summary>An operator's resume during an apply can count as the later of the two.</summary>
+    private bool WasResumedSince(ClientOperation apply, SeenTask task, Census census) => history.Log.Exists(happened =>
+        happened is { Kind: LogKind.Resume, Cause: Cause.BulkChange } && happened.Task == task.Id
+        && apply.InvokedMs <= happened.AtMs && happened.AtMs <= census.AtMs);
 
     /// <summary>Each task that was there all the time is changed, or is named in the response.</summary>
     private void CheckDone(Bulk change)
