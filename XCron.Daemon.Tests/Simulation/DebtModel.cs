@@ -331,8 +331,8 @@ internal sealed class DebtModel(ExpectedTimes expected, DebtModel? predecessor)
     /// <summary>The times of the old schedule that had come stay due.</summary>
     private void EndSchedule(long editedMs, DebtStep step)
     {
-        // Only a wrong clock can have shown these.
-        foreach (var time in Between(step.AtMs + AheadMs, long.MaxValue).Where(static time => time.IsShown))
+        // Only a wrong clock can have reached these.
+        foreach (var time in Between(step.AtMs + AheadMs, long.MaxValue))
             time.IsDue = Min(time.IsDue, Surety.Maybe);
 
         var clockMs = step.ClockMs;

@@ -63,8 +63,12 @@ internal sealed class RepairChecks(History history, DebtVerdict verdict)
         var isBulk = request.Call == "runFailed" && !request.Has("run_ids");
         var rows = before.RowsAt(run.ScheduledMs).ToList();
 
+        // Without a ledger, a task cannot know that a forgotten time is settled. It must warn then.
+        var isForgotten = before.Task.Watch.WithinMs == 0 && rows.Count == 0 && request.Call == "retryRun"
+            && (!request.IsAcknowledged || $"{request.Data}".Contains("has forgotten", StringComparison.Ordinal));
+
         // In 0.4, a repair that is on its way does not notice a dismissal.
-        if (before.Settled.GetValueOrDefault(run.ScheduledMs) is { } settled
+        if (before.Settled.GetValueOrDefault(run.ScheduledMs) is { } settled && !isForgotten
             && Math.Min(settled.AtMs, _upgradedMs) < request.InvokedMs && (isBulk || request.Has("unless_settled")))
             return $"has sent a settled time ({settled}) that nobody named";
         return isBulk && before.Task.Definition.MaxAttempts == 1
