@@ -204,6 +204,11 @@ internal sealed class DebtModel(ExpectedTimes expected, DebtModel? predecessor)
     {
         if (WithinMs == 0 || paid.Count == 0)
             return;
+
+        // A clock that is behind passes on a deadline that is over. With only_latest, that debt can take the place of
+        // an outstanding one, until the next watch.
+        foreach (var other in Times.Values.Where(_ => OnlyLatest && success.EndMs + JumpMs < atMs))
+            other.KnownMs = Math.Max(other.KnownMs, atMs);
         Times.TryAdd(success.ScheduledMs, new DueTime(success.ScheduledMs));
         var time = Times[success.ScheduledMs];
 
@@ -270,6 +275,10 @@ internal sealed class DebtModel(ExpectedTimes expected, DebtModel? predecessor)
         {
             ForgetState(time);
             time.KnownMs = Math.Max(time.KnownMs, atMs);
+
+            // A task that has forgotten an early success can owe and send that time again.
+            if (time.HasSucceeded && !View!.Rows.Any(row => row.Status == RunStatus.Ok && row.ScheduledMs == time.Ms))
+                (time.HasSucceeded, time.Owes) = (false, Min(time.Owes, Surety.Maybe));
         }
 
         // An until that the wrong clock had passed counts only up to the right time.

@@ -125,6 +125,13 @@ internal sealed class RowChecks(History history, DebtVerdict verdict)
         step.AtMs > ended.AtMs && step.AtMs <= untilMs && Array.Exists(
             step.Tasks, task => task.Id == id && Array.Exists(task.Open, run => run.Sequence == row.Sequence)));
 
+    /// <summary>After a clock is corrected, a time is new again if the task has forgotten its early run.</summary>
+    private bool IsDueAgain(DebtView task, TargetCall call, long atMs) => history.HadClockFaults
+        && history.Steps.Exists(step => call.StartMs < step.AtMs && step.AtMs <= atMs
+            && step.Command.Update is { CorrectedMs: not 0 } update && update.TaskId == task.Id.Value
+            && update.CorrectedMs < call.ScheduledMs
+            && !step.Tasks.Any(one => one.Id == task.Id && RunsOf(one).Any(run => run.Sequence == call.Run)));
+
     /// <summary>A debt remembers the work of its runs, which the history may have forgotten.</summary>
     private void CheckDebts(DebtView before, DebtView task, DebtStep step)
     {
@@ -132,7 +139,8 @@ internal sealed class RowChecks(History history, DebtVerdict verdict)
             || debt.Work == Work.NotStarted || debt is { Status: RunStatus.Skipped, Work: Work.None }))
         {
             if (debt.State != DebtState.Dismissed
-                && CallsOf(task, debt.ScheduledMs).FirstOrDefault(call => call.StartMs < step.AtMs) is { } seen
+                && CallsOf(task, debt.ScheduledMs).FirstOrDefault(call => call.StartMs < step.AtMs
+                    && !IsDueAgain(task, call, step.AtMs)) is { } seen
                 && !Array.Exists(task.Open, run => run.ScheduledMs == debt.ScheduledMs)
                 && !(before.Debts.Contains(debt) && before.Open.Length == 0))
                 verdict.Wrong(task, $"says not_started of its debt {debt.ScheduledMs}, despite {seen}", step.AtMs);
