@@ -205,16 +205,20 @@ internal sealed class DebtModel(ExpectedTimes expected, DebtModel? predecessor)
         if (WithinMs == 0 || paid.Count == 0)
             return;
 
-        // A clock that is behind passes on a deadline that is over. With only_latest, that debt can take the place of
-        // an outstanding one, until the next watch.
-        foreach (var other in Times.Values.Where(_ => OnlyLatest && success.EndMs + JumpMs < atMs))
-            other.KnownMs = Math.Max(other.KnownMs, atMs);
+        // If the sender's clock is behind, the new debt can have a deadline that has passed. With only_latest, the
+        // task then drops its outstanding debt for the new one, which is outstanding only after the next watch.
+        if (OnlyLatest && success.EndMs + JumpMs < atMs)
+        {
+            foreach (var other in Times.Values)
+                other.KnownMs = Math.Max(other.KnownMs, atMs);
+        }
+
         Times.TryAdd(success.ScheduledMs, new DueTime(success.ScheduledMs));
         var time = Times[success.ScheduledMs];
 
         // A follower that has forgotten its own success sends the run again.
-        time.HasSucceeded &= View!.Rows.Any(row => row.Status == RunStatus.Ok && row.ScheduledMs == time.Ms);
-        time.IsDismissed |= View.Rows.Any(row =>
+        time.HasSucceeded &= RemembersSuccess(time);
+        time.IsDismissed |= View!.Rows.Any(row =>
             row is { IsDismissed: true, Status: not RunStatus.Skipped } && row.ScheduledMs == time.Ms);
         var earliestMs = paid.Min(static debt => debt.Time.Deadline.EarliestMs);
         var latestMs = paid.Max(static debt => debt.Time.Deadline.LatestMs);
@@ -277,11 +281,11 @@ internal sealed class DebtModel(ExpectedTimes expected, DebtModel? predecessor)
             time.KnownMs = Math.Max(time.KnownMs, atMs);
 
             // A task that has forgotten an early success can owe and send that time again.
-            if (time.HasSucceeded && !View!.Rows.Any(row => row.Status == RunStatus.Ok && row.ScheduledMs == time.Ms))
+            if (time.HasSucceeded && !RemembersSuccess(time))
                 (time.HasSucceeded, time.Owes) = (false, Min(time.Owes, Surety.Maybe));
         }
 
-        // An until that the wrong clock had passed counts only up to the right time.
+        // The task may owe the times again that only the wrong clock had settled.
         Doubt(Between(nowMs + 1, _settledMs));
         _settledMs = Math.Min(_settledMs, nowMs);
     }
@@ -333,6 +337,9 @@ internal sealed class DebtModel(ExpectedTimes expected, DebtModel? predecessor)
     /// <summary>If only the oldest time ends, a later one takes its place. The ones in between were not kept.</summary>
     private void ForgetAllButNewest(long clockMs) =>
         Doubt([.. Between(0, clockMs).Where(time => Owes(time) != Surety.No).SkipLast(1)]);
+
+    private bool RemembersSuccess(DueTime time) =>
+        View!.Rows.Any(row => row.Status == RunStatus.Ok && row.ScheduledMs == time.Ms);
 
     private long LatestKnownMs() => View is null ? 0 : View.Rows.Select(static row => row.LastScheduledMs)
         .Concat(View.Open.Select(static run => run.ScheduledMs)).Append(View.QueuedMs).Append(UsedMs).Max();

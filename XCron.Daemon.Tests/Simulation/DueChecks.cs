@@ -97,8 +97,8 @@ internal sealed class DueChecks(
             untilMs = Math.Min(untilMs, fromMs + RoomMs(definition));
         var isPassedOver = definition.Misfire == Misfire.Skip && !free.Calm.IsFree(dueMs, fromMs);
 
-        // Jitter says when in this time it is looked at; a run that goes on then passes it over. So can one that
-        // ends in the very millisecond.
+        // The owner looks at the time at some point within its jitter, and skips it if a run is going on. A run that
+        // ends in the same millisecond can still count as going on.
         isPassedOver |= definition is { Type: TaskType.Periodic, Overlap: Overlap.Skip }
             && !free.Free.IsFree(dueMs - 1, fromMs);
         isPassedOver |= IsPassedOverAsOneWaits(task, dueMs);

@@ -118,8 +118,11 @@ internal sealed class OrderChecker(History history, SimulationPlan plan, Simulat
         }
 
         // A failure that was dismissed after the backup stays dismissed.
-        foreach (var row in task.Rows.Where(row => command.Restore is not null && WasDismissed(task, row, step.AtMs)))
-            model.Dismiss(new DismissRun { ScheduledMs = row.ScheduledMs }, 1);
+        if (command.Restore is not null)
+        {
+            foreach (var row in task.Rows.Where(row => WasDismissed(task, row, step.AtMs)))
+                model.Dismiss(new DismissRun { ScheduledMs = row.ScheduledMs }, 1);
+        }
 
         foreach (var run in task.Open)
         {

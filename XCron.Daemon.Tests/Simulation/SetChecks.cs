@@ -61,7 +61,7 @@ internal sealed class SetChecks(History history, Action<string> wrong)
                         || (!after.IsPaused && WasResumedSince(apply, task, census))),
             });
 
-    /// <summary>An operator's resume during an apply can count as the later of the two.</summary>
+    /// <summary>If an operator resumes a task during an apply, the task may stay resumed.</summary>
     private bool WasResumedSince(ClientOperation apply, SeenTask task, Census census) => history.Log.Exists(happened =>
         happened is { Kind: LogKind.Resume, Cause: Cause.BulkChange } && happened.Task == task.Id
         && apply.InvokedMs <= happened.AtMs && happened.AtMs <= census.AtMs);
